@@ -5,7 +5,7 @@
 //!
 //! **Invariants**
 //! - I1  a batch that passes [`validate`] can be converted for a Pulsar reader, and then fits in a frame.
-//! - I2  [`append_batch`] appends one batch that covers all offsets of the entry, so a reader always advances.
+//! - I2  [`append_live`] appends one batch that covers all offsets of the entry, so a reader always advances.
 //! - I3  a message that the broker cannot decode is not skipped: the reader gets its bytes, with a header that says why.
 //!
 //! **Tests**  `kafka/tests.rs`.
@@ -97,18 +97,11 @@ pub fn sequence_of(format: EntryFormat, body: &[u8]) -> Option<ProducerSequence>
     if format == EntryFormat::Kafka { Batch::parse(body).ok()?.sequence } else { None }
 }
 
-/// Appends a stored entry of any format as a record batch with the offsets of its head.
+/// Appends a stored entry of any format as a record batch with the offsets of its head. The batch has only the messages in
+/// `live`: a bitset with 64 indexes per word, or empty for all.
 ///
 /// # Errors
 /// The head is damaged. A damaged body is no error (I3).
-pub fn append_batch(data: &EntryData, out: &mut BytesMut) -> Result<(), EntryError> {
-    append_live(data, &[], out)
-}
-
-/// Like [`append_batch`], with only the messages in `live`: a bitset with 64 indexes per word, or empty for all.
-///
-/// # Errors
-/// As [`append_batch`].
 pub fn append_live(data: &EntryData, live: &[i64], out: &mut BytesMut) -> Result<(), EntryError> {
     append_converted(data, live, false, out)
 }
@@ -135,7 +128,7 @@ fn append_converted(data: &EntryData, live: &[i64], is_compacted: bool, out: &mu
 /// With `is_compacted`, a message of another format with a key and an empty value becomes a tombstone, as it is for compaction.
 ///
 /// # Errors
-/// As [`append_batch`].
+/// As [`append_live`].
 pub fn append_shared(
     data: &EntryData,
     live: &[i64],

@@ -1,8 +1,8 @@
 //! Tests of Kafka entries, with batches from a real client (`fixtures/README.md`).
 
 use super::{
-    Batch, Builder, CHUNK, ENCRYPTED, HEADERS_MAX, ProducerSequence, RECORDS_BYTES_MAX, Record, append_batch,
-    append_live, retain, sequence_of, split, validate,
+    Batch, Builder, CHUNK, ENCRYPTED, HEADERS_MAX, ProducerSequence, RECORDS_BYTES_MAX, Record, append_live, retain,
+    sequence_of, split, validate,
 };
 use crate::compression::{compress, decompress};
 use crate::{EntryError, EntryFormat, EntryView, UNREADABLE_FORMAT, plain, to_pulsar, try_to_pulsar, verify_checksum};
@@ -110,7 +110,7 @@ fn a_batch_of_every_codec_is_valid_and_reaches_both_kinds_of_readers() {
         assert_eq!(own.partition_key.as_deref(), (body[22] == 0).then_some(&b"\xff"[..]));
         assert_eq!(converted, Ok(EntryView { format: EntryFormat::Pulsar, partition_key: None, ..own }));
         let mut out = BytesMut::from("before");
-        append_batch(&data, &mut out).unwrap();
+        append_live(&data, &[], &mut out).unwrap();
         assert_eq!(out, [b"before", &100_u64.to_be_bytes()[..], &body[8..12], &[0xff; 4], &body[16..]].concat());
     }
 }
