@@ -24,7 +24,7 @@ use rustls::server::ParsedCertificate;
 use rustls::sign::SingleCertAndKey;
 use rustls::{CertificateError, Error};
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, PoisonError, RwLock};
+use std::sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard};
 
 /// Settings of the TLS ports.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -101,7 +101,7 @@ impl ServerTls {
 
     /// The configuration for a new connection.
     pub fn config(&self) -> Arc<rustls::ServerConfig> {
-        let current = self.shared.current.read().unwrap_or_else(PoisonError::into_inner);
+        let current = self.current();
         Arc::clone(match self.listener {
             Listener::Pulsar => &current.pulsar,
             Listener::Web => &current.web,
@@ -111,18 +111,18 @@ impl ServerTls {
     /// The client's role: the common name from the connection's `peer_certificates()` after the handshake. `None` without a
     /// certificate, or if it is not trusted.
     pub fn client_name(&self, presented: Option<&[CertificateDer<'_>]>) -> Option<String> {
-        let clients = self.shared.current.read().unwrap_or_else(PoisonError::into_inner).client_verifier.clone();
+        let clients = self.current().client_verifier.clone();
         clients?.name(presented?)
     }
 
     /// The certificate's expiry time, in Unix seconds.
     pub fn expires_s(&self) -> u64 {
-        self.shared.current.read().unwrap_or_else(PoisonError::into_inner).pair.validity.not_after_s
+        self.current().pair.validity.not_after_s
     }
 
     /// The certificate's names if they do not cover `host`, which clients verify; `None` if they do.
     pub fn host_mismatch(&self, host: &str) -> Option<String> {
-        let pair = self.shared.current.read().unwrap_or_else(PoisonError::into_inner).pair.clone();
+        let pair = self.current().pair.clone();
         let name = ServerName::try_from(host.trim_matches(['[', ']'])).ok()?;
         let named = ParsedCertificate::try_from(pair.certified.cert.first()?)
             .and_then(|certificate| verify_server_name(&certificate, &name));
@@ -150,13 +150,17 @@ impl ServerTls {
     /// I1: an expired or not yet valid certificate does not replace a valid one.
     fn check_replacement(&self, fresh: LoadedConfig) -> Result<LoadedConfig, FileError> {
         let now = UnixTime::now().as_secs();
-        let current = self.shared.current.read().unwrap_or_else(PoisonError::into_inner);
+        let current = self.current();
         if fresh.pair.validity.contains(now) || !current.pair.validity.contains(now) {
             return Ok(fresh);
         }
         let Validity { not_before_s, not_after_s } = fresh.pair.validity;
         let cause = format!("the certificate is valid from {} to {} only", date(not_before_s), date(not_after_s));
         Err(FileError::new(&self.shared.options.certificate, cause))
+    }
+
+    fn current(&self) -> RwLockReadGuard<'_, LoadedConfig> {
+        self.shared.current.read().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
