@@ -3,6 +3,7 @@
 /// Implements the signature methods of a verifier that has a field `algorithms`.
 ///
 /// rustls verifies the signature. If it refuses, `or_else` may accept it; that function also gets the error.
+#[macro_export]
 macro_rules! signature_methods {
     ($(or_else = $fallback:path)?) => {
         fn verify_tls12_signature(
