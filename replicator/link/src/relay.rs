@@ -8,10 +8,12 @@
 //! **Invariants**
 //! - I1  a region is reported up, then its frames, then down; on a route change, down and up: frames may have been lost.
 //! - I2  a frame is forwarded at most [`HOPS_MAX`] times, and never back to where it came from.
+//! - I3  only a frame's source uses a return hop. Relays follow their routes, because two return hops can point at each other.
+//! - I4  a frame that is sent via a return hop creates none at its destination, so a detour ends with its cause.
 //!
 //! **Out of scope**  Route selection (`routes`).
 //!
-//! **Tests**  `tests/relay.rs` (several regions, random routes, cuts, losses).
+//! **Tests**  `tests/relay.rs` (several regions, random routes, cuts, losses); `tests/return_hops.rs`.
 
 use crate::relay_cache::{ReceivedCache, SentCache};
 use crate::routes::{ROUTE_LEN_MAX, Route, RouteTable};
@@ -22,6 +24,8 @@ use wire::region::RegionFrame;
 /// Hop limit of a frame. Routes may change while it travels, so this exceeds the longest route.
 #[expect(clippy::cast_possible_truncation, reason = "a small constant")]
 pub const HOPS_MAX: u8 = 2 * ROUTE_LEN_MAX as u8;
+/// Hop limit of a frame that does not follow its source's route. One that does arrives with more hops left than this (I4).
+const RETURN_FRAME_HOPS: u8 = HOPS_MAX / 2;
 /// Bound on `return_hops`: one per possible region number.
 const RETURN_HOPS_MAX: usize = 255;
 
@@ -143,19 +147,21 @@ impl RelayRouter {
             // Request a rewind on behalf of the destination: the entry is resent in full.
             Err(again) => {
                 let RelayHeader { source, to, group, .. } = header;
-                let relay = RegionFrame::Relay { from: to, to: source, hops: HOPS_MAX, group, frame: Box::new(again) };
+                let relay =
+                    RegionFrame::Relay { from: to, to: source, hops: RETURN_FRAME_HOPS, group, frame: Box::new(again) };
                 return out.push(RelayEffect::Send { to: from.clone(), group, frame: relay });
             }
         };
         if header.to != *self.routes.own() {
-            let next = self.next_hop(&header.to).filter(|next| *next != from).cloned();
+            let next = self.next_hop(&header.to).filter(|next| *next != from).cloned(); // I3
             if let (Some(next), Some(hops)) = (next, header.hops.checked_sub(1)) {
                 let group = header.group;
                 let frame = self.wrap_relay(&next, RelayHeader { hops, ..header }, frame);
                 out.push(RelayEffect::Send { to: next, group, frame }); // I2
             }
         } else if header.source != header.to {
-            self.record_return_hop(&header.source, Some(from).filter(|from| **from != header.source));
+            let is_on_route = header.hops > RETURN_FRAME_HOPS; // I4
+            self.record_return_hop(&header.source, Some(from).filter(|from| is_on_route && **from != header.source));
             out.push(RelayEffect::Frame { from: header.source, frame });
         }
     }
@@ -181,10 +187,14 @@ impl RelayRouter {
 
     /// The next hop, group and frame to send for a region; `None` without a route.
     pub fn send(&mut self, to: RegionName, group: u64, frame: RegionFrame) -> Option<(RegionName, u64, RegionFrame)> {
-        let next = self.next_hop(&to)?.clone();
+        let on_route = self.next_hop(&to)?;
+        let (next, hops) = match self.return_hops.get(&to) {
+            Some(back) if back != on_route && self.routes.reaches(back, &to) => (back.clone(), RETURN_FRAME_HOPS),
+            _ => (on_route.clone(), HOPS_MAX),
+        };
         if next != to || self.was_relayed_via(&to, &frame) {
             let source = self.routes.own().clone();
-            let frame = self.wrap_relay(&next, RelayHeader { source, to, hops: HOPS_MAX, group }, frame);
+            let frame = self.wrap_relay(&next, RelayHeader { source, to, hops, group }, frame);
             return Some((next, group, frame));
         }
         if let (RegionFrame::Entry { position, data, .. }, Some(sent)) = (&frame, self.sent.get_mut(&next)) {
@@ -217,8 +227,7 @@ impl RelayRouter {
     }
 
     fn next_hop(&self, to: &RegionName) -> Option<&RegionName> {
-        let back = self.return_hops.get(to).filter(|by| self.routes.reaches(by, to));
-        back.or_else(|| self.routes.best().get(to)?.first())
+        self.routes.best().get(to)?.first()
     }
 
     fn record_return_hop(&mut self, from: &RegionName, by: Option<&RegionName>) {

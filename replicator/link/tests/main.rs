@@ -6,5 +6,6 @@ mod lossy;
 mod net;
 mod relay;
 mod remote_loss;
+mod return_hops;
 mod seeded_bugs;
 mod world;
