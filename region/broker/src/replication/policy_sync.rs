@@ -10,6 +10,7 @@
 //! - I3  region-local data (local policies of namespaces and topics, bundles, a partitioned topic's properties other than
 //!   Kafka's) is never overwritten.
 //! - I4  another region's record does not recreate what was deleted here; only a local creation does.
+//! - I5  a waiting record is replaced only by a later one of the same region, which contains its changes.
 //!
 //! **Out of scope**  Creating tenants: each region decides who may use it. Deletion: each region deletes for itself.
 //!
@@ -47,6 +48,8 @@ pub(crate) struct IncomingRecord {
     from: RegionName,
     key: String,
     value: Bytes,
+    /// Its number in the order of arrival. Writes complete in any order.
+    arrival: u64,
     /// Version of the local record it was merged with; `None` if there was none.
     compared: Option<u64>,
 }
@@ -54,8 +57,9 @@ pub(crate) struct IncomingRecord {
 /// Record replication state. The directory and its versions are in the context ([`BrokerContext::version_of`]).
 #[derive(Debug)]
 pub(crate) struct PolicySync {
-    /// Key → the newest record that waits for a concurrent write or its namespace to appear in the directory.
-    waiting: BTreeMap<String, IncomingRecord>,
+    /// Key → each region's latest record that waits for a concurrent write or its namespace to appear in the directory.
+    waiting: BTreeMap<String, Vec<IncomingRecord>>,
+    arrivals: u64,
     /// Records that are being stored.
     storing: PendingMeta<IncomingRecord>,
     /// Records waiting for a write slot, in order.
@@ -70,6 +74,7 @@ impl Default for PolicySync {
     fn default() -> Self {
         Self {
             waiting: BTreeMap::new(),
+            arrivals: 0,
             storing: PendingMeta::new(Component::PolicySync.id(), STORING_MAX),
             queued: VecDeque::new(),
             failed: Vec::new(),
@@ -96,8 +101,8 @@ impl PolicySync {
             send_record(&parsed, None, core, out);
         }
         for key in affected.into_iter().chain([key.to_owned()]) {
-            if let Some(IncomingRecord { from, key, value, .. }) = self.waiting.remove(&key) {
-                self.receive_record(&from, key, Some(value), core, out);
+            for incoming in self.waiting.remove(&key).unwrap_or_default() {
+                self.store(incoming, core, out);
             }
         }
     }
@@ -123,12 +128,17 @@ impl PolicySync {
     }
 
     fn wait(&mut self, incoming: IncomingRecord) {
-        if self.waiting.len() < WAITING_MAX {
-            self.waiting.insert(incoming.key.clone(), incoming);
+        if self.waiting.len() >= WAITING_MAX {
+            return;
+        }
+        let records = self.waiting.entry(incoming.key.clone()).or_insert_with(|| Vec::with_capacity(1));
+        match records.iter_mut().find(|record| record.from == incoming.from) {
+            Some(record) if record.arrival < incoming.arrival => *record = incoming, // I5
+            Some(_) => (),
+            None => records.push(incoming),
         }
     }
 
-    /// Merges a record from another region, and stores the result if it differs.
     pub(crate) fn receive_record(
         &mut self,
         from: &RegionName,
@@ -137,7 +147,16 @@ impl PolicySync {
         core: &BrokerContext,
         out: &mut Outbox,
     ) {
-        let (Some(parsed), Some(value)) = (Key::parse(&key), value) else { return };
+        let Some(value) = value else { return };
+        self.arrivals += 1;
+        let incoming = IncomingRecord { from: from.clone(), key, value, arrival: self.arrivals, compared: None };
+        self.store(incoming, core, out);
+    }
+
+    /// Merges a record from another region, and stores the result if it differs.
+    fn store(&mut self, mut incoming: IncomingRecord, core: &BrokerContext, out: &mut Outbox) {
+        let IncomingRecord { from, key, value, .. } = &incoming;
+        let Some(parsed) = Key::parse(key) else { return };
         // The namespace's record may have arrived just before and not be stored yet.
         let is_early = match &parsed {
             Key::TopicPolicies(topic) | Key::Partitioned(topic) => {
@@ -153,9 +172,9 @@ impl PolicySync {
             _ => false,
         };
         if is_early || is_deleted(&parsed, core) {
-            return self.wait(IncomingRecord { from: from.clone(), key, value, compared: None });
+            return self.wait(incoming);
         }
-        let written = match merge(from, &parsed, &value, core) {
+        let written = match merge(from, &parsed, value, core) {
             Ok(Some(written)) => written,
             Ok(None) => return,
             Err(reason) => {
@@ -163,11 +182,11 @@ impl PolicySync {
                 return out.alarm(text);
             }
         };
-        let compared = core.version_of(&key);
+        let compared = core.version_of(key);
         let condition = Compare::unchanged(key.clone(), compared);
         let writes = vec![Write::Put { key: key.clone(), value: written.into() }];
         let request = MetaRequest::Txn { compare: vec![condition], writes };
-        let incoming = IncomingRecord { from: from.clone(), key, value, compared };
+        incoming.compared = compared;
         if let Err(incoming) = self.storing.send(request, incoming, out)
             && self.queued.len() < WAITING_MAX
         {
@@ -193,7 +212,7 @@ impl PolicySync {
                 if core.version_of(&incoming.key) == incoming.compared {
                     self.wait(incoming);
                 } else {
-                    self.receive_record(&incoming.from, incoming.key, Some(incoming.value), core, out);
+                    self.store(incoming, core, out);
                 }
             }
             MetaResponse::Unavailable { .. } if self.failed.len() + self.queued.len() < WAITING_MAX => {
@@ -211,9 +230,9 @@ impl PolicySync {
 
     fn store_queued(&mut self, core: &BrokerContext, out: &mut Outbox) {
         while !self.storing.is_full()
-            && let Some(IncomingRecord { from, key, value, .. }) = self.queued.pop_front()
+            && let Some(incoming) = self.queued.pop_front()
         {
-            self.receive_record(&from, key, Some(value), core, out);
+            self.store(incoming, core, out);
         }
     }
 }
