@@ -11,6 +11,7 @@
 //!   Kafka's) is never overwritten.
 //! - I4  another region's record does not recreate what was deleted here; only a local creation does.
 //! - I5  a waiting record is replaced only by a later one of the same region, which contains its changes.
+//! - I6  a primary record waits for one change of its namespace at most, so a later namespace of that name does not inherit it.
 //!
 //! **Out of scope**  Creating tenants: each region decides who may use it. Deletion: each region deletes for itself.
 //!
@@ -88,6 +89,11 @@ impl PolicySync {
     /// Handles a changed or deleted record: sends it if it was written here, and retries the records that waited for it.
     pub(crate) fn handle_change(&mut self, key: &str, core: &BrokerContext, out: &mut Outbox) {
         let Some(parsed) = Key::parse(key) else { return };
+        if let Key::Namespace(namespace) = &parsed
+            && let Some(records) = self.waiting.get_mut(&keys::primary_key(namespace))
+        {
+            records.retain(|record| is_shared(namespace, &record.from, core)); // I6
+        }
         let affected = match &parsed {
             Key::Namespace(namespace) => keys_of(namespace, self.waiting.keys()),
             Key::Tenant(_) | Key::TopicPolicies(_) | Key::Primary(_) => Vec::new(),
@@ -168,7 +174,9 @@ impl PolicySync {
                     && core.directory.tenant(topic.tenant()).is_some()
                     && core.directory.tombstones().namespace(topic.namespace()).is_none()
             }
-            Key::Primary(namespace) => core.directory.namespace_record(namespace).is_none(),
+            Key::Primary(namespace) => {
+                !is_shared(namespace, from, core) && !is_deleted(&Key::Namespace(namespace.clone()), core)
+            }
             _ => false,
         };
         if is_early || is_deleted(&parsed, core) {
@@ -351,7 +359,7 @@ fn record_of<'a>(key: &Key, directory: &'a Directory) -> Option<SharedRecord<'a>
     Some((regions, writer, version, value.ok()?.into()))
 }
 
-/// Sends the records of a namespace's topics after regions were added to its replication list.
+/// Sends a namespace's primary record and the records of its topics after regions were added to its replication list.
 pub(crate) fn send_records_of(namespace: &NamespaceName, core: &BrokerContext, out: &mut Outbox) {
     for key in keys_of(namespace, core.versioned_keys()) {
         if let Some(key) = Key::parse(&key) {
@@ -360,9 +368,10 @@ pub(crate) fn send_records_of(namespace: &NamespaceName, core: &BrokerContext, o
     }
 }
 
-/// The keys that belong to topics of a namespace.
+/// The keys that depend on a namespace's record: its primary record, and those of its topics.
 fn keys_of<'a>(namespace: &NamespaceName, keys: impl Iterator<Item = &'a String>) -> Vec<String> {
     let prefixes =
         [keys::topic_policies_prefix(namespace), keys::partitioned_prefix(namespace), keys::schemas_prefix(namespace)];
-    keys.filter(|key| prefixes.iter().any(|prefix| key.starts_with(prefix))).cloned().collect()
+    let primary = keys::primary_key(namespace);
+    keys.filter(|key| **key == primary || prefixes.iter().any(|prefix| key.starts_with(prefix))).cloned().collect()
 }

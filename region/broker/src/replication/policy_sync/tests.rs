@@ -1,5 +1,6 @@
 //! Tests with two regions, each on its own in-memory metadata. The test carries the frames between them.
 
+mod primary;
 mod retry;
 mod schemas;
 
@@ -324,25 +325,6 @@ fn every_record_is_stored_however_many_come_before_the_metadata_answers() {
     }
     let missing = (0..topics).find(|index| east.broker.core().directory.partitions(&topic(*index)) != Some(2));
     assert_eq!(missing, None);
-}
-
-#[test]
-fn a_primary_record_reaches_regions_that_its_writer_cannot_reach() {
-    let (mut east, mut west) = synced_pair();
-    // Written by a third region, and sent only to west.
-    let primary = PrimaryRecord {
-        term: 1,
-        home: Some(region("west")),
-        writer: Some(region("north")),
-        ..PrimaryRecord::default()
-    };
-    west.put(&primary_key(&namespace()), &primary);
-    exchange(&mut east, &mut west);
-    assert_eq!(east.broker.core().directory.primary(&namespace()), Some(&primary));
-    let older = PrimaryRecord { term: 0, step: 9, home: Some(region("east")), ..primary.clone() };
-    let before = east.meta.revision();
-    east.receive("west", frame(primary_key(&namespace()), &older));
-    assert_eq!(east.meta.revision(), before, "what a failover has decided stays");
 }
 
 fn down(one: &mut Region, two: &mut Region) {
