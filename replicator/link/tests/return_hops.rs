@@ -19,7 +19,7 @@ struct InFlight {
 struct Mesh([RelayRouter; 3]);
 
 fn index_of(region: &base::RegionName) -> usize {
-    (0..3).find(|index| name(*index) == *region).unwrap()
+    (0..3).find(|index| name(*index) == *region).expect("a region of the mesh")
 }
 
 impl Mesh {
@@ -67,7 +67,7 @@ impl Mesh {
 
     fn begin_send(&mut self, from: usize, to: usize) -> InFlight {
         let frame = RegionFrame::Rewind { link: 1, watermark: None };
-        let (next, _, frame) = self.0[from].send(name(to), 0, frame).unwrap();
+        let (next, _, frame) = self.0[from].send(name(to), 0, frame).expect("a route");
         InFlight { from, to: index_of(&next), frame }
     }
 
