@@ -33,8 +33,9 @@ pub(super) fn check_invariants(dirs: &[(String, String)], sources: &[SourceFile]
             let declared = types.get(&(crate_dir.to_owned(), name.to_owned()));
             declared.is_some_and(|files| !files.contains(&file.path))
         };
-        let candidates: Vec<&SourceFile> =
-            sources.iter().filter(|other| other.path == file.path || tests(crate_dir, file, &other.path)).collect();
+        let prefixes = test_prefixes(crate_dir, file);
+        let is_test = |other: &&SourceFile| prefixes.iter().any(|prefix| other.path.starts_with(prefix));
+        let candidates: Vec<&SourceFile> = std::iter::once(file).chain(sources.iter().filter(is_test)).collect();
         for (line, number) in stated {
             if !candidates.iter().any(|candidate| quotes(&candidate.text, &number, &foreign)) {
                 let text = format!(
@@ -85,10 +86,10 @@ fn owner(before: &str) -> Option<&str> {
     if is_number(word) || word == "and" { owner(rest) } else { Some(word) }
 }
 
-/// Whether the file at `path` tests `file`, which belongs to the crate in `crate_dir`.
-fn tests(crate_dir: &str, file: &SourceFile, path: &str) -> bool {
+/// The prefixes of the paths that test `file`, which belongs to the crate in `crate_dir`.
+fn test_prefixes(crate_dir: &str, file: &SourceFile) -> Vec<String> {
     let (dir, stem) = split_path(&file.path);
-    let beside = [
+    let mut prefixes = vec![
         format!("{}tests", module_dir(&file.path)),
         format!("{dir}{stem}_tests.rs"),
         format!("{dir}tests_{stem}.rs"),
@@ -97,23 +98,16 @@ fn tests(crate_dir: &str, file: &SourceFile, path: &str) -> bool {
         format!("{crate_dir}tests/{}", if stem == "lib" { String::new() } else { stem + "/" }),
     ];
     // Invariants of a test file may be asserted by its submodules.
-    let below = file.path.contains("/tests/") && path.starts_with(&module_dir(&file.path));
-    let is_test = below || beside.iter().any(|start| path.starts_with(start));
-    (is_test && path.starts_with(crate_dir)) || named(file, path)
-}
-
-/// Whether the header of `file` lists `path`, or a parent directory, under **Tests**.
-fn named(file: &SourceFile, path: &str) -> bool {
+    prefixes.extend(file.path.contains("/tests/").then(|| module_dir(&file.path)));
+    // The files and directories that its header lists under **Tests**.
     let header = file.text.lines().take_while(|line| line.starts_with("//!"));
-    let mut tests = header.skip_while(|line| !line.contains("**Tests**"));
-    tests.any(|line| {
-        cited(line).any(|name| {
-            around(&file.path).any(|dir| {
-                let full = format!("{dir}{name}");
-                path == full || path == format!("{full}.rs") || path.starts_with(&format!("{full}/"))
-            })
-        })
-    })
+    for name in header.skip_while(|line| !line.contains("**Tests**")).flat_map(cited) {
+        let endings: &[&str] = if name.ends_with(".rs") { &[""] } else { &[".rs", "/"] };
+        for dir in around(&file.path) {
+            prefixes.extend(endings.iter().map(|ending| format!("{dir}{name}{ending}")));
+        }
+    }
+    prefixes
 }
 
 /// Checks that every file and directory named in a comment exists.
