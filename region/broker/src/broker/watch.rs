@@ -69,6 +69,7 @@ impl Broker {
             }
             if let DirectoryChange::Namespace(namespace) = change {
                 if clusters != clusters_at(&event.key, &self.core) {
+                    policy_sync::send_primary(&namespace, &self.core, &mut self.out);
                     let scope = TransferScope::Namespace(namespace.clone());
                     let transfers = &mut self.policy_sync.transfers;
                     transfers.start(now.mono, scope, &self.core, &mut self.out);

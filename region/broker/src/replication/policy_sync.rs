@@ -11,7 +11,8 @@
 //!   Kafka's) is never overwritten.
 //! - I4  another region's record does not recreate what was deleted here; only a local creation does.
 //! - I5  a waiting record is replaced only by a later one of the same region, which contains its changes.
-//! - I6  a primary record waits for one change of its namespace at most, so a later namespace of that name does not inherit it.
+//! - I6  a primary record waits for one change of its namespace at most, and a removed region sends none. So a later namespace
+//!   of that name does not inherit it.
 //!
 //! **Out of scope**  Creating tenants: each region decides who may use it. Deletion: each region deletes for itself.
 //!
@@ -89,11 +90,6 @@ impl PolicySync {
     /// Handles a changed or deleted record: sends it if it was written here, and retries the records that waited for it.
     pub(crate) fn handle_change(&mut self, key: &str, core: &BrokerContext, out: &mut Outbox) {
         let Some(parsed) = Key::parse(key) else { return };
-        if let Key::Namespace(namespace) = &parsed
-            && let Some(records) = self.waiting.get_mut(&keys::primary_key(namespace))
-        {
-            records.retain(|record| is_shared(namespace, &record.from, core)); // I6
-        }
         let affected = match &parsed {
             Key::Namespace(namespace) => keys_of(namespace, self.waiting.keys()),
             Key::Tenant(_) | Key::TopicPolicies(_) | Key::Primary(_) => Vec::new(),
@@ -105,6 +101,12 @@ impl PolicySync {
         };
         if core.version_of(key).is_some() {
             send_record(&parsed, None, core, out);
+        }
+        if let Key::Namespace(namespace) = &parsed {
+            let primaries = self.waiting.remove(&keys::primary_key(namespace)).unwrap_or_default(); // I6
+            for incoming in primaries.into_iter().filter(|incoming| is_shared(namespace, &incoming.from, core)) {
+                self.store(incoming, core, out);
+            }
         }
         for key in affected.into_iter().chain([key.to_owned()]) {
             for incoming in self.waiting.remove(&key).unwrap_or_default() {
@@ -276,6 +278,9 @@ fn send_record(key: &Key, only: Option<&RegionName>, core: &BrokerContext, out: 
     }
     let own = core.directory.cluster_name();
     let Some((regions, writer, version, value)) = record_of(key, &core.directory) else { return };
+    if matches!(key, Key::Primary(_)) && !regions.contains(own) {
+        return; // I6
+    }
     // Other regions ignore this one while it is removed from a namespace. The record that adds it again has another writer, and
     // must carry the local changes back. A region that has them already writes nothing, so the exchange ends.
     let has_local_changes = matches!(key, Key::Namespace(_))
@@ -359,7 +364,7 @@ fn record_of<'a>(key: &Key, directory: &'a Directory) -> Option<SharedRecord<'a>
     Some((regions, writer, version, value.ok()?.into()))
 }
 
-/// Sends a namespace's primary record and the records of its topics after regions were added to its replication list.
+/// Sends the records of a namespace's topics after regions were added to its replication list.
 pub(crate) fn send_records_of(namespace: &NamespaceName, core: &BrokerContext, out: &mut Outbox) {
     for key in keys_of(namespace, core.versioned_keys()) {
         if let Some(key) = Key::parse(&key) {
@@ -368,10 +373,14 @@ pub(crate) fn send_records_of(namespace: &NamespaceName, core: &BrokerContext, o
     }
 }
 
-/// The keys that depend on a namespace's record: its primary record, and those of its topics.
+/// Sends a namespace's primary record after its replication list changed.
+pub(crate) fn send_primary(namespace: &NamespaceName, core: &BrokerContext, out: &mut Outbox) {
+    send_record(&Key::Primary(namespace.clone()), None, core, out);
+}
+
+/// The keys that belong to topics of a namespace.
 fn keys_of<'a>(namespace: &NamespaceName, keys: impl Iterator<Item = &'a String>) -> Vec<String> {
     let prefixes =
         [keys::topic_policies_prefix(namespace), keys::partitioned_prefix(namespace), keys::schemas_prefix(namespace)];
-    let primary = keys::primary_key(namespace);
-    keys.filter(|key| **key == primary || prefixes.iter().any(|prefix| key.starts_with(prefix))).cloned().collect()
+    keys.filter(|key| prefixes.iter().any(|prefix| key.starts_with(prefix))).cloned().collect()
 }

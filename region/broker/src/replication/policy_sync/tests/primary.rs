@@ -41,16 +41,28 @@ fn an_added_region_learns_the_primary() {
     }
 }
 
+fn delete_namespace(at: &mut Region) {
+    let mut writes = at.broker.core().tombstone_namespace(NOW, &namespace());
+    writes.extend([namespace_key(&namespace()), primary_key(&namespace())].map(|key| Write::Delete { key }));
+    at.write(writes);
+}
+
 #[test]
 fn a_recreated_namespace_does_not_inherit_the_primary() {
-    let primary = PrimaryRecord { step: 1, home: Some(region("east")), ..PrimaryRecord::default() };
-    let (mut east, _) = pair();
-    east.put(&namespace_key(&namespace()), &policies(1, "east", &["east"], 0));
-    east.receive("west", frame(primary_key(&namespace()), &primary));
-    let mut writes = east.broker.core().tombstone_namespace(NOW, &namespace());
-    writes.push(Write::Delete { key: namespace_key(&namespace()) });
-    east.write(writes);
-    east.receive("west", frame(primary_key(&namespace()), &primary));
-    east.put(&namespace_key(&namespace()), &policies(1, "east", &["east", "west"], 0));
-    assert_eq!(east.broker.core().directory.primary(&namespace()), None, "policy_sync I6");
+    for removes_west in [false, true] {
+        let (mut east, mut west) = synced_pair();
+        let primary = PrimaryRecord { step: 1, home: Some(region("east")), ..PrimaryRecord::default() };
+        east.put(&primary_key(&namespace()), &primary);
+        exchange(&mut east, &mut west);
+        if removes_west {
+            edit(&mut east, |policies| policies.replication_clusters = BTreeSet::from([region("east")]));
+            exchange(&mut east, &mut west);
+        }
+        delete_namespace(&mut east);
+        down(&mut east, &mut west);
+        up(&mut east, &mut west);
+        delete_namespace(&mut west);
+        east.put(&namespace_key(&namespace()), &policies(1, "east", &["east", "west"], 0));
+        assert_eq!(east.broker.core().directory.primary(&namespace()), None, "policy_sync I6");
+    }
 }
