@@ -29,11 +29,18 @@ const CONFLICT_BYTES_MAX: usize = FRAME_BYTES_MAX / 2;
 /// While entries or a snapshot are written, openraft responds to nothing and the leader sends no heartbeats.
 const LEASE_RENEW_EVERY: Duration = Duration::from_millis(HEARTBEAT_MS);
 
-/// Dispatches a peer's request.
+/// Handles a peer's request.
 pub(crate) async fn handle_request(parts: &HandleParts, request: PeerRequest) -> Result<PeerResponse, PeerError> {
-    if matches!(request, PeerRequest::Append(_) | PeerRequest::Snapshot(_)) {
+    let is_from_leader = matches!(request, PeerRequest::Append(_) | PeerRequest::Snapshot(_));
+    let response = dispatch(parts, request).await;
+    // Only now: Raft's election timer has expired long ago, and is reset when Raft handles the request.
+    if is_from_leader {
         crate::election::rejoin::mark_rejoined(&parts.has_rejoined);
     }
+    response
+}
+
+async fn dispatch(parts: &HandleParts, request: PeerRequest) -> Result<PeerResponse, PeerError> {
     match request {
         PeerRequest::Append(request) => while_renewing_lease(parts, request.vote, append(parts, request)).await,
         PeerRequest::Vote(request) if parts.vote_floor.forbids(request.last_log_id) => {
