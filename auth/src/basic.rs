@@ -71,6 +71,11 @@ impl std::fmt::Debug for BasicUsers {
 }
 
 impl BasicUsers {
+    /// Of the users' names; hashes of one password differ by their salts.
+    pub(crate) fn fingerprint(&self) -> String {
+        crate::credentials::fingerprint(self.users.keys().map(String::as_str).collect::<Vec<_>>().join(":").as_bytes())
+    }
+
     /// Reads the text of an htpasswd file; empty lines and lines that start with `#` are skipped.
     ///
     /// # Errors

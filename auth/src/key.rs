@@ -118,6 +118,13 @@ impl fmt::Debug for TokenKey {
 }
 
 impl TokenKey {
+    /// Tells keys apart when regions are compared. It reveals less of a secret than any token that is signed with it.
+    pub(crate) fn fingerprint(&self) -> String {
+        let (Self::Hmac(content) | Self::Public { pem_or_der: content, .. }) = self;
+        let content: Vec<u8> = content.iter().copied().filter(|byte| !byte.is_ascii_whitespace()).collect();
+        crate::credentials::fingerprint(&content)
+    }
+
     /// The key in the library's form, with the algorithms it verifies. A text secret yields several candidates.
     pub(crate) fn open(&self) -> Result<Vec<(Vec<Algorithm>, DecodingKey)>, ConfigError> {
         match self {

@@ -19,6 +19,7 @@ mod algorithm;
 mod audit;
 mod authenticator;
 mod basic;
+mod credentials;
 mod crypt;
 mod error;
 mod grants;

@@ -106,6 +106,10 @@ pub struct OpenIdVerifier {
 }
 
 impl OpenIdVerifier {
+    pub(crate) fn issuer_urls(&self) -> impl Iterator<Item = &String> {
+        self.issuers.keys()
+    }
+
     /// # Errors
     /// [`ConfigError`] if issuers or audiences are missing, or an issuer URL has the wrong scheme.
     pub fn new(config: OpenIdConfig) -> Result<Self, ConfigError> {

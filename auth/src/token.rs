@@ -51,6 +51,8 @@ pub struct TokenVerifier {
     /// Claim and the value that it must hold.
     audience: Option<(String, String)>,
     clock_skew_s: u64,
+    /// Of each configured key.
+    pub(crate) fingerprints: Vec<String>,
 }
 
 impl std::fmt::Debug for TokenVerifier {
@@ -85,6 +87,7 @@ impl TokenVerifier {
             keys.extend(key.open()?);
         }
         Ok(Self {
+            fingerprints: config.keys.iter().map(TokenKey::fingerprint).collect(),
             keys,
             claim: config.claim,
             roles_claim: config.roles_claim,

@@ -169,6 +169,13 @@ groups:
           severity: warning
         annotations:
           summary: '{{ $labels.remote_cluster }} is {{ $value }} s behind {{ $labels.cluster }}'
+      - alert: MeridianStandbyNotReady
+        expr: min by (cluster, namespace, remote_cluster) (meridian_standby_ready) == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.namespace }} cannot move from {{ $labels.cluster }} to {{ $labels.remote_cluster }}: run meridian geo check'
       - alert: MeridianPublishingHeld
         expr: meridian_publishing_held == 1
         for: 1m

@@ -275,6 +275,20 @@ tests:
           - exp_labels: {severity: warning, cluster: east}
             exp_annotations: {summary: 'east deletes no offloaded objects, because a copy of it may need them'}
 
+  - name: a standby is not ready if any node knows of an obstacle
+    interval: 1m
+    input_series:
+      - {series: 'meridian_standby_ready{cluster="east", namespace="a/b", remote_cluster="west", instance="1"}', values: 1x9}
+      - {series: 'meridian_standby_ready{cluster="east", namespace="a/b", remote_cluster="west", instance="2"}', values: 0x9}
+      - {series: 'meridian_standby_ready{cluster="east", namespace="a/b", remote_cluster="north", instance="2"}', values: 1x9}
+    alert_rule_test:
+      - {alertname: MeridianStandbyNotReady, eval_time: 4m}
+      - alertname: MeridianStandbyNotReady
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: east, namespace: a/b, remote_cluster: west}
+            exp_annotations: {summary: 'a/b cannot move from east to west: run meridian geo check'}
+
   - name: a region that is cut off gives one alert of each kind, however many topics there are
     interval: 1m
     input_series:

@@ -17,6 +17,7 @@ mod groups;
 pub(crate) mod kafka;
 pub(crate) mod kafka_cleanup;
 pub(crate) mod kafka_log;
+mod protection;
 pub(crate) mod queues;
 mod records;
 mod region;
@@ -26,6 +27,7 @@ pub(crate) mod topic_ids;
 use crate::cluster::ClusterData;
 use crate::defaults::BrokerDefaults;
 use crate::effective::{EffectivePolicies, PolicySources};
+use crate::generations::Generations;
 use crate::keys::Key;
 use crate::policies::{Policies, PolicyRecord};
 use crate::primary::PrimaryRecord;
@@ -35,6 +37,7 @@ use crate::tenant::TenantInfo;
 use crate::tombstones::Tombstones;
 use crate::topic_policies::{TopicPolicies, TopicPolicyRecord};
 use base::{Domain, NamespaceName, RegionName, TenantName, TopicName};
+pub use protection::TopicDigests;
 pub use records::{PartitionedRecord, TopicRecord};
 use serde::de::DeserializeOwned;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -56,6 +59,7 @@ pub enum DirectoryChange {
     ResourceGroup(String),
     RevokedTokens(RevocationTarget),
     Primary(NamespaceName),
+    Generation(TopicName),
     /// A key that the directory does not track, or whose change needs no notification.
     Unrelated,
     /// The record is unreadable and counts as absent (I2); an unreadable revocation still applies.
@@ -77,6 +81,7 @@ struct NamespaceTopics {
     kafka_logs: kafka_log::KafkaLogs,
     partitioned: BTreeMap<(Domain, Box<str>), PartitionedRecord>,
     policies: BTreeMap<(Domain, Box<str>), Box<TopicPolicyRecord>>,
+    digests: TopicDigests,
 }
 
 impl NamespaceTopics {
@@ -120,6 +125,7 @@ pub struct Directory {
     revocations: Revocations,
     primaries: BTreeMap<NamespaceName, PrimaryRecord>,
     tombstones: Tombstones,
+    generations: Generations,
     /// Partitioned topics whose deletion this process saw, oldest first, with their partition counts. Not stored.
     deleted_partitioned: VecDeque<(TopicName, u32)>,
     generation: u64,
@@ -141,6 +147,7 @@ impl Directory {
             revocations: Revocations::default(),
             primaries: BTreeMap::new(),
             tombstones: Tombstones::default(),
+            generations: Generations::default(),
             deleted_partitioned: VecDeque::new(),
             generation: 0,
         }
@@ -164,9 +171,11 @@ impl Directory {
                 self.generation += 1;
                 self.revocations.apply(&tokens, value).map(|()| DirectoryChange::RevokedTokens(tokens))
             }
-            Key::Primary(name) => {
-                set(&mut self.primaries, name.clone(), value).map(|()| DirectoryChange::Primary(name))
-            }
+            Key::Primary(name) => self.apply_primary(name, value),
+            Key::Generation(topic) => read(value).map(|record| {
+                self.generations.set(&topic, record);
+                DirectoryChange::Generation(topic)
+            }),
             Key::DeletedNamespace(name) => read(value).map(|tombstone| {
                 self.tombstones.set_namespace(name, tombstone);
                 DirectoryChange::Unrelated
@@ -253,7 +262,9 @@ impl Directory {
         change: impl FnOnce(&mut NamespaceTopics, (Domain, Box<str>)) -> T,
     ) -> T {
         let topics = self.topics.entry(topic.namespace().clone()).or_default();
+        topics.toggle_digests(topic);
         let result = change(topics, (topic.domain(), topic.local().into()));
+        topics.toggle_digests(topic);
         topics.reindex(topic);
         if topics.is_empty() {
             self.topics.remove(topic.namespace());
@@ -433,13 +444,14 @@ impl Directory {
     }
 
     fn resolve(&self, namespace: &NamespaceName, topic: &TopicPolicies) -> Option<EffectivePolicies> {
-        Some(EffectivePolicies::resolve(PolicySources {
+        let policies = EffectivePolicies::resolve(PolicySources {
             cluster: &self.cluster,
             defaults: &self.defaults,
             tenant: self.tenant(namespace.tenant()),
             namespace: self.namespace(namespace)?,
             topic,
-        }))
+        });
+        Some(self.with_protection(namespace, policies))
     }
 
     /// The primary region record of a namespace; `None` if none was ever set.

@@ -58,6 +58,8 @@ pub struct EffectivePolicies {
     pub replication_clusters: BTreeSet<RegionName>,
     /// `None`: as the consumer asks.
     pub replicate_subscription_state: Option<bool>,
+    /// The standby regions mirror all state of the namespace.
+    pub is_protected: bool,
     /// What other regions must have stored before a producer gets its receipt.
     pub geo_durability: GeoDurability,
 }
@@ -190,6 +192,7 @@ impl EffectivePolicies {
             ),
             replication_clusters: replication_clusters(namespace, topic),
             replicate_subscription_state: topic.replicate_subscription_state.or(namespace.replicate_subscription_state),
+            is_protected: false,
             geo_durability: pick(topic.geo_durability, namespace.geo_durability, GeoDurability::Async),
         }
     }

@@ -17,6 +17,7 @@
 //! /encryption/tenants/T           /encryption/nodes/ID             /encryption/master
 //! /usage/T/N/NODE                 /ml/T/N/DOMAIN/LOCAL!usage       /accountants/ID
 //! /pages/ml/T/N/DOMAIN/LOCAL/ID   (built by `managed`)             /counters/skipped-ledgers
+//! /generations/T/N/DOMAIN/LOCAL
 //! ```
 //!
 //! **Invariants**
@@ -64,6 +65,8 @@ pub const PRIMARIES: &str = "/homes/";
 pub const REVOKED_TOKENS: &str = "/revoked-tokens/";
 /// Tombstones of topics and namespaces deleted here that may still exist in other regions.
 pub const DELETED: &str = "/deleted/";
+/// The deletions of topics in protected namespaces.
+pub const GENERATIONS: &str = "/generations/";
 /// All records for encryption at rest.
 pub const ENCRYPTION: &str = "/encryption/";
 /// The wrapped keys of tenants.
@@ -91,7 +94,7 @@ pub const NODE_COUNTER: &str = "/counters/node";
 pub const GROWTH_PREFIXES: [&str; 5] = [TENANTS, NAMESPACES, PARTITIONED, TOPICS, SCHEMAS];
 
 /// The prefixes that a [`crate::Directory`] must be fed with.
-pub const DIRECTORY_PREFIXES: [&str; 11] = [
+pub const DIRECTORY_PREFIXES: [&str; 12] = [
     TENANTS,
     CLUSTERS,
     NAMESPACES,
@@ -103,6 +106,7 @@ pub const DIRECTORY_PREFIXES: [&str; 11] = [
     REVOKED_TOKENS,
     PRIMARIES,
     DELETED,
+    GENERATIONS,
 ];
 
 /// A key, read back. Families that only their owners read (`/ml/`) are parsed as far as others need them.
@@ -131,6 +135,7 @@ pub enum Key {
     Schema(TopicName, u64),
     DeletedNamespace(NamespaceName),
     DeletedTopic(TopicName),
+    Generation(TopicName),
 }
 
 impl Key {
@@ -157,6 +162,7 @@ impl Key {
             "partitioned" => Self::Partitioned(read_topic(rest)?),
             "topics" => Self::Topic(read_topic(rest)?),
             "topic-policies" => Self::TopicPolicies(read_topic(rest)?),
+            "generations" => Self::Generation(read_topic(rest)?),
             "ml" => Self::ManagedLedger(read_topic(rest)?),
             "schemas" => {
                 let (name, version) = rest.rsplit_once('/')?;
@@ -216,6 +222,7 @@ impl Key {
             Self::Schema(topic, version) => schema_version_key(topic, *version),
             Self::DeletedNamespace(name) => deleted_namespace_key(name),
             Self::DeletedTopic(topic) => deleted_topic_key(topic),
+            Self::Generation(topic) => generation_key(topic),
         }
     }
 }
@@ -333,6 +340,15 @@ pub fn deleted_topic_key(topic: &TopicName) -> String {
 
 pub fn deleted_topics_prefix(namespace: &NamespaceName) -> String {
     format!("{DELETED}{namespace}/")
+}
+
+/// The deletions of a topic, a partition or a partitioned topic.
+pub fn generation_key(topic: &TopicName) -> String {
+    topic_text(GENERATIONS, topic)
+}
+
+pub fn generations_prefix(namespace: &NamespaceName) -> String {
+    format!("{GENERATIONS}{namespace}/")
 }
 
 pub fn resource_group_key(name: &str) -> String {

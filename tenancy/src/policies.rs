@@ -215,6 +215,29 @@ fn merge_mode(key: &str) -> MergeMode {
     }
 }
 
+impl Policies {
+    /// Gives all regions the rates of `own`, which otherwise apply in one region: those that differ from `before`, or else all.
+    pub fn share_rates(&mut self, own: &RegionName, before: Option<&Self>) {
+        fn share<T: Clone + PartialEq>(
+            rates: &mut BTreeMap<String, T>,
+            before: Option<&BTreeMap<String, T>>,
+            (own, regions): (&str, &BTreeSet<RegionName>),
+        ) {
+            let rate = rates.get(own).cloned();
+            if before.is_none_or(|before| before.get(own) != rate.as_ref()) {
+                *rates = regions.iter().filter_map(|region| Some((region.to_string(), rate.clone()?))).collect();
+            }
+        }
+        let scope = (own.as_str(), &self.replication_clusters);
+        share(&mut self.cluster_dispatch_rate, before.map(|old| &old.cluster_dispatch_rate), scope);
+        share(&mut self.topic_dispatch_rate, before.map(|old| &old.topic_dispatch_rate), scope);
+        share(&mut self.subscription_dispatch_rate, before.map(|old| &old.subscription_dispatch_rate), scope);
+        share(&mut self.replicator_dispatch_rate, before.map(|old| &old.replicator_dispatch_rate), scope);
+        share(&mut self.subscribe_rate, before.map(|old| &old.subscribe_rate), scope);
+        share(&mut self.topic_publish_rate, before.map(|old| &old.topic_publish_rate), scope);
+    }
+}
+
 impl PolicyRecord {
     /// The record of a namespace that `region` creates; `above`: the version of a namespace of this name that was deleted there.
     pub fn created(policies: Policies, region: &RegionName, above: u64) -> Self {

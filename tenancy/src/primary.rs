@@ -52,6 +52,9 @@ pub struct PrimaryRecord {
     /// The primary region took over in a failover, so its logs may differ from those of other regions.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub failed_over: bool,
+    /// The standby regions mirror all state of the namespace (ADR 0042).
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub protected: bool,
     pub phase: PrimaryPhase,
     /// The target of a switchover.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -163,10 +166,11 @@ impl PrimaryRecord {
             PrimaryTransition::Clear => (PrimaryPhase::Settled, None, None, None),
         };
         let failed_over = term > self.term || (self.failed_over && home == self.home);
+        let protected = self.protected && home.is_some();
         let PrimaryAuthor { writer, by, now_ms } = author;
         let publishers = publishers.unwrap_or(self.publishers);
         let (writer, changed_ms) = (Some(writer), Some(now_ms));
-        Ok(Self { term, step, home, failed_over, phase, to, until_ms, publishers, writer, changed_ms, by })
+        Ok(Self { term, step, home, failed_over, protected, phase, to, until_ms, publishers, writer, changed_ms, by })
     }
 
     /// Checks that this region may make a planned change (I3).
@@ -199,6 +203,11 @@ impl PrimaryRecord {
         }
         let author = PrimaryAuthor { writer: own.clone(), by: None, now_ms };
         self.apply(PrimaryTransition::Set { home: own.clone() }, None, author).ok()
+    }
+
+    /// Whether standby regions follow the deletions that `region` reports: it is the primary, or has just handed over to it.
+    pub fn is_followed(&self, region: &RegionName) -> bool {
+        self.home.as_ref() == Some(region) || (!self.failed_over && self.writer.as_ref() == Some(region))
     }
 
     /// Which region serves consumers of a replicated subscription that connect to region `own`.

@@ -49,6 +49,28 @@ impl Revocation {
         self.until.is_some_and(|until| until <= wall_ms)
     }
 
+    /// This record as the successor of `before`. Of two regions' records the later one wins, so its time must be later.
+    #[must_use]
+    pub fn replacing(self, before: Option<&Self>) -> Self {
+        let earliest = before.map_or(0, |before| before.revoked_at.saturating_add(1));
+        Self { revoked_at: self.revoked_at.max(earliest), ..self }
+    }
+
+    /// The record of a lifted revocation, which keeps another region from sending the revocation back.
+    pub fn lifted(now_ms: u64) -> Self {
+        Self { revoked_at: now_ms, until: Some(0), ..Self::default() }
+    }
+
+    pub fn is_lifted(&self) -> bool {
+        self.until == Some(0)
+    }
+
+    /// Whether this record of another region replaces ours. Of two with the same time, the one that revokes more wins.
+    pub fn is_newer_than(&self, ours: &Self) -> bool {
+        let rank = |one: &Self| (one.revoked_at, one.until.unwrap_or(u64::MAX), one.issued_before.unwrap_or(u64::MAX));
+        rank(self) > rank(ours)
+    }
+
     /// Whether this record for `tokens` revokes the token of `principal` at `wall_ms`.
     pub fn covers(&self, tokens: &RevocationTarget, principal: &Principal, wall_ms: u64) -> bool {
         let named = match tokens {
@@ -83,6 +105,8 @@ pub enum RevokedToken {
 pub struct Revocations {
     by_id: BTreeMap<String, Revocation>,
     by_subject: BTreeMap<String, Revocation>,
+    /// The expiry and the digest of each record.
+    digests: BTreeMap<RevocationTarget, (u64, u64)>,
 }
 
 impl Revocations {
@@ -94,13 +118,17 @@ impl Revocations {
         };
         let Some(bytes) = value else {
             map.remove(name);
+            self.digests.remove(tokens);
             return Ok(());
         };
-        let read = serde_json::from_slice(bytes).map_err(|error| error.to_string());
+        let read = serde_json::from_slice::<Revocation>(bytes).map_err(|error| error.to_string());
         let (record, outcome) = match read {
             Ok(record) => (record, Ok(())),
             Err(reason) => (Revocation::default(), Err(reason)), // I2
         };
+        // Operators who revoke in each region give other times for "issued until now".
+        let digest = crate::digest_of(&(crate::keys::revoked_key(tokens), record.issued_before.is_some()));
+        self.digests.insert(tokens.clone(), (record.until.unwrap_or(u64::MAX), digest));
         map.insert(name.clone(), record);
         outcome
     }
@@ -109,6 +137,18 @@ impl Revocations {
     pub fn iter(&self) -> impl Iterator<Item = (RevocationTarget, &Revocation)> {
         let ids = self.by_id.iter().map(|(id, record)| (RevocationTarget::Id(id.clone()), record));
         ids.chain(self.by_subject.iter().map(|(subject, record)| (RevocationTarget::Subject(subject.clone()), record)))
+    }
+
+    pub fn get(&self, tokens: &RevocationTarget) -> Option<&Revocation> {
+        match tokens {
+            RevocationTarget::Id(id) => self.by_id.get(id),
+            RevocationTarget::Subject(subject) => self.by_subject.get(subject),
+        }
+    }
+
+    /// Equal in two regions that refuse the same tokens at `wall_ms`.
+    pub fn digest(&self, wall_ms: u64) -> u64 {
+        self.digests.values().filter(|(until, _)| *until > wall_ms).fold(0, |all, (_, one)| all ^ one)
     }
 
     pub fn len(&self) -> usize {

@@ -7,6 +7,9 @@ pub mod queue_names;
 pub use metadata::Metadata;
 pub use permissions::{Access, Action, FilterRule, Permissions};
 
+/// The topic with all MQTT messages of a namespace, and the service's subscription to it.
+pub const MQTT_TOPIC: &str = "mqtt";
+
 /// The services that a namespace can have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Kind {

@@ -89,6 +89,37 @@ pub struct TenantInfo {
     /// Which administrators were added or removed, and when; not for clients.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub fields: Option<FieldVersions>,
+    /// Set by `geo protect`; not for clients.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub mirror: Option<Box<TenantMirror>>,
+}
+
+/// How a tenant with protected namespaces is mirrored. Only `fields` is replicated: each region's operator decides the rest.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct TenantMirror {
+    /// The regions that share its quotas and its suspension.
+    pub regions: BTreeSet<RegionName>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub new_namespaces: Option<NewNamespaces>,
+    /// When each quota was changed.
+    pub fields: FieldVersions,
+}
+
+/// The protection of the namespaces that a tenant creates from now on.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NewNamespaces {
+    /// Applies while the tenant has no protected namespace. Otherwise a new one joins most of the others.
+    pub primary: RegionName,
+    pub regions: BTreeSet<RegionName>,
+}
+
+/// The merge mode of each field between the regions of a [`TenantMirror`].
+fn mirror_mode(key: &str) -> MergeMode {
+    match key {
+        "adminRoles" | "allowedClusters" | "fields" | "mirror" => MergeMode::Local,
+        _ => MergeMode::Whole,
+    }
 }
 
 /// The merge mode of each tenant field: only admin roles are replicated.
@@ -107,7 +138,41 @@ impl TenantInfo {
         let now = FieldVersion(fields.newest().0 + 1, Some(region.clone()));
         let recorded = fields.record_changes(before, &self, &now, merge_mode);
         self.fields = recorded.ok().map(|()| fields).filter(|fields| !fields.is_uniform());
+        self.mirror = before.mirror.clone().map(|mut mirror| {
+            let now = FieldVersion(mirror.fields.newest().0 + 1, Some(region.clone()));
+            // Numbers and names always serialise.
+            let _ = mirror.fields.record_changes(before, &self, &now, mirror_mode);
+            mirror
+        });
         self
+    }
+
+    pub fn is_mirrored_with(&self, region: &RegionName) -> bool {
+        self.mirror.as_ref().is_some_and(|mirror| mirror.regions.contains(region))
+    }
+
+    /// Only the quotas and the suspension, which a mirrored tenant has in all of its regions.
+    #[must_use]
+    pub fn quotas(&self) -> Self {
+        Self { admin_roles: BTreeSet::new(), allowed_clusters: BTreeSet::new(), ..self.for_clients() }
+    }
+
+    /// This record with the quotas and the suspension of another one.
+    #[must_use]
+    pub fn with_quotas(&self, other: &Self) -> Self {
+        let Self { admin_roles, allowed_clusters, fields, mirror, .. } = self.clone();
+        Self { admin_roles, allowed_clusters, fields, mirror, ..other.clone() }
+    }
+
+    /// Merges the quotas and the suspension of a region that the tenant is mirrored with: the newer value of each wins.
+    ///
+    /// # Errors
+    /// The merged record does not deserialize.
+    pub fn merged_quotas(&self, theirs: &Self) -> Result<Self, serde_json::Error> {
+        let (Some(ours), Some(other)) = (&self.mirror, &theirs.mirror) else { return Ok(self.clone()) };
+        let (merged, fields) = merge(self, &ours.fields, theirs, &other.fields, mirror_mode)?;
+        let mirror = Some(Box::new(TenantMirror { fields, ..TenantMirror::clone(ours) }));
+        Ok(Self { mirror, ..self.with_quotas(&merged) })
     }
 
     /// Merges another region's record: admin roles added or removed there are applied here. The initial admin roles, allowed
@@ -125,7 +190,7 @@ impl TenantInfo {
     /// The record as clients see it.
     #[must_use]
     pub fn for_clients(&self) -> Self {
-        Self { fields: None, ..self.clone() }
+        Self { fields: None, mirror: None, ..self.clone() }
     }
 
     /// The regions with which it shares its quotas, this one among them.

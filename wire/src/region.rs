@@ -30,7 +30,8 @@ pub enum RegionFrame {
     /// First frame in each direction. A wrong name or number ends the connection.
     Hello { version: u16, region: RegionName, number: RegionId },
     /// Opens a link for `topic`; `link` is the sender's number for it, unique within the sender's process.
-    Open { link: u64, topic: TopicName },
+    /// `generation` counts the deletions of the name in a protected namespace; 0 is not encoded, so older versions read the frame.
+    Open { link: u64, topic: TopicName, generation: u64 },
     /// The receiver is ready: its watermark for this origin (`None`: it has no such entries), the incarnation of its replica, and
     /// how many unacknowledged bytes may be in flight.
     Opened { link: u64, incarnation: u64, watermark: Option<Position>, credit_bytes: u64 },
@@ -54,7 +55,7 @@ pub enum RegionFrame {
     /// A replicated policy record (namespace or topic), last writer wins by `(version, region number)`.
     Policy { key: String, version: u64, writer: RegionId, value: Option<Bytes> },
     /// Like `Open`, for a third region's entries that the sender has replicated; positions are origin positions.
-    OpenBackfill { link: u64, topic: TopicName, origin: RegionId },
+    OpenBackfill { link: u64, topic: TopicName, origin: RegionId, generation: u64 },
     /// Route advertisement: each route lists its regions, nearest first, and ends with a region that the sender reaches. It
     /// replaces the previous advertisement.
     Routes { routes: Vec<Vec<RegionName>> },

@@ -101,7 +101,7 @@ fn region_frames() -> Vec<(&'static str, RegionFrame)> {
                 number: RegionId(2),
             },
         ),
-        ("open", RegionFrame::Open { link: 9, topic: topic.clone() }),
+        ("open", RegionFrame::Open { link: 9, topic: topic.clone(), generation: 0 }),
         ("opened empty", opened(None)),
         ("opened with a watermark", opened(Some(at(12, 34)))),
         ("refused for good", refused(false, "no such tenant")),
@@ -122,7 +122,7 @@ fn region_frames() -> Vec<(&'static str, RegionFrame)> {
         ("close", RegionFrame::Close { link: 9, reason: "deleted".to_owned() }),
         ("policy", policy(5, Some("{}"))),
         ("policy removed", policy(6, None)),
-        ("carry", RegionFrame::OpenBackfill { link: 9, topic, origin: RegionId(3) }),
+        ("carry", RegionFrame::OpenBackfill { link: 9, topic, origin: RegionId(3), generation: 0 }),
         ("ways", RegionFrame::Routes { routes: vec![vec![region("north")], vec![region("north"), region("west")]] }),
         ("again", RegionFrame::EntryRef { link: 9, previous: at(12, 0), position: at(12, 5) }),
         (

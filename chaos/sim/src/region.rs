@@ -157,7 +157,13 @@ impl Region {
             let (home, writer) = (Some(parse_region(first)), Some(parse_region(first)));
             self.put(
                 keys::primary_key(&namespace),
-                &PrimaryRecord { term: 1, home, writer, ..PrimaryRecord::default() },
+                &PrimaryRecord {
+                    term: 1,
+                    home,
+                    writer,
+                    protected: options.geo.primary.protected,
+                    ..PrimaryRecord::default()
+                },
             );
         }
     }

@@ -163,7 +163,8 @@ async fn delete_topics(api: &Api, request: &Request) -> Result<Value, Failure> {
     };
     let paths: Result<Vec<String>, _> = names.iter().map(|name| argument("topic", name)).collect();
     for (done, path) in paths.map_err(Failure::usage)?.iter().enumerate() {
-        let delete = Request::new("DELETE", format!("/admin/v2/{path}?force={}", request.is("force")), None);
+        let rebuild = if request.is("rebuild") { "&rebuild=true" } else { "" };
+        let delete = Request::new("DELETE", format!("/admin/v2/{path}?force={}{rebuild}", request.is("force")), None);
         let (gone, left) = names.split_at(done);
         let with_progress =
             |failure: Failure| failure.hint(&format!("deleted: {}\nleft: {}", gone.join(" "), left.join(" ")));

@@ -65,6 +65,9 @@ pub(crate) struct SwitchoverArgs {
     /// Move despite unacknowledged messages; they are redelivered in the new primary region
     #[arg(long)]
     redeliver: bool,
+    /// Move although consumers would skip messages, or deleted data would come back
+    #[arg(long)]
+    accept_loss: bool,
 }
 
 #[derive(Debug, clap::Args)]
@@ -80,7 +83,7 @@ pub(crate) struct FailoverArgs {
 /// Runs `switchover` or `failback`.
 pub(super) fn switchover(args: &SwitchoverArgs, kind: MoveKind) -> Result<(), Failure> {
     let mut plan = plan(&args.moving, kind)?;
-    (plan.pause_max, plan.redelivers) = (args.pause, args.redeliver);
+    (plan.pause_max, plan.redelivers, plan.accepts_loss) = (args.pause, args.redeliver, args.accept_loss);
     run(&args.moving, plan)
 }
 

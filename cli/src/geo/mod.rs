@@ -1,12 +1,15 @@
 //! `meridian geo`: geo-replication status, verification, switchover and failover.
 //!
+//! `protect` sets up standby regions, and `check` asks whether they could take over.
 //! `status` asks one region how far the others lag; `verify` compares digests from all of them; `switchover`, `failover` and
 //! `failback` move the primary regions of namespaces, and `set-primary` and `remove-primary` create and remove them. The
 //! work is done in `client::geo`; this module parses the flags and displays the results.
 
+mod check;
 mod migration;
 mod migration_report;
 mod primary;
+mod protect;
 mod status;
 mod verify;
 mod verify_report;
@@ -21,6 +24,12 @@ use term::format::OutputArgs;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum GeoCommand {
+    /// Make standby regions mirror all state of a namespace or a tenant
+    Protect(protect::ProtectArgs),
+    /// End the protection of a namespace or a tenant; it stays replicated
+    Unprotect(protect::ScopeArgs),
+    /// Check whether namespaces could move to a region now without loss, and name every obstacle
+    Check(check::CheckArgs),
     /// Show replication lag, link health, and the messages that only this region has (RPO)
     Status(status::StatusArgs),
     /// Verify that regions have the same messages, or show the first difference
@@ -49,6 +58,9 @@ struct CommonArgs {
 /// Runs one command.
 pub(crate) fn run(command: GeoCommand) -> Result<(), Failure> {
     match command {
+        GeoCommand::Protect(args) => protect::protect(&args),
+        GeoCommand::Unprotect(args) => protect::unprotect(&args),
+        GeoCommand::Check(args) => check::run(&args),
         GeoCommand::Status(args) => status::run(&args),
         GeoCommand::Verify(args) => verify::run(&args),
         GeoCommand::Switchover(args) => migration::switchover(&args, MoveKind::Switchover),

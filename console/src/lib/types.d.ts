@@ -125,12 +125,22 @@ export interface Primary {
   to?: string;
   by?: string;
   changed_ms?: number;
+  protected?: boolean;
+}
+
+/** A reason against a switchover. */
+export interface Obstacle {
+  severity: "notice" | "outage" | "loss" | "blocked";
+  what: string;
+  remedy: string;
 }
 
 export interface Replicated {
   name: string;
   regions: string[];
   home: Primary | null;
+  /** By standby region; empty unless this region is the primary. */
+  obstacles?: Record<string, Obstacle[]>;
 }
 
 export interface Lags {

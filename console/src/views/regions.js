@@ -53,6 +53,16 @@ const LAGGING = [
   { title: "Age", kind: "number extra", cell: (row) => span(row.ageMs) },
 ];
 
+/** @param {Replicated} row */
+function standbysOf({ home, obstacles = {} }) {
+  const standbys = Object.entries(obstacles).map(([name, all]) => {
+    const isReady = all.every(({ severity }) => severity === "notice");
+    const reasons = all.map(({ what, remedy }) => html`<p class="dim">${what}: ${remedy}</p>`);
+    return html`<div>${isReady ? state("good", `${name}: no known obstacle`) : state("warn", `${name}: not ready`)}${reasons}</div>`;
+  });
+  return html`${standbys}<p class="dim">${home?.protected ? "Protected" : "Not protected"}</p>`;
+}
+
 /** @param {ViewProps} props */
 export function Regions({ caller, scope, query }) {
   const search = query.get("search") ?? "";
@@ -69,6 +79,7 @@ export function Regions({ caller, scope, query }) {
     { title: "Namespace", kind: "wide", cell: (row) => namespaceLink(row.name) },
     { title: "Regions", kind: "extra", cell: (row) => row.regions.join(", ") },
     { title: "Primary region", cell: (row) => primaryRegion(row.home) },
+    { title: "Standby regions", kind: "wide", cell: standbysOf },
     {
       title: "Last changed",
       kind: "extra",

@@ -6,6 +6,8 @@
 //! **Out of scope**  Aggregation, status texts and comparison (`parity`); topic state (`broker`).
 
 pub(crate) mod primaries;
+pub(crate) mod protection;
+pub(crate) mod readiness;
 pub(crate) mod switchover;
 
 use crate::handler::call::Call;

@@ -174,7 +174,8 @@ pub(crate) fn import_bounds(_context: &Context<'_>, call: Call) -> Next {
 }
 
 /// Kafka's `DeleteRecords`, for a restore.
-pub(crate) fn delete_records(_context: &Context<'_>, call: Call) -> Next {
+pub(crate) fn delete_records(context: &Context<'_>, call: Call) -> Next {
+    crate::geo::protection::require_primary(context, &call)?;
     let offset = call.number("offset")?;
     Step::command(kafka_command(call.topic()?, KafkaOp::DeleteBefore { offset }), move |_, reply| match reply {
         AdminReply::Kafka(KafkaReply::Offsets { end, .. }) if offset > end => {

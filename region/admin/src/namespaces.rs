@@ -10,6 +10,7 @@ pub(crate) mod properties;
 pub(crate) mod sweep;
 
 use crate::cluster::hand_over::hand_over;
+use crate::geo::protection;
 use crate::handler::call::Call;
 use crate::handler::commands::{query_each, unexpected};
 use crate::handler::record::{Edit, edit_namespace, edit_record, policies, purge, purge_leftovers, put_json, transact};
@@ -54,8 +55,14 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
     crate::policies::resource_groups::check_change(is_operator, &None, &given.resource_group_name)?;
     let key = keys::namespace_key(&namespace);
     // The deletion of an earlier namespace of this name may still be running, or have been interrupted.
-    let (own, leftovers) =
-        (key.clone(), vec![keys::topic_policies_prefix(&namespace), keys::schemas_prefix(&namespace)]);
+    let (own, leftovers) = (
+        key.clone(),
+        vec![
+            keys::topic_policies_prefix(&namespace),
+            keys::schemas_prefix(&namespace),
+            keys::generations_prefix(&namespace),
+        ],
+    );
     let edit = move |context: &Context<'_>, found: Option<&[u8]>| {
         if found.is_some() {
             return Err(ApiError::new(409, format!("Namespace already exists: {namespace}")));
@@ -65,7 +72,12 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
         let (max, own) = (directory.defaults().max_namespaces_per_tenant, directory.namespaces_of(namespace.tenant()));
         crate::cluster::settings::check_count_limit("maxNamespacesPerTenant", max, "namespaces in the tenant", own)?;
         let local = directory.cluster_name();
-        let policies = given.clone().at_creation(local);
+        let mut policies = given.clone().at_creation(local);
+        let protection = protection::of_new_namespace(context, &namespace);
+        if let Some((regions, _)) = &protection {
+            policies.replication_clusters.extend(regions.clone());
+            policies.share_rates(local, None);
+        }
         check_clusters(context, &namespace, &policies.allowed_clusters)?;
         check_replication(context, &namespace, &policies.replication_clusters, &policies.allowed_clusters)?;
         check_durability(context, &policies)?;
@@ -75,6 +87,7 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
         let tenant = Compare::Exists { key: keys::tenant_key(namespace.tenant()) };
         let compare = vec![(tenant, crate::handler::record::no_tenant())];
         let mut writes = vec![put_json(key.clone(), &record)?];
+        writes.extend(protection.map(|(_, primary)| put_json(keys::primary_key(&namespace), &primary)).transpose()?);
         writes.extend(context.core.clear_namespace_tombstone(&namespace));
         Ok(Edit { compare, writes, response: no_content() })
     };
@@ -85,6 +98,7 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
 
 pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
     let namespace = call.known_namespace(context)?;
+    protection::require_unprotected(context, &namespace)?;
     if call.flag("force") {
         return delete_all(context, vec![namespace], |_| Ok(Step::Reply(no_content())));
     }
@@ -124,6 +138,7 @@ pub(crate) fn delete_all(
     mut namespaces: Vec<NamespaceName>,
     then: impl FnOnce(&Context<'_>) -> Next + Send + 'static,
 ) -> Next {
+    namespaces.iter().try_for_each(|namespace| protection::require_unprotected(context, namespace))?;
     let Some(namespace) = namespaces.pop() else { return then(context) };
     if !context.directory().defaults().force_delete_namespace_allowed {
         let reason = format!(
@@ -211,6 +226,7 @@ fn delete_record(
             keys::topic_policies_prefix(&namespace),
             keys::schemas_prefix(&namespace),
             keys::deleted_topics_prefix(&namespace),
+            keys::generations_prefix(&namespace),
             keys::owners_prefix(&namespace),
         ];
         purge_leftovers(keys::namespace_key(&namespace), prefixes, then)

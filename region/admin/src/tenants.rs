@@ -77,7 +77,15 @@ pub(crate) fn update(_context: &Context<'_>, call: Call) -> Next {
         check(context, &info)?;
         // Pulsar's tools omit `suspended`, which must not lift a suspension.
         let suspended = info.suspended.or(old.suspended).filter(|on| *on);
-        let record = TenantInfo { suspended, ..info.clone() }.versioned(&old, context.directory().cluster_name());
+        let mut record = TenantInfo { suspended, ..info.clone() }.versioned(&old, context.directory().cluster_name());
+        // A region that the tenant has left no longer shares its quotas, and gets no new namespaces.
+        if let Some(mirror) = &mut record.mirror {
+            mirror.regions.retain(|region| info.allowed_clusters.contains(region));
+            mirror
+                .new_namespaces
+                .iter_mut()
+                .for_each(|new| new.regions.retain(|region| info.allowed_clusters.contains(region)));
+        }
         let mut removed = old.allowed_clusters.difference(&info.allowed_clusters);
         let in_use = removed.find_map(|cluster| {
             let mut own = context.directory().namespaces_of(&tenant);
@@ -103,7 +111,7 @@ fn add_warnings(call: &Call, info: &TenantInfo) -> Result<(), ApiError> {
     Ok(())
 }
 
-fn check(context: &Context<'_>, info: &TenantInfo) -> Result<(), ApiError> {
+pub(crate) fn check(context: &Context<'_>, info: &TenantInfo) -> Result<(), ApiError> {
     if info.allowed_clusters.is_empty() {
         return Err(ApiError::bad_value("Clusters can not be empty: give allowedClusters"));
     }

@@ -23,6 +23,7 @@ mod placement;
 mod policies;
 mod policy_input;
 mod primaries;
+mod protection;
 mod quotas;
 mod region;
 mod restore;

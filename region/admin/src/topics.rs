@@ -25,6 +25,7 @@ pub(crate) mod subscriptions;
 pub(crate) mod unsupported;
 
 use crate::HttpResponse;
+use crate::geo::protection::require_deletable;
 use crate::handler::call::{Call, integer};
 use crate::handler::commands::{check_all, command, query_each};
 use crate::handler::record::{
@@ -153,6 +154,9 @@ pub(crate) fn create_partitioned(context: &Context<'_>, call: Call) -> Next {
             (Compare::Exists { key: keys::namespace_key(topic.namespace()) }, no_namespace),
             (Compare::Absent { key: keys::topic_key(&topic) }, exists()), // I1
         ];
+        if context.directory().generations().of(&topic).is_pending {
+            return Err(ApiError::new(503, format!("the previous topic {topic} is still being deleted: try again")));
+        }
         let mut writes = vec![put_json(key.clone(), &record)?];
         writes.extend(context.core.clear_topic_tombstone(&topic));
         writes.extend(policies.clone());
@@ -295,6 +299,7 @@ pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
             Ok(())
         });
     }
+    require_deletable(context, &call)?;
     let revision = context.core.revision();
     Step::command(command(topic.clone(), TopicOp::Delete { force: force(&call) }), move |context, _| {
         when_deletion_is_visible(context, topic.clone(), move |context| match is_partitioned {
@@ -345,6 +350,7 @@ pub(crate) fn delete_partitioned(context: &Context<'_>, call: Call) -> Next {
         true => ApiError::new(409, format!("{topic} is a non-partitioned topic: delete it without /partitions")),
         false => not_partitioned(&topic),
     })?;
+    require_deletable(context, &call)?;
     let existing = existing_partitions(context, &topic, count);
     let force = force(&call);
     if force == Force::Yes {
@@ -392,6 +398,7 @@ fn delete_each(topic: TopicName, existing: Vec<TopicName>) -> Next {
         let mut writes =
             vec![Write::Delete { key: key.clone() }, Write::Delete { key: keys::topic_policies_key(&topic) }];
         writes.extend(context.core.schema_deletions(&topic));
+        writes.extend(context.core.mirror_deletion(context.now, &topic));
         let request = MetaRequest::Txn { compare: vec![Compare::Exists { key }], writes };
         Step::meta(request, move |_, response| match response {
             MetaResponse::Committed { revision } => {
@@ -414,7 +421,7 @@ fn delete_leftovers(
     // Until the record was gone, clients could reconnect and recreate their partitions. By now they may also have
     // recreated the topic, with fewer.
     let mut recreated = existing_partitions(context, &topic, count);
-    recreated.retain(|name| !context.core.is_existing_partition(name) && !context.core.is_replicated(name));
+    recreated.retain(|name| !context.core.is_existing_partition(name) && context.core.is_deleted_everywhere(name));
     deleted.push(topic.clone());
     let finish = move |context: &Context<'_>| {
         schemas::purge_for_topic(context, &topic, revision, |context| remove_grants(context, deleted))

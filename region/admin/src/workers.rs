@@ -112,7 +112,8 @@ fn worker_id(text: &str) -> Result<String, ApiError> {
     Err(ApiError::new(400, reason))
 }
 
-pub(crate) fn poll(_context: &Context<'_>, call: Call) -> Next {
+pub(crate) fn poll(context: &Context<'_>, call: Call) -> Next {
+    context.core.worker_seen_at.set(Some(context.now.mono));
     let [worker, start] = ["worker", "start"].map(|name| call.query_param(name).unwrap_or_default());
     accept(WorkerCall::Poll { worker: worker_id(worker)?, start: start.to_owned() })
 }

@@ -343,6 +343,13 @@ pub struct TopicDrain {
     pub untold: u64,
     /// Regions that must not become primary because of this topic, with the reason and the remedy.
     pub blockers: BTreeMap<RegionName, String>,
+    /// These three are as in `parity::DrainStatus`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub missing_in: Vec<(RegionName, parity::Obstacle)>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub not_followed: Vec<(RegionName, parity::Obstacle)>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub local_subscriptions: Vec<parity::LocalSubscription>,
 }
 
 /// The last entry received from another region.

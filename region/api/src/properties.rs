@@ -14,6 +14,9 @@ pub const UNCONFIRMED: &str = "meridian.replicated.unconfirmed";
 /// Cursor property: what the subscription has acknowledged of the entries that only the compacted log still has.
 pub const COMPACTED_POSITION: &str = "meridian.compacted.position";
 
+/// Cursor property of the MQTT service's subscription: the last failover for which it has started an epoch, as a term.
+pub const PRIMARY_TERM: &str = "meridian.replicated.term";
+
 /// Whether the broker manages this subscription property, as opposed to a user property.
 pub fn is_own_property(name: &str) -> bool {
     name == REPLICATED || is_internal_property(name)
@@ -21,7 +24,7 @@ pub fn is_own_property(name: &str) -> bool {
 
 /// Whether this is a broker property that no client or operator may set.
 pub fn is_internal_property(name: &str) -> bool {
-    [EPOCH_START, UNCONFIRMED, FOLLOWS_CLAIM, COMPACTED_POSITION].contains(&name)
+    [EPOCH_START, UNCONFIRMED, FOLLOWS_CLAIM, COMPACTED_POSITION, PRIMARY_TERM].contains(&name)
 }
 
 /// Marks the properties of a new subscription as replicated.

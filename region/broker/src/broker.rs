@@ -17,6 +17,9 @@ use crate::health::Health;
 use crate::maintenance::Maintenance;
 use crate::ownership::Bundles;
 use crate::registrar::Registrar;
+use crate::replication::barriers::Barriers;
+use crate::replication::deletions::PendingDeletions;
+use crate::replication::inventories::Inventories;
 use crate::replication::kafka::NodeAnnouncer;
 use crate::replication::policy_sync::PolicySync;
 use crate::replication::switchover::PrimaryState;
@@ -61,6 +64,9 @@ pub struct Broker {
     pub(crate) maintenance: Maintenance,
     sweeper: Sweeper,
     announcer: NodeAnnouncer,
+    inventories: Inventories,
+    deletions: PendingDeletions,
+    barriers: Barriers,
     txn_routing: TxnRouting,
 }
 
@@ -74,6 +80,8 @@ struct RouterUsers<'a> {
     maintenance: &'a mut Maintenance,
     sweeper: &'a mut Sweeper,
     txn_routing: &'a mut TxnRouting,
+    deletions: &'a mut PendingDeletions,
+    barriers: &'a mut Barriers,
 }
 
 impl Broker {
@@ -100,6 +108,9 @@ impl Broker {
             maintenance: Maintenance::default(),
             sweeper: Sweeper::default(),
             announcer: NodeAnnouncer::default(),
+            inventories: Inventories::default(),
+            deletions: PendingDeletions::default(),
+            barriers: Barriers::default(),
             txn_routing: TxnRouting::default(),
             topics: Topics::new(region, rng),
         }
@@ -143,7 +154,10 @@ impl Broker {
             BrokerInput::JobDone(done) => {
                 self.router(now).with_persistent(done.owner, |topic, env| topic.handle_job_done(done, env));
             }
-            BrokerInput::TxnMessages(content) => crate::txn_routing::receive(&content, &mut self.router(now)),
+            BrokerInput::TxnMessages(content) => {
+                let RouterUsers { router, barriers, .. } = &mut self.split(now);
+                crate::txn_routing::receive(&content, barriers, router);
+            }
             BrokerInput::Keys { issuer, fetched } => {
                 self.with_clients(now, |clients, env| clients.handle_keys(&issuer, fetched, env))
             }
@@ -187,7 +201,8 @@ impl Broker {
         let rest = earliest(rest, self.maintenance.next_deadline(&self.topics));
         let rest = earliest(rest, self.topics.accountant.next_deadline());
         let rest = earliest(rest, self.sweeper.next_deadline(&self.topics.sweep));
-        let rest = earliest(rest, self.announcer.next_deadline());
+        let rest = earliest(rest, earliest(self.announcer.next_deadline(), self.inventories.next_deadline()));
+        let rest = earliest(rest, earliest(self.deletions.next_deadline(), self.barriers.next_deadline()));
         earliest(earliest(clients, self.primaries.next_deadline()), rest)
     }
 
@@ -220,11 +235,7 @@ impl Broker {
     fn run_background_jobs(&mut self, now: Now) {
         self.router(now).with_bundles(Bundles::on_deadline);
         self.router(now).with_health(Health::on_deadline);
-        for namespace in self.primaries.take_timed_out(now.mono, &mut self.core) {
-            self.apply_primary(now, &namespace);
-        }
-        self.announcer.on_deadline(now.mono, crate::session::nodes::live_nodes, &mut self.core, &mut self.out);
-        self.primaries.roll_back_overdue(now, &self.core, &mut self.out);
+        self.on_regions_deadline(now);
         self.with_clients(now, |clients, env| clients.lookups.expire_parked(env));
         if self.clients.services.next_deadline().is_some_and(|due| due <= now.mono) {
             self.start_primaries(now);
@@ -261,7 +272,9 @@ impl Broker {
 
     #[inline]
     fn split(&mut self, now: Now) -> RouterUsers<'_> {
-        let Self { sessions, schemas, clients, primaries, maintenance, sweeper, txn_routing, .. } = self;
+        let Self {
+            sessions, schemas, clients, primaries, maintenance, sweeper, txn_routing, deletions, barriers, ..
+        } = self;
         let router = TopicRouter {
             now,
             core: &mut self.core,
@@ -275,7 +288,18 @@ impl Broker {
             health: &mut self.health,
             deleting_namespaces: &mut self.deleting_namespaces,
         };
-        RouterUsers { router, sessions, schemas, clients, primaries, maintenance, sweeper, txn_routing }
+        RouterUsers {
+            router,
+            sessions,
+            schemas,
+            clients,
+            primaries,
+            maintenance,
+            sweeper,
+            txn_routing,
+            deletions,
+            barriers,
+        }
     }
 
     pub(crate) fn router(&mut self, now: Now) -> TopicRouter<'_> {
@@ -352,6 +376,10 @@ impl Broker {
                 txn_routing.route(*message, router);
             }
             TopicEvent::GroupHold(message) => crate::group_holds::route(*message, &mut self.router(now)),
+            TopicEvent::Barrier { topic, region, ticket } => {
+                let RouterUsers { router, barriers, .. } = &mut self.split(now);
+                barriers.request((topic, region), ticket, router);
+            }
             TopicEvent::ReplicaIsNew { topic, region } => {
                 crate::replication::policy_sync::send_topic(&topic, &region, &self.core, &mut self.out);
             }

@@ -52,3 +52,4 @@ mod usage;
 pub use crate::usage::reports::USAGE_KEY;
 pub use broker::Broker;
 pub use memory::MemoryBudgets;
+pub use replication::inventories::INVENTORY_KEY;

@@ -1,6 +1,9 @@
 //! Geo-replication above the single topic: accepting links, replicating metadata records, lag surveys and switchovers.
 
 pub(crate) mod accept;
+pub(crate) mod barriers;
+pub(crate) mod deletions;
+pub(crate) mod inventories;
 pub(crate) mod kafka;
 pub(crate) mod lag;
 pub(crate) mod policy_sync;

@@ -2,6 +2,7 @@
 //!
 //! A message is dropped if its destination has no owner or has moved. Its sender repeats it.
 
+use crate::replication::barriers::Barriers;
 use crate::router::TopicRouter;
 use api::confirmation::producer_outcome_needs_confirmation;
 use api::event::ClientEvent;
@@ -66,9 +67,10 @@ fn frame_for(to: NodeId, messages: &[TxnMessage]) -> BrokerEffect {
 }
 
 /// Delivers the messages of a frame from another node.
-pub(crate) fn receive(content: &[u8], router: &mut TopicRouter<'_>) {
+pub(crate) fn receive(content: &[u8], barriers: &mut Barriers, router: &mut TopicRouter<'_>) {
     match serde_json::from_slice::<Vec<TxnMessage>>(content) {
         Ok(messages) => messages.into_iter().for_each(|message| deliver(message, router)),
+        Err(_) if let Ok(message) = serde_json::from_slice(content) => barriers.receive(message, router),
         Err(_) => crate::group_holds::receive(content, router),
     }
 }

@@ -42,6 +42,8 @@ pub struct BrokerOptions {
     /// `host:port` of the Kafka ports that are open.
     pub kafka_address: Option<String>,
     pub kafka_tls_address: Option<String>,
+    /// The names of all client ports that are open, such as `kafka-tls`.
+    pub ports: Vec<&'static str>,
     /// Free text for the handshake.
     pub server_version: String,
     /// Largest message a client may send, in bytes; announced in the handshake.
@@ -95,6 +97,7 @@ impl BrokerOptions {
             https_url: None,
             kafka_address: None,
             kafka_tls_address: None,
+            ports: Vec::new(),
             server_version: "Meridian".to_owned(),
             message_bytes_max: 5 << 20,
             keep_alive: Duration::from_secs(30),
@@ -176,6 +179,9 @@ pub struct BrokerContext {
     pub kafka_regions: BTreeMap<RegionName, api::nodes::RegionNodes>,
     /// Regions that were connected and announced no Kafka port. After a start, a region is in neither collection for a while.
     pub regions_without_kafka: FixedSet<RegionName>,
+    pub inventories: crate::inventory::RemoteInventories,
+    /// When a worker last polled this node.
+    pub worker_seen_at: Cell<Option<Mono>>,
     /// When each switchover away from this region is rolled back.
     pub switchover_deadlines: BTreeMap<NamespaceName, Mono>,
     /// The last known state of the route to each region.
@@ -262,6 +268,8 @@ impl BrokerContext {
             regions_up: FixedSet::default(),
             kafka_regions: BTreeMap::new(),
             regions_without_kafka: FixedSet::default(),
+            inventories: Default::default(),
+            worker_seen_at: Cell::new(None),
             switchover_deadlines: BTreeMap::new(),
             routes: BTreeMap::new(),
             unconfirmed_primaries: UnconfirmedPrimaries::default(),
@@ -413,7 +421,13 @@ impl BrokerContext {
         match (Key::parse(key), version) {
             (
                 Some(
-                    Key::Tenant(_) | Key::Namespace(_) | Key::TopicPolicies(_) | Key::Partitioned(_) | Key::Primary(_),
+                    Key::Tenant(_)
+                    | Key::Namespace(_)
+                    | Key::TopicPolicies(_)
+                    | Key::Partitioned(_)
+                    | Key::Primary(_)
+                    | Key::Generation(_)
+                    | Key::RevokedTokens(_),
                 ),
                 Some(version),
             ) => {
@@ -433,6 +447,10 @@ impl BrokerContext {
     /// Keys of the records replicated between regions.
     pub fn versioned_keys(&self) -> impl Iterator<Item = &String> {
         self.versions.keys()
+    }
+
+    pub fn versioned_keys_under<'a>(&'a self, prefix: &'a str) -> impl Iterator<Item = &'a String> {
+        self.versions.range(prefix.to_owned()..).map(|(key, _)| key).take_while(move |key| key.starts_with(prefix))
     }
 
     /// The policies that apply when no namespace overrides them.

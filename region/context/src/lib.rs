@@ -4,6 +4,7 @@ pub mod broker_context;
 pub mod close_limiter;
 pub mod deleted_claims;
 pub mod ingress;
+pub mod inventory;
 pub mod keyring;
 pub mod ledger_counter;
 pub mod limits;

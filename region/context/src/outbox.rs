@@ -57,6 +57,8 @@ pub enum TopicEvent {
     ClaimedTopicDeleted { topic: base::TopicName, claim: link::cursors::IdClaim },
     /// For a transaction's coordinator or one of its topics, on any node.
     Txn(Box<api::txn::TxnMessage>),
+    /// A topic waits until another region has all that its namespace has stored so far. It repeats this until it gets the ticket back.
+    Barrier { topic: base::TopicName, region: RegionName, ticket: u64 },
     /// For a namespace's group coordinator or one of its topics, on any node.
     GroupHold(Box<api::group_admin::HoldMessage>),
 }

@@ -61,6 +61,8 @@ pub struct SchemaUsage {
     /// Topic names that have versions.
     pub topics: usize,
     pub bytes: u64,
+    /// Of the versions' keys: equal in two regions that have the same versions.
+    pub digest: u64,
 }
 
 /// All schemas of the region.
@@ -101,8 +103,10 @@ impl SchemaRegistry {
             let digest = old.wrapping_add(stamp).wrapping_sub(replaced.as_ref().map_or(0, |stored| stored.stamp));
             self.registry_digests.extend((digest != 0).then(|| (topic.namespace().clone(), digest)));
         }
-        let before = SchemaUsage { topics: topics_before, bytes: replaced.map_or(0, |stored| stored.bytes) };
-        let after = SchemaUsage { topics: usize::from(!versions.is_empty()), bytes };
+        let usage =
+            |topics, bytes| SchemaUsage { topics, bytes, digest: if bytes > 0 { tenancy::digest_of(&key) } else { 0 } };
+        let before = usage(topics_before, replaced.map_or(0, |stored| stored.bytes));
+        let after = usage(usize::from(!versions.is_empty()), bytes);
         if versions.is_empty() {
             self.by_prefix.remove(prefix);
         }
@@ -192,6 +196,7 @@ fn update_usage<K: Ord + Clone>(
     let usage = all.entry(owner.clone()).or_default();
     usage.topics = usage.topics + after.topics - before.topics;
     usage.bytes = usage.bytes + after.bytes - before.bytes;
+    usage.digest ^= before.digest ^ after.digest;
     if usage.topics == 0 {
         all.remove(owner);
     }

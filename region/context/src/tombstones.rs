@@ -4,11 +4,15 @@
 //! tombstone in the same transaction; while it exists both are rejected, links permanently. Creating or using the name here
 //! removes the tombstone in the creating transaction. The topic is then a new replica, and other regions send it what they have.
 //!
+//! In a protected namespace, the primary region raises the name's generation instead, and the standbys follow (`tenancy::Generation`).
+//!
 //! **Out of scope**  Tombstone storage (`tenancy::Deleted`), the behaviour of a rejected link (`topic::replication::links::declined`).
 
 use crate::BrokerContext;
 use base::{NamespaceName, Now, RegionId, TopicName};
+use meta_api::Compare;
 use meta_api::Write;
+use tenancy::Generation;
 use tenancy::{Tombstone, keys};
 
 pub fn delete(keys: impl IntoIterator<Item = String>) -> Vec<Write> {
@@ -51,10 +55,48 @@ impl BrokerContext {
         self.is_replicated(topic).then_some(self.options.region)
     }
 
+    /// The writes by which standby regions follow a deletion; none unless this is the primary region of a protected namespace.
+    pub fn mirror_deletion(&self, now: Now, topic: &TopicName) -> Vec<Write> {
+        let current = self.directory.generations().of(topic);
+        let is_primary = self.directory.protected_primary(topic.namespace()) == Some(self.directory.cluster_name());
+        // A pending deletion is that of a former primary, and has its generation.
+        if !is_primary || current.is_pending || !self.is_replicated(topic) {
+            return Vec::new();
+        }
+        self.store_generation(topic, current.after_deletion(now.wall_ms))
+    }
+
+    pub fn store_generation(&self, topic: &TopicName, generation: Generation) -> Vec<Write> {
+        let evicted = self.directory.evicted_generation(topic.namespace()).filter(|name| *name != topic);
+        let mut writes = delete(evicted.map(keys::generation_key));
+        // Numbers always serialise.
+        let value = serde_json::to_vec(&generation).unwrap_or_default().into();
+        writes.push(Write::Put { key: keys::generation_key(topic), value });
+        writes
+    }
+
+    /// The generation that this region states for a topic's links and records. No region accepts that of a deleted replica.
+    pub fn stated_generation(&self, topic: &TopicName) -> u64 {
+        match self.directory.generations().of(topic) {
+            Generation { is_pending: true, .. } => u64::MAX,
+            Generation { number, .. } if self.directory.is_protected(topic.namespace()) => number,
+            Generation { .. } => 0,
+        }
+    }
+
+    /// The condition for creating a topic in a protected namespace: this node's view must have the name's last deletion.
+    pub fn generation_guard(&self, topic: &TopicName) -> Option<Compare> {
+        let key = self.directory.is_protected(topic.namespace()).then(|| keys::generation_key(topic))?;
+        let version = self.version_of(&key);
+        Some(Compare::unchanged(key, version))
+    }
+
     /// The tombstone writes for a topic deletion. For a partitioned topic they precede the deletion of its partitions.
     pub fn tombstone_topic(&self, now: Now, topic: &TopicName, partitions: Option<u32>) -> Vec<Write> {
         let deleted = self.directory.tombstones();
-        if !self.is_replicated(topic) || (partitions.is_none() && deleted.covers(topic)) {
+        let is_mirrored =
+            self.directory.is_protected(topic.namespace()) || self.directory.generations().of(topic).is_pending;
+        if is_mirrored || !self.is_replicated(topic) || (partitions.is_none() && deleted.covers(topic)) {
             return Vec::new();
         }
         let tombstone = Tombstone { deleted_ms: now.wall_ms, partitions, version: None };
@@ -95,7 +137,17 @@ impl BrokerContext {
         directory.was_partition(topic)
             && !directory.has_topic(topic)
             && !directory.tombstones().was_partitioned(&topic.partitioned())
-            && !self.is_replicated(topic)
+            && self.is_deleted_everywhere(topic)
+    }
+
+    /// Whether a deletion of the topic leaves no replica in another region.
+    pub fn is_deleted_everywhere(&self, topic: &TopicName) -> bool {
+        !self.is_replicated(topic) || self.directory.is_protected(topic.namespace())
+    }
+
+    /// Whether this region mirrors a protected namespace of another one. Its own earlier deletions do not count then.
+    pub fn is_mirror_of(&self, namespace: &NamespaceName) -> bool {
+        self.directory.protected_primary(namespace).is_some_and(|primary| primary != self.directory.cluster_name())
     }
 
     /// Whether clients must not auto-create this partition because its topic has no partitions: consumers of the topic would
@@ -117,7 +169,9 @@ impl BrokerContext {
                 topic.namespace()
             ));
         }
-        let is_gone = directory.tombstones().covers(topic) && !directory.has_topic(topic);
+        let is_gone = directory.tombstones().covers(topic)
+            && !directory.has_topic(topic)
+            && !self.is_mirror_of(topic.namespace());
         is_gone
             .then(|| format!("it was deleted in region {own}; it is replicated again when it is created or used there"))
     }

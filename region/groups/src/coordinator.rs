@@ -96,6 +96,8 @@ pub struct Coordinator {
     table: Table,
     groups: BTreeMap<String, Box<Slot>>,
     pending: PendingOffsets,
+    /// A transaction has stored offsets since replication last looked.
+    has_txn_commits: bool,
     bytes: usize,
     timers: BTreeSet<(Mono, String)>,
     ids: MemberIds,
@@ -123,6 +125,7 @@ impl Coordinator {
         let mut coordinator = Self {
             share: ShareGroups::read(&table).ok_or(CorruptEntry)?,
             pending: txn_offsets::read_pending(&table),
+            has_txn_commits: false,
             table,
             groups: BTreeMap::new(),
             bytes: 0,

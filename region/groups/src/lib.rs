@@ -31,7 +31,7 @@ use api::io::ConnId;
 use api::share_group::ShareConfigs;
 use api::topic_id::TopicInfo;
 pub use coordinator::Coordinator;
-pub use coordinator::replication::{GroupReplication, RegionRole};
+pub use coordinator::replication::{GroupReplication, Outgoing, RegionRole};
 pub use coordinator::txn_offsets::TxnOffsets;
 
 pub type Outcome = Result<GroupReply, GroupError>;
@@ -81,6 +81,15 @@ pub trait Catalog {
     /// This region, once the namespace's leader epochs name regions.
     fn epoch_region(&self) -> Option<base::RegionId> {
         None
+    }
+
+    fn is_protected(&self) -> bool {
+        false
+    }
+
+    /// Changes whenever a topic of the namespace is created or deleted in this region.
+    fn topics_digest(&self) -> u64 {
+        0
     }
 
     fn is_replicated(&self, _: &Partition, _to: base::RegionId) -> bool {

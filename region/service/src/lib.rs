@@ -21,7 +21,4 @@ pub use handshake::{HANDSHAKE_BYTES_MAX, Handshake, Login, Refusal, Step};
 pub use inspect::{AdminRequest, AdminResponse, Metric, MetricKind};
 pub use message::{Message, MessageId, Received, Stamp, property};
 pub use table::{Change, Table, Version};
-pub use tenancy::service::{Access, Action, FilterRule, Kind, Metadata, Permissions, queue_names};
-
-/// The topic with all MQTT messages of a namespace, and the service's subscription to it.
-pub const MQTT_TOPIC: &str = "mqtt";
+pub use tenancy::service::{Access, Action, FilterRule, Kind, MQTT_TOPIC, Metadata, Permissions, queue_names};

@@ -87,7 +87,7 @@ impl Admin {
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        self.pending.truncation.map(|truncation| truncation.due)
+        self.pending.truncation.as_ref().map(|truncation| truncation.due)
     }
 
     pub(crate) fn unloaded(&mut self, out: &mut Outbox) {

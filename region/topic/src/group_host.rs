@@ -110,23 +110,32 @@ impl GroupHost {
 
     pub(crate) fn handle_frame(&mut self, frame: (RegionId, &[u8]), log: &TopicLog, env: &mut TopicEnv<'_>) {
         if let Some(State::Running { coordinator, replication, .. }) = self.0.as_deref_mut() {
-            regions::exchange(replication, coordinator, log.name().namespace(), Some(frame), env);
+            regions::exchange(replication, coordinator, log.name(), Some(frame), env);
+        }
+    }
+
+    pub(crate) fn handle_barrier(&mut self, region: RegionId, ticket: u64, now: Mono) {
+        if let Some(State::Running { replication, .. }) = self.0.as_deref_mut() {
+            replication.handle_barrier(region, ticket, now);
         }
     }
 
     /// What a switchover waits for; `None` in other topics. Members count as a producer until this node has seen it begin.
-    pub(crate) fn drain_status(&self, log: &TopicLog, core: &BrokerContext) -> Option<TopicDrain> {
-        let target = regions::switchover_target(log.name().namespace(), core);
-        let (has_members, is_behind) = match self.0.as_deref()? {
-            State::Running { coordinator, replication, .. } => {
-                (replication.serves_members(coordinator), target.is_some_and(|to| replication.is_behind(to)))
-            }
-            State::Loading { .. } | State::Corrupt => (false, target.is_some()),
+    pub(crate) fn drain_status(&self, log: &TopicLog, env: &TopicEnv<'_>) -> Option<TopicDrain> {
+        let target = regions::switchover_target(log.name().namespace(), env.core);
+        let (has_members, is_behind, missing_in) = match self.0.as_deref()? {
+            State::Running { coordinator, replication, .. } => (
+                replication.serves_members(coordinator),
+                target.is_some_and(|to| replication.is_behind(to)),
+                regions::missing_offsets(replication, env),
+            ),
+            State::Loading { .. } | State::Corrupt => (false, target.is_some(), Vec::new()),
         };
         Some(TopicDrain {
             producers: has_members.into(),
             untold: is_behind.into(),
             unacked: log.txns().open().len() as u64,
+            missing_in,
             ..TopicDrain::default()
         })
     }
@@ -137,7 +146,7 @@ impl GroupHost {
         writer.confirm(coordinator.table_mut(), &mut path.log, env);
         // Only now may the topic tell the transaction's coordinator that it has ended.
         txns.take_ended(coordinator).into_iter().for_each(|(txn, outcome)| path.log.participant().end(txn, outcome));
-        regions::exchange(replication, coordinator, path.log.name().namespace(), None, env);
+        regions::exchange(replication, coordinator, path.log.name(), None, env);
         writer.append(coordinator.table_mut(), path, env);
         coordinator.take_responses().into_iter().for_each(|(to, outcome)| respond(to, outcome, env.out));
     }
@@ -272,6 +281,14 @@ impl Catalog for Namespace<'_> {
 
     fn epoch_region(&self) -> Option<RegionId> {
         self.core.directory.primary(self.name).map(|_| self.core.options.region)
+    }
+
+    fn is_protected(&self) -> bool {
+        self.core.directory.is_protected(self.name)
+    }
+
+    fn topics_digest(&self) -> u64 {
+        self.core.directory.topic_digests(self.name).incarnations
     }
 
     fn is_replicated(&self, partition: &Partition, to: RegionId) -> bool {

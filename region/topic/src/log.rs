@@ -225,7 +225,7 @@ impl TopicLog {
     }
 
     /// Whether a restart would find the topic terminated.
-    pub(crate) fn is_terminated_durably(&self) -> bool {
+    pub fn is_terminated_durably(&self) -> bool {
         self.terminated.is_some() && !self.is_terminating
     }
 
@@ -435,6 +435,7 @@ impl TopicLog {
         let mut log = self.ledger.create_txn();
         log.compare.extend(is_partition.then(|| partition_guard(&self.name, env.core)));
         log.compare.extend(non_partitioned_guard(&self.name, env.core));
+        log.compare.extend(env.core.generation_guard(&self.name));
         let (id, request) = self.record.create(record, namespace, log);
         env.out.effect(api::io::BrokerEffect::Meta { id, request });
     }

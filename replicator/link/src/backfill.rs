@@ -74,6 +74,11 @@ impl BackfillRetention {
         }
     }
 
+    /// An upper bound of the entries of an origin that the region has not received.
+    pub fn entries_of(&self, origin: RegionId) -> u64 {
+        self.groups.get(&origin).into_iter().flatten().map(|group| group.entries).sum()
+    }
+
     /// The first local position that must be retained for the region.
     pub fn first_retained(&self) -> Option<Position> {
         self.groups.values().filter_map(VecDeque::front).map(|group| group.first).min()

@@ -4,7 +4,7 @@
 //! describes the health of replication to each region. [`Digest`] hashes a topic's log in blocks of origin positions, so that
 //! digests are equal in all regions whatever the local log layout; [`LogCheck`] requests them from regions and finds the first
 //! difference. [`AckCheck`] does the same for the acks of replicated subscriptions. [`PrimaryMove`] drives a switchover, failover
-//! or failback of a namespace.
+//! or failback of a namespace, and [`Readiness`] finds what such a move would lose.
 //!
 //! **Why blocks of origin positions**  Regions trim at different times and interleave entries of several origins differently, so
 //! one hash over a log would differ between healthy regions. A block has the same content everywhere; where it does not, its
@@ -26,6 +26,7 @@ mod lag;
 mod log_check;
 mod moves;
 mod policies;
+mod readiness;
 mod status;
 
 pub use ack_check::{
@@ -44,6 +45,10 @@ pub use moves::{
 };
 pub use moves::{MoveOutcome, MovePlan, MoveProgress, MoveQuery, MoveRegion};
 pub use policies::{ReplicationPolicies, ReplicationPolicy};
+pub use readiness::{
+    Capability, Inventory, LocalSubscription, NamespaceInventory, Obstacle, Readiness, RegionInventory, Severity,
+    StateKind,
+};
 pub use status::{
     GatewayStatus, GeoStatus, NodeAddress, RegionConnection, RemoteStatus, StatusBuilder, TopicLink, TopicRow,
     Uncounted, UnknownLag, UnreplicatedData,

@@ -22,9 +22,27 @@ struct Region {
     record: PrimaryRecord,
     is_dead: bool,
     drain: DrainStatus,
+    /// The digest of its deletions, now and after each further request for it; `None` in an older version.
+    deletions: Option<Vec<u64>>,
     received: BTreeMap<RegionName, ReceivedStatus>,
     /// Messages and acknowledgements that drain per poll.
     pace: u64,
+}
+
+impl Region {
+    fn readiness(&mut self, own: &RegionName) -> MoveResponse {
+        let Some(deletions) = &mut self.deletions else { return MoveResponse::Rejected("no such path".to_owned()) };
+        let digest = if deletions.len() > 1 { deletions.remove(0) } else { deletions[0] };
+        let inventory = serde_json::json!({
+            "region": { "name": own, "takenAt": 0, "offers": [], "digests": {} },
+            "namespace": {
+                "name": "acme/orders", "isProtected": self.record.protected, "isSuspended": false, "needs": [], "offers": [],
+                "digests": { "deletions": digest },
+            },
+        });
+        let inventory = serde_json::from_value(inventory).expect("an inventory");
+        MoveResponse::Readiness(Box::new(parity::Readiness { inventory, topics: self.drain.clone() }))
+    }
 }
 
 /// Regions that implement the rules of the primary region record.
@@ -40,7 +58,7 @@ impl World {
     fn new(home: Option<&str>) -> Self {
         let record = PrimaryRecord { term: 1, step: 1, home: home.map(name), ..PrimaryRecord::default() };
         let record = if home.is_some() { record } else { PrimaryRecord::default() };
-        let region = Region { record, pace: 1, ..Region::default() };
+        let region = Region { record, pace: 1, deletions: Some(vec![0]), ..Region::default() };
         let regions = ["east", "north", "west"].map(|at| (name(at), region.clone())).into();
         let now = Now { mono: Mono(1_000_000_000), wall_ms: 1_000_000 };
         Self { now, regions, verification: Ok("equal".to_owned()), writes: Vec::new() }
@@ -89,6 +107,7 @@ impl World {
             writer: Some(at.clone()),
             changed_ms: Some(now_ms),
             by: Some(by.to_owned()),
+            protected: present.protected,
             ..PrimaryRecord::default()
         };
         let rank = |primary: &PrimaryRecord| (primary.term, primary.step, primary.writer.clone());
@@ -97,6 +116,7 @@ impl World {
                 MoveRequest::GetRecord => return MoveResponse::Record(present),
                 MoveRequest::Verify => return MoveResponse::Verified(self.verification.clone()),
                 MoveRequest::GetReceived => return MoveResponse::Received(region.received.clone()),
+                MoveRequest::GetReadiness | MoveRequest::GetInventory => return region.readiness(at),
                 MoveRequest::GetDrain => {
                     let told = region.drain.clone();
                     let pace = region.pace;
@@ -211,7 +231,9 @@ fn a_diverged_topic_refuses_planned_moves_to_that_region_before_clients_pause() 
 fn a_divergence_found_while_draining_restores_the_old_primary() {
     let mut world = World::new(Some("east"));
     let mut moving = PrimaryMove::new(world.now, plan(MoveKind::Switchover, "west"), world.move_regions());
-    world.step("ann", &mut moving, |_| false);
+    while world.writes.is_empty() {
+        world.step("ann", &mut moving, |_| false);
+    }
     block(&mut world, "west");
     while moving.outcome().is_none() {
         world.step("ann", &mut moving, |_| false);
@@ -238,6 +260,39 @@ fn a_switchover_completes_once_the_old_primary_is_drained() {
     assert_eq!(world.writes, ["ann east Leaving east", "ann east Settled west"]);
     let MoveOutcome::AlreadyPrimary { by, .. } = world.run("bob", plan(MoveKind::Switchover, "west")) else { panic!() };
     assert_eq!(by, "ann");
+}
+
+#[test]
+fn r1_a_switchover_that_would_skip_a_backlog_needs_consent() {
+    let mut world = World::new(Some("east"));
+    let subscription = parity::LocalSubscription { name: "app".to_owned(), backlog: 100, ..Default::default() };
+    world.region("east").drain.local_subscriptions = vec![subscription];
+    let MoveOutcome::Rejected(blocker) = world.run("ann", plan(MoveKind::Switchover, "west")) else { panic!("R1") };
+    assert!(blocker.to_string().contains("subscription app") && world.writes.is_empty(), "{blocker}");
+    let outcome = world.run("ann", MovePlan { accepts_loss: true, ..plan(MoveKind::Switchover, "west") });
+    assert!(matches!(outcome, MoveOutcome::Moved { accepted, .. } if accepted == [blocker]));
+}
+
+#[test]
+fn a_protected_namespace_moves_only_when_the_target_has_its_deletions() {
+    // The primary's digest at each request, and the target's; and whether the namespace moves.
+    for (east, west, moves) in
+        [(vec![1], vec![0, 0, 1], true), (vec![0, 1], vec![0, 0, 1], true), (vec![0, 1], vec![0], false)]
+    {
+        let mut world = World::new(Some("east"));
+        world.regions.values_mut().for_each(|region| region.record.protected = true);
+        (world.region("east").deletions, world.region("west").deletions) = (Some(east), Some(west));
+        let outcome = world.run("ann", plan(MoveKind::Switchover, "west"));
+        assert_eq!(matches!(outcome, MoveOutcome::Moved { .. }), moves, "{outcome:?}");
+        assert_eq!(world.region("east").record.home, Some(name(if moves { "west" } else { "east" })));
+    }
+}
+
+#[test]
+fn a_region_of_an_older_version_takes_over_without_the_comparison() {
+    let mut world = World::new(Some("east"));
+    world.region("west").deletions = None;
+    assert!(matches!(world.run("ann", plan(MoveKind::Switchover, "west")), MoveOutcome::Moved { .. }));
 }
 
 #[test]

@@ -88,7 +88,8 @@ mod tests {
     fn one_response_resets_the_timer_which_runs_from_the_first_request() {
         let (timer, start) = (ResponseTimer::default(), Instant::now());
         let after = |seconds| start + Duration::from_secs(seconds);
-        let open = RegionFrame::Open { link: 1, topic: base::TopicName::parse("persistent://a/b/c").unwrap() };
+        let open =
+            RegionFrame::Open { link: 1, topic: base::TopicName::parse("persistent://a/b/c").unwrap(), generation: 0 };
         timer.record_sent(start, &open);
         timer.record_sent(after(6), &open);
         assert_eq!((timer.is_hung(after(9)), timer.is_hung(after(11))), (None, Some(Duration::from_secs(11))));

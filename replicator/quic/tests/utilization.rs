@@ -41,7 +41,11 @@ const ACK: RegionFrame = RegionFrame::Ack { link: 1, position: Position::EARLIES
 const BUSY_ENTRY_BYTES: usize = 8_000;
 
 fn open(link: u64, tenant: &str) -> RegionFrame {
-    RegionFrame::Open { link, topic: TopicName::parse(&format!("persistent://{tenant}/n/t{link}")).unwrap() }
+    RegionFrame::Open {
+        link,
+        topic: TopicName::parse(&format!("persistent://{tenant}/n/t{link}")).unwrap(),
+        generation: 0,
+    }
 }
 
 /// One tenant sends fifty small entries a second; another, with eight links, saturates the path. The first three seconds are not

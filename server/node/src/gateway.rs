@@ -192,14 +192,17 @@ impl Gateway {
             // Records go into the metadata, which every node sees.
             RegionFrame::Policy { key, .. } => {
                 // A newly started node acts as a namespace's primary only after another region has confirmed it.
-                if key.starts_with(PRIMARIES) || key == broker::USAGE_KEY || key.starts_with(api::nodes::KAFKA_KEYS) {
+                if key.starts_with(PRIMARIES)
+                    || [broker::USAGE_KEY, broker::INVENTORY_KEY].contains(&key.as_str())
+                    || key.starts_with(api::nodes::KAFKA_KEYS)
+                {
                     self.broadcast(&ClusterFrame::Inbound { from: from.clone(), frame: frame.clone() }, out);
                 }
                 Some(self.me)
             }
             // An unowned topic has no consumers waiting for its messages.
             RegionFrame::NonPersistent { topic, .. } | RegionFrame::Dropped { topic, .. } => owner(topic),
-            RegionFrame::Open { link, topic } | RegionFrame::OpenBackfill { link, topic, .. } => {
+            RegionFrame::Open { link, topic, .. } | RegionFrame::OpenBackfill { link, topic, .. } => {
                 // An unowned topic goes to this node's broker, which assigns an owner; the sender retries.
                 let node = owner(topic).unwrap_or(self.me);
                 self.accept(&from, *link, node)

@@ -42,16 +42,28 @@ pub fn encode(frame: &RegionFrame, out: &mut Vec<Bytes>) {
     writer.finish();
 }
 
+fn put_generation(generation: u64, writer: &mut FrameWriter<'_>) {
+    if generation > 0 {
+        writer.put_u64(generation);
+    }
+}
+
+fn take_generation(fields: &mut impl Buf) -> Result<u64, PeerFrameError> {
+    Ok(if fields.has_remaining() { fields.try_get_u64()? } else { 0 })
+}
+
 fn put_fields(frame: &RegionFrame, writer: &mut FrameWriter<'_>) {
     match frame {
-        RegionFrame::Open { link, topic } => {
+        RegionFrame::Open { link, topic, generation } => {
             writer.put_u64(*link);
             writer.put_blob(topic.to_string().as_bytes());
+            put_generation(*generation, writer);
         }
-        RegionFrame::OpenBackfill { link, topic, origin } => {
+        RegionFrame::OpenBackfill { link, topic, origin, generation } => {
             writer.put_u64(*link);
             writer.put_blob(topic.to_string().as_bytes());
             writer.put_u8(origin.0);
+            put_generation(*generation, writer);
         }
         RegionFrame::Opened { link, incarnation, watermark, credit_bytes } => {
             writer.put_u64(*link);
@@ -188,13 +200,16 @@ pub fn decode(frame: &Bytes) -> Result<RegionFrame, PeerFrameError> {
 fn read(kind: u8, rest: &mut FrameReader) -> Result<RegionFrame, PeerFrameError> {
     let fields = &mut rest.fields;
     Ok(match kind {
-        kind::OPEN => {
-            RegionFrame::Open { link: fields.try_get_u64()?, topic: TopicName::parse(&peer::take_text(fields)?)? }
-        }
+        kind::OPEN => RegionFrame::Open {
+            link: fields.try_get_u64()?,
+            topic: TopicName::parse(&peer::take_text(fields)?)?,
+            generation: take_generation(fields)?,
+        },
         kind::OPEN_BACKFILL => RegionFrame::OpenBackfill {
             link: fields.try_get_u64()?,
             topic: TopicName::parse(&peer::take_text(fields)?)?,
             origin: RegionId(fields.try_get_u8()?),
+            generation: take_generation(fields)?,
         },
         kind::OPENED => RegionFrame::Opened {
             link: fields.try_get_u64()?,

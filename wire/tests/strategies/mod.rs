@@ -99,8 +99,7 @@ pub(crate) fn region_frame() -> impl Strategy<Value = RegionFrame> {
         1 => (any::<u64>(), "[a-z]{1,9}", any::<u8>()).prop_map(|(link, name, origin)| RegionFrame::OpenBackfill {
             link,
             topic: TopicName::parse(&name).unwrap(),
-            origin: RegionId(origin),
-        }),
+            origin: RegionId(origin), generation: 0 }),
         1 => (any::<u64>(), position(), position())
             .prop_map(|(link, previous, position)| RegionFrame::EntryRef { link, previous, position }),
         1 => routes.prop_map(|routes| RegionFrame::Routes { routes }),
@@ -129,8 +128,11 @@ fn direct_frame() -> impl Strategy<Value = RegionFrame> {
             region: RegionName::parse(&name).unwrap(),
             number: RegionId(number),
         }),
-        (link, "[a-z]{1,9}")
-            .prop_map(|(link, name)| RegionFrame::Open { link, topic: TopicName::parse(&name).unwrap() }),
+        (link, "[a-z]{1,9}").prop_map(|(link, name)| RegionFrame::Open {
+            link,
+            topic: TopicName::parse(&name).unwrap(),
+            generation: 0
+        }),
         (link, any::<u64>(), option::of(position()), any::<u64>()).prop_map(
             |(link, incarnation, watermark, credit_bytes)| RegionFrame::Opened {
                 link,

@@ -207,11 +207,12 @@ fn draw_geo(geography: Geography, fault_free: bool, rng: &mut Rng) -> GeoOptions
         Geography::Switchover => (rng.range(1, 3), 0),
         Geography::Failover => (rng.below(2), rng.range(1, 2)),
     };
+    let protected = switchovers + failovers > 0 && rng.fork("protection").percent(50);
     GeoOptions {
         outages: u64::from(rng.percent(10)),
         one_way_cuts: u64::from(rng.percent(20)),
         fault_free,
-        primary: PrimaryOptions { switchovers, failovers, cumulative: false },
+        primary: PrimaryOptions { switchovers, failovers, cumulative: false, protected },
         ..GeoOptions::default()
     }
 }

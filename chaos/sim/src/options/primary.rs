@@ -18,6 +18,8 @@ pub struct PrimaryOptions {
     pub failovers: u64,
     /// Each replicated subscription has one Exclusive consumer that acknowledges cumulatively, instead of two Shared ones.
     pub cumulative: bool,
+    /// The standbys mirror all state.
+    pub protected: bool,
 }
 
 impl PrimaryOptions {
@@ -46,11 +48,11 @@ impl Options {
         let cumulative = Rng::new(seed).fork("cumulative consumers").percent(CUMULATIVE);
         if orderly {
             let calm = options.without_faults();
-            let primary = PrimaryOptions { switchovers, failovers: 0, cumulative };
+            let primary = PrimaryOptions { switchovers, failovers: 0, cumulative, protected: false };
             let geo = GeoOptions { loses_region: false, fault_free: true, primary, ..calm.geo.clone() };
             return Self { geo, ..calm };
         }
-        let primary = PrimaryOptions { switchovers, failovers: rng.range(0, 2), cumulative };
+        let primary = PrimaryOptions { switchovers, failovers: rng.range(0, 2), cumulative, protected: false };
         Self { geo: GeoOptions { primary, fault_free: false, ..options.geo.clone() }, ..options }
     }
 }

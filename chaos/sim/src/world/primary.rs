@@ -5,6 +5,7 @@
 //!
 //! **Invariants**
 //! - I1  a permanently lost primary gets a successor: eventually another region takes over.
+//! - I2  the regions of a protected namespace converge: a run does not end before.
 
 use super::nemesis::one_of;
 use super::{Event, Fault, Phase, World};
@@ -176,6 +177,19 @@ impl World {
         }
     }
 
+    /// Whether the surviving regions of a protected namespace have the same deletions and partitioned topics (I2).
+    pub(super) fn is_mirrored(&self) -> bool {
+        let namespace =
+            base::NamespaceName::new(NAMESPACE.0, NAMESPACE.1).ok().filter(|_| self.options.geo.primary.protected);
+        let Some(namespace) = namespace else { return true };
+        let hosts = self.hosts.iter().filter(|host| !self.lost.contains(&host.region));
+        let mut digests = hosts.filter_map(|host| host.process.as_ref()).map(|process| {
+            let directory = &process.shards[0].node.broker().core().directory;
+            (directory.generations().digest(&namespace), directory.topic_digests(&namespace).partitioned)
+        });
+        digests.next().is_none_or(|first| digests.all(|other| other == first))
+    }
+
     /// Schedules a failover, since the lost region may be the primary.
     pub(super) fn plan_successor(&mut self, lost: usize) {
         let others: Vec<usize> = (0..self.regions.len()).filter(|region| *region != lost).collect();
@@ -224,6 +238,7 @@ fn request(ask: &MoveRequest) -> (Method, String, Bytes) {
         MoveRequest::GetRecord | MoveRequest::Verify => ("homes", None),
         MoveRequest::GetDrain => ("drain", None),
         MoveRequest::GetReceived => ("heard", None),
+        MoveRequest::GetReadiness | MoveRequest::GetInventory => ("check", None),
         MoveRequest::Leave { to, seconds, seen } => {
             write(json!({ "do": "leave", "to": to, "seconds": seconds }), *seen)
         }
@@ -246,6 +261,7 @@ fn decode_response(ask: &MoveRequest, response: &HttpResponse) -> MoveResponse {
         200..300 => match ask {
             MoveRequest::GetDrain => read(response, MoveResponse::Drain),
             MoveRequest::GetReceived => read(response, MoveResponse::Received),
+            MoveRequest::GetReadiness | MoveRequest::GetInventory => read(response, MoveResponse::Readiness),
             _ => read(response, MoveResponse::Record),
         },
         409 => read(response, MoveResponse::Conflict),

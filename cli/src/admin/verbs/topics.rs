@@ -13,8 +13,15 @@ const PROPERTY: Field = body("--property -p", Pair, "A property; may be repeated
 const METADATA: Field = PROPERTY.with_flags("--metadata -m").optional();
 const SCHEMA_TOO: Field =
     local("--deleteSchema -d", "schema", ON, "Ignored: the schema is always deleted with the topic");
-const DELETE: [Field; 4] = [
+const REBUILD: Field = query(
+    "--rebuild",
+    "rebuild",
+    ON,
+    "In a standby of a protected namespace: only this replica, which the primary then sends again",
+);
+const DELETE: [Field; 5] = [
     FORCE,
+    REBUILD,
     local("--regex -r", "regex", ON, "The last part of the name is a pattern: all topics that match it fully"),
     local("--from-file", "list", ON, "The argument is a file with one topic per line"),
     SCHEMA_TOO,
@@ -86,7 +93,7 @@ fn lifecycle() -> Vec<Verb> {
         "update-partitioned-topic" POST "{topic}/partitions" grow Admin "Add partitions" "--partitions 4";
         "create-missed-partitions" POST "{topic}/createMissedPartitions" [] Admin "Create missing partitions";
         "get-partitioned-topic-metadata" GET "{topic}/partitions" [] Client "How many partitions" -> "Their number; 0 for a topic without";
-        "delete-partitioned-topic" DELETE "{topic}/partitions" [FORCE, SCHEMA_TOO] Admin "Remove a partitioned topic";
+        "delete-partitioned-topic" DELETE "{topic}/partitions" [FORCE, REBUILD, SCHEMA_TOO] Admin "Remove a partitioned topic";
         "delete" DELETE "{topic}" DELETE Admin "Remove a topic, or many" -> "Nothing for one; the names of many" => Action::DeleteTopics;
     }
 }

@@ -65,14 +65,7 @@ pub async fn move_all(
 ) -> Result<(), Failure> {
     let began = clock::now();
     let topology = Topology::discover(first, &scope.path(), overrides).await?;
-    if !topology.known.contains_key(&plan.to) {
-        let known: Vec<&str> = topology.known.keys().map(RegionName::as_str).collect();
-        let (to, own, known) = (&plan.to, &topology.regions.own, known.join(", "));
-        let reason = format!(
-            "region {to} is not registered in region {own}, which has {known}: see `meridian admin clusters create`"
-        );
-        return Err(Failure::refused(reason));
-    }
+    topology.require_known(&plan.to)?;
     let namespaces = namespaces(&topology.regions, scope).await?;
     let is_one = matches!(scope, Scope::Namespace(_));
     Migration { topology, plan, is_one, began }.run(namespaces.into_iter().collect(), parallel, observer).await
@@ -108,6 +101,14 @@ const PROGRESS_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Capacity of the progress channel; further updates are dropped.
 const UPDATES_MAX: usize = 256;
+
+const WARNINGS_MAX: usize = 5;
+
+fn left_behind(obstacles: &[parity::Obstacle]) -> impl Iterator<Item = String> {
+    let shown = obstacles.iter().take(WARNINGS_MAX).map(|obstacle| format!("{obstacle}; {}", obstacle.remedy));
+    let more = obstacles.len().checked_sub(WARNINGS_MAX).filter(|more| *more > 0);
+    shown.chain(more.map(|more| format!("{more} more, which `meridian geo check` lists before a move")))
+}
 
 impl Migration {
     async fn run(
@@ -174,7 +175,9 @@ impl Migration {
         let mut moving = PrimaryMove::new(self.now(), self.plan.clone(), regions);
         loop {
             if let Some(outcome) = moving.outcome().cloned() {
-                return Ok(Some(MoveReport { warnings: self.warnings(namespace, &outcome).await, outcome }));
+                let mut warnings = self.warnings(namespace, &outcome).await;
+                warnings.extend(left_behind(moving.warnings()));
+                return Ok(Some(MoveReport { outcome, warnings }));
             }
             // If the channel is full, the next update replaces this one.
             let _ = progress_tx.try_send((namespace.clone(), moving.progress()));

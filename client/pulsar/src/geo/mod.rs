@@ -1,14 +1,17 @@
 //! Geo-replication operations across regions: verification, switchover and failover.
 //!
 //! `regions` and `topology` find the regions. `verify` compares their topics, `migration` moves the primary regions of
-//! namespaces, and `primary` sets or removes one. The decisions are made in `parity`; this module sends its requests.
+//! namespaces, and `primary` sets or removes one. `protect` makes standbys mirror a namespace, and `check` finds what
+//! stands against a move. The decisions are made in `parity`; this module sends its requests.
 
+pub mod check;
 mod deleted;
 pub mod difference;
 pub mod inventory;
 pub mod migration;
 pub mod policies;
 pub mod primary;
+pub mod protect;
 pub mod regions;
 mod rpc;
 pub mod scope;

@@ -25,7 +25,18 @@ pub async fn set(
     wanted: Option<&RegionName>,
 ) -> Result<(PrimaryRecord, bool), Failure> {
     let topology = Topology::discover(first, &Scope::Namespace(namespace.clone()).path(), overrides).await?;
+    change(&topology, namespace, wanted, None).await
+}
+
+/// Like [`set`], and turns protection on or off if `protected` is given.
+pub(super) async fn change(
+    topology: &Topology,
+    namespace: &NamespaceName,
+    wanted: Option<&RegionName>,
+    protected: Option<bool>,
+) -> Result<(PrimaryRecord, bool), Failure> {
     let regions = topology.namespace_regions(namespace).await?;
+    let settle = |to| json!({ "do": "settle", "home": to, "protected": protected });
     let current = newest(&regions);
     let written = match (&current.home, wanted) {
         (Some(primary), Some(to)) if primary != to => {
@@ -35,10 +46,13 @@ pub async fn set(
             )));
         }
         (None, Some(to)) => {
-            check_target(&topology, namespace, &regions, to).await.map_err(|obstacle| refuse(namespace, &obstacle))?;
-            Some(write(&topology, namespace, to, &current, json!({ "do": "settle", "home": to })).await?)
+            check_target(topology, namespace, &regions, to).await.map_err(|obstacle| refuse(namespace, &obstacle))?;
+            Some(write(topology, namespace, to, &current, settle(to)).await?)
         }
-        (Some(primary), None) => Some(write(&topology, namespace, primary, &current, json!({ "do": "clear" })).await?),
+        (Some(_), Some(to)) if protected.is_some_and(|on| on != current.protected) => {
+            Some(write(topology, namespace, to, &current, settle(to)).await?)
+        }
+        (Some(primary), None) => Some(write(topology, namespace, primary, &current, json!({ "do": "clear" })).await?),
         (Some(_), Some(_)) | (None, None) => None,
     };
     let is_changed = written.is_some();
@@ -46,13 +60,13 @@ pub async fn set(
     // Replication delivers the record to a region that does not answer now.
     for place in regions.iter().filter(|place| place.record.as_ref().is_ok_and(|known| *known != record)) {
         let query = MoveQuery { region: place.name.clone(), request: MoveRequest::PutRecord(Box::new(record.clone())) };
-        rpc::send(&topology, namespace, &query).await;
+        rpc::send(topology, namespace, &query).await;
     }
     Ok((record, is_changed))
 }
 
 /// The newest record of the regions that answer.
-fn newest(regions: &[MoveRegion]) -> PrimaryRecord {
+pub(super) fn newest(regions: &[MoveRegion]) -> PrimaryRecord {
     let number = |name: &RegionName| regions.iter().find(|place| place.name == *name).map(|place| place.number);
     let records = regions.iter().filter_map(|place| place.record.as_ref().ok());
     let newest = records.reduce(|best, record| if record.is_newer_than(best, number) { record } else { best });
@@ -79,6 +93,7 @@ async fn check_target(
             MoveResponse::Rejected(reason) => return Err(MoveBlocker::Rejected { region, reason }),
             MoveResponse::Record(_)
             | MoveResponse::Conflict(_)
+            | MoveResponse::Readiness(_)
             | MoveResponse::Received(_)
             | MoveResponse::Verified(_) => (),
         }

@@ -111,6 +111,11 @@ impl Regions {
         Ok(regions)
     }
 
+    pub(super) fn set_own(&mut self, region: RegionName, http: HttpClient) {
+        self.known.insert(region.clone(), http);
+        self.own = region;
+    }
+
     /// Looks up a region's registered address.
     async fn look_up(&mut self, name: &RegionName) -> Result<HttpClient, Failure> {
         let cluster = read(self.own()?, &format!("/admin/v2/clusters/{name}")).await;

@@ -23,7 +23,8 @@ pub(super) async fn send(topology: &Topology, namespace: &NamespaceName, query: 
         Err(reason) => return MoveResponse::Unreachable(reason),
     };
     let (what, body) = request(&query.request);
-    let path = format!("/admin/v2/meridian/geo/{what}/{}", namespace_path(namespace));
+    let options = if query.request == MoveRequest::GetInventory { "?topics=false" } else { "" };
+    let path = format!("/admin/v2/meridian/geo/{what}/{}{options}", namespace_path(namespace));
     let method = if body.is_some() { "POST" } else { "GET" };
     match tokio::time::timeout(REQUEST_TIMEOUT, http.send(method, &path, body.as_ref())).await {
         Ok(Ok(response)) => parse_response(&query.request, &response),
@@ -42,6 +43,7 @@ fn request(operation: &MoveRequest) -> (&'static str, Option<Value>) {
         MoveRequest::GetRecord | MoveRequest::Verify => ("homes", None),
         MoveRequest::GetDrain => ("drain", None),
         MoveRequest::GetReceived => ("heard", None),
+        MoveRequest::GetReadiness | MoveRequest::GetInventory => ("check", None),
         MoveRequest::Leave { to, seconds, seen } => {
             update(json!({ "do": "leave", "to": to, "seconds": seconds }), *seen)
         }
@@ -56,6 +58,7 @@ fn parse_response(operation: &MoveRequest, response: &HttpResponse) -> MoveRespo
         200..300 => match operation {
             MoveRequest::GetDrain => read(response, MoveResponse::Drain),
             MoveRequest::GetReceived => read(response, MoveResponse::Received),
+            MoveRequest::GetReadiness | MoveRequest::GetInventory => read(response, MoveResponse::Readiness),
             _ => read(response, MoveResponse::Record),
         },
         409 => read(response, MoveResponse::Conflict),

@@ -115,6 +115,31 @@ impl Topology {
         Ok(places)
     }
 
+    /// # Errors
+    /// If the region is not registered.
+    pub(super) fn require_known(&self, region: &RegionName) -> Result<(), Failure> {
+        if self.known.contains_key(region) {
+            return Ok(());
+        }
+        let known: Vec<&str> = self.known.keys().map(RegionName::as_str).collect();
+        let (own, known) = (&self.regions.own, known.join(", "));
+        Err(Failure::refused(format!(
+            "region {region} is not registered in region {own}, which has {known}: see `meridian admin clusters create`"
+        )))
+    }
+
+    /// Makes a reachable region the one that is asked for namespaces and their regions.
+    pub(super) fn ask_first(&mut self, region: &RegionName) {
+        if let Ok(http) = self.http(region).cloned() {
+            self.regions.set_own(region.clone(), http);
+        }
+    }
+
+    /// From now on, reads each primary record anew instead of from the listing.
+    pub(super) fn forget_records(&mut self) {
+        self.known.values_mut().flat_map(|known| &mut known.client).for_each(|(_, records)| *records = None);
+    }
+
     pub(super) fn http(&self, region: &RegionName) -> Result<&HttpClient, String> {
         match self.known.get(region).map(|known| &known.client) {
             Some(Ok((http, _))) => Ok(http),

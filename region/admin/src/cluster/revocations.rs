@@ -122,6 +122,7 @@ pub(crate) fn revoke(context: &Context<'_>, call: Call) -> Next {
     }
     let key = keys::revoked_key(&tokens);
     let all = context.directory().revocations();
+    let record = record.replacing(all.get(&tokens));
     let known = all.iter().any(|(own, _)| own == tokens);
     let ended = all.iter().find(|(_, record)| record.has_expired(now_ms)).map(|(tokens, _)| keys::revoked_key(&tokens));
     match ended.filter(|_| !known) {
@@ -157,14 +158,20 @@ fn put(key: String, record: Revocation, ended: Option<(String, u64)>) -> Next {
 pub(crate) fn restore(_context: &Context<'_>, call: Call) -> Next {
     let tokens = tokens(call.query.get("id"), call.query.get("subject"))?;
     let key = keys::revoked_key(&tokens);
-    edit_record(key.clone(), move |_, found| {
-        if found.is_none() {
+    edit_record(key.clone(), move |context, found| {
+        // An unreadable record revokes everything that it names.
+        let before = found.map(|bytes| serde_json::from_slice::<Revocation>(bytes).unwrap_or_default());
+        if before.as_ref().is_none_or(Revocation::is_lifted) {
             let reason = match &tokens {
                 RevocationTarget::Id(id) => format!("the token with the id '{id}' is not revoked"),
                 RevocationTarget::Subject(subject) => format!("the tokens of '{subject}' are not revoked"),
             };
             return Err(ApiError::new(404, reason));
         }
-        Ok(Edit { compare: Vec::new(), writes: vec![Write::Delete { key: key.clone() }], response: no_content() })
+        let write = match context.directory().tenants().any(|(_, tenant)| tenant.mirror.is_some()) {
+            true => put_json(key.clone(), &Revocation::lifted(context.now.wall_ms).replacing(before.as_ref()))?,
+            false => Write::Delete { key: key.clone() },
+        };
+        Ok(Edit { compare: Vec::new(), writes: vec![write], response: no_content() })
     })
 }

@@ -4,7 +4,7 @@
 
 use super::scope::Search;
 use super::{Scope, snapshot};
-use crate::geo::connections;
+use crate::geo::{connections, readiness};
 use crate::handler::call::Call;
 use crate::handler::step::{Context, Next, Step};
 use parity::StatusBuilder;
@@ -21,8 +21,11 @@ pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
     let mut replicated = directory.namespaces().filter(|(name, record)| {
         record.policies.replication_clusters.len() > 1 && scope.covers(name) && search.matches(name, "")
     });
+    let region = context.core.region_inventory(context.now);
     let shown = replicated.by_ref().take(NAMESPACES).map(|(name, record)| {
-        json!({ "name": name, "regions": record.policies.replication_clusters, "home": directory.primary(name) })
+        let obstacles: BTreeMap<_, _> = readiness::announced(context, &region, name).into_iter().collect();
+        let regions = &record.policies.replication_clusters;
+        json!({ "name": name, "regions": regions, "home": directory.primary(name), "obstacles": obstacles })
     });
     let namespaces: Vec<Value> = shown.collect();
     let (has_more, own) = (replicated.next().is_some(), directory.cluster_name().clone());

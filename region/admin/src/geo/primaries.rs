@@ -3,6 +3,7 @@
 //! **Invariants**
 //! - I1  a change names the record version it is based on; on a mismatch nothing is written and the current record is returned.
 //! - I2  a primary region must replicate the namespace and be reachable for redirected clients.
+//! - I3  only a super user turns protection on or off, and it begins without the generations of an earlier protection.
 //!
 //! **Out of scope**  The allowed transitions and their results (`tenancy::PrimaryRecord`).
 //!
@@ -10,8 +11,9 @@
 
 use crate::HttpResponse;
 use crate::cluster::clusters;
+use crate::handler::access::is_operator;
 use crate::handler::call::Call;
-use crate::handler::record::{Edit, decode_or_default, edit_record, put_json};
+use crate::handler::record::{Edit, decode_or_default, edit_record, purge, put_json};
 use crate::handler::step::{Context, Next, Step, Then};
 use crate::http::response::{ApiError, json};
 use api::admin_command::{AdminCommand, AdminReply};
@@ -85,6 +87,9 @@ struct ExpectedVersion {
     step: u64,
     #[serde(default)]
     publishers: Option<Publishers>,
+    /// Turns protection on or off.
+    #[serde(default)]
+    protected: Option<bool>,
 }
 
 pub(crate) fn list(context: &Context<'_>, call: Call) -> Next {
@@ -111,6 +116,28 @@ pub(crate) fn change(context: &Context<'_>, call: Call) -> Next {
         call.required("primary region change ({\"do\":\"leave\"|\"settle\"|\"take\"|\"clear\"|\"learn\", …})")?;
     let by = call.identity.as_ref().map(|identity| identity.caller().role().to_owned());
     let directory = context.directory();
+    let is_protected = directory.is_protected(&namespace);
+    let protects = match &wish {
+        ChangeBody::Settle { seen, .. } | ChangeBody::Take { seen, .. } | ChangeBody::Leave { seen, .. } => {
+            seen.protected
+        }
+        ChangeBody::Clear { .. } => Some(false),
+        ChangeBody::Learn { record } => Some(record.protected),
+    };
+    if protects.is_some_and(|on| on != is_protected) && !is_operator(context, &call) {
+        let reason = format!("only a super user turns the protection of namespace {namespace} on or off"); // I3
+        return Err(ApiError::new(403, reason));
+    }
+    if protects == Some(true) && !is_protected && !matches!(wish, ChangeBody::Learn { .. }) {
+        if !context.core.is_format_11_enabled() {
+            return Err(ApiError::new(
+                412,
+                format!("namespace {namespace} is not protected: upgrade every node of this region"),
+            ));
+        }
+        // Standbys have not followed the deletions since, and would now delete what they hold.
+        return purge(keys::generations_prefix(&namespace), move |_| write_change(namespace, wish, by)); // I3
+    }
     let is_served = matches!(context.core.consumer_routing(&namespace), Routing::Local | Routing::Unconfirmed)
         && !directory.tenant(namespace.tenant()).is_some_and(TenantInfo::is_suspended);
     let states: Vec<_> = Kind::ALL
@@ -198,7 +225,8 @@ fn decide(
     }
     let writer = context.directory().cluster_name().clone();
     let next = current.apply(transition, seen.publishers, PrimaryAuthor { writer, by, now_ms });
-    next.map(Ok).map_err(|error| rejected(namespace, &error))
+    let next = next.map_err(|error| rejected(namespace, &error))?;
+    Ok(Ok(PrimaryRecord { protected: seen.protected.unwrap_or(next.protected) && next.home.is_some(), ..next }))
 }
 
 fn outdated(namespace: &NamespaceName, record: &PrimaryRecord) -> HttpResponse {

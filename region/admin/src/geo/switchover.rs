@@ -33,6 +33,10 @@ fn add(sum: &mut DrainStatus, topic: &TopicName, to: Option<&RegionName>, one: T
     sum.publishing += one.publishing;
     sum.unacked += one.unacked;
     sum.untold += one.untold;
+    sum.local_subscriptions.extend(one.local_subscriptions);
+    for (all, found) in [(&mut sum.missing_in, one.missing_in), (&mut sum.not_followed, one.not_followed)] {
+        found.into_iter().for_each(|(region, obstacle)| all.entry(region).or_default().push(obstacle));
+    }
     let mut missing = 0;
     for (region, (messages, bytes)) in one.behind {
         missing += if to.is_none_or(|to| *to == region) { messages } else { 0 };
@@ -67,7 +71,18 @@ fn separate_state(topic: &TopicName, region: &RegionName) -> String {
 }
 
 pub(crate) fn drain(context: &Context<'_>, call: Call) -> Next {
-    let namespace = call.known_namespace(context)?;
+    drain_status(context, call.known_namespace(context)?, |_, status| {
+        // A switchover polls this, and does not need the lists.
+        let (missing_in, not_followed, local_subscriptions) = Default::default();
+        Ok(Step::Reply(json(&DrainStatus { missing_in, not_followed, local_subscriptions, ..status })))
+    })
+}
+
+pub(super) fn drain_status(
+    context: &Context<'_>,
+    namespace: NamespaceName,
+    then: impl FnOnce(&Context<'_>, DrainStatus) -> Next + Send + 'static,
+) -> Next {
     query_all(context, &namespace.clone(), TopicOp::Drain, move |context, replies| {
         let to = context.directory().primary(&namespace).and_then(|record| record.to.as_ref());
         let mut sum = DrainStatus { drained: true, ..DrainStatus::default() };
@@ -79,7 +94,7 @@ pub(crate) fn drain(context: &Context<'_>, call: Call) -> Next {
             }
             add(&mut sum, &topic, to, *one);
         }
-        Ok(Step::Reply(json(&sum)))
+        then(context, sum)
     })
 }
 

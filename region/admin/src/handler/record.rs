@@ -190,7 +190,11 @@ pub(crate) fn edit_namespace_with_response(
         let before: PolicyRecord = decode(bytes, &key)?;
         let mut record = before.clone();
         let response = change(context, &mut record)?;
-        let record = record.versioned(&before, context.directory().cluster_name());
+        let own = context.directory().cluster_name();
+        if let Some(primary) = context.directory().protected_primary(&namespace) {
+            record.policies.share_rates(own, (primary != own).then_some(&before.policies));
+        }
+        let record = record.versioned(&before, own);
         Ok(Edit { compare: Vec::new(), writes: vec![put_json(key.clone(), &record)?], response })
     })
 }

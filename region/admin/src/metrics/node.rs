@@ -149,10 +149,23 @@ pub(super) fn add(families: &mut Families, cluster: &Labels, snapshot: &MetricsS
         let labels = cluster.and("state", state);
         families.add("meridian_namespace_homes", "Namespaces with a primary region.", &labels, number(count));
     }
+    add_readiness(families, cluster, snapshot);
     latency::add(families, cluster, snapshot);
     let node = cluster.and("broker", snapshot.host());
     add_balance(families, &node, &broker.balance);
     add_usage(families, &node.and("metric", "loadBalancing"), snapshot, usage);
+}
+
+fn add_readiness(families: &mut Families, cluster: &Labels, snapshot: &MetricsSnapshot) {
+    for ((namespace, to), counts) in &snapshot.obstacles {
+        let labels = cluster.and("namespace", &namespace.to_string()).and("remote_cluster", to.as_str());
+        let help = "1 while this node knows of no obstacle to a switchover.";
+        families.add("meridian_standby_ready", help, &labels, number(u64::from(counts.is_empty())));
+        for (kind, count) in counts {
+            let (help, labels) = ("Obstacles to a switchover.", labels.and("kind", kind.name()));
+            families.add("meridian_standby_obstacles", help, &labels, number(*count));
+        }
+    }
 }
 
 fn offload(topic: &TopicMetrics) -> OffloadMetrics {

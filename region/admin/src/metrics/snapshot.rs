@@ -15,9 +15,13 @@ pub(crate) struct MetricsSnapshot {
     pub tenants: TenantsUsage,
     pub members: Members,
     pub disks: Vec<api::stats::DiskStats>,
+    /// For each namespace whose primary is this region, and each of its standbys: the obstacles to a move by kind.
+    pub obstacles: Obstacles,
     /// Kept in batches, because a single list would be copied whenever it grows.
     pub batches: Vec<Vec<TopicMetrics>>,
 }
+
+pub(crate) type Obstacles = BTreeMap<(NamespaceName, base::RegionName), BTreeMap<parity::StateKind, u64>>;
 
 /// The nodes of the region, as this node sees them.
 #[derive(Clone, Debug, Default)]

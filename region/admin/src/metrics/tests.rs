@@ -47,6 +47,11 @@ fn chunks(topics: Vec<TopicMetrics>, metrics: MetricsOptions) -> Vec<String> {
         tenants: Default::default(),
         members: Default::default(),
         disks: vec![Default::default()],
+        obstacles: [(
+            (base::NamespaceName::parse("a/b").unwrap(), RegionName::parse("west").unwrap()),
+            [(parity::StateKind::Ports, 1)].into(),
+        )]
+        .into(),
         batches: vec![topics],
     });
     MetricsPage { census: snapshot, ..MetricsPage::default() }.into_chunks().collect()

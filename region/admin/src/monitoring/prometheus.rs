@@ -33,9 +33,13 @@ pub(crate) fn page(context: &Context<'_>, call: Call) -> Next {
 }
 
 fn render(node_only: bool, groups: Option<GroupMetrics>) -> Next {
-    collect::take(move |_, snapshot| {
+    let respond = move |snapshot| {
         let page = MetricsPage { census: Some(snapshot), node_only, groups, usage: ProcessUsage::default() };
         let body = HttpBody::Metrics(Box::new(page));
         Ok(Step::Reply(HttpResponse { status: 200, headers: Vec::new(), content_type: CONTENT_TYPE, body }))
+    };
+    collect::take(move |context, snapshot| match node_only {
+        true => respond(snapshot),
+        false => collect::add_obstacles(context, snapshot, None, Box::new(respond)),
     })
 }

@@ -22,8 +22,8 @@ fn tokens_are_revoked_listed_and_restored() {
     fixture.ok(Put, PATH, r#"{"subject":"alice"}"#);
     assert_eq!(
         fixture.get(PATH),
-        json!([{ "subject": "alice", "revokedAt": now, "revokedBy": "super" }]),
-        "the newer one replaces the older"
+        json!([{ "subject": "alice", "revokedAt": now + 1, "revokedBy": "super" }]),
+        "the newer one replaces the older, and has a later time also in the same millisecond"
     );
     let (status, reason) = fixture.rejected(Delete, &format!("{PATH}?id=t%2F1"), "");
     assert_eq!((status, reason.as_str()), (404, "the token with the id 't/1' is not revoked"));

@@ -21,6 +21,7 @@ const ANALYSIS_ENTRIES_MAX: u64 = 10_000;
 const ANALYSIS_TIME_MAX: Duration = Duration::from_secs(10);
 
 pub(crate) fn truncate(context: &Context<'_>, call: Call) -> Next {
+    crate::geo::protection::require_primary(context, &call)?;
     on_parts(context, &call, &TopicOp::Log(LogOp::Truncate))
 }
 

@@ -1,6 +1,7 @@
 //! Topic endpoints for message ids, termination and compaction.
 
 use crate::HttpResponse;
+use crate::geo::protection::require_primary;
 use crate::handler::call::Call;
 use crate::handler::commands::{check_all, command, query_each, unexpected};
 use crate::handler::step::{Context, Next, Step};
@@ -59,6 +60,7 @@ pub(crate) fn translated_offset(context: &Context<'_>, call: Call) -> Next {
 }
 
 pub(crate) fn terminate(context: &Context<'_>, call: Call) -> Next {
+    require_primary(context, &call)?;
     query_message_id(single(context, &call)?, TopicOp::Terminate)
 }
 
@@ -69,6 +71,7 @@ pub(crate) fn terminate_partitions(context: &Context<'_>, call: Call) -> Next {
         let reason = format!("{topic} is not partitioned: terminate it with POST …/{}/terminate", topic.local());
         ApiError::new(405, reason)
     })?;
+    require_primary(context, &call)?;
     let all: Vec<TopicName> = (0..count).map(|index| topic.with_partition(index)).collect();
     create_missing(context, &topic, count, move |_| {
         query_each(all, &TopicOp::Terminate, |_, replies| {

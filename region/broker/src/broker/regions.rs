@@ -1,7 +1,8 @@
 //! Routing of events from other regions, and of changes of a namespace's primary region.
 
-use crate::broker::Broker;
+use crate::broker::{Broker, RouterUsers};
 use crate::replication::accept::open_link;
+use crate::replication::inventories::INVENTORY_KEY;
 use crate::replication::policy_sync::schemas::is_known_version;
 use crate::replication::switchover::confirm_by_record;
 use crate::replication::{kafka, policy_sync};
@@ -19,6 +20,7 @@ impl Broker {
             RegionEvent::Up { region } => {
                 self.core.record_region_up(&region, now);
                 self.announcer.handle_region_up(now.mono, &self.core);
+                self.inventories.announce_soon(now.mono);
                 self.router(now)
                     .with_persistent_topics(|_| true, |topic, env| topic.handle_region(&region, RegionState::Up, env));
                 self.policy_sync.send_all(now.mono, region, &self.core, &mut self.out);
@@ -50,6 +52,12 @@ impl Broker {
                 self.announcer.handle_record(&from, &key);
                 kafka::receive(from, &key, value.unwrap_or_default(), &mut self.router(now));
             }
+            RegionEvent::Frame { from, frame: RegionFrame::Policy { key, value, .. } } if key == INVENTORY_KEY => {
+                let value = value.unwrap_or_default();
+                for (namespace, kind) in self.inventories.receive(now, &from, &value, &mut self.core) {
+                    self.policy_sync.resend(now.mono, (&namespace, kind), &from, &self.core, &mut self.out);
+                }
+            }
             RegionEvent::Frame { from, frame: RegionFrame::Policy { key, value, .. } } => {
                 if let Some(namespace) = confirm_by_record(&key, value.as_deref(), &mut self.core) {
                     self.apply_primary(now, &namespace);
@@ -58,16 +66,31 @@ impl Broker {
                     self.policy_sync.receive_record(&from, key, value, &self.core, &mut self.out);
                 }
             }
-            RegionEvent::Frame { from, frame: RegionFrame::Open { link, topic } } => {
-                open_link(from, link, None, &topic, &mut self.router(now));
+            RegionEvent::Frame { from, frame: RegionFrame::Open { link, topic, generation } } => {
+                open_link(from, link, None, (&topic, generation), &mut self.router(now));
             }
-            RegionEvent::Frame { from, frame: RegionFrame::OpenBackfill { link, topic, origin } } => {
-                open_link(from, link, Some(origin), &topic, &mut self.router(now));
+            RegionEvent::Frame { from, frame: RegionFrame::OpenBackfill { link, topic, origin, generation } } => {
+                open_link(from, link, Some(origin), (&topic, generation), &mut self.router(now));
             }
             RegionEvent::Frame { from, frame } => {
                 self.router(now).with_table(|topics, env| topics.handle_link_frame(&from, frame, env));
             }
         }
+    }
+
+    pub(super) fn on_regions_deadline(&mut self, now: Now) {
+        for namespace in self.primaries.take_timed_out(now.mono, &mut self.core) {
+            self.apply_primary(now, &namespace);
+        }
+        self.announcer.on_deadline(now.mono, crate::session::nodes::live_nodes, &mut self.core, &mut self.out);
+        self.inventories.on_deadline(now, &mut self.core, &mut self.out);
+        self.primaries.roll_back_overdue(now, &self.core, &mut self.out);
+        let RouterUsers { router, primaries, deletions, barriers, .. } = &mut self.split(now);
+        if deletions.next_deadline().is_some_and(|due| due <= now.mono) {
+            primaries.start(router); // A deletion may load a topic before any input has started the tracking.
+            deletions.on_deadline(router);
+        }
+        barriers.on_deadline(router);
     }
 
     /// Applies a namespace's primary record to its topics and parked lookups.

@@ -67,6 +67,12 @@ impl Broker {
             {
                 self.handle_policy_change(now, TopicScope::Topic(topic.partitioned()));
             }
+            // Protection began or ended.
+            if let DirectoryChange::Primary(namespace) = &change
+                && generation != self.core.directory.generation()
+            {
+                self.handle_policy_change(now, TopicScope::Namespace(namespace.clone()));
+            }
             if let DirectoryChange::Namespace(namespace) = change {
                 if clusters != clusters_at(&event.key, &self.core) {
                     policy_sync::send_primary(&namespace, &self.core, &mut self.out);
@@ -95,7 +101,10 @@ impl Broker {
 
     /// Notifies the components that a change of the directory concerns; `gone` is true for a deletion.
     fn handle_directory_change(&mut self, now: Now, change: &DirectoryChange, gone: bool) {
-        let RouterUsers { router, sessions, clients, primaries, maintenance, .. } = &mut self.split(now);
+        let RouterUsers { router, sessions, clients, primaries, maintenance, deletions, .. } = &mut self.split(now);
+        if let DirectoryChange::Topic(topic) | DirectoryChange::Generation(topic) = change {
+            deletions.handle_change(now.mono, topic, router.core);
+        }
         if gone && let DirectoryChange::Topic(topic) | DirectoryChange::Partitioned(topic) = change {
             clients.listings.watchers.record_deletion(now, topic, &router.core.directory);
         }
@@ -161,11 +170,12 @@ impl Broker {
                 if primaries.handle_change(now, namespace, router.core) {
                     self.apply_primary(now, namespace);
                 }
+                self.inventories.announce_soon(now.mono);
             }
             DirectoryChange::DynamicConfig(_) | DirectoryChange::ResourceGroup(_) => {
                 maintenance.handle_policy_change(TopicScope::Region, router);
             }
-            DirectoryChange::RevokedTokens(_) | DirectoryChange::Unrelated => (),
+            DirectoryChange::RevokedTokens(_) | DirectoryChange::Generation(_) | DirectoryChange::Unrelated => (),
         }
     }
 

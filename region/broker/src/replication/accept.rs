@@ -2,7 +2,9 @@
 //!
 //! **Invariants**
 //! - I1  a link reaches a topic only when the namespace replicates with the region it came from.
+//! - I2  a link reaches a topic only when both regions have the same generation of its name.
 
+use crate::replication::policy_sync;
 use crate::router::TopicRouter;
 use crate::topics::Topics;
 use api::io::BrokerEffect;
@@ -22,9 +24,16 @@ pub(crate) fn open_link(
     from: RegionName,
     link: u64,
     origin: Option<RegionId>,
-    topic: &TopicName,
+    (topic, generation): (&TopicName, u64),
     router: &mut TopicRouter<'_>,
 ) {
+    let own = router.core.stated_generation(topic);
+    if generation != own || own == u64::MAX {
+        policy_sync::send_generation(topic, &from, router.core, router.out); // I2
+        let reason = format!("{topic} was deleted in one of the two regions, and the other has not followed yet");
+        let frame = RegionFrame::Refused { link, retry: true, reason };
+        return router.out.effect(BrokerEffect::Region { to: from, group: link_number(link), frame });
+    }
     let is_absent = !router.topics.has(topic) && partitioning_conflict(topic, &from, router.core).is_none();
     if let Some(reason) = router.core.deletion_reason(topic).filter(|_| is_absent) {
         let frame = RegionFrame::Refused { link, retry: false, reason };

@@ -3,6 +3,7 @@
 //! A record written here is sent to every region that its namespace replicates to; all records are sent when a region comes up.
 //! The newer value of each field wins (`tenancy::FieldVersions`), and the larger partition count, so regions converge whatever
 //! the arrival order. Every region forwards a namespace's primary record, which must also reach regions that its writer cannot.
+//! Protection adds the deletions of topics, and the quotas, suspension and token revocations of a mirrored tenant (ADR 0042).
 //!
 //! **Invariants**
 //! - I1  a record is stored only for a namespace, or a topic, that replicates with the region it came from.
@@ -11,31 +12,37 @@
 //!   Kafka's) is never overwritten.
 //! - I4  another region's record does not recreate what was deleted here; only a local creation does.
 //! - I5  a waiting record is replaced only by a later one of the same region, which contains its changes.
-//! - I6  a primary record waits for one change of its namespace at most, and a removed region sends none. So a later namespace
-//!   of that name does not inherit it.
+//! - I6  a primary record waits for one change of its namespace at most, and a removed region sends none.
+//! - I7  a topic's record is stored only while both regions have the same generation of its name.
+//! - I8  a generation waits for its sender's primary record, so a returning primary does not overrule its successor's deletion.
 //!
-//! **Out of scope**  Creating tenants: each region decides who may use it. Deletion: each region deletes for itself.
+//! **Out of scope**  Creating tenants: each region decides who may use it. Deleting topics (`deletions`).
 //!
 //! **Tests**  `policy_sync/tests.rs`; `chaos/live` (two regions see each other's records).
 
+mod export;
 mod merge;
 pub(crate) mod schemas;
 #[cfg(test)]
 mod tests;
 
 use crate::pending_meta::PendingMeta;
-use base::{Mono, NamespaceName, RegionName, RequestId, TopicName, earliest};
+use base::{Mono, NamespaceName, RegionName, RequestId, earliest};
 use bytes::Bytes;
 use context::BrokerContext;
 use context::outbox::Outbox;
 use context::owners::Component;
-use merge::{is_deleted, is_shared, merge};
+use export::{keys_of, send_record, send_under};
+pub(crate) use export::{
+    notify_removed_regions, send_generation, send_primary, send_records_of, send_records_of_writer, send_topic,
+};
+use merge::{Arrival, is_deleted, is_of_later_primary, is_shared, merge};
 use meta_api::{Compare, MetaRequest, MetaResponse, Write};
-use std::borrow::Cow;
+use parity::StateKind;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
+use tenancy::keys;
 use tenancy::keys::Key;
-use tenancy::{Directory, FieldVersion, FieldVersions, keys};
 
 /// Maximum number of waiting records; regions send all their records on connecting. Excess records are dropped and sent again at
 /// the next connect.
@@ -69,6 +76,8 @@ pub(crate) struct PolicySync {
     /// Records whose write found the metadata unavailable. An election ends no connection, so they are not sent again.
     failed: Vec<IncomingRecord>,
     retry_at: Option<Mono>,
+    /// The regions that have been sent the token revocations since a tenant is mirrored with them.
+    mirrored: BTreeSet<RegionName>,
     pub(crate) transfers: schemas::SchemaTransfers,
 }
 
@@ -81,6 +90,7 @@ impl Default for PolicySync {
             queued: VecDeque::new(),
             failed: Vec::new(),
             retry_at: None,
+            mirrored: BTreeSet::new(),
             transfers: Default::default(),
         }
     }
@@ -92,15 +102,28 @@ impl PolicySync {
         let Some(parsed) = Key::parse(key) else { return };
         let affected = match &parsed {
             Key::Namespace(namespace) => keys_of(namespace, self.waiting.keys()),
-            Key::Tenant(_) | Key::TopicPolicies(_) | Key::Primary(_) => Vec::new(),
+            Key::Tenant(_) | Key::TopicPolicies(_) | Key::RevokedTokens(_) => Vec::new(),
+            Key::Primary(namespace) => keys_of(namespace, self.waiting.keys()),
             Key::Partitioned(topic) => vec![keys::topic_policies_key(topic)],
             // I4
             Key::DeletedNamespace(namespace) => vec![keys::namespace_key(namespace)],
-            Key::DeletedTopic(topic) => vec![keys::partitioned_key(topic), keys::topic_policies_key(topic)],
+            Key::DeletedTopic(topic) | Key::Generation(topic) => {
+                vec![keys::partitioned_key(topic), keys::topic_policies_key(topic)]
+            }
             _ => return,
         };
         if core.version_of(key).is_some() {
             send_record(&parsed, None, core, out);
+        }
+        if let Key::Tenant(tenant) = &parsed {
+            let mirror = core.directory.tenant(tenant).and_then(|record| record.mirror.as_ref());
+            for region in mirror
+                .into_iter()
+                .flat_map(|mirror| &mirror.regions)
+                .filter(|region| self.mirrored.insert((*region).clone()))
+            {
+                send_under(keys::REVOKED_TOKENS, region, core, out);
+            }
         }
         if let Key::Namespace(namespace) = &parsed {
             let primaries = self.waiting.remove(&keys::primary_key(namespace)).unwrap_or_default(); // I6
@@ -121,6 +144,43 @@ impl PolicySync {
             send_record(&key, Some(&region), core, out);
         }
         self.transfers.start(now, schemas::TransferScope::Region(region), core, out);
+    }
+
+    /// Sends a namespace's records of one kind to a region that has others.
+    pub(crate) fn resend(
+        &mut self,
+        now: Mono,
+        (namespace, kind): (&NamespaceName, StateKind),
+        to: &RegionName,
+        core: &BrokerContext,
+        out: &mut Outbox,
+    ) {
+        let prefix = match kind {
+            StateKind::Deletions => keys::generations_prefix(namespace),
+            StateKind::Topics => keys::partitioned_prefix(namespace),
+            StateKind::TopicPolicies => keys::topic_policies_prefix(namespace),
+            StateKind::Revocations => keys::REVOKED_TOKENS.to_owned(),
+            StateKind::Policies => return send_record(&Key::Namespace(namespace.clone()), Some(to), core, out),
+            StateKind::Quotas => return send_record(&Key::Tenant(namespace.tenant().clone()), Some(to), core, out),
+            StateKind::Schemas => {
+                return self.transfers.start(now, schemas::TransferScope::Namespace(namespace.clone()), core, out);
+            }
+            // These are no metadata records.
+            StateKind::Messages
+            | StateKind::CompactedValues
+            | StateKind::Subscriptions
+            | StateKind::GroupOffsets
+            | StateKind::Ports
+            | StateKind::Credentials
+            | StateKind::Keys
+            | StateKind::Workers
+            | StateKind::ObjectStore
+            | StateKind::Disk
+            | StateKind::Version
+            | StateKind::Clock
+            | StateKind::Other => return,
+        };
+        send_under(&prefix, to, core, out);
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
@@ -179,10 +239,15 @@ impl PolicySync {
             Key::Primary(namespace) => {
                 !is_shared(namespace, from, core) && !is_deleted(&Key::Namespace(namespace.clone()), core)
             }
+            Key::Generation(topic) => {
+                !core.directory.is_protected(topic.namespace()) || is_of_later_primary(topic, value, core)
+            }
             _ => false,
         };
-        if is_early || is_deleted(&parsed, core) {
-            return self.wait(incoming);
+        match Arrival::of(&parsed, value, core) {
+            Arrival::Late => return, // I7
+            Arrival::Current if !is_early && !is_deleted(&parsed, core) => (),
+            Arrival::Current | Arrival::Early => return self.wait(incoming),
         }
         let written = match merge(from, &parsed, value, core) {
             Ok(Some(written)) => written,
@@ -193,9 +258,20 @@ impl PolicySync {
             }
         };
         let compared = core.version_of(key);
-        let condition = Compare::unchanged(key.clone(), compared);
-        let writes = vec![Write::Put { key: key.clone(), value: written.into() }];
-        let request = MetaRequest::Txn { compare: vec![condition], writes };
+        let mut compare = vec![Compare::unchanged(key.clone(), compared)];
+        let mut writes = vec![Write::Put { key: key.clone(), value: written.into() }];
+        match &parsed {
+            Key::Partitioned(topic) | Key::TopicPolicies(topic) => compare.extend(core.generation_guard(topic)), // I7
+            Key::Generation(topic) => {
+                // This region may be about to take over, and then deletes nothing.
+                let primary = keys::primary_key(topic.namespace());
+                compare.push(Compare::unchanged(primary.clone(), core.version_of(&primary)));
+                let evicted = core.directory.evicted_generation(topic.namespace()).filter(|name| *name != topic);
+                writes.extend(context::tombstones::delete(evicted.map(keys::generation_key)));
+            }
+            _ => (),
+        }
+        let request = MetaRequest::Txn { compare, writes };
         incoming.compared = compared;
         if let Err(incoming) = self.storing.send(request, incoming, out)
             && self.queued.len() < WAITING_MAX
@@ -218,14 +294,16 @@ impl PolicySync {
             // A schema's version is written once.
             MetaResponse::Conflict { .. } if incoming.key.starts_with(keys::SCHEMAS) => (),
             // I2: retry now if the directory shows the concurrent write, otherwise as soon as it does.
-            MetaResponse::Conflict { .. } => {
+            MetaResponse::Conflict { index: 0, .. } => {
                 if core.version_of(&incoming.key) == incoming.compared {
                     self.wait(incoming);
                 } else {
                     self.store(incoming, core, out);
                 }
             }
-            MetaResponse::Unavailable { .. } if self.failed.len() + self.queued.len() < WAITING_MAX => {
+            MetaResponse::Unavailable { .. } | MetaResponse::Conflict { .. }
+                if self.failed.len() + self.queued.len() < WAITING_MAX =>
+            {
                 self.failed.push(incoming);
                 self.retry_at.get_or_insert(now + RETRY_DELAY);
             }
@@ -245,142 +323,4 @@ impl PolicySync {
             self.store(incoming, core, out);
         }
     }
-}
-
-/// Resends the records written by a lost region: its last writes may not have reached all others.
-pub(crate) fn send_records_of_writer(gone: &RegionName, core: &BrokerContext, out: &mut Outbox) {
-    let keys: Vec<Key> = core.versioned_keys().filter_map(|key| Key::parse(key)).collect();
-    let written = |key: &&Key| {
-        let writer = record_of(key, &core.directory).and_then(|(_, writer, ..)| writer);
-        writer.as_ref() == Some(gone)
-            || fields_of(key, &core.directory).is_some_and(|fields| fields.any_written_by(gone))
-    };
-    for key in keys.iter().filter(written) {
-        core.regions_up.iter().for_each(|region| send_record(key, Some(region), core, out));
-    }
-}
-
-/// Sends the record one last time to the regions removed from its replication list.
-pub(crate) fn notify_removed_regions(key: &Key, before: &BTreeSet<RegionName>, core: &BrokerContext, out: &mut Outbox) {
-    let Some((now, _, version, value)) = record_of(key, &core.directory).filter(|_| core.is_gateway) else {
-        return;
-    };
-    let left = before.difference(&now).filter(|region| core.is_region_up(region));
-    for to in left.cloned() {
-        out.send_record(to, key.text(), version, core.options.region, Some(value.clone()));
-    }
-}
-
-/// Sends a locally written record to its namespace's regions; with `only`, sends any record to that one region.
-fn send_record(key: &Key, only: Option<&RegionName>, core: &BrokerContext, out: &mut Outbox) {
-    if !core.is_gateway {
-        return; // The gateway sees the same change and sends it.
-    }
-    let own = core.directory.cluster_name();
-    let Some((regions, writer, version, value)) = record_of(key, &core.directory) else { return };
-    if matches!(key, Key::Primary(_)) && !regions.contains(own) {
-        return; // I6
-    }
-    // Other regions ignore this one while it is removed from a namespace. The record that adds it again has another writer, and
-    // must carry the local changes back. A region that has them already writes nothing, so the exchange ends.
-    let has_local_changes = matches!(key, Key::Namespace(_))
-        && fields_of(key, &core.directory).is_some_and(|fields| fields.any_written_by(own))
-        && !base::seeded::is_active("ReturningRegionKeepsPolicy");
-    if only.is_none() && !has_local_changes && writer.as_ref().is_some_and(|writer| writer != own) {
-        return;
-    }
-    let wanted =
-        |region: &&RegionName| *region != own && only.is_none_or(|only| only == *region) && core.is_region_up(region);
-    let targets: Vec<RegionName> = regions.iter().filter(wanted).cloned().collect();
-    let writer = core.options.region;
-    for to in targets {
-        out.send_record(to, key.text(), version, writer, Some(value.clone()));
-    }
-}
-
-/// Sends a topic's metadata to a region that has no entries of it from here. The region may have discarded the metadata earlier,
-/// because it had deleted the topic, had another kind of topic under that name, or did not replicate it yet.
-pub(crate) fn send_topic(topic: &TopicName, to: &RegionName, core: &BrokerContext, out: &mut Outbox) {
-    let name = topic.partitioned();
-    for key in [Key::Partitioned(name.clone()), Key::TopicPolicies(name.clone())] {
-        if let Some((.., version, value)) = record_of(&key, &core.directory).filter(|record| record.0.contains(to)) {
-            out.send_record(to.clone(), key.text(), version, core.options.region, Some(value));
-        }
-    }
-    // The schemas of a replicated namespace are there already.
-    if topic.partition().is_none_or(|index| index == 0) && !is_shared(name.namespace(), to, core) {
-        for stored in core.schemas.versions(&name).into_iter().flat_map(BTreeMap::values) {
-            schemas::send(&name, stored, to, core, out);
-        }
-    }
-}
-
-/// The per-field change stamps of a record, if it has them.
-fn fields_of<'a>(key: &Key, directory: &'a Directory) -> Option<&'a FieldVersions> {
-    match key {
-        Key::Tenant(name) => directory.tenant(name)?.fields.as_ref(),
-        Key::Namespace(name) => directory.namespace_record(name)?.fields.as_ref(),
-        Key::TopicPolicies(topic) => directory.topic_policies(topic)?.fields.as_ref(),
-        _ => None,
-    }
-}
-
-/// Regions that share a record of the directory, its writer, version and bytes.
-type SharedRecord<'a> = (Cow<'a, BTreeSet<RegionName>>, Option<RegionName>, u64, Bytes);
-
-fn record_of<'a>(key: &Key, directory: &'a Directory) -> Option<SharedRecord<'a>> {
-    let regions = |namespace: &NamespaceName| Some(&directory.namespace(namespace)?.replication_clusters);
-    let (regions, writer, version, value) = match key {
-        Key::Tenant(name) => {
-            let record = directory.tenant(name)?;
-            let FieldVersion(version, writer) = record.fields.as_ref()?.newest();
-            (&record.allowed_clusters, writer.clone(), *version, serde_json::to_vec(record))
-        }
-        Key::Namespace(name) => {
-            let record = directory.namespace_record(name)?;
-            (regions(name)?, record.writer.clone(), record.version, serde_json::to_vec(record))
-        }
-        Key::TopicPolicies(topic) => {
-            let record = directory.topic_policies(topic)?;
-            (regions(topic.namespace())?, record.writer.clone(), record.version, serde_json::to_vec(&record.shared()))
-        }
-        Key::Partitioned(topic) => {
-            let record = directory.partitioned(topic)?;
-            (regions(topic.namespace())?, None, u64::from(record.partitions), serde_json::to_vec(record))
-        }
-        Key::Primary(name) => {
-            let record = directory.primary(name)?;
-            (regions(name)?, None, record.step, serde_json::to_vec(record))
-        }
-        _ => return None,
-    };
-    let mut regions = Cow::Borrowed(regions);
-    // Partitions also follow a topic that only its own policy replicates.
-    if let Key::Partitioned(topic) = key
-        && directory.topic_policies(topic).is_some()
-    {
-        regions.to_mut().extend(directory.effective(topic)?.replication_clusters);
-    }
-    Some((regions, writer, version, value.ok()?.into()))
-}
-
-/// Sends the records of a namespace's topics after regions were added to its replication list.
-pub(crate) fn send_records_of(namespace: &NamespaceName, core: &BrokerContext, out: &mut Outbox) {
-    for key in keys_of(namespace, core.versioned_keys()) {
-        if let Some(key) = Key::parse(&key) {
-            send_record(&key, None, core, out);
-        }
-    }
-}
-
-/// Sends a namespace's primary record after its replication list changed.
-pub(crate) fn send_primary(namespace: &NamespaceName, core: &BrokerContext, out: &mut Outbox) {
-    send_record(&Key::Primary(namespace.clone()), None, core, out);
-}
-
-/// The keys that belong to topics of a namespace.
-fn keys_of<'a>(namespace: &NamespaceName, keys: impl Iterator<Item = &'a String>) -> Vec<String> {
-    let prefixes =
-        [keys::topic_policies_prefix(namespace), keys::partitioned_prefix(namespace), keys::schemas_prefix(namespace)];
-    keys.filter(|key| prefixes.iter().any(|prefix| key.starts_with(prefix))).cloned().collect()
 }

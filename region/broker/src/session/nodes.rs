@@ -67,8 +67,9 @@ fn owner_epochs(namespace: &NamespaceName, core: &BrokerContext) -> OwnerEpochs 
     OwnerEpochs::ByBundle(policies.bundles.ranges().map(epoch_of).collect())
 }
 
-/// The other regions' nodes, just after a failover. librdkafka 2.16 can deadlock if one response both moves a partition and
-/// removes the unreachable broker at which it is validating its position (confluentinc/librdkafka#5476).
+/// The ids of the other regions' nodes, just after a failover. librdkafka 2.16 can deadlock if one response both moves a partition
+/// and removes the unreachable broker at which it is validating its position (confluentinc/librdkafka#5476). They have this node's
+/// addresses, because the former primary may still run and accept clients.
 fn lost_nodes(namespace: &NamespaceName, now_ms: u64, core: &BrokerContext) -> Vec<(RegionId, NodeAddresses)> {
     let failover_ms = core
         .directory
@@ -80,7 +81,8 @@ fn lost_nodes(namespace: &NamespaceName, now_ms: u64, core: &BrokerContext) -> V
     }
     let announced = |region| Some((region, core.kafka_regions.get(core.region_names.get(&region)?)?));
     let regions = peer_regions(namespace, core).into_iter().filter_map(announced);
-    regions.flat_map(|(region, own)| own.nodes.iter().map(move |node| (region, node.clone()))).collect()
+    let here = |node: &NodeAddresses| NodeAddresses { id: node.id, ..own_addresses(core) };
+    regions.flat_map(|(region, own)| own.nodes.iter().map(move |node| (region, here(node)))).collect()
 }
 
 /// This region's nodes that may just have gone down. librdkafka 2.16 replaces the cached group coordinator of a transactional

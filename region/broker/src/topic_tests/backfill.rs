@@ -89,8 +89,8 @@ fn north_has(broker: &mut TestBroker, entries: u32) {
 /// `west` has sent four entries here; of those `north` has the first only.
 fn with_north_behind() -> TestBroker {
     let mut broker = fixture();
-    receive(&mut broker, "west", RegionFrame::Open { link: OF_WEST, topic: topic() });
-    receive(&mut broker, "north", RegionFrame::Open { link: OF_NORTH, topic: topic() });
+    receive(&mut broker, "west", RegionFrame::Open { link: OF_WEST, topic: topic(), generation: 0 });
+    receive(&mut broker, "north", RegionFrame::Open { link: OF_NORTH, topic: topic(), generation: 0 });
     entries(&mut broker, "west", OF_WEST, 0..4);
     north_has(&mut broker, 1);
     broker.advance(Duration::from_secs(1));
@@ -149,14 +149,18 @@ fn the_log_retains_entries_that_another_region_awaits_from_a_third() {
 #[test]
 fn entries_are_accepted_from_a_backfill_and_then_from_the_returning_origin() {
     let mut broker = fixture();
-    receive(&mut broker, "west", RegionFrame::Open { link: OF_WEST, topic: topic() });
+    receive(&mut broker, "west", RegionFrame::Open { link: OF_WEST, topic: topic(), generation: 0 });
     entries(&mut broker, "west", OF_WEST, 0..1);
     down(&mut broker);
-    receive(&mut broker, "north", RegionFrame::OpenBackfill { link: OF_NORTH, topic: topic(), origin: WEST });
+    receive(
+        &mut broker,
+        "north",
+        RegionFrame::OpenBackfill { link: OF_NORTH, topic: topic(), origin: WEST, generation: 0 },
+    );
     entries(&mut broker, "north", OF_NORTH, 0..3);
     broker.handle(BrokerInput::Region(RegionEvent::Up { region: region("west") }));
     broker.sent.clear();
-    receive(&mut broker, "west", RegionFrame::Open { link: OF_WEST + 1, topic: topic() });
+    receive(&mut broker, "west", RegionFrame::Open { link: OF_WEST + 1, topic: topic(), generation: 0 });
     let opened = |(_, frame): &(RegionName, RegionFrame)| match frame {
         RegionFrame::Opened { watermark, .. } => *watermark,
         _ => None,
@@ -177,7 +181,7 @@ fn a_topic_that_cannot_be_opened_is_not_taken_for_deleted_by_another_region() {
     broker.topic_op(TopicOp::Unload);
     broker.put(keys::managed_ledger_key(&topic()), &"damaged");
     to_north(&mut broker);
-    receive(&mut broker, "north", RegionFrame::Open { link: OF_NORTH, topic: topic() });
+    receive(&mut broker, "north", RegionFrame::Open { link: OF_NORTH, topic: topic(), generation: 0 });
     let answers = to_north(&mut broker);
     let [RegionFrame::Refused { retry, reason, .. }] = &answers[..] else { panic!("{answers:?}") };
     assert!(*retry && reason.contains("cannot be opened"), "it keeps its messages and asks again: {reason}");

@@ -90,7 +90,7 @@ fn a_format_that_is_not_enabled_and_a_damaged_body_are_rejected() {
 fn a_region_neither_announces_nor_stores_a_format_that_is_not_enabled() {
     let (mut broker, link) = (fixture(), 5 << 24 | 1);
     to_west(&mut broker);
-    from_west(&mut broker, RegionFrame::Open { link, topic: TopicName::parse(TOPIC).unwrap() });
+    from_west(&mut broker, RegionFrame::Open { link, topic: TopicName::parse(TOPIC).unwrap(), generation: 0 });
     let data = EntryData::new(vec![1, EntryFormat::Plain.number()].into(), body(0, "x"));
     let (previous, position) = (Position::EARLIEST, Position::new(LedgerId(9), 0));
     from_west(&mut broker, RegionFrame::Entry { link, previous, position, data });

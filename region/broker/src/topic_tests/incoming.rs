@@ -21,7 +21,7 @@ fn at(entry: i64) -> Position {
 }
 
 fn open(topic: &str) -> RegionFrame {
-    RegionFrame::Open { link: LINK, topic: TopicName::parse(topic).unwrap() }
+    RegionFrame::Open { link: LINK, topic: TopicName::parse(topic).unwrap(), generation: 0 }
 }
 
 /// Opens the link and returns this region's watermark.

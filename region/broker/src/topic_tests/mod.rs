@@ -30,6 +30,7 @@ mod log_ops;
 mod many_topics;
 mod message_ids;
 mod metadata_size;
+mod mirror;
 mod non_persistent;
 mod non_persistent_links;
 mod offload_policies;

@@ -14,7 +14,7 @@ use wire::region::RegionFrame;
 /// Accepts the link's open request and returns the link number.
 fn open(broker: &mut TestBroker, watermark: Option<Position>) -> u64 {
     let frames = to_west(broker);
-    let [RegionFrame::Open { link, topic }] = &frames[..] else { panic!("{frames:?}") };
+    let [RegionFrame::Open { link, topic, generation: 0 }] = &frames[..] else { panic!("{frames:?}") };
     assert_eq!(topic.to_string(), TOPIC);
     from_west(broker, RegionFrame::Opened { link: *link, incarnation: 42, watermark, credit_bytes: 1 << 20 });
     *link

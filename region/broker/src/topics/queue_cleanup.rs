@@ -1,4 +1,5 @@
-//! Deletes the subscriptions of AMQP queues that their service cannot delete, because it runs in another region.
+//! Deletes the subscriptions of AMQP queues that their service cannot delete, because it runs in another region. In a protected
+//! namespace, all subscriptions follow the primary region's deletions in that way.
 //!
 //! **Invariants**
 //! - I1  a replicated subscription is deleted only if the primary region has deleted the same or a later generation.
@@ -42,6 +43,7 @@ pub(super) fn follow_primary(topic: &mut Topic, from: &RegionName, reply: &[u8],
     let (namespace, name) = (topic.path.log.name().namespace(), SubscriptionName::parse(&subscription).ok()?);
     // I3
     let is_queue = is_queue_subscription(&subscription) && env.core.directory.has_state_topic(Kind::Amqp, namespace);
+    let is_mirrored = is_queue || topic.path.log.settings().policies.is_protected;
     let is_from_primary = env.core.primary_record(namespace)?.home.as_ref() == Some(from);
     let sub = topic
         .path
@@ -54,7 +56,7 @@ pub(super) fn follow_primary(topic: &mut Topic, from: &RegionName, reply: &[u8],
     let is_unknown_there =
         properties.get(UNCONFIRMED).is_some_and(|list| list.split(',').any(|one| one == from.as_str()));
     // I1. It is not queued, because the next frame may start a new generation.
-    (is_queue && is_from_primary && !is_unknown_there && epoch.generation() <= deleted?)
+    (is_mirrored && is_from_primary && !is_unknown_there && epoch.generation() <= deleted?)
         .then(|| topic.handle_call(TopicCall::Admin { id: AdminId(0), op: deletion(name) }, env))
 }
 

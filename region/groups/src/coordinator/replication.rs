@@ -2,6 +2,7 @@
 //!
 //! A region that serves clients sends its changed rows, one batch at a time until it is confirmed. It sends all rows when it starts
 //! and once an hour, so nothing about a peer is stored. An offset keeps the region whose log it refers to; the later commit wins.
+//! After a failover, each standby sends its rows to the new primary once, because it may have received more from the lost region.
 //!
 //! **Invariants**
 //! - I1  a batch is confirmed only when it is durable.
@@ -11,6 +12,10 @@
 //!   has prefetched before that offset, and must not commit past them.
 //! - I5  members belong to one term of the primary record. A coordinator that was not loaded while its region was a standby, or
 //!   whose region never learned that it was one, removes them too.
+//! - I6  an offset of a transaction, and any offset of a protected namespace, is sent only after the region has the messages that
+//!   were stored before its commit. So a failover skips no input whose output is missing.
+//! - I7  a region whose topics have changed gets all rows again, because its offsets of a recreated replica are void. Its
+//!   confirmations tell, and it is asked for one every [`PROBE_INTERVAL`] and in a switchover.
 //!
 //! **Tests**  `replication/tests.rs`.
 
@@ -37,6 +42,7 @@ const MEMBERS_BYTES_MAX: usize = 1 << 20;
 const SEND_INTERVAL: Duration = Duration::from_millis(50);
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 const SWITCHOVER_RETRY_INTERVAL: Duration = Duration::from_millis(100);
+const PROBE_INTERVAL: Duration = Duration::from_secs(5);
 /// Also keeps other regions from expiring the offsets of a group that has members here.
 const RESEND_INTERVAL: Duration = Duration::from_secs(3_600);
 
@@ -63,6 +69,24 @@ struct Peer {
     in_flight: Option<(u64, Vec<u8>)>,
     send_at: Mono,
     resend_at: Mono,
+    probe_at: Mono,
+    /// Since when the batch in flight waits.
+    batch_since: Mono,
+    /// The batch in flight waits for a barrier (I6).
+    awaits_barrier: bool,
+    /// No row has changed that needs another barrier.
+    is_ordered: bool,
+    /// [`Catalog::topics_digest`] of its last confirmation (I7).
+    topics: Option<u64>,
+}
+
+/// What is due for another region.
+#[derive(Debug, PartialEq, Eq)]
+pub enum Outgoing {
+    /// It may be lost.
+    Frame(Vec<u8>),
+    /// Call [`GroupReplication::handle_barrier`] with this ticket once the region has all messages that the namespace has now.
+    Barrier(u64),
 }
 
 impl Peer {
@@ -79,8 +103,8 @@ pub struct GroupReplication {
     peers: BTreeMap<RegionId, Peer>,
     /// Starts with the coordinator's epoch, so that a confirmation for its predecessor matches no batch.
     last_batch: u64,
-    /// The last batch of each region, until it is durable (I1).
-    received: BTreeMap<RegionId, (u64, Version)>,
+    /// The last batch of each region, until it is durable (I1), with the topics' digest at its arrival.
+    received: BTreeMap<RegionId, (u64, Version, u64)>,
 }
 
 impl GroupReplication {
@@ -90,10 +114,11 @@ impl GroupReplication {
         Self { own, role, peers: BTreeMap::new(), last_batch, received: BTreeMap::new() }
     }
 
-    /// Applies the namespace's current state. `regions` are its other ones.
+    /// Applies the namespace's current state. `regions` are those that get this region's offsets.
     pub fn configure(&mut self, role: RegionRole, regions: &[RegionId], coordinator: &mut Coordinator, now: Now) {
-        let sends = matches!(role, RegionRole::Serving | RegionRole::Leaving(_));
-        self.peers.retain(|region, _| sends && regions.contains(region));
+        let sends = matches!(role, RegionRole::Serving | RegionRole::Leaving(_) | RegionRole::Standby);
+        let starts_anew = (role == RegionRole::Standby) != (self.role == RegionRole::Standby);
+        self.peers.retain(|region, _| sends && !starts_anew && regions.contains(region));
         regions.iter().filter(|_| sends).for_each(|region| _ = self.peers.entry(*region).or_default());
         match (std::mem::replace(&mut self.role, role), role) {
             (before, _) if before == role => (),
@@ -101,7 +126,7 @@ impl GroupReplication {
             (_, RegionRole::Leaving(to)) => {
                 if let Some(peer) = self.peers.get_mut(&to) {
                     peer.changed.extend(coordinator.table.rows(rows::GROUPS).map(|(key, _)| (key.to_vec(), 0)));
-                    peer.send_at = now.mono;
+                    (peer.send_at, peer.probe_at) = (now.mono, now.mono); // I7
                 }
             }
             // The switchover was rolled back, so its target refuses a batch with members.
@@ -116,18 +141,31 @@ impl GroupReplication {
         self.peers.get(&region).is_some_and(Peer::is_behind)
     }
 
+    /// The regions that have not confirmed a batch for this long.
+    pub fn stalled(&self, now: Mono, time: Duration) -> impl Iterator<Item = RegionId> {
+        let is_stalled = move |peer: &Peer| peer.in_flight.is_some() && now.since(peer.batch_since) >= time;
+        self.peers.iter().filter(move |(_, peer)| is_stalled(peer)).map(|(region, _)| *region)
+    }
+
     /// Whether members may still commit here.
     pub fn serves_members(&self, coordinator: &Coordinator) -> bool {
         self.role == RegionRole::Serving && coordinator.groups.values().any(|slot| !slot.group.is_idle())
     }
 
     pub fn next_deadline(&self) -> Option<Mono> {
-        self.peers.values().map(|peer| if peer.is_behind() { peer.send_at } else { peer.resend_at }).min()
+        self.peers
+            .values()
+            .map(|peer| if peer.is_behind() { peer.send_at } else { peer.resend_at.min(peer.probe_at) })
+            .min()
     }
 
-    fn collect_changes(&mut self, coordinator: &mut Coordinator, now: Now) {
+    fn collect_changes(&mut self, coordinator: &mut Coordinator, catalog: &dyn Catalog, now: Now) {
         let changed = coordinator.table.take_changed();
+        let needs_barrier =
+            std::mem::take(&mut coordinator.has_txn_commits) || (!changed.is_empty() && catalog.is_protected());
+        let is_standby = self.role == RegionRole::Standby;
         for peer in self.peers.values_mut() {
+            peer.is_ordered &= !needs_barrier;
             if peer.changed.len() + changed.len() <= CHANGED_MAX {
                 peer.changed.extend(changed.iter().map(|key| (key.clone(), now.wall_ms)));
             } else {
@@ -137,33 +175,55 @@ impl GroupReplication {
                 }
             }
             if peer.resend_at <= now.mono {
-                peer.resend_at = now.mono + RESEND_INTERVAL;
+                peer.resend_at = if is_standby { Mono(u64::MAX) } else { now.mono + RESEND_INTERVAL };
                 peer.unsent_groups = coordinator.groups.keys().cloned().collect();
+            }
+            peer.is_ordered |= coordinator.groups.is_empty();
+            if is_standby || coordinator.groups.is_empty() {
+                peer.probe_at = Mono(u64::MAX);
             }
         }
     }
 
-    /// The frames that are due. Any of them may be lost.
-    pub fn take_frames(
+    /// The frames and barriers that are due.
+    pub fn take_outgoing(
         &mut self,
         coordinator: &mut Coordinator,
         catalog: &dyn Catalog,
         now: Now,
-    ) -> Vec<(RegionId, Vec<u8>)> {
-        self.collect_changes(coordinator, now);
-        let durable = self.received.extract_if(.., |_, (_, version)| coordinator.table.is_durable(*version));
-        let mut frames: Vec<_> = durable.map(|(to, (batch, _))| (to, Frame::Confirm(batch).encode())).collect();
-        for (region, peer) in self.peers.iter_mut().filter(|(_, peer)| peer.is_behind() && peer.send_at <= now.mono) {
+    ) -> Vec<(RegionId, Outgoing)> {
+        self.collect_changes(coordinator, catalog, now);
+        let durable = self.received.extract_if(.., |_, (_, version, _)| coordinator.table.is_durable(*version));
+        let confirmation = |batch, topics| Outgoing::Frame(Frame::Confirm(batch, Some(topics)).encode());
+        let mut due: Vec<_> = durable.map(|(to, (batch, _, topics))| (to, confirmation(batch, topics))).collect();
+        let is_due = |peer: &Peer| if peer.is_behind() { peer.send_at <= now.mono } else { peer.probe_at <= now.mono };
+        for (region, peer) in self.peers.iter_mut().filter(|(_, peer)| is_due(peer)) {
             if peer.in_flight.is_none() {
                 self.last_batch = self.last_batch.wrapping_add(1);
                 let items = Export { own: self.own, to: *region, coordinator, catalog, now }.next_batch(peer);
+                // The barrier begins after every change so far, so it covers the later batches of those changes too.
+                peer.awaits_barrier = !items.is_empty() && !std::mem::replace(&mut peer.is_ordered, true); // I6
+                (peer.batch_since, peer.probe_at) = (now.mono, now.mono + PROBE_INTERVAL);
                 peer.in_flight = Some((self.last_batch, Frame::Batch(self.last_batch, items).encode()));
             }
             let is_target = self.role == RegionRole::Leaving(*region);
             peer.send_at = now.mono + if is_target { SWITCHOVER_RETRY_INTERVAL } else { RETRY_INTERVAL };
-            frames.extend(peer.in_flight.iter().map(|(_, frame)| (*region, frame.clone())));
+            due.extend(peer.in_flight.iter().map(|(batch, frame)| match peer.awaits_barrier {
+                true => (*region, Outgoing::Barrier(*batch)),
+                false => (*region, Outgoing::Frame(frame.clone())),
+            }));
         }
-        frames
+        due
+    }
+
+    /// The barrier with this ticket has been passed.
+    pub fn handle_barrier(&mut self, region: RegionId, ticket: u64, now: Mono) {
+        let is_waiting = |peer: &&mut Peer| {
+            peer.awaits_barrier && peer.in_flight.as_ref().is_some_and(|(batch, _)| *batch == ticket)
+        };
+        if let Some(peer) = self.peers.get_mut(&region).filter(is_waiting) {
+            (peer.awaits_barrier, peer.send_at) = (false, now);
+        }
     }
 
     pub fn handle_frame(
@@ -173,15 +233,20 @@ impl GroupReplication {
         catalog: &dyn Catalog,
         now: Now,
     ) {
-        self.collect_changes(coordinator, now);
+        self.collect_changes(coordinator, catalog, now);
         let has_members = |items: &[Item]| items.iter().any(|item| !item.key.starts_with(rows::OFFSETS));
         match Frame::decode(frame) {
-            Some(Frame::Confirm(batch)) => {
+            Some(Frame::Confirm(batch, topics)) => {
                 if let Some(peer) = self.peers.get_mut(&from)
                     && let Some((_, sent)) = peer.in_flight.take_if(|(sent, _)| *sent == batch)
                 {
                     let can_wait = self.role == RegionRole::Serving && sent.len() < BATCH_BYTES / 2;
                     peer.send_at = if can_wait { now.mono + SEND_INTERVAL } else { now.mono };
+                    let has_changed =
+                        std::mem::replace(&mut peer.topics, topics).is_some_and(|old| Some(old) != topics);
+                    if has_changed && self.role != RegionRole::Standby {
+                        peer.resend_at = now.mono; // I7
+                    }
                 }
             }
             Some(Frame::Batch(batch, items)) if self.role == RegionRole::Joining || !has_members(&items) => {
@@ -195,8 +260,8 @@ impl GroupReplication {
                 let members: Vec<_> = members.into_iter().filter_map(member_change).collect();
                 let version = coordinator.table.write(&members);
                 // A repeated batch must not postpone its confirmation.
-                if self.received.get(&from).is_none_or(|(known, _)| *known != batch) {
-                    self.received.insert(from, (batch, version));
+                if self.received.get(&from).is_none_or(|(known, ..)| *known != batch) {
+                    self.received.insert(from, (batch, version, catalog.topics_digest()));
                 }
             }
             Some(Frame::Batch(..)) | None => (),
@@ -210,10 +275,12 @@ impl GroupReplication {
         let stored = coordinator.table.get(key);
         let old_bytes = stored.map_or(0, |old| row_bytes(key, old));
         let order = |row: &OffsetRow| (row.committed_ms, row.committed.offset);
-        let old = stored.and_then(OffsetRow::decode).as_ref().map(order);
+        let current = catalog.incarnation(&partition);
+        let is_valid = |row: &OffsetRow| current.is_none_or(|current| current.continues(row.incarnation));
+        let old = stored.and_then(OffsetRow::decode).filter(is_valid).as_ref().map(order);
         if let Some(mut row) = OffsetRow::decode(value) {
             // The topic's record may still be on its way.
-            row.incarnation = catalog.incarnation(&partition).unwrap_or(Incarnation { log: 0, ..row.incarnation });
+            row.incarnation = current.unwrap_or(Incarnation { log: 0, ..row.incarnation });
             row.committed.region.take_if(|region| *region == self.own);
             slot.extend_retention(row.committed.retention_ms);
             let value = row.encode();
@@ -307,11 +374,15 @@ impl Export<'_> {
         if !self.catalog.is_replicated(partition, self.to) {
             return None;
         }
-        let Some(value) = self.coordinator.table.get(key) else {
-            return Some(Item { key: key.to_vec(), value: Vec::new(), time_ms: changed_ms });
+        let deletion = || Item { key: key.to_vec(), value: Vec::new(), time_ms: changed_ms };
+        let Some(value) = self.coordinator.table.get(key) else { return Some(deletion()) };
+        let current = self.catalog.incarnation(partition);
+        let Some(mut row) =
+            OffsetRow::decode(value).filter(|row| current.is_some_and(|own| own.continues(row.incarnation)))
+        else {
+            // A delayed batch may have stored it for the topic's successor there.
+            return self.catalog.is_protected().then(deletion);
         };
-        let current = self.catalog.incarnation(partition)?;
-        let mut row = OffsetRow::decode(value).filter(|row| current.continues(row.incarnation))?;
         row.committed.region.get_or_insert(self.own);
         let group = &self.coordinator.groups.get(rows::group_of(key)?)?.group;
         let time_ms = if group.is_idle() { group.used_ms } else { self.now.wall_ms };

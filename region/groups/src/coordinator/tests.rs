@@ -23,6 +23,10 @@ const REBALANCE: Duration = Duration::from_secs(25);
 pub(super) struct Topics(pub u64);
 
 impl Catalog for Topics {
+    fn topics_digest(&self) -> u64 {
+        self.0
+    }
+
     fn topic(&self, name: &str) -> Option<TopicInfo> {
         let id = TopicId(name.bytes().fold(self.0.into(), |id, byte| (id << 8) | u128::from(byte)));
         (name != "missing").then_some(TopicInfo { id, partitions: 3 + u32::try_from(self.0).unwrap() })

@@ -161,6 +161,7 @@ impl TxnOffsets {
                 by_group.entry(group.to_owned()).or_default().insert(key.to_vec(), value.to_vec());
             }
         }
+        coordinator.has_txn_commits |= !by_group.is_empty();
         for (name, new) in by_group {
             let (mut slot, step) = coordinator.take(&name, now);
             let (table, bytes) = (&mut coordinator.table, &mut slot.offset_bytes);

@@ -49,6 +49,7 @@ impl Admin {
     pub(crate) fn handle_log_deleted(&self, log: &mut TopicLog, account: &Account, env: &mut TopicEnv<'_>) {
         // The tombstone comes first, so that no reader sees the topic deleted without it.
         let mut more = env.core.tombstone_topic(env.now, log.name(), None);
+        more.extend(env.core.mirror_deletion(env.now, log.name()));
         // A partitioned topic of the same name keeps the policies and schemas.
         if env.core.directory.partitions(log.name()).is_none() {
             more.push(Write::Delete { key: tenancy::keys::topic_policies_key(log.name()) });

@@ -6,6 +6,7 @@
 //! **Invariants**
 //! - I1  link cursors are never moved: entries that another region lacks are kept.
 //! - I2  success is reported only once the deletion of the ledgers is durable.
+//! - I3  a truncation that follows the primary region deletes no ledger that has a later entry.
 
 use crate::TopicEnv;
 use crate::accounting::account::Account;
@@ -28,13 +29,17 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(8);
 
 /// A truncation in progress.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Truncation {
     pub id: AdminId,
     /// The last entry at the start. Entries that were in flight to the same ledger are deleted too.
     last: Position,
     pub due: Mono,
     until: Mono,
+    /// It follows the primary region, and must end exactly at `last` (I3).
+    is_exact: bool,
+    /// The origin positions of the last deleted entries, for other regions; empty until the end is known.
+    floors: Vec<Position>,
 }
 
 /// The components outside the data path that hold back trimming.
@@ -76,12 +81,35 @@ impl Admin {
         }
         holders.compaction.set_truncating(true, env.now.mono);
         log.roll_over(env.now);
+        let (due, until) = (env.now.mono, env.now.mono + TIMEOUT);
         self.advance_truncation(
-            Truncation { id, last, due: env.now.mono, until: env.now.mono + TIMEOUT },
+            Truncation { id, last, due, until, is_exact: false, floors: Vec::new() },
             path,
             holders,
             env,
         );
+    }
+
+    /// Deletes the entries up to `last`, which the primary region has truncated up to `floors`.
+    pub(crate) fn follow_truncation(
+        &mut self,
+        last: Position,
+        floors: Vec<Position>,
+        path: &mut DataPath,
+        holders: TrimHolders<'_>,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let log = &mut path.log;
+        let is_mixed = log.chain().next(last).ledger == last.ledger && log.chain().contains(log.chain().next(last));
+        if self.pending.truncation.is_some() || holders.compaction.is_running() || is_mixed {
+            return; // I3
+        }
+        holders.compaction.set_truncating(true, env.now.mono);
+        if log.chain().entries_after(last) == 0 {
+            log.roll_over(env.now);
+        }
+        let (id, due, until) = (AdminId(0), env.now.mono, env.now.mono + TIMEOUT);
+        self.advance_truncation(Truncation { id, last, due, until, is_exact: true, floors }, path, holders, env);
     }
 
     pub(crate) fn on_truncation_deadline(
@@ -98,7 +126,7 @@ impl Admin {
 
     fn advance_truncation(
         &mut self,
-        truncation: Truncation,
+        mut truncation: Truncation,
         path: &mut DataPath,
         holders: TrimHolders<'_>,
         env: &mut TopicEnv<'_>,
@@ -107,12 +135,23 @@ impl Admin {
         let Truncation { id, last, until, .. } = truncation;
         let is_trimmed = log.ledger().store().trimmed_up_to() >= last;
         let end = log.chain().end_of_closed(last.ledger);
+        if truncation.is_exact && end.is_some_and(|end| end > last) {
+            return holders.compaction.set_truncating(false, env.now.mono); // I3
+        }
+        if let Some(end) = end.or_else(|| is_trimmed.then_some(last)).filter(|_| truncation.floors.is_empty()) {
+            truncation.floors = floors_at(end, log);
+        }
         let is_empty =
             end.or_else(|| is_trimmed.then_some(last)).is_some_and(|end| holders.compaction.truncate(end, log, env));
         if is_trimmed && is_empty {
             holders.compaction.set_truncating(false, env.now.mono);
             holders.account.request_flush();
-            return reply(env.out, id, AdminReply::Done); // I2
+            if log.settings().remote_regions.is_empty() {
+                return reply(env.out, id, AdminReply::Done); // I2
+            }
+            let change =
+                log.update_record(env, |record| raise(record.truncated.get_or_insert_default(), &truncation.floors));
+            return self.pending.or_default().record_waiters.push((change, id));
         }
         if env.now.mono >= until {
             holders.compaction.set_truncating(false, env.now.mono);
@@ -132,6 +171,24 @@ impl Admin {
         }
         self.pending.or_default().truncation = Some(Truncation { due: env.now.mono + POLL_INTERVAL, ..truncation });
     }
+}
+
+/// For each origin, the origin position of its last entry up to `end`.
+fn floors_at(end: Position, log: &TopicLog) -> Vec<Position> {
+    let mut floors = log.state().origin_index.floors(end);
+    // The index forgets the entries that are trimmed.
+    if log.chain().entries_after(end) == 0 {
+        raise(&mut floors, &log.state().origins.iter().map(|origin| origin.position).collect::<Vec<_>>());
+    }
+    floors
+}
+
+/// Keeps the higher position of each origin, in ascending order.
+fn raise(floors: &mut Vec<Position>, others: &[Position]) {
+    floors.extend(others);
+    floors.sort_unstable_by(|left, right| right.cmp(left));
+    floors.dedup_by_key(|floor| floor.ledger.region());
+    floors.reverse();
 }
 
 /// Advances everything that prevents trimming, except links (I1).

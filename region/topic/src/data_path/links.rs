@@ -8,7 +8,7 @@ use crate::log::requests::{ReadResult, Requester};
 use crate::replication::links::filter::to_link_entries;
 use crate::replication::links::rates::{LinkRead, charge_link, limit_read};
 use crate::replication::links::{
-    AWAITED, CATCHING_UP, REPORTS_POSITIONS, RegionState, log_view, send_all, send_in, unsent,
+    AWAITED, CATCHING_UP, REPORTS_POSITIONS, RegionState, log_view, send_all, send_in, unsent, with_generation,
 };
 use base::{Effects, Mono, Now, RegionName};
 use context::outbox::TopicEvent;
@@ -123,7 +123,7 @@ impl DataPath {
                 match effect {
                     LinkEffect::Send(frame) => {
                         charge_link(region, &frame, &mut self.log, env);
-                        send_in(self.replication.links.group, env.out, region, frame);
+                        send_in(self.replication.links.group, env.out, region, with_generation(frame, env.core));
                     }
                     LinkEffect::ReadFrom { id, from, entries_max, bytes_max } => {
                         self.link_read(region, LinkRead { id, from, entries_max, bytes_max }, &mut fx, env);

@@ -3,10 +3,17 @@
 use super::Namespace;
 use crate::TopicEnv;
 use api::nodes::KAFKA_GROUPS_KEY;
+use base::TopicName;
 use base::{NamespaceName, RegionId, RegionName};
 use context::BrokerContext;
+use context::outbox::TopicEvent;
 use context::primary::Routing;
-use groups::{Coordinator, GroupReplication, RegionRole};
+use groups::{Coordinator, GroupReplication, Outgoing, RegionRole};
+use parity::{Obstacle, Severity, StateKind};
+use std::time::Duration;
+
+/// Offsets that a region has not confirmed for this long are an obstacle to a move.
+const STALL_TIME: Duration = Duration::from_secs(10);
 
 pub(super) fn role(namespace: &NamespaceName, core: &BrokerContext) -> RegionRole {
     let own = &core.options.region_name;
@@ -55,24 +62,58 @@ pub(super) fn switchover_target(namespace: &NamespaceName, core: &BrokerContext)
     (may_serve_kafka && core.serves_kafka()).then_some(to)
 }
 
+/// The regions that get this region's offsets. A standby sends its own to a primary that has taken over.
+fn targets(namespace: &NamespaceName, role: RegionRole, core: &BrokerContext) -> Vec<RegionId> {
+    let mut regions = peer_regions(namespace, core);
+    if role == RegionRole::Standby {
+        let primary = core.primary_record(namespace).filter(|record| record.failed_over);
+        let primary = primary.and_then(|record| core.region_number(record.home.as_ref()?));
+        regions.retain(|region| Some(*region) == primary);
+    }
+    regions
+}
+
+/// The connected regions that have not received recent offsets.
+pub(super) fn missing_offsets(replication: &GroupReplication, env: &TopicEnv<'_>) -> Vec<(RegionName, Obstacle)> {
+    let stalled = replication.stalled(env.now.mono, STALL_TIME).filter_map(|region| kafka_region(region, env.core));
+    let obstacle = |to: &RegionName| {
+        let what = format!("region {to} has not received the offsets that Kafka groups committed in the last 10 s");
+        let remedy =
+            "they follow the namespace's messages: see `meridian geo status` for the lag, and end open transactions";
+        (
+            to.clone(),
+            Obstacle::new(StateKind::GroupOffsets, Severity::Outage, what, remedy.to_owned()).resolving_if(true),
+        )
+    };
+    stalled.filter(|to| env.core.is_region_up(to)).map(obstacle).collect()
+}
+
 /// Applies the region's role, handles a frame if there is one, and sends those that are due.
 pub(super) fn exchange(
     replication: &mut GroupReplication,
     coordinator: &mut Coordinator,
-    name: &NamespaceName,
+    topic: &TopicName,
     received: Option<(RegionId, &[u8])>,
     env: &mut TopicEnv<'_>,
 ) {
+    let name = topic.namespace();
     let (core, catalog) = (env.core, Namespace { name, caller: None, core: env.core });
-    replication.configure(role(name, core), &peer_regions(name, core), coordinator, env.now);
+    let role = role(name, core);
+    replication.configure(role, &targets(name, role, core), coordinator, env.now);
     if let Some(frame) = received {
         apply_term(coordinator, name, env);
         replication.handle_frame(frame, coordinator, &catalog, env.now);
     }
-    for (region, frame) in replication.take_frames(coordinator, &catalog, env.now) {
-        if let Some(to) = kafka_region(region, core).filter(|to| core.is_region_up(to)).cloned() {
-            let (key, writer) = (format!("{KAFKA_GROUPS_KEY}{name}"), core.options.region);
-            env.out.send_record(to, key, 0, writer, Some(frame.into()));
+    for (region, outgoing) in replication.take_outgoing(coordinator, &catalog, env.now) {
+        let Some(to) = kafka_region(region, core).filter(|to| core.is_region_up(to)).cloned() else { continue };
+        match outgoing {
+            Outgoing::Frame(frame) => {
+                let (key, writer) = (format!("{KAFKA_GROUPS_KEY}{name}"), core.options.region);
+                env.out.send_record(to, key, 0, writer, Some(frame.into()));
+            }
+            Outgoing::Barrier(ticket) => {
+                env.out.notify(TopicEvent::Barrier { topic: topic.clone(), region: to, ticket })
+            }
         }
     }
 }

@@ -1,9 +1,14 @@
 //! Passes inputs to the components that most topics never use: transactions, the compacted log, indexes and the coordinator.
 
+use crate::admin::TrimHolders;
 use crate::log::group_hold;
 use crate::log::requests::Completion;
 use crate::publishing::kafka::warn_of_missing_replicas;
+use crate::replication::mirror::Outstanding;
 use crate::{Topic, TopicEnv};
+use api::admin_command::TopicOp;
+use api::group_admin::KafkaOp;
+use api::io::AdminId;
 use api::job::JobDone;
 use api::stats::{CompactionMetrics, DelayMetrics, FeatureMetrics, OffloadMetrics, TransactionCounts};
 use base::{Mono, earliest};
@@ -79,6 +84,31 @@ impl Topic {
             let is_watched = crate::backlog::has_backlog_limit(&self.path.log) || self.is_unused_by_clients();
             group_hold::settle(is_watched, &mut self.path.log, env);
         }
+        if self.is_ready() {
+            for operation in self.mirror.settle(&self.path, env) {
+                self.follow(operation, env);
+            }
+        }
+    }
+
+    /// Performs an operation of the primary region. If it fails, it is attempted again.
+    fn follow(&mut self, operation: Outstanding, env: &mut TopicEnv<'_>) {
+        let op = match operation {
+            Outstanding::Compact => TopicOp::Compact,
+            Outstanding::DeleteBefore(offset) => TopicOp::Kafka(Box::new(KafkaOp::DeleteBefore { offset })),
+            Outstanding::Terminate => TopicOp::Terminate,
+            Outstanding::Truncate(last, floors) => {
+                let Self { path, compaction, account, checkpointing, admin, .. } = self;
+                return admin.follow_truncation(
+                    last,
+                    floors,
+                    path,
+                    TrimHolders { compaction, account, checkpointing },
+                    env,
+                );
+            }
+        };
+        self.handle_admin(AdminId(0), op, env);
     }
 
     pub(super) fn end_features(&mut self, reason: &str, env: &mut TopicEnv<'_>) {
@@ -100,7 +130,7 @@ impl Topic {
             self.offsets.next_deadline(&self.path.log),
         );
         earliest(
-            earliest(transactions, self.offset_sync.next_deadline()),
+            earliest(transactions, earliest(self.offset_sync.next_deadline(), self.mirror.next_deadline())),
             earliest(self.delayed.next_deadline(), groups),
         )
     }

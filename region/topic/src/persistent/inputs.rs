@@ -70,6 +70,10 @@ impl Topic {
             let mut fx = Effects::new();
             let action = receiver.handle_entry(env.now, &log.state().origins, previous, position, &data, &mut fx);
             if action == EntryAction::Store {
+                // A truncation deletes whole ledgers, so a mirror's must end where those of the origin do.
+                if position.ledger != previous.ledger && log.settings().policies.is_protected {
+                    log.roll_over(env.now);
+                }
                 match publishing.publish_replicated(Origin { region: receiver.region(), position }, &data, log, env) {
                     Ok(true) => {
                         log.accept_replicated(&mut receiver, position, &data);
@@ -184,6 +188,7 @@ impl Topic {
     /// Called when the primary region or the set of replicated subscriptions changed.
     pub fn apply_primary(&mut self, env: &mut TopicEnv<'_>) {
         self.checkpointing.apply_failover(&mut self.path, env);
+        self.path.replication.replicated.fence_service_acks(&mut self.path.log, &mut self.path.subs, env);
         self.path.apply_primary(env);
     }
 
@@ -205,6 +210,11 @@ impl Topic {
                 self.path.with_sender(from, env, link::LinkSender::handle_unthrottled);
             }
         }
+    }
+
+    /// The barrier that this topic has requested is passed.
+    pub fn handle_barrier(&mut self, region: base::RegionId, ticket: u64, env: &TopicEnv<'_>) {
+        self.groups.handle_barrier(region, ticket, env.now.mono);
     }
 
     /// Runs the check immediately, for an admin request.

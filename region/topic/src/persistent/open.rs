@@ -51,6 +51,7 @@ impl Topic {
             locator: Default::default(),
             groups: Default::default(),
             offset_sync: Default::default(),
+            mirror: Default::default(),
             offsets: Default::default(),
             account: Box::default(),
             checkpointing: Checkpointing::default(),
@@ -161,6 +162,7 @@ impl Topic {
         self.checkpointing.init_dedup(&mut self.path, env);
         self.checkpointing.apply_failover(&mut self.path, env);
         self.path.replication.replicated.refresh_all_replicated(&self.path.log, &mut self.path.subs, env);
+        self.path.replication.replicated.fence_service_acks(&mut self.path.log, &mut self.path.subs, env);
         self.path.reconcile_links(env);
         self.compaction.consider_compaction(&mut self.path.log, env);
         for call in std::mem::take(&mut self.clients.waiters) {

@@ -5,8 +5,8 @@
 //!
 //! **Invariants**
 //! - I1  a link's cursor is durable before its sender starts, so retention cannot delete entries that the remote lacks.
-//! - I2  these links never forward an entry from another region, so loops cannot form. Entries of an unreachable region use
-//!   separate links (`backfill`).
+//! - I2  these links never forward an entry from another region, so loops cannot form. Entries of an unreachable or
+//!   removed region use separate links (`backfill`).
 //! - I3  a region's cursor does not pass an entry that it should get from a third region until it is known to have it.
 //! - I4  a sender sees the log only up to the stable position, skips aborted entries, and sends no transaction id.
 
@@ -26,11 +26,13 @@ use crate::log::requests::Requester;
 use crate::replication::links::backfill::BackfillLinks;
 use crate::replication::links::declined::DeclinedRegions;
 use crate::replication::links::replicas::Replicas;
+use crate::replication::links::replicas::{CONFLICT, Replica};
 use api::io::BrokerEffect;
 use base::lazy_box::LazyBox;
 use base::{Effects, Mono, Now, Position, RegionId, RegionName, RequestId, earliest};
 use context::BrokerContext;
 use context::outbox::Outbox;
+use link::LinkPhase;
 use link::{BackfillRetention, LinkEffect, LinkReceiver, LinkResume, LinkSender, LogView, ReceiverEffect};
 use managed::{CursorId, ReadId};
 use std::collections::BTreeMap;
@@ -96,6 +98,23 @@ impl Links {
     pub(crate) fn recovered(&mut self, region: &str, cursor: CursorId) {
         if let Ok(region) = RegionName::parse(region) {
             self.out.insert(region, OutLink::new(cursor, None));
+        }
+    }
+
+    /// Whether the region has the entries up to `last` that are meant for it, or gets them only after an operator has acted.
+    pub fn has_sent(&self, region: &RegionName, last: Position, log: &TopicLog) -> bool {
+        let is_conflict =
+            matches!(self.replicas.get(region), Some(Replica::Rejected(reason)) if reason.starts_with(CONFLICT));
+        let Some(link) = self.out.get(region).filter(|_| !is_conflict) else {
+            return is_conflict || self.declined.contains(region) || !log.settings().replicates_with(region);
+        };
+        let after = |position| log.chain().entries_after(position);
+        match &link.sender {
+            Some(sender) => {
+                matches!(sender.phase(), LinkPhase::Halted | LinkPhase::Closed)
+                    || after(sender.resume().mark_delete) <= after(last)
+            }
+            None => link.is_suspended || after(Position::EARLIEST) == after(last),
         }
     }
 
@@ -203,6 +222,16 @@ impl Links {
 
 pub fn send(out: &mut Outbox, to: &RegionName, frame: RegionFrame) {
     send_in(frame.link().map_or(0, link::link_number), out, to, frame);
+}
+
+/// Makes a sender's request to open its link state the topic's generation.
+pub(crate) fn with_generation(mut frame: RegionFrame, core: &BrokerContext) -> RegionFrame {
+    if let RegionFrame::Open { topic, generation, .. } | RegionFrame::OpenBackfill { topic, generation, .. } =
+        &mut frame
+    {
+        *generation = core.stated_generation(topic);
+    }
+    frame
 }
 
 pub(crate) fn send_in(group: u64, out: &mut Outbox, to: &RegionName, frame: RegionFrame) {

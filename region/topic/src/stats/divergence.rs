@@ -5,7 +5,7 @@
 //! **Tests**  `region/broker/src/topic_tests/divergence.rs`.
 
 use crate::data_path::DataPath;
-use crate::replication::links::replicas::{CONFLICT, Replica};
+use crate::replication::links::replicas::{CONFLICT, Replica, ReplicaState};
 use crate::replication::links::unsent;
 use crate::stats::lags::lags;
 use api::client::Durability;
@@ -13,7 +13,7 @@ use base::{Now, Position, RegionName};
 use context::BrokerContext;
 use link::LinkPhase;
 use link::cursors::OriginLookup;
-use parity::{Divergence, Lag, TopicLink};
+use parity::{Divergence, Lag, Obstacle, Severity, StateKind, TopicLink};
 use std::collections::BTreeMap;
 use tenancy::FunctionTopic;
 
@@ -28,6 +28,37 @@ pub(crate) fn link_statuses(now: Now, core: &BrokerContext, path: &DataPath) -> 
         }
     }
     links
+}
+
+/// For each region that has deleted this topic: the messages that would come back if this one took over from it.
+pub(crate) fn undeleted(now: Now, core: &BrokerContext, path: &DataPath) -> Vec<(RegionName, Obstacle)> {
+    let (own, topic) = (&core.options.region_name, path.log.name());
+    let has_deleted = |link: &TopicLink| {
+        let state = path.replication.links.replicas.states().find(|(region, _)| **region == link.region);
+        link.is_deleted_there || state.is_some_and(|(_, state)| !of_predecessor(state, path).is_zero())
+    };
+    let links =
+        lags(now, path).into_iter().filter(|link| has_deleted(link) && find_divergence(link, core, path).is_some());
+    let obstacle = |TopicLink { region, .. }| {
+        let what = format!(
+            "{topic} was deleted in region {region}, and its messages in region {own} would be delivered again"
+        );
+        let name = topic.partitioned();
+        let delete = if topic.partition().is_some() { "delete-partitioned-topic" } else { "delete" };
+        let remedy = format!(
+            "run `meridian admin topics {delete} {name} --force` in region {own}, and create it there again if region {region} has"
+        );
+        (region, Obstacle::new(StateKind::Deletions, Severity::Loss, what, remedy))
+    };
+    links.map(obstacle).collect()
+}
+
+/// The messages that are still needed here of a topic that the other region has deleted and created again.
+fn of_predecessor(state: &ReplicaState, path: &DataPath) -> Lag {
+    match state.deleted_up_to.map(|name| path.log.state().origin_index.find(name)) {
+        Some(OriginLookup::At(last) | OriginLookup::Within(last, _)) => needed_up_to(Some(last), path),
+        _ => Lag::default(),
+    }
 }
 
 /// For each region that must not become primary because of this topic: the reason and the remedy.
@@ -68,13 +99,9 @@ fn find_divergence(link: &TopicLink, core: &BrokerContext, path: &DataPath) -> O
         Replica::Rejected(reason) => return Some((reason.strip_prefix(CONFLICT)?.to_owned(), Lag::default())),
         Replica::Open { state, .. } => state,
     };
-    if let Some(OriginLookup::At(last) | OriginLookup::Within(last, _)) =
-        state.deleted_up_to.map(|name| path.log.state().origin_index.find(name))
-    {
-        let needed = needed_up_to(Some(last), path);
-        if !needed.is_zero() {
-            return found(Divergence::Recreated { recreated: remote, kept: own }, needed);
-        }
+    let needed = of_predecessor(state, path);
+    if !needed.is_zero() {
+        return found(Divergence::Recreated { recreated: remote, kept: own }, needed);
     }
     if core.primary_record(path.log.name().namespace()).is_some_and(|record| record.home.as_ref() == Some(own))
         && let Some(sub) = path.replication.replicated.subscription_deleted_in(remote, &path.subs)
@@ -82,7 +109,11 @@ fn find_divergence(link: &TopicLink, core: &BrokerContext, path: &DataPath) -> O
         let subscription = sub.name().as_str();
         return found(Divergence::SubscriptionDeleted { subscription, deleted: remote, kept: own }, Lag::default());
     }
+    // A standby of a protected namespace follows the primary; until then its own status names the termination.
+    let primary = core.directory.protected_primary(path.log.name().namespace());
     match (path.log.is_terminated_durably(), state.terminated) {
+        (true, false) if primary.is_some_and(|primary| primary != remote) => None,
+        (false, true) if primary.is_some_and(|primary| primary != own) => None,
         (true, false) => found(Divergence::Termination { terminated: own, open: remote }, Lag::default()),
         (false, true) => found(Divergence::Termination { terminated: remote, open: own }, Lag::default()),
         (true, true) | (false, false) => None,
@@ -98,7 +129,7 @@ fn find_unsent_values(link: &TopicLink, core: &BrokerContext, path: &DataPath) -
 }
 
 /// The entries up to `last`, or all, that a subscription, retention or compaction keeps. A batch counts as one message.
-fn needed_up_to(last: Option<Position>, path: &DataPath) -> Lag {
+pub(super) fn needed_up_to(last: Option<Position>, path: &DataPath) -> Lag {
     let DataPath { log, subs, .. } = path;
     let (ledger, retention) = (log.ledger(), log.settings().policies.storage.retention);
     // The compacted log counts a part of itself only approximately, which could report a difference for ever.

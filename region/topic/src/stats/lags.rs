@@ -14,7 +14,11 @@ use parity::{Lag, TopicLink};
 /// The replication lag of each remote region.
 pub(crate) fn lags(now: Now, path: &DataPath) -> Vec<TopicLink> {
     let DataPath { log, replication, publishing, .. } = path;
-    let found = replication.links.out.iter().map(|(region, link)| lag_of(region, link, now, log, &publishing.queue));
+    let found = replication.links.out.iter().map(|(region, link)| {
+        let mut status = lag_of(region, link, now, log, &publishing.queue);
+        status.lag.messages += replication.links.backfill_lag(region);
+        status
+    });
     found.chain(replication.links.declined.links()).collect()
 }
 

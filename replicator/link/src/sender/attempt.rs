@@ -17,10 +17,11 @@ impl LinkSender {
         self.stats.opens += 1;
         self.phase = Phase::Opening { until: now.mono + self.options.open_timeout };
         let link = frame_link(self.number, self.attempt);
-        let topic = self.topic.clone();
+        // The owner sets the generation when it sends the frame.
+        let (topic, generation) = (self.topic.clone(), 0);
         fx.push(LinkEffect::Send(match self.origin {
-            None => RegionFrame::Open { link, topic },
-            Some(origin) => RegionFrame::OpenBackfill { link, topic, origin },
+            None => RegionFrame::Open { link, topic, generation },
+            Some(origin) => RegionFrame::OpenBackfill { link, topic, origin, generation },
         }));
     }
 

@@ -2,8 +2,11 @@
 
 use super::Backlog;
 use crate::humanize::{format_bytes, format_duration, pluralize};
+use crate::readiness::Obstacle;
 use base::RegionName;
 use std::fmt;
+
+const OBSTACLES_SHOWN: usize = 5;
 
 /// Why a move is rejected, or what it would lose.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,6 +29,8 @@ pub enum MoveBlocker {
     Undrained { primary: RegionName, to: RegionName, messages: u64, unsynced: u64 },
     /// Topics differ between the regions until an operator acts.
     Diverged { to: RegionName, topics: u64, first: String },
+    /// The target region lacks state, or has state that was deleted. There is at least one obstacle.
+    LeftBehind { obstacles: Vec<Obstacle> },
     /// The regions' data differs.
     Mismatch { what: String },
     /// A region rejected a request with this error text.
@@ -35,7 +40,7 @@ pub enum MoveBlocker {
 impl MoveBlocker {
     /// Whether `--accept-loss` overrides it.
     pub fn is_loss(&self) -> bool {
-        matches!(self, Self::PrimaryAlive { .. } | Self::Behind { .. })
+        matches!(self, Self::PrimaryAlive { .. } | Self::Behind { .. } | Self::LeftBehind { .. })
     }
 
     /// What the operator can do.
@@ -79,6 +84,10 @@ impl MoveBlocker {
             }
             Self::Diverged { .. } => {
                 "apply that remedy, then run this again; `meridian geo status` lists diverged topics".to_owned()
+            }
+            Self::LeftBehind { obstacles } => {
+                let first = obstacles.first().map_or("", |obstacle| &obstacle.remedy);
+                format!("{first}. `meridian geo check` lists every obstacle, and --accept-loss moves despite them")
             }
             Self::Mismatch { .. } => {
                 "see `meridian geo verify` for all differences and what to do about each".to_owned()
@@ -144,6 +153,14 @@ impl fmt::Display for MoveBlocker {
             ),
             Self::Diverged { to, topics, first } => {
                 write!(f, "{} would not be the same in region {to}, first {first}", pluralize(*topics, "topic"))
+            }
+            Self::LeftBehind { obstacles } => {
+                let shown: Vec<String> = obstacles.iter().take(OBSTACLES_SHOWN).map(Obstacle::to_string).collect();
+                f.write_str(&shown.join("\n    "))?;
+                match obstacles.len() - shown.len() {
+                    0 => Ok(()),
+                    more => write!(f, "\n    and {more} more"),
+                }
             }
             Self::Mismatch { what } => write!(f, "the regions differ: {what}"),
             Self::Rejected { region, reason } => write!(f, "region {region} rejected the request: {reason}"),

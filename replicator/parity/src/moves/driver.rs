@@ -2,8 +2,8 @@
 //!
 //! **States**
 //! ```text
-//! switchover  Prechecking ─▶ (Claiming ─▶) Leaving ─▶ Draining ─▶ Promoting ─▶ Propagating ─▶ ended
-//! failback    CatchingUp ─▶ Verifying ─▶ Prechecking …   └─timeout─▶ RollingBack ─▶ ended
+//! switchover  Checking ─▶ Prechecking ─▶ (Claiming ─▶) Leaving ─▶ Draining ─▶ (Confirming ─▶) Promoting ─▶ Propagating ─▶ ended
+//! failback    CatchingUp ─▶ Verifying ─▶ Checking …                └─timeout─▶ RollingBack ─▶ ended
 //! failover    AssessingLoss ─▶ TakingOver ─▶ Propagating ─▶ ended
 //! any of them, when a response was lost or a record is newer than the one seen ─▶ Reading ─▶ from the beginning
 //! ```
@@ -20,6 +20,7 @@
 use super::{
     DrainStatus, MoveBlocker, MoveKind, MoveOutcome, MovePlan, MoveProgress, MoveRegion, PossibleLoss, ReceivedStatus,
 };
+use crate::readiness::{Obstacle, Readiness};
 use base::{Mono, Now, RegionName};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -34,6 +35,9 @@ pub enum MoveRequest {
     GetRecord,
     GetDrain,
     GetReceived,
+    GetReadiness,
+    /// Like `GetReadiness`, without querying topics.
+    GetInventory,
     /// Compare the data of all regions; the driver queries each of them.
     Verify,
     Leave {
@@ -66,6 +70,7 @@ pub enum MoveResponse {
     /// The write was rejected because the record has changed.
     Conflict(PrimaryRecord),
     Drain(DrainStatus),
+    Readiness(Box<Readiness>),
     Received(BTreeMap<RegionName, ReceivedStatus>),
     /// A summary of the verification, or the first difference.
     Verified(Result<String, String>),
@@ -80,11 +85,14 @@ pub(super) enum Stage {
     Reading,
     CatchingUp,
     Verifying,
+    Checking,
     Prechecking,
     /// A namespace without a primary first gets the source region as its primary.
     Claiming(RegionName),
     Leaving(RegionName),
     Draining(RegionName),
+    /// Only in a protected namespace.
+    Confirming(RegionName),
     Promoting(RegionName),
     RollingBack(RegionName, MoveBlocker),
     AssessingLoss,
@@ -116,6 +124,10 @@ pub struct PrimaryMove {
     pub(super) redelivered: u64,
     pub(super) missing: Vec<PossibleLoss>,
     pub(super) accepted: Vec<MoveBlocker>,
+    /// What the comparison of the regions found, and when it began.
+    pub(super) unaccepted: Option<MoveBlocker>,
+    pub(super) warnings: Vec<Obstacle>,
+    pub(super) checking_since: Option<Mono>,
     pub(super) verification: Option<String>,
     pub(super) waits_for: String,
     outcome: Option<MoveOutcome>,
@@ -140,6 +152,9 @@ impl PrimaryMove {
             redelivered: 0,
             missing: Vec::new(),
             accepted: Vec::new(),
+            unaccepted: None,
+            warnings: Vec::new(),
+            checking_since: None,
             verification: None,
             waits_for: String::new(),
             outcome: None,
@@ -168,11 +183,14 @@ impl PrimaryMove {
         let each = |request: MoveRequest| -> Vec<MoveQuery> {
             self.reachable().map(|member| MoveQuery { region: member.name.clone(), request: request.clone() }).collect()
         };
+        let both = |request: MoveRequest| [one(&self.source(), request.clone()), one(&self.plan.to, request)].concat();
         let (to, seen) = (self.plan.to.clone(), (self.latest.term, self.latest.step)); // M2
         match &self.stage {
             Stage::Reading => each(MoveRequest::GetRecord),
             Stage::CatchingUp => each(MoveRequest::GetDrain),
             Stage::Verifying => one(&to, MoveRequest::Verify),
+            Stage::Checking => both(MoveRequest::GetReadiness),
+            Stage::Confirming(_) => both(MoveRequest::GetInventory),
             Stage::Prechecking => one(&self.source(), MoveRequest::GetDrain),
             Stage::Claiming(home) | Stage::RollingBack(home, _) => {
                 one(home, MoveRequest::SetPrimary { primary: home.clone(), seen })
@@ -214,11 +232,11 @@ impl PrimaryMove {
 
     pub fn progress(&self) -> MoveProgress {
         let step = match &self.stage {
-            Stage::Reading | Stage::Prechecking => "looking",
+            Stage::Reading | Stage::Checking | Stage::Prechecking => "looking",
             Stage::CatchingUp => "catching up",
             Stage::Verifying => "comparing",
             Stage::Claiming(_) | Stage::Leaving(_) => "leaving",
-            Stage::Draining(_) => "draining",
+            Stage::Draining(_) | Stage::Confirming(_) => "draining",
             Stage::Promoting(_) | Stage::Propagating => "arriving",
             Stage::RollingBack(..) => "going back",
             Stage::AssessingLoss => "checking what has arrived",
@@ -320,6 +338,8 @@ impl PrimaryMove {
         match self.stage.clone() {
             Stage::Reading => self.handle_records(now, responses),
             Stage::CatchingUp => self.handle_catch_up(now, responses),
+            Stage::Checking => self.handle_readiness(now, &responses),
+            Stage::Confirming(primary) => self.handle_confirmation(now, primary, &responses),
             Stage::AssessingLoss => self.handle_received(now, responses),
             Stage::Propagating => self.handle_propagated(now, responses),
             stage => {

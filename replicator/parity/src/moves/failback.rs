@@ -23,6 +23,7 @@ impl PrimaryMove {
                 }
                 MoveResponse::Record(_)
                 | MoveResponse::Conflict(_)
+                | MoveResponse::Readiness(_)
                 | MoveResponse::Received(_)
                 | MoveResponse::Verified(_) => (),
             }

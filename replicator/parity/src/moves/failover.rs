@@ -35,7 +35,10 @@ impl PrimaryMove {
                 MoveResponse::Unreachable(reason) | MoveResponse::Rejected(reason) => {
                     self.mark_unreachable(&region, reason)
                 }
-                MoveResponse::Record(_) | MoveResponse::Conflict(_) | MoveResponse::Verified(_) => (),
+                MoveResponse::Record(_)
+                | MoveResponse::Conflict(_)
+                | MoveResponse::Readiness(_)
+                | MoveResponse::Verified(_) => (),
             }
         }
         self.missing = self.missing_at(&to, &received);

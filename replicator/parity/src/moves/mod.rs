@@ -9,6 +9,7 @@
 //! **Tests**  `tests/moves.rs`: in-memory regions with lost responses, crashes and concurrent operators.
 
 mod blocker;
+mod checks;
 mod driver;
 mod failback;
 mod failover;

@@ -22,7 +22,7 @@ pub struct MovePlan {
     pub to: RegionName,
     /// Report the steps without changing anything.
     pub is_dry_run: bool,
-    /// Fail over although something is known to be missing there.
+    /// Move although something is known to be missing there.
     pub accepts_loss: bool,
     /// Switch over despite unacknowledged messages: they are redelivered in the new primary.
     pub redelivers: bool,

@@ -1,6 +1,7 @@
 //! Status reports of a region about a namespace, used during a move of its primary region.
 
 use super::MoveBlocker;
+use crate::readiness::{LocalSubscription, Obstacle, Severity, StateKind};
 use base::{Position, RegionName};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -40,7 +41,19 @@ pub struct DrainStatus {
     pub drained: bool,
     /// Descriptions of some of the pending items.
     pub waits_for: Vec<String>,
+    /// By region: state that it lacks, other than recent changes.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub missing_in: BTreeMap<RegionName, Vec<Obstacle>>,
+    /// By region: its deletions that were not applied here.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub not_followed: BTreeMap<RegionName, Vec<Obstacle>>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub local_subscriptions: Vec<LocalSubscription>,
 }
+
+/// Maximum lag of the new primary at the start of a switchover: it is replicated while clients are paused.
+const LAG_MESSAGES_MAX: u64 = 20_000;
+const LAG_BYTES_MAX: u64 = 8 << 20;
 
 impl DrainStatus {
     /// The replication backlog for `region`.
@@ -52,6 +65,20 @@ impl DrainStatus {
     pub fn divergence(&self, to: &RegionName) -> Option<MoveBlocker> {
         let BlockingTopics { topics, first } = self.blocked.get(to)?.clone();
         Some(MoveBlocker::Diverged { to: to.clone(), topics, first })
+    }
+
+    /// Why a switchover from `primary` to `to` cannot begin yet.
+    pub fn excessive_lag(&self, primary: &RegionName, to: &RegionName) -> Option<MoveBlocker> {
+        let (primary, to, messages) = (primary.clone(), to.clone(), self.behind(to).messages);
+        let behind = self.behind(&to);
+        let lags = behind.messages > LAG_MESSAGES_MAX || behind.bytes > LAG_BYTES_MAX;
+        lags.then_some(MoveBlocker::Undrained { primary, to, messages, unsynced: self.untold })
+    }
+
+    /// The reasons for which a switchover is refused in any case, as obstacles.
+    pub(crate) fn blocking_obstacles(&self, primary: &RegionName, to: &RegionName) -> impl Iterator<Item = Obstacle> {
+        let blockers = self.divergence(to).into_iter().chain(self.excessive_lag(primary, to));
+        blockers.map(|one| Obstacle::new(StateKind::Messages, Severity::Blocked, one.to_string(), one.remedy()))
     }
 }
 

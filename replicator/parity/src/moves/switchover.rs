@@ -6,16 +6,13 @@ use base::{Now, RegionName};
 use std::time::Duration;
 use tenancy::{PrimaryPhase, Publishers};
 
-/// Maximum lag of the new primary at the start of a switchover: it is replicated while clients are paused.
-const LAG_MESSAGES_MAX: u64 = 20_000;
-const LAG_BYTES_MAX: u64 = 8 << 20;
 /// The part of the pause that is reserved for promoting the new primary and redirecting clients.
-const HANDOVER_TIME: Duration = Duration::from_millis(600);
+pub(super) const HANDOVER_TIME: Duration = Duration::from_millis(600);
 /// The old primary resumes this long after the planned end of the pause, and at most `LEAVE_SECONDS_MAX` after its start.
 const GRACE_SECONDS: u64 = 3;
 const LEAVE_SECONDS_MAX: u64 = 10;
 /// First and longest interval between drain status polls.
-const POLL_INTERVAL: (Duration, Duration) = (Duration::from_millis(10), Duration::from_millis(100));
+pub(super) const POLL_INTERVAL: (Duration, Duration) = (Duration::from_millis(10), Duration::from_millis(100));
 
 /// Describes pending acks, which are counted by subscription.
 pub(super) fn describe_acks(unsynced: u64) -> String {
@@ -47,7 +44,8 @@ impl PrimaryMove {
         if self.latest.phase == PrimaryPhase::Settled {
             self.from = Some(primary);
             self.reset_backoff();
-            self.stage = Stage::Prechecking;
+            self.checking_since = Some(now.mono);
+            self.stage = Stage::Checking;
         } else if self.latest.to.as_ref() != Some(&to) {
             self.finish(MoveOutcome::Rejected(self.concurrent_move(now)));
         } else if self.plan.is_dry_run {
@@ -65,15 +63,8 @@ impl PrimaryMove {
     /// Checks the drain status before clients are paused.
     pub(super) fn handle_precheck(&mut self, now: Now, drain: &DrainStatus) {
         let (primary, to) = (self.source(), self.plan.to.clone());
-        let behind = drain.behind(&to);
-        let lags = behind.messages > LAG_MESSAGES_MAX || behind.bytes > LAG_BYTES_MAX;
-        let undrained = || MoveBlocker::Undrained {
-            primary: primary.clone(),
-            to: to.clone(),
-            messages: behind.messages,
-            unsynced: drain.untold,
-        };
-        let obstacle = drain.divergence(&to).or_else(|| lags.then(undrained));
+        let obstacle = drain.divergence(&to).or_else(|| drain.excessive_lag(&primary, &to));
+        let obstacle = obstacle.or_else(|| self.unaccepted.take());
         if self.plan.is_dry_run {
             let blockers = obstacle.into_iter().collect();
             let steps = self.switchover_steps(&primary, drain);
@@ -126,7 +117,7 @@ impl PrimaryMove {
         let is_done = drain.unacked == 0 && (all_publish || drain.publishing == 0 && drain.producers == 0);
         if is_sent && is_done {
             self.reset_backoff();
-            self.stage = Stage::Promoting(primary); // M1
+            self.stage = self.after_drain(primary); // M1
             return;
         }
         self.waits_for = drain.waits_for.first().cloned().unwrap_or_else(|| {
@@ -144,7 +135,7 @@ impl PrimaryMove {
             )
         } else if self.plan.redelivers {
             self.redelivered = drain.unacked;
-            Stage::Promoting(primary)
+            self.after_drain(primary)
         } else {
             let (unacked, waits_for) = (drain.unacked, drain.waits_for.clone());
             Stage::RollingBack(primary.clone(), MoveBlocker::Unacked { primary, unacked, waits_for })

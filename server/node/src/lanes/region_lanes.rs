@@ -66,7 +66,7 @@ impl RegionLanes {
     /// The lane for an outbound frame (I1); `None` if its link has ended.
     pub(super) fn choose(&mut self, group: u64, frame: &RegionFrame) -> Option<Lane> {
         match frame {
-            RegionFrame::Open { link, topic } | RegionFrame::OpenBackfill { link, topic, .. } => {
+            RegionFrame::Open { link, topic, .. } | RegionFrame::OpenBackfill { link, topic, .. } => {
                 let hash = topic_hash(topic);
                 let lane = best_lane(&self.up, hash)?;
                 self.outgoing.insert(link_number(*link), Outgoing { lane, link: *link, group, hash });

@@ -13,7 +13,7 @@ fn west() -> RegionName {
 
 fn open(number: u64, attempt: u64) -> RegionFrame {
     let topic = TopicName::parse(&format!("acme/orders/t{number}")).unwrap();
-    RegionFrame::Open { link: number << ATTEMPT_BITS | attempt, topic }
+    RegionFrame::Open { link: number << ATTEMPT_BITS | attempt, topic, generation: 0 }
 }
 
 fn from_gateway(lanes: &mut Lanes, lane: Lane, frame: ClusterFrame) -> Vec<LaneEffect> {

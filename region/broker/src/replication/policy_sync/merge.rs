@@ -2,6 +2,7 @@
 //!
 //! **Out of scope**  Storing and retrying (`policy_sync`); the field-by-field merge (`tenancy`).
 
+use super::export::{OfGeneration, SentGeneration};
 use api::offsets::{KAFKA_CONFIG_PREFIX, KAFKA_CONFIG_VERSION, KAFKA_TOPIC};
 use base::{NamespaceName, RegionName, TenantName, TopicName};
 use context::{BrokerContext, primary};
@@ -9,7 +10,9 @@ use parity::Divergence;
 use serde::Serialize;
 use std::collections::BTreeMap;
 use tenancy::keys::Key;
-use tenancy::{PartitionedRecord, PolicyRecord, TenantInfo, TopicPolicyRecord};
+use tenancy::{
+    Generation, PartitionedRecord, PolicyRecord, Revocation, RevocationTarget, TenantInfo, TopicPolicyRecord,
+};
 
 /// The record to write; `None` when ours stays as it is.
 pub(super) type Merged = Result<Option<Vec<u8>>, String>;
@@ -25,6 +28,38 @@ pub(super) fn is_topic_shared(topic: &TopicName, with: &RegionName, core: &Broke
     core.directory.effective(topic).is_some_and(|policies| policies.replication_clusters.contains(with))
 }
 
+/// How the generation of another region's topic record relates to this region's (`policy_sync` I7).
+pub(super) enum Arrival {
+    /// It is of a deleted topic.
+    Late,
+    Current,
+    /// The deletion of its predecessor has not been applied here.
+    Early,
+}
+
+impl Arrival {
+    pub(super) fn of(key: &Key, value: &[u8], core: &BrokerContext) -> Self {
+        #[derive(serde::Deserialize)]
+        struct Any {}
+        let (Key::Partitioned(topic) | Key::TopicPolicies(topic)) = key else { return Self::Current };
+        let stated = serde_json::from_slice::<OfGeneration<Any>>(value).ok().and_then(|record| record.generation);
+        match (stated.unwrap_or(0), core.stated_generation(topic)) {
+            (u64::MAX, _) => Self::Late,
+            (_, u64::MAX) => Self::Early,
+            (theirs, ours) if theirs < ours => Self::Late,
+            (theirs, ours) if theirs > ours => Self::Early,
+            _ => Self::Current,
+        }
+    }
+}
+
+/// Whether the region that sent this generation knows of a later primary record than this one (`policy_sync` I8).
+pub(super) fn is_of_later_primary(topic: &TopicName, value: &[u8], core: &BrokerContext) -> bool {
+    let theirs = serde_json::from_slice::<SentGeneration>(value).ok().and_then(|sent| sent.primary);
+    let both = theirs.zip(core.directory.primary(topic.namespace()));
+    both.is_some_and(|(theirs, ours)| theirs.is_newer_than(ours, |region| core.region_number(region)))
+}
+
 /// Whether the record's subject was deleted here and not recreated.
 pub(super) fn is_deleted(key: &Key, core: &BrokerContext) -> bool {
     let directory = &core.directory;
@@ -32,6 +67,7 @@ pub(super) fn is_deleted(key: &Key, core: &BrokerContext) -> bool {
         Key::Namespace(name) => {
             directory.tombstones().namespace(name).is_some() && directory.namespace_record(name).is_none()
         }
+        Key::TopicPolicies(topic) | Key::Partitioned(topic) if core.is_mirror_of(topic.namespace()) => false,
         Key::Partitioned(topic) if !directory.tombstones().was_partitioned(topic) => false,
         Key::TopicPolicies(topic) | Key::Partitioned(topic) => {
             directory.tombstones().covers(topic) && !directory.has_topic(topic) && directory.partitions(topic).is_none()
@@ -53,8 +89,31 @@ pub(super) fn merge(from: &RegionName, key: &Key, value: &[u8], core: &BrokerCon
             primary::merge(core.directory.primary(namespace), value, core)
         }
         Key::Schema(topic, _) if is_topic_shared(topic, from, core) => Ok(Some(value.to_vec())),
+        Key::Generation(topic) if is_shared(topic.namespace(), from, core) => {
+            merge_generation(from, topic, value, core)
+        }
+        Key::RevokedTokens(tokens) if core.directory.mirrors_with(from) => merge_revocation(tokens, value, core),
         _ => Ok(None),
     }
+}
+
+/// A standby follows only the primary, and the primary overrules every other region.
+fn merge_generation(from: &RegionName, topic: &TopicName, value: &[u8], core: &BrokerContext) -> Merged {
+    let theirs: Generation = serde_json::from_slice(value).map_err(text_of)?;
+    let (directory, ours) = (&core.directory, core.directory.generations().of(topic));
+    let merged = match directory.protected_primary(topic.namespace()) {
+        Some(primary) if primary == directory.cluster_name() => ours.overruling(theirs),
+        Some(primary) if primary == from => ours.following(theirs),
+        Some(_) | None => None,
+    };
+    changed(&ours, &merged.unwrap_or(ours))
+}
+
+/// The later record wins. A lifted one is of no use to a region that has none.
+fn merge_revocation(tokens: &RevocationTarget, value: &[u8], core: &BrokerContext) -> Merged {
+    let theirs: Revocation = serde_json::from_slice(value).map_err(text_of)?;
+    let ours = core.directory.revocations().get(tokens);
+    Ok(ours.map_or(!theirs.is_lifted(), |ours| theirs.is_newer_than(ours)).then(|| value.to_vec()))
 }
 
 fn text_of(error: impl ToString) -> String {
@@ -70,7 +129,11 @@ fn merge_tenant(from: &RegionName, name: &TenantName, value: &[u8], core: &Broke
     match core.directory.tenant(name) {
         Some(ours) if ours.allowed_clusters.contains(from) => {
             let theirs: TenantInfo = serde_json::from_slice(value).map_err(text_of)?;
-            changed(ours, &ours.merged(&theirs).map_err(text_of)?)
+            let merged = ours.merged(&theirs).map_err(text_of)?;
+            changed(
+                ours,
+                &if ours.is_mirrored_with(from) { merged.merged_quotas(&theirs).map_err(text_of)? } else { merged },
+            )
         }
         Some(_) | None => Ok(None),
     }

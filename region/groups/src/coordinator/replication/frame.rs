@@ -17,14 +17,19 @@ pub(super) struct Item {
 
 pub(super) enum Frame {
     Batch(u64, Vec<Item>),
-    Confirm(u64),
+    /// With the digest of the sender's topics, in an item that older versions neither send nor read.
+    Confirm(u64, Option<u64>),
 }
 
 impl Frame {
     pub(super) fn encode(&self) -> Vec<u8> {
+        let digest;
         let (kind, batch, items) = match self {
             Self::Batch(batch, items) => (BATCH, batch, &items[..]),
-            Self::Confirm(batch) => (CONFIRM, batch, &[][..]),
+            Self::Confirm(batch, topics) => {
+                digest = topics.map(|time_ms| Item { key: Vec::new(), value: Vec::new(), time_ms });
+                (CONFIRM, batch, digest.as_slice())
+            }
         };
         let mut out = vec![kind];
         out.put_u64(*batch);
@@ -45,7 +50,7 @@ impl Frame {
         }
         match kind {
             BATCH => Some(Self::Batch(batch, items)),
-            CONFIRM => Some(Self::Confirm(batch)),
+            CONFIRM => Some(Self::Confirm(batch, items.first().map(|item| item.time_ms))),
             _ => None,
         }
     }

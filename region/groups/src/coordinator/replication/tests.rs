@@ -13,6 +13,10 @@ struct Pair {
     roles: [RegionRole; 2],
     /// Frames on their way, each with the index of its receiver.
     network: Vec<(usize, Vec<u8>)>,
+    /// The other region lacks messages, so no barrier is passed.
+    lags: bool,
+    /// The incarnation of each region's topics.
+    topics: [u64; 2],
 }
 
 impl Pair {
@@ -22,7 +26,7 @@ impl Pair {
             let replication = GroupReplication::new(id, &mut f.coordinator);
             (f, replication)
         });
-        Self { regions, roles: [Serving, Standby], network: Vec::new() }
+        Self { regions, roles: [Serving, Standby], network: Vec::new(), lags: false, topics: [1; 2] }
     }
 
     fn restart(&mut self, index: usize) {
@@ -34,16 +38,22 @@ impl Pair {
     fn tick(&mut self) {
         for (index, (f, replication)) in self.regions.iter_mut().enumerate() {
             f.advance(Duration::from_millis(200));
-            replication.configure(self.roles[index], &[IDS[1 - index]], &mut f.coordinator, f.now);
-            let frames = replication.take_frames(&mut f.coordinator, &Topics(1), f.now);
-            self.network.extend(frames.into_iter().map(|(_, frame)| (1 - index, frame)));
+            let targets = Vec::from_iter((self.roles[index] != Standby).then_some(IDS[1 - index]));
+            replication.configure(self.roles[index], &targets, &mut f.coordinator, f.now);
+            for (to, outgoing) in replication.take_outgoing(&mut f.coordinator, &Topics(self.topics[index]), f.now) {
+                match outgoing {
+                    Outgoing::Frame(frame) => self.network.push((1 - index, frame)),
+                    Outgoing::Barrier(_) if self.lags => (),
+                    Outgoing::Barrier(ticket) => replication.handle_barrier(to, ticket, f.now.mono),
+                }
+            }
         }
     }
 
     fn deliver(&mut self, at: usize) {
         let (to, frame) = self.network.remove(at);
         let (f, replication) = &mut self.regions[to];
-        replication.handle_frame((IDS[1 - to], &frame), &mut f.coordinator, &Topics(1), f.now);
+        replication.handle_frame((IDS[1 - to], &frame), &mut f.coordinator, &Topics(self.topics[to]), f.now);
     }
 
     fn run(&mut self, roles: [RegionRole; 2]) {
@@ -85,6 +95,10 @@ fn i1_a_region_that_is_not_behind_has_all_offsets_durably() {
         }
         pair.regions[1].0.is_stalled = false;
         pair.run([Serving, Standby]);
+        // A probe that has just been sent is confirmed in the next round (I7).
+        if pair.regions[0].1.peers[&IDS[1]].batch_since == pair.regions[0].0.now.mono {
+            pair.run([Serving, Standby]);
+        }
         assert!(!pair.is_behind(), "seed {seed}");
     }
 }
@@ -119,4 +133,54 @@ fn i2_members_follow_a_switchover_but_no_failover() {
     assert_eq!(pair.regions[1].0.heartbeat(member, 1), Ok(()));
     pair.run([Serving, Serving]);
     assert_eq!(pair.regions[0].0.heartbeat(member, 1), Err(GroupError::UnknownMember));
+}
+
+impl Pair {
+    /// The standby's row for topic `a`.
+    fn replicated(&self) -> Option<OffsetRow> {
+        self.regions[1].0.coordinator.table.rows(rows::OFFSETS).next().and_then(|(_, value)| OffsetRow::decode(value))
+    }
+
+    fn commit(&mut self, offset: i64) {
+        self.regions[0].0.call(commit(&Member::default(), -1, &["a"], offset)).unwrap();
+    }
+}
+
+#[test]
+fn i6_only_the_offsets_of_a_transaction_wait_for_the_messages() {
+    let mut pair = Pair::new();
+    pair.lags = true;
+    pair.run([Serving, Standby]);
+    for (offset, is_transactional, expected) in [(5, false, 5), (9, true, 5), (12, false, 5)] {
+        pair.commit(offset);
+        pair.regions[0].0.coordinator.has_txn_commits = is_transactional;
+        pair.run([Serving, Standby]);
+        assert_eq!(pair.replicated().map(|row| row.committed.offset), Some(expected), "I6");
+    }
+    pair.restart(0);
+    pair.run([Serving, Standby]);
+    assert_eq!(
+        pair.replicated().map(|row| row.committed.offset),
+        Some(5),
+        "I6: any stored offset may be a transaction's"
+    );
+    pair.lags = false;
+    pair.run([Serving, Standby]);
+    assert_eq!(pair.replicated().map(|row| row.committed.offset), Some(12));
+}
+
+#[test]
+fn i7_a_recreated_replica_gets_the_offsets_again() {
+    let mut pair = Pair::new();
+    pair.commit(50);
+    pair.run([Serving, Standby]);
+    for (incarnation, roles, runs) in [(2, [Serving, Standby], 4), (3, [Leaving(IDS[1]), Joining], 1)] {
+        pair.topics[1] = incarnation;
+        (0..runs).for_each(|_| pair.run(roles));
+        assert_eq!(
+            pair.replicated().map(|row| (row.committed.offset, row.incarnation.log)),
+            Some((50, incarnation)),
+            "I7"
+        );
+    }
 }

@@ -1,11 +1,11 @@
-//! Backfill: the surviving regions exchange the entries of an unreachable region.
+//! Backfill: the surviving regions exchange the entries of a region that is unreachable, or was removed from the topic.
 //!
 //! While a region is reachable, its own links replicate its entries. Once it is not, the others may hold different amounts of its
 //! last entries. Of the regions that have the most, the one with the lowest number sends the rest. Backfill links use origin
 //! positions, so a receiver accepts the exact successor from any sender, and the origin can resume normally when it returns.
 //!
 //! **Invariants**
-//! - I1  a link exists while the origin is unreachable and the target region is known to lack some of its entries.
+//! - I1  a link exists while the origin is unreachable or removed, and the target region is known to lack some of its entries.
 //!
 //! **Out of scope**  Retention of these entries (`links`: the target region's cursor waits for them).
 
@@ -13,7 +13,7 @@ use super::rates::LinkRead;
 use crate::TopicEnv;
 use crate::log::TopicLog;
 use crate::log::requests::{ReadResult, Requester};
-use crate::replication::links::{Links, send};
+use crate::replication::links::{Links, send, with_generation};
 use api::usage::Amount;
 use base::{Effects, LedgerId, Mono, Now, Position, RegionId, RegionName, RequestId, earliest};
 use context::BrokerContext;
@@ -30,12 +30,14 @@ use wire::stored::StoredHead;
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct BackfillKey {
     to: RegionName,
-    /// The unreachable region that published the entries.
+    /// The region that published the entries.
     origin: RegionId,
 }
 
 struct BackfillLink {
     sender: LinkSender,
+    /// The origin's last entry here when the link began.
+    last: Position,
     /// The pending read of the log, and the sender's request, which is in origin positions.
     reading: Option<(ReadId, LinkRead)>,
 }
@@ -82,13 +84,25 @@ impl Links {
         }
     }
 
+    /// An upper bound of the entries that this region has yet to backfill in another one.
+    pub(crate) fn backfill_lag(&self, to: &RegionName) -> u64 {
+        let Some(link) = self.out.get(to) else { return 0 };
+        let is_behind = |own: &BackfillLink| own.sender.resume().mark_delete < own.last;
+        let behind = self.backfill.0.iter().filter(|(key, own)| key.to == *to && is_behind(own));
+        behind.map(|(key, _)| link.awaited.entries_of(key.origin)).sum()
+    }
+
     fn needed_backfills(&self, core: &BrokerContext, log: &TopicLog) -> BTreeSet<BackfillKey> {
         let mut wanted = BTreeSet::new();
         let is_wanted = |region: &&RegionName| core.is_region_up(region) && !self.declined.contains(region);
         let reachable = log.settings().remote_regions.iter().filter(is_wanted);
         let reachable: Vec<(&RegionName, RegionId)> =
             reachable.filter_map(|region| Some((region, core.region_number(region)?))).collect();
-        for origin in log.state().origins.iter().filter(|origin| !core.is_region_id_up(origin.region)) {
+        let sends_itself = |origin: RegionId| {
+            let is_member = core.region_names.get(&origin).is_some_and(|name| log.settings().replicates_with(name));
+            is_member && core.is_region_id_up(origin)
+        };
+        for origin in log.state().origins.iter().filter(|origin| !sends_itself(origin.region)) {
             let has = |region: RegionId| log.state().remote_indexes.get(&region)?.last_origin(origin.region);
             let ours = (core.options.region, origin.position);
             for (to, number) in &reachable {
@@ -109,7 +123,7 @@ impl Links {
         let resume = LinkResume::starting_after(Position::EARLIEST, 0);
         let (name, view) = (log.name().clone(), origin_view(key.origin, log));
         let sender = LinkSender::new(log.slot(), number, name, resume, view, LinkOptions::standard(), rng);
-        let link = BackfillLink { sender: sender.for_backfill(key.origin), reading: None };
+        let link = BackfillLink { sender: sender.for_backfill(key.origin), last: view.last_confirmed, reading: None };
         self.backfill.0.insert(key.clone(), link);
         self.with_backfill(&key, log, env, LinkSender::handle_connected);
     }
@@ -132,7 +146,7 @@ impl Links {
                         if let RegionFrame::Entry { data, .. } = &frame {
                             log.count_egress(Amount::of_entry(data));
                         }
-                        send(env.out, &key.to, frame);
+                        send(env.out, &key.to, with_generation(frame, env.core));
                     }
                     LinkEffect::ReadFrom { id, from, entries_max, bytes_max } => {
                         let reading = LinkRead { id, from, entries_max, bytes_max };

@@ -25,12 +25,19 @@ pub const CONFLICT: &str = "conflict: ";
 const STATE_FORMAT: u8 = 0x7f;
 
 /// What the receiver of a link reports about its replica. Sent only if it differs from the default.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ReplicaState {
     pub terminated: bool,
     /// Entries that the reporting region published up to this position belong to a deleted topic of the same name.
     pub deleted_up_to: Option<Position>,
+    /// It is terminated, and the other region has confirmed all of its entries.
+    pub has_ended: bool,
+    /// It was truncated up to these origin positions.
+    pub truncated: Vec<Position>,
+    /// Its records before this offset were deleted on request.
+    pub deleted_before: u64,
+    pub is_compacted: bool,
 }
 
 impl ReplicaState {
@@ -39,9 +46,9 @@ impl ReplicaState {
         serde_json::from_slice(bytes.strip_prefix(&[STATE_FORMAT])?).ok()
     }
 
-    fn encode(self) -> Vec<u8> {
+    fn encode(&self) -> Vec<u8> {
         // Flags and numbers always serialise.
-        [vec![STATE_FORMAT], serde_json::to_vec(&self).unwrap_or_default()].concat()
+        [vec![STATE_FORMAT], serde_json::to_vec(self).unwrap_or_default()].concat()
     }
 }
 
@@ -61,6 +68,14 @@ untouched!(Replicas);
 impl Replicas {
     pub(crate) fn get(&self, region: &RegionName) -> Option<&Replica> {
         self.0.iter().find(|(name, _)| name == region).map(|(_, replica)| replica)
+    }
+
+    /// The regions that have accepted the link.
+    pub(crate) fn states(&self) -> impl Iterator<Item = (&RegionName, &ReplicaState)> {
+        self.0.iter().filter_map(|(region, replica)| match replica {
+            Replica::Open { state, .. } => Some((region, state)),
+            Replica::Rejected(_) => None,
+        })
     }
 
     pub(crate) fn set(&mut self, region: &RegionName, replica: Replica) {
@@ -128,6 +143,10 @@ impl Links {
         self.report_replica_state(|to| to == region, env.out, log);
     }
 
+    pub(crate) fn has_ended_in(&self, region: &RegionName, log: &TopicLog) -> bool {
+        log.is_terminated_durably() && log.terminated().is_some_and(|last| self.has_sent(region, last, log))
+    }
+
     /// Sends the state of the local replica on the incoming links of the `wanted` regions.
     pub(crate) fn report_replica_state(&self, wanted: impl Fn(&RegionName) -> bool, out: &mut Outbox, log: &TopicLog) {
         let predecessor = log.record().predecessor.as_ref();
@@ -137,6 +156,10 @@ impl Links {
                 terminated: log.is_terminated_durably(),
                 // A former owner with an empty log may have mistaken its successor's entries for old ones.
                 deleted_up_to: last.filter(|last| !log.chain().contains(*last)),
+                has_ended: self.has_ended_in(region, log),
+                truncated: log.record().truncated.as_deref().cloned().unwrap_or_default(),
+                deleted_before: subscription::log_start::deleted_before(log.ledger()),
+                is_compacted: log.is_compacted(),
             };
             if state != ReplicaState::default() {
                 send(out, region, RegionFrame::AckSyncReply { link: receiver.link(), payload: state.encode().into() });

@@ -12,6 +12,8 @@
 //!   region has the others return to its backlog, since one of them may take over.
 //! - I4  a new generation from another region does not move the cursor of an AMQP queue in the primary region: a failover has undone
 //!   that deletion, and the queue is still the old one. The other regions adopt the primary's cursor.
+//! - I5  after a failover, acknowledgements of the lost region's MQTT service do not count. They stand for messages that it moved
+//!   into its state, and the new primary does not adopt later changes of that state.
 //!
 //! **Tests**  `region/broker/src/topic_tests/generations.rs`.
 
@@ -24,15 +26,15 @@ use crate::replication::replicated::{
 use crate::subscriptions::Subscriptions;
 use crate::subscriptions::creation::{CreationWaiter, set_unconfirmed};
 use api::admin_command::StartAt;
-use api::properties::{EPOCH_START, REPLICATED, UNCONFIRMED, mark_replicated};
+use api::properties::{EPOCH_START, PRIMARY_TERM, REPLICATED, UNCONFIRMED, mark_replicated};
 use base::{Position, RegionName, SubscriptionName};
 use context::primary::Routing;
 use link::cursors::{AckSync, ControlFrame, CursorView, Epoch, EpochState, SyncAction, first_after};
 use std::collections::BTreeMap;
 use subscription::MoveReply;
 use subscription::env::SubId;
-use tenancy::service::Kind;
 use tenancy::service::queue_names::is_queue_subscription;
+use tenancy::service::{Kind, MQTT_TOPIC};
 
 /// An ack sync from another region, with the local subscription that it is for.
 pub(crate) struct RoutedSync<'a> {
@@ -155,9 +157,7 @@ impl ReplicatedSubs {
         let is_queue =
             is_queue_subscription(sub.name().as_str()) && core.directory.has_state_topic(Kind::Amqp, namespace);
         if is_recreation && is_primary && is_queue {
-            let base = log.state().origin_index.floors(cursor_view(Some(sub.cursor()), log).mark_delete());
-            let own = EpochState { epoch: epoch_state.epoch.after(core.options.region), start: base.clone(), base };
-            return self.change_epoch_without_reset(id, &own, log, subs, env); // I4
+            return self.start_own_epoch(id, epoch_state.epoch, log, subs, env); // I4
         }
         if is_recreation && (is_primary || sub.is_active()) {
             let view = cursor_view(Some(sub.cursor()), log);
@@ -171,6 +171,33 @@ impl ReplicatedSubs {
         let to = start_of_epoch(&epoch_state, first, log);
         self.store_epoch_start(id, &epoch_state.started_at(to, &log.state().origin_index), log, subs);
         subs.with_sub(id, log, env, |sub, sub_env| sub.begin_reset(to, None, MoveReply::Ignore, sub_env));
+    }
+
+    /// Starts an epoch after `previous` at the cursor's position, to which the other regions then move theirs.
+    fn start_own_epoch(
+        &mut self,
+        id: SubId,
+        previous: Epoch,
+        log: &mut TopicLog,
+        subs: &mut Subscriptions,
+        env: &TopicEnv<'_>,
+    ) {
+        let Some(sub) = subs.by_id.get(&id) else { return };
+        let base = log.state().origin_index.floors(cursor_view(Some(sub.cursor()), log).mark_delete());
+        let own = EpochState { epoch: previous.after(env.core.options.region), start: base.clone(), base };
+        self.change_epoch_without_reset(id, &own, log, subs, env);
+    }
+
+    /// Starts an epoch of the MQTT service's subscription, once for each failover to this region (I5).
+    pub(crate) fn fence_service_acks(&mut self, log: &mut TopicLog, subs: &mut Subscriptions, env: &TopicEnv<'_>) {
+        let Some(term) = failover_term(log, env).filter(|_| log.is_ready()) else { return };
+        let Some(id) = subs.sub_named(MQTT_TOPIC).filter(|id| self.is_replicated(*id)) else { return };
+        if subs.cursor_property(id, PRIMARY_TERM, log) != Some(&term) {
+            self.start_own_epoch(id, epoch_start_of(id, log, subs).epoch, log, subs, env);
+            subs.edit_cursor_properties(id, MoveReply::Ignore, log, env, |all| {
+                _ = all.insert(PRIMARY_TERM.to_owned(), term)
+            });
+        }
     }
 
     fn change_epoch_without_reset(
@@ -218,6 +245,14 @@ impl ReplicatedSubs {
             self.state.or_default().deleted_in.entry(id).or_default().insert(from.clone());
         }
     }
+}
+
+/// The primary record's term, if this is the MQTT service's topic in a region that has taken over in a failover.
+pub(crate) fn failover_term(log: &TopicLog, env: &TopicEnv<'_>) -> Option<String> {
+    let (core, name) = (env.core, log.name());
+    let record = core.primary_record(name.namespace()).filter(|_| name.partitioned().local() == MQTT_TOPIC)?;
+    let has_taken_over = record.failed_over && record.home.as_ref() == Some(&core.options.region_name);
+    (has_taken_over && core.directory.has_state_topic(Kind::Mqtt, name.namespace())).then(|| record.term.to_string())
 }
 
 pub(crate) fn epoch_start_of(id: SubId, log: &TopicLog, subs: &Subscriptions) -> EpochState {

@@ -74,12 +74,20 @@ pub(super) async fn life_cycle(script: &mut Script) -> Result<(), Failure> {
     script.expect_refusal(controller, &set("invalid"), Code::InvalidConfig).await?;
     script.wait_for(Some(value.to_owned()), async |client| read_config(client, &name, key).await).await?;
 
-    // A deletion affects one region, to which the primary then cannot move back.
-    if script.context.app.primary().is_some() {
+    // Without protection a deletion affects one region, to which the primary then cannot move back. A failover may undo it.
+    let primary = script.context.layout.options.geo.primary;
+    if primary.has_primary() && (!primary.protected || primary.failovers > 0) {
         return Ok(());
     }
     script.change(controller, &DeleteTopicsRequest::default().with_topic_names(vec![text(&name)])).await?;
-    script.wait_for(false, async |client| is_listed(client, &name).await).await
+    script.wait_for(false, async |client| is_listed(client, &name).await).await?;
+    if primary.protected {
+        // Its successor has fewer partitions and no records, in whichever region is the primary by then.
+        script.change(controller, &create_request(&name, 1)).await?;
+        script.wait_for(vec![0], async |client| list_partitions(client, &name).await).await?;
+        delete_records(script, &Partition::new(&name, 0)).await?;
+    }
+    Ok(())
 }
 
 async fn delete_records(script: &mut Script, partition: &Partition) -> Result<(), Failure> {

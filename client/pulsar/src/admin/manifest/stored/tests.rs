@@ -17,6 +17,7 @@ use tenancy::{
 const NOT_A_KEY: &[(&str, &[&str])] = &[
     ("bookkeeping of the servers", &["fields", "deleted", "isRetired"]),
     ("beside the policies in a file", &["auth_policies", "bundles", "mqttPermissions", "properties"]),
+    ("set by `geo protect` in several regions together", &["mirror"]),
     ("exported as dispatchRate", &["clusterDispatchRate"]),
     ("by bundle, and a restored namespace has other bundles", &["resourceQuotas"]),
 ];

@@ -1,0 +1,87 @@
+//! `meridian geo protect` and `unprotect`: make standby regions mirror a namespace or a tenant, or end that.
+//!
+//! **Out of scope**  The steps (`client::geo::protect`).
+
+use super::{CommonArgs, check};
+use base::RegionName;
+use client::exit::Failure;
+use client::geo::protect::{self, Protection};
+use client::geo::regions::parse_region_arg;
+use client::geo::scope::Scope;
+use client::runtime::block_on;
+use parity::pluralize;
+use serde_json::json;
+use std::collections::BTreeSet;
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct ScopeArgs {
+    #[command(flatten)]
+    common: CommonArgs,
+    /// This namespace
+    #[arg(long, value_name = "TENANT/NAMESPACE", conflicts_with = "tenant", required_unless_present = "tenant")]
+    namespace: Option<String>,
+    /// All namespaces of this tenant, also those that it creates later
+    #[arg(long, value_name = "TENANT")]
+    tenant: Option<String>,
+    /// How to reach a region, instead of its registered address: NAME=URL or NAME=CONTEXT; may be repeated
+    #[arg(long, value_name = "NAME=URL")]
+    region: Vec<String>,
+}
+
+impl ScopeArgs {
+    fn read(&self) -> Result<(Scope, Vec<(RegionName, String)>), Failure> {
+        let regions = self.region.iter().map(|text| parse_region_arg(text)).collect::<Result<_, _>>()?;
+        Ok((Scope::read(self.tenant.as_deref(), self.namespace.as_deref(), None)?, regions))
+    }
+}
+
+#[derive(Debug, clap::Args)]
+#[command(
+    after_help = "The regions must be registered in each other, and the caller must be a super user in all. The tenant and its namespaces \
+are created in the standbys. Running it again is harmless, and finishes an interrupted run. It ends with the result of `geo check`.\n\nExamples:\n  \
+meridian geo protect --namespace acme/orders --primary east --standby west\n  meridian geo protect --tenant acme --primary east --standby west,north"
+)]
+pub(crate) struct ProtectArgs {
+    #[command(flatten)]
+    scope: ScopeArgs,
+    /// The region that serves the clients
+    #[arg(long, value_name = "REGION")]
+    primary: String,
+    /// The regions that mirror it, separated by commas
+    #[arg(long, value_name = "REGION", required = true, value_delimiter = ',')]
+    standby: Vec<String>,
+}
+
+/// Runs `protect`.
+pub(super) fn protect(args: &ProtectArgs) -> Result<(), Failure> {
+    let ((scope, regions), common) = (args.scope.read()?, &args.scope.common);
+    let parse = |name: &String| RegionName::parse(name.trim()).map_err(Failure::usage);
+    let standbys: BTreeSet<_> = args.standby.iter().map(parse).collect::<Result<_, _>>()?;
+    let wanted = Protection { primary: parse(&args.primary)?, standbys };
+    if wanted.standbys.contains(&wanted.primary) {
+        return Err(Failure::usage(format!("region {} is the primary, and cannot be a standby too", wanted.primary)));
+    }
+    let reports = block_on(protect::protect(common.api.access()?, &regions, &scope, &wanted))?;
+    reports.iter().try_for_each(|(to, report)| check::print(report, to, common.output.is_json()))?;
+    if common.output.is_json() {
+        return Ok(());
+    }
+    let count = pluralize((reports.len() / wanted.standbys.len()) as u64, "namespace");
+    let later = if matches!(scope, Scope::Tenant(_)) { ", and so are those that the tenant creates later" } else { "" };
+    let advice = if reports.iter().all(|(_, report)| report.is_ready()) {
+        ""
+    } else {
+        "; run `meridian geo check` until it passes"
+    };
+    term::output(&format!("{count} protected{later}{advice}"))
+}
+
+/// Runs `unprotect`.
+pub(super) fn unprotect(args: &ScopeArgs) -> Result<(), Failure> {
+    let (scope, regions) = args.read()?;
+    let changed = block_on(protect::unprotect(args.common.api.access()?, &regions, &scope))?;
+    term::output(&match args.common.output.is_json() {
+        true => json!({ "unprotected": changed }).to_string(),
+        false => format!("{} no longer protected", pluralize(changed.len() as u64, "namespace")),
+    })
+}

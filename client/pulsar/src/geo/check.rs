@@ -1,0 +1,127 @@
+//! `geo check`: what stands against a move of namespaces to a region now. It changes nothing.
+//!
+//! **Out of scope**  The comparison (`parity::Readiness`), which planned moves use too.
+
+use crate::access::ClientConfig;
+use crate::clock;
+use crate::exit::Failure;
+use crate::geo::regions::{namespaces, send_with_retry};
+use crate::geo::scope::{Scope, namespace_path};
+use crate::geo::topology::Topology;
+use base::{NamespaceName, RegionName};
+use futures_util::{StreamExt, TryStreamExt, stream};
+use parity::{MoveBlocker, MoveRegion, Obstacle, Readiness, Severity, StateKind};
+use std::time::Duration;
+
+/// How long the check waits for obstacles that replication may remove.
+const RESOLVE_TIME: Duration = Duration::from_secs(2);
+const RETRY_DELAY: Duration = Duration::from_millis(200);
+const PARALLEL: usize = 16;
+
+/// The result for one namespace.
+#[derive(Clone, Debug)]
+pub struct CheckReport {
+    pub namespace: NamespaceName,
+    pub primary: Option<RegionName>,
+    pub is_protected: bool,
+    pub obstacles: Vec<Obstacle>,
+}
+
+impl CheckReport {
+    pub fn is_ready(&self) -> bool {
+        !self.obstacles.iter().any(Obstacle::fails_check)
+    }
+}
+
+/// Checks the namespaces in `scope`, in the order of their names. Unless one is named, those that `to` lacks are left out.
+///
+/// # Errors
+/// If the regions or namespaces cannot be listed, or the target region is unknown.
+pub async fn check_all(
+    first: ClientConfig,
+    overrides: &[(RegionName, String)],
+    scope: &Scope,
+    to: &RegionName,
+) -> Result<Vec<CheckReport>, Failure> {
+    let topology = &Topology::discover(first, &scope.path(), overrides).await?;
+    topology.require_known(to)?;
+    let checks = namespaces(&topology.regions, scope).await?.into_iter().map(|namespace| async move {
+        let regions = topology.namespace_regions(&namespace).await?;
+        let is_there = regions.len() > 1 && regions.iter().any(|region| region.name == *to);
+        let is_wanted = is_there || matches!(scope, Scope::Namespace(_));
+        Ok::<_, Failure>(if is_wanted {
+            Some(check(topology, namespace, &regions, to, RESOLVE_TIME).await)
+        } else {
+            None
+        })
+    });
+    let reports: Vec<_> = stream::iter(checks).buffered(PARALLEL).try_collect().await?;
+    Ok(reports.into_iter().flatten().collect())
+}
+
+/// Checks one namespace, and waits up to `patience` for obstacles that may resolve.
+pub(super) async fn check(
+    topology: &Topology,
+    namespace: NamespaceName,
+    regions: &[MoveRegion],
+    to: &RegionName,
+    patience: Duration,
+) -> CheckReport {
+    let (record, until) = (super::primary::newest(regions), clock::now() + patience);
+    // Without a primary, the clients of every other region would move.
+    let is_source = |name: &&RegionName| *name != to && record.home.as_ref().is_none_or(|home| home == *name);
+    let sources: Vec<_> = regions.iter().map(|region| &region.name).filter(is_source).collect();
+    let obstacles = loop {
+        let found = match regions.iter().any(|region| region.name == *to) {
+            true => compare(topology, &namespace, &sources, to).await,
+            false => Err(MoveBlocker::NotReplicated { to: to.clone() }),
+        };
+        let blocked = |blocker: MoveBlocker| {
+            vec![Obstacle::new(StateKind::Messages, Severity::Blocked, blocker.to_string(), blocker.remedy())]
+        };
+        let found = found.unwrap_or_else(blocked);
+        if !found.iter().any(|obstacle| obstacle.may_resolve) || clock::now() >= until {
+            break found;
+        }
+        tokio::time::sleep(RETRY_DELAY).await;
+    };
+    CheckReport { namespace, is_protected: record.protected, primary: record.home, obstacles }
+}
+
+async fn compare(
+    topology: &Topology,
+    namespace: &NamespaceName,
+    sources: &[&RegionName],
+    to: &RegionName,
+) -> Result<Vec<Obstacle>, MoveBlocker> {
+    let mut all = Vec::new();
+    for source in sources {
+        let (source, target) =
+            tokio::try_join!(readiness(topology, namespace, source), readiness(topology, namespace, to))?;
+        all.extend(source.obstacles(&target));
+    }
+    Ok(all)
+}
+
+pub(super) async fn readiness(
+    topology: &Topology,
+    namespace: &NamespaceName,
+    region: &RegionName,
+) -> Result<Readiness, MoveBlocker> {
+    let unreachable = |reason| MoveBlocker::Unreachable { region: region.clone(), reason, is_primary: false };
+    let rejected = |reason| MoveBlocker::Rejected { region: region.clone(), reason };
+    let (http, path) = (
+        topology.http(region).map_err(unreachable)?,
+        format!("/admin/v2/meridian/geo/check/{}", namespace_path(namespace)),
+    );
+    let response =
+        send_with_retry(http, "GET", &path, None).await.map_err(|failure| unreachable(failure.reason().to_owned()))?;
+    match response.status {
+        200 => serde_json::from_slice(&response.body)
+            .map_err(|error| rejected(format!("cannot parse its response: {error}"))),
+        404 if response.reason().contains("geo/check") => {
+            Err(rejected("it runs an older version, which has no check".to_owned()))
+        }
+        _ => Err(rejected(response.reason())),
+    }
+}

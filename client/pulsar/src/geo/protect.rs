@@ -1,0 +1,315 @@
+//! `geo protect` and `geo unprotect`: make standby regions mirror a namespace or a tenant, or end that (ADR 0042).
+//!
+//! **Invariants**
+//! - P1  nothing is changed before all regions have responded and no standby has state that conflicts with the primary's.
+//! - P2  every step can be repeated, so an interrupted run is finished by the next one.
+
+use crate::access::ClientConfig;
+use crate::exit::Failure;
+use crate::geo::check::{self, CheckReport};
+use crate::geo::primary;
+use crate::geo::regions::{read, send_with_retry, strings};
+use crate::geo::scope::{Scope, namespace_path};
+use crate::geo::topology::Topology;
+use crate::http::{HttpClient, HttpResponse, encode};
+use base::{NamespaceName, RegionName, TenantName};
+use parity::{MoveBlocker, RegionInventory, StateKind};
+use serde_json::{Value, json};
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+/// How long the final check waits for the standbys' records.
+const SETTLE_TIME: Duration = Duration::from_secs(5);
+/// Policies that differ between regions by design.
+const LOCAL_POLICIES: [&str; 3] = ["replication_clusters", "bundles", "is_allow_auto_update_schema"];
+
+/// The regions that protect a namespace.
+#[derive(Clone, Debug)]
+pub struct Protection {
+    pub primary: RegionName,
+    pub standbys: BTreeSet<RegionName>,
+}
+
+impl Protection {
+    fn regions(&self) -> impl Iterator<Item = &RegionName> {
+        std::iter::once(&self.primary).chain(&self.standbys)
+    }
+}
+
+/// The regions of one command.
+struct Regions {
+    topology: Topology,
+}
+
+/// Protects the namespaces in `scope`. Returns the check of each for each standby.
+///
+/// # Errors
+/// If a region is unknown, unreachable or of an older version, or a standby has conflicting state.
+pub async fn protect(
+    first: ClientConfig,
+    overrides: &[(RegionName, String)],
+    scope: &Scope,
+    wanted: &Protection,
+) -> Result<Vec<(RegionName, CheckReport)>, Failure> {
+    let tenant = tenant_of(scope)?;
+    let mut regions = Regions::discover(first, overrides).await?;
+    for region in wanted.regions() {
+        regions.require_current(region, wanted).await?; // P1
+    }
+    regions.topology.ask_first(&wanted.primary);
+    let namespaces = super::regions::namespaces(&regions.topology.regions, scope).await?;
+    for namespace in &namespaces {
+        regions.require_no_conflict(namespace, wanted).await?;
+    }
+    regions.mirror_tenant(tenant, matches!(scope, Scope::Tenant(_)), wanted).await?;
+    for namespace in &namespaces {
+        regions.protect(namespace, wanted).await?;
+    }
+    let mut reports = Vec::new();
+    for namespace in namespaces {
+        let members = regions.topology.namespace_regions(&namespace).await?;
+        for standby in &wanted.standbys {
+            let report = check::check(&regions.topology, namespace.clone(), &members, standby, SETTLE_TIME).await;
+            reports.push((standby.clone(), report));
+        }
+    }
+    Ok(reports)
+}
+
+/// Ends the protection of the namespaces in `scope`, which stay replicated and keep their primary. Returns those that were protected.
+///
+/// # Errors
+/// If a primary region is unreachable; for a tenant, any of its regions.
+pub async fn unprotect(
+    first: ClientConfig,
+    overrides: &[(RegionName, String)],
+    scope: &Scope,
+) -> Result<Vec<NamespaceName>, Failure> {
+    let tenant = encode(tenant_of(scope)?.as_str());
+    let regions = Regions::discover(first, overrides).await?;
+    let topology = &regions.topology;
+    let mut changed = Vec::new();
+    for namespace in super::regions::namespaces(&topology.regions, scope).await? {
+        let record = primary::newest(&topology.namespace_regions(&namespace).await?);
+        if record.protected {
+            primary::change(topology, &namespace, record.home.as_ref(), Some(false)).await?;
+            changed.push(namespace);
+        }
+    }
+    if matches!(scope, Scope::Tenant(_)) {
+        let record = read(topology.regions.own()?, &format!("/admin/v2/tenants/{tenant}")).await?;
+        for region in strings(&record["allowedClusters"]).iter().filter_map(|name| RegionName::parse(name).ok()) {
+            let response = regions.send(&region, "DELETE", &format!("meridian/geo/tenants/{tenant}"), None).await?;
+            // That region lacks the tenant, or is of an older version.
+            if response.status != 404 {
+                require_success(&region, &response)?;
+            }
+        }
+    }
+    Ok(changed)
+}
+
+fn tenant_of(scope: &Scope) -> Result<&TenantName, Failure> {
+    match scope {
+        Scope::Tenant(tenant) => Ok(tenant),
+        Scope::Namespace(namespace) => Ok(namespace.tenant()),
+        Scope::All | Scope::Topic(_) => Err(Failure::usage("give --namespace or --tenant")),
+    }
+}
+
+fn require_success(region: &RegionName, response: &HttpResponse) -> Result<Value, Failure> {
+    match response.is_success() {
+        true => Ok(response.json()),
+        false => Err(Failure::refused(format!("region {region}: {}", response.reason()))),
+    }
+}
+
+fn refuse(subject: impl std::fmt::Display, reason: impl std::fmt::Display, remedy: &str) -> Failure {
+    Failure::refused(format!("{subject} is unchanged: {reason}\n  what to do: {remedy}"))
+}
+
+impl Regions {
+    async fn discover(first: ClientConfig, overrides: &[(RegionName, String)]) -> Result<Self, Failure> {
+        let mut topology = Topology::discover(first, &Scope::All.path(), overrides).await?;
+        topology.forget_records();
+        Ok(Self { topology })
+    }
+
+    fn http(&self, region: &RegionName) -> Result<&HttpClient, Failure> {
+        self.topology.require_known(region)?;
+        self.topology.http(region).map_err(|reason| {
+            let blocker = MoveBlocker::Unreachable { region: region.clone(), reason, is_primary: false };
+            Failure::refused(format!("{blocker}\n  what to do: {}, and run this again", blocker.remedy()))
+        })
+    }
+
+    async fn send(
+        &self,
+        region: &RegionName,
+        method: &str,
+        path: &str,
+        body: Option<&Value>,
+    ) -> Result<HttpResponse, Failure> {
+        send_with_retry(self.http(region)?, method, &format!("/admin/v2/{path}"), body).await
+    }
+
+    async fn call(
+        &self,
+        region: &RegionName,
+        method: &str,
+        path: &str,
+        body: Option<&Value>,
+    ) -> Result<Value, Failure> {
+        require_success(region, &self.send(region, method, path, body).await?)
+    }
+
+    /// Checks that the region supports protection, and can redirect clients to all others.
+    async fn require_current(&self, region: &RegionName, wanted: &Protection) -> Result<(), Failure> {
+        let response = self.send(region, "GET", "meridian/geo/check", None).await?;
+        let inventory = match response.status {
+            404 => None,
+            _ => serde_json::from_value::<RegionInventory>(require_success(region, &response)?).ok(),
+        };
+        if inventory.is_none_or(|own| own.offers.iter().all(|offer| offer.0 != StateKind::Version)) {
+            let reason = format!("region {region} has a node of an older version, which cannot mirror a namespace");
+            return Err(refuse("everything", reason, &format!("upgrade every node of region {region}")));
+        }
+        for other in wanted.regions().filter(|other| *other != region) {
+            let record = self.send(region, "GET", &format!("clusters/{}", encode(other.as_str())), None).await?.json();
+            if !["brokerServiceUrl", "brokerServiceUrlTls"].iter().any(|key| record[key].is_string()) {
+                let reason = format!("region {other} is not registered in region {region} with a broker URL");
+                return Err(refuse(
+                    "everything",
+                    reason,
+                    &format!("run `meridian admin clusters create {other}` or `update` there"),
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    async fn require_no_conflict(&self, namespace: &NamespaceName, wanted: &Protection) -> Result<(), Failure> {
+        let policies =
+            self.call(&wanted.primary, "GET", &format!("namespaces/{}", namespace_path(namespace)), None).await?;
+        let members = self.topology.namespace_regions(namespace).await?;
+        if let Some(current) = primary::newest(&members).home.filter(|current| *current != wanted.primary) {
+            let remedy = format!("give --primary {current}, or move it first with `meridian geo switchover`");
+            return Err(refuse(namespace, format!("its primary region is {current}"), &remedy));
+        }
+        for standby in &wanted.standbys {
+            match members.iter().any(|member| member.name == *standby) {
+                true => self.require_replica(namespace, &wanted.primary, standby).await?,
+                false => self.require_unused(namespace, &policies, standby).await?,
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks a region that replicates the namespace already.
+    async fn require_replica(
+        &self,
+        namespace: &NamespaceName,
+        primary: &RegionName,
+        standby: &RegionName,
+    ) -> Result<(), Failure> {
+        if self.send(standby, "GET", &format!("namespaces/{}", namespace_path(namespace)), None).await?.status == 404 {
+            return Ok(());
+        }
+        let both = tokio::try_join!(
+            check::readiness(&self.topology, namespace, primary),
+            check::readiness(&self.topology, namespace, standby)
+        );
+        let (ours, theirs) = both.map_err(|blocker| refuse(namespace, &blocker, &blocker.remedy()))?;
+        if let Some(blocker) = theirs.topics.divergence(primary) {
+            return Err(refuse(
+                namespace,
+                format!("region {standby} has conflicting topics: {blocker}"),
+                &blocker.remedy(),
+            ));
+        }
+        let own: BTreeSet<_> = ours.topics.local_subscriptions.iter().map(|one| (&one.topic, &one.name)).collect();
+        let shared = theirs.topics.local_subscriptions.iter().find(|one| own.contains(&(&one.topic, &one.name)));
+        shared.filter(|_| !ours.inventory.namespace.is_protected).map_or(Ok(()), |one| {
+            let (topic, name) = (&one.topic, &one.name);
+            let reason = format!(
+                "regions {primary} and {standby} each have their own subscription {name} of {topic}, and would skip each other's \
+                 acknowledged messages"
+            );
+            Err(refuse(namespace, reason, &format!("delete that subscription in region {standby}, or give it another name")))
+        })
+    }
+
+    /// Checks a new standby: its own topics and policies would be merged into the primary's.
+    async fn require_unused(
+        &self,
+        namespace: &NamespaceName,
+        ours: &Value,
+        standby: &RegionName,
+    ) -> Result<(), Failure> {
+        let path = namespace_path(namespace);
+        let response = self.send(standby, "GET", &format!("namespaces/{path}"), None).await?;
+        if response.status == 404 {
+            return Ok(());
+        }
+        let (theirs, unset) = (require_success(standby, &response)?, json!(tenancy::Policies::default()));
+        let remedy = format!("save what you need with `meridian backup`, and delete the namespace in region {standby}");
+        for listing in [format!("persistent/{path}"), format!("persistent/{path}/partitioned")] {
+            if let Some(topic) = strings(&self.call(standby, "GET", &listing, None).await?).first() {
+                return Err(refuse(
+                    namespace,
+                    format!("region {standby} has its own topics in it, such as {topic}"),
+                    &remedy,
+                ));
+            }
+        }
+        let is_own = |(name, value): &(&String, &Value)| {
+            !LOCAL_POLICIES.contains(&name.as_str())
+                && ours[name.as_str()] != **value
+                && !is_unset(value, &unset[name.as_str()])
+        };
+        theirs.as_object().into_iter().flatten().find(is_own).map_or(Ok(()), |(name, _)| {
+            Err(refuse(namespace, format!("region {standby} has its own value of the policy {name}"), &remedy))
+        })
+    }
+
+    async fn mirror_tenant(&self, tenant: &TenantName, protects_new: bool, wanted: &Protection) -> Result<(), Failure> {
+        let name = encode(tenant.as_str());
+        let record = self.call(&wanted.primary, "GET", &format!("tenants/{name}"), None).await?;
+        let (regions, primary) = (Vec::from_iter(wanted.regions()), protects_new.then_some(&wanted.primary));
+        // The standbys come first, so that they accept what the primary sends.
+        for region in wanted.standbys.iter().chain([&wanted.primary]) {
+            let body = json!({ "regions": regions, "primary": primary, "tenant": (*region != wanted.primary).then_some(&record) });
+            self.call(region, "POST", &format!("meridian/geo/tenants/{name}"), Some(&body)).await?;
+        }
+        Ok(())
+    }
+
+    async fn protect(&self, namespace: &NamespaceName, wanted: &Protection) -> Result<(), Failure> {
+        let (path, topology) = (format!("namespaces/{}", namespace_path(namespace)), &self.topology);
+        let replication = format!("{path}/replication");
+        let mut regions = BTreeSet::from_iter(strings(&self.call(&wanted.primary, "GET", &replication, None).await?));
+        regions.extend(wanted.regions().map(RegionName::to_string));
+        // First, so that a new standby never serves clients itself, and so that the next write gives it the namespace's rates.
+        primary::change(topology, namespace, Some(&wanted.primary), Some(true)).await?;
+        self.call(&wanted.primary, "POST", &replication, Some(&json!(regions))).await?;
+        for standby in &wanted.standbys {
+            let created = self.send(standby, "PUT", &path, Some(&json!({ "replication_clusters": regions }))).await?;
+            if created.status != 409 {
+                require_success(standby, &created)?;
+            } else if !strings(&self.call(standby, "GET", &replication, None).await?)
+                .contains(&wanted.primary.to_string())
+            {
+                self.call(standby, "POST", &replication, Some(&json!(regions))).await?;
+            }
+        }
+        primary::change(topology, namespace, Some(&wanted.primary), Some(true)).await.map(drop)
+    }
+}
+
+/// Responses leave out the fields of a policy that are not set.
+fn is_unset(value: &Value, unset: &Value) -> bool {
+    match value.as_object() {
+        Some(fields) => fields.iter().all(|(name, field)| is_unset(field, &unset[name.as_str()])),
+        None => value == unset,
+    }
+}

@@ -1,0 +1,53 @@
+//! Endpoints for `geo check`, and the continuous form of that check. A Meridian extension.
+//!
+//! **Out of scope**  The comparison (`parity::Readiness`), computing inventories (`context::inventory`).
+//!
+//! **Tests**  `tests/protection.rs`.
+
+use crate::geo::switchover::drain_status;
+use crate::handler::call::Call;
+use crate::handler::record::no_namespace;
+use crate::handler::step::{Context, Next, Step};
+use crate::http::response::json;
+use base::{NamespaceName, RegionName};
+use parity::{DrainStatus, Inventory, Obstacle, Readiness, RegionInventory};
+
+pub(crate) fn of_region(context: &Context<'_>, _call: Call) -> Next {
+    Ok(Step::Reply(json(&context.core.region_inventory(context.now))))
+}
+
+/// With `topics=false`, no topic is queried.
+pub(crate) fn of_namespace(context: &Context<'_>, call: Call) -> Next {
+    let namespace = call.known_namespace(context)?;
+    if call.query.get("topics").is_some_and(|value| value == "false") {
+        return respond(context, &namespace, DrainStatus::default());
+    }
+    drain_status(context, namespace.clone(), move |context, topics| respond(context, &namespace, topics))
+}
+
+fn respond(context: &Context<'_>, name: &NamespaceName, mut topics: DrainStatus) -> Next {
+    let core = context.core;
+    let namespace = core.namespace_inventory(name).ok_or_else(|| no_namespace(context, name))?;
+    let regions = context.directory().namespace(name).into_iter().flat_map(|policies| &policies.replication_clusters);
+    for region in regions.filter(|region| **region != core.options.region_name) {
+        if let Some(obstacle) = core.disconnection(region) {
+            topics.missing_in.entry(region.clone()).or_default().push(obstacle);
+        }
+    }
+    let inventory = Inventory { region: core.region_inventory(context.now), namespace };
+    Ok(Step::Reply(json(&Readiness { inventory, topics })))
+}
+
+/// The obstacles to a move of a namespace from this region to each standby, by their last announcements. Empty unless this region
+/// is its primary.
+pub(crate) fn announced(
+    context: &Context<'_>,
+    region: &RegionInventory,
+    name: &NamespaceName,
+) -> Vec<(RegionName, Vec<Obstacle>)> {
+    let core = context.core;
+    let is_primary = core.primary_record(name).is_some_and(|record| record.home.as_ref() == Some(&region.name));
+    let Some(namespace) = is_primary.then(|| core.namespace_inventory(name)).flatten() else { return Vec::new() };
+    let own = Inventory { region: region.clone(), namespace };
+    core.inventory_peers(name).map(|to| (to.clone(), core.announced_obstacles(context.now.mono, &own, to))).collect()
+}

@@ -1,0 +1,99 @@
+//! Tests of the endpoints for protected namespaces, and of what protection changes in the others.
+
+use super::fixture::Fixture;
+use crate::Method::{Delete, Post, Put};
+use serde_json::{Value, json};
+
+const PRIMARY: &str = "/admin/v2/meridian/geo/homes/acme/orders";
+const MIRROR: &str = "/admin/v2/meridian/geo/tenants/acme";
+const NAMESPACE: &str = "/admin/v2/namespaces/acme/orders";
+const TOPIC: &str = "/admin/v2/persistent/acme/orders/t";
+
+/// `acme/orders` is in `east` (local) and `west`, and has a topic.
+fn fixture() -> Fixture {
+    let mut fixture = Fixture::seeded();
+    fixture.ok(Put, "/admin/v2/clusters/west", r#"{"brokerServiceUrl":"pulsar://west:6650","regionNumber":2}"#);
+    fixture.ok(Post, MIRROR, r#"{"regions":["east","west"]}"#);
+    fixture.ok(Post, &format!("{NAMESPACE}/replication"), r#"["east","west"]"#);
+    fixture.ok(Put, TOPIC, "");
+    fixture
+}
+
+fn settle(fixture: &mut Fixture, home: &str, protected: bool) -> String {
+    let record = fixture.get(PRIMARY);
+    json!({"do": "settle", "home": home, "protected": protected, "term": record["term"], "step": record["step"]})
+        .to_string()
+}
+
+fn protect(fixture: &mut Fixture, home: &str) {
+    let body = settle(fixture, home, true);
+    fixture.ok(Post, PRIMARY, &body);
+}
+
+fn deletions(fixture: &mut Fixture) -> Value {
+    fixture.get("/admin/v2/meridian/geo/check/acme/orders")["inventory"]["namespace"]["digests"]["deletions"].clone()
+}
+
+#[test]
+fn i3_only_a_super_user_protects_and_protection_begins_without_earlier_deletions() {
+    let mut fixture = fixture();
+    let body = settle(&mut fixture, "east", true);
+    fixture.set_role(Some("boss"));
+    assert_eq!(fixture.rejected(Post, PRIMARY, &body).0, 403, "primaries I3");
+    fixture.set_role(Some("super"));
+    protect(&mut fixture, "east");
+    fixture.ok(Delete, &format!("{TOPIC}?force=true"), "");
+    assert_ne!(deletions(&mut fixture), json!(0));
+    let body = settle(&mut fixture, "east", false);
+    fixture.ok(Post, PRIMARY, &body);
+    protect(&mut fixture, "east");
+    assert_eq!(deletions(&mut fixture), json!(0), "primaries I3");
+}
+
+#[test]
+fn i1_a_standby_refuses_what_it_would_follow_and_rebuilds_on_request() {
+    let mut fixture = fixture();
+    assert_eq!(fixture.rejected(Delete, &format!("{TOPIC}?rebuild=true"), "").0, 412);
+    protect(&mut fixture, "west");
+    for (method, path) in [(Delete, "?force=true"), (Delete, "/truncate"), (Post, "/terminate")] {
+        let (status, reason) = fixture.rejected(method, &format!("{TOPIC}{path}"), "");
+        assert!(status == 412 && reason.contains("mirrors region west"), "I1: {reason}");
+    }
+    fixture.ok(Delete, &format!("{TOPIC}?force=true&rebuild=true"), "");
+    assert_eq!(deletions(&mut fixture), json!(0));
+    assert_eq!(fixture.get("/admin/v2/meridian/geo/deleted/acme/orders"), json!({}));
+}
+
+#[test]
+fn i2_a_protected_namespace_is_not_deleted() {
+    let mut fixture = fixture();
+    protect(&mut fixture, "east");
+    for path in [format!("{NAMESPACE}?force=true"), "/admin/v2/tenants/acme?force=true".to_owned()] {
+        let (status, reason) = fixture.rejected(Delete, &path, "");
+        assert!(status == 412 && reason.contains("geo unprotect"), "I2: {reason}");
+    }
+}
+
+#[test]
+fn a_new_namespace_of_a_protected_tenant_joins_the_others() {
+    let mut fixture = fixture();
+    fixture.ok(Post, MIRROR, r#"{"regions":["east","west"],"primary":"east"}"#);
+    protect(&mut fixture, "west");
+    // Pulsar's tools know nothing of the mirror.
+    fixture.ok(Post, "/admin/v2/tenants/acme", r#"{"allowedClusters":["east","west"]}"#);
+    fixture.ok(Put, "/admin/v2/namespaces/acme/later", "");
+    let record = fixture.get("/admin/v2/meridian/geo/homes/acme/later");
+    assert_eq!((&record["home"], &record["protected"]), (&json!("west"), &json!(true)));
+    assert_eq!(fixture.get("/admin/v2/namespaces/acme/later/replication"), json!(["east", "west"]));
+    assert_eq!(fixture.get("/admin/v2/tenants/acme").get("mirror"), None);
+}
+
+#[test]
+fn a_rate_of_a_protected_namespace_applies_in_all_regions() {
+    let mut fixture = fixture();
+    protect(&mut fixture, "east");
+    fixture.ok(Post, &format!("{NAMESPACE}/publishRate"), r#"{"publishThrottlingRateInMsg":7}"#);
+    assert_eq!(fixture.get(NAMESPACE)["publishMaxMessageRate"]["west"]["publishThrottlingRateInMsg"], json!(7));
+    fixture.ok(Delete, &format!("{NAMESPACE}/publishRate"), "");
+    assert_eq!(fixture.get(NAMESPACE)["publishMaxMessageRate"], json!({}));
+}

@@ -1,0 +1,131 @@
+//! Regions announce their inventories to each other, and send the records again in which they differ (ADR 0042).
+//!
+//! Records are sent when they change and when regions connect. This comparison repairs what those have missed, such as a record
+//! that a region dropped because it lacked the tenant. Every node keeps the announcements, for the metrics and the console.
+//!
+//! **Invariants**
+//! - I1  records are sent again only for a difference that two announcements in a row have shown: not for a change in flight.
+//! - I2  a difference that sending does not repair is retried every [`RETRY_ROUNDS`] announcements.
+//!
+//! **Tests**  `topic_tests/mirror.rs`.
+
+use base::{Mono, NamespaceName, Now, RegionName};
+use bytes::Bytes;
+use context::BrokerContext;
+use context::inventory::ANNOUNCE_INTERVAL;
+use context::outbox::Outbox;
+use parity::{Inventory, NamespaceInventory, RegionInventory, StateKind};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// The key of a record that is never stored. Older versions ignore it.
+pub const INVENTORY_KEY: &str = "inventory";
+/// Lets the records of a change or a connect arrive first.
+const FIRST_DELAY: Duration = Duration::from_secs(1);
+/// Namespaces per step and frame, and the pause between steps.
+const PAGE_NAMESPACES: usize = 32;
+const PAGE_INTERVAL: Duration = Duration::from_millis(10);
+const RETRY_ROUNDS: u32 = 30;
+
+#[derive(Serialize, Deserialize)]
+struct Announcement {
+    region: RegionInventory,
+    namespaces: Vec<NamespaceInventory>,
+}
+
+/// For each kind that differs: both digests, and the number of announcements that have shown them.
+type Differences = BTreeMap<StateKind, ((u64, u64), u32)>;
+
+#[derive(Debug, Default)]
+pub(crate) struct Inventories {
+    due: Option<Mono>,
+    /// The last namespace of the running round.
+    after: Option<NamespaceName>,
+    differences: BTreeMap<(NamespaceName, RegionName), Differences>,
+}
+
+impl Inventories {
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        self.due
+    }
+
+    /// Called when a region has connected, or a primary record has changed.
+    pub(crate) fn announce_soon(&mut self, now: Mono) {
+        self.due = base::earliest(self.due, Some(now + FIRST_DELAY));
+    }
+
+    pub(crate) fn on_deadline(&mut self, now: Now, core: &mut BrokerContext, out: &mut Outbox) {
+        if self.due.take_if(|due| *due <= now.mono).is_none() || core.directory.primaries(None).next().is_none() {
+            return;
+        }
+        let after = self.after.take();
+        let page = core.directory.primaries(after.as_ref()).filter(|_| core.is_gateway).take(PAGE_NAMESPACES);
+        let page: Vec<_> = page.map(|(namespace, _)| namespace).collect();
+        announce(now, &page, core, out);
+        self.after = page.get(PAGE_NAMESPACES - 1).copied().cloned();
+        self.due = Some(now.mono + if self.after.is_some() { PAGE_INTERVAL } else { ANNOUNCE_INTERVAL });
+        if self.after.is_none() {
+            core.inventories.expire(now.mono);
+            self.differences
+                .retain(|(namespace, region), _| core.inventory_peers(namespace).any(|peer| peer == region));
+        }
+    }
+
+    /// Keeps an announcement. Returns the records that are to be sent to its region again.
+    pub(crate) fn receive(
+        &mut self,
+        now: Now,
+        from: &RegionName,
+        value: &[u8],
+        core: &mut BrokerContext,
+    ) -> Vec<(NamespaceName, StateKind)> {
+        let Ok(Announcement { region, mut namespaces }) = serde_json::from_slice(value) else { return Vec::new() };
+        namespaces.retain(|one| {
+            core.directory.namespace(&one.name).is_some_and(|own| own.replication_clusters.contains(from))
+        });
+        if namespaces.is_empty() || region.name != *from {
+            return Vec::new();
+        }
+        let (mut resend, own) = (Vec::new(), core.is_gateway.then(|| core.region_inventory(now)));
+        for theirs in &namespaces {
+            let Some((own, namespace)) = own.clone().zip(core.namespace_inventory(&theirs.name)) else { continue };
+            let (own, theirs) =
+                (Inventory { region: own, namespace }, Inventory { region: region.clone(), namespace: theirs.clone() });
+            let name = &own.namespace.name;
+            resend.extend(self.compare(&own, &theirs).into_iter().map(|kind| (name.clone(), kind)));
+        }
+        // All namespaces share the revocations.
+        let mut has_revocations = false;
+        resend.retain(|(_, kind)| *kind != StateKind::Revocations || !std::mem::replace(&mut has_revocations, true));
+        core.inventories.insert(now.mono, region, namespaces);
+        resend
+    }
+
+    /// The kinds whose records are due (I1, I2).
+    fn compare(&mut self, own: &Inventory, theirs: &Inventory) -> Vec<StateKind> {
+        let key = (own.namespace.name.clone(), theirs.region.name.clone());
+        let before = self.differences.remove(&key).unwrap_or_default();
+        let rounds =
+            |kind, digests| before.get(&kind).filter(|(old, _)| *old == digests).map_or(0, |(_, rounds)| rounds + 1);
+        let now: Differences =
+            own.differences(theirs).map(|(kind, digests)| (kind, (digests, rounds(kind, digests)))).collect();
+        let due = now.iter().filter(|(_, (_, rounds))| rounds % RETRY_ROUNDS == 1).map(|(kind, _)| *kind).collect();
+        self.differences.extend((!now.is_empty()).then_some((key, now)));
+        due
+    }
+}
+
+fn announce(now: Now, page: &[&NamespaceName], core: &BrokerContext, out: &mut Outbox) {
+    let mut by_region = BTreeMap::<&RegionName, Vec<NamespaceInventory>>::new();
+    for namespace in page {
+        let Some(inventory) = core.namespace_inventory(namespace) else { continue };
+        for to in core.inventory_peers(namespace).filter(|to| core.is_region_up(to)) {
+            by_region.entry(to).or_default().push(inventory.clone());
+        }
+    }
+    for (to, namespaces) in by_region {
+        let value = serde_json::to_vec(&Announcement { region: core.region_inventory(now), namespaces });
+        out.send_record(to.clone(), INVENTORY_KEY.to_owned(), 0, core.options.region, value.ok().map(Bytes::from));
+    }
+}

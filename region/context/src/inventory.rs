@@ -1,0 +1,171 @@
+//! This region's inventory of a namespace, and the inventories that other regions have announced (ADR 0042).
+//!
+//! An inventory is computed from the metadata view and this node's settings, in a time that does not depend on the number of topics.
+//!
+//! **Out of scope**  Comparing two (`parity::Readiness`), exchanging them (`broker::replication::inventories`).
+
+use crate::{BrokerContext, offload_rules};
+use base::{Mono, NamespaceName, Now, RegionName};
+use parity::{Capability, Inventory, NamespaceInventory, Obstacle, RegionInventory, Severity, StateKind};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+use tenancy::service::Kind;
+use tenancy::{Policies, TenantInfo, digest_of};
+
+/// How often regions announce their inventories.
+pub const ANNOUNCE_INTERVAL: Duration = Duration::from_secs(10);
+/// A worker polls every second.
+const WORKER_SILENCE_MAX: Duration = Duration::from_secs(5);
+/// What the nodes of an older version cannot store.
+const GENERATIONS: &str = "the deletions of a protected namespace";
+
+/// The last inventory of each namespace from each other region, with the time of its arrival.
+#[derive(Debug, Default)]
+pub struct RemoteInventories {
+    regions: BTreeMap<RegionName, (Mono, RegionInventory)>,
+    namespaces: BTreeMap<(NamespaceName, RegionName), (Mono, NamespaceInventory)>,
+}
+
+impl RemoteInventories {
+    pub fn insert(&mut self, now: Mono, region: RegionInventory, namespaces: Vec<NamespaceInventory>) {
+        let of_region = |one: NamespaceInventory| ((one.name.clone(), region.name.clone()), (now, one));
+        self.namespaces.extend(namespaces.into_iter().map(of_region));
+        self.regions.insert(region.name.clone(), (now, region));
+    }
+
+    /// Drops those that are no longer announced.
+    pub fn expire(&mut self, now: Mono) {
+        self.namespaces.retain(|_, (at, _)| now.since(*at) <= 3 * ANNOUNCE_INTERVAL);
+    }
+
+    /// Its time is that region's clock now.
+    pub fn get(&self, now: Mono, namespace: &NamespaceName, region: &RegionName) -> Option<Inventory> {
+        let (at, mut of_region) = self.regions.get(region)?.clone();
+        of_region.taken_at += u64::try_from(now.since(at).as_millis()).ok()?;
+        let (_, namespace) = self.namespaces.get(&(namespace.clone(), region.clone()))?.clone();
+        Some(Inventory { region: of_region, namespace })
+    }
+}
+
+fn capabilities<T: ToString>(kind: StateKind, names: impl IntoIterator<Item = T>) -> impl Iterator<Item = Capability> {
+    names.into_iter().map(move |name| Capability(kind, name.to_string()))
+}
+
+impl BrokerContext {
+    pub fn region_inventory(&self, now: Now) -> RegionInventory {
+        let view = self.cluster.view();
+        let is_full = view.map_or(self.is_log_full(), |view| view.live_nodes().all(|node| view.is_full(node)));
+        let has_worker = self.worker_seen_at.get().is_some_and(|at| now.mono.since(at) < WORKER_SILENCE_MAX);
+        let offers = capabilities(StateKind::Ports, &self.options.ports)
+            .chain(capabilities(StateKind::Credentials, self.authenticator.accepted_credentials()))
+            .chain(capabilities(StateKind::Disk, (!is_full).then_some("space")))
+            .chain(capabilities(StateKind::Workers, has_worker.then_some("a worker")))
+            .chain(capabilities(StateKind::Version, self.is_format_11_enabled().then_some(GENERATIONS)));
+        RegionInventory {
+            name: self.options.region_name.clone(),
+            taken_at: now.wall_ms,
+            offers: offers.collect(),
+            digests: [(StateKind::Revocations, self.directory.revocations().digest(now.wall_ms))].into(),
+        }
+    }
+
+    /// `None` if the namespace does not exist.
+    pub fn namespace_inventory(&self, name: &NamespaceName) -> Option<NamespaceInventory> {
+        let (directory, tenant) = (&self.directory, name.tenant());
+        let offload = directory.effective_of_namespace(name)?.storage.offload;
+        let can_offload = offload_rules::rule(self, name, &offload).is_ok();
+        let has_key = self.keyring.tenant(tenant).is_some() && self.keyring.key_error(tenant, None).is_none();
+        let offers = capabilities(StateKind::ObjectStore, can_offload.then_some("an object store"))
+            .chain(capabilities(StateKind::Keys, has_key.then_some("a key")));
+        let offers: BTreeSet<_> = offers.collect();
+        let is_used =
+            |one: &&Capability| one.0 != StateKind::ObjectStore || offload_rules::is_automatic(self, &offload);
+        let needs = offers.iter().filter(is_used).cloned().chain(self.region_needs(name)).collect();
+        Some(NamespaceInventory {
+            name: name.clone(),
+            is_protected: directory.is_protected(name),
+            is_suspended: directory.tenant(tenant).is_some_and(TenantInfo::is_suspended),
+            needs,
+            offers,
+            digests: StateKind::ALL.iter().filter_map(|kind| Some((*kind, self.digest(*kind, name)?))).collect(),
+        })
+    }
+
+    /// What the namespace's clients use of [`Self::region_inventory`].
+    fn region_needs(&self, name: &NamespaceName) -> impl Iterator<Item = Capability> {
+        let directory = &self.directory;
+        let is_used = |port: &&&str| match port.trim_end_matches("-tls") {
+            "kafka" => directory.uses_kafka(name),
+            "mqtt" => directory.has_state_topic(Kind::Mqtt, name),
+            "amqp" => directory.has_state_topic(Kind::Amqp, name),
+            "sql" => directory.has_worker_catalog(name),
+            _ => true,
+        };
+        let ports: Vec<_> = self.options.ports.iter().filter(is_used).collect();
+        capabilities(StateKind::Ports, ports)
+            .chain(capabilities(StateKind::Credentials, self.authenticator.accepted_credentials()))
+            .chain(capabilities(StateKind::Disk, ["space"]))
+            .chain(capabilities(StateKind::Workers, directory.has_worker_catalog(name).then_some("a worker")))
+            .chain(capabilities(StateKind::Version, directory.is_protected(name).then_some(GENERATIONS)))
+    }
+
+    /// The digest of a namespace's metadata records of one kind; `None` for a kind that has no such records.
+    fn digest(&self, kind: StateKind, name: &NamespaceName) -> Option<u64> {
+        let directory = &self.directory;
+        match kind {
+            StateKind::Deletions => directory.is_protected(name).then(|| directory.generations().digest(name)),
+            StateKind::Topics => Some(directory.topic_digests(name).partitioned),
+            StateKind::TopicPolicies => Some(directory.topic_digests(name).policies),
+            StateKind::Schemas => Some(self.schemas.usage_of_namespace(name).digest),
+            StateKind::Policies => {
+                Some(digest_of(&Policies { bundles: Default::default(), ..directory.namespace(name)?.clone() }))
+            }
+            StateKind::Quotas => Some(digest_of(&directory.tenant(name.tenant())?.quotas())),
+            // The region's inventory has these.
+            StateKind::Revocations => None,
+            // Each topic compares these on its links.
+            StateKind::Messages | StateKind::CompactedValues | StateKind::Subscriptions | StateKind::GroupOffsets => {
+                None
+            }
+            // These are capabilities.
+            StateKind::Ports
+            | StateKind::Credentials
+            | StateKind::Keys
+            | StateKind::Workers
+            | StateKind::ObjectStore
+            | StateKind::Disk
+            | StateKind::Version
+            | StateKind::Clock
+            | StateKind::Other => None,
+        }
+    }
+
+    /// The other regions of a namespace that has a primary region and is replicated here.
+    pub fn inventory_peers<'a>(&'a self, namespace: &NamespaceName) -> impl Iterator<Item = &'a RegionName> + use<'a> {
+        let own = &self.options.region_name;
+        let all = self.primary_record(namespace).and(self.directory.namespace(namespace));
+        let all = all.map(|policies| &policies.replication_clusters).filter(|all| all.contains(own));
+        all.into_iter().flatten().filter(move |region| *region != own)
+    }
+
+    /// The obstacle to a move to a region that this one has no connection to.
+    pub fn disconnection(&self, to: &RegionName) -> Option<Obstacle> {
+        let what = format!("region {} is not connected to region {to}", self.options.region_name);
+        let remedy = "see `meridian geo status` for the cause".to_owned();
+        (!self.is_region_up(to))
+            .then(|| Obstacle::new(StateKind::Messages, Severity::Outage, what, remedy).resolving_if(true))
+    }
+
+    /// The obstacles to a move from this region, by the inventory that `to` has last announced.
+    pub fn announced_obstacles(&self, now: Mono, own: &Inventory, to: &RegionName) -> Vec<Obstacle> {
+        match (self.disconnection(to), self.inventories.get(now, &own.namespace.name, to)) {
+            (Some(disconnected), _) => vec![disconnected],
+            (None, Some(theirs)) => own.obstacles(&theirs),
+            (None, None) => {
+                let what = format!("region {to} has not reported its state of the namespace");
+                let remedy = format!("if that lasts for 30 s, upgrade region {to} and create the tenant there");
+                vec![Obstacle::new(StateKind::Version, Severity::Outage, what, remedy).resolving_if(true)]
+            }
+        }
+    }
+}

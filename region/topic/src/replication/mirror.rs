@@ -1,0 +1,162 @@
+//! Follows the termination, truncation, deletion of records and compaction of the primary region's topic (ADR 0042).
+//!
+//! Every region reports that state when a link opens and when it changes (`replicas`). [`outstanding`] compares a report with the
+//! local replica. In a protected namespace a standby then performs the operations; otherwise they are obstacles to a move.
+//!
+//! **Invariants**
+//! - I1  a standby deletes only entries that the primary has deleted: by origin position, or by translated offset.
+//! - I2  only the primary is followed, and its predecessor in a switchover, whose last report may arrive after the move.
+//!
+//! **Tests**  `region/broker/src/topic_tests/mirror.rs`.
+
+use crate::TopicEnv;
+use crate::data_path::DataPath;
+use crate::log::TopicLog;
+use crate::replication::links::replicas::ReplicaState;
+use crate::replication::replicated::cursor_view;
+use base::lazy_box::LazyBox;
+use base::{Mono, Position, RegionId, RegionName};
+use context::BrokerContext;
+use link::cursors::CursorView;
+use std::time::Duration;
+use subscription::log_start;
+
+/// Between two attempts at the outstanding operations.
+const RETRY_INTERVAL: Duration = Duration::from_millis(200);
+
+/// An operation that another region has performed, and this one has not.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Outstanding {
+    Compact,
+    /// Deletes the records before this local offset.
+    DeleteBefore(u64),
+    /// Deletes the entries up to a local position, which these origin positions cover.
+    Truncate(Position, Vec<Position>),
+    Terminate,
+}
+
+/// The parts of the local [`ReplicaState`] that change without a report of their own.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+struct Reported {
+    /// The number of regions that have all entries of the terminated topic.
+    ended_in: usize,
+    truncated: Option<Position>,
+    deleted_before: u64,
+    is_compacted: bool,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    reported: Reported,
+    /// When the outstanding operations are attempted again.
+    due: Option<Mono>,
+}
+
+base::untouched!(State);
+
+#[derive(Debug, Default)]
+pub(crate) struct Mirror(LazyBox<State>);
+
+impl Mirror {
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        self.0.due
+    }
+
+    /// Reports changes of the local replica, and returns the operations that are due here.
+    pub(crate) fn settle(&mut self, path: &DataPath, env: &mut TopicEnv<'_>) -> Vec<Outstanding> {
+        let (log, links) = (&path.log, &path.replication.links);
+        if log.settings().remote_regions.is_empty() {
+            self.0 = LazyBox::default();
+            return Vec::new();
+        }
+        let reported = Reported {
+            ended_in: log.settings().remote_regions.iter().filter(|region| links.has_ended_in(region, log)).count(),
+            truncated: log
+                .record()
+                .truncated
+                .iter()
+                .flat_map(|floors| floors.iter())
+                .find(|floor| floor.ledger.region() == env.core.options.region)
+                .copied(),
+            deleted_before: log_start::deleted_before(log.ledger()),
+            is_compacted: log.is_compacted(),
+        };
+        if reported != self.0.reported {
+            self.0.or_default().reported = reported;
+            links.report_replica_state(|_| true, env.out, log);
+        }
+        if self.0.due.is_some_and(|due| env.now.mono < due) {
+            return Vec::new();
+        }
+        let due: Vec<_> =
+            followed(path, env.core).flat_map(|(from, state)| outstanding(from, state, log, env.core)).collect();
+        if !due.is_empty() || self.0.due.is_some() {
+            self.0.or_default().due = (!due.is_empty()).then(|| env.now.mono + RETRY_INTERVAL);
+        }
+        due
+    }
+}
+
+/// The reports that this replica follows (I2).
+fn followed<'a>(
+    path: &'a DataPath,
+    core: &'a BrokerContext,
+) -> impl Iterator<Item = (&'a RegionName, &'a ReplicaState)> {
+    let log = &path.log;
+    let reports = path.replication.links.replicas.states().filter(|_| log.settings().policies.is_protected);
+    reports.filter(|(from, state)| {
+        **state != ReplicaState::default()
+            && core.primary_record(log.name().namespace()).is_some_and(|record| record.is_followed(from))
+    })
+}
+
+/// What region `from` has done to its replica, and this one has not.
+pub(crate) fn outstanding(
+    from: &RegionName,
+    state: &ReplicaState,
+    log: &TopicLog,
+    core: &BrokerContext,
+) -> Vec<Outstanding> {
+    let compact = (state.is_compacted && !log.keeps_latest_values()).then_some(Outstanding::Compact);
+    let terminate = (state.has_ended && log.terminated().is_none()).then_some(Outstanding::Terminate);
+    let delete = deleted_records(from, state.deleted_before, log, core).map(Outstanding::DeleteBefore);
+    let truncate = last_truncated(&state.truncated, core.options.region, log)
+        .map(|last| Outstanding::Truncate(last, state.truncated.clone()));
+    [compact, delete, truncate, terminate].into_iter().flatten().collect()
+}
+
+/// The local offset before which all records are deleted in the other region, if some of them can be read here (I1).
+fn deleted_records(from: &RegionName, before: u64, log: &TopicLog, core: &BrokerContext) -> Option<u64> {
+    let map = log.state().offsets.as_ref().filter(|_| before > 0)?;
+    let end = log.state().next_index;
+    let start = log_start::start_offset(log.ledger(), log.compacted(), false).min(end);
+    Some(map.translate(core.region_number(from)?, before, start).min(end)).filter(|offset| *offset > start)
+}
+
+/// The last entry here of a prefix that the origin positions cover, unless that is deleted already (I1).
+fn last_truncated(floors: &[Position], own: RegionId, log: &TopicLog) -> Option<Position> {
+    let applied = log.record().truncated.as_deref().map_or(&[][..], Vec::as_slice);
+    let is_applied =
+        |floor: &Position| applied.iter().any(|own| own.ledger.region() == floor.ledger.region() && own >= floor);
+    if floors.iter().all(is_applied) {
+        return None;
+    }
+    let chain = log.chain();
+    let kept = first_kept(floors, own, log).map_or(0, |first| chain.entries_after(chain.previous(first)));
+    match chain.entries_after(Position::EARLIEST).checked_sub(kept + 1) {
+        Some(before_last) => chain.position_at(chain.first(), before_last),
+        // The compacted log may have values of deleted ledgers. They go only if it has no later ones, whose origins are not known.
+        None => {
+            let last = log.compacted().summary().filter(|summary| summary.entries > 0)?.horizon;
+            first_kept(floors, own, log).is_none_or(|first| last < first).then_some(last)
+        }
+    }
+}
+
+/// The first entry here that the origin positions do not cover.
+fn first_kept(floors: &[Position], own: RegionId, log: &TopicLog) -> Option<Position> {
+    let view = cursor_view(None, log);
+    let after = floors.iter().copied().find(|floor| floor.ledger.region() == own).unwrap_or(Position::EARLIEST);
+    let published_here = view.index().first_own_after(after, view.ledgers_from(after.ledger));
+    [published_here, view.index().first_above(floors, Position::EARLIEST)].into_iter().flatten().min()
+}

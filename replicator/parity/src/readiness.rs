@@ -1,0 +1,134 @@
+//! Whether a namespace could move to another region now: what it would lose, and what would stop its clients (ADR 0042).
+//!
+//! Each region describes itself in a [`Readiness`], and [`Readiness::obstacles`] compares two. `geo check`, the planned moves, the
+//! metrics and the console all use that comparison.
+//!
+//! **Invariants**
+//! - R1  a planned move without `--accept-loss` meets no obstacle that loses data; in a protected namespace, none at all.
+//!
+//! **Out of scope**  Collecting the descriptions (`context::inventory`, `admin`), repairing differences (`broker::replication`).
+//!
+//! **Tests**  `readiness/tests.rs`.
+
+mod inventory;
+mod kinds;
+#[cfg(test)]
+mod tests;
+
+pub use inventory::{Capability, Inventory, NamespaceInventory, RegionInventory};
+pub use kinds::StateKind;
+
+use crate::humanize::pluralize;
+use crate::moves::DrainStatus;
+use base::RegionName;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+use std::fmt;
+
+/// How an obstacle affects a move, from the least to the most serious.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Severity {
+    /// It needs attention, and does not make the check fail.
+    Notice,
+    /// Some clients could not go on, or would meet other settings.
+    Outage,
+    /// Data would be skipped, or deleted data would come back.
+    Loss,
+    /// No planned move is possible.
+    Blocked,
+}
+
+/// A reason against a move, with its remedy.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Obstacle {
+    pub kind: StateKind,
+    pub severity: Severity,
+    pub what: String,
+    pub remedy: String,
+    /// Replication may remove it within moments, so it counts only if it lasts.
+    #[serde(default)]
+    pub may_resolve: bool,
+}
+
+impl Obstacle {
+    pub fn new(kind: StateKind, severity: Severity, what: String, remedy: String) -> Self {
+        Self { kind, severity, what, remedy, may_resolve: false }
+    }
+
+    #[must_use]
+    pub fn resolving_if(self, may_resolve: bool) -> Self {
+        Self { may_resolve, ..self }
+    }
+
+    /// Whether `geo check` fails because of it.
+    pub fn fails_check(&self) -> bool {
+        self.severity > Severity::Notice
+    }
+
+    /// Whether a planned move needs `--accept-loss` because of it (R1).
+    pub fn needs_consent(&self, is_protected: bool) -> bool {
+        self.severity == Severity::Loss || (self.severity == Severity::Outage && is_protected)
+    }
+}
+
+impl fmt::Display for Obstacle {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.what)
+    }
+}
+
+/// A durable subscription that is not replicated.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct LocalSubscription {
+    pub topic: String,
+    pub name: String,
+    /// In entries.
+    pub backlog: u64,
+    pub has_consumers: bool,
+}
+
+/// One region's description of a namespace.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Readiness {
+    pub inventory: Inventory,
+    /// Empty if only the inventory was requested.
+    #[serde(default)]
+    pub topics: DrainStatus,
+}
+
+impl Readiness {
+    /// The obstacles to a move from this region to `target`, the most serious first.
+    pub fn obstacles(&self, target: &Self) -> Vec<Obstacle> {
+        let (from, to) = (&self.inventory.region.name, &target.inventory.region.name);
+        let mut all = self.inventory.obstacles(&target.inventory);
+        all.extend(self.topics.blocking_obstacles(from, to));
+        all.extend(self.topics.missing_in.get(to).into_iter().flatten().cloned());
+        all.extend(target.topics.not_followed.get(from).into_iter().flatten().cloned());
+        let theirs: BTreeSet<_> = target.topics.local_subscriptions.iter().map(|one| (&one.topic, &one.name)).collect();
+        let missing = self.topics.local_subscriptions.iter().filter(|one| !theirs.contains(&(&one.topic, &one.name)));
+        all.extend(missing.map(|one| self.left_behind(one, to)));
+        all.sort_by_key(|obstacle| (std::cmp::Reverse(obstacle.severity), obstacle.kind));
+        all
+    }
+
+    /// Connected consumers stay in this region and get their backlog, so the move itself skips nothing for them.
+    fn left_behind(&self, subscription: &LocalSubscription, to: &RegionName) -> Obstacle {
+        let LocalSubscription { topic, name, backlog, has_consumers } = subscription;
+        let (severity, effect) = match backlog {
+            1.. if !has_consumers => (Severity::Loss, format!("its backlog of {}", pluralize(*backlog, "entry"))),
+            _ => (Severity::Outage, "the messages published until they subscribe".to_owned()),
+        };
+        let what =
+            format!("subscription {name} of {topic} is not replicated: consumers in region {to} would skip {effect}");
+        let mut remedy = format!(
+            "run `meridian admin topics set-replicated-subscription-status {topic} --subscription {name} --enable`"
+        );
+        if !self.inventory.namespace.is_protected {
+            remedy += ", or replicate all subscriptions with `meridian geo protect`";
+        }
+        Obstacle::new(StateKind::Subscriptions, severity, what, remedy)
+    }
+}

@@ -1,0 +1,148 @@
+//! What a region has and offers for a namespace, apart from the contents of topics. It is small, so regions exchange it continually.
+
+use super::{Obstacle, Severity, StateKind};
+use crate::humanize::format_duration;
+use base::{NamespaceName, RegionName};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Regions decide between offsets and between retained messages by their clocks, and tokens expire by them.
+const CLOCK_DIFFERENCE_MAX_MS: u64 = 30_000;
+
+/// Something that clients need in a region: a port, a credential, a worker.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Capability(pub StateKind, pub String);
+
+/// The part that is the same for all namespaces.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct RegionInventory {
+    pub name: RegionName,
+    /// Unix milliseconds.
+    pub taken_at: u64,
+    pub offers: BTreeSet<Capability>,
+    /// Of the records that all namespaces share.
+    pub digests: BTreeMap<StateKind, u64>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct NamespaceInventory {
+    pub name: NamespaceName,
+    pub is_protected: bool,
+    pub is_suspended: bool,
+    /// What its clients use in this region.
+    pub needs: BTreeSet<Capability>,
+    pub offers: BTreeSet<Capability>,
+    pub digests: BTreeMap<StateKind, u64>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Inventory {
+    pub region: RegionInventory,
+    pub namespace: NamespaceInventory,
+}
+
+impl Inventory {
+    fn digest(&self, kind: StateKind) -> Option<u64> {
+        self.namespace.digests.get(&kind).or_else(|| self.region.digests.get(&kind)).copied()
+    }
+
+    /// The kinds of records that differ in the other region, each with both digests.
+    pub fn differences<'a>(&'a self, other: &'a Self) -> impl Iterator<Item = (StateKind, (u64, u64))> + 'a {
+        let pairs =
+            StateKind::ALL.iter().filter_map(|kind| Some((*kind, self.digest(*kind).zip(other.digest(*kind))?)));
+        pairs.filter(|(_, (ours, theirs))| ours != theirs)
+    }
+
+    /// The obstacles to a move from this region to `target`.
+    pub fn obstacles(&self, target: &Self) -> Vec<Obstacle> {
+        let (from, to) = (&self.region.name, &target.region.name);
+        let is_offered =
+            |one: &&Capability| target.region.offers.contains(one) || target.namespace.offers.contains(one);
+        let missing = self.namespace.needs.iter().filter(|one| !is_offered(one));
+        let mut all: Vec<_> = missing.map(|capability| lacks(capability, from, to)).collect();
+        all.extend(self.differences(target).map(|(kind, _)| self.differs(kind, target)));
+        let difference_ms = self.region.taken_at.abs_diff(target.region.taken_at);
+        if difference_ms > CLOCK_DIFFERENCE_MAX_MS {
+            let what = format!("the clocks of regions {from} and {to} differ by {}", format_duration(difference_ms));
+            let remedy = "synchronize them: after a move, newer group offsets and retained messages may count as older";
+            all.push(Obstacle::new(StateKind::Clock, Severity::Notice, what, remedy.to_owned()));
+        }
+        all
+    }
+
+    fn differs(&self, kind: StateKind, target: &Self) -> Obstacle {
+        let (from, to, namespace) = (&self.region.name, &target.region.name, &self.namespace.name);
+        let (tenant, is_protected) = (namespace.tenant(), self.namespace.is_protected);
+        let differ = |subject: &str| format!("{subject} differ between regions {from} and {to}");
+        let by_hand = |command: &str| match is_protected {
+            true => "run `meridian geo protect` again".to_owned(),
+            false => {
+                format!("make them equal with `meridian admin {command}`, or mirror them with `meridian geo protect`")
+            }
+        };
+        let wait =
+            format!("connected regions converge within 30 s; if they do not, the log of region {to} names the record");
+        let (severity, what, remedy) = match kind {
+            StateKind::Deletions => {
+                (Severity::Loss, format!("region {to} has not applied all deletions of topics in region {from}"), wait)
+            }
+            StateKind::Topics => {
+                let remedy = format!("{wait}. A topic that was deleted in one region must be deleted in the other");
+                (Severity::Outage, differ("the partitioned topics"), remedy)
+            }
+            StateKind::Schemas => (Severity::Outage, differ("the schemas"), wait),
+            StateKind::Policies => (Severity::Outage, differ("the namespace's policies or permissions"), wait),
+            StateKind::TopicPolicies => {
+                let remedy = format!("{wait}. Remove policies that were set for one region alone");
+                (Severity::Outage, differ("the policies of topics"), remedy)
+            }
+            StateKind::Quotas if target.namespace.is_suspended && !self.namespace.is_suspended => {
+                (Severity::Outage, format!("tenant {tenant} is suspended in region {to}"), by_hand("tenants update"))
+            }
+            StateKind::Quotas => (
+                Severity::Outage,
+                differ(&format!("the quotas or the suspension of tenant {tenant}")),
+                by_hand("tenants update"),
+            ),
+            StateKind::Revocations => (Severity::Outage, differ("the revoked tokens"), by_hand("tokens revoke")),
+            _ => (Severity::Outage, differ(&format!("the records of kind {}", kind.name())), wait),
+        };
+        let is_replicated = is_protected || !matches!(kind, StateKind::Quotas | StateKind::Revocations);
+        Obstacle::new(kind, severity, what, remedy).resolving_if(is_replicated)
+    }
+}
+
+fn lacks(Capability(kind, name): &Capability, from: &RegionName, to: &RegionName) -> Obstacle {
+    let (what, remedy) = match kind {
+        StateKind::Ports => {
+            (format!("region {to} has no {name} port"), format!("start every node of region {to} with --{name}-port"))
+        }
+        StateKind::Credentials => (
+            format!("region {to} does not accept {name}, as region {from} does"),
+            format!("give every node of region {to} the authentication settings of region {from}"),
+        ),
+        StateKind::Keys => (
+            format!("region {from} encrypts the tenant's messages, and region {to} has no usable key for them"),
+            format!("give region {to} a master key, and enable the tenant's encryption there"),
+        ),
+        StateKind::Workers => (
+            format!("the namespace has had functions, connectors or tables, and no worker runs in region {to}"),
+            format!("start `meridian-worker` in region {to}"),
+        ),
+        StateKind::ObjectStore => (
+            format!("the namespace is offloaded, and region {to} has no object store that its policies allow"),
+            format!("configure [offload] on every node of region {to}"),
+        ),
+        StateKind::Disk => (
+            format!("the disks of region {to} are nearly full, so it would refuse messages"),
+            format!("add disk space in region {to}, or delete data there"),
+        ),
+        StateKind::Version => {
+            (format!("region {to} cannot store {name}"), format!("upgrade every node of region {to}"))
+        }
+        _ => (format!("region {to} lacks {name}"), format!("configure it as in region {from}")),
+    };
+    Obstacle::new(*kind, Severity::Outage, what, remedy)
+}
