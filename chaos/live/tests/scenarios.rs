@@ -74,6 +74,8 @@ const MERGE_CHECK: &[Scenario] = &[
     waiting("moved_subscription.py", 11),
     // A region is killed taken over and comes back with everything.
     waiting("lost_region.py", 12),
+    // Nine kinds of state in a protected namespace are exact through moves, a cut link, an added and a replaced region.
+    waiting("geo/drill.py", 40),
     // A newcomer loses a region and gets it back with the commands that the playground prints.
     waiting("playground_lesson.py", 5),
     // The commands of the README, the tutorial and the guides work as printed.

@@ -1,0 +1,102 @@
+"""Regions whose links pass through UDP relays, so that a test can cut a region off, or delay and drop packets."""
+
+import contextlib
+import heapq
+import itertools
+import random
+import select
+import socket
+import threading
+import time
+
+from cluster import Cluster
+from region import free_ports, run
+from services.fixtures import Server
+
+PROTOCOLS = ("kafka", "mqtt", "amqp")
+
+
+class ThreeNodes(Cluster):
+    def config(self, index, ports, founders=None, join=None):
+        ports |= {protocol: free_ports(1)[0] for protocol in PROTOCOLS if protocol not in ports}
+        lines = "".join(f"{protocol}_port = {ports[protocol]}\n" for protocol in PROTOCOLS)
+        return super().config(index, ports, founders, join).replace("[server]\n", f"[server]\n{lines}")
+
+
+class Site:
+    """A region of one node or three, with all client ports."""
+
+    def __init__(self, folder, name, number, count=1, protocols=PROTOCOLS):
+        self.name, self.is_cut = name, False
+        if count == 1:
+            self.nodes = [Server(folder, name, "--region-number", str(number), protocols=protocols)]
+        else:
+            self.nodes = ThreeNodes(folder, name, count, number).nodes
+        self.node = self.nodes[0]
+        self.http, self.ask = self.node.http, self.node.ask
+
+    def cli(self, *words):
+        """The exit code and the output of a command that asks this region."""
+        code, out, err = run(*words, "--admin-url", f"http://127.0.0.1:{self.node.ports['http']}")
+        return code, out + err
+
+    def must(self, *words):
+        code, said = self.cli(*words)
+        assert code == 0, f"{' '.join(words)}: exit {code}: {said}"
+        return said
+
+    def kill(self):
+        for node in self.nodes:
+            node.kill()
+
+    def start(self):
+        if len(self.nodes) == 1:
+            return self.node.start()
+        for node in self.nodes:
+            node.launch()
+        for node in self.nodes:
+            node.ready()
+
+
+class Network:
+    """Carries the packets between regions: one way takes `delay_s`, and the fraction `loss` is dropped."""
+
+    def __init__(self, delay_s=0.0, loss=0.0):
+        self.delay_s, self.loss, self.sites = delay_s, loss, []
+
+    def join(self, site, among=None):
+        """Registers a region and the earlier ones, or those named, in each other."""
+        for other in among or self.sites:
+            for own, remote in ((site, other), (other, site)):
+                record = remote.http("GET", f"/admin/v2/clusters/{remote.name}")
+                relays = ",".join(f"127.0.0.1:{self.relay(own, remote, node.ports['quic'])}" for node in remote.nodes)
+                own.http("PUT", f"/admin/v2/clusters/{remote.name}", record | {"replicatorUrl": f"quic://{relays}"})
+        self.sites.append(site)
+        return site
+
+    def relay(self, own, remote, port):
+        front = socket.socket(type=socket.SOCK_DGRAM)
+        front.bind(("127.0.0.1", 0))
+        threading.Thread(target=self.forward, args=(front, port, (own, remote)), daemon=True).start()
+        return front.getsockname()[1]
+
+    def forward(self, front, port, ends):
+        backs, delayed, order = {}, [], itertools.count()
+        while True:
+            timeout = max(0, delayed[0][0] - time.monotonic()) if delayed else None
+            for ready in select.select([front, *backs.values()], [], [], timeout)[0]:
+                with contextlib.suppress(OSError):
+                    data, sender = ready.recvfrom(65536)
+                    if any(site.is_cut for site in ends) or random.random() < self.loss:
+                        continue
+                    if ready is not front:
+                        hop = front, next(address for address, back in backs.items() if back is ready)
+                    else:
+                        if sender not in backs:
+                            backs[sender] = socket.socket(type=socket.SOCK_DGRAM)
+                        hop = backs[sender], ("127.0.0.1", port)
+                    heapq.heappush(delayed, (time.monotonic() + self.delay_s, next(order), data, *hop))
+            while delayed and delayed[0][0] <= time.monotonic():
+                _, _, data, through, to = heapq.heappop(delayed)
+                with contextlib.suppress(OSError):
+                    through.sendto(data, to)
