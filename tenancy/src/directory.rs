@@ -118,6 +118,8 @@ pub struct Directory {
     defaults: BrokerDefaults,
     resource_groups: BTreeMap<String, ResourceGroup>,
     tenants: BTreeMap<TenantName, TenantInfo>,
+    /// For each region, the tenants that are mirrored with it.
+    mirrored: BTreeMap<RegionName, BTreeSet<TenantName>>,
     clusters: BTreeMap<RegionName, ClusterData>,
     namespaces: BTreeMap<NamespaceName, Box<PolicyRecord>>,
     topics: BTreeMap<NamespaceName, NamespaceTopics>,
@@ -140,6 +142,7 @@ impl Directory {
             defaults,
             resource_groups: BTreeMap::new(),
             tenants: BTreeMap::new(),
+            mirrored: BTreeMap::new(),
             clusters: BTreeMap::new(),
             namespaces: BTreeMap::new(),
             topics: BTreeMap::new(),
@@ -200,8 +203,9 @@ impl Directory {
 
     fn apply_tenant(&mut self, name: TenantName, value: Option<&[u8]>) -> Result<DirectoryChange, String> {
         self.generation += 1;
-        set(&mut self.tenants, name.clone(), value)?;
-        Ok(DirectoryChange::Tenant(name))
+        let result = set(&mut self.tenants, name.clone(), value);
+        self.index_mirror(&name);
+        result.map(|()| DirectoryChange::Tenant(name))
     }
 
     fn apply_cluster(&mut self, name: RegionName, value: Option<&[u8]>) -> Result<DirectoryChange, String> {

@@ -7,6 +7,7 @@
 //! - I1  a standby deletes its replica only if the primary has deleted the topic after the standby's generation began.
 //! - I2  the primary deletes nothing because of another region's record: it overrules that record, and all replicas stay.
 //! - I3  a namespace keeps at most [`DELETED_MAX`] records of names that no topic has; a new one evicts the oldest.
+//! - I4  a deletion that is two failovers old is not followed: this region may have been the primary between them.
 //!
 //! **Out of scope**  Writing the records (`context::tombstones`), sending and applying them (`broker::replication`).
 
@@ -28,6 +29,8 @@ pub struct Generation {
     pub floor: u64,
     /// The time of the last deletion, in Unix milliseconds. It only orders the eviction.
     pub deleted_ms: u64,
+    /// The term of the primary record at that deletion.
+    pub term: u64,
     /// This region has yet to delete its replica. Not replicated.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_pending: bool,
@@ -36,9 +39,9 @@ pub struct Generation {
 impl Generation {
     /// The record after the primary has deleted the topic.
     #[must_use]
-    pub fn after_deletion(self, now_ms: u64) -> Self {
+    pub fn after_deletion(self, now_ms: u64, term: u64) -> Self {
         let number = self.number.saturating_add(1);
-        Self { number, floor: number, deleted_ms: now_ms, is_pending: false }
+        Self { number, floor: number, deleted_ms: now_ms, term, is_pending: false }
     }
 
     /// Two regions that both acted as the primary may have used one number.
@@ -46,9 +49,10 @@ impl Generation {
         (self.number, self.floor, self.deleted_ms)
     }
 
-    /// A standby's record after it has received the primary's; `None` if it stays.
-    pub fn following(self, primary: Self) -> Option<Self> {
-        let is_pending = self.is_pending || primary.floor > self.number; // I1
+    /// A standby's record after it has received the primary's in `term`; `None` if it stays.
+    pub fn following(self, primary: Self, term: u64) -> Option<Self> {
+        let may_have_served = term > primary.term.saturating_add(1); // I4
+        let is_pending = self.is_pending || (primary.floor > self.number && !may_have_served); // I1
         (primary.rank() > self.rank()).then_some(Self { is_pending, ..primary })
     }
 
@@ -117,7 +121,7 @@ impl Generations {
 mod tests {
     use super::*;
 
-    const FIRST: Generation = Generation { number: 0, floor: 0, deleted_ms: 0, is_pending: false };
+    const FIRST: Generation = Generation { number: 0, floor: 0, deleted_ms: 0, term: 0, is_pending: false };
 
     fn topic(name: &str) -> TopicName {
         TopicName::parse(&format!("persistent://acme/orders/{name}")).unwrap()
@@ -125,26 +129,32 @@ mod tests {
 
     #[test]
     fn i1_a_standby_deletes_its_replica_once_for_any_number_of_deletions() {
-        let primary = FIRST.after_deletion(5).after_deletion(6);
-        let standby = FIRST.following(primary).unwrap();
+        let primary = FIRST.after_deletion(5, 0).after_deletion(6, 0);
+        let standby = FIRST.following(primary, 0).unwrap();
         assert!(standby.is_pending, "I1");
         let done = Generation { is_pending: false, ..standby };
         assert_eq!(
-            (done, done.following(primary), done.following(FIRST.after_deletion(5))),
+            (done, done.following(primary, 0), done.following(FIRST.after_deletion(5, 0), 0)),
             (primary, None, None),
             "I1"
         );
     }
 
     #[test]
+    fn i4_a_region_that_may_have_served_since_a_deletion_keeps_its_replica() {
+        let is_deleted = |term| FIRST.following(FIRST.after_deletion(5, 1), term).unwrap().is_pending;
+        assert_eq!([1, 2, 3].map(is_deleted), [true, true, false], "I4");
+    }
+
+    #[test]
     fn i2_a_deletion_by_a_former_primary_removes_no_replica() {
-        let former = FIRST.after_deletion(5);
+        let former = FIRST.after_deletion(5, 0);
         let primary = FIRST.overruling(former).unwrap();
         for standby in [FIRST, former] {
-            assert_eq!(standby.following(primary), Some(primary), "I2");
+            assert_eq!(standby.following(primary, 0), Some(primary), "I2");
         }
         assert_eq!(primary.overruling(primary), None);
-        assert!(primary.following(primary.after_deletion(9)).unwrap().is_pending);
+        assert!(primary.following(primary.after_deletion(9, 0), 0).unwrap().is_pending);
     }
 
     #[test]
@@ -152,13 +162,13 @@ mod tests {
         let (mut all, namespace) = (Generations::default(), topic("t").namespace().clone());
         for at in 0..=DELETED_MAX as u64 {
             assert_eq!(all.evicted(&namespace, |_| false).is_some(), at == DELETED_MAX as u64, "I3");
-            all.set(&topic(&format!("t{at}")), Some(FIRST.after_deletion(at)));
+            all.set(&topic(&format!("t{at}")), Some(FIRST.after_deletion(at, 0)));
         }
         assert_eq!(all.evicted(&namespace, |name| *name == topic("t0")), Some(&topic("t1")), "I3");
         let digest = all.digest(&namespace);
         all.set(&topic("t1"), None);
         assert_eq!(all.digest(&namespace), digest);
-        all.set(&topic("new"), Some(FIRST.after_deletion(u64::MAX)));
+        all.set(&topic("new"), Some(FIRST.after_deletion(u64::MAX, 0)));
         assert_ne!(all.digest(&namespace), digest);
     }
 }

@@ -206,8 +206,10 @@ impl PrimaryRecord {
     }
 
     /// Whether standby regions follow the deletions that `region` reports: it is the primary, or has just handed over to it.
-    pub fn is_followed(&self, region: &RegionName) -> bool {
-        self.home.as_ref() == Some(region) || (!self.failed_over && self.writer.as_ref() == Some(region))
+    pub fn is_followed(&self, region: &RegionName, now_ms: u64) -> bool {
+        const HANDOVER_MS: u64 = 60_000;
+        let is_recent = self.changed_ms.is_some_and(|at| now_ms < at.saturating_add(HANDOVER_MS));
+        self.home.as_ref() == Some(region) || (is_recent && !self.failed_over && self.writer.as_ref() == Some(region))
     }
 
     /// Which region serves consumers of a replicated subscription that connect to region `own`.

@@ -42,6 +42,9 @@ pub struct Revocation {
     /// A free-text note for operators.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub reason: String,
+    /// When the first of the records that this one has replaced was written. Not for clients.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub first_revoked_at: Option<u64>,
 }
 
 impl Revocation {
@@ -53,7 +56,7 @@ impl Revocation {
     #[must_use]
     pub fn replacing(self, before: Option<&Self>) -> Self {
         let earliest = before.map_or(0, |before| before.revoked_at.saturating_add(1));
-        Self { revoked_at: self.revoked_at.max(earliest), ..self }
+        Self { revoked_at: self.revoked_at.max(earliest), first_revoked_at: before.map(Self::began_at), ..self }
     }
 
     /// The record of a lifted revocation, which keeps another region from sending the revocation back.
@@ -65,10 +68,25 @@ impl Revocation {
         self.until == Some(0)
     }
 
-    /// Whether this record of another region replaces ours. Of two with the same time, the one that revokes more wins.
-    pub fn is_newer_than(&self, ours: &Self) -> bool {
-        let rank = |one: &Self| (one.revoked_at, one.until.unwrap_or(u64::MAX), one.issued_before.unwrap_or(u64::MAX));
-        rank(self) > rank(ours)
+    fn began_at(&self) -> u64 {
+        self.first_revoked_at.unwrap_or(self.revoked_at)
+    }
+
+    /// Merges another region's record. Of two versions of one revocation, the later wins. Two that were made independently are
+    /// combined, so that the merge makes no token valid.
+    #[must_use]
+    pub fn merged(&self, theirs: &Self) -> Self {
+        let scope = |one: &Self| (one.until.unwrap_or(u64::MAX), one.issued_before.unwrap_or(u64::MAX));
+        let rank = |one: &&Self| (one.revoked_at, scope(one), one.revoked_by.clone(), one.reason.clone());
+        let later = std::cmp::max_by_key(self, theirs, rank);
+        if self.began_at() == theirs.began_at() {
+            return later.clone();
+        }
+        let active = [self, theirs].into_iter().filter(|one| !one.has_expired(later.revoked_at)).map(scope);
+        let (until, issued_before) = active.reduce(|a, b| (a.0.max(b.0), a.1.max(b.1))).unwrap_or_else(|| scope(later));
+        let limit = |time| (time != u64::MAX).then_some(time);
+        let first_revoked_at = Some(self.began_at().min(theirs.began_at()));
+        Self { until: limit(until), issued_before: limit(issued_before), first_revoked_at, ..later.clone() }
     }
 
     /// Whether this record for `tokens` revokes the token of `principal` at `wall_ms`.
@@ -187,6 +205,25 @@ impl Revocations {
                 Err(RevokedToken::Older { subject: subject.clone() })
             }
             Some((subject, _)) => Err(RevokedToken::Subject { subject: subject.clone() }),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_successor_of_a_revocation_narrows_it() {
+        let permanent = Revocation { revoked_at: 10, ..Revocation::default() };
+        for later in [Revocation { revoked_at: 20, until: Some(30), ..Revocation::default() }, Revocation::lifted(20)] {
+            let both = permanent.merged(&later);
+            assert_eq!((both.until, both.issued_before), (None, None));
+            assert!(
+                [later.merged(&permanent), later.merged(&both), permanent.merged(&both)].iter().all(|one| *one == both)
+            );
+            let successor = later.replacing(Some(&both));
+            assert_eq!([permanent.merged(&successor), successor.merged(&both)], [successor.clone(), successor]);
         }
     }
 }

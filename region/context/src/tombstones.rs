@@ -9,11 +9,10 @@
 //! **Out of scope**  Tombstone storage (`tenancy::Deleted`), the behaviour of a rejected link (`topic::replication::links::declined`).
 
 use crate::BrokerContext;
-use base::{NamespaceName, Now, RegionId, TopicName};
+use base::{NamespaceName, Now, RegionId, RegionName, TopicName};
 use meta_api::Compare;
 use meta_api::Write;
-use tenancy::Generation;
-use tenancy::{Tombstone, keys};
+use tenancy::{Generation, Policies, Tombstone, keys};
 
 pub fn delete(keys: impl IntoIterator<Item = String>) -> Vec<Write> {
     keys.into_iter().map(|key| Write::Delete { key }).collect()
@@ -63,7 +62,8 @@ impl BrokerContext {
         if !is_primary || current.is_pending || !self.is_replicated(topic) {
             return Vec::new();
         }
-        self.store_generation(topic, current.after_deletion(now.wall_ms))
+        let term = self.directory.primary(topic.namespace()).map_or(0, |record| record.term);
+        self.store_generation(topic, current.after_deletion(now.wall_ms, term))
     }
 
     pub fn store_generation(&self, topic: &TopicName, generation: Generation) -> Vec<Write> {
@@ -82,6 +82,13 @@ impl BrokerContext {
             Generation { number, .. } if self.directory.is_protected(topic.namespace()) => number,
             Generation { .. } => 0,
         }
+    }
+
+    /// Whether the region gets the generations of the topic's name. One that only the topic's own policy names does not.
+    pub fn shares_generations(&self, topic: &TopicName, region: &RegionName) -> bool {
+        let is_member = |policies: &Policies| policies.replication_clusters.contains(region);
+        self.directory.namespace(topic.namespace()).is_some_and(is_member)
+            || !self.directory.effective(topic).is_some_and(|own| own.replication_clusters.contains(region))
     }
 
     /// The condition for creating a topic in a protected namespace: this node's view must have the name's last deletion.

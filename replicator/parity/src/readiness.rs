@@ -22,7 +22,7 @@ use crate::humanize::pluralize;
 use crate::moves::DrainStatus;
 use base::RegionName;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::fmt;
 
 /// How an obstacle affects a move, from the least to the most serious.
@@ -107,9 +107,15 @@ impl Readiness {
         all.extend(self.topics.blocking_obstacles(from, to));
         all.extend(self.topics.missing_in.get(to).into_iter().flatten().cloned());
         all.extend(target.topics.not_followed.get(from).into_iter().flatten().cloned());
-        let theirs: BTreeSet<_> = target.topics.local_subscriptions.iter().map(|one| (&one.topic, &one.name)).collect();
-        let missing = self.topics.local_subscriptions.iter().filter(|one| !theirs.contains(&(&one.topic, &one.name)));
-        all.extend(missing.map(|one| self.left_behind(one, to)));
+        let theirs = target.topics.local_subscriptions.iter().map(|one| ((&one.topic, &one.name), one));
+        let theirs: BTreeMap<_, _> = theirs.collect();
+        all.extend(self.topics.local_subscriptions.iter().filter_map(|one| {
+            let Some(other) = theirs.get(&(&one.topic, &one.name)) else { return Some(self.left_behind(one, to)) };
+            // Consumers in either region explain a difference, and so do the messages on their way.
+            let is_later = other.backlog.saturating_add(self.topics.behind(to).messages) < one.backlog;
+            (is_later && !one.has_consumers && !other.has_consumers)
+                .then(|| self.left_behind(one, to).resolving_if(true))
+        }));
         all.sort_by_key(|obstacle| (std::cmp::Reverse(obstacle.severity), obstacle.kind));
         all
     }

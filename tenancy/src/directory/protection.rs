@@ -5,7 +5,7 @@ use super::{Directory, DirectoryChange, NamespaceTopics, set};
 use crate::effective::EffectivePolicies;
 use crate::generations::Generations;
 use crate::{TopicPolicies, digest_of};
-use base::{NamespaceName, RegionName, TopicName};
+use base::{NamespaceName, RegionName, TenantName, TopicName};
 
 /// Digests of a namespace's topic records. They are updated with each change, so reading them costs nothing.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -69,7 +69,15 @@ impl Directory {
 
     /// Whether a tenant is mirrored with this region, so that the two share their token revocations.
     pub fn mirrors_with(&self, region: &RegionName) -> bool {
-        self.tenants.values().any(|tenant| tenant.is_mirrored_with(region))
+        self.mirrored.get(region).is_some_and(|tenants| !tenants.is_empty())
+    }
+
+    pub(super) fn index_mirror(&mut self, name: &TenantName) {
+        self.mirrored.values_mut().for_each(|tenants| _ = tenants.remove(name));
+        let mirror = self.tenants.get(name).and_then(|tenant| tenant.mirror.as_ref());
+        for region in mirror.into_iter().flat_map(|mirror| &mirror.regions) {
+            self.mirrored.entry(region.clone()).or_default().insert(name.clone());
+        }
     }
 
     pub fn generations(&self) -> &Generations {

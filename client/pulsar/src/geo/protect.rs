@@ -163,8 +163,7 @@ impl Regions {
         require_success(region, &self.send(region, method, path, body).await?)
     }
 
-    /// Checks that the region supports protection, and can redirect clients to all others.
-    async fn require_current(&self, region: &RegionName, wanted: &Protection) -> Result<(), Failure> {
+    async fn require_version(&self, region: &RegionName) -> Result<(), Failure> {
         let response = self.send(region, "GET", "meridian/geo/check", None).await?;
         let inventory = match response.status {
             404 => None,
@@ -174,6 +173,12 @@ impl Regions {
             let reason = format!("region {region} has a node of an older version, which cannot mirror a namespace");
             return Err(refuse("everything", reason, &format!("upgrade every node of region {region}")));
         }
+        Ok(())
+    }
+
+    /// Checks that the region supports protection, and can redirect clients to all others.
+    async fn require_current(&self, region: &RegionName, wanted: &Protection) -> Result<(), Failure> {
+        self.require_version(region).await?;
         for other in wanted.regions().filter(|other| *other != region) {
             let record = self.send(region, "GET", &format!("clusters/{}", encode(other.as_str())), None).await?.json();
             if !["brokerServiceUrl", "brokerServiceUrlTls"].iter().any(|key| record[key].is_string()) {
@@ -196,11 +201,18 @@ impl Regions {
             let remedy = format!("give --primary {current}, or move it first with `meridian geo switchover`");
             return Err(refuse(namespace, format!("its primary region is {current}"), &remedy));
         }
-        for standby in &wanted.standbys {
-            match members.iter().any(|member| member.name == *standby) {
-                true => self.require_replica(namespace, &wanted.primary, standby).await?,
-                false => self.require_unused(namespace, &policies, standby).await?,
+        // Every region of the namespace becomes a standby, also one that the command does not name.
+        let is_protected = primary::newest(&members).protected;
+        let is_checked =
+            |name: &&RegionName| **name != wanted.primary && (!is_protected || wanted.standbys.contains(name));
+        for member in members.iter().map(|member| &member.name).filter(is_checked) {
+            if !wanted.standbys.contains(member) {
+                self.require_version(member).await?;
             }
+            self.require_replica(namespace, &wanted.primary, member).await?;
+        }
+        for standby in wanted.standbys.iter().filter(|name| members.iter().all(|member| member.name != **name)) {
+            self.require_unused(namespace, &policies, standby).await?;
         }
         Ok(())
     }
@@ -226,6 +238,13 @@ impl Regions {
                 format!("region {standby} has conflicting topics: {blocker}"),
                 &blocker.remedy(),
             ));
+        }
+        let mut undeleted = theirs.topics.not_followed.get(primary).into_iter().flatten();
+        if let Some(one) =
+            undeleted.find(|one| one.kind == StateKind::Deletions && !ours.inventory.namespace.is_protected)
+        {
+            let reason = format!("protection would delete messages that region {standby} keeps: {one}");
+            return Err(refuse(namespace, reason, &one.remedy));
         }
         let own: BTreeSet<_> = ours.topics.local_subscriptions.iter().map(|one| (&one.topic, &one.name)).collect();
         let shared = theirs.topics.local_subscriptions.iter().find(|one| own.contains(&(&one.topic, &one.name)));

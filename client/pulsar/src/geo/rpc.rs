@@ -54,6 +54,15 @@ fn request(operation: &MoveRequest) -> (&'static str, Option<Value>) {
 }
 
 fn parse_response(operation: &MoveRequest, response: &HttpResponse) -> MoveResponse {
+    let is_check = matches!(operation, MoveRequest::GetReadiness | MoveRequest::GetInventory);
+    match parse_status(operation, response) {
+        // A move goes on without the check only for an older version, which lacks the route.
+        MoveResponse::Rejected(reason) if is_check && response.status != 404 => MoveResponse::Unreachable(reason),
+        parsed => parsed,
+    }
+}
+
+fn parse_status(operation: &MoveRequest, response: &HttpResponse) -> MoveResponse {
     match response.status {
         200..300 => match operation {
             MoveRequest::GetDrain => read(response, MoveResponse::Drain),

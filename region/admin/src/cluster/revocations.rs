@@ -37,13 +37,13 @@ struct RevokeRequest {
 
 /// A revocation as it is listed.
 #[derive(Serialize)]
-struct Listed<'a> {
+struct Listed {
     #[serde(skip_serializing_if = "Option::is_none")]
     id: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     subject: Option<String>,
     #[serde(flatten)]
-    record: &'a Revocation,
+    record: Revocation,
 }
 
 /// The tokens that a request selects.
@@ -92,13 +92,13 @@ pub(crate) fn audit_object(call: &Call) -> Option<String> {
 pub(crate) fn list(context: &Context<'_>, _call: Call) -> Next {
     let active =
         context.directory().revocations().iter().filter(|(_, record)| !record.has_expired(context.now.wall_ms));
-    let listed: Vec<Listed<'_>> = active
+    let listed: Vec<Listed> = active
         .map(|(tokens, record)| {
             let (id, subject) = match tokens {
                 RevocationTarget::Id(id) => (Some(id), None),
                 RevocationTarget::Subject(subject) => (None, Some(subject)),
             };
-            Listed { id, subject, record }
+            Listed { id, subject, record: Revocation { first_revoked_at: None, ..record.clone() } }
         })
         .collect();
     Ok(Step::Reply(json(&listed)))
@@ -110,7 +110,7 @@ pub(crate) fn revoke(context: &Context<'_>, call: Call) -> Next {
     check_text("a reason", &reason)?;
     let now_ms = context.now.wall_ms;
     let revoked_by = call.identity.as_ref().map(|identity| identity.caller().role().to_owned());
-    let record = Revocation { revoked_at: now_ms, revoked_by, issued_before, until, reason };
+    let record = Revocation { revoked_at: now_ms, revoked_by, issued_before, until, reason, first_revoked_at: None };
     let own = call.identity.iter().map(|identity| &identity.principal);
     if own.into_iter().any(|own| record.covers(&tokens, own, now_ms)) && !call.flag("force") {
         let reason = "this would revoke the token used for this request, and perhaps the last one that could undo it: use \

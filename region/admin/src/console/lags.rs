@@ -5,6 +5,7 @@
 use super::scope::Search;
 use super::{Scope, snapshot};
 use crate::geo::{connections, readiness};
+use crate::handler::access::is_operator;
 use crate::handler::call::Call;
 use crate::handler::step::{Context, Next, Step};
 use parity::StatusBuilder;
@@ -21,9 +22,10 @@ pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
     let mut replicated = directory.namespaces().filter(|(name, record)| {
         record.policies.replication_clusters.len() > 1 && scope.covers(name) && search.matches(name, "")
     });
-    let region = context.core.region_inventory(context.now);
+    let (region, is_operator) = (context.core.region_inventory(context.now), is_operator(context, &call));
     let shown = replicated.by_ref().take(NAMESPACES).map(|(name, record)| {
-        let obstacles: BTreeMap<_, _> = readiness::announced(context, &region, name).into_iter().collect();
+        let mut obstacles: BTreeMap<_, _> = readiness::announced(context, &region, name).into_iter().collect();
+        obstacles.values_mut().for_each(|all| all.retain(|one| readiness::is_visible(one.kind, is_operator)));
         let regions = &record.policies.replication_clusters;
         json!({ "name": name, "regions": regions, "home": directory.primary(name), "obstacles": obstacles })
     });

@@ -5,12 +5,13 @@
 //! **Tests**  `tests/protection.rs`.
 
 use crate::geo::switchover::drain_status;
+use crate::handler::access::is_operator;
 use crate::handler::call::Call;
 use crate::handler::record::no_namespace;
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::json;
 use base::{NamespaceName, RegionName};
-use parity::{DrainStatus, Inventory, Obstacle, Readiness, RegionInventory};
+use parity::{DrainStatus, Inventory, Obstacle, Readiness, RegionInventory, StateKind};
 
 pub(crate) fn of_region(context: &Context<'_>, _call: Call) -> Next {
     Ok(Step::Reply(json(&context.core.region_inventory(context.now))))
@@ -19,13 +20,14 @@ pub(crate) fn of_region(context: &Context<'_>, _call: Call) -> Next {
 /// With `topics=false`, no topic is queried.
 pub(crate) fn of_namespace(context: &Context<'_>, call: Call) -> Next {
     let namespace = call.known_namespace(context)?;
+    let is_operator = is_operator(context, &call);
     if call.query.get("topics").is_some_and(|value| value == "false") {
-        return respond(context, &namespace, DrainStatus::default());
+        return respond(context, &namespace, DrainStatus::default(), is_operator);
     }
-    drain_status(context, namespace.clone(), move |context, topics| respond(context, &namespace, topics))
+    drain_status(context, namespace.clone(), move |context, topics| respond(context, &namespace, topics, is_operator))
 }
 
-fn respond(context: &Context<'_>, name: &NamespaceName, mut topics: DrainStatus) -> Next {
+fn respond(context: &Context<'_>, name: &NamespaceName, mut topics: DrainStatus, is_operator: bool) -> Next {
     let core = context.core;
     let namespace = core.namespace_inventory(name).ok_or_else(|| no_namespace(context, name))?;
     let regions = context.directory().namespace(name).into_iter().flat_map(|policies| &policies.replication_clusters);
@@ -34,8 +36,16 @@ fn respond(context: &Context<'_>, name: &NamespaceName, mut topics: DrainStatus)
             topics.missing_in.entry(region.clone()).or_default().push(obstacle);
         }
     }
-    let inventory = Inventory { region: core.region_inventory(context.now), namespace };
+    let mut inventory = Inventory { region: core.region_inventory(context.now), namespace };
+    for capabilities in [&mut inventory.region.offers, &mut inventory.namespace.needs] {
+        capabilities.retain(|capability| is_visible(capability.0, is_operator));
+    }
     Ok(Step::Reply(json(&Readiness { inventory, topics })))
+}
+
+/// Credentials are described by fingerprints, with which a tenant admin could test guesses of the region's secret.
+pub(crate) fn is_visible(kind: StateKind, is_operator: bool) -> bool {
+    is_operator || kind != StateKind::Credentials
 }
 
 /// The obstacles to a move of a namespace from this region to each standby, by their last announcements. Empty unless this region

@@ -97,3 +97,13 @@ fn a_rate_of_a_protected_namespace_applies_in_all_regions() {
     fixture.ok(Delete, &format!("{NAMESPACE}/publishRate"), "");
     assert_eq!(fixture.get(NAMESPACE)["publishMaxMessageRate"], json!({}));
 }
+
+#[test]
+fn only_a_super_user_sees_the_accepted_credentials() {
+    let mut fixture = fixture();
+    for (role, is_shown) in [("super", true), ("boss", false)] {
+        fixture.set_role(Some(role));
+        let text = fixture.get("/admin/v2/meridian/geo/check/acme/orders").to_string();
+        assert_eq!(text.contains("\"credentials\""), is_shown, "{role}: {text}");
+    }
+}

@@ -16,7 +16,7 @@ use parity::Divergence;
 use std::collections::BTreeMap;
 use topic::call::TopicCall;
 use topic::log::replay::CreateTopic;
-use topic::replication::links::replicas::CONFLICT;
+use topic::replication::links::replicas::{CONFLICT, NO_OWNER, NOT_REPLICATED};
 use wire::region::RegionFrame;
 
 /// Handles a remote region's request to replicate a topic here. If replication is allowed, the topic decides.
@@ -28,7 +28,7 @@ pub(crate) fn open_link(
     router: &mut TopicRouter<'_>,
 ) {
     let own = router.core.stated_generation(topic);
-    if generation != own || own == u64::MAX {
+    if (generation != own && router.core.shares_generations(topic, &from)) || own == u64::MAX {
         policy_sync::send_generation(topic, &from, router.core, router.out); // I2
         let reason = format!("{topic} was deleted in one of the two regions, and the other has not followed yet");
         let frame = RegionFrame::Refused { link, retry: true, reason };
@@ -46,7 +46,7 @@ pub(crate) fn open_link(
             let assigned =
                 bundle.is_some_and(|bundle| router.with_bundles(|bundles, env| bundles.assign(&bundle, env)));
             let found = if assigned { "is being found" } else { "cannot be found: no node takes topics" };
-            format!("an owner for topic {topic} {found}")
+            format!("{NO_OWNER} {topic} {found}")
         }
         Ok(create) => return router.call(topic, create, TopicCall::LinkOpen { from, link, origin }),
         Err(reason) => reason,
@@ -65,7 +65,7 @@ fn creation_rule(
     let policies = core.directory.effective(topic).filter(|p| p.replication_clusters.contains(from)); // I1
     if policies.is_none() {
         return Err(format!(
-            "namespace {} does not exist here or does not replicate with {from}, and neither does the topic: in region {}, add \
+            "namespace {} does not exist here or {NOT_REPLICATED} {from}, and neither does the topic: in region {}, add \
              {from} with `meridian admin namespaces set-clusters`, or create the topic and use `topics set-replication-clusters`",
             topic.namespace(),
             core.options.region_name

@@ -9,7 +9,7 @@
 //!
 //! **Out of scope**  Links that wait for an operator: they count as passed, and `geo check` names them.
 //!
-//! **Tests**  `topic_tests/kafka_regions.rs`; the simulator's Kafka workload.
+//! **Tests**  The simulator's Kafka workload; `chaos/live/python/geo/drill.py`.
 
 use crate::router::TopicRouter;
 use api::io::BrokerEffect;

@@ -159,6 +159,7 @@ impl PolicySync {
             StateKind::Deletions => keys::generations_prefix(namespace),
             StateKind::Topics => keys::partitioned_prefix(namespace),
             StateKind::TopicPolicies => keys::topic_policies_prefix(namespace),
+            StateKind::Revocations if !core.directory.mirrors_with(to) => return,
             StateKind::Revocations => keys::REVOKED_TOKENS.to_owned(),
             StateKind::Policies => return send_record(&Key::Namespace(namespace.clone()), Some(to), core, out),
             StateKind::Quotas => return send_record(&Key::Tenant(namespace.tenant().clone()), Some(to), core, out),
@@ -244,7 +245,7 @@ impl PolicySync {
             }
             _ => false,
         };
-        match Arrival::of(&parsed, value, core) {
+        match Arrival::of(from, &parsed, value, core) {
             Arrival::Late => return, // I7
             Arrival::Current if !is_early && !is_deleted(&parsed, core) => (),
             Arrival::Current | Arrival::Early => return self.wait(incoming),

@@ -174,7 +174,8 @@ impl GroupReplication {
                     peer.resend_at = now.mono; // I3
                 }
             }
-            if peer.resend_at <= now.mono {
+            // A resend that is running ends first, or frequent requests would keep it at the first groups.
+            if peer.resend_at <= now.mono && peer.unsent_groups.is_empty() {
                 peer.resend_at = if is_standby { Mono(u64::MAX) } else { now.mono + RESEND_INTERVAL };
                 peer.unsent_groups = coordinator.groups.keys().cloned().collect();
             }

@@ -6,7 +6,7 @@
 //! **Invariants**
 //! - I1  link cursors are never moved: entries that another region lacks are kept.
 //! - I2  success is reported only once the deletion of the ledgers is durable.
-//! - I3  a truncation that follows the primary region deletes no ledger that has a later entry.
+//! - I3  a truncation that follows the primary region deletes no ledger or compacted log that has a later entry.
 
 use crate::TopicEnv;
 use crate::accounting::account::Account;
@@ -101,7 +101,9 @@ impl Admin {
     ) {
         let log = &mut path.log;
         let is_mixed = log.chain().next(last).ledger == last.ledger && log.chain().contains(log.chain().next(last));
-        if self.pending.truncation.is_some() || holders.compaction.is_running() || is_mixed {
+        // The compacted log can only be emptied as a whole.
+        let has_later_values = log.compacted().horizon() > Some(last);
+        if self.pending.truncation.is_some() || holders.compaction.is_running() || is_mixed || has_later_values {
             return; // I3
         }
         holders.compaction.set_truncating(true, env.now.mono);
@@ -184,7 +186,7 @@ fn floors_at(end: Position, log: &TopicLog) -> Vec<Position> {
 }
 
 /// Keeps the higher position of each origin, in ascending order.
-fn raise(floors: &mut Vec<Position>, others: &[Position]) {
+pub(crate) fn raise(floors: &mut Vec<Position>, others: &[Position]) {
     floors.extend(others);
     floors.sort_unstable_by(|left, right| right.cmp(left));
     floors.dedup_by_key(|floor| floor.ledger.region());

@@ -1,6 +1,6 @@
 //! Passes inputs to the components that most topics never use: transactions, the compacted log, indexes and the coordinator.
 
-use crate::admin::TrimHolders;
+use crate::admin::{TrimHolders, raise};
 use crate::log::group_hold;
 use crate::log::requests::Completion;
 use crate::publishing::kafka::warn_of_missing_replicas;
@@ -97,6 +97,10 @@ impl Topic {
             Outstanding::Compact => TopicOp::Compact,
             Outstanding::DeleteBefore(offset) => TopicOp::Kafka(Box::new(KafkaOp::DeleteBefore { offset })),
             Outstanding::Terminate => TopicOp::Terminate,
+            Outstanding::RecordTruncation(floors) => {
+                self.path.log.update_record(env, |record| raise(record.truncated.get_or_insert_default(), &floors));
+                return;
+            }
             Outstanding::Truncate(last, floors) => {
                 let Self { path, compaction, account, checkpointing, admin, .. } = self;
                 return admin.follow_truncation(

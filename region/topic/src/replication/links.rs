@@ -26,7 +26,7 @@ use crate::log::requests::Requester;
 use crate::replication::links::backfill::BackfillLinks;
 use crate::replication::links::declined::DeclinedRegions;
 use crate::replication::links::replicas::Replicas;
-use crate::replication::links::replicas::{CONFLICT, Replica};
+use crate::replication::links::replicas::{CONFLICT, NOT_REPLICATED, Replica};
 use api::io::BrokerEffect;
 use base::lazy_box::LazyBox;
 use base::{Effects, Mono, Now, Position, RegionId, RegionName, RequestId, earliest};
@@ -103,10 +103,10 @@ impl Links {
 
     /// Whether the region has the entries up to `last` that are meant for it, or gets them only after an operator has acted.
     pub fn has_sent(&self, region: &RegionName, last: Position, log: &TopicLog) -> bool {
-        let is_conflict =
-            matches!(self.replicas.get(region), Some(Replica::Rejected(reason)) if reason.starts_with(CONFLICT));
-        let Some(link) = self.out.get(region).filter(|_| !is_conflict) else {
-            return is_conflict || self.declined.contains(region) || !log.settings().replicates_with(region);
+        let is_lasting = |reason: &str| reason.starts_with(CONFLICT) || reason.contains(NOT_REPLICATED);
+        let is_refused = matches!(self.replicas.get(region), Some(Replica::Rejected(reason)) if is_lasting(reason));
+        let Some(link) = self.out.get(region).filter(|_| !is_refused) else {
+            return is_refused || self.declined.contains(region) || !log.settings().replicates_with(region);
         };
         let after = |position| log.chain().entries_after(position);
         match &link.sender {

@@ -32,6 +32,8 @@ pub(crate) enum Outstanding {
     DeleteBefore(u64),
     /// Deletes the entries up to a local position, which these origin positions cover.
     Truncate(Position, Vec<Position>),
+    /// Only stores these origin positions, which cover no entry here. Later, the origins of compacted values are not known.
+    RecordTruncation(Vec<Position>),
     Terminate,
 }
 
@@ -88,8 +90,9 @@ impl Mirror {
         if self.0.due.is_some_and(|due| env.now.mono < due) {
             return Vec::new();
         }
-        let due: Vec<_> =
-            followed(path, env.core).flat_map(|(from, state)| outstanding(from, state, log, env.core)).collect();
+        let due: Vec<_> = followed(path, env.core, env.now.wall_ms)
+            .flat_map(|(from, state)| outstanding(from, state, log, env.core))
+            .collect();
         if !due.is_empty() || self.0.due.is_some() {
             self.0.or_default().due = (!due.is_empty()).then(|| env.now.mono + RETRY_INTERVAL);
         }
@@ -101,12 +104,13 @@ impl Mirror {
 fn followed<'a>(
     path: &'a DataPath,
     core: &'a BrokerContext,
+    now_ms: u64,
 ) -> impl Iterator<Item = (&'a RegionName, &'a ReplicaState)> {
     let log = &path.log;
     let reports = path.replication.links.replicas.states().filter(|_| log.settings().policies.is_protected);
-    reports.filter(|(from, state)| {
+    reports.filter(move |(from, state)| {
         **state != ReplicaState::default()
-            && core.primary_record(log.name().namespace()).is_some_and(|record| record.is_followed(from))
+            && core.primary_record(log.name().namespace()).is_some_and(|record| record.is_followed(from, now_ms))
     })
 }
 
@@ -120,8 +124,7 @@ pub(crate) fn outstanding(
     let compact = (state.is_compacted && !log.keeps_latest_values()).then_some(Outstanding::Compact);
     let terminate = (state.has_ended && log.terminated().is_none()).then_some(Outstanding::Terminate);
     let delete = deleted_records(from, state.deleted_before, log, core).map(Outstanding::DeleteBefore);
-    let truncate = last_truncated(&state.truncated, core.options.region, log)
-        .map(|last| Outstanding::Truncate(last, state.truncated.clone()));
+    let truncate = truncation(&state.truncated, core.options.region, log);
     [compact, delete, truncate, terminate].into_iter().flatten().collect()
 }
 
@@ -133,14 +136,20 @@ fn deleted_records(from: &RegionName, before: u64, log: &TopicLog, core: &Broker
     Some(map.translate(core.region_number(from)?, before, start).min(end)).filter(|offset| *offset > start)
 }
 
-/// The last entry here of a prefix that the origin positions cover, unless that is deleted already (I1).
-fn last_truncated(floors: &[Position], own: RegionId, log: &TopicLog) -> Option<Position> {
+fn is_covered(position: &Position, floors: &[Position]) -> bool {
+    floors.iter().any(|floor| floor.ledger.region() == position.ledger.region() && floor >= position)
+}
+
+fn truncation(floors: &[Position], own: RegionId, log: &TopicLog) -> Option<Outstanding> {
     let applied = log.record().truncated.as_deref().map_or(&[][..], Vec::as_slice);
-    let is_applied =
-        |floor: &Position| applied.iter().any(|own| own.ledger.region() == floor.ledger.region() && own >= floor);
-    if floors.iter().all(is_applied) {
-        return None;
-    }
+    (!floors.iter().all(|floor| is_covered(floor, applied))).then(|| match last_truncated(floors, own, log) {
+        Some(last) => Outstanding::Truncate(last, floors.to_vec()),
+        None => Outstanding::RecordTruncation(floors.to_vec()),
+    })
+}
+
+/// The last entry here of a prefix that the origin positions cover (I1).
+fn last_truncated(floors: &[Position], own: RegionId, log: &TopicLog) -> Option<Position> {
     let chain = log.chain();
     let kept = first_kept(floors, own, log).map_or(0, |first| chain.entries_after(chain.previous(first)));
     match chain.entries_after(Position::EARLIEST).checked_sub(kept + 1) {
@@ -148,7 +157,8 @@ fn last_truncated(floors: &[Position], own: RegionId, log: &TopicLog) -> Option<
         // The compacted log may have values of deleted ledgers. They go only if it has no later ones, whose origins are not known.
         None => {
             let last = log.compacted().summary().filter(|summary| summary.entries > 0)?.horizon;
-            first_kept(floors, own, log).is_none_or(|first| last < first).then_some(last)
+            let has_later = log.state().origins.iter().any(|origin| !is_covered(&origin.position, floors));
+            (!has_later && first_kept(floors, own, log).is_none_or(|first| last < first)).then_some(last)
         }
     }
 }

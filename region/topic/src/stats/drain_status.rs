@@ -30,7 +30,8 @@ pub(crate) fn drain_status(path: &DataPath, env: &TopicEnv<'_>) -> TopicDrain {
         untold: unsynced_subscriptions(path, env),
         blockers: switchover_blockers(env.now, env.core, path),
         missing_in: stalled_links(path, env),
-        not_followed: [undeleted(env.now, env.core, path), not_followed(path, env)].concat(),
+        not_followed: [undeleted(env.now, env.core, path), not_followed(path, env), unknown_replicas(path, env)]
+            .concat(),
         local_subscriptions: local_subscriptions(path),
     }
 }
@@ -45,6 +46,19 @@ fn stalled_links(path: &DataPath, env: &TopicEnv<'_>) -> Vec<(RegionName, Obstac
         Some((link.region, obstacle.resolving_if(true)))
     });
     stalled.collect()
+}
+
+/// The connected regions that may have deleted this replica's messages: the topic has just been loaded, and has no report yet.
+fn unknown_replicas(path: &DataPath, env: &TopicEnv<'_>) -> Vec<(RegionName, Obstacle)> {
+    let is_unknown =
+        |region: &&RegionName| env.core.is_region_up(region) && path.replication.links.awaits_response(region);
+    let describe = |region: &RegionName| {
+        let what = format!("region {region} has not yet reported what it has deleted of {}", path.log.name());
+        let obstacle = Obstacle::new(StateKind::Deletions, Severity::Loss, what, "try again in a moment".to_owned());
+        (region.clone(), obstacle.resolving_if(true))
+    };
+    let unknown = path.log.settings().remote_regions.iter().filter(is_unknown);
+    unknown.filter(|_| !needed_up_to(None, path).is_zero()).map(describe).collect()
 }
 
 /// The operations of other regions that this replica has not performed.
@@ -62,6 +76,7 @@ fn not_followed(path: &DataPath, env: &TopicEnv<'_>) -> Vec<(RegionName, Obstacl
             Outstanding::DeleteBefore(_) => {
                 (StateKind::Deletions, "deleted records of it", "would deliver them again", "delete those records")
             }
+            Outstanding::RecordTruncation(_) => return None,
             Outstanding::Truncate(last, _) if needed_up_to(Some(last), path).is_zero() => return None,
             Outstanding::Truncate(..) => {
                 let remedy = match is_protected {

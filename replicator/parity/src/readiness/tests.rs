@@ -1,6 +1,7 @@
 use super::*;
 use crate::moves::{Backlog, BlockingTopics};
 use base::NamespaceName;
+use std::collections::BTreeSet;
 
 fn name(region: &str) -> RegionName {
     RegionName::parse(region).unwrap()
@@ -80,6 +81,12 @@ fn r1_a_subscription_is_a_loss_if_its_backlog_would_be_skipped() {
     let consent = |is_protected| all.iter().map(|one| one.needs_consent(is_protected)).collect::<Vec<_>>();
     assert_eq!((consent(false), consent(true)), (vec![true, false, false], vec![true; 3]), "R1");
     assert!(all[0].what.contains("subscription waiting of t"), "{}", all[0]);
+
+    east.topics.local_subscriptions.drain(..3);
+    for (has_consumers, count) in [(false, 1), (true, 0)] {
+        west.topics.local_subscriptions = vec![subscription("both", 0, has_consumers)];
+        assert_eq!(east.obstacles(&west).len(), count, "R1: it begins later in the target");
+    }
 }
 
 #[test]

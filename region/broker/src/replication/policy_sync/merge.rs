@@ -38,7 +38,7 @@ pub(super) enum Arrival {
 }
 
 impl Arrival {
-    pub(super) fn of(key: &Key, value: &[u8], core: &BrokerContext) -> Self {
+    pub(super) fn of(from: &RegionName, key: &Key, value: &[u8], core: &BrokerContext) -> Self {
         #[derive(serde::Deserialize)]
         struct Any {}
         let (Key::Partitioned(topic) | Key::TopicPolicies(topic)) = key else { return Self::Current };
@@ -46,6 +46,7 @@ impl Arrival {
         match (stated.unwrap_or(0), core.stated_generation(topic)) {
             (u64::MAX, _) => Self::Late,
             (_, u64::MAX) => Self::Early,
+            _ if !core.shares_generations(topic, from) => Self::Current,
             (theirs, ours) if theirs < ours => Self::Late,
             (theirs, ours) if theirs > ours => Self::Early,
             _ => Self::Current,
@@ -103,17 +104,21 @@ fn merge_generation(from: &RegionName, topic: &TopicName, value: &[u8], core: &B
     let (directory, ours) = (&core.directory, core.directory.generations().of(topic));
     let merged = match directory.protected_primary(topic.namespace()) {
         Some(primary) if primary == directory.cluster_name() => ours.overruling(theirs),
-        Some(primary) if primary == from => ours.following(theirs),
+        Some(primary) if primary == from => {
+            ours.following(theirs, directory.primary(topic.namespace()).map_or(0, |record| record.term))
+        }
         Some(_) | None => None,
     };
     changed(&ours, &merged.unwrap_or(ours))
 }
 
-/// The later record wins. A lifted one is of no use to a region that has none.
+/// A lifted record is of no use to a region that has none.
 fn merge_revocation(tokens: &RevocationTarget, value: &[u8], core: &BrokerContext) -> Merged {
     let theirs: Revocation = serde_json::from_slice(value).map_err(text_of)?;
-    let ours = core.directory.revocations().get(tokens);
-    Ok(ours.map_or(!theirs.is_lifted(), |ours| theirs.is_newer_than(ours)).then(|| value.to_vec()))
+    match core.directory.revocations().get(tokens) {
+        Some(ours) => changed(ours, &ours.merged(&theirs)),
+        None => Ok((!theirs.is_lifted()).then(|| value.to_vec())),
+    }
 }
 
 fn text_of(error: impl ToString) -> String {

@@ -21,6 +21,10 @@ use wire::region::RegionFrame;
 
 /// Prefix of a rejection reason that lasts until an operator acts.
 pub const CONFLICT: &str = "conflict: ";
+/// Part of the reason of a refusal that lasts until an operator changes a policy.
+pub const NOT_REPLICATED: &str = "does not replicate with";
+/// Starts the reason of a refusal that ends when the topic has an owner.
+pub const NO_OWNER: &str = "an owner for topic";
 /// First byte of a `AckSyncReply` frame that carries a [`ReplicaState`]. Older versions ignore formats that they do not know.
 const STATE_FORMAT: u8 = 0x7f;
 
@@ -141,6 +145,16 @@ impl Links {
             record.predecessor.get_or_insert_default().last_entries.insert(region.clone(), watermark);
         });
         self.report_replica_state(|to| to == region, env.out, log);
+    }
+
+    /// Whether the owner of the topic in `region` has yet to respond to the link.
+    pub(crate) fn awaits_response(&self, region: &RegionName) -> bool {
+        let is_unanswered = match self.replicas.get(region) {
+            Some(Replica::Open { .. }) => false,
+            Some(Replica::Rejected(reason)) => reason.starts_with(NO_OWNER),
+            None => true,
+        };
+        is_unanswered && self.out.get(region).is_some_and(|link| !link.is_suspended)
     }
 
     pub(crate) fn has_ended_in(&self, region: &RegionName, log: &TopicLog) -> bool {
