@@ -458,17 +458,6 @@ impl Directory {
         Some(self.with_protection(namespace, policies))
     }
 
-    /// The primary region record of a namespace; `None` if none was ever set.
-    pub fn primary(&self, namespace: &NamespaceName) -> Option<&PrimaryRecord> {
-        self.primaries.get(namespace)
-    }
-
-    /// All primary region records after `after`, sorted by namespace.
-    pub fn primaries(&self, after: Option<&NamespaceName>) -> impl Iterator<Item = (&NamespaceName, &PrimaryRecord)> {
-        let from = after.map_or(Bound::Unbounded, Bound::Excluded);
-        self.primaries.range((from, Bound::Unbounded))
-    }
-
     /// The revoked tokens.
     pub fn revocations(&self) -> &Revocations {
         &self.revocations

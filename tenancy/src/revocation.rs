@@ -145,7 +145,8 @@ impl Revocations {
             Err(reason) => (Revocation::default(), Err(reason)), // I2
         };
         // Operators who revoke in each region give other times for "issued until now".
-        let digest = crate::digest_of(&(crate::keys::revoked_key(tokens), record.issued_before.is_some()));
+        let digest =
+            crate::digest_of(&(matches!(tokens, RevocationTarget::Id(_)), name, record.issued_before.is_some()));
         self.digests.insert(tokens.clone(), (record.until.unwrap_or(u64::MAX), digest));
         map.insert(name.clone(), record);
         outcome

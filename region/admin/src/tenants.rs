@@ -2,6 +2,7 @@
 
 pub(crate) mod encryption;
 pub(crate) mod function_usage;
+pub(crate) mod mirror;
 pub(crate) mod usage;
 
 use crate::handler::call::Call;

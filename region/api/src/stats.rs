@@ -5,6 +5,7 @@
 //! **Out of scope**  Counting (topics, producers, subscriptions), HTTP (`admin`).
 
 mod balance;
+mod broker;
 mod disks;
 pub mod drops;
 mod internal;
@@ -16,6 +17,7 @@ mod tests;
 mod window;
 
 pub use balance::{BalanceCounts, Outcomes};
+pub use broker::{BrokerStats, CacheStats, PrimaryStats};
 pub use disks::{DiskState, DiskStats};
 pub use internal::{CursorInternals, InternalStats, LedgerInternals};
 pub use metrics::{

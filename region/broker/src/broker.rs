@@ -31,7 +31,7 @@ use crate::topics::Topics;
 use crate::topics::deleting_namespaces::DeletingNamespaces;
 use crate::txn_routing::TxnRouting;
 use crate::usage::sweep::Sweeper;
-use api::admin_command::{BrokerStats, FailureKind, PrimaryStats, TopicScope};
+use api::admin_command::{FailureKind, TopicScope};
 use api::io::{BrokerEffect, BrokerInput};
 use api::protocol::WireProtocol;
 use base::{Mono, NamespaceName, NodeId, Now, RequestId, Rng, earliest};
@@ -424,31 +424,6 @@ impl Broker {
                 self.router(now).with_health(|health, env| health.handle_meta(id, response, env))
             }
             _ => self.router(now).with_table(|topics, env| topics.handle_meta(id, response, env)),
-        }
-    }
-
-    /// Broker-wide stats; computed without iterating over topics.
-    pub fn stats(&self, now: Now) -> BrokerStats {
-        BrokerStats {
-            connections: self.sessions.len() as u64,
-            topics: self.topics.by_name.len() as u64,
-            cache_bytes: self.topics.cache_bytes(),
-            pending_publish_bytes: self.ingress.pending_bytes(),
-            publishes_total: self.topics.totals.publishes.count,
-            publish_latency_us_total: self.topics.totals.publishes.latency_us,
-            cache: self.topics.totals.cache(now.mono),
-            audit: self.core.audit,
-            offloader: self.core.offloader,
-            primaries: PrimaryStats {
-                waiting_lookups: self.clients.lookups.parked.len() as u64,
-                redirected_total: self.clients.lookups.redirected,
-                ..self.primaries.stats(&self.core)
-            },
-            balance: self.bundles.counts,
-            coordinators: std::array::from_fn(|id| {
-                let slot = self.topics.slot_of(&api::txn::coordinator_topic(id as u64)?)?;
-                self.topics.by_slot.get(&slot)?.coordinator.stats(now)
-            }),
         }
     }
 

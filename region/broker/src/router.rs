@@ -109,7 +109,7 @@ impl TopicRouter<'_> {
         self.core.require_bookies(name)?;
         if !matches!(call, TopicCall::Admin { .. }) {
             self.deleting_namespaces.require_open(self.now.mono, name.namespace())?;
-            crate::replication::deletions::require_current(name, self.core)?;
+            self.core.require_current(name)?;
         }
         // Other topics may have used up the limit while the client's schema was being stored.
         let is_new = || !(self.topics.has(name) || self.core.directory.has_topic(name));

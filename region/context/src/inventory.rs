@@ -54,7 +54,7 @@ fn capabilities<T: ToString>(kind: StateKind, names: impl IntoIterator<Item = T>
 impl BrokerContext {
     pub fn region_inventory(&self, now: Now) -> RegionInventory {
         let view = self.cluster.view();
-        let is_full = view.map_or(self.is_log_full(), |view| view.live_nodes().all(|node| view.is_full(node)));
+        let is_full = view.map_or_else(|| self.is_log_full(), |view| view.live_nodes().all(|node| view.is_full(node)));
         let has_worker = self.worker_seen_at.get().is_some_and(|at| now.mono.since(at) < WORKER_SILENCE_MAX);
         let offers = capabilities(StateKind::Ports, &self.options.ports)
             .chain(capabilities(StateKind::Credentials, self.authenticator.accepted_credentials()))
@@ -143,7 +143,7 @@ impl BrokerContext {
     /// The other regions of a namespace that has a primary region and is replicated here.
     pub fn inventory_peers<'a>(&'a self, namespace: &NamespaceName) -> impl Iterator<Item = &'a RegionName> + use<'a> {
         let own = &self.options.region_name;
-        let all = self.primary_record(namespace).and(self.directory.namespace(namespace));
+        let all = self.primary_record(namespace).and_then(|_| self.directory.namespace(namespace));
         let all = all.map(|policies| &policies.replication_clusters).filter(|all| all.contains(own));
         all.into_iter().flatten().filter(move |region| *region != own)
     }

@@ -10,6 +10,7 @@ pub mod ledger_counter;
 pub mod limits;
 pub mod offload_rules;
 pub mod offloading;
+mod options;
 pub mod outbox;
 pub mod owners;
 pub mod placement;
@@ -24,5 +25,6 @@ pub mod tombstones;
 pub mod usage_view;
 pub mod work;
 
-pub use broker_context::{BrokerContext, BrokerOptions, Members, SimOverrides};
+pub use broker_context::{BrokerContext, Members};
 pub use offloading::OffloadOptions;
+pub use options::{BrokerOptions, SimOverrides};

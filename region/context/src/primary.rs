@@ -20,6 +20,7 @@ use api::io::ConnId;
 use base::{NamespaceName, RegionId, RegionName, TopicName};
 use std::collections::BTreeSet;
 use std::time::Duration;
+use tenancy::service::{Kind, MQTT_TOPIC};
 use tenancy::{ClusterData, FunctionTopic, PrimaryRecord, ServedBy};
 use wire::commands::BrokerUrls;
 
@@ -96,6 +97,14 @@ impl UnconfirmedPrimaries {
 }
 
 impl BrokerContext {
+    /// The primary record's term, if this is the MQTT service's topic in a region that has taken over in a failover.
+    pub fn mqtt_failover_term(&self, topic: &TopicName) -> Option<String> {
+        let record = self.primary_record(topic.namespace()).filter(|_| topic.partitioned().local() == MQTT_TOPIC)?;
+        let has_taken_over = record.failed_over && record.home.as_ref() == Some(&self.options.region_name);
+        (has_taken_over && self.directory.has_state_topic(Kind::Mqtt, topic.namespace()))
+            .then(|| record.term.to_string())
+    }
+
     /// The number of a region, including the local one.
     pub fn number_of(&self, region: &RegionName) -> Option<RegionId> {
         if *region == self.options.region_name { Some(self.options.region) } else { self.region_number(region) }

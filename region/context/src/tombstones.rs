@@ -9,6 +9,7 @@
 //! **Out of scope**  Tombstone storage (`tenancy::Deleted`), the behaviour of a rejected link (`topic::replication::links::declined`).
 
 use crate::BrokerContext;
+use api::event::{BrokerError, ErrorCode};
 use base::{NamespaceName, Now, RegionId, RegionName, TopicName};
 use meta_api::Compare;
 use meta_api::Write;
@@ -82,6 +83,16 @@ impl BrokerContext {
             Generation { number, .. } if self.directory.is_protected(topic.namespace()) => number,
             Generation { .. } => 0,
         }
+    }
+
+    /// # Errors
+    /// This region has yet to delete its replica of the topic, as the primary has.
+    pub fn require_current(&self, topic: &TopicName) -> Result<(), BrokerError> {
+        if self.directory.generations().pending().contains(topic) {
+            let reason = format!("topic {topic} is being deleted, as in the primary region: try again");
+            return Err((ErrorCode::NotReady, reason));
+        }
+        Ok(())
     }
 
     /// Whether the region gets the generations of the topic's name. One that only the topic's own policy names does not.

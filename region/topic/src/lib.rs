@@ -25,6 +25,7 @@ pub mod group_host;
 mod group_migration;
 mod locate;
 pub mod log;
+mod mirror;
 pub mod non_persistent;
 mod offset_sync;
 mod offsets;

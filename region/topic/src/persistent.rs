@@ -43,7 +43,7 @@ pub struct Topic {
     groups: crate::group_host::GroupHost,
     offsets: crate::offsets::OffsetQueries,
     offset_sync: crate::offset_sync::OffsetSync,
-    mirror: crate::replication::mirror::Mirror,
+    mirror: crate::mirror::Mirror,
     pub account: Box<Account>,
     pub(crate) checkpointing: Checkpointing,
     pub backlog: BacklogGuard,

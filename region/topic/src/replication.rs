@@ -1,7 +1,6 @@
 //! Geo-replication of a topic: its links, and the replicated subscriptions whose acknowledgements travel on them.
 
 pub mod links;
-pub(crate) mod mirror;
 pub mod replicated;
 
 use crate::replication::links::Links;

@@ -26,7 +26,6 @@ mod lag;
 mod log_check;
 mod moves;
 mod policies;
-mod readiness;
 mod status;
 
 pub use ack_check::{
@@ -39,16 +38,16 @@ pub use hex::HexBytes;
 pub use humanize::{format_bytes, format_duration, pluralize};
 pub use lag::{Lag, LagRanking, LagRow};
 pub use log_check::{DigestQuery, LogCheck, LogCheckResult, OriginSummary};
+pub use moves::readiness::{
+    Capability, Inventory, LocalSubscription, NamespaceInventory, Obstacle, Readiness, RegionInventory, Severity,
+    StateKind,
+};
 pub use moves::{
     Backlog, BlockingTopics, DrainStatus, MoveBlocker, MoveKind, MoveRequest, MoveResponse, PossibleLoss, PrimaryMove,
     ReceivedStatus, ReceivedTopic,
 };
 pub use moves::{MoveOutcome, MovePlan, MoveProgress, MoveQuery, MoveRegion};
 pub use policies::{ReplicationPolicies, ReplicationPolicy};
-pub use readiness::{
-    Capability, Inventory, LocalSubscription, NamespaceInventory, Obstacle, Readiness, RegionInventory, Severity,
-    StateKind,
-};
 pub use status::{
     GatewayStatus, GeoStatus, NodeAddress, RegionConnection, RemoteStatus, StatusBuilder, TopicLink, TopicRow,
     Uncounted, UnknownLag, UnreplicatedData,

@@ -1,11 +1,12 @@
-//! Protected namespaces, whose standby regions mirror all state, and the digests by which regions compare topic records.
+//! Primary regions; protected namespaces, whose standby regions mirror all state, and the digests by which regions compare topic records.
 
 use super::kafka_log::KAFKA_CONFIG_PREFIX;
 use super::{Directory, DirectoryChange, NamespaceTopics, set};
 use crate::effective::EffectivePolicies;
 use crate::generations::Generations;
-use crate::{TopicPolicies, digest_of};
+use crate::{PrimaryRecord, TopicPolicies, digest_of};
 use base::{NamespaceName, RegionName, TenantName, TopicName};
+use std::ops::Bound;
 
 /// Digests of a namespace's topic records. They are updated with each change, so reading them costs nothing.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -56,6 +57,17 @@ impl Directory {
             return policies;
         }
         EffectivePolicies { is_protected: true, replicate_subscription_state: Some(true), ..policies }
+    }
+
+    /// The primary region record of a namespace; `None` if none was ever set.
+    pub fn primary(&self, namespace: &NamespaceName) -> Option<&PrimaryRecord> {
+        self.primaries.get(namespace)
+    }
+
+    /// All primary region records after `after`, sorted by namespace.
+    pub fn primaries(&self, after: Option<&NamespaceName>) -> impl Iterator<Item = (&NamespaceName, &PrimaryRecord)> {
+        let from = after.map_or(Bound::Unbounded, Bound::Excluded);
+        self.primaries.range((from, Bound::Unbounded))
     }
 
     pub fn is_protected(&self, namespace: &NamespaceName) -> bool {

@@ -313,6 +313,7 @@ impl Regions {
         self.call(&wanted.primary, "POST", &replication, Some(&json!(regions))).await?;
         for standby in &wanted.standbys {
             let created = self.send(standby, "PUT", &path, Some(&json!({ "replication_clusters": regions }))).await?;
+            // P2
             if created.status != 409 {
                 require_success(standby, &created)?;
             } else if !strings(&self.call(standby, "GET", &replication, None).await?)

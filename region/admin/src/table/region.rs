@@ -2,7 +2,7 @@
 
 use crate::cluster::placement::{affinity, bookies, domains, isolation, quotas};
 use crate::cluster::{broker_ops, brokers, clusters, nodes, probes, revocations};
-use crate::geo::{primaries, protection, readiness, switchover};
+use crate::geo::{primaries, readiness, switchover};
 use crate::monitoring::prometheus;
 use crate::table::Route;
 use crate::{geo, tenants};
@@ -104,8 +104,8 @@ pub(super) const GEO: &[Route] = rows! { "admin/v2/meridian/geo";
     Post "/homes/:tenant/:namespace" (Namespace WriteNamespacePolicies) primaries::change;
     Get "/check" (Broker ReadBroker) readiness::of_region;
     Get "/check/:tenant/:namespace" (Namespace ReadNamespacePolicies) readiness::of_namespace;
-    Post "/tenants/:tenant" (Tenant WriteTenant) protection::mirror_tenant;
-    Delete "/tenants/:tenant" (Tenant WriteTenant) protection::unmirror_tenant;
+    Post "/tenants/:tenant" (Tenant WriteTenant) tenants::mirror::mirror_tenant;
+    Delete "/tenants/:tenant" (Tenant WriteTenant) tenants::mirror::unmirror_tenant;
     Get "/deleted/:tenant/:namespace" (Namespace ReadNamespacePolicies) geo::deleted;
     Get "/policies/:tenant/:namespace" (Namespace ReadNamespacePolicies) geo::policies;
     Get "/drain/:tenant/:namespace" (Namespace ReadNamespacePolicies) switchover::drain;

@@ -15,6 +15,22 @@ use topic::replication::links::RegionState;
 use wire::region::RegionFrame;
 
 impl Broker {
+    pub(super) fn handle_primary_change(&mut self, now: Now, namespace: &NamespaceName) {
+        let RouterUsers { router, primaries, .. } = &mut self.split(now);
+        // The topics of services are replicated only with a primary region, and temporary ones expire in a standby.
+        router.with_topics(
+            |name| {
+                name.namespace() == namespace
+                    && (tenancy::ServiceTopic::of(name).is_some() || tenancy::is_temporary_topic(name))
+            },
+            |topic, env| topic.handle_policies_changed(env),
+        );
+        if primaries.handle_change(now, namespace, router.core) {
+            self.apply_primary(now, namespace);
+        }
+        self.inventories.announce_soon(now.mono);
+    }
+
     pub(super) fn handle_region(&mut self, now: Now, event: RegionEvent) {
         match event {
             RegionEvent::Up { region } => {

@@ -1,10 +1,10 @@
-//! The load and quota usage that the nodes of a region report to each other.
+//! A broker's stats, and the load and quota usage that the nodes of a region report to each other.
 
 use crate::broker::Broker;
 use crate::maintenance::loader::START_DELAY;
 use crate::ownership::load::LoadSample;
 use crate::usage::reports::UsageReports;
-use api::admin_command::TopicScope;
+use api::admin_command::{BrokerStats, PrimaryStats, TopicScope};
 use base::{Mono, NamespaceName, NodeId, Now, earliest};
 use membership::{NodeLoad, Ownership};
 use meta_api::MetaResponse;
@@ -12,6 +12,31 @@ use tenancy::BundleRange;
 use wire::cluster::RateUsage;
 
 impl Broker {
+    /// Broker-wide stats; computed without iterating over topics.
+    pub fn stats(&self, now: Now) -> BrokerStats {
+        BrokerStats {
+            connections: self.sessions.len() as u64,
+            topics: self.topics.by_name.len() as u64,
+            cache_bytes: self.topics.cache_bytes(),
+            pending_publish_bytes: self.ingress.pending_bytes(),
+            publishes_total: self.topics.totals.publishes.count,
+            publish_latency_us_total: self.topics.totals.publishes.latency_us,
+            cache: self.topics.totals.cache(now.mono),
+            audit: self.core.audit,
+            offloader: self.core.offloader,
+            primaries: PrimaryStats {
+                waiting_lookups: self.clients.lookups.parked.len() as u64,
+                redirected_total: self.clients.lookups.redirected,
+                ..self.primaries.stats(&self.core)
+            },
+            balance: self.bundles.counts,
+            coordinators: std::array::from_fn(|id| {
+                let slot = self.topics.slot_of(&api::txn::coordinator_topic(id as u64)?)?;
+                self.topics.by_slot.get(&slot)?.coordinator.stats(now)
+            }),
+        }
+    }
+
     /// The region's bundles whose owners host an MQTT or AMQP service.
     pub fn bundles_with_services(&self) -> std::collections::BTreeSet<membership::BundleId> {
         self.clients.services.hosts.state_topics().filter_map(|topic| self.core.bundle_of(topic)).collect()

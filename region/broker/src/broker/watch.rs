@@ -101,7 +101,7 @@ impl Broker {
 
     /// Notifies the components that a change of the directory concerns; `gone` is true for a deletion.
     fn handle_directory_change(&mut self, now: Now, change: &DirectoryChange, gone: bool) {
-        let RouterUsers { router, sessions, clients, primaries, maintenance, deletions, .. } = &mut self.split(now);
+        let RouterUsers { router, sessions, clients, maintenance, deletions, .. } = &mut self.split(now);
         if let DirectoryChange::Topic(topic) | DirectoryChange::Generation(topic) = change {
             deletions.handle_change(now.mono, topic, router.core);
         }
@@ -158,20 +158,7 @@ impl Broker {
                     router.topics.ledger_ids.discard_block();
                 }
             }
-            DirectoryChange::Primary(namespace) => {
-                // The topics of services are replicated only with a primary region, and temporary ones expire in a standby.
-                router.with_topics(
-                    |name| {
-                        name.namespace() == namespace
-                            && (tenancy::ServiceTopic::of(name).is_some() || tenancy::is_temporary_topic(name))
-                    },
-                    |topic, env| topic.handle_policies_changed(env),
-                );
-                if primaries.handle_change(now, namespace, router.core) {
-                    self.apply_primary(now, namespace);
-                }
-                self.inventories.announce_soon(now.mono);
-            }
+            DirectoryChange::Primary(namespace) => self.handle_primary_change(now, namespace),
             DirectoryChange::DynamicConfig(_) | DirectoryChange::ResourceGroup(_) => {
                 maintenance.handle_policy_change(TopicScope::Region, router);
             }

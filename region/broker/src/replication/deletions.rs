@@ -3,14 +3,13 @@
 //! A pending generation record is the durable request. The topic's owner deletes the topic; the gateway then deletes the other
 //! records of the name and ends the request, in one transaction. Both repeat their step until the directory shows it done.
 //!
-//! **Invariants**
-//! - I1  no client or link reaches the topic while its deletion is pending, so the deletion removes nothing of its successor.
+//! No client or link reaches the topic while its deletion is pending (`BrokerContext::require_current`), so the deletion removes
+//! nothing of its successor.
 //!
 //! **Tests**  `topic_tests/mirror.rs`.
 
 use crate::router::TopicRouter;
 use api::admin_command::{Force, TopicOp};
-use api::event::{BrokerError, ErrorCode};
 use api::io::AdminId;
 use base::{Mono, TopicName};
 use context::BrokerContext;
@@ -92,16 +91,4 @@ fn completion(name: &TopicName, core: &BrokerContext) -> Option<MetaRequest> {
     writes
         .extend(core.store_generation(name, Generation { is_pending: false, ..core.directory.generations().of(name) }));
     Some(MetaRequest::Txn { compare, writes })
-}
-
-/// # Errors
-/// The topic's deletion is pending (I1).
-pub(crate) fn require_current(name: &TopicName, core: &BrokerContext) -> Result<(), BrokerError> {
-    if core.directory.generations().pending().contains(name) {
-        return Err((
-            ErrorCode::NotReady,
-            format!("topic {name} is being deleted, as in the primary region: try again"),
-        ));
-    }
-    Ok(())
 }

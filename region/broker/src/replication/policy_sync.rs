@@ -240,6 +240,7 @@ impl PolicySync {
             Key::Primary(namespace) => {
                 !is_shared(namespace, from, core) && !is_deleted(&Key::Namespace(namespace.clone()), core)
             }
+            // I8
             Key::Generation(topic) => {
                 !core.directory.is_protected(topic.namespace()) || is_of_later_primary(topic, value, core)
             }

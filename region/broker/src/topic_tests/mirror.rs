@@ -101,7 +101,7 @@ fn a_standby_has_only_the_successor_of_a_topic_that_was_deleted_while_it_was_awa
             core(&regions, EAST).directory.generations().of(&topic())
         );
         fail_over(&mut regions);
-        assert_eq!(regions.consume(WEST, 2, SubType::Shared, false), ["new"], "accept I2, deletions I1");
+        assert_eq!(regions.consume(WEST, 2, SubType::Shared, false), ["new"], "accept I2");
     }
 }
 

@@ -35,7 +35,6 @@ pub struct TopicRecord {
     pub predecessor: Option<Box<Predecessor>>,
     /// For each origin, the last entry that a truncation has deleted. Only in a replicated topic.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[expect(clippy::box_collection, reason = "a node has many topics, and few have this")]
     pub truncated: Option<Box<Vec<Position>>>,
 }
 

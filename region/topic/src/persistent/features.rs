@@ -3,8 +3,8 @@
 use crate::admin::{TrimHolders, raise};
 use crate::log::group_hold;
 use crate::log::requests::Completion;
+use crate::mirror::Outstanding;
 use crate::publishing::kafka::warn_of_missing_replicas;
-use crate::replication::mirror::Outstanding;
 use crate::{Topic, TopicEnv};
 use api::admin_command::TopicOp;
 use api::group_admin::KafkaOp;

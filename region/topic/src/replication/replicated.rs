@@ -17,7 +17,7 @@ mod ack_barrier;
 pub(crate) mod forward;
 mod freeing;
 mod id_claims;
-pub(crate) mod lifecycle;
+mod lifecycle;
 pub mod redirects;
 mod responses;
 pub(crate) mod sequence_query;

@@ -5,7 +5,7 @@
 use crate::TopicEnv;
 use crate::data_path::DataPath;
 use crate::log::TopicLog;
-use crate::replication::mirror::{Outstanding, outstanding};
+use crate::mirror::{Outstanding, outstanding};
 use crate::stats::divergence::{needed_up_to, switchover_blockers, undeleted};
 use crate::stats::lags::lags;
 use api::admin_command::{OriginWatermark, TopicDrain};
@@ -65,8 +65,11 @@ fn unknown_replicas(path: &DataPath, env: &TopicEnv<'_>) -> Vec<(RegionName, Obs
 fn not_followed(path: &DataPath, env: &TopicEnv<'_>) -> Vec<(RegionName, Obstacle)> {
     let (log, own) = (&path.log, &env.core.options.region_name);
     let (topic, is_protected) = (log.name(), log.settings().policies.is_protected);
+    let retention = log.settings().policies.storage.retention;
+    let keeps_all = retention.ms().is_none() && retention.bytes().is_none();
     let describe = |from: &RegionName, operation: Outstanding| {
         let (kind, done, effect, remedy) = match operation {
+            Outstanding::Compact if keeps_all => return None,
             Outstanding::Compact => (
                 StateKind::CompactedValues,
                 "compacted it",

@@ -10,7 +10,6 @@ use crate::call::reply::fail;
 use crate::call::spec::{SubscribeSpec, reject_consumer};
 use crate::log::requests::Requester;
 use crate::log::{COMPACTION_CURSOR, TopicLog};
-use crate::replication::replicated::lifecycle::failover_term;
 use crate::subscriptions::Subscriptions;
 use crate::subscriptions::time_search::{SearchOutcome, SearchPurpose, StartTarget};
 use api::admin_command::{FailureKind, StartAt};
@@ -200,7 +199,7 @@ impl Subscriptions {
         let (name, mut properties) = (creating.name.as_str(), std::mem::take(&mut creating.properties));
         init_cursor_properties(name, mark_delete, &mut properties, log);
         // The service of a region that lacked this subscription began without a state, and merges the lost one.
-        if let Some(term) = failover_term(log, env).filter(|_| name == tenancy::service::MQTT_TOPIC) {
+        if let Some(term) = env.core.mqtt_failover_term(log.name()).filter(|_| name == tenancy::service::MQTT_TOPIC) {
             properties.insert(api::properties::PRIMARY_TERM.to_owned(), term);
         }
         if let Some(freed) = FreedAcks::after(mark_delete, CursorKind::Durable, log.compacted()) {

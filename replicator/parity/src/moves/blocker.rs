@@ -1,8 +1,8 @@
 //! Conditions that block a move, each with a description and a remedy.
 
 use super::Backlog;
+use super::readiness::Obstacle;
 use crate::humanize::{format_bytes, format_duration, pluralize};
-use crate::readiness::Obstacle;
 use base::RegionName;
 use std::fmt;
 

@@ -2,8 +2,8 @@
 
 use super::MoveBlocker;
 use super::driver::{MoveResponse, PrimaryMove, Stage};
+use super::readiness::{Obstacle, Severity, StateKind};
 use super::switchover::{HANDOVER_TIME, POLL_INTERVAL};
-use crate::readiness::{Obstacle, Severity, StateKind};
 use base::{Now, RegionName};
 use std::collections::BTreeMap;
 use std::time::Duration;

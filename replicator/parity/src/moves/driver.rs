@@ -17,10 +17,10 @@
 //!
 //! **Tests**  `tests/moves.rs`.
 
+use super::readiness::{Obstacle, Readiness};
 use super::{
     DrainStatus, MoveBlocker, MoveKind, MoveOutcome, MovePlan, MoveProgress, MoveRegion, PossibleLoss, ReceivedStatus,
 };
-use crate::readiness::{Obstacle, Readiness};
 use base::{Mono, Now, RegionName};
 use std::collections::BTreeMap;
 use std::time::Duration;

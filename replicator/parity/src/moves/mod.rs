@@ -15,6 +15,7 @@ mod failback;
 mod failover;
 mod outcome;
 mod plan;
+pub(crate) mod readiness;
 mod reports;
 mod switchover;
 

@@ -1,7 +1,7 @@
 //! Status reports of a region about a namespace, used during a move of its primary region.
 
 use super::MoveBlocker;
-use crate::readiness::{LocalSubscription, Obstacle, Severity, StateKind};
+use super::readiness::{LocalSubscription, Obstacle, Severity, StateKind};
 use base::{Position, RegionName};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;

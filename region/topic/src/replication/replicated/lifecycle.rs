@@ -190,7 +190,7 @@ impl ReplicatedSubs {
 
     /// Starts an epoch of the MQTT service's subscription, once for each failover to this region (I5).
     pub(crate) fn fence_service_acks(&mut self, log: &mut TopicLog, subs: &mut Subscriptions, env: &TopicEnv<'_>) {
-        let Some(term) = failover_term(log, env).filter(|_| log.is_ready()) else { return };
+        let Some(term) = env.core.mqtt_failover_term(log.name()).filter(|_| log.is_ready()) else { return };
         let Some(id) = subs.sub_named(MQTT_TOPIC).filter(|id| self.is_replicated(*id)) else { return };
         if subs.cursor_property(id, PRIMARY_TERM, log) != Some(&term) {
             self.start_own_epoch(id, epoch_start_of(id, log, subs).epoch, log, subs, env);
@@ -245,14 +245,6 @@ impl ReplicatedSubs {
             self.state.or_default().deleted_in.entry(id).or_default().insert(from.clone());
         }
     }
-}
-
-/// The primary record's term, if this is the MQTT service's topic in a region that has taken over in a failover.
-pub(crate) fn failover_term(log: &TopicLog, env: &TopicEnv<'_>) -> Option<String> {
-    let (core, name) = (env.core, log.name());
-    let record = core.primary_record(name.namespace()).filter(|_| name.partitioned().local() == MQTT_TOPIC)?;
-    let has_taken_over = record.failed_over && record.home.as_ref() == Some(&core.options.region_name);
-    (has_taken_over && core.directory.has_state_topic(Kind::Mqtt, name.namespace())).then(|| record.term.to_string())
 }
 
 pub(crate) fn epoch_start_of(id: SubId, log: &TopicLog, subs: &Subscriptions) -> EpochState {

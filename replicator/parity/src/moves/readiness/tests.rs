@@ -1,3 +1,5 @@
+//! Tests of the comparison of two regions.
+
 use super::*;
 use crate::moves::{Backlog, BlockingTopics};
 use base::NamespaceName;

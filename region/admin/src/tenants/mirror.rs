@@ -1,0 +1,63 @@
+//! Endpoints that mirror a tenant in the regions of its protected namespaces (ADR 0042). A Meridian extension.
+//!
+//! **Tests**  `tests/protection.rs`.
+
+use crate::handler::call::Call;
+use crate::handler::record::{Edit, decode, edit_record, no_tenant, put_json};
+use crate::handler::step::{Context, Next};
+use crate::http::response::{ApiError, no_content};
+use base::RegionName;
+use serde::Deserialize;
+use std::collections::BTreeSet;
+use tenancy::{NewNamespaces, TenantInfo, keys};
+
+/// The request body that mirrors a tenant in this region.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+struct MirrorBody {
+    regions: BTreeSet<RegionName>,
+    /// The primary region's record, for a standby.
+    #[serde(default)]
+    tenant: Option<TenantInfo>,
+    /// Protects the namespaces that are created later, with this primary region.
+    #[serde(default)]
+    primary: Option<RegionName>,
+}
+
+/// Creates the tenant if it is missing, and shares its quotas and the token revocations with the regions.
+pub(crate) fn mirror_tenant(_context: &Context<'_>, call: Call) -> Next {
+    let (name, body): (_, MirrorBody) = (call.tenant()?, call.required("tenant mirror ({\"regions\":[…]})")?);
+    let key = keys::tenant_key(&name);
+    edit_record(key.clone(), move |context, found| {
+        let own = context.directory().cluster_name();
+        if !body.regions.contains(own) || body.primary.as_ref().is_some_and(|primary| !body.regions.contains(primary)) {
+            return Err(ApiError::bad_value(format!(
+                "the regions of tenant {name} must include {own} and the primary"
+            )));
+        }
+        let old: TenantInfo = match (found, &body.tenant) {
+            (Some(bytes), _) => decode(bytes, &key)?,
+            (None, Some(primary)) => TenantInfo { admin_roles: primary.admin_roles.clone(), ..TenantInfo::default() },
+            (None, None) => return Err(no_tenant()),
+        };
+        let mut record = body.tenant.as_ref().map_or_else(|| old.clone(), |primary| old.with_quotas(primary));
+        record.admin_roles.extend(body.tenant.iter().flat_map(|primary| primary.admin_roles.clone()));
+        record.allowed_clusters.extend(body.regions.clone());
+        super::check(context, &record)?;
+        let mut record = record.versioned(&old, own);
+        let mirror = record.mirror.get_or_insert_default();
+        mirror.regions.extend(body.regions.clone());
+        if let Some(primary) = body.primary.clone() {
+            mirror.new_namespaces = Some(NewNamespaces { primary, regions: body.regions.clone() });
+        }
+        Ok(Edit { compare: Vec::new(), writes: vec![put_json(key.clone(), &record)?], response: no_content() })
+    })
+}
+
+pub(crate) fn unmirror_tenant(_context: &Context<'_>, call: Call) -> Next {
+    let key = keys::tenant_key(&call.tenant()?);
+    edit_record(key.clone(), move |_, found| {
+        let record = TenantInfo { mirror: None, ..decode(found.ok_or_else(no_tenant)?, &key)? };
+        Ok(Edit { compare: Vec::new(), writes: vec![put_json(key.clone(), &record)?], response: no_content() })
+    })
+}
