@@ -128,6 +128,13 @@ impl Options {
             removes_region: rng.percent(40) && has_operator && may_remove_region,
         };
         let base = draw_faults(seed, nodes, is_fault_free, &mut rng);
+        // The other workloads use one subscription name in each region, and protection would make those one subscription.
+        let may_protect = workloads.iter().all(|workload| {
+            matches!(
+                workload,
+                Workload::Kafka | Workload::Mqtt | Workload::Amqp | Workload::Lifecycle | Workload::Backup
+            )
+        });
         let options = Self {
             workloads,
             composition: Some(composition),
@@ -140,7 +147,7 @@ impl Options {
             // The operator unloads the topics that the workloads really use.
             unloads: 0,
             scale: draw_scale(pins.shards.unwrap_or(if is_sharded { 3 } else { 1 }), nodes, is_fault_free, &mut rng),
-            geo: draw_geo(geography, is_fault_free, &mut rng),
+            geo: draw_geo(geography, is_fault_free, may_protect, &mut rng),
             offload: draw_offload(seed).filter(|_| has_operator && rng.percent(20)),
             ..base
         };
@@ -201,13 +208,13 @@ fn draw_offload(seed: u64) -> Option<Offload> {
     Some(Offload { has_long_outage: false, reads_back: false, awaits_abandonment: false, ..offload })
 }
 
-fn draw_geo(geography: Geography, fault_free: bool, rng: &mut Rng) -> GeoOptions {
+fn draw_geo(geography: Geography, fault_free: bool, may_protect: bool, rng: &mut Rng) -> GeoOptions {
     let (switchovers, failovers) = match geography {
         Geography::Single | Geography::ActiveActive => (0, 0),
         Geography::Switchover => (rng.range(1, 3), 0),
         Geography::Failover => (rng.below(2), rng.range(1, 2)),
     };
-    let protected = switchovers + failovers > 0 && rng.fork("protection").percent(50);
+    let protected = switchovers + failovers > 0 && rng.fork("protection").percent(50) && may_protect;
     GeoOptions {
         outages: u64::from(rng.percent(10)),
         one_way_cuts: u64::from(rng.percent(20)),

@@ -29,10 +29,21 @@ pub(crate) struct Remains {
     pub owns_topic: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unforwarded: Option<Box<Unforwarded>>,
+    /// [`Env::primary_term`] at the deletion.
+    #[serde(default)]
+    pub term: Option<u64>,
 }
 
 impl Remains {
-    fn row(&self) -> String {
+    /// Whether a failover has interrupted the deletion. The lost region may have finished it and declared the queue again, and the
+    /// messages of that queue are yet to arrive, so the subscription and the topic must stay.
+    pub(crate) fn is_undone(&self, env: &dyn Env) -> bool {
+        self.term.is_some_and(|term| term < env.primary_term())
+            && self.can_be_redeclared()
+            && self.unforwarded.is_none()
+    }
+
+    pub(crate) fn row(&self) -> String {
         format!("{}/{}", self.location.topic, self.location.subscription)
     }
 

@@ -47,6 +47,10 @@ fn load_row(parts: &mut Parts, key: &[u8], value: &[u8], env: &mut dyn Env) -> O
     match key.split_first()? {
         (&store::CLEANUP, _) => {
             let remains: Remains = serde_json::from_slice(value).ok()?;
+            if remains.is_undone(env) {
+                parts.store.remove(store::CLEANUP, remains.row());
+                return None;
+            }
             let resumed = remains.unforwarded.as_ref().and_then(|letters| resume_deleted(parts, letters, env));
             parts.cleanup.start(resumed.unwrap_or_else(|| parts.queues.next_id()), remains, &mut parts.store, env);
             parts.cleanup.hold(resumed?);
@@ -237,7 +241,8 @@ pub(crate) fn delete(parts: &mut Parts, id: QueueId, cause: &str, env: &mut dyn 
             let letters = parts.outbox.forwarded_from(id).chain(queue.window.dead_letters());
             Box::new(Unforwarded::of(&queue.definition, letters, env))
         });
-        parts.cleanup.start(id, Remains { location, owns_topic, unforwarded }, &mut parts.store, env);
+        let remains = Remains { location, owns_topic, unforwarded, term: Some(env.primary_term()) };
+        parts.cleanup.start(id, remains, &mut parts.store, env);
         parts.cleanup.hold(id);
     }
     let error = ErrorKind::NotFound.because(format!("queue '{name}' was deleted {cause}"));

@@ -24,7 +24,7 @@ struct Policy {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Scope {
     Namespace,
-    /// The namespace, in the region that receives the request.
+    /// The namespace, in the region that receives the request; in all regions if it is protected.
     Region,
     /// One topic of a Pulsar workload.
     Topic,
@@ -100,7 +100,8 @@ pub(super) async fn change_any(app: &App, layout: &Layout) {
             Ok(_) => continue,
             Err(_) => None,
         };
-        let policy = PolicyId { path: path.clone(), region: (policy.scope == Scope::Region).then_some(region) };
+        let is_local = policy.scope == Scope::Region && !layout.options.geo.primary.protected;
+        let policy = PolicyId { path: path.clone(), region: is_local.then_some(region) };
         let write = PolicyWrite { policy, region, value, request_step, confirmed_step };
         app.history().admin.policy_writes.push(write);
         app.pause(500 * MS).await;

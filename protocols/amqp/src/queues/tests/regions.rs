@@ -1,7 +1,8 @@
 //! Replicas of other regions' messages.
 
 use super::fixture::{Fixture, binding, durable, exchange, numbered, table};
-use crate::queues::{Message, QueueSpec, Request, Value, names};
+use crate::queues::{Message, QueueSpec, Request, Value, names, store};
+use service::{Change, State};
 
 /// Appends the first message of a topic again, as if another region had stored it.
 fn replicate_first(f: &mut Fixture, topic: &str) {
@@ -80,4 +81,20 @@ fn the_message_of_an_exclusive_queue_is_not_delivered_in_another_region() {
     replicate_first(&mut f, "q");
     assert!(f.take_all("q").is_empty());
     assert_eq!(f.host.env.topics.by_name["q"].subscriptions["amqp"].len(), 1);
+}
+
+#[test]
+fn a_deletion_that_a_failover_has_interrupted_keeps_the_messages() {
+    for (term, kept) in [(0, vec![]), (1, vec![0])] {
+        let mut f = Fixture::with_queue(&[]);
+        f.fill("q", 0..1);
+        let row = br#"{"location":{"topic":"q","subscription":"amqp"},"owns_topic":true,"term":0}"#;
+        let (queue, cleanup) = (store::key(store::QUEUE, "q"), store::key(store::CLEANUP, "q/amqp"));
+        f.host.env.update(&[Change::Remove(&queue), Change::Put(&cleanup, row)]);
+        f.host.settle();
+        f.host.env.primary_term = term;
+        f.crash();
+        f.declare(durable("q", &[]));
+        assert_eq!(f.take_all("q"), kept);
+    }
 }
