@@ -50,18 +50,20 @@ impl TestDevice {
 
     /// Processes one event; false on timeout.
     fn poll_event(&mut self, timeout: Duration) -> bool {
-        match self.events.recv_timeout(timeout) {
-            Ok(DiskEvent::Appended { done }) => {
+        self.events.recv_timeout(timeout).map(|event| self.record(event)).is_ok()
+    }
+
+    fn record(&mut self, event: DiskEvent) {
+        match event {
+            DiskEvent::Appended { done } => {
                 for (id, placement) in done {
                     self.order.push(id);
                     self.placements.insert(id.0 as i64, placement);
                 }
             }
-            Ok(DiskEvent::Space { free_bytes, .. }) => self.free_bytes = free_bytes,
-            Ok(DiskEvent::Read { .. }) => panic!("unexpected read event"),
-            Err(_) => return false,
+            DiskEvent::Space { free_bytes, .. } => self.free_bytes = free_bytes,
+            DiskEvent::Read { .. } => panic!("unexpected read event"),
         }
-        true
     }
 
     fn wait_for(&mut self, answered: usize) {
@@ -70,18 +72,21 @@ impl TestDevice {
         }
     }
 
-    fn read(&self, placement: Placement) -> Result<Bytes, DiskReadError> {
+    fn read(&mut self, placement: Placement) -> Result<Bytes, DiskReadError> {
         let Placement { file, offset, len } = placement;
         self.device.submit(DiskOp::Read { id: ReadId(7), file, offset, len, only: None });
         loop {
-            if let DiskEvent::Read { id, outcome } = self.events.recv_timeout(TIMEOUT).unwrap() {
-                assert_eq!(id, ReadId(7));
-                return outcome;
+            match self.events.recv_timeout(TIMEOUT).unwrap() {
+                DiskEvent::Read { id, outcome } => {
+                    assert_eq!(id, ReadId(7));
+                    return outcome;
+                }
+                other => self.record(other),
             }
         }
     }
 
-    fn assert_reads(&self, entry: i64, len: usize, placement: Placement) {
+    fn assert_reads(&mut self, entry: i64, len: usize, placement: Placement) {
         let record = self.read(placement).unwrap();
         let (header, content) = record.split_at(RECORD_HEADER_BYTES);
         let view = RecordView::decode(header.try_into().unwrap()).unwrap();
@@ -130,7 +135,7 @@ fn acknowledged_records_are_readable_before_and_after_reopening() {
         opened.assert_reads(*entry, len(*entry), *placement);
     }
     opened.device.close();
-    let opened = TestDevice::open(dir.path(), small());
+    let mut opened = TestDevice::open(dir.path(), small());
     assert!(opened.log.damage.is_empty() && opened.log.lost.is_empty() && opened.log.torn.is_none());
     assert!(opened.log.files.len() > 4);
     assert_eq!(opened.indexed(), (0..60).collect::<Vec<i64>>());
@@ -188,7 +193,7 @@ fn a_small_entry_overtakes_large_ones_which_survive_reopening() {
     opened.wait_for(5);
     assert_eq!(opened.order, [4, 0, 1, 2, 3].map(AppendId));
     opened.device.close();
-    let reopened = TestDevice::open(dir.path(), options);
+    let mut reopened = TestDevice::open(dir.path(), options);
     assert_eq!((reopened.indexed(), &reopened.log.damage[..]), (vec![0, 1, 2, 3], &[][..]));
     for (_, entry, len) in entries {
         reopened.assert_reads(entry, len, opened.placements[&entry]);
@@ -282,7 +287,7 @@ fn opening_takes_sealed_files_from_their_footers() {
     drop(opened);
     let victim = fs::OpenOptions::new().write(true).open(path_of(dir.path(), place.file)).unwrap();
     victim.write_all_at(&vec![0xff; 40_000], place.offset).unwrap();
-    let opened = TestDevice::open(dir.path(), small());
+    let mut opened = TestDevice::open(dir.path(), small());
     assert!(opened.log.damage.is_empty(), "the content of sealed files is not read at opening");
     assert_eq!(opened.indexed(), (0..20).collect::<Vec<i64>>());
     assert!(RecordView::decode(opened.read(place).unwrap()[..40].try_into().unwrap()).is_none());
