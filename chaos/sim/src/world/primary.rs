@@ -14,6 +14,7 @@ use crate::history::PrimaryUpdate;
 use crate::history::operations::Action;
 use crate::host::WALL_START_MS;
 use crate::options::NAMESPACE;
+use crate::options::Workload;
 use crate::queue::{MS, SECOND, Time};
 use admin::{HttpId, HttpResponse, Method};
 use base::{Mono, Now, RegionId, RegionName};
@@ -78,11 +79,13 @@ impl World {
             let action = if planned { Action::Switchover { to } } else { Action::Failover { to } };
             app.operations().begin(action, self.step, self.now);
         }
+        // Kafka's clients delete records, which only a protected standby follows.
+        let leaves_records = self.options.workloads.contains(&Workload::Kafka) && !self.options.geo.primary.protected;
         let plan = MovePlan {
             kind: if planned { MoveKind::Switchover } else { MoveKind::Failover },
             to: self.regions[to].name.clone(),
             is_dry_run: false,
-            accepts_loss: !planned,
+            accepts_loss: !planned || leaves_records,
             redelivers: false,
             pause_max: PAUSE_MAX,
         };

@@ -36,6 +36,9 @@ use subscription::env::SubId;
 use tenancy::service::queue_names::is_queue_subscription;
 use tenancy::service::{Kind, MQTT_TOPIC};
 
+/// The distance between the epochs that two failovers start (I5).
+const SEEKS_PER_TERM: u64 = 1 << 15;
+
 /// An ack sync from another region, with the local subscription that it is for.
 pub(crate) struct RoutedSync<'a> {
     pub id: SubId,
@@ -193,7 +196,11 @@ impl ReplicatedSubs {
         let Some(term) = env.core.mqtt_failover_term(log.name()).filter(|_| log.is_ready()) else { return };
         let Some(id) = subs.sub_named(MQTT_TOPIC).filter(|id| self.is_replicated(*id)) else { return };
         if subs.cursor_property(id, PRIMARY_TERM, log) != Some(&term) {
-            self.start_own_epoch(id, epoch_start_of(id, log, subs).epoch, log, subs, env);
+            // The epoch of an earlier failover may still be on its way, and must not win.
+            let current = epoch_start_of(id, log, subs).epoch;
+            let of_term = u64::from(term.parse().unwrap_or(u16::MAX)) * SEEKS_PER_TERM;
+            let lowest = Epoch { number: Epoch::first_of(current.generation()).number + of_term, ..current };
+            self.start_own_epoch(id, current.max(lowest), log, subs, env);
             subs.edit_cursor_properties(id, MoveReply::Ignore, log, env, |all| {
                 _ = all.insert(PRIMARY_TERM.to_owned(), term)
             });
