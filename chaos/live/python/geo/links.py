@@ -33,7 +33,16 @@ class Site:
         else:
             self.nodes = ThreeNodes(folder, name, count, number).nodes
         self.node = self.nodes[0]
-        self.http, self.ask = self.node.http, self.node.ask
+
+    def ask(self, method, path, body=None):
+        """The response of the first node that does not redirect the request."""
+        responses = (node.ask(method, path, body) for node in self.nodes)
+        return next((response for response in responses if response[0] != 307), (307, "every node redirects"))
+
+    def http(self, method, path, body=None):
+        status, answer = self.ask(method, path, body)
+        assert status < 300, f"{method} {path}: {status} {answer}"
+        return answer
 
     def cli(self, *words):
         """The exit code and the output of a command that asks this region."""

@@ -42,6 +42,9 @@ pub(crate) fn mirror_tenant(_context: &Context<'_>, call: Call) -> Next {
         };
         let mut record = body.tenant.as_ref().map_or_else(|| old.clone(), |primary| old.with_quotas(primary));
         record.admin_roles.extend(body.tenant.iter().flat_map(|primary| primary.admin_roles.clone()));
+        // The namespaces may have further regions than those that the command names.
+        let of_primary = body.tenant.iter().flat_map(|primary| &primary.allowed_clusters);
+        record.allowed_clusters.extend(of_primary.filter(|name| context.directory().cluster(name).is_some()).cloned());
         record.allowed_clusters.extend(body.regions.clone());
         super::check(context, &record)?;
         let mut record = record.versioned(&old, own);
