@@ -138,6 +138,10 @@ impl Scanner<'_> {
     fn step(&mut self) -> bool {
         let at = self.out.end;
         match self.group_at(at) {
+            // Readers would take stale bytes in the padding for a damaged record.
+            GroupStatus::Good(header, ..) if !self.is_padded(&header) && self.later_group(at).is_none() => {
+                self.skip_bad_group(at, None, true)
+            }
             GroupStatus::Good(header, crc, records) => {
                 self.check_chain(&header);
                 self.apply_group(&header, crc, records);
@@ -247,6 +251,13 @@ impl Scanner<'_> {
             Some((records, false)) => GroupStatus::BadContent(header, crc, records),
             None => GroupStatus::BadRecords,
         }
+    }
+
+    /// Whether the write reached the end of the group. An unreadable padding says nothing about that.
+    fn is_padded(&mut self, header: &GroupHeader) -> bool {
+        let used = GROUP_HEADER_BYTES as u64 + u64::from(header.records_len);
+        let padding = self.window.get(header.offset + used, (header.footprint() - used) as usize);
+        padding.is_none_or(|padding| padding.iter().all(|byte| *byte == 0))
     }
 
     /// The next group of this file incarnation after a bad offset.

@@ -22,6 +22,24 @@ fn small() -> TestBookie {
 }
 
 #[test]
+fn a_write_that_is_torn_in_its_padding_does_not_hide_later_entries() {
+    let mut world = TestBookie::new();
+    world.add(1, 0, 100);
+    // The first torn write leaves its bytes where the padding of the second one belongs.
+    for (len, written) in [(3_800, 3_584), (100, 512)] {
+        world.send_add(1, 1, len);
+        let plan = world.disk.next_plan().unwrap();
+        let unpadded = crate::layout::GROUP_HEADER_BYTES + crate::layout::RECORD_HEADER_BYTES + data(1, 1, len).len();
+        world.disk.write_part(&plan, unpadded.min(written));
+        world = world.crash();
+    }
+    world.add(1, 1, 100);
+    world.add(1, 2, 100);
+    assert_eq!(world.read(1, 2, 1), ReadOutcome::Entries(vec![stored(1, 2, 100)]));
+    assert_eq!(world.crash().bookie.stats().damaged_at_open, 0);
+}
+
+#[test]
 fn a_record_with_a_wrong_checksum_is_unknown_and_counted() {
     let mut world = TestBookie::new();
     world.add(1, 0, 500);
