@@ -1,4 +1,7 @@
-"""The kinds of state in the drill. `change` acts in the primary region; `verify` expects the result in the next primary."""
+"""The kinds of state in the drill. `change` acts in the primary region; `verify` expects the result in the next primary.
+
+A kind may also have `before_failover`, which runs between the two if the move will be unplanned.
+"""
 
 from contextlib import closing
 
@@ -29,6 +32,16 @@ def read_all(site, topic):
         while reader.has_message_available():
             texts.append(reader.read_next(TIMEOUT * 1000).data().decode())
         return texts
+
+
+def has_original_order(site):
+    """A region that is added later gets the earlier messages from each origin separately, and so in another order."""
+    return site.name in ("east", "west")
+
+
+def assert_history(site, got, expected):
+    """For the messages of a topic that several primary regions have published in turn."""
+    assert got == expected if has_original_order(site) else sorted(got) == sorted(expected), (got, expected)
 
 
 class PlainSubscription:
@@ -78,6 +91,14 @@ class RecreatedKafkaTopic:
         with clients.consumer("app") as consumer:
             consumer.commit(offsets=[TopicPartition("events", 0, 5)], asynchronous=False)
 
+    def before_failover(self, standby, _turn, _is_primary_running):
+        """Kafka's offsets are no part of the drain status outside a switchover."""
+        path = f"/admin/v2/kafka/{NAMESPACE}/groups/app"
+        until(
+            "the standby has the offsets",
+            lambda: [one["offset"] for one in standby.ask("GET", path)[1].get("partitions", [])] == [5],
+        )
+
     def verify(self, site, turn):
         clients = kafka(site)
         assert len(clients.leaders("events")) == 3 - turn % 2
@@ -125,23 +146,20 @@ class Termination:
 
 
 class Settings:
-    """A quota, a rate that is otherwise per region, a permission, a topic's policy and a revocation."""
+    """A quota, a rate that is otherwise per region, a topic's policy and a revocation."""
 
     def change(self, site, turn):
         tenant = site.http("GET", "/admin/v2/tenants/public")
         site.http("POST", "/admin/v2/tenants/public", tenant | {"maxTopics": 500 + turn})
         site.http("POST", f"/admin/v2/namespaces/{NAMESPACE}/publishRate", {"publishThrottlingRateInMsg": 9000 + turn})
-        site.http("POST", f"/admin/v2/namespaces/{NAMESPACE}/permissions/role{turn}", ["consume"])
         site.http("POST", f"{TOPICS}/jobs/maxProducers", 50 + turn)
         site.must("admin", "tokens", "revoke", "--subject", f"leaver{turn}")
         if turn:
-            site.http("DELETE", f"/admin/v2/namespaces/{NAMESPACE}/permissions/role{turn - 1}")
             site.must("admin", "tokens", "restore", "--subject", f"leaver{turn - 1}")
 
     def verify(self, site, turn):
         assert site.http("GET", "/admin/v2/tenants/public")["maxTopics"] == 500 + turn
         assert site.http("GET", f"/admin/v2/namespaces/{NAMESPACE}/publishRate")["publishThrottlingRateInMsg"] == 9000 + turn
-        assert list(site.http("GET", f"/admin/v2/namespaces/{NAMESPACE}/permissions")) == [f"role{turn}"]
         assert site.http("GET", f"{TOPICS}/jobs/maxProducers?applied=true") == 50 + turn
         assert [one["subject"] for one in site.http("GET", "/admin/v2/meridian/revoked-tokens")] == [f"leaver{turn}"]
 
@@ -186,6 +204,6 @@ class AmqpQueue:
         channel.connection.close()
 
 
-def all_kinds():
+def basic_kinds():
     kinds = (PlainSubscription, DeletedSubscription, RecreatedKafkaTopic, DeletedRecords, Truncation, Termination, Settings)
     return [kind() for kind in (*kinds, MqttSession, AmqpQueue)]

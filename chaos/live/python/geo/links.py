@@ -10,10 +10,21 @@ import threading
 import time
 
 from cluster import Cluster
-from region import free_ports, run
+from functions.fixture import Worker
+from region import free_ports, run, until
 from services.fixtures import Server
 
 PROTOCOLS = ("kafka", "mqtt", "amqp")
+
+
+class OneNode(Server):
+    def __init__(self, pulsar_port, *arguments, **options):
+        self.pulsar_port = pulsar_port
+        super().__init__(*arguments, **options)
+
+    def start(self):
+        self.ports["pulsar"] = self.pulsar_port
+        super().start()
 
 
 class ThreeNodes(Cluster):
@@ -24,15 +35,23 @@ class ThreeNodes(Cluster):
 
 
 class Site:
-    """A region of one node or three, with all client ports."""
+    """A region of one node or three, with all client ports. Its first node listens on `pulsar_port`."""
 
-    def __init__(self, folder, name, number, count=1, protocols=PROTOCOLS):
-        self.name, self.is_cut = name, False
+    def __init__(self, folder, name, number, count=1, protocols=PROTOCOLS, pulsar_port=None):
+        self.name, self.is_cut, self.worker = name, False, None
+        pulsar_port = pulsar_port or free_ports(1)[0]
         if count == 1:
-            self.nodes = [Server(folder, name, "--region-number", str(number), protocols=protocols)]
+            self.nodes = [OneNode(pulsar_port, folder, name, "--region-number", str(number), protocols=protocols)]
         else:
-            self.nodes = ThreeNodes(folder, name, count, number).nodes
+            plans = [dict(zip(("pulsar", "http", "quic", "peer"), free_ports(4), strict=True)) for _ in range(count)]
+            plans[0]["pulsar"] = pulsar_port
+            self.nodes = ThreeNodes(folder, name, count, number, plans=plans).nodes
         self.node = self.nodes[0]
+
+    def add_worker(self, *flags):
+        """One worker for the region, which is killed and started with its nodes."""
+        self.worker = Worker(f"{self.name}-worker", self.nodes, *flags)
+        until(f"{self.name} has a worker", lambda: self.ask("GET", "/admin/v3/functions/builtins")[0] == 200)
 
     def ask(self, method, path, body=None):
         """The response of the first node that does not redirect the request."""
@@ -57,14 +76,19 @@ class Site:
     def kill(self):
         for node in self.nodes:
             node.kill()
+        if self.worker:
+            self.worker.kill()
 
     def start(self):
         if len(self.nodes) == 1:
-            return self.node.start()
-        for node in self.nodes:
-            node.launch()
-        for node in self.nodes:
-            node.ready()
+            self.node.start()
+        else:
+            for node in self.nodes:
+                node.launch()
+            for node in self.nodes:
+                node.ready()
+        if self.worker:
+            self.worker.start()
 
 
 class Network:
