@@ -108,6 +108,7 @@ fn go(sources: &Path, examples: &Path, dir: &Path) -> Result<(), NotBuilt> {
     fetched(&mut go(&["mod", "download"]))?;
     compiled(go(&["build", "-o"]).arg(dir.join("go")).arg("."))?;
     compiled(go(&["build", "-o"]).arg(dir.join("go-gaps")).arg("./gaps"))?;
+    compiled(go(&["build", "-o"]).arg(dir.join("go-numbers")).arg("./numbers"))?;
     compiled(go(&["test", "-c", "-vet=off", "-o"]).arg(dir.join("go-admin")).arg("./admin"))?;
     compiled(go(&["test", "-c", "-vet=off", "-o"]).arg(dir.join("go-transactions")).arg("./transactions"))?;
     compiled(go(&["build", "-o"]).arg(dir.join("go-bulk")).arg("./bulk"))?;

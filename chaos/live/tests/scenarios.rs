@@ -74,8 +74,8 @@ const MERGE_CHECK: &[Scenario] = &[
     waiting("moved_subscription.py", 11),
     // A region is killed taken over and comes back with everything.
     waiting("lost_region.py", 12),
-    // Nine kinds of state in a protected namespace are exact through moves, a cut link, an added and a replaced region.
-    waiting("geo/drill.py", 40),
+    // Fourteen kinds of state and a connected client are exact through moves, a cut link, an added and a replaced region.
+    waiting("geo/drill.py", 45),
     // A newcomer loses a region and gets it back with the commands that the playground prints.
     waiting("playground_lesson.py", 5),
     // The commands of the README, the tutorial and the guides work as printed.
@@ -302,6 +302,10 @@ const EXTENDED: &[Scenario] = &[
     waiting("watched_regions.py", 9),
     // Topics that differ between regions are reported and block planned moves.
     waiting("geo/diverged_topics.py", 6),
+    // The drill with three-node regions, Java and Go clients, transactions, a function and a source.
+    timed("geo/drill_three_nodes.py", 240),
+    // The same with one-node regions, over links with 100 ms of round trip and 1% loss.
+    busy("geo/drill_slow_link.py", 85),
     // An election resets no link, and a killed gateway loses and repeats nothing.
     busy("geo/gateways.py", 25),
     // A producer continues after a failover from a primary region that stops responding.

@@ -56,6 +56,10 @@ pub enum Bug {
     HomeFenceIgnored,
     /// Primary: a region reports that it is drained too early, and syncs its acks late.
     DrainedTooSoon,
+    /// Protected: acknowledgements are replicated without a barrier.
+    AcksOvertakeOutput,
+    /// Protected: a link does not wait for the earlier entries of other origins.
+    OriginsUnordered,
     /// Recovery: a broker takes a producer that reconnects for a new one, and so drops sequence ids that it reuses.
     ReconnectUnnoticed,
     /// Recovery: ledger ids do not follow the clock, so a restored region uses them again.
@@ -175,6 +179,9 @@ impl Bug {
     /// Bugs that are searched for in runs with a primary region.
     pub const PRIMARY: [Self; 2] = PRIMARY;
 
+    /// Bugs that are searched for in runs with a protected namespace.
+    pub const PROTECTED: [Self; 2] = [Self::AcksOvertakeOutput, Self::OriginsUnordered];
+
     /// Bugs that are searched for in runs where a region fails and recovers.
     pub const RECOVERY: [Self; 2] = [Self::ReconnectUnnoticed, Self::LedgerIdsReused];
 
@@ -206,6 +213,7 @@ impl Bug {
             .chain(CLUSTER)
             .chain(GEO)
             .chain(PRIMARY)
+            .chain(Self::PROTECTED)
             .chain(Self::RECOVERY)
             .chain(Self::OFFLOAD)
             .chain(Self::SCALE.map(|(bug, _)| bug))
@@ -225,6 +233,7 @@ impl Bug {
             _ if CLUSTER.contains(&self) => Kind::Takeover,
             _ if GEO.contains(&self) => Kind::Geo,
             _ if PRIMARY.contains(&self) => Kind::Primary,
+            _ if Self::PROTECTED.contains(&self) => Kind::Protected,
             _ if Self::RECOVERY.contains(&self) => Kind::Recovery,
             _ if Self::OFFLOAD.contains(&self) => Kind::FailingStore,
             _ => Self::SCALE
@@ -239,6 +248,8 @@ impl Bug {
         match self {
             Self::Named(bug) => Some(bug.name),
             Self::Managed(name) | Self::Link(name) => Some(name),
+            Self::AcksOvertakeOutput => Some("AcksOvertakeOutput"),
+            Self::OriginsUnordered => Some("OriginsUnordered"),
             _ => None,
         }
     }

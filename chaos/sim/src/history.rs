@@ -180,6 +180,7 @@ pub struct AckSent {
     pub position: Position,
     /// A message of a batch; `None`: all of the entry.
     pub part: Option<u32>,
+    pub at: Time,
 }
 
 /// Acks that the server confirmed.
@@ -291,6 +292,8 @@ pub struct History {
     pub lost: Vec<Lost>,
     /// The namespace has a primary region, which alone serves producers and replicated subscriptions.
     pub has_primary: bool,
+    /// The namespace is protected, and its primary changes only by switchovers and after the loss of a region.
+    pub is_ordered: bool,
     pub primary_updates: Vec<PrimaryUpdate>,
     /// Topics with a subscription whose consumers follow the primary.
     pub followed: Vec<String>,

@@ -14,6 +14,7 @@ pub enum Kind {
     Recreate,
     Geo,
     Primary,
+    Protected,
     Recovery,
     Offload,
     FailingStore,
@@ -25,7 +26,8 @@ pub enum Kind {
 impl Kind {
     pub fn all() -> Vec<Self> {
         let mut all = vec![Self::Run, Self::Cluster, Self::Takeover, Self::Reset, Self::Tenants, Self::Resubscribe];
-        all.extend([Self::Recreate, Self::Geo, Self::Primary, Self::Recovery, Self::Offload, Self::FailingStore]);
+        all.extend([Self::Recreate, Self::Geo, Self::Primary, Self::Protected]);
+        all.extend([Self::Recovery, Self::Offload, Self::FailingStore]);
         all.extend(Variant::ALL.map(Self::Variant));
         all.extend(Workload::ALL.map(Self::Workload));
         all.push(Self::Mixed);
@@ -44,6 +46,7 @@ impl Kind {
             Self::Recreate => "recreate",
             Self::Geo => "geo",
             Self::Primary => "home",
+            Self::Protected => "protected",
             Self::Recovery => "recovery",
             Self::Offload => "offload",
             Self::FailingStore => "failing-store",
@@ -73,6 +76,7 @@ impl Kind {
             Self::Recreate => Options::of_recreate_seed(seed),
             Self::Geo => Options::of_geo_seed(seed).with_regions(pins.regions.unwrap_or(3)),
             Self::Primary => Options::of_primary_seed(seed),
+            Self::Protected => Options::of_protected_seed(seed),
             Self::Recovery => Options::of_recovery_seed(seed),
             Self::Offload => Options::of_offload_seed(seed),
             Self::FailingStore => Options::of_failing_store_seed(seed),

@@ -229,6 +229,8 @@ fn rules_broken_by(bug: Bug) -> &'static [&'static str] {
         Bug::StoreBlocksMetadata => &["did not become quiescent"],
         Bug::LostDiskUnnoticed => &["B1:", "B2:"],
         Bug::GatewayFollowsLeader => &["G1:"],
+        Bug::AcksOvertakeOutput => &["P1:"],
+        Bug::OriginsUnordered => &["P2:"],
         _ => &[],
     }
 }
@@ -265,6 +267,13 @@ fn each_reverted_fix_is_caught_by_a_seed_that_passes_with_the_fix() {
 fn each_io_layer_bug_is_caught() {
     for bug in Bug::IO_LAYER {
         assert_caught(bug, 30);
+    }
+}
+
+#[test]
+fn each_bug_of_protected_namespaces_is_caught_by_a_seed_that_passes_without_it() {
+    for bug in Bug::PROTECTED {
+        assert_passes(bug.kind().options(assert_caught(bug, SEEDS_TO_CATCH)), bug.kind().name());
     }
 }
 

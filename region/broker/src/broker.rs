@@ -376,10 +376,7 @@ impl Broker {
                 txn_routing.route(*message, router);
             }
             TopicEvent::GroupHold(message) => crate::group_holds::route(*message, &mut self.router(now)),
-            TopicEvent::Barrier { topic, region, ticket } => {
-                let RouterUsers { router, barriers, .. } = &mut self.split(now);
-                barriers.request((topic, region), ticket, router);
-            }
+            TopicEvent::Barrier(request) => self.barriers.request(*request, now.mono, &self.core),
             TopicEvent::ReplicaIsNew { topic, region } => {
                 crate::replication::policy_sync::send_topic(&topic, &region, &self.core, &mut self.out);
             }

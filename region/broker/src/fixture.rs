@@ -54,7 +54,7 @@ pub(crate) struct TestBroker {
     /// Commands sent to each connection since they were last taken, excluding pings.
     received: BTreeMap<u64, Vec<Received>>,
     /// The message id that clients last received for each entry.
-    ids: BTreeMap<u64, MessageIdData>,
+    pub(crate) ids: BTreeMap<u64, MessageIdData>,
     /// Message bodies delivered to consumers.
     pub delivered: Vec<Bytes>,
     /// Connections that do not answer pings.

@@ -68,6 +68,8 @@ pub(crate) struct Topics {
     pub(crate) by_name: BTreeMap<TopicName, OwnerId>,
     /// Topics that an input touched and that must settle.
     pub(crate) touched: BTreeSet<OwnerId>,
+    /// Topics that have had an input since the barriers last looked; `None` while there are no barriers.
+    pub(crate) changed: Option<BTreeMap<OwnerId, TopicName>>,
     pub(crate) largest_touched: LargestTopic,
     pub(crate) links: LinkRoutes,
     pub(crate) totals: Totals,
@@ -97,6 +99,7 @@ impl Topics {
             retired: RetiredSubscriptions::default(),
             by_name: BTreeMap::new(),
             touched: BTreeSet::new(),
+            changed: None,
             largest_touched: LargestTopic::default(),
             links: LinkRoutes::default(),
             totals: Totals::default(),
@@ -257,6 +260,9 @@ impl Topics {
         let Some(topic) = self.by_slot.get_mut(&slot) else { return };
         self.largest_touched
             .offer(topic.path.subs.by_id.len() + topic.path.publishing.producers.len(), topic.path.log.name());
+        if let Some(changed) = &mut self.changed {
+            changed.entry(slot).or_insert_with(|| topic.path.log.name().clone());
+        }
         mqtt_subscription::align_replication(topic, env);
         for id in topic.settle(env).ledger_ids {
             if let Some(ledger) = self.ledger_ids.take(slot, id) {

@@ -7,6 +7,7 @@
 use crate::{BrokerContext, offload_rules};
 use base::{Mono, NamespaceName, Now, RegionName};
 use parity::{Capability, Inventory, NamespaceInventory, Obstacle, RegionInventory, Severity, StateKind};
+use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tenancy::service::Kind;
@@ -72,11 +73,13 @@ impl BrokerContext {
     /// `None` if the namespace does not exist.
     pub fn namespace_inventory(&self, name: &NamespaceName) -> Option<NamespaceInventory> {
         let (directory, tenant) = (&self.directory, name.tenant());
-        let offload = directory.effective_of_namespace(name)?.storage.offload;
+        let policies = directory.effective_of_namespace(name)?;
+        let (settings, offload) = (retention_settings(&policies), policies.storage.offload);
         let can_offload = offload_rules::rule(self, name, &offload).is_ok();
         let has_key = self.keyring.tenant(tenant).is_some() && self.keyring.key_error(tenant, None).is_none();
         let offers = capabilities(StateKind::ObjectStore, can_offload.then_some("an object store"))
-            .chain(capabilities(StateKind::Keys, has_key.then_some("a key")));
+            .chain(capabilities(StateKind::Keys, has_key.then_some("a key")))
+            .chain(capabilities(StateKind::Policies, settings));
         let offers: BTreeSet<_> = offers.collect();
         let is_used =
             |one: &&Capability| one.0 != StateKind::ObjectStore || offload_rules::is_automatic(self, &offload);
@@ -168,4 +171,19 @@ impl BrokerContext {
             }
         }
     }
+}
+
+/// The effective policies that decide which messages a namespace keeps. They include the server's defaults, which no record has.
+fn retention_settings(policies: &tenancy::EffectivePolicies) -> [String; 7] {
+    let storage = &policies.storage;
+    [
+        ("retention", json!(storage.retention)),
+        ("message TTL", json!(storage.message_ttl_s)),
+        ("subscription expiration time", json!(storage.subscription_expiration_minutes)),
+        ("compaction threshold", json!(storage.compaction_threshold_bytes)),
+        ("backlog quotas", json!([policies.backlog_by_bytes, policies.backlog_by_age])),
+        ("deduplication", json!(policies.deduplication_enabled)),
+        ("policy for inactive topics", json!(policies.inactive_topics)),
+    ]
+    .map(|(name, value)| format!("{name} {value}"))
 }

@@ -57,10 +57,34 @@ pub enum TopicEvent {
     ClaimedTopicDeleted { topic: base::TopicName, claim: link::cursors::IdClaim },
     /// For a transaction's coordinator or one of its topics, on any node.
     Txn(Box<api::txn::TxnMessage>),
-    /// A topic waits until another region has all that its namespace has stored so far. It repeats this until it gets the ticket back.
-    Barrier { topic: base::TopicName, region: RegionName, ticket: u64 },
+    /// See [`Outbox::request_barrier`].
+    Barrier(Box<BarrierRequest>),
     /// For a namespace's group coordinator or one of its topics, on any node.
     GroupHold(Box<api::group_admin::HoldMessage>),
+}
+
+/// How often a topic repeats its request for a barrier.
+pub const BARRIER_RETRY_INTERVAL: std::time::Duration = std::time::Duration::from_millis(500);
+
+/// A ticket for a barrier, which is also later than those of a topic that was loaded under the same name before.
+pub fn next_ticket(last: u64, now: base::Mono) -> u64 {
+    (last + 1).max(now.0)
+}
+
+/// State that stands for processed input, and so must not reach another region before the output.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Progress {
+    Acks,
+    GroupOffsets,
+    FunctionState,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct BarrierRequest {
+    pub topic: base::TopicName,
+    pub region: RegionName,
+    pub progress: Progress,
+    pub ticket: u64,
 }
 
 /// How events are delivered to a client.
@@ -156,6 +180,12 @@ pub struct Outbox {
 }
 
 impl Outbox {
+    /// The topic waits until another region has the messages that are stored now. It repeats this until it gets the ticket back.
+    pub fn request_barrier(&mut self, topic: &base::TopicName, region: &RegionName, progress: Progress, ticket: u64) {
+        let request = BarrierRequest { topic: topic.clone(), region: region.clone(), progress, ticket };
+        self.notify(TopicEvent::Barrier(Box::new(request)));
+    }
+
     pub fn new() -> Self {
         Self::default()
     }

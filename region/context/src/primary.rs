@@ -130,6 +130,11 @@ impl BrokerContext {
         }
     }
 
+    /// Whether acknowledgements, offsets and function state wait for the messages before them: in a protected namespace's primary.
+    pub fn orders_progress(&self, namespace: &NamespaceName) -> bool {
+        self.directory.protected_primary(namespace) == Some(&self.options.region_name)
+    }
+
     /// Which region serves consumers of replicated subscriptions.
     pub fn consumer_routing(&self, namespace: &NamespaceName) -> Routing<'_> {
         self.routing(namespace, |record| record.consumers(&self.options.region_name))

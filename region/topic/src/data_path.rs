@@ -174,7 +174,8 @@ impl DataPath {
             _ => (),
         }
         if is_position_frame(payload) {
-            return replication.links.handle_remote_positions(from, link, payload, log, env);
+            replication.links.handle_remote_positions(from, link, payload, log, env);
+            return self.resume_waiting_links(env);
         }
         match AckSync::decode(payload) {
             Ok(sync) => self.apply_ack_sync(from, link, sync, Attempt::First, env),

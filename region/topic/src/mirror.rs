@@ -6,18 +6,20 @@
 //! **Invariants**
 //! - I1  a standby deletes only entries that the primary has deleted: by origin position, or by translated offset.
 //! - I2  only the primary is followed, and its predecessor in a switchover, whose last report may arrive after the move.
+//! - I3  a standby deletes no ledger before the primary has, because a subscription there can go back to those entries.
 //!
 //! **Tests**  `region/broker/src/topic_tests/mirror.rs`.
 
 use crate::TopicEnv;
 use crate::data_path::DataPath;
 use crate::log::TopicLog;
-use crate::replication::links::replicas::ReplicaState;
+use crate::replication::links::replicas::{Replica, ReplicaState, requested_horizon};
 use crate::replication::replicated::cursor_view;
 use base::lazy_box::LazyBox;
 use base::{Mono, Position, RegionId, RegionName};
 use context::BrokerContext;
 use link::cursors::CursorView;
+use managed::TrimHolder;
 use std::time::Duration;
 use subscription::log_start;
 
@@ -28,6 +30,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(200);
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Outstanding {
     Compact,
+    CompactAgain,
     /// Deletes the records before this local offset.
     DeleteBefore(u64),
     /// Deletes the entries up to a local position, which these origin positions cover.
@@ -45,6 +48,8 @@ struct Reported {
     truncated: Option<Position>,
     deleted_before: u64,
     is_compacted: bool,
+    horizon: Option<Position>,
+    dropped: Option<Position>,
 }
 
 #[derive(Debug, Default)]
@@ -52,6 +57,8 @@ struct State {
     reported: Reported,
     /// When the outstanding operations are attempted again.
     due: Option<Mono>,
+    /// In a standby: the primary's last report of its deleted ledgers, which the trim hold follows (I3).
+    dropped: Option<Vec<Position>>,
 }
 
 base::untouched!(State);
@@ -62,6 +69,27 @@ pub(crate) struct Mirror(LazyBox<State>);
 impl Mirror {
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         self.0.due
+    }
+
+    /// I3
+    pub(crate) fn hold_trim(&mut self, path: &mut DataPath, env: &TopicEnv<'_>) {
+        let DataPath { log, replication, .. } = path;
+        let primary =
+            log.settings().policies.is_protected.then(|| env.core.directory.protected_primary(log.name().namespace()));
+        let primary = primary.flatten().filter(|primary| log.settings().remote_regions.contains(*primary));
+        let reported = primary.map(|primary| match replication.links.replicas.get(primary) {
+            Some(Replica::Open { state, .. }) => &state.dropped[..],
+            Some(Replica::Rejected(_)) | None => &[],
+        });
+        if reported == self.0.dropped.as_deref() {
+            return;
+        }
+        let hold = reported.map_or(Position::LATEST, |floors| match first_kept(floors, env.core.options.region, log) {
+            Some(first) => log.chain().previous(first),
+            None => log.chain().last_confirmed(),
+        });
+        self.0.or_default().dropped = reported.map(<[Position]>::to_vec);
+        log.hold_trim(env.now, TrimHolder::Mirror, hold);
     }
 
     /// Reports changes of the local replica, and returns the operations that are due here.
@@ -82,6 +110,8 @@ impl Mirror {
                 .copied(),
             deleted_before: log_start::deleted_before(log.ledger()),
             is_compacted: log.is_compacted(),
+            horizon: requested_horizon(log),
+            dropped: env.core.orders_progress(log.name().namespace()).then(|| log.chain().dropped_up_to()),
         };
         if reported != self.0.reported {
             self.0.or_default().reported = reported;
@@ -122,10 +152,33 @@ pub(crate) fn outstanding(
     core: &BrokerContext,
 ) -> Vec<Outstanding> {
     let compact = (state.is_compacted && !log.keeps_latest_values()).then_some(Outstanding::Compact);
+    let compact = compact
+        .or_else(|| is_less_compacted(&state.compacted, core.options.region, log).then_some(Outstanding::CompactAgain));
     let terminate = (state.has_ended && log.terminated().is_none()).then_some(Outstanding::Terminate);
     let delete = deleted_records(from, state.deleted_before, log, core).map(Outstanding::DeleteBefore);
     let truncate = truncation(&state.truncated, core.options.region, log);
     [compact, delete, truncate, terminate].into_iter().flatten().collect()
+}
+
+/// Whether the entries that the other region has compacted have arrived, and the last of them is not compacted here.
+fn is_less_compacted(floors: &[Position], own: RegionId, log: &TopicLog) -> bool {
+    let Some(horizon) = requested_horizon(log).filter(|_| !floors.is_empty()) else { return false };
+    let mut foreign = floors.iter().filter(|floor| floor.ledger.region() != own);
+    let chain = log.chain();
+    match first_kept(floors, own, log) {
+        Some(first) => chain.entries_after(horizon) > chain.entries_after(chain.previous(first)),
+        None => {
+            chain.entries_after(horizon) > 0
+                && foreign.any(|floor| log.state().origins.durable(floor.ledger.region()) == Some(*floor))
+        }
+    }
+}
+
+/// Whether records that the other region has deleted follow one here that it keeps, so that no deletion here can match.
+pub(crate) fn keeps_deleted_records(from: &RegionName, before: u64, log: &TopicLog, core: &BrokerContext) -> bool {
+    let Some((map, region)) = log.state().offsets.as_ref().zip(core.region_number(from)) else { return false };
+    let start = || log_start::start_offset(log.ledger(), log.compacted(), false);
+    before > 0 && deleted_records(from, before, log, core).is_none() && map.has_any_before(region, before, start())
 }
 
 /// The local offset before which all records are deleted in the other region, if some of them can be read here (I1).

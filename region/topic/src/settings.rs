@@ -81,7 +81,12 @@ impl TopicSettings {
         let all = &policies.replication_clusters;
         // A region that was removed from the replication clusters keeps its data and exchanges nothing.
         let others = all.iter().filter(|region| all.contains(own) && *region != own);
-        let remote_regions = others.cloned().collect();
+        let remote_regions: BTreeSet<_> = others.cloned().collect();
+        if !remote_regions.is_empty() && core.is_mirror_of(name.namespace()) {
+            // What a standby skips counts as acknowledged in the primary, whose settings and backlog may differ.
+            (policies.storage.message_ttl_s, policies.storage.subscription_expiration_minutes) = (None, None);
+            (policies.backlog_by_bytes, policies.backlog_by_age) = Default::default();
+        }
         let kafka = core.directory.kafka_log(name).filter(|_| !name.is_system());
         if let Some(kafka) = kafka {
             raise_quorums(&mut policies.storage.persistence, kafka.replicas.into());

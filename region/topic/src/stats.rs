@@ -4,6 +4,7 @@ pub mod divergence;
 pub mod drain_status;
 pub(crate) mod job;
 pub mod lags;
+mod obstacles;
 pub(crate) mod requests;
 
 use crate::TopicEnv;

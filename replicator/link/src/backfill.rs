@@ -79,6 +79,21 @@ impl BackfillRetention {
         self.groups.get(&origin).into_iter().flatten().map(|group| group.entries).sum()
     }
 
+    /// The origin of the first pending entry.
+    pub fn first_origin(&self) -> Option<RegionId> {
+        self.groups
+            .iter()
+            .filter_map(|(origin, groups)| Some((groups.front()?.first, *origin)))
+            .min()
+            .map(|first| first.1)
+    }
+
+    /// Whether a pending entry of another origin precedes this local position. `None` is this region.
+    pub fn precedes(&self, origin: Option<RegionId>, local: Position) -> bool {
+        let others = self.groups.iter().filter(|(region, _)| Some(**region) != origin);
+        others.filter_map(|(_, groups)| groups.front()).any(|group| group.first < local)
+    }
+
     /// The first local position that must be retained for the region.
     pub fn first_retained(&self) -> Option<Position> {
         self.groups.values().filter_map(VecDeque::front).map(|group| group.first).min()

@@ -417,7 +417,7 @@ impl LinkSender {
     }
 
     /// Whether any entry is in flight or unread.
-    fn is_behind(&self) -> bool {
+    pub fn is_behind(&self) -> bool {
         !self.window.is_empty() || self.reader.has_more(self.log.last_confirmed)
     }
 

@@ -181,6 +181,19 @@ pub fn retain(body: &[u8], keep: impl Fn(u32) -> bool) -> Result<Bytes, EntryErr
     Ok(finish_part(kept, body, batch.is_compressed()))
 }
 
+/// An entry of the compacted log without the records that only its live set hides. Compaction has usually removed them.
+///
+/// # Errors
+/// As [`unpack`].
+pub fn only_live(data: EntryData, live: &[i64]) -> Result<EntryData, EntryError> {
+    let count: u32 = live.iter().map(|word| word.count_ones()).sum();
+    if EntryFormat::of_head(&data.head) != EntryFormat::Kafka || Batch::parse(&data.body)?.count <= count {
+        return Ok(data);
+    }
+    let is_live = |index: u32| live.get(index as usize / 64).is_some_and(|word| word >> (index % 64) & 1 == 1);
+    Ok(EntryData::new(data.head.clone(), retain(&data.body, is_live)?))
+}
+
 /// Builds a part of `whole`, with its origin.
 fn finish_part(part: Builder, whole: &[u8], is_compressed: bool) -> Bytes {
     let part = if is_compressed { part.finish_compressed() } else { part.finish(None) };

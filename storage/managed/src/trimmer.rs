@@ -27,6 +27,8 @@ pub enum TrimHolder {
     Keys,
     Delay,
     Transactions,
+    /// The primary region still has the entries.
+    Mirror,
     /// Unlike the others, it is moved only on demand ([`crate::ManagedLedger::awaits_groups`]), and keeps nothing from a deletion on request.
     Groups,
     /// The entries may have timestamps that are later than their ledger's end. It holds back only retention by time.

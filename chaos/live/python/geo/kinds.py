@@ -34,16 +34,6 @@ def read_all(site, topic):
         return texts
 
 
-def has_original_order(site):
-    """A region that is added later gets the earlier messages from each origin separately, and so in another order."""
-    return site.name in ("east", "west")
-
-
-def assert_history(site, got, expected):
-    """For the messages of a topic that several primary regions have published in turn."""
-    assert got == expected if has_original_order(site) else sorted(got) == sorted(expected), (got, expected)
-
-
 class PlainSubscription:
     """Its consumer never asks for replication, and leaves every second message in the backlog."""
 

@@ -7,7 +7,7 @@ from typing import Any
 import pulsar
 from compaction.compacted_topic import CompactedTopic
 from functions.fixture import eventually
-from geo.kinds import NAMESPACE, TIMEOUT, TOPICS, assert_history, has_original_order, publish, read_all
+from geo.kinds import NAMESPACE, TIMEOUT, TOPICS, publish, read_all
 from transactions.shell import Shell
 
 HOUR_MS = 3_600_000
@@ -76,10 +76,8 @@ class CompactedValues:
     def verify(self, site: Any, _turn: int) -> None:
         self.topic.assert_lookups(site, self.topic.expected)
         with closing(site.node.client()) as client:
-            if has_original_order(site):
-                self.topic.assert_current(client)
-            self.topic.compact_after_current_run(site)
-            self.topic.assert_compacted(client)
+            self.topic.assert_current(client)
+            eventually(lambda: sorted(self.topic.read(client)), sorted(self.topic.live().items()), TIMEOUT)
 
 
 class Transactions:
@@ -110,7 +108,7 @@ class Transactions:
 
     def verify(self, site: Any, turn: int) -> None:
         for topic in self.OUTPUTS:
-            assert_history(site, read_all(site, topic), self.committed)
+            assert read_all(site, topic) == self.committed
         self.shell.connect("app", site.node)
         self.copy(f"second-{turn}", "commit")
         self.shell.ok("app", "close")

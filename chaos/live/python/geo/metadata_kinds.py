@@ -6,7 +6,7 @@ from typing import Any
 
 import pulsar
 from confluent_kafka.schema_registry import Schema, SchemaRegistryClient
-from geo.kinds import NAMESPACE, TIMEOUT, TOPICS, assert_history, publish
+from geo.kinds import NAMESPACE, TIMEOUT, TOPICS, publish
 from pulsar.schema import AvroSchema
 
 SCHEMAS = f"/admin/v2/schemas/{NAMESPACE}"
@@ -46,7 +46,7 @@ class PulsarSchemas:
             reader = client.create_reader(self.TOPIC, pulsar.MessageId.earliest, schema=AvroSchema(None, order(turn)))
             rows = [list(reader.read_next(TIMEOUT * 1000).value().values()) for _ in range(turn + 1)]
             assert not reader.has_message_available()
-        assert_history(site, rows, [[written] * (written + 1) + [-1] * (turn - written) for written in range(turn + 1)])
+        assert rows == [[written] * (written + 1) + [-1] * (turn - written) for written in range(turn + 1)], rows
         assert json.loads(site.http("GET", f"{SCHEMAS}/declared-{turn}/schema")["data"]) == order(turn)
         for earlier in range(turn):
             assert (response := site.ask("GET", f"{SCHEMAS}/declared-{earlier}/schema"))[0] == 404, (earlier, response)

@@ -9,7 +9,7 @@ from typing import Any
 from connectors.fixture import Connectors
 from functions import guests
 from functions.fixture import Functions, eventually
-from geo.kinds import assert_history, read_all
+from geo.kinds import read_all
 
 
 @contextmanager
@@ -30,7 +30,7 @@ class StatefulFunction:
         eventually(lambda: functions.backlog("count"), 0)
         expected = [f"{number} {number} {number - 1}" for number in range(1, self.count + 1)]
         got = eventually(lambda: read_all(site, "count-out"), lambda outputs: len(outputs) >= self.count)
-        assert_history(site, got, expected)
+        assert got == expected, (got, expected)
         eventually(lambda: functions.state("count", "total"), self.count)
 
     def change(self, site: Any, turn: int) -> None:
@@ -58,7 +58,7 @@ class SourcePosition:
             print(line, file=file)
         self.lines.append(line)
         got = eventually(lambda: read_all(site, "lines-out"), lambda lines: line in lines)
-        assert_history(site, list(dict.fromkeys(got)), self.lines)
+        assert list(dict.fromkeys(got)) == self.lines, got
         assert all(times <= 1 + (text in self.may_repeat) for text, times in Counter(got).items()), (got, self.may_repeat)
 
     def change(self, site: Any, turn: int) -> None:

@@ -11,6 +11,7 @@ mod moved;
 pub(crate) mod offload;
 mod owners;
 mod primary;
+mod protected;
 mod quota;
 mod recovery;
 mod recreated;
@@ -145,6 +146,8 @@ pub fn check(history: &History) -> Vec<Violation> {
         primary::check_planned_moves,
         primary::check_followed,
         primary::check_discarded,
+        protected::check_recovery_point,
+        protected::check_order,
         dispatch::check_holders,
         owners::check_owners,
         quota::check_quota,

@@ -43,13 +43,13 @@ pub(super) fn check_moved(history: &History, found: &mut Vec<Violation>) {
 }
 
 /// What a subscription had got in its region: position → messages.
-fn contents<'a>(history: &'a History, sub: &SubKey) -> BTreeMap<Position, &'a [Message]> {
+pub(super) fn contents<'a>(history: &'a History, sub: &SubKey) -> BTreeMap<Position, &'a [Message]> {
     let own = history.delivered.iter().filter(|delivered| delivered.sub == *sub);
     own.map(|delivered| (delivered.position, delivered.messages.as_slice())).collect()
 }
 
 /// The messages of an entry, or one of them.
-fn messages_at<'a>(
+pub(super) fn messages_at<'a>(
     contents: &BTreeMap<Position, &'a [Message]>,
     position: Position,
     part: Option<u32>,

@@ -88,7 +88,7 @@ fn a_failed_over_subscription_gets_unacked_messages_and_only_recently_acked_ones
     history.lost.push(Lost { region: 0, synced_until: Some(100) });
     for number in 0..2 {
         history.delivered.push(delivered(0, MOVER, number, 10));
-        history.ack_sent.push(AckSent { sub: sub(0, MOVER), position: position_of(0, number), part: None });
+        history.ack_sent.push(AckSent { sub: sub(0, MOVER), position: position_of(0, number), part: None, at: 0 });
     }
     history.confirmed_acks.push(ack_confirmed(0, 0, 50));
     history.confirmed_acks.push(ack_confirmed(0, 1, 150));

@@ -72,6 +72,8 @@ pub struct Consumer {
     pub recreation: Option<Recreation>,
     /// It asks for entries as they are stored, as a backup does.
     pub reads_stored_format: bool,
+    /// Its subscription is not durable, so it reads from the start on each connection.
+    pub is_reader: bool,
     state: State,
     sessions: u64,
     index: u64,
@@ -98,6 +100,7 @@ impl Consumer {
             was_ready: false,
             recreation: None,
             reads_stored_format: false,
+            is_reader: false,
             state: State::Down,
             sessions: 0,
             index: index as u64,
@@ -200,7 +203,7 @@ impl Consumer {
             let whole = pending.positions.iter().map(|position| (*position, None));
             let parts = pending.parts.iter().map(|(position, part)| (*position, Some(*part)));
             let sent =
-                whole.chain(parts).map(|(position, part)| AckSent { sub: self.plan.sub.clone(), position, part });
+                whole.chain(parts).map(|(position, part)| AckSent { sub: self.plan.sub.clone(), position, part, at: io.now });
             io.history.ack_sent.extend(sent);
         }
         if self.plan.replicated && self.plan.acking == AckMode::Cumulative {
@@ -268,7 +271,7 @@ impl Consumer {
             consumer_id: 1,
             request_id: self.requests,
             consumer_name: Some(self.plan.name.clone()),
-            durable: Some(true),
+            durable: Some(!self.is_reader),
             replicate_subscription_state: Some(self.plan.replicated),
             initial_position: Some(InitialPosition::Earliest as i32),
             ..CommandSubscribe::default()

@@ -162,6 +162,7 @@ impl Options {
     /// Whether retention is unlimited, so that a returning or promoted region can get everything.
     pub(crate) fn keeps_all(&self) -> bool {
         self.geo.loses_region
+            || (self.geo.primary.protected && !self.has_apps())
             || self.geo.departures > 0
             || self.geo.recovery.is_some()
             || self.recreations > 0

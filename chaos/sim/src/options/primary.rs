@@ -30,6 +30,17 @@ impl PrimaryOptions {
 }
 
 impl Options {
+    /// Like [`Self::of_primary_seed`], for a protected namespace. Half of the runs without a failover lose a region.
+    pub fn of_protected_seed(seed: u64) -> Self {
+        let mut options = Self::of_primary_seed(seed);
+        let geo = &mut options.geo;
+        geo.primary.protected = true;
+        if geo.primary.failovers == 0 && Rng::new(seed).fork("protected options").percent(50) {
+            (geo.loses_region, geo.fault_free) = (true, false);
+        }
+        Self { topics: 2, ..options }
+    }
+
     /// The options of a seed for three regions, one of which is the primary.
     pub fn of_primary_seed(seed: u64) -> Self {
         let mut rng = Rng::new(seed).fork("home options");

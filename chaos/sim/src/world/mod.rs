@@ -314,6 +314,7 @@ impl World {
             retains_all: options.keeps_all(),
             is_fault_free: options.geo.fault_free,
             backfills: options.regions > 2,
+            is_ordered: options.geo.primary.protected && options.geo.primary.failovers == 0,
             has_primary: options.geo.primary.has_primary(),
             quota: options.quota,
             // Only regions of one node have a quota.

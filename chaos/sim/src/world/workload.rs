@@ -124,7 +124,9 @@ impl World {
         self.history.subs.push(sub.clone());
         for number in 0..kind.consumers {
             let index = self.clients.len();
-            let keeps = options.reads_back() && kind.name == AUDIT;
+            // A durable subscription of a protected namespace would be one subscription in all regions.
+            let is_reader = options.geo.primary.protected;
+            let keeps = is_reader || (options.reads_back() && kind.name == AUDIT);
             let acking = match kind.acking {
                 _ if keeps => AckMode::Never,
                 AckMode::Partial if !options.partial_acks => AckMode::Individual,
@@ -144,6 +146,7 @@ impl World {
                 replicated: false,
             };
             let mut consumer = Consumer::new(index, plan);
+            consumer.is_reader = is_reader;
             consumer.reads_stored_format = options.plain_format && kind.name == AUDIT;
             self.clients.push(Client::Consumer(Box::new(consumer)));
             if late {

@@ -33,7 +33,8 @@ impl CheckReport {
     }
 }
 
-/// Checks the namespaces in `scope`, in the order of their names. Unless one is named, those that `to` lacks are left out.
+/// Checks the namespaces in `scope`, in the order of their names. Those that `to` lacks are left out, unless they are named, or are
+/// protected and have no standby or belong to the named tenant.
 ///
 /// # Errors
 /// If the regions or namespaces cannot be listed, or the target region is unknown.
@@ -48,7 +49,9 @@ pub async fn check_all(
     let checks = namespaces(&topology.regions, scope).await?.into_iter().map(|namespace| async move {
         let regions = topology.namespace_regions(&namespace).await?;
         let is_there = regions.len() > 1 && regions.iter().any(|region| region.name == *to);
-        let is_wanted = is_there || matches!(scope, Scope::Namespace(_));
+        let has_lost_standby =
+            (regions.len() == 1 || matches!(scope, Scope::Tenant(_))) && super::primary::newest(&regions).protected;
+        let is_wanted = is_there || has_lost_standby || matches!(scope, Scope::Namespace(_));
         Ok::<_, Failure>(if is_wanted {
             Some(check(topology, namespace, &regions, to, RESOLVE_TIME).await)
         } else {

@@ -62,6 +62,7 @@ pub async fn protect(
         regions.require_no_conflict(namespace, wanted).await?;
     }
     regions.mirror_tenant(tenant, matches!(scope, Scope::Tenant(_)), wanted).await?;
+    regions.mirror_encryption(tenant, wanted).await?;
     for namespace in &namespaces {
         regions.protect(namespace, wanted).await?;
     }
@@ -299,6 +300,30 @@ impl Regions {
         for region in wanted.standbys.iter().chain([&wanted.primary]) {
             let body = json!({ "regions": regions, "primary": primary, "tenant": (*region != wanted.primary).then_some(&record) });
             self.call(region, "POST", &format!("meridian/geo/tenants/{name}"), Some(&body)).await?;
+        }
+        Ok(())
+    }
+
+    /// Gives each standby a key of its own before the first message, which it would otherwise store in plaintext.
+    async fn mirror_encryption(&self, tenant: &TenantName, wanted: &Protection) -> Result<(), Failure> {
+        let path = format!("tenants/{}/encryption", encode(tenant.as_str()));
+        let ours = self.call(&wanted.primary, "GET", &path, None).await?;
+        for standby in wanted.standbys.iter().filter(|_| ours["state"] == "on" || ours["state"] == "locked") {
+            if self.call(standby, "GET", &path, None).await?["state"] != "off" {
+                continue;
+            }
+            let response = self.send(standby, "PUT", &path, None).await?;
+            if !response.is_success() {
+                let reason = format!(
+                    "tenant {tenant} is encrypted, and region {standby} cannot encrypt it: {}",
+                    response.reason()
+                );
+                return Err(refuse(
+                    "every namespace",
+                    reason,
+                    &format!("give region {standby} a master key, and run this again"),
+                ));
+            }
         }
         Ok(())
     }

@@ -77,7 +77,11 @@ pub(crate) fn of_new_namespace(
         directory.tenant(namespace.tenant())?.mirror.as_ref()?.new_namespaces.as_ref()?;
     // The tenant may have moved since it was protected.
     let mut counts = BTreeMap::from([(primary, 0_usize)]);
-    for other in directory.namespaces_of(namespace.tenant()).filter_map(|(name, _)| directory.protected_primary(name)) {
+    // A namespace that has lost its standbys does not move with the others.
+    let is_mirrored = |regions: &BTreeSet<RegionName>| regions.len() > 1 && regions.contains(directory.cluster_name());
+    let mirrored =
+        directory.namespaces_of(namespace.tenant()).filter(|(_, own)| is_mirrored(&own.policies.replication_clusters));
+    for other in mirrored.filter_map(|(name, _)| directory.protected_primary(name)) {
         *counts.entry(other).or_default() += 1;
     }
     counts.retain(|region, _| regions.contains(*region));

@@ -72,6 +72,15 @@ impl Broker {
                 && generation != self.core.directory.generation()
             {
                 self.handle_policy_change(now, TopicScope::Namespace(namespace.clone()));
+                // A standby drops the schemas that arrive before it replicates with this region.
+                let scope = TransferScope::Namespace(namespace.clone());
+                self.policy_sync.transfers.start(now.mono, scope, &self.core, &mut self.out);
+            }
+            // Only the primary of a protected namespace expires messages.
+            if let DirectoryChange::Primary(namespace) = &change
+                && self.core.directory.primary(namespace).is_some_and(|record| record.protected && record.to.is_none())
+            {
+                self.handle_policy_change(now, TopicScope::Namespace(namespace.clone()));
             }
             if let DirectoryChange::Namespace(namespace) = change {
                 if clusters != clusters_at(&event.key, &self.core) {
@@ -79,6 +88,7 @@ impl Broker {
                     let scope = TransferScope::Namespace(namespace.clone());
                     let transfers = &mut self.policy_sync.transfers;
                     transfers.start(now.mono, scope, &self.core, &mut self.out);
+                    self.inventories.announce_soon(now.mono);
                 }
                 if before.is_some() && before != bundles_at(&event.key, &self.core) {
                     split.insert(namespace.clone());

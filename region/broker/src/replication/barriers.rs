@@ -1,106 +1,231 @@
-//! Replication barriers: a topic waits until another region has all messages that its namespace has stored so far (ADR 0042).
+//! Replication barriers: progress waits until another region has all messages that were stored before it (ADR 0042).
 //!
-//! The topic's shard asks every shard that owns a bundle of the namespace. Each scans its topics, waits until their links have
-//! passed the ends that it saw, and responds. Any message may be lost, so the topic repeats its request.
+//! The topics of a shard that wait for the same [`Scope`] share a round. The shard asks every shard that owns a bundle in that scope,
+//! and each responds once its links have passed the ends that it saw (`scans`). Any message may be lost, so topics repeat their
+//! requests, and rounds repeat theirs.
 //!
 //! **Invariants**
-//! - I1  a barrier is passed only if all shards have seen the same owners, so every topic was scanned by its owner.
-//! - I2  a topic that is not loaded may have a backlog, so the barrier waits for it.
+//! - I1  a round is passed only if all shards have seen the same owners, so every topic was scanned by its owner.
+//! - I2  a topic passes only with a round that began after its request.
 //!
-//! **Out of scope**  Links that wait for an operator: they count as passed, and `geo check` names them.
-//!
-//! **Tests**  The simulator's Kafka workload; `chaos/live/python/geo/drill.py`.
+//! **Tests**  `topic_tests/recovery_point.rs`; the simulator's Kafka workload.
+
+mod scans;
 
 use crate::router::TopicRouter;
 use api::io::BrokerEffect;
-use base::{Domain, Mono, NamespaceName, NodeId, Position, RegionName, TopicName};
+use base::{Mono, NamespaceName, NodeId, RegionName, TenantName, TopicName, earliest};
 use context::BrokerContext;
+use context::outbox::{BarrierRequest, Progress};
+use context::primary::Routing;
 use membership::Owner;
+use scans::Scans;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
+use tenancy::FunctionTopic;
 
-const TOPICS_PER_STEP: usize = 250;
-const STEP_INTERVAL: Duration = Duration::from_millis(10);
-/// A barrier that was not requested again for this long is dropped.
+/// The least time from the start of a round to that of the next one.
+const ROUND_INTERVAL: Duration = Duration::from_millis(10);
+/// A round lists the bundles of its scope, so a large tenant's rounds are further apart.
+const INTERVAL_PER_BUNDLE: Duration = Duration::from_micros(50);
+const RESEND_INTERVAL: Duration = Duration::from_millis(200);
+/// A round or scan that was not requested again for this long is dropped.
 const UNREQUESTED_MAX: Duration = Duration::from_secs(5);
 
-/// The waiting topic and the other region. Each pair has one barrier at a time.
-type BarrierKey = (TopicName, RegionName);
+/// The topics that a barrier waits for.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+struct Scope {
+    tenant: TenantName,
+    /// `None` for all of the tenant's protected namespaces whose primary is this region.
+    namespace: Option<NamespaceName>,
+    /// Whether the state topics of functions are included. They cannot wait for each other.
+    has_state: bool,
+    region: RegionName,
+}
+
+impl Scope {
+    /// A namespace that is being moved waits only for itself, because its clients are paused.
+    fn of(request: &BarrierRequest, core: &BrokerContext) -> Self {
+        let namespace = request.topic.namespace();
+        let is_alone = !core.orders_progress(namespace) || !matches!(core.producer_routing(namespace), Routing::Local);
+        Self {
+            tenant: request.topic.tenant().clone(),
+            namespace: is_alone.then(|| namespace.clone()),
+            has_state: request.progress != Progress::FunctionState,
+            region: request.region.clone(),
+        }
+    }
+
+    fn covers_namespace(&self, namespace: &NamespaceName, core: &BrokerContext) -> bool {
+        self.namespace.as_ref().map_or_else(|| core.orders_progress(namespace), |own| own == namespace)
+    }
+
+    /// For a topic of the scope's tenant.
+    fn covers(&self, topic: &TopicName, core: &BrokerContext) -> bool {
+        let is_state = || matches!(FunctionTopic::of(topic), Some(FunctionTopic::State(_)));
+        self.covers_namespace(topic.namespace(), core) && (self.has_state || !is_state())
+    }
+
+    fn namespaces(&self, core: &BrokerContext) -> Vec<NamespaceName> {
+        if let Some(namespace) = &self.namespace {
+            return vec![namespace.clone()];
+        }
+        let all = core.directory.namespaces_of(&self.tenant).map(|(namespace, _)| namespace);
+        all.filter(|namespace| core.orders_progress(namespace)).cloned().collect()
+    }
+
+    fn owners(&self, core: &BrokerContext) -> Owners {
+        let (mut epochs, mut shards) = (Vec::new(), BTreeSet::from([core.options.node]));
+        let namespaces = self.namespaces(core);
+        for namespace in &namespaces {
+            let Some((view, policies)) = core.cluster.view().zip(core.directory.namespace(namespace)) else { continue };
+            for bundle in policies.bundles.ranges().map(|range| (namespace.clone(), range)) {
+                epochs.push((bundle.1.lower, view.epoch(&bundle)));
+                if let Owner::Remote(shard) = view.owner(&bundle) {
+                    shards.insert(shard);
+                }
+            }
+        }
+        let bundles = u32::try_from(epochs.len().max(namespaces.len())).unwrap_or(u32::MAX);
+        Owners { digest: tenancy::digest_of(&(namespaces, epochs)), shards, bundles }
+    }
+}
+
+struct Owners {
+    /// Of the scope's namespaces and the epochs of their bundles (I1).
+    digest: u64,
+    /// The shards that own them, and this one.
+    shards: BTreeSet<NodeId>,
+    bundles: u32,
+}
 
 /// A request to a shard, or its response. Between nodes it uses the frame of transaction messages.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct BarrierMessage {
-    barrier: BarrierKey,
-    ticket: u64,
-    /// The epochs of the namespace's bundles (I1).
+    scope: Scope,
+    round: u64,
     owners: u64,
     from: NodeId,
     is_passed: bool,
 }
 
-/// A barrier that a topic of this shard has requested.
+/// The ticket of each topic that waits.
+type Waiters = BTreeMap<(TopicName, Progress), u64>;
+
 #[derive(Debug)]
 struct Round {
     request: BarrierMessage,
     awaited: BTreeSet<NodeId>,
+    waiters: Waiters,
+    resend_at: Mono,
+}
+
+/// The topics of this shard that wait for one scope.
+#[derive(Debug, Default)]
+struct Queue {
+    running: Option<Round>,
+    /// Those that asked after the running round began (I2).
+    next: Waiters,
+    next_at: Mono,
     expires_at: Mono,
 }
 
-/// This shard's part of a barrier.
-#[derive(Debug)]
-struct Scan {
-    request: BarrierMessage,
-    /// The local name after which the scan continues; `None` once it has seen all topics.
-    after: Option<String>,
-    /// The topics that the region lacks entries of, each with its end once it is loaded.
-    behind: Vec<(TopicName, Option<Position>)>,
-    expires_at: Mono,
+impl Queue {
+    fn deadline(&self) -> Mono {
+        match &self.running {
+            Some(round) => round.resend_at,
+            None if self.next.is_empty() => self.expires_at,
+            None => self.next_at,
+        }
+    }
 }
 
 #[derive(Debug, Default)]
 pub(crate) struct Barriers {
-    rounds: BTreeMap<BarrierKey, Round>,
-    scans: BTreeMap<BarrierKey, Scan>,
+    queues: BTreeMap<Scope, Queue>,
+    scans: Scans,
+    last_round: u64,
     due: Option<Mono>,
-}
-
-/// The digest of a namespace's owners, and their shards with this one.
-fn owners(namespace: &NamespaceName, core: &BrokerContext) -> (u64, BTreeSet<NodeId>) {
-    let (mut epochs, mut shards) = (Vec::new(), BTreeSet::from([core.options.node]));
-    if let Some((view, policies)) = core.cluster.view().zip(core.directory.namespace(namespace)) {
-        for bundle in policies.bundles.ranges().map(|range| (namespace.clone(), range)) {
-            epochs.push((bundle.1.lower, view.epoch(&bundle)));
-            if let Owner::Remote(shard) = view.owner(&bundle) {
-                shards.insert(shard);
-            }
-        }
-    }
-    (tenancy::digest_of(&epochs), shards)
 }
 
 impl Barriers {
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        self.due
+        earliest(self.due, self.scans.next_deadline())
     }
 
-    /// Starts a barrier, or repeats its requests.
-    pub(crate) fn request(&mut self, barrier: BarrierKey, ticket: u64, router: &mut TopicRouter<'_>) {
-        let (owners, mut awaited) = owners(barrier.0.namespace(), router.core);
-        // A node of an older version never responds.
-        if !router.core.is_format_11_enabled() {
-            awaited = BTreeSet::from([router.core.options.node]);
+    /// Adds a topic to the next round, unless it repeats a request that the running one covers.
+    pub(crate) fn request(&mut self, request: BarrierRequest, now: Mono, core: &BrokerContext) {
+        let queue = self.queues.entry(Scope::of(&request, core)).or_default();
+        let waiter = (request.topic, request.progress);
+        if queue.running.as_ref().and_then(|round| round.waiters.get(&waiter)) != Some(&request.ticket) {
+            queue.next.insert(waiter, request.ticket);
         }
-        let request = BarrierMessage { barrier, ticket, owners, from: router.core.options.node, is_passed: false };
-        if let Some(round) = self.rounds.remove(&request.barrier).filter(|round| round.request == request) {
-            awaited = round.awaited;
+        queue.expires_at = now + UNREQUESTED_MAX;
+        self.due = earliest(self.due, Some(queue.deadline().max(now)));
+    }
+
+    pub(crate) fn receive(&mut self, message: BarrierMessage, router: &mut TopicRouter<'_>) {
+        if message.is_passed {
+            self.record_passed(&message, router);
+        } else if let Some(passed) = self.scans.request(message, router) {
+            self.respond(passed, router);
         }
-        let round =
-            Round { request: request.clone(), awaited: awaited.clone(), expires_at: router.now.mono + UNREQUESTED_MAX };
-        self.rounds.insert(request.barrier.clone(), round);
-        self.due.get_or_insert(router.now.mono + STEP_INTERVAL);
-        for shard in awaited {
+    }
+
+    pub(crate) fn on_deadline(&mut self, router: &mut TopicRouter<'_>) {
+        for passed in self.scans.on_deadline(router) {
+            self.respond(passed, router);
+        }
+        let now = router.now.mono;
+        if self.due.take_if(|due| *due <= now).is_none() {
+            return;
+        }
+        self.queues.retain(|_, queue| now < queue.expires_at);
+        let due = self.queues.iter().filter(|(_, queue)| queue.deadline() <= now);
+        for scope in due.map(|(scope, _)| scope.clone()).collect::<Vec<_>>() {
+            self.send_requests(scope, router);
+        }
+        self.due = self.queues.values().map(Queue::deadline).min();
+    }
+
+    /// Begins the next round, or repeats the requests of the running one. A change of owners begins it again (I1).
+    fn send_requests(&mut self, scope: Scope, router: &mut TopicRouter<'_>) {
+        let (now, from, owners) = (router.now, router.core.options.node, scope.owners(router.core));
+        let Some(queue) = self.queues.get_mut(&scope) else { return };
+        let pause = INTERVAL_PER_BUNDLE * owners.bundles;
+        if let Some(stale) = queue.running.take_if(|round| round.request.owners != owners.digest) {
+            queue.next = stale.waiters.into_iter().chain(std::mem::take(&mut queue.next)).collect();
+        }
+        let round = queue.running.get_or_insert_with(|| {
+            // A response to an earlier process of this node must not match.
+            self.last_round = (self.last_round + 1).max(now.wall_ms << 10);
+            queue.next_at = now.mono + ROUND_INTERVAL.max(pause);
+            Round {
+                request: BarrierMessage {
+                    scope,
+                    round: self.last_round,
+                    owners: owners.digest,
+                    from,
+                    is_passed: false,
+                },
+                // A node of an older version never responds.
+                awaited: if router.core.is_format_11_enabled() { owners.shards } else { [from].into() },
+                waiters: std::mem::take(&mut queue.next),
+                resend_at: now.mono,
+            }
+        });
+        round.resend_at = now.mono + RESEND_INTERVAL.max(pause);
+        let request = round.request.clone();
+        for shard in round.awaited.clone() {
             self.send(shard, request.clone(), router);
+        }
+    }
+
+    fn respond(&mut self, request: BarrierMessage, router: &mut TopicRouter<'_>) {
+        if request.scope.owners(router.core).digest == request.owners {
+            let to = request.from;
+            self.send(to, BarrierMessage { from: router.core.options.node, is_passed: true, ..request }, router); // I1
         }
     }
 
@@ -113,90 +238,17 @@ impl Barriers {
         router.out.effect(BrokerEffect::TxnMessages { to, content });
     }
 
-    pub(crate) fn receive(&mut self, message: BarrierMessage, router: &mut TopicRouter<'_>) {
-        if message.is_passed {
-            self.record_passed(&message, router);
-            return;
-        }
-        let expires_at = router.now.mono + UNREQUESTED_MAX;
-        let scan = match self.scans.remove(&message.barrier).filter(|scan| scan.request == message) {
-            Some(scan) => Scan { expires_at, ..scan },
-            None => Scan { request: message, after: Some(String::new()), behind: Vec::new(), expires_at },
-        };
-        self.advance(scan, router);
-    }
-
     fn record_passed(&mut self, response: &BarrierMessage, router: &mut TopicRouter<'_>) -> Option<()> {
-        let is_current =
-            |round: &&mut Round| (round.request.ticket, round.request.owners) == (response.ticket, response.owners);
-        let round = self.rounds.get_mut(&response.barrier).filter(is_current)?;
-        round.awaited.remove(&response.from);
-        if !round.awaited.is_empty() {
-            return None;
+        let queue = self.queues.get_mut(&response.scope)?;
+        queue.running.as_mut().filter(|round| round.request.round == response.round)?.awaited.remove(&response.from);
+        let passed = queue.running.take_if(|round| round.awaited.is_empty())?;
+        self.due = earliest(self.due, Some(queue.deadline().max(router.now.mono)));
+        for ((topic, progress), ticket) in passed.waiters {
+            let Some(slot) = router.topics.slot_of(&topic) else { continue };
+            router.with_persistent(slot, |topic, env| {
+                topic.handle_barrier(&response.scope.region, progress, ticket, env)
+            });
         }
-        self.rounds.remove(&response.barrier);
-        let (topic, region) = &response.barrier;
-        let (slot, region) = (router.topics.slot_of(topic)?, router.core.region_number(region)?);
-        router.with_persistent(slot, |topic, env| topic.handle_barrier(region, response.ticket, env))
+        Some(())
     }
-
-    pub(crate) fn on_deadline(&mut self, router: &mut TopicRouter<'_>) {
-        let now = router.now.mono;
-        if self.due.take_if(|due| *due <= now).is_none() {
-            return;
-        }
-        self.rounds.retain(|_, round| now < round.expires_at);
-        for scan in std::mem::take(&mut self.scans).into_values().filter(|scan| now < scan.expires_at) {
-            self.advance(scan, router);
-        }
-        let expiry = self.rounds.values().map(|round| round.expires_at).min();
-        self.due = base::earliest(self.due, expiry);
-    }
-
-    fn advance(&mut self, mut scan: Scan, router: &mut TopicRouter<'_>) {
-        if !scan.step(router) {
-            self.due = base::earliest(self.due, Some(router.now.mono + STEP_INTERVAL));
-            self.scans.insert(scan.request.barrier.clone(), scan);
-        } else if owners(scan.request.barrier.0.namespace(), router.core).0 == scan.request.owners {
-            let response = BarrierMessage { from: router.core.options.node, is_passed: true, ..scan.request };
-            self.send(scan.request.from, response, router); // I1
-        }
-    }
-}
-
-impl Scan {
-    /// Scans the next topics, and drops those that the region has caught up with. True once none is left.
-    fn step(&mut self, router: &mut TopicRouter<'_>) -> bool {
-        let (waiting, region) = &self.request.barrier;
-        if let Some(after) = self.after.take() {
-            let page =
-                router.core.directory.topics_of(waiting.namespace(), Domain::Persistent, Some(&after), TOPICS_PER_STEP);
-            self.after = page.get(TOPICS_PER_STEP - 1).map(|last| last.local().to_owned());
-            let mut page: Vec<_> = page.into_iter().map(|topic| (topic, None)).collect();
-            page.retain_mut(|(topic, end)| !is_passed(topic, end, region, router));
-            self.behind.append(&mut page);
-        }
-        for _ in 0..TOPICS_PER_STEP {
-            if self.behind.pop_if(|(topic, end)| is_passed(topic, end, region, router)).is_none() {
-                break;
-            }
-        }
-        // One at a time, beside the background loader.
-        if let Some((topic, _)) = self.behind.last() {
-            router.load_or_assign(topic);
-        }
-        self.after.is_none() && self.behind.is_empty()
-    }
-}
-
-/// Whether this shard need not wait for the topic any more. `end` is set when it is first seen loaded.
-fn is_passed(name: &TopicName, end: &mut Option<Position>, region: &RegionName, router: &mut TopicRouter<'_>) -> bool {
-    let topic = router.topics.slot_of(name).and_then(|slot| router.topics.by_slot.get(&slot));
-    if let Some(path) = topic.filter(|topic| topic.is_ready()).map(|topic| &topic.path) {
-        let end = *end.get_or_insert_with(|| path.log.chain().last_confirmed());
-        return path.replication.links.has_sent(region, end, &path.log);
-    }
-    let core = &router.core;
-    let is_replicated = || core.directory.effective(name).is_some_and(|own| own.replication_clusters.contains(region));
-    matches!(core.owner_of(name), Owner::Remote(_)) || !core.directory.has_topic(name) || !is_replicated() // I2
 }

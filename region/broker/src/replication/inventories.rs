@@ -40,6 +40,8 @@ type Differences = BTreeMap<StateKind, ((u64, u64), u32)>;
 #[derive(Debug, Default)]
 pub(crate) struct Inventories {
     due: Option<Mono>,
+    /// The next round follows soon, so that a difference is repaired within seconds of a change (I1).
+    repeats: bool,
     /// The last namespace of the running round.
     after: Option<NamespaceName>,
     differences: BTreeMap<(NamespaceName, RegionName), Differences>,
@@ -53,6 +55,7 @@ impl Inventories {
     /// Called when a region has connected, or a primary record has changed.
     pub(crate) fn announce_soon(&mut self, now: Mono) {
         self.due = base::earliest(self.due, Some(now + FIRST_DELAY));
+        self.repeats = true;
     }
 
     pub(crate) fn on_deadline(&mut self, now: Now, core: &mut BrokerContext, out: &mut Outbox) {
@@ -64,7 +67,12 @@ impl Inventories {
         let page: Vec<_> = page.map(|(namespace, _)| namespace).collect();
         announce(now, &page, core, out);
         self.after = page.get(PAGE_NAMESPACES - 1).copied().cloned();
-        self.due = Some(now.mono + if self.after.is_some() { PAGE_INTERVAL } else { ANNOUNCE_INTERVAL });
+        let pause = match self.after {
+            Some(_) => PAGE_INTERVAL,
+            None if std::mem::take(&mut self.repeats) => FIRST_DELAY,
+            None => ANNOUNCE_INTERVAL,
+        };
+        self.due = Some(now.mono + pause);
         if self.after.is_none() {
             core.inventories.expire(now.mono);
             self.differences

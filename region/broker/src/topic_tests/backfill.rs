@@ -146,6 +146,54 @@ fn the_log_retains_entries_that_another_region_awaits_from_a_third() {
     assert_eq!(mark(&mut broker), 0);
 }
 
+/// Protects the namespace with `east` as its primary, after `west` has sent two entries that `north` lacks.
+fn after_a_move() -> TestBroker {
+    let mut broker = fixture();
+    let (home, writer) = (Some(region("east")), Some(region("east")));
+    let record = tenancy::PrimaryRecord { step: 1, home, writer, protected: true, ..Default::default() };
+    broker.put(keys::primary_key(topic().namespace()), &record);
+    receive(&mut broker, "west", RegionFrame::Open { link: OF_WEST, topic: topic(), generation: 0 });
+    receive(&mut broker, "north", RegionFrame::Open { link: OF_NORTH, topic: topic(), generation: 0 });
+    broker.advance(Duration::from_millis(100));
+    entries(&mut broker, "west", OF_WEST, 0..2);
+    broker.publish(1, 0, "after the move");
+    broker
+}
+
+/// The origins of the entries that were sent to `north`.
+fn origins_sent(broker: &mut TestBroker) -> Vec<RegionId> {
+    let origin = |frame| match frame {
+        RegionFrame::Entry { position, .. } => Some(position.ledger.region()),
+        _ => None,
+    };
+    to_north(broker).into_iter().filter_map(origin).collect()
+}
+
+#[test]
+fn a_protected_primary_sends_its_entries_after_those_of_its_predecessor() {
+    let mut broker = after_a_move();
+    north_has(&mut broker, 1);
+    broker.advance(Duration::from_secs(1));
+    assert_eq!(origins_sent(&mut broker), [], "awaited I1");
+    north_has(&mut broker, 2);
+    assert_eq!(origins_sent(&mut broker), [RegionId(1)]);
+}
+
+#[test]
+fn entries_that_a_connected_origin_does_not_send_are_backfilled_in_the_order_of_the_log() {
+    let mut broker = after_a_move();
+    entries(&mut broker, "west", OF_WEST, 2..3);
+    broker.advance(Duration::from_secs(4));
+    let frames = to_north(&mut broker);
+    let opened = frames.iter().find(|frame| matches!(frame, RegionFrame::OpenBackfill { origin: WEST, .. }));
+    let link = opened.and_then(RegionFrame::link).unwrap_or_else(|| panic!("awaited I2: {frames:?}"));
+    receive(&mut broker, "north", RegionFrame::Opened { link, incarnation: 7, watermark: None, credit_bytes: 1 << 20 });
+    broker.advance(Duration::from_millis(500));
+    assert_eq!(origins_sent(&mut broker), [WEST, WEST], "backfill I2");
+    north_has(&mut broker, 2);
+    assert_eq!(origins_sent(&mut broker), [RegionId(1)]);
+}
+
 #[test]
 fn entries_are_accepted_from_a_backfill_and_then_from_the_returning_origin() {
     let mut broker = fixture();

@@ -191,17 +191,16 @@ fn a_topic_deleted_in_one_region_is_reported_while_the_other_has_messages_in_it(
     assert_converged(&mut regions);
 }
 
+pub(super) fn keyed(key: &str) -> wire::pulsar::MessageMetadata {
+    wire::pulsar::MessageMetadata { partition_key: Some(key.to_owned()), ..Default::default() }
+}
+
 /// Publishes a value of a key in the east, and compacts the topic there until only its compacted log has the value.
 fn compact_value(regions: &mut Regions, conn: u64, key: &str) {
     let east = &mut regions.brokers[EAST];
     east.connect(conn);
     east.produce(conn, named(1, "keys"));
-    east.send(
-        conn,
-        0,
-        wire::pulsar::MessageMetadata { partition_key: Some(key.to_owned()), ..Default::default() },
-        b"v",
-    );
+    east.send(conn, 0, wire::pulsar::MessageMetadata { publish_time: east.now.wall_ms, ..keyed(key) }, b"v");
     east.close(conn);
     east.topic_op(TopicOp::Compact);
     (0..80).for_each(|_| regions.settle());
@@ -229,38 +228,65 @@ fn lacking_compacted(regions: &mut Regions) -> Vec<base::RegionName> {
     check.result().unwrap().lacking_compacted.iter().map(|(lacking, _)| lacking.clone()).collect()
 }
 
+/// Deletes a region's replica and creates it again.
+fn replace_replica(regions: &mut Regions, at: usize) {
+    regions.cut();
+    delete(&mut regions.brokers[at], "t");
+    regions.brokers[at].topic_op(TopicOp::Create { properties: [].into() });
+    regions.connect();
+}
+
 #[test]
-fn a_region_that_lacks_compacted_values_is_reported_until_they_are_published_again() {
-    for is_added in [true, false] {
+fn an_added_or_replaced_region_gets_the_compacted_values_before_the_ledgers() {
+    for (is_added, is_interrupted) in [(true, false), (true, true), (false, false)] {
         let mut regions = Regions::new();
         if is_added {
             regions.brokers.iter_mut().for_each(|broker| replicate_topic(broker, "t", &["east"]));
             regions.settle();
         }
         compact_value(&mut regions, 5, "k");
+        compact_value(&mut regions, 6, "other");
+        publish(&mut regions.brokers[EAST], 7, "t", "later");
+        regions.settle();
+        regions.hold_entries = is_interrupted;
         if is_added {
             regions.brokers.iter_mut().for_each(|broker| replicate_topic(broker, "t", &["east", "west"]));
         } else {
-            assert_converged(&mut regions);
+            replace_replica(&mut regions, WEST);
+        }
+        if is_interrupted {
+            regions.settle();
+            assert!(
+                matches!(&regions.brokers[EAST].topic_op(TopicOp::Drain)[..], [AdminReply::Drain(drain)] if drain.behind[&region(WEST)].0 == 3)
+            );
             regions.cut();
-            delete(&mut regions.brokers[WEST], "t");
-            regions.brokers[WEST].topic_op(TopicOp::Create { properties: [].into() });
+            regions.brokers[EAST].restart();
+            regions.hold_entries = false;
             regions.connect();
         }
-        retry(&mut regions);
-        compact_value(&mut regions, 6, "other");
-        assert_reported(
-            &mut regions,
-            EAST,
-            "t",
-            "region west has not received the values that region east had compacted",
-        );
-        assert_eq!(lacking_compacted(&mut regions), [region(WEST)]);
-
-        compact_value(&mut regions, 7, "k");
+        (0..10).for_each(|_| regions.settle());
+        assert_eq!(read(&mut regions, WEST, 5, "t"), ["v", "v", "later"], "{is_added} {is_interrupted}");
         assert_converged(&mut regions);
         assert!(lacking_compacted(&mut regions).is_empty());
     }
+}
+
+#[test]
+fn a_replaced_region_that_lacks_its_own_compacted_values_is_reported_until_they_are_published_again() {
+    let mut regions = Regions::new();
+    regions.brokers[WEST].send(1, 0, keyed("k"), b"v");
+    regions.settle();
+    compact_value(&mut regions, 5, "other");
+    assert_converged(&mut regions);
+    replace_replica(&mut regions, WEST);
+    retry(&mut regions);
+    assert_reported(&mut regions, EAST, "t", "region west has not received the values that region east had compacted");
+    assert_eq!(lacking_compacted(&mut regions), [region(WEST)], "values I2");
+
+    compact_value(&mut regions, 6, "k");
+    compact_value(&mut regions, 7, "other");
+    assert_converged(&mut regions);
+    assert!(lacking_compacted(&mut regions).is_empty());
 }
 
 #[test]

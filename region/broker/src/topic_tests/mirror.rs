@@ -22,12 +22,12 @@ fn core(regions: &Regions, at: usize) -> &BrokerContext {
     regions.brokers[at].broker.core()
 }
 
-fn run(regions: &mut Regions, seconds: u32) {
+pub(super) fn run(regions: &mut Regions, seconds: u32) {
     (0..2 * seconds).for_each(|_| regions.settle());
 }
 
 /// East is the primary, and both regions retain all messages.
-fn with_primary(protected: bool) -> Regions {
+pub(super) fn with_primary(protected: bool) -> Regions {
     let mut regions = primary::regions();
     for broker in &mut regions.brokers {
         broker.set_policies(|policies| {
@@ -189,9 +189,10 @@ fn a_standby_follows_a_truncation_and_keeps_the_later_messages() {
 fn the_primary_does_not_follow_a_standby() {
     let mut regions = with_primary(true);
     regions.publish(EAST, &["kept"]);
-    operate(&mut regions, WEST, TopicOp::Log(LogOp::Truncate));
+    operate(&mut regions, WEST, TopicOp::Terminate);
     run(&mut regions, 2);
-    assert_eq!(regions.consume(EAST, 2, SubType::Shared, false), ["kept"], "mirror I2");
+    publish(&mut regions, EAST, 3, &["later"]);
+    assert_eq!(regions.consume(EAST, 2, SubType::Shared, false), ["kept", "later"], "mirror I2");
 }
 
 #[test]
@@ -216,6 +217,114 @@ fn a_standby_follows_subscriptions_termination_and_compaction() {
     for at in [EAST, WEST] {
         let found = drain(&mut regions, at);
         assert!(found.blockers.is_empty() && found.not_followed.is_empty(), "{found:?}");
+    }
+}
+
+#[test]
+fn a_standby_follows_every_compaction_on_request_and_reports_values_that_the_primary_has_dropped() {
+    let mut regions = with_primary(true);
+    let horizon_is_end = |regions: &Regions| {
+        let broker = &regions.brokers[WEST].broker;
+        let log = &broker.topics.by_slot[&broker.topics.slot_of(&topic()).unwrap()].path.log;
+        log.compacted().horizon() == Some(log.chain().last_confirmed())
+    };
+    for round in 0..2 {
+        regions.brokers[EAST].send(1, round, super::divergence::keyed("k"), b"v");
+        operate(&mut regions, EAST, TopicOp::Compact);
+        run(&mut regions, 3);
+        assert!(horizon_is_end(&regions), "round {round}");
+    }
+    let name = SubscriptionName::parse("__compaction").unwrap();
+    operate(&mut regions, EAST, TopicOp::DeleteSubscription { name, force: Force::Yes });
+    run(&mut regions, 2);
+    let found = drain(&mut regions, WEST).not_followed;
+    assert!(matches!(&found[..], [(_, one)] if one.kind == StateKind::CompactedValues), "{found:?}");
+}
+
+/// The entries in a region's ledgers, after it has trimmed what it can.
+fn entries_after_trim(regions: &mut Regions, at: usize) -> u64 {
+    for _ in 0..3 {
+        regions.brokers[at].topic_op(TopicOp::Unload);
+        run(regions, 3);
+        regions.brokers[at].topic_op(TopicOp::Log(LogOp::Trim));
+        run(regions, 3);
+    }
+    regions.brokers[at].replies();
+    let replies = regions.brokers[at].topic_op(TopicOp::InternalStats);
+    let [AdminReply::Internal(stats)] = &replies[..] else { panic!("{replies:?}") };
+    stats.number_of_entries
+}
+
+#[test]
+fn a_standby_deletes_no_ledger_before_the_primary() {
+    let mut regions = with_primary(true);
+    let both = || [region(EAST), region(WEST)].into();
+    regions
+        .brokers
+        .iter_mut()
+        .for_each(|broker| broker.set_policies(|policies| policies.replication_clusters = both()));
+    regions.consume(EAST, 2, SubType::Shared, true);
+    regions.publish(EAST, &["a", "b"]);
+    regions.brokers[EAST].ack(2, &[0, 1], None);
+    assert_eq!(entries_after_trim(&mut regions, WEST), 2, "mirror I3");
+    assert_eq!(entries_after_trim(&mut regions, EAST), 0);
+    assert_eq!(entries_after_trim(&mut regions, WEST), 0);
+}
+
+#[test]
+fn acknowledgements_of_trimmed_entries_reach_a_standby_that_was_away() {
+    let mut regions = with_primary(true);
+    regions.consume(EAST, 2, SubType::Shared, true);
+    regions.publish(EAST, &["old0", "old1"]);
+    regions.cut();
+    regions.brokers[EAST].topic_op(TopicOp::Log(LogOp::Truncate));
+    regions.brokers[EAST].advance(std::time::Duration::from_secs(3));
+    publish(&mut regions, EAST, 3, &["new"]);
+    regions.brokers[EAST].restart();
+    fail_over(&mut regions);
+    regions.connect();
+    run(&mut regions, 6);
+    assert_eq!(regions.backlog(WEST), 1);
+}
+
+#[test]
+fn a_subscription_that_a_standby_or_a_deposed_primary_has_deleted_comes_back_there() {
+    for (at, fails_over) in [(WEST, false), (EAST, true)] {
+        let mut regions = with_primary(true);
+        regions.consume(EAST, 2, SubType::Shared, true);
+        regions.publish(EAST, &["a"]);
+        regions.cut();
+        let name = SubscriptionName::parse("s").unwrap();
+        regions.brokers[at].topic_op(TopicOp::DeleteSubscription { name, force: Force::Yes });
+        if fails_over {
+            fail_over(&mut regions);
+        }
+        regions.connect();
+        run(&mut regions, 8);
+        regions.brokers.iter_mut().for_each(|broker| drop(broker.replies()));
+        assert_eq!([EAST, WEST].map(|at| regions.backlog(at)), [1, 1], "deleted in {at}");
+    }
+}
+
+#[test]
+fn after_a_failover_a_topic_is_deleted_only_by_force_until_the_lost_region_is_back() {
+    let mut regions = with_primary(true);
+    regions.cut();
+    fail_over(&mut regions);
+    regions.brokers[WEST].close(1);
+    regions.brokers[WEST].failure(TopicOp::Delete { force: Force::No }, &["only region east has"]);
+}
+
+#[test]
+fn messages_that_a_producer_keeps_from_the_standby_are_an_obstacle() {
+    let mut regions = with_primary(true);
+    let local = wire::pulsar::MessageMetadata { replicate_to: vec!["__local__".to_owned()], ..Default::default() };
+    regions.brokers[EAST].send(1, 0, local, b"here");
+    for _ in 0..2 {
+        run(&mut regions, 4);
+        let found = drain(&mut regions, EAST).missing_in;
+        assert!(matches!(&found[..], [(_, one)] if one.what.contains("kept from region west")), "{found:?}");
+        regions.brokers[EAST].topic_op(TopicOp::Unload);
     }
 }
 

@@ -41,6 +41,7 @@ mod primary;
 mod publish;
 mod receipts;
 mod record_time;
+mod recovery_point;
 mod regions;
 mod replicated;
 mod restart;

@@ -27,7 +27,7 @@ pub(super) fn region(index: usize) -> RegionName {
 pub(super) struct Regions {
     pub(super) brokers: [TestBroker; 2],
     /// Entry frames are held back instead of delivered.
-    hold_entries: bool,
+    pub(super) hold_entries: bool,
     held: Vec<(usize, RegionFrame)>,
     sent: u64,
 }

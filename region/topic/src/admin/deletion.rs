@@ -12,6 +12,12 @@ use api::admin_command::{AdminFailure, AdminReply, FailureKind, Force};
 use api::io::AdminId;
 use meta_api::Write;
 
+/// A region that would follow the deletion, and may have messages that it could not send before a failover.
+fn lost_region<'a>(log: &'a TopicLog, env: &TopicEnv<'_>) -> Option<&'a base::RegionName> {
+    env.core.primary_record(log.name().namespace()).filter(|record| record.protected && record.failed_over)?;
+    log.settings().remote_regions.iter().find(|region| !env.core.is_region_up(region))
+}
+
 impl Admin {
     pub(crate) fn admin_delete(
         &mut self,
@@ -38,6 +44,13 @@ impl Admin {
         {
             let failure = AdminFailure::not_replicated(path.log.name(), link.region.as_str(), link.lag.messages);
             return reply(env.out, id, AdminReply::Failed(failure));
+        }
+        if let Some(region) = lost_region(&path.log, env).filter(|_| force == Force::No) {
+            let reason = format!(
+                "Topic {} may have messages that only region {region} has, which is unreachable since a failover; wait for it or use force",
+                path.log.name()
+            );
+            return fail(env.out, id, FailureKind::Precondition, reason);
         }
         clients.disconnect_all(path, env);
         path.replication.links.stop("the topic is deleted", env.out);

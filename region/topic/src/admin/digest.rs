@@ -14,7 +14,7 @@ use crate::admin::{Admin, EntryQuery};
 use crate::call::reply::{fail, reply};
 use crate::log::TopicLog;
 use crate::log::requests::Requester;
-use crate::replication::links::unsent;
+use crate::replication::links::values;
 use api::admin_command::{AdminReply, FailureKind};
 use api::io::AdminId;
 use base::{EntryId, Position};
@@ -104,7 +104,7 @@ fn empty_page(request: &DigestRequest, log: &TopicLog, env: &TopicEnv<'_>) -> Di
     let trimmed = Some(log.chain().dropped_up_to()).filter(|trimmed| *trimmed > Position::EARLIEST);
     let end = Some(log.stable_position()).filter(|end| end.entry > EntryId::NONE);
     let compacted = log.compacted().summary().map_or(0, |summary| summary.messages);
-    let lacking_compacted = unsent::regions(log).filter(|region| request.among.contains(region)).collect();
+    let lacking_compacted = values::lacking_regions(log).filter(|region| request.among.contains(region)).collect();
     let region = env.core.options.region;
     DigestPage { numbers, region, compacted, lacking_compacted, trimmed, end, ..DigestPage::default() }
 }

@@ -4,16 +4,17 @@
 
 use super::DataPath;
 use crate::TopicEnv;
-use crate::log::requests::{ReadResult, Requester};
-use crate::replication::links::filter::to_link_entries;
+use crate::log::requests::{Completion, Requester};
 use crate::replication::links::rates::{LinkRead, charge_link, limit_read};
+use crate::replication::links::state_order::StateOrder;
 use crate::replication::links::{
-    AWAITED, CATCHING_UP, REPORTS_POSITIONS, RegionState, log_view, send_all, send_in, unsent, with_generation,
+    AWAITED, CATCHING_UP, REPORTS_POSITIONS, RegionState, WITHHELD, awaited, position_property, send_all, send_in,
+    values, with_generation,
 };
-use base::{Effects, Mono, Now, RegionName};
+use base::{Effects, Entry, Mono, Now, Position, RegionName, RequestId};
 use context::outbox::TopicEvent;
 use link::{BackfillRetention, LinkAlarm, LinkEffect, LinkOptions, LinkResume, LinkSender, ReadFailed};
-use managed::{CursorError, Read, ReadId};
+use managed::CursorError;
 use wire::region::RegionFrame;
 
 impl DataPath {
@@ -52,17 +53,18 @@ impl DataPath {
 
     fn start_sender(&mut self, region: &RegionName, env: &mut TopicEnv<'_>) {
         let Self { log, replication, .. } = self;
-        let view = log_view(log);
         let Some(link) = replication.links.out.get_mut(region).filter(|link| !link.is_suspended) else { return };
         let Some(cursor) = log.ledger().cursor(link.cursor) else { return };
-        let resume = LinkResume::from_properties(cursor.mark_delete(), |name| {
-            cursor.properties().get(name).and_then(|text| text.parse().ok())
-        });
+        (link.copying, link.withheld) = (values::Copying::of(cursor), position_property(cursor, WITHHELD));
+        let (view, start) =
+            (link.log_view(log), link.copying.map_or_else(|| cursor.mark_delete(), |_| Position::EARLIEST));
+        let resume =
+            LinkResume::from_properties(start, |name| cursor.properties().get(name).and_then(|text| text.parse().ok()));
         link.is_catching_up = cursor.properties().contains_key(CATCHING_UP);
         link.reports_positions = cursor.properties().contains_key(REPORTS_POSITIONS);
         // The sender resumes after the region's last local entry, and does not re-read earlier entries of third regions (`links` I3).
         let awaited = cursor.properties().get(AWAITED).map_or("", String::as_str);
-        link.awaited = BackfillRetention::from_text(awaited, cursor.mark_delete().next());
+        link.awaited.entries = BackfillRetention::from_text(awaited, start.next());
         let number = env.core.next_link_number();
         if replication.links.group == 0 {
             replication.links.group = number;
@@ -92,6 +94,12 @@ impl DataPath {
             RegionState::Up => sender.handle_connected(now, fx),
             RegionState::Down => sender.handle_disconnected(now, fx),
         });
+        self.replication
+            .links
+            .out
+            .get_mut(region)
+            .into_iter()
+            .for_each(|link| link.track_awaited(region, &self.log, env));
         self.replication.links.reconcile_backfill(&mut self.log, env);
     }
 
@@ -102,6 +110,10 @@ impl DataPath {
         {
             self.with_sender(region, env, |sender, now, fx| sender.handle_frame(now, frame, fx));
         }
+        if let (RegionFrame::Opened { .. }, Some(link)) = (frame, self.replication.links.out.get_mut(region)) {
+            link.track_awaited(region, &self.log, env);
+        }
+        self.resume_waiting_links(env);
     }
 
     pub(crate) fn with_sender(
@@ -135,13 +147,14 @@ impl DataPath {
                         return self.handle_declined(region, reason, env);
                     }
                     LinkEffect::Alarm(alarm) => {
-                        if let (LinkAlarm::RemoteReplaced { .. }, Some(link)) =
-                            (&alarm, self.replication.links.out.get(region))
+                        env.out.alarm(format!("link of {} to region {region}: {alarm}", self.log.name()));
+                        if let LinkAlarm::RemoteReplaced { watermark, .. } = alarm
+                            && watermark < Some(self.log.chain().dropped_up_to())
+                            && values::new_properties(&self.log).next().is_some()
                         {
-                            unsent::record(link.cursor, env.now, &mut self.log);
+                            self.with_sender(region, env, |sender, _, fx| sender.close("it begins again", fx));
+                            return self.replication.links.begin_again(region, &mut self.log, env);
                         }
-                        let text = format!("link of {} to region {region}: {alarm}", self.log.name());
-                        env.out.alarm(text);
                     }
                 }
             }
@@ -156,47 +169,67 @@ impl DataPath {
         env: &mut TopicEnv<'_>,
     ) {
         let Self { log, subs, replication, .. } = self;
-        let allowed = match replication.replicated.awaits_acks_until(region, log, subs, &replication.links, env) {
+        let for_acks = replication.replicated.awaits_acks_until(region, log, subs, &replication.links, env);
+        let Some(link) = replication.links.out.get_mut(region) else { return };
+        let allowed = match for_acks.or_else(|| StateOrder::check(&mut link.order, region, wanted.from, log, env)) {
             Some(until) => Err(until),
             None => limit_read(region, wanted, log, env),
         };
-        let Some(link) = replication.links.out.get_mut(region) else { return };
-        let read = match allowed {
-            Ok(read) => log.read(Requester::Link, env.now, read.from, read.entries_max, read.bytes_max),
+        match allowed.map(|read| values::read(Requester::Link, read, link.copying.is_some(), env.now, log)) {
+            Ok(Ok(result)) => self.finish_link_read(region, wanted.id, result, fx, env),
+            Ok(Err(ticket)) => link.reading = Some((ticket, wanted.id)),
             Err(until) => {
-                if let Some(sender) = &mut link.sender {
-                    sender.handle_throttled(env.now, wanted.id, until, fx);
-                }
-                return;
+                link.sender.iter_mut().for_each(|sender| sender.handle_throttled(env.now, wanted.id, until, fx))
             }
-        };
-        let result = match read {
-            Read::Ready(entries) => Ok(to_link_entries(entries, region, &mut link.awaited, log)),
-            Read::AtTail => Ok(Vec::new()),
-            Read::Busy => Err(ReadFailed),
-            Read::Pending(read) => {
-                link.reading = Some((read, wanted.id));
-                return;
-            }
-        };
-        log.record_link_read(link.cursor, result.as_deref().unwrap_or_default());
-        if let Some(sender) = &mut link.sender {
-            sender.handle_read(env.now, wanted.id, result, fx);
         }
     }
 
-    /// Handles a completed read, unless its link has ended meanwhile.
-    pub(crate) fn handle_link_read(&mut self, read: ReadId, result: ReadResult, env: &mut TopicEnv<'_>) {
+    fn finish_link_read(
+        &mut self,
+        region: &RegionName,
+        id: RequestId,
+        result: Result<Vec<Entry>, ReadFailed>,
+        fx: &mut Effects<LinkEffect>,
+        env: &TopicEnv<'_>,
+    ) {
         let Self { log, replication, .. } = self;
-        let found = replication.links.out.iter_mut().find_map(|(region, link)| {
-            let (_, id) = link.reading.take_if(|(own, _)| *own == read)?;
-            Some((region.clone(), link, id))
+        let Some(link) = replication.links.out.get_mut(region) else { return };
+        let result = result.map(|entries| link.filter_entries(entries, region, log, env)).transpose();
+        let Some(sender) = &mut link.sender else { return };
+        let Some(result) = result else {
+            return sender.handle_throttled(env.now, id, env.now.mono + awaited::RETRY_INTERVAL, fx);
+        };
+        // The cursor acknowledges no value of the compacted log.
+        let in_ledgers = result.as_deref().ok().filter(|entries| {
+            entries.last().is_some_and(|last| last.position > log.chain().dropped_up_to()) || link.copying.is_none()
         });
-        let Some((region, link, id)) = found else { return };
-        let result =
-            result.map(|entries| to_link_entries(entries, &region, &mut link.awaited, log)).map_err(|_| ReadFailed);
-        log.record_link_read(link.cursor, result.as_deref().unwrap_or_default());
-        self.with_sender(&region, env, |sender, now, fx| sender.handle_read(now, id, result, fx));
+        log.record_link_read(link.cursor, in_ledgers.unwrap_or_default());
+        sender.handle_read(env.now, id, result, fx);
+    }
+
+    /// Handles a completed read, unless its link has ended meanwhile.
+    pub(crate) fn handle_link_read(&mut self, done: Completion, env: &mut TopicEnv<'_>) {
+        let found = self.replication.links.out.iter_mut().find_map(|(region, link)| {
+            let (_, id) = link.reading.take_if(|(own, _)| *own == done.ticket())?;
+            Some((region.clone(), id))
+        });
+        let Some((region, id)) = found else { return };
+        let mut fx = Effects::new();
+        self.finish_link_read(&region, id, values::completed(done, &self.log), &mut fx, env);
+        self.run_link(&region, fx, env);
+    }
+
+    /// Lets the links read again that have waited for the entries of a third region.
+    pub(crate) fn resume_waiting_links(&mut self, env: &mut TopicEnv<'_>) {
+        let resumed = self
+            .replication
+            .links
+            .out
+            .iter_mut()
+            .filter_map(|(to, link)| link.awaited.take_unblocked().then(|| to.clone()));
+        for region in resumed.collect::<Vec<_>>() {
+            self.with_sender(&region, env, LinkSender::handle_unthrottled);
+        }
     }
 
     /// Handles a completed operation on a link's cursor.
@@ -230,9 +263,8 @@ impl DataPath {
         if self.replication.links.out.is_empty() {
             return;
         }
-        let view = log_view(&self.log);
-        let regions: Vec<RegionName> = self.replication.links.out.keys().cloned().collect();
-        for region in regions {
+        let views = self.replication.links.out.iter().map(|(region, link)| (region.clone(), link.log_view(&self.log)));
+        for (region, view) in views.collect::<Vec<_>>() {
             self.with_sender(&region, env, |sender, now, fx| sender.handle_log(now, view, fx));
         }
     }
@@ -250,6 +282,17 @@ impl DataPath {
         let regions: Vec<RegionName> = senders.map(|(region, _)| region.clone()).collect();
         for region in regions {
             self.with_sender(&region, env, |sender, now, fx| sender.on_deadline(now, fx));
+        }
+        if self
+            .replication
+            .links
+            .out
+            .values_mut()
+            .filter_map(|link| link.awaited.on_deadline(now).then_some(()))
+            .count()
+            > 0
+        {
+            self.replication.links.reconcile_backfill(&mut self.log, env);
         }
         self.replication.links.on_backfill_deadline(&mut self.log, env);
         for ((region, _), receiver) in &mut self.replication.links.incoming {

@@ -2,18 +2,15 @@
 
 use super::Namespace;
 use crate::TopicEnv;
+use crate::replication::{STALL_REMEDY, STALL_TIME};
 use api::nodes::KAFKA_GROUPS_KEY;
 use base::TopicName;
 use base::{NamespaceName, RegionId, RegionName};
 use context::BrokerContext;
-use context::outbox::TopicEvent;
+use context::outbox::Progress;
 use context::primary::Routing;
 use groups::{Coordinator, GroupReplication, Outgoing, RegionRole};
 use parity::{Obstacle, Severity, StateKind};
-use std::time::Duration;
-
-/// Offsets that a region has not confirmed for this long are an obstacle to a move.
-const STALL_TIME: Duration = Duration::from_secs(10);
 
 pub(super) fn role(namespace: &NamespaceName, core: &BrokerContext) -> RegionRole {
     let own = &core.options.region_name;
@@ -78,12 +75,8 @@ pub(super) fn missing_offsets(replication: &GroupReplication, env: &TopicEnv<'_>
     let stalled = replication.stalled(env.now.mono, STALL_TIME).filter_map(|region| kafka_region(region, env.core));
     let obstacle = |to: &RegionName| {
         let what = format!("region {to} has not received the offsets that Kafka groups committed in the last 10 s");
-        let remedy =
-            "they follow the namespace's messages: see `meridian geo status` for the lag, and end open transactions";
-        (
-            to.clone(),
-            Obstacle::new(StateKind::GroupOffsets, Severity::Outage, what, remedy.to_owned()).resolving_if(true),
-        )
+        let obstacle = Obstacle::new(StateKind::GroupOffsets, Severity::Outage, what, STALL_REMEDY.to_owned());
+        (to.clone(), obstacle.resolving_if(true))
     };
     stalled.filter(|to| env.core.is_region_up(to)).map(obstacle).collect()
 }
@@ -111,9 +104,7 @@ pub(super) fn exchange(
                 let (key, writer) = (format!("{KAFKA_GROUPS_KEY}{name}"), core.options.region);
                 env.out.send_record(to, key, 0, writer, Some(frame.into()));
             }
-            Outgoing::Barrier(ticket) => {
-                env.out.notify(TopicEvent::Barrier { topic: topic.clone(), region: to, ticket })
-            }
+            Outgoing::Barrier(ticket) => env.out.request_barrier(topic, &to, Progress::GroupOffsets, ticket),
         }
     }
 }

@@ -47,11 +47,9 @@ impl Topic {
                 let finished = subs.handle_compacted_search(ticket, result, log, env);
                 self.handle_found(finished, env);
             }
-            (Requester::Link, Read { read, result }) => self.path.handle_link_read(read, result, env),
             (Requester::Link, Cursor { ctx, result }) => self.path.handle_link_cursor_done(ctx, &result, env),
-            (Requester::Backfill, Read { read, result }) => {
-                replication.links.handle_backfill_read(read, result, log, env)
-            }
+            (Requester::Link, done) => self.path.handle_link_read(done, env),
+            (Requester::Backfill, done) => replication.links.handle_backfill_read(done, log, env),
             (Requester::Account, Read { result, .. }) => self.account.handle_read(result, log, env),
             (Requester::Admin, Read { read, result }) => {
                 self.admin.handle_query_read(read, result, &mut self.path, env)

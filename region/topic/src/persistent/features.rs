@@ -85,6 +85,7 @@ impl Topic {
             group_hold::settle(is_watched, &mut self.path.log, env);
         }
         if self.is_ready() {
+            self.mirror.hold_trim(&mut self.path, env);
             for operation in self.mirror.settle(&self.path, env) {
                 self.follow(operation, env);
             }
@@ -94,7 +95,7 @@ impl Topic {
     /// Performs an operation of the primary region. If it fails, it is attempted again.
     fn follow(&mut self, operation: Outstanding, env: &mut TopicEnv<'_>) {
         let op = match operation {
-            Outstanding::Compact => TopicOp::Compact,
+            Outstanding::Compact | Outstanding::CompactAgain => TopicOp::Compact,
             Outstanding::DeleteBefore(offset) => TopicOp::Kafka(Box::new(KafkaOp::DeleteBefore { offset })),
             Outstanding::Terminate => TopicOp::Terminate,
             Outstanding::RecordTruncation(floors) => {

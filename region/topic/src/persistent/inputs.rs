@@ -19,6 +19,7 @@ use base::{Effects, EntryData, Now, Position, RegionName, SubscriptionName};
 use bytes::Bytes;
 use context::BrokerContext;
 use context::limits::{Charge, Throttle};
+use context::outbox::Progress;
 use link::EntryAction;
 use meta_api::Write;
 use parity::TopicLink;
@@ -213,8 +214,24 @@ impl Topic {
     }
 
     /// The barrier that this topic has requested is passed.
-    pub fn handle_barrier(&mut self, region: base::RegionId, ticket: u64, env: &TopicEnv<'_>) {
-        self.groups.handle_barrier(region, ticket, env.now.mono);
+    pub fn handle_barrier(&mut self, region: &RegionName, progress: Progress, ticket: u64, env: &mut TopicEnv<'_>) {
+        match progress {
+            _ if !self.is_ready() => (),
+            Progress::Acks => self.path.replication.replicated.release(region, ticket, &mut self.path.subs, env),
+            Progress::GroupOffsets => {
+                if let Some(region) = env.core.region_number(region) {
+                    self.groups.handle_barrier(region, ticket, env.now.mono);
+                }
+            }
+            Progress::FunctionState => {
+                if let Some(order) =
+                    self.path.replication.links.out.get_mut(region).and_then(|link| link.order.as_mut())
+                {
+                    order.release(ticket);
+                    self.path.with_sender(region, env, link::LinkSender::handle_unthrottled);
+                }
+            }
+        }
     }
 
     /// Runs the check immediately, for an admin request.

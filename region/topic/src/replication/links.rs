@@ -10,19 +10,21 @@
 //! - I3  a region's cursor does not pass an entry that it should get from a third region until it is known to have it.
 //! - I4  a sender sees the log only up to the stable position, skips aborted entries, and sends no transaction id.
 
+pub(crate) mod awaited;
 mod backfill;
 mod declined;
-pub(crate) mod filter;
+mod filter;
 mod incoming;
 pub(crate) mod rates;
 pub mod replicas;
 mod restored;
+pub(crate) mod state_order;
 mod suspend;
-pub(crate) mod unsent;
+pub(crate) mod values;
 
 use crate::TopicEnv;
 use crate::log::TopicLog;
-use crate::log::requests::Requester;
+use crate::log::requests::{Requester, Ticket};
 use crate::replication::links::backfill::BackfillLinks;
 use crate::replication::links::declined::DeclinedRegions;
 use crate::replication::links::replicas::Replicas;
@@ -33,8 +35,8 @@ use base::{Effects, Mono, Now, Position, RegionId, RegionName, RequestId, earlie
 use context::BrokerContext;
 use context::outbox::Outbox;
 use link::LinkPhase;
-use link::{BackfillRetention, LinkEffect, LinkReceiver, LinkResume, LinkSender, LogView, ReceiverEffect};
-use managed::{CursorId, ReadId};
+use link::{LinkEffect, LinkReceiver, LinkResume, LinkSender, LogView, ReceiverEffect};
+use managed::CursorId;
 use std::collections::BTreeMap;
 use wire::region::RegionFrame;
 
@@ -46,16 +48,23 @@ pub(crate) const REPORTS_POSITIONS: &str = "link.tells_places";
 /// Link cursor property: the entries that the region should get from third regions.
 pub(crate) const AWAITED: &str = "link.awaited";
 
+/// Link cursor property: the last entry that its producer has kept from the region.
+pub(crate) const WITHHELD: &str = "link.withheld";
+
 /// A link to one remote region. It sends only entries that were published here (I2).
 pub struct OutLink {
     pub(crate) cursor: CursorId,
     /// The context of the cursor's creation while it is not durable yet (I1).
     pub(crate) creating: Option<u64>,
     pub(crate) sender: Option<LinkSender>,
-    pub(crate) reading: Option<(ReadId, RequestId)>,
+    pub(crate) reading: Option<(Ticket, RequestId)>,
     check: Option<Box<restored::OwnershipCheck>>,
+    pub(crate) order: Option<Box<state_order::StateOrder>>,
     /// The entries that the region should get from third regions.
-    pub(crate) awaited: BackfillRetention,
+    pub(crate) awaited: awaited::Awaited,
+    pub(crate) copying: Option<values::Copying>,
+    /// See [`WITHHELD`].
+    pub(crate) withheld: Option<Position>,
     /// The region reports which entries of other regions it has, though perhaps not since the topic was loaded.
     pub(crate) reports_positions: bool,
     /// The region was added to a topic that had messages, and has not caught up since.
@@ -72,7 +81,10 @@ impl OutLink {
             sender: None,
             reading: None,
             check: None,
-            awaited: BackfillRetention::default(),
+            order: None,
+            awaited: awaited::Awaited::default(),
+            copying: None,
+            withheld: None,
             reports_positions: false,
             is_catching_up: false,
             is_suspended: false,
@@ -112,9 +124,9 @@ impl Links {
         match &link.sender {
             Some(sender) => {
                 matches!(sender.phase(), LinkPhase::Halted | LinkPhase::Closed)
-                    || after(sender.resume().mark_delete) <= after(last)
+                    || (link.copying.is_none() && after(sender.resume().mark_delete) <= after(last))
             }
-            None => link.is_suspended || after(Position::EARLIEST) == after(last),
+            None => link.is_suspended || (after(Position::EARLIEST) == after(last) && !values::can_copy(log)),
         }
     }
 
@@ -133,6 +145,7 @@ impl Links {
         let out = self.out.values().filter_map(|link| link.sender.as_ref()?.next_deadline());
         out.chain(self.incoming.values().filter_map(LinkReceiver::next_deadline))
             .chain(self.backfill.next_deadline())
+            .chain(self.out.values().filter_map(|link| link.awaited.next_deadline()))
             .fold(self.declined.next_deadline(), |a, b| earliest(a, Some(b)))
     }
 
@@ -160,10 +173,19 @@ impl Links {
     pub(crate) fn create_link(&mut self, region: RegionName, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
         let start = log.chain().previous(log.chain().first());
         let name = format!("{CURSOR_PREFIX}{region}");
-        let is_catching_up = log.chain().entries() > 0;
-        let properties = catching_up_property(is_catching_up).into_iter().chain(unsent::new_property(log)).collect();
+        let is_catching_up = log.chain().entries() > 0 || values::can_copy(log);
+        let properties = catching_up_property(is_catching_up).into_iter().chain(values::new_properties(log)).collect();
         let (cursor, ctx) = log.create_cursor(Requester::Link, env.now, &name, start, properties);
         self.out.insert(region, OutLink { is_catching_up, ..OutLink::new(cursor, Some(ctx)) });
+    }
+
+    /// Makes a link whose sender is closed begin like a new one, with the compacted values.
+    pub(crate) fn begin_again(&mut self, region: &RegionName, log: &mut TopicLog, env: &TopicEnv<'_>) {
+        let Some(link) = self.out.get_mut(region) else { return };
+        log.move_link_cursor(env.now, region, link.cursor, log.chain().previous(log.chain().first()), Position::LATEST);
+        let properties = catching_up_property(true).into_iter().chain(values::new_properties(log)).collect();
+        let ctx = log.set_cursor_properties(Requester::Link, env.now, link.cursor, properties);
+        *link = OutLink { is_catching_up: true, ..OutLink::new(link.cursor, Some(ctx)) };
     }
 
     pub(crate) fn move_link_cursor(
@@ -173,41 +195,45 @@ impl Links {
         log: &mut TopicLog,
         env: &mut TopicEnv<'_>,
     ) {
-        let needed = self.retention_limit(region, env.core, log);
+        let needed = self.retention_limit(region, log, env);
         let Some(link) = self.out.get_mut(region) else { return };
+        let Some(cursor) = log.ledger().cursor(link.cursor) else { return };
         link.record_progress(env.now);
-        let cursor = link.cursor;
         let properties = resume.properties().into_iter().map(|(name, value)| (name.to_owned(), value.to_string()));
         let reports = link.reports_positions.then(|| (REPORTS_POSITIONS.to_owned(), "1".to_owned()));
-        let awaited =
-            Some(link.awaited.to_text()).filter(|text| !text.is_empty()).map(|text| (AWAITED.to_owned(), text));
-        let unsent = log.ledger().cursor(cursor).and_then(unsent::property);
-        let optional = [catching_up_property(link.is_catching_up), reports, awaited, unsent];
-        let properties = properties.chain(optional.into_iter().flatten()).collect();
-        log.set_cursor_properties(Requester::Log, env.now, cursor, properties);
-        log.move_link_cursor(env.now, region, cursor, resume.mark_delete, needed); // I3
+        let awaited = Some(link.awaited.entries.to_text()).filter(|text| !text.is_empty());
+        let withheld = link.withheld.map(|last| (WITHHELD.to_owned(), last.to_string()));
+        let optional = [
+            catching_up_property(link.is_catching_up),
+            reports,
+            awaited.map(|text| (AWAITED.to_owned(), text)),
+            withheld,
+        ];
+        let has_copied = resume.mark_delete >= log.chain().dropped_up_to();
+        let of_values = values::properties(cursor, link.copying, has_copied);
+        // A position in the compacted log is before the cursor.
+        let to = if link.copying.is_some() { resume.mark_delete.max(cursor.mark_delete()) } else { resume.mark_delete };
+        link.copying = link.copying.filter(|_| !has_copied);
+        let properties = properties.chain(optional.into_iter().flatten()).chain(of_values).collect();
+        log.set_cursor_properties(Requester::Log, env.now, link.cursor, properties);
+        log.move_link_cursor(env.now, region, link.cursor, to, needed); // I3
     }
 
     /// The position up to which the region has all entries of third regions. A region that never reports them is not waited for.
-    fn retention_limit(&mut self, region: &RegionName, core: &BrokerContext, log: &TopicLog) -> Position {
-        let remote = core.region_number(region).and_then(|number| log.state().remote_indexes.get(&number));
+    fn retention_limit(&mut self, region: &RegionName, log: &TopicLog, env: &TopicEnv<'_>) -> Position {
         let Some(link) = self.out.get_mut(region) else { return Position::LATEST };
-        let Some(remote) = remote else {
+        link.track_awaited(region, log, env);
+        if !env.core.region_number(region).is_some_and(|number| log.state().remote_indexes.contains_key(&number)) {
             return if link.reports_positions { Position::EARLIEST } else { Position::LATEST };
-        };
-        link.awaited.record_arrival(remote.own(), Position::LATEST); // A region has all of its own entries.
-        for origin in log.state().origins.iter() {
-            if let Some(up_to) = remote.last_origin(origin.region) {
-                link.awaited.record_arrival(origin.region, up_to);
-            }
         }
-        link.awaited.first_retained().map_or(Position::LATEST, |first| log.chain().previous(first))
+        link.awaited.entries.first_retained().map_or(Position::LATEST, |first| log.chain().previous(first))
     }
 
     /// Called when a region reported its entries of other regions: its cursor may advance, or it may need a backfill.
     pub(crate) fn apply_remote_positions(&mut self, region: &RegionName, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
         if let Some(link) = self.out.get_mut(region) {
             link.reports_positions = true;
+            link.track_awaited(region, log, env);
         }
         let link = self.out.get(region);
         if let Some((link, sender)) = link.and_then(|link| Some((link, link.sender.as_ref()?))) {
@@ -244,11 +270,10 @@ pub fn send_all(out: &mut Outbox, to: &RegionName, mut fx: Effects<ReceiverEffec
     }
 }
 
-/// The log as a sender sees it (I4).
-pub(crate) fn log_view(log: &TopicLog) -> LogView {
-    let trimmed_up_to = log.ledger().store().trimmed_up_to();
-    let freed_up_to = log.chain().dropped_up_to();
-    LogView { trimmed_up_to, freed_up_to, last_confirmed: log.stable_position(), messages_end: log.state().next_index }
+/// A cursor property that holds a position.
+pub(crate) fn position_property(cursor: &managed::Cursor, name: &str) -> Option<Position> {
+    let (ledger, entry) = cursor.properties().get(name)?.split_once(':')?;
+    Some(Position::new(base::LedgerId(ledger.parse().ok()?), entry.parse().ok()?))
 }
 
 /// Whether a region is connected.
@@ -270,6 +295,39 @@ pub(crate) fn catching_up_property(is_catching_up: bool) -> Option<(String, Stri
 }
 
 impl OutLink {
+    /// The log as this link's sender sees it. The compacted log stands for the deleted ledgers while it is copied.
+    pub(crate) fn log_view(&self, log: &TopicLog) -> LogView {
+        let (trimmed_up_to, freed_up_to) = match self.copying {
+            Some(_) => (Position::EARLIEST, Position::EARLIEST),
+            None => (log.ledger().store().trimmed_up_to(), log.chain().dropped_up_to()),
+        };
+        LogView {
+            trimmed_up_to,
+            freed_up_to,
+            last_confirmed: log.stable_position(),
+            messages_end: log.state().next_index,
+        } // I4
+    }
+
+    /// Drops the awaited entries that the region has reported, and notes whether it makes progress.
+    pub(crate) fn track_awaited(&mut self, region: &RegionName, log: &TopicLog, env: &TopicEnv<'_>) {
+        if self.awaited.entries.first_origin().is_none() {
+            return self.awaited.track(env.now.mono, Some(|_| None));
+        }
+        let remote = env.core.region_number(region).and_then(|number| log.state().remote_indexes.get(&number));
+        if let Some(remote) = remote {
+            self.awaited.entries.record_arrival(remote.own(), Position::LATEST); // A region has all of its own entries.
+        }
+        let arrived = |origin| remote?.last_origin(origin);
+        for origin in log.state().origins.iter() {
+            arrived(origin.region)
+                .into_iter()
+                .for_each(|up_to| self.awaited.entries.record_arrival(origin.region, up_to));
+        }
+        let is_streaming = self.sender.as_ref().is_some_and(|sender| sender.phase() == LinkPhase::Streaming);
+        self.awaited.track(env.now.mono, is_streaming.then_some(arrived));
+    }
+
     /// Called when the region confirmed entries: a new region counts for the bound once it has caught up.
     pub(crate) fn record_progress(&mut self, now: Now) {
         let Some(sender) = self.sender.as_ref().filter(|_| self.is_catching_up) else { return };

@@ -8,7 +8,8 @@
 //! **Invariants**
 //! - I1  acks from another region are applied before the entries that came with them are delivered.
 //! - I2  an ack sync is confirmed only once it is durable here, because the sender may then forget those origin positions.
-//! - I3  acknowledgements that were stored when a link opened reach the other region before their entries (`ack_barrier`).
+//! - I3  acknowledgements that were stored when a link opened reach the other region before their entries (`ack_barrier`). The
+//!   primary region of a protected namespace does the opposite (`held`).
 //!
 //! **Out of scope**  Cursor operations (`subscription::merge`), origin positions (`link::cursors::OriginIndex`), creation and deletion
 //! (`lifecycle`, `forward`).
@@ -16,6 +17,7 @@
 mod ack_barrier;
 pub(crate) mod forward;
 mod freeing;
+mod held;
 mod id_claims;
 mod lifecycle;
 pub mod redirects;
@@ -86,6 +88,8 @@ struct SyncState {
     /// The regions that have deleted a subscription which exists here. They report it again on every new link.
     deleted_in: BTreeMap<SubId, BTreeSet<RegionName>>,
     barriers: AckBarriers,
+    held: BTreeMap<RegionName, held::HeldAcks>,
+    last_ticket: u64,
     /// When the senders had all acks of the ledgers that wait to be freed.
     freeable_at: Option<Mono>,
     /// During a switchover, when the remaining consumers are redirected.
@@ -103,7 +107,7 @@ impl ReplicatedSubs {
         let acks = active.iter().filter_map(|id| state.by_sub.get(id)?.next_deadline()).min();
         let requests = earliest(state.forwarder.next_deadline(), state.sequence_queries.next_deadline());
         let all = [positions, acks, requests, state.id_claims.next_deadline(), state.suspended.next_deadline()];
-        all.into_iter().fold(None, earliest)
+        all.into_iter().fold(state.held.values().map(|held| held.request_at).min(), earliest)
     }
 
     /// A subscription that is replicated here, and that `region` has deleted.
@@ -246,7 +250,7 @@ impl ReplicatedSubs {
     ) -> bool {
         let alone = links.out.is_empty() && self.state.links.is_empty();
         let is_idle = self.state.deferred.is_empty() && self.state.suspended.next_deadline().is_none();
-        if alone && self.state.by_sub.is_empty() && is_idle {
+        if alone && self.state.held.is_empty() && self.state.by_sub.is_empty() && is_idle {
             return false;
         }
         self.refresh_open_links(log, subs, links, env);
@@ -347,6 +351,7 @@ impl ReplicatedSubs {
                 subs.active.remove(&id); // `with_sub` and `with_replica` reactivate it.
             }
         }
+        self.request_barriers(log, subs, env);
     }
 
     /// Exchanges one subscription's acks: collects local ones, merges received ones, and sends what is due.
@@ -417,7 +422,9 @@ impl ReplicatedSubs {
         let payload =
             self.with_replica(id, log, subs, |replica, view| replica.poll(now, &name, view)).unwrap_or_default();
         for (region, sync) in payload {
-            if let Some(link) = self.state.links.get(&region).copied() {
+            if let Some(link) = self.state.links.get(&region).copied()
+                && let Some(sync) = self.hold(id, &region, sync, log, env)
+            {
                 send_sync(env.out, &region, link, sync.encode());
             }
         }

@@ -6,7 +6,7 @@
 
 use crate::data_path::DataPath;
 use crate::replication::links::replicas::{CONFLICT, Replica, ReplicaState};
-use crate::replication::links::unsent;
+use crate::replication::links::values;
 use crate::stats::lags::lags;
 use api::client::Durability;
 use base::{Now, Position, RegionName};
@@ -123,7 +123,7 @@ fn find_divergence(link: &TopicLink, core: &BrokerContext, path: &DataPath) -> O
 /// Like [`find_divergence`], for compacted values that the link has not sent.
 fn find_unsent_values(link: &TopicLink, core: &BrokerContext, path: &DataPath) -> Option<(String, Lag)> {
     let cursor = path.log.ledger().cursor(path.replication.links.out.get(&link.region)?.cursor)?;
-    let messages = Some(unsent::entries(cursor, &path.log)).filter(|entries| *entries > 0)?;
+    let messages = Some(values::unsent_entries(cursor, &path.log)).filter(|entries| *entries > 0)?;
     let divergence = Divergence::CompactedValues { lacking: &link.region, kept: &core.options.region_name };
     Some((divergence.explain(path.log.name()), Lag { messages, ..Lag::default() }))
 }

@@ -5,13 +5,13 @@
 use crate::TopicEnv;
 use crate::data_path::DataPath;
 use crate::log::TopicLog;
-use crate::mirror::{Outstanding, outstanding};
-use crate::stats::divergence::{needed_up_to, switchover_blockers, undeleted};
+use crate::stats::divergence::switchover_blockers;
 use crate::stats::lags::lags;
+use crate::stats::obstacles;
 use api::admin_command::{OriginWatermark, TopicDrain};
 use api::client::Durability;
 use base::RegionName;
-use parity::{LocalSubscription, Obstacle, Severity, StateKind};
+use parity::LocalSubscription;
 use tenancy::service::MQTT_TOPIC;
 use tenancy::service::queue_names::is_temporary_subscription;
 
@@ -29,79 +29,10 @@ pub(crate) fn drain_status(path: &DataPath, env: &TopicEnv<'_>) -> TopicDrain {
         behind: behind.collect(),
         untold: unsynced_subscriptions(path, env),
         blockers: switchover_blockers(env.now, env.core, path),
-        missing_in: stalled_links(path, env),
-        not_followed: [undeleted(env.now, env.core, path), not_followed(path, env), unknown_replicas(path, env)]
-            .concat(),
+        missing_in: obstacles::missing_in(path, env),
+        not_followed: obstacles::not_followed_from(path, env),
         local_subscriptions: local_subscriptions(path),
     }
-}
-
-/// The connected regions to which the topic's link makes no progress.
-fn stalled_links(path: &DataPath, env: &TopicEnv<'_>) -> Vec<(RegionName, Obstacle)> {
-    let connected = lags(env.now, path).into_iter().filter(|link| env.core.is_region_up(&link.region));
-    let stalled = connected.filter_map(|link| {
-        let what = format!("{} is not being replicated to region {}: {}", path.log.name(), link.region, link.error?);
-        let obstacle =
-            Obstacle::new(StateKind::Messages, Severity::Outage, what, "see `meridian geo status`".to_owned());
-        Some((link.region, obstacle.resolving_if(true)))
-    });
-    stalled.collect()
-}
-
-/// The connected regions that may have deleted this replica's messages: the topic has just been loaded, and has no report yet.
-fn unknown_replicas(path: &DataPath, env: &TopicEnv<'_>) -> Vec<(RegionName, Obstacle)> {
-    let is_unknown =
-        |region: &&RegionName| env.core.is_region_up(region) && path.replication.links.awaits_response(region);
-    let describe = |region: &RegionName| {
-        let what = format!("region {region} has not yet reported what it has deleted of {}", path.log.name());
-        let obstacle = Obstacle::new(StateKind::Deletions, Severity::Loss, what, "try again in a moment".to_owned());
-        (region.clone(), obstacle.resolving_if(true))
-    };
-    let unknown = path.log.settings().remote_regions.iter().filter(is_unknown);
-    unknown.filter(|_| !needed_up_to(None, path).is_zero()).map(describe).collect()
-}
-
-/// The operations of other regions that this replica has not performed.
-fn not_followed(path: &DataPath, env: &TopicEnv<'_>) -> Vec<(RegionName, Obstacle)> {
-    let (log, own) = (&path.log, &env.core.options.region_name);
-    let (topic, is_protected) = (log.name(), log.settings().policies.is_protected);
-    let retention = log.settings().policies.storage.retention;
-    let keeps_all = retention.ms().is_none() && retention.bytes().is_none();
-    let describe = |from: &RegionName, operation: Outstanding| {
-        let (kind, done, effect, remedy) = match operation {
-            Outstanding::Compact if keeps_all => return None,
-            Outstanding::Compact => (
-                StateKind::CompactedValues,
-                "compacted it",
-                "deletes its values",
-                "run `meridian admin topics compact`",
-            ),
-            Outstanding::DeleteBefore(_) => {
-                (StateKind::Deletions, "deleted records of it", "would deliver them again", "delete those records")
-            }
-            Outstanding::RecordTruncation(_) => return None,
-            Outstanding::Truncate(last, _) if needed_up_to(Some(last), path).is_zero() => return None,
-            Outstanding::Truncate(..) => {
-                let remedy = match is_protected {
-                    true => "run `meridian admin topics delete --force --rebuild`",
-                    false => "acknowledge those messages, or truncate it",
-                };
-                (StateKind::Deletions, "truncated it", "would deliver those messages again", remedy)
-            }
-            // Otherwise this is a divergence.
-            Outstanding::Terminate if !is_protected => return None,
-            Outstanding::Terminate => {
-                (StateKind::Deletions, "terminated it", "would accept producers", "wait for its last messages")
-            }
-        };
-        let what = format!("{topic}: region {from} has {done}, and region {own} {effect}");
-        let obstacle = Obstacle::new(kind, Severity::Loss, what, format!("{remedy} in region {own}"));
-        Some((from.clone(), obstacle.resolving_if(is_protected)))
-    };
-    let reports = path.replication.links.replicas.states().filter(|(from, _)| log.settings().replicates_with(from));
-    let all = reports
-        .flat_map(|(from, state)| outstanding(from, state, log, env.core).into_iter().map(move |one| (from, one)));
-    all.filter_map(|(from, operation)| describe(from, operation)).collect()
 }
 
 /// The subscriptions of applications that no other region has.

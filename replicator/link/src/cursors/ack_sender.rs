@@ -8,8 +8,9 @@
 //! - I1  frames leave within [`ACK_SYNC_INTERVAL`] of a new ack, and not more often, unless one frame cannot hold all.
 //! - I2  nothing depends on a frame's arrival: a frame without a reply within [`REPLY_TIMEOUT`] leads to a new probe.
 //! - I3  at most [`IN_FLIGHT_MAX`] frames await a reply, and at most [`PENDING_WEIGHT_MAX`] is waiting to be sent.
+//! - I4  while the owner holds frames back, none is added and none times out.
 
-use crate::cursors::AckedSet;
+use crate::cursors::{AckSync, AckedSet};
 use base::{Mono, Position};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -64,6 +65,8 @@ pub(crate) struct AckSender {
     send_at: Mono,
     /// The number of the last frame of the initial catch-up, once that has been sent.
     sync_end: Option<u64>,
+    /// Frames that count as in flight, and that the owner has not sent yet.
+    held: Vec<AckSync>,
 }
 
 impl Default for AckSender {
@@ -78,6 +81,7 @@ impl Default for AckSender {
             pending_since: Mono(0),
             send_at: Mono(0),
             sync_end: None,
+            held: Vec::new(),
         }
     }
 }
@@ -94,6 +98,19 @@ impl AckSender {
         self.catch_up = None;
         self.in_flight.clear();
         self.sync_end = None;
+        self.held = Vec::new();
+    }
+
+    pub(crate) fn hold(&mut self, sync: AckSync) {
+        self.held.push(sync);
+    }
+
+    /// Returns the held frames, and begins to wait for their replies.
+    pub(crate) fn release(&mut self, now: Mono) -> Vec<AckSync> {
+        if !self.held.is_empty() {
+            self.in_flight.values_mut().for_each(|(until, _)| *until = now + REPLY_TIMEOUT);
+        }
+        std::mem::take(&mut self.held)
     }
 
     pub(crate) fn is_offline(&self) -> bool {
@@ -177,6 +194,7 @@ impl AckSender {
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         match self.phase {
+            _ if !self.held.is_empty() => None, // I4
             Phase::Offline => None,
             Phase::Probing(at) => Some(at),
             Phase::Streaming => {
@@ -190,6 +208,9 @@ impl AckSender {
 
     /// The next frame to send; call until it returns `None`.
     pub(crate) fn step(&mut self, now: Mono) -> Option<OutgoingSync> {
+        if !self.held.is_empty() {
+            return None; // I4
+        }
         if self.in_flight.values().any(|(until, _)| *until <= now) && self.is_streaming() {
             self.probe_at(now); // I2
         }
@@ -320,6 +341,20 @@ mod tests {
         assert!(sender.step(later + ACK_SYNC_INTERVAL).is_some() && !sender.is_synced());
         sender.handle_reply(last.seq, false);
         assert!(sender.is_synced() && !sender.is_confirmed());
+    }
+
+    #[test]
+    fn a_held_frame_neither_times_out_nor_is_overtaken() {
+        let (mut sender, late) = (streaming(), START + 10 * REPLY_TIMEOUT);
+        sender.add(START, &one(1));
+        let OutgoingSync { seq, wants_floors, acked } = sender.step(START).unwrap();
+        let (subscription, epoch_state) = ("s".to_owned(), Default::default());
+        sender.hold(AckSync { subscription, epoch_state, seq, wants_floors, up_to: None, acked });
+        sender.add(START, &one(2));
+        assert_eq!((sender.next_deadline(), sender.step(late)), (None, None), "I4");
+        assert_eq!(sender.release(late).len(), 1);
+        assert_eq!(sender.step(late).unwrap().acked, one(2));
+        assert_eq!(sender.next_deadline(), Some(late + REPLY_TIMEOUT));
     }
 
     #[test]

@@ -183,6 +183,15 @@ impl OffsetMap {
         })
     }
 
+    /// Whether a record from `start` on is known to precede `offset` in another region.
+    pub fn has_any_before(&self, from: RegionId, offset: u64, start: u64) -> bool {
+        self.layout.runs.iter().any(|(&origin, runs)| {
+            let end = if origin == from.0 { offset } else { self.remote(from).layout.origin_before(origin, offset, 0) };
+            let mut kept = runs.iter().filter(|run| run.local.end > start);
+            kept.any(|run| run.shift().is_some_and(|shift| run.local.start.max(start) - shift < end))
+        })
+    }
+
     /// The first record that a consumer could skip by keeping its offset of another region, or else the end. All that is known of
     /// that offset is the number of sync points before it.
     pub fn divergence(&self, from: RegionId, sync_points: usize, start: u64) -> u64 {

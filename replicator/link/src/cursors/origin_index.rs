@@ -120,6 +120,11 @@ impl OriginIndex {
         self.origins.get(&region)?.last().map(|extent| extent.last().0)
     }
 
+    /// The origin position of the first entry of a region that the index has.
+    pub fn first_origin(&self, region: RegionId) -> Option<Position> {
+        self.origins.get(&region)?.first().map(|extent| extent.origin)
+    }
+
     /// The lowest possible local position of the first entry at or after this origin position, of the same region.
     pub fn first_from(&self, origin: Position) -> Option<Position> {
         match self.find(origin) {

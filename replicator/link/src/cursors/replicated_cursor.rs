@@ -135,8 +135,8 @@ impl<R: Ord + Clone> ReplicatedCursor<R> {
     /// frame carries as one range. After the mark-delete, only acks within `page`.
     pub(crate) fn acks_above(&self, floors: &[Position], page: Range<Position>, view: &impl CursorView) -> AckedSet {
         let (mark_delete, mut origins) = (view.mark_delete(), view.index().to_origin(&view.individual_acks(page)));
-        if mark_delete.ledger.region() == self.own {
-            origins.insert(mark_delete.ledger, mark_delete.entry.0.max(0), mark_delete.entry.0); // Ensures that a frame is sent.
+        if let Some((_, last)) = self.own_up_to(view) {
+            origins.insert(last.ledger, last.entry.0, last.entry.0); // Ensures that a frame is sent.
         }
         for floor in floors {
             origins.take_up_to(floor.ledger.region(), *floor);
@@ -176,8 +176,9 @@ impl<R: Ord + Clone> ReplicatedCursor<R> {
 
     /// The range of this region's own entries that is acknowledged without a gap; the start is exclusive (I1).
     pub(crate) fn own_up_to(&self, view: &impl CursorView) -> Option<(Position, Position)> {
-        let up_to = Some(view.mark_delete()).filter(|at| at.ledger.region() == self.own && at.entry.0 >= 0);
-        up_to.map(|up_to| (floor_of(&self.epoch_state.start, self.own), up_to))
+        let up_to = Some(view.last_passed()).filter(|at| at.ledger.region() == self.own && at.entry.0 >= 0)?;
+        let after = floor_of(&self.epoch_state.start, self.own);
+        (after < up_to || up_to == view.mark_delete()).then_some((after, up_to))
     }
 
     /// The frames to send now, with their destinations.
@@ -206,6 +207,18 @@ impl<R: Ord + Clone> ReplicatedCursor<R> {
             }
         }
         frames
+    }
+
+    /// Takes back a frame from [`Self::poll`] that must wait. The region gets no further frame until it is released.
+    pub fn hold(&mut self, region: &R, sync: AckSync) {
+        if let Some(sender) = self.senders.get_mut(region) {
+            sender.hold(sync);
+        }
+    }
+
+    /// The held frames, which are sent now. There are none if the link or the epoch has changed meanwhile.
+    pub fn release(&mut self, now: Mono, region: &R) -> Vec<AckSync> {
+        self.senders.get_mut(region).map(|sender| sender.release(now)).unwrap_or_default()
     }
 
     // ---- receiving ----

@@ -11,6 +11,10 @@ pub trait CursorView {
     fn ledgers_from(&self, first: LedgerId) -> impl DoubleEndedIterator<Item = (LedgerId, i64)>;
     /// Everything up to here is acknowledged.
     fn mark_delete(&self) -> Position;
+    /// The mark-delete; if that precedes a ledger's first entry, the entry before it, even a trimmed one.
+    fn last_passed(&self) -> Position {
+        self.mark_delete()
+    }
     /// The acks after the mark-delete within `page`; ranges may extend past its end.
     fn individual_acks(&self, page: Range<Position>) -> AckedSet;
     /// The exclusive end of a page of about `weight` that starts at `from`; [`Position::LATEST`] if the rest fits.

@@ -6,26 +6,34 @@
 //!
 //! **Invariants**
 //! - I1  a link exists while the origin is unreachable or removed, and the target region is known to lack some of its entries.
+//!   One that replaces a silent origin (`awaited` I2) ends with the entries that were here when it began.
+//! - I2  in a protected namespace, it sends only entries that the target's own link has passed, which keeps the log's order.
 //!
 //! **Out of scope**  Retention of these entries (`links`: the target region's cursor waits for them).
 
 use super::rates::LinkRead;
 use crate::TopicEnv;
 use crate::log::TopicLog;
-use crate::log::requests::{ReadResult, Requester};
-use crate::replication::links::{Links, send, with_generation};
+use crate::log::requests::{Completion, Requester, Ticket};
+use crate::replication::links::{Links, send, values, with_generation};
 use api::usage::Amount;
-use base::{Effects, LedgerId, Mono, Now, Position, RegionId, RegionName, RequestId, earliest};
+use base::{Effects, LedgerId, Mono, Now, Position, RegionId, RegionName, earliest};
 use context::BrokerContext;
 use context::outbox::{Outbox, TopicEvent};
+use link::cursors::OriginLookup;
 use link::{
-    LinkEffect, LinkEntry, LinkOptions, LinkResume, LinkSender, LogView, ReadFailed, backfill_source, link_number,
+    LinkEffect, LinkEntry, LinkOptions, LinkPhase, LinkResume, LinkSender, LogView, ReadFailed, backfill_source,
+    link_number,
 };
-use managed::{Entry, Read, ReadId};
+use managed::Entry;
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 use subscription::outflow::forward_to;
 use wire::region::RegionFrame;
 use wire::stored::StoredHead;
+
+/// How often a link looks whether the target's own link has passed its next entry (I2).
+const ORDER_INTERVAL: Duration = Duration::from_millis(100);
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct BackfillKey {
@@ -39,7 +47,19 @@ struct BackfillLink {
     /// The origin's last entry here when the link began.
     last: Position,
     /// The pending read of the log, and the sender's request, which is in origin positions.
-    reading: Option<(ReadId, LinkRead)>,
+    reading: Option<(Ticket, LinkRead)>,
+    /// It replaces an origin that is connected.
+    assists: bool,
+    /// The origin position and the local one of the first entry of its last read, from which a search of the compacted log starts.
+    last_read: (Position, Position),
+}
+
+impl BackfillLink {
+    /// Whether the target has all entries up to `last` that this region can send.
+    fn is_done(&self) -> bool {
+        self.sender.resume().mark_delete >= self.last
+            || (self.sender.phase() == LinkPhase::Streaming && !self.sender.is_behind())
+    }
 }
 
 /// The backfill links of one topic.
@@ -87,9 +107,8 @@ impl Links {
     /// An upper bound of the entries that this region has yet to backfill in another one.
     pub(crate) fn backfill_lag(&self, to: &RegionName) -> u64 {
         let Some(link) = self.out.get(to) else { return 0 };
-        let is_behind = |own: &BackfillLink| own.sender.resume().mark_delete < own.last;
-        let behind = self.backfill.0.iter().filter(|(key, own)| key.to == *to && is_behind(own));
-        behind.map(|(key, _)| link.awaited.entries_of(key.origin)).sum()
+        let behind = self.backfill.0.iter().filter(|(key, own)| key.to == *to && !own.is_done());
+        behind.map(|(key, _)| link.awaited.entries.entries_of(key.origin)).sum()
     }
 
     fn needed_backfills(&self, core: &BrokerContext, log: &TopicLog) -> BTreeSet<BackfillKey> {
@@ -113,6 +132,12 @@ impl Links {
                 }
             }
         }
+        for (to, _) in reachable {
+            let stalled = self.out.get(to).and_then(|link| link.awaited.stalled_origin());
+            wanted.extend(stalled.map(|origin| BackfillKey { to: to.clone(), origin }));
+            let running = self.backfill.0.iter().filter(|(key, link)| key.to == *to && link.assists && !link.is_done());
+            wanted.extend(running.map(|(key, _)| key.clone()));
+        }
         wanted
     }
 
@@ -123,7 +148,13 @@ impl Links {
         let resume = LinkResume::starting_after(Position::EARLIEST, 0);
         let (name, view) = (log.name().clone(), origin_view(key.origin, log));
         let sender = LinkSender::new(log.slot(), number, name, resume, view, LinkOptions::standard(), rng);
-        let link = BackfillLink { sender: sender.for_backfill(key.origin), last: view.last_confirmed, reading: None };
+        let link = BackfillLink {
+            sender: sender.for_backfill(key.origin),
+            last: view.last_confirmed,
+            reading: None,
+            assists: self.out.get(&key.to).is_some_and(|link| link.awaited.stalled_origin() == Some(key.origin)),
+            last_read: (Position::EARLIEST, Position::EARLIEST),
+        };
         self.backfill.0.insert(key.clone(), link);
         self.with_backfill(&key, log, env, LinkSender::handle_connected);
     }
@@ -163,6 +194,12 @@ impl Links {
                 }
             }
         }
+        // Entries that the target was to get may be gone from the compacted log by now.
+        if let Some((link, own)) = self.backfill.0.get(key).filter(|link| link.is_done()).zip(self.out.get_mut(&key.to))
+        {
+            own.awaited.entries.record_arrival(key.origin, link.last);
+            own.track_awaited(&key.to, log, env);
+        }
     }
 
     /// Reads from the earliest local position at which the wanted entry can be.
@@ -174,10 +211,17 @@ impl Links {
         log: &mut TopicLog,
         env: &mut TopicEnv<'_>,
     ) {
-        let first = Position::new(LedgerId::compose(key.origin, 0), 0);
-        match log.state().origin_index.first_from(reading.from.max(first)) {
+        let Some(link) = self.backfill.0.get_mut(key) else { return };
+        let (index, dropped) = (&log.state().origin_index, log.chain().dropped_up_to());
+        let is_in_ledgers = matches!(index.find(reading.from.previous()), OriginLookup::At(at) | OriginLookup::Within(at, _) if at >= dropped);
+        let at = if values::can_copy(log) && !is_in_ledgers {
+            Some(if reading.from >= link.last_read.0 { link.last_read.1 } else { Position::EARLIEST })
+        } else {
+            index.first_from(reading.from.max(Position::new(LedgerId::compose(key.origin, 0), 0)))
+        };
+        match at {
             Some(at) => self.scan_backfill(key, reading, at, fx, log, env),
-            None => self.complete_backfill_read(key, reading.id, Ok(Vec::new()), fx, env.now),
+            None => link.sender.handle_read(env.now, reading.id, Ok(Vec::new()), fx),
         }
     }
 
@@ -186,68 +230,73 @@ impl Links {
         &mut self,
         key: &BackfillKey,
         reading: LinkRead,
-        mut at: Position,
+        at: Position,
         fx: &mut Effects<LinkEffect>,
         log: &mut TopicLog,
         env: &mut TopicEnv<'_>,
     ) {
-        loop {
-            let read = log.read(Requester::Backfill, env.now, at, reading.entries_max, reading.bytes_max);
-            let result = match read {
-                Read::Pending(read) => {
-                    if let Some(link) = self.backfill.0.get_mut(key) {
-                        link.reading = Some((read, reading));
-                    }
-                    return;
+        let mut next = Some(at);
+        while let Some(from) = next {
+            match values::read(Requester::Backfill, LinkRead { from, ..reading }, values::can_copy(log), env.now, log) {
+                Ok(result) => next = self.take_backfill(key, reading, result, fx, log, env),
+                Err(ticket) => {
+                    return self
+                        .backfill
+                        .0
+                        .get_mut(key)
+                        .into_iter()
+                        .for_each(|link| link.reading = Some((ticket, reading)));
                 }
-                Read::AtTail => Ok(Vec::new()),
-                Read::Busy => Err(ReadFailed),
-                Read::Ready(entries) => {
-                    let last = entries.last().map(|entry| entry.position);
-                    let found = entries_of(key, reading.from, entries);
-                    if let Some(last) = last.filter(|_| found.is_empty()) {
-                        at = last.next();
-                        continue;
-                    }
-                    Ok(found)
-                }
-            };
-            return self.complete_backfill_read(key, reading.id, result, fx, env.now);
+            }
         }
     }
 
-    fn complete_backfill_read(
+    /// Passes the origin's entries of a read to the sender. If it has none, returns where to read next.
+    fn take_backfill(
         &mut self,
         key: &BackfillKey,
-        id: RequestId,
-        result: Result<Vec<LinkEntry>, ReadFailed>,
+        reading: LinkRead,
+        result: Result<Vec<Entry>, ReadFailed>,
         fx: &mut Effects<LinkEffect>,
-        now: Now,
-    ) {
-        if let Some(link) = self.backfill.0.get_mut(key) {
-            link.sender.handle_read(now, id, result, fx);
+        log: &TopicLog,
+        env: &TopicEnv<'_>,
+    ) -> Option<Position> {
+        let own = self
+            .out
+            .get(&key.to)
+            .filter(|own| log.settings().policies.is_protected && own.awaited.keeps_order(env.now.mono));
+        let own = own
+            .and_then(|own| own.sender.as_ref())
+            .filter(|own| !matches!(own.phase(), LinkPhase::Halted | LinkPhase::Closed));
+        let limit = own.map_or(Position::LATEST, |own| own.resume().mark_delete); // I2
+        let link = self.backfill.0.get_mut(key)?;
+        let last = result.as_ref().ok().and_then(|entries| entries.last()).map(|entry| entry.position);
+        let Ok(found) = result.map(|entries| entries_of(key, reading.from, entries)) else {
+            link.sender.handle_read(env.now, reading.id, Err(ReadFailed), fx);
+            return None;
+        };
+        match found.first() {
+            None if last.is_some() => return last.map(Position::next),
+            Some((local, _)) if *local > limit => {
+                link.sender.handle_throttled(env.now, reading.id, env.now.mono + ORDER_INTERVAL, fx);
+                return None;
+            }
+            Some((local, entry)) => link.last_read = (entry.position, *local),
+            None => (),
         }
+        let passed = found.into_iter().take_while(|(local, _)| *local <= limit).map(|(_, entry)| entry);
+        link.sender.handle_read(env.now, reading.id, Ok(passed.collect()), fx);
+        None
     }
 
-    pub(crate) fn handle_backfill_read(
-        &mut self,
-        read: ReadId,
-        result: ReadResult,
-        log: &mut TopicLog,
-        env: &mut TopicEnv<'_>,
-    ) {
-        let is_for = |link: &BackfillLink| link.reading.is_some_and(|(own, _)| own == read);
-        let found = self.backfill.0.iter_mut().find(|(_, link)| is_for(link));
-        let Some((key, (_, reading))) = found.and_then(|(key, link)| Some((key.clone(), link.reading.take()?))) else {
-            return;
-        };
-        let entries = result.map_err(|_| ReadFailed);
-        let last = entries.as_ref().ok().and_then(|entries| entries.last()).map(|entry| entry.position);
-        let found = entries.map(|entries| entries_of(&key, reading.from, entries));
+    pub(crate) fn handle_backfill_read(&mut self, done: Completion, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+        let found = self.backfill.0.iter_mut().find_map(|(key, link)| {
+            link.reading.take_if(|(own, _)| *own == done.ticket()).map(|(_, reading)| (key.clone(), reading))
+        });
+        let Some((key, reading)) = found else { return };
         let mut fx = Effects::new();
-        match last.filter(|_| found.as_ref().is_ok_and(Vec::is_empty)) {
-            Some(last) => self.scan_backfill(&key, reading, last.next(), &mut fx, log, env),
-            None => self.complete_backfill_read(&key, reading.id, found, &mut fx, env.now),
+        if let Some(next) = self.take_backfill(&key, reading, values::completed(done, log), &mut fx, log, env) {
+            self.scan_backfill(&key, reading, next, &mut fx, log, env);
         }
         self.with_backfill(&key, log, env, |_, _, all| fx.take().into_iter().for_each(|effect| all.push(effect)));
     }
@@ -285,19 +334,26 @@ impl Links {
 
 /// The part of the log that `origin` published, in origin positions.
 fn origin_view(origin: RegionId, log: &TopicLog) -> LogView {
-    let trimmed_up_to = log.state().origin_index.trimmed_up_to(origin, log.ledger().store().trimmed_up_to());
+    let trimmed_up_to = match values::can_copy(log) {
+        true => Position::EARLIEST,
+        false => log.state().origin_index.trimmed_up_to(origin, log.ledger().store().trimmed_up_to()),
+    };
     let last_confirmed = log.state().origins.durable(origin).unwrap_or(Position::EARLIEST);
     LogView { trimmed_up_to, freed_up_to: trimmed_up_to, last_confirmed, messages_end: log.state().next_index }
 }
 
-/// The entries that `origin` published, starting at `from`, under their origin positions.
-fn entries_of(BackfillKey { to, origin }: &BackfillKey, from: Position, entries: Vec<Entry>) -> Vec<LinkEntry> {
+/// The entries that `origin` published, starting at `from`, under their origin positions. Each comes with its local one.
+fn entries_of(
+    BackfillKey { to, origin }: &BackfillKey,
+    from: Position,
+    entries: Vec<Entry>,
+) -> Vec<(Position, LinkEntry)> {
     let of_origin = entries.into_iter().filter_map(|entry| {
         let head = StoredHead::decode(&entry.data.head).ok()?;
         let name = head.origin.filter(|name| name.region == *origin && name.position >= from)?.position;
         let forward = forward_to(&entry, to);
         let (messages_end, published_ms) = (head.index + 1, head.broker_timestamp_ms);
-        Some(LinkEntry { position: name, data: entry.data, forward, messages_end, published_ms })
+        Some((entry.position, LinkEntry { position: name, data: entry.data, forward, messages_end, published_ms }))
     });
     of_origin.collect()
 }

@@ -28,7 +28,7 @@ pub const NO_OWNER: &str = "an owner for topic";
 /// First byte of a `AckSyncReply` frame that carries a [`ReplicaState`]. Older versions ignore formats that they do not know.
 const STATE_FORMAT: u8 = 0x7f;
 
-/// What the receiver of a link reports about its replica. Sent only if it differs from the default.
+/// What the receiver of a link reports about its replica. Unless it is protected, only what differs from the default is sent.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ReplicaState {
@@ -42,6 +42,12 @@ pub struct ReplicaState {
     /// Its records before this offset were deleted on request.
     pub deleted_before: u64,
     pub is_compacted: bool,
+    /// A compaction on request has covered these origin positions.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub compacted: Vec<Position>,
+    /// It is protected, and has deleted its ledgers up to these origin positions.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub dropped: Vec<Position>,
 }
 
 impl ReplicaState {
@@ -54,6 +60,28 @@ impl ReplicaState {
         // Flags and numbers always serialise.
         [vec![STATE_FORMAT], serde_json::to_vec(self).unwrap_or_default()].concat()
     }
+}
+
+/// How far a topic without a compaction threshold is compacted. With one, every region decides for itself.
+pub(crate) fn requested_horizon(log: &TopicLog) -> Option<Position> {
+    log.compacted().horizon().filter(|_| log.settings().policies.storage.compaction_threshold_bytes.is_none())
+}
+
+/// For each origin, the origin position up to which a protected topic's ledgers are deleted.
+fn dropped_floors(log: &TopicLog) -> Vec<Position> {
+    let (dropped, index) = (log.chain().dropped_up_to(), &log.state().origin_index);
+    if !log.settings().policies.is_protected || dropped == Position::EARLIEST {
+        return Vec::new();
+    }
+    // The index forgets the entries that are trimmed.
+    let forgotten = log
+        .state()
+        .origins
+        .iter()
+        .map(|last| index.first_origin(last.region).map_or(last.position, Position::previous));
+    let mut floors = index.floors(dropped);
+    crate::admin::raise(&mut floors, &forgotten.collect::<Vec<_>>());
+    floors
 }
 
 /// A region's last response to an attempt to open the link.
@@ -174,8 +202,11 @@ impl Links {
                 truncated: log.record().truncated.as_deref().cloned().unwrap_or_default(),
                 deleted_before: subscription::log_start::deleted_before(log.ledger()),
                 is_compacted: log.is_compacted(),
+                dropped: dropped_floors(log),
+                compacted: requested_horizon(log).map(|last| log.state().origin_index.floors(last)).unwrap_or_default(),
             };
-            if state != ReplicaState::default() {
+            // A protected topic's state can return to the default, when its compaction is stopped.
+            if state != ReplicaState::default() || log.settings().policies.is_protected {
                 send(out, region, RegionFrame::AckSyncReply { link: receiver.link(), payload: state.encode().into() });
             }
         }

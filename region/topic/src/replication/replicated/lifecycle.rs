@@ -245,7 +245,7 @@ impl ReplicatedSubs {
         if !is_settled || epoch_state.epoch.generation() > deleted {
             return;
         }
-        if is_unconfirmed(id, from, log, subs) {
+        if is_unconfirmed(id, from, log, subs) || is_overruled(from, log, env) {
             let next = EpochState { epoch: Epoch::first_of(deleted.saturating_add(1)), ..epoch_state };
             self.change_epoch_without_reset(id, &next, log, subs, env);
         } else {
@@ -277,6 +277,13 @@ fn create_from_sync(
     let mut properties = BTreeMap::from([(EPOCH_START.to_owned(), epoch_state.to_text())]);
     mark_replicated(&mut properties);
     subs.create_subscription(name.clone(), StartAt::After(to), properties, CreationWaiter::Internal, log, env);
+}
+
+/// Whether this is the primary of a protected namespace, which keeps what a standby or a deposed primary has deleted.
+fn is_overruled(from: &RegionName, log: &TopicLog, env: &TopicEnv<'_>) -> bool {
+    let namespace = log.name().namespace();
+    env.core.orders_progress(namespace)
+        && env.core.primary_record(namespace).is_some_and(|record| !record.is_followed(from, env.now.wall_ms))
 }
 
 fn is_unconfirmed(id: SubId, region: &RegionName, log: &TopicLog, subs: &Subscriptions) -> bool {

@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 use subscription::env::SubId;
 
 impl ReplicatedSubs {
-    /// The time until which the link to a region must not read entries, if it has a barrier.
+    /// The time until which the link to a region must not read entries, if it has a barrier. A protected primary sends entries first.
     pub(crate) fn awaits_acks_until(
         &mut self,
         region: &RegionName,
@@ -23,7 +23,7 @@ impl ReplicatedSubs {
         links: &Links,
         env: &TopicEnv<'_>,
     ) -> Option<Mono> {
-        if self.state.by_sub.is_empty() {
+        if self.state.by_sub.is_empty() || env.core.orders_progress(log.name().namespace()) {
             return None;
         }
         self.refresh_open_links(log, subs, links, env); // A link reads in the step in which it opens.

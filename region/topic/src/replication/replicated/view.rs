@@ -33,6 +33,12 @@ impl CursorView for LocalCursor<'_> {
         self.freed_mark().or_else(|| self.cursor.map(Cursor::mark_delete)).unwrap_or(Position::EARLIEST)
     }
 
+    fn last_passed(&self) -> Position {
+        let (mark, chain) = (self.mark_delete(), self.ledger.chain());
+        let last = if mark.entry.0 < 0 { chain.clamp(mark) } else { mark };
+        if last.entry.0 < 0 { self.ledger.store().trimmed_up_to().min(mark) } else { last }
+    }
+
     fn page_end(&self, from: Position, pieces: usize) -> Position {
         self.cursor.map_or(Position::LATEST, |cursor| cursor.page_end(from, pieces))
     }

@@ -127,6 +127,10 @@ fn lacks(Capability(kind, name): &Capability, from: &RegionName, to: &RegionName
             format!("region {from} encrypts the tenant's messages, and region {to} has no usable key for them"),
             format!("give region {to} a master key, and enable the tenant's encryption there"),
         ),
+        StateKind::Policies => (
+            format!("region {to} does not apply the {name}, as region {from} does"),
+            format!("set it as a policy of the namespace, or give region {to} the [topics] settings of region {from}"),
+        ),
         StateKind::Workers => (
             format!("the namespace has had functions, connectors or tables, and no worker runs in region {to}"),
             format!("start `meridian-worker` in region {to}"),
@@ -144,5 +148,5 @@ fn lacks(Capability(kind, name): &Capability, from: &RegionName, to: &RegionName
         }
         _ => (format!("region {to} lacks {name}"), format!("configure it as in region {from}")),
     };
-    Obstacle::new(*kind, Severity::Outage, what, remedy)
+    Obstacle::new(*kind, Severity::Outage, what, remedy).resolving_if(*kind == StateKind::Policies)
 }

@@ -1,0 +1,56 @@
+//! Checks for a protected namespace whose primary is never deposed while it runs.
+//!
+//! **Invariants** checked
+//! - P1  if an acknowledgement survives the loss of its region, so does every message that had a receipt there before it was sent.
+//! - P2  unless a region is lost, all regions store a topic's messages in one order.
+
+use super::moved::{contents, messages_at};
+use super::{Violation, ViolationKind};
+use crate::history::{AUDIT, History, MOVER, Message, SubKey};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// P1. A message that the survivors have, and never deliver, was acknowledged for them.
+pub(super) fn check_recovery_point(history: &History, found: &mut Vec<Violation>) {
+    let Some(lost) = history.lost.first().map(|lost| lost.region).filter(|_| history.is_ordered) else { return };
+    let got = |name: &str| -> BTreeSet<&Message> {
+        let survivors = history.delivered.iter().filter(|one| one.sub.name == name && served_by(one.position) != lost);
+        survivors.flat_map(|one| one.present()).collect()
+    };
+    let (stored, delivered) = (got(AUDIT), got(MOVER));
+    let subs: BTreeSet<&SubKey> = history.ack_sent.iter().map(|ack| &ack.sub).collect();
+    let by_sub: BTreeMap<_, _> = subs.into_iter().map(|sub| (sub, contents(history, sub))).collect();
+    let mut first_acked = BTreeMap::new();
+    for ack in &history.ack_sent {
+        for message in messages_at(&by_sub[&ack.sub], ack.position, ack.part) {
+            first_acked.entry(message).or_insert(ack.at);
+        }
+    }
+    let has_crossed = |message: &Message| stored.contains(message) && !delivered.contains(message);
+    let crossed = first_acked.into_iter().filter(|(message, _)| has_crossed(message) && !history.resent.contains(message));
+    let Some((input, at)) = crossed.max_by_key(|(_, at)| *at) else { return };
+    for acked in history.acked.iter().filter(|acked| acked.at < at && history.origin_of(acked) == Some(lost)) {
+        let output = Message { producer: acked.producer, number: acked.last };
+        if !stored.contains(&output) {
+            let text = format!("P1: {output:?} was lost with region {lost}, and the later acknowledgement of {input:?} was not");
+            found.push(Violation::new(ViolationKind::Lost, text));
+        }
+    }
+}
+
+/// The region whose log has this position. A redirected consumer keeps the region of its plan.
+fn served_by(position: base::Position) -> usize {
+    usize::from(position.ledger.region().0).saturating_sub(1)
+}
+
+/// P2
+pub(super) fn check_order(history: &History, found: &mut Vec<Violation>) {
+    let mut first_of_topic = BTreeMap::new();
+    for sub in history.subs.iter().filter(|sub| sub.name == AUDIT && history.is_ordered && history.lost.is_empty()) {
+        let log: Vec<&Message> = contents(history, sub).into_values().flatten().collect();
+        let (region, first) = first_of_topic.entry(&sub.topic).or_insert_with(|| (sub.region, log.clone()));
+        if let Some((theirs, ours)) = first.iter().zip(&log).find(|(theirs, ours)| theirs != ours) {
+            let text = format!("P2: {sub:?} has {ours:?} where region {region} has {theirs:?}");
+            found.push(Violation::new(ViolationKind::Order, text));
+        }
+    }
+}

@@ -1,0 +1,87 @@
+//! What a link does about the entries that its region should get from third regions.
+//!
+//! Each region sends only what it has published. So a region that is added or was away would store a protected namespace's history
+//! grouped by origin, and would never get the entries that only another replica retains.
+//!
+//! **Invariants**
+//! - I1  in a protected namespace, a link passes an entry only when its region has all earlier entries of other origins. It stops
+//!   waiting after [`WAIT_MAX`] without progress.
+//! - I2  this region backfills the entries that their origin does not send within [`STALL_TIME`].
+//!
+//! **Tests**  `region/broker/src/topic_tests/backfill.rs`.
+
+use base::{Mono, Position, RegionId};
+use link::BackfillRetention;
+use std::time::Duration;
+
+/// A region reports its positions once a second.
+const STALL_TIME: Duration = Duration::from_secs(3);
+const WAIT_MAX: Duration = Duration::from_secs(30);
+/// A link that waits is woken by the region's report, and otherwise looks again after this time.
+pub(crate) const RETRY_INTERVAL: Duration = Duration::from_secs(5);
+
+/// The wait of a connected region for the entries of one origin.
+#[derive(Debug)]
+struct Wait {
+    origin: RegionId,
+    /// The origin's last entry there, and since when.
+    arrived: Option<Position>,
+    since: Mono,
+    /// [`STALL_TIME`] has passed.
+    is_stalled: bool,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Awaited {
+    pub entries: BackfillRetention,
+    wait: Option<Box<Wait>>,
+    /// The link has stopped at a later entry, until those of this origin have arrived.
+    blocked_by: Option<RegionId>,
+}
+
+impl Awaited {
+    /// Called when entries were added or have arrived. `arrived` is `None` while the region is not connected.
+    pub(crate) fn track(&mut self, now: Mono, arrived: Option<impl Fn(RegionId) -> Option<Position>>) {
+        let Some((origin, arrived)) = self.entries.first_origin().zip(arrived) else { return self.wait = None };
+        let arrived = arrived(origin);
+        if self.wait.as_ref().is_none_or(|wait| (wait.origin, wait.arrived) != (origin, arrived)) {
+            self.wait = Some(Box::new(Wait { origin, arrived, since: now, is_stalled: false }));
+        }
+    }
+
+    pub(crate) fn record_blocked(&mut self) {
+        self.blocked_by = self.entries.first_origin();
+    }
+
+    /// True once the entries that the link has stopped for have arrived.
+    pub(crate) fn take_unblocked(&mut self) -> bool {
+        self.blocked_by.take_if(|origin| self.entries.entries_of(*origin) == 0).is_some()
+    }
+
+    /// Whether the entries keep their order (I1).
+    pub(crate) fn keeps_order(&self, now: Mono) -> bool {
+        self.wait.as_ref().is_none_or(|wait| now < wait.since + WAIT_MAX)
+            && !base::seeded::is_active("OriginsUnordered")
+    }
+
+    /// An origin that is only slow is left alone, unless the link waits for it.
+    fn needing_help(&self) -> Option<&Wait> {
+        self.wait.as_deref().filter(|wait| self.blocked_by.is_some() || wait.arrived.is_none())
+    }
+
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        self.needing_help().filter(|wait| !wait.is_stalled).map(|wait| wait.since + STALL_TIME)
+    }
+
+    /// True if the wait has become stalled.
+    pub(crate) fn on_deadline(&mut self, now: Mono) -> bool {
+        let is_due = self.next_deadline().is_some_and(|due| due <= now);
+        self.wait.iter_mut().for_each(|wait| wait.is_stalled |= is_due);
+        is_due
+    }
+
+    /// The origin whose entries this region is to backfill (I2).
+    pub(crate) fn stalled_origin(&self) -> Option<RegionId> {
+        self.needing_help().filter(|wait| wait.is_stalled).map(|wait| wait.origin)
+    }
+}

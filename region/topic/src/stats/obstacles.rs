@@ -1,0 +1,167 @@
+//! A topic's obstacles to a move: what another region lacks, and what this one has not followed.
+//!
+//! **Out of scope**  Lasting differences that block every move (`divergence`).
+//!
+//! **Tests**  `region/broker/src/topic_tests/mirror.rs`.
+
+use crate::TopicEnv;
+use crate::data_path::DataPath;
+use crate::mirror::{Outstanding, keeps_deleted_records, outstanding};
+use crate::replication::links::OutLink;
+use crate::replication::links::replicas::{ReplicaState, requested_horizon};
+use crate::replication::{STALL_REMEDY, STALL_TIME};
+use crate::stats::divergence::{needed_up_to, undeleted};
+use crate::stats::lags::lags;
+use base::RegionName;
+use parity::{Obstacle, Severity, StateKind};
+use tenancy::ServiceTopic;
+
+/// The obstacles to a move from here, each with its target.
+pub(super) fn missing_in(path: &DataPath, env: &TopicEnv<'_>) -> Vec<(RegionName, Obstacle)> {
+    [stalled_links(path, env), stalled_acks(path, env), withheld(path)].concat()
+}
+
+/// The obstacles to a move here, each with its source.
+pub(super) fn not_followed_from(path: &DataPath, env: &TopicEnv<'_>) -> Vec<(RegionName, Obstacle)> {
+    let kept =
+        [undeleted(env.now, env.core, path), not_followed(path, env), kept_records(path, env), kept_values(path, env)];
+    [kept.concat(), unknown_replicas(path, env)].concat()
+}
+
+/// The connected regions to which the topic's link makes no progress.
+fn stalled_links(path: &DataPath, env: &TopicEnv<'_>) -> Vec<(RegionName, Obstacle)> {
+    let connected = lags(env.now, path).into_iter().filter(|link| env.core.is_region_up(&link.region));
+    let stalled = connected.filter_map(|link| {
+        let what = format!("{} is not being replicated to region {}: {}", path.log.name(), link.region, link.error?);
+        let obstacle =
+            Obstacle::new(StateKind::Messages, Severity::Outage, what, "see `meridian geo status`".to_owned());
+        Some((link.region, obstacle.resolving_if(true)))
+    });
+    stalled.collect()
+}
+
+/// The regions whose barrier has held back acknowledgements for long.
+fn stalled_acks(path: &DataPath, env: &TopicEnv<'_>) -> Vec<(RegionName, Obstacle)> {
+    let stalled = path.replication.replicated.held_since().filter(|(_, since)| *since + STALL_TIME <= env.now.mono);
+    let describe = |to: &RegionName| {
+        let what = format!("region {to} has not received the acknowledgements of {} for 10 s", path.log.name());
+        let obstacle = Obstacle::new(StateKind::Subscriptions, Severity::Outage, what, STALL_REMEDY.to_owned());
+        (to.clone(), obstacle.resolving_if(true))
+    };
+    stalled.map(|(to, _)| describe(to)).collect()
+}
+
+/// The regions that lack needed messages whose producers have restricted their replication.
+fn withheld(path: &DataPath) -> Vec<(RegionName, Obstacle)> {
+    let topic = path.log.name();
+    let is_needed =
+        |last| !topic.is_system() && ServiceTopic::of(topic).is_none() && !needed_up_to(Some(last), path).is_zero();
+    let is_retained = |last: &base::Position| *last > path.log.chain().dropped_up_to() && is_needed(*last);
+    let describe = |(to, link): (&RegionName, &OutLink)| {
+        let last = link.withheld.filter(is_retained)?;
+        let what =
+            format!("{topic} has messages that their producers have kept from region {to}, the last one at {last}");
+        let remedy = "let them be consumed and expire, and publish without disableReplication or a list of clusters";
+        Some((to.clone(), Obstacle::new(StateKind::Messages, Severity::Loss, what, remedy.to_owned())))
+    };
+    path.replication.links.out.iter().filter_map(describe).collect()
+}
+
+/// The regions that have deleted records which are stored here behind the late ones of a failover.
+fn kept_records(path: &DataPath, env: &TopicEnv<'_>) -> Vec<(RegionName, Obstacle)> {
+    let (log, own) = (&path.log, &env.core.options.region_name);
+    let reports = path.replication.links.replicas.states().filter(|(from, _)| log.settings().replicates_with(from));
+    let describe = |(from, _): (&RegionName, _)| {
+        let what = format!(
+            "{}: region {from} has deleted records that region {own} stores in another order, and would deliver again",
+            log.name()
+        );
+        let remedy = format!("let consumers read the late records in region {from}, and delete those there too");
+        (from.clone(), Obstacle::new(StateKind::Deletions, Severity::Loss, what, remedy).resolving_if(true))
+    };
+    reports
+        .filter(|(from, state)| keeps_deleted_records(from, state.deleted_before, log, env.core))
+        .map(describe)
+        .collect()
+}
+
+/// In a protected namespace, the regions that no longer compact the topic, and so have deleted the values that this one keeps.
+fn kept_values(path: &DataPath, env: &TopicEnv<'_>) -> Vec<(RegionName, Obstacle)> {
+    let (log, own) = (&path.log, &env.core.options.region_name);
+    let primary = env.core.directory.protected_primary(log.name().namespace());
+    let has_stopped = |(from, state): &(&RegionName, &ReplicaState)| Some(*from) == primary && !state.is_compacted;
+    let describe = |(from, _): (&RegionName, _)| {
+        let what = format!(
+            "{} is not compacted in region {from}, and region {own} would deliver its compacted values",
+            log.name()
+        );
+        let remedy = format!("delete its subscription __compaction in region {own}, or compact it in region {from}");
+        (from.clone(), Obstacle::new(StateKind::CompactedValues, Severity::Loss, what, remedy).resolving_if(true))
+    };
+    let has_values =
+        requested_horizon(log).is_some_and(|last| log.compacted().entries_between(base::Position::EARLIEST, last) > 0);
+    path.replication
+        .links
+        .replicas
+        .states()
+        .filter(|_| has_values && !log.name().is_system())
+        .filter(has_stopped)
+        .map(describe)
+        .collect()
+}
+
+/// The connected regions that may have deleted this replica's messages: the topic has just been loaded, and has no report yet.
+fn unknown_replicas(path: &DataPath, env: &TopicEnv<'_>) -> Vec<(RegionName, Obstacle)> {
+    let is_unknown =
+        |region: &&RegionName| env.core.is_region_up(region) && path.replication.links.awaits_response(region);
+    let describe = |region: &RegionName| {
+        let what = format!("region {region} has not yet reported what it has deleted of {}", path.log.name());
+        let obstacle = Obstacle::new(StateKind::Deletions, Severity::Loss, what, "try again in a moment".to_owned());
+        (region.clone(), obstacle.resolving_if(true))
+    };
+    let unknown = path.log.settings().remote_regions.iter().filter(is_unknown);
+    unknown.filter(|_| !needed_up_to(None, path).is_zero()).map(describe).collect()
+}
+
+/// The operations of other regions that this replica has not performed.
+fn not_followed(path: &DataPath, env: &TopicEnv<'_>) -> Vec<(RegionName, Obstacle)> {
+    let (log, own) = (&path.log, &env.core.options.region_name);
+    let (topic, is_protected) = (log.name(), log.settings().policies.is_protected);
+    let retention = log.settings().policies.storage.retention;
+    let keeps_all = retention.ms().is_none() && retention.bytes().is_none();
+    let describe = |from: &RegionName, operation: Outstanding| {
+        let (kind, done, effect, remedy) = match operation {
+            Outstanding::Compact if keeps_all => return None,
+            Outstanding::Compact => (
+                StateKind::CompactedValues,
+                "compacted it",
+                "deletes its values",
+                "run `meridian admin topics compact`",
+            ),
+            Outstanding::DeleteBefore(_) => {
+                (StateKind::Deletions, "deleted records of it", "would deliver them again", "delete those records")
+            }
+            Outstanding::RecordTruncation(_) | Outstanding::CompactAgain => return None,
+            Outstanding::Truncate(last, _) if needed_up_to(Some(last), path).is_zero() => return None,
+            Outstanding::Truncate(..) => {
+                let remedy = match is_protected {
+                    true => "run `meridian admin topics delete --force --rebuild`",
+                    false => "acknowledge those messages, or truncate it",
+                };
+                (StateKind::Deletions, "truncated it", "would deliver those messages again", remedy)
+            }
+            // Otherwise this is a divergence.
+            Outstanding::Terminate if !is_protected => return None,
+            Outstanding::Terminate => {
+                (StateKind::Deletions, "terminated it", "would accept producers", "wait for its last messages")
+            }
+        };
+        let what = format!("{topic}: region {from} has {done}, and region {own} {effect}");
+        let obstacle = Obstacle::new(kind, Severity::Loss, what, format!("{remedy} in region {own}"));
+        Some((from.clone(), obstacle.resolving_if(is_protected)))
+    };
+    let reports = path.replication.links.replicas.states().filter(|(from, _)| log.settings().replicates_with(from));
+    let all = reports
+        .flat_map(|(from, state)| outstanding(from, state, log, env.core).into_iter().map(move |one| (from, one)));
+    all.filter_map(|(from, operation)| describe(from, operation)).collect()
+}
