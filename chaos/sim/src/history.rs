@@ -294,6 +294,8 @@ pub struct History {
     pub has_primary: bool,
     /// The namespace is protected, and its primary changes only by switchovers and after the loss of a region.
     pub is_ordered: bool,
+    /// The audit subscriptions are not durable, and begin again with each subscribe request, which is counted here.
+    pub reader_sessions: BTreeMap<SubKey, u64>,
     pub primary_updates: Vec<PrimaryUpdate>,
     /// Topics with a subscription whose consumers follow the primary.
     pub followed: Vec<String>,

@@ -1,4 +1,5 @@
-//! `meridian geo verify`: compares log digests from all regions of a namespace, topic by topic.
+//! `meridian geo verify`: compares log digests from all regions of a namespace, topic by topic. In a protected namespace
+//! it also compares every other kind of state that standbys mirror.
 //!
 //! **Invariants**
 //! - V1  topics are reported in name order, so that an interrupted run can resume with `--after`.
@@ -9,6 +10,7 @@
 use super::{CommonArgs, verify_report};
 use base::TopicName;
 use client::exit::Failure;
+use client::geo::check::mirror_differences;
 use client::geo::difference::{TopicOutcome, VerifyTally};
 use client::geo::regions::{Regions, namespaces, parse_region_arg};
 use client::geo::scope::Scope;
@@ -48,10 +50,11 @@ pub(crate) struct VerifyArgs {
 pub(super) fn run(args: &VerifyArgs) -> Result<(), Failure> {
     let scope = Scope::read(None, args.namespace.as_deref(), args.topic.as_deref())?;
     let after = args.after.as_deref().map(TopicName::parse).transpose().map_err(Failure::usage)?;
-    let clients = args.region.iter().map(|text| parse_region_arg(text)).collect::<Result<Vec<_>, _>>()?;
+    let overrides = args.region.iter().map(|text| parse_region_arg(text)).collect::<Result<Vec<_>, _>>()?;
     let first = args.common.api.access()?;
+    let mut differences = Vec::new();
     let tally = block_on(async {
-        let mut regions = Regions::find(first, &scope.wider().path(), &clients).await?;
+        let mut regions = Regions::find(first.clone(), &scope.wider().path(), &overrides).await?;
         let mut tally = VerifyTally::default();
         // V1
         for namespace in namespaces(&regions, &scope).await? {
@@ -67,6 +70,10 @@ pub(super) fn run(args: &VerifyArgs) -> Result<(), Failure> {
                 verify_report::print_result(topic, &finding, is_json, &mut tally)
             };
             compare(tasks, parallel, on_result).await?; // V2
+            if args.topic.is_none() {
+                let found = mirror_differences(regions.own()?, first.clone(), &overrides, &namespace).await?;
+                differences.extend(found.into_iter().map(|obstacle| (namespace.clone(), obstacle)));
+            }
         }
         Ok(tally)
     })?;
@@ -78,6 +85,10 @@ pub(super) fn run(args: &VerifyArgs) -> Result<(), Failure> {
                 pluralize(equal + different, "topic")
             )))
         }
+        None if let Some((namespace, first)) = differences.first() => Err(Failure::refused(format!(
+            "the topics are the same, but not all state of {namespace}: {first}\n  what to do: {}; `meridian geo check` lists all differences",
+            first.remedy
+        ))),
         None if tally.equal == 0 => Err(Failure::refused(
             "there is nothing to compare: no topic of a namespace that is replicated; see `meridian admin namespaces get NAME`",
         )),

@@ -77,6 +77,8 @@ pub enum Progress {
     Acks,
     GroupOffsets,
     FunctionState,
+    /// Of Kafka records.
+    Deletion,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

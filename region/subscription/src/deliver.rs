@@ -16,6 +16,7 @@ use super::filter::Filter;
 use super::meters::{Sent, SubscriptionMeters};
 use super::pending::RedeliveryCounts;
 use crate::env::{Env, SubId, cursor};
+use crate::late;
 use crate::log_start;
 use api::client::{ConsumerKey, ConsumerSpec, SubType};
 use api::event::Delivery;
@@ -193,25 +194,25 @@ impl DispatchCtx<'_> {
             );
         }
         crate::spans::delivered(env, &consumer.spec, entry, &unacked.left, redeliveries);
+        let may_mark =
+            env.late.is_some() && !consumer.spec.is_backup && !consumer.spec.metadata.contains_key(STORED_FORMAT);
         // Consumers that read by offset get the entry as stored. Only the internal API can carry its head.
         if consumer.spec.metadata.contains_key(BY_OFFSET) && env.out.wire_protocol(key.conn).is_none() {
-            let Entry { position, data } = entry.clone();
-            let Unacked { messages: permits, left: live } = unacked;
-            let is_whole = env.ledger.chain().dropped_up_to() == Position::EARLIEST;
-            let log_start = match cursor(env, self.cursor).map(Cursor::kind) {
-                Some(CursorKind::Durable) => log_start::deleted_before(env.ledger),
-                _ => log_start::start_offset(env.ledger, env.compacted, is_whole),
-            };
-            let consumer_id = key.consumer_id;
-            let is_compacted = self.options.is_kafka_compacted;
-            let delivery =
-                StoredDelivery { consumer_id, position, data, permits, redeliveries, live, log_start, is_compacted };
-            if let Some(until) = env.limit.blocked_until(env.now.mono) {
-                env.out.emit(key.conn, api::event::ClientEvent::DispatchThrottled(until.since(env.now.mono)));
-            }
-            return env.out.deliver_stored(key.conn, delivery);
+            let marked = may_mark
+                .then(|| late::marked(&entry.data, env, |from, cost| entry::late::mark(&entry.data, from, cost)));
+            let stored =
+                Entry { position: entry.position, data: marked.flatten().unwrap_or_else(|| entry.data.clone()) };
+            return self.send_stored(env, key, stored, unacked, redeliveries);
         }
         let (mut converted, origin) = (converted_for(&consumer.spec, entry, self.filter), origin_of(entry, env));
+        if may_mark {
+            let body = &converted.as_ref().unwrap_or(entry).data.body;
+            let mark = |from: &str, cost: &mut usize| {
+                Some(EntryData::with_checksum(Default::default(), entry::late::mark_pulsar(body, from, cost)?, 0))
+            };
+            converted =
+                late::marked(&entry.data, env, mark).map(|data| Entry { position: entry.position, data }).or(converted);
+        }
         if consumer.spec.metadata.contains_key(with_head::CONSUMER_KEY) && env.out.wire_protocol(key.conn).is_some() {
             let body = &converted.as_ref().unwrap_or(entry).data.body;
             if let Some(body) = with_head::join(&entry.data.head, origin.map_or("", RegionName::as_str), body) {
@@ -231,6 +232,22 @@ impl DispatchCtx<'_> {
             origin,
         };
         env.out.deliver(key.conn, delivery);
+    }
+
+    fn send_stored(&self, env: &mut Env<'_>, key: ConsumerKey, entry: Entry, unacked: Unacked, redeliveries: u32) {
+        let (Entry { position, data }, Unacked { messages: permits, left: live }) = (entry, unacked);
+        let is_whole = env.ledger.chain().dropped_up_to() == Position::EARLIEST;
+        let log_start = match cursor(env, self.cursor).map(Cursor::kind) {
+            Some(CursorKind::Durable) => log_start::deleted_before(env.ledger),
+            _ => log_start::start_offset(env.ledger, env.compacted, is_whole),
+        };
+        let (consumer_id, is_compacted) = (key.consumer_id, self.options.is_kafka_compacted);
+        let delivery =
+            StoredDelivery { consumer_id, position, data, permits, redeliveries, live, log_start, is_compacted };
+        if let Some(until) = env.limit.blocked_until(env.now.mono) {
+            env.out.emit(key.conn, api::event::ClientEvent::DispatchThrottled(until.since(env.now.mono)));
+        }
+        env.out.deliver_stored(key.conn, delivery);
     }
 }
 

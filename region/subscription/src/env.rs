@@ -50,6 +50,14 @@ impl StorageRequests {
     }
 }
 
+/// Present in the primary region of a protected namespace, from a failover until the next move.
+#[derive(Clone, Copy, Debug)]
+pub struct LateRule {
+    /// Entries of other regions that were stored from then on are late. Unix milliseconds.
+    pub since_ms: u64,
+    pub message_bytes_max: usize,
+}
+
 /// A subscription's environment during one call.
 pub struct Env<'a> {
     pub now: Now,
@@ -67,6 +75,7 @@ pub struct Env<'a> {
     pub compacted: &'a mut LazyBox<storage_index::compacted::CompactedLog>,
     pub delays: &'a mut LazyBox<storage_index::delay::DelayIndex>,
     pub txns: &'a mut LazyBox<txn::participant::Participant>,
+    pub late: Option<LateRule>,
     /// `-1` for a topic that is no partition; goes into every message id.
     pub partition: i32,
     /// Topic and subscription names for spans; `None` when tracing is off.

@@ -49,6 +49,7 @@ mod expiry;
 mod filter;
 mod holes;
 mod key_shared;
+mod late;
 mod limiter;
 pub mod log_start;
 mod merge;

@@ -169,6 +169,7 @@ impl Fixture {
     /// Runs `act` on the subscription with its `Env`, then collects its output.
     pub(super) fn act<R>(&mut self, act: impl FnOnce(&mut Subscription, &mut Env<'_>) -> R) -> R {
         let mut env = Env {
+            late: None,
             now: self.now,
             ledger: &mut self.log,
             ledger_fx: &mut self.fx,

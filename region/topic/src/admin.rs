@@ -10,7 +10,7 @@ mod reads;
 mod termination;
 mod truncation;
 
-pub(crate) use truncation::{TrimHolders, raise};
+pub(crate) use truncation::TrimHolders;
 
 use crate::TopicEnv;
 use crate::admin::reads::respond_position;

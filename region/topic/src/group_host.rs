@@ -127,7 +127,7 @@ impl GroupHost {
             State::Running { coordinator, replication, .. } => (
                 replication.serves_members(coordinator),
                 target.is_some_and(|to| replication.is_behind(to)),
-                regions::missing_offsets(replication, env),
+                regions::missing_offsets(replication, log.name().namespace(), env),
             ),
             State::Loading { .. } | State::Corrupt => (false, target.is_some(), Vec::new()),
         };

@@ -6,14 +6,14 @@
 //! **Invariants**
 //! - I1  a standby deletes only entries that the primary has deleted: by origin position, or by translated offset.
 //! - I2  only the primary is followed, and its predecessor in a switchover, whose last report may arrive after the move.
-//! - I3  a standby deletes no ledger before the primary has, because a subscription there can go back to those entries.
+//! - I3  a standby keeps the ledgers after the last one that the primary has deleted, because a subscription there can go back.
 //!
 //! **Tests**  `region/broker/src/topic_tests/mirror.rs`.
 
 use crate::TopicEnv;
 use crate::data_path::DataPath;
 use crate::log::TopicLog;
-use crate::replication::links::replicas::{Replica, ReplicaState, requested_horizon};
+use crate::replication::links::replicas::{ReplicaState, mirrored_horizon, raise};
 use crate::replication::replicated::cursor_view;
 use base::lazy_box::LazyBox;
 use base::{Mono, Position, RegionId, RegionName};
@@ -77,16 +77,21 @@ impl Mirror {
         let primary =
             log.settings().policies.is_protected.then(|| env.core.directory.protected_primary(log.name().namespace()));
         let primary = primary.flatten().filter(|primary| log.settings().remote_regions.contains(*primary));
-        let reported = primary.map(|primary| match replication.links.replicas.get(primary) {
-            Some(Replica::Open { state, .. }) => &state.dropped[..],
-            Some(Replica::Rejected(_)) | None => &[],
-        });
+        let reported =
+            primary.map(|primary| replication.links.reported_by(primary).map_or(&[][..], |state| &state.dropped));
         if reported == self.0.dropped.as_deref() {
             return;
         }
-        let hold = reported.map_or(Position::LATEST, |floors| match first_kept(floors, env.core.options.region, log) {
-            Some(first) => log.chain().previous(first),
-            None => log.chain().last_confirmed(),
+        let own = env.core.options.region;
+        let hold = reported.map_or(Position::LATEST, |floors| {
+            // The primary's floor stops before this region's last entries if they were never sent, like aborted ones.
+            let sent = primary.and_then(|primary| Some(replication.links.out.get(primary)?.sender.as_ref()?.resume()));
+            let sent = sent
+                .filter(|sent| !floors.is_empty() && sent.last_forwarded.is_none_or(|last| is_covered(&last, floors)));
+            let mut floors = floors.to_vec();
+            raise(&mut floors, sent.map(|sent| sent.mark_delete).as_slice());
+            first_kept(&floors, own, log)
+                .map_or_else(|| log.chain().last_confirmed(), |first| log.chain().previous(first))
         });
         self.0.or_default().dropped = reported.map(<[Position]>::to_vec);
         log.hold_trim(env.now, TrimHolder::Mirror, hold);
@@ -110,7 +115,7 @@ impl Mirror {
                 .copied(),
             deleted_before: log_start::deleted_before(log.ledger()),
             is_compacted: log.is_compacted(),
-            horizon: requested_horizon(log),
+            horizon: mirrored_horizon(log),
             dropped: env.core.orders_progress(log.name().namespace()).then(|| log.chain().dropped_up_to()),
         };
         if reported != self.0.reported {
@@ -162,7 +167,7 @@ pub(crate) fn outstanding(
 
 /// Whether the entries that the other region has compacted have arrived, and the last of them is not compacted here.
 fn is_less_compacted(floors: &[Position], own: RegionId, log: &TopicLog) -> bool {
-    let Some(horizon) = requested_horizon(log).filter(|_| !floors.is_empty()) else { return false };
+    let Some(horizon) = mirrored_horizon(log).filter(|_| !floors.is_empty()) else { return false };
     let mut foreign = floors.iter().filter(|floor| floor.ledger.region() != own);
     let chain = log.chain();
     match first_kept(floors, own, log) {

@@ -11,6 +11,13 @@ pub(crate) const STALL_TIME: std::time::Duration = std::time::Duration::from_sec
 pub(crate) const STALL_REMEDY: &str =
     "they follow the tenant's messages: see `meridian geo status` for the lag, and end open transactions";
 
+/// A switchover waits only for the namespace's own messages, so a stall that another namespace may cause does not prevent it.
+pub(crate) fn stall_severity(namespace: &base::NamespaceName, core: &context::BrokerContext) -> parity::Severity {
+    let mut others = core.directory.namespaces_of(namespace.tenant()).filter(|(other, _)| *other != namespace);
+    let waits_for_others = core.orders_progress(namespace) && others.any(|(other, _)| core.orders_progress(other));
+    if waits_for_others { parity::Severity::Notice } else { parity::Severity::Outage }
+}
+
 /// The procedures that need both parts are in `data_path`.
 #[derive(Default)]
 pub struct Replication {

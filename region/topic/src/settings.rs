@@ -25,6 +25,7 @@ pub struct TopicSettings {
     pub remote_regions: BTreeSet<RegionName>,
     /// Set if a Kafka client has created or configured the topic.
     pub kafka: Option<KafkaLog>,
+    pub is_protected_primary: bool,
 }
 
 /// Shares one settings instance among the topics of a namespace that have no topic-level policies.
@@ -84,14 +85,18 @@ impl TopicSettings {
         let remote_regions: BTreeSet<_> = others.cloned().collect();
         if !remote_regions.is_empty() && core.is_mirror_of(name.namespace()) {
             // What a standby skips counts as acknowledged in the primary, whose settings and backlog may differ.
-            (policies.storage.message_ttl_s, policies.storage.subscription_expiration_minutes) = (None, None);
-            (policies.backlog_by_bytes, policies.backlog_by_age) = Default::default();
+            policies.storage.message_ttl_s = None;
+            for quota in [&mut policies.backlog_by_bytes, &mut policies.backlog_by_age] {
+                if quota.policy == tenancy::BacklogPolicy::ConsumerBacklogEviction {
+                    (quota.limit_bytes, quota.limit_s) = (None, None);
+                }
+            }
         }
         let kafka = core.directory.kafka_log(name).filter(|_| !name.is_system());
         if let Some(kafka) = kafka {
             raise_quorums(&mut policies.storage.persistence, kafka.replicas.into());
         }
-        Self { policies, remote_regions, kafka }
+        Self { policies, remote_regions, kafka, is_protected_primary: core.orders_progress(name.namespace()) }
     }
 
     pub(crate) fn kafka_cleanup(&self) -> Option<KafkaCleanup> {

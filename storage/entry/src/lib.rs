@@ -18,6 +18,7 @@ mod error;
 mod formats;
 pub mod internal;
 pub mod kafka;
+pub mod late;
 pub mod message;
 pub mod plain;
 mod record_batch;

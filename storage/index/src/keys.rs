@@ -35,7 +35,7 @@ mod tests;
 pub use engine::{Engine, Event, LOOKUP_TIMEOUT, LOOKUPS_MAX};
 pub use host::{Completion, Error, Host, Output, Ticket, Work, whole_entries};
 pub use lookup::{Found, LookupError};
-pub use message::{Unreadable, Value};
+pub use message::{Unreadable, Value, only_live};
 pub use plan::{Expiry, RunPlan, Scope};
 pub use resolve::{GRACE_MS, KeyRules};
 pub use row::Seed;

@@ -26,12 +26,15 @@ pub(super) fn check_recovery_point(history: &History, found: &mut Vec<Violation>
         }
     }
     let has_crossed = |message: &Message| stored.contains(message) && !delivered.contains(message);
-    let crossed = first_acked.into_iter().filter(|(message, _)| has_crossed(message) && !history.resent.contains(message));
+    let crossed =
+        first_acked.into_iter().filter(|(message, _)| has_crossed(message) && !history.resent.contains(message));
     let Some((input, at)) = crossed.max_by_key(|(_, at)| *at) else { return };
     for acked in history.acked.iter().filter(|acked| acked.at < at && history.origin_of(acked) == Some(lost)) {
         let output = Message { producer: acked.producer, number: acked.last };
         if !stored.contains(&output) {
-            let text = format!("P1: {output:?} was lost with region {lost}, and the later acknowledgement of {input:?} was not");
+            let text = format!(
+                "P1: {output:?} was lost with region {lost}, and the later acknowledgement of {input:?} was not"
+            );
             found.push(Violation::new(ViolationKind::Lost, text));
         }
     }

@@ -90,6 +90,8 @@ fn acknowledged(
         |at: &Position| history.delivered.iter().filter(|one| one.position == *at && one.sub == *sub).count() == 1;
     match sub.name.as_str() {
         AUDIT if history.read_back.is_some() => (nothing, nothing),
+        // A reader is charged for each delivery, also one that a broken connection has lost.
+        AUDIT if let Some(sessions) = history.reader_sessions.get(sub) => (nothing, sum((0..*sessions).map(|_| once))),
         // Messages received here may have been acknowledged in the other region.
         MOVER if all.keys().any(is_twin) => (nothing, once),
         // An acknowledgement may reach the other region and not the own log. It comes back as that region's, also when its

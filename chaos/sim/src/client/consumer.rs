@@ -202,8 +202,12 @@ impl Consumer {
         if self.plan.replicated && io.history.retains_all {
             let whole = pending.positions.iter().map(|position| (*position, None));
             let parts = pending.parts.iter().map(|(position, part)| (*position, Some(*part)));
-            let sent =
-                whole.chain(parts).map(|(position, part)| AckSent { sub: self.plan.sub.clone(), position, part, at: io.now });
+            let sent = whole.chain(parts).map(|(position, part)| AckSent {
+                sub: self.plan.sub.clone(),
+                position,
+                part,
+                at: io.now,
+            });
             io.history.ack_sent.extend(sent);
         }
         if self.plan.replicated && self.plan.acking == AckMode::Cumulative {
@@ -261,6 +265,9 @@ impl Consumer {
         self.state = State::Subscribing;
         self.sessions += 1;
         self.requests += 1;
+        if self.is_reader {
+            io.history.reader_sessions.insert(self.plan.sub.clone(), self.sessions);
+        }
         let name = &self.plan.sub.name;
         let stored_format = KeyValue { key: api::request::STORED_FORMAT.to_owned(), value: "true".to_owned() };
         io.command(CommandSubscribe {

@@ -89,6 +89,11 @@ impl Client {
         }
     }
 
+    /// Whether it reads its own region's replica, also in a standby.
+    pub fn is_reader(&self) -> bool {
+        matches!(self, Self::Consumer(consumer) if consumer.is_reader)
+    }
+
     /// Whether it follows the namespace's primary region.
     pub fn follows_home(&self) -> bool {
         match self {

@@ -32,7 +32,12 @@ impl PrimaryOptions {
 impl Options {
     /// Like [`Self::of_primary_seed`], for a protected namespace. Half of the runs without a failover lose a region.
     pub fn of_protected_seed(seed: u64) -> Self {
+        // A standby redirects every lookup, so its readers can find only a single node.
         let mut options = Self::of_primary_seed(seed);
+        while options.has_owners() {
+            options = Self::of_primary_seed(options.seed.wrapping_add(1 << 32));
+        }
+        let seed = options.seed;
         let geo = &mut options.geo;
         geo.primary.protected = true;
         if geo.primary.failovers == 0 && Rng::new(seed).fork("protected options").percent(50) {

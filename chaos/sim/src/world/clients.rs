@@ -133,7 +133,7 @@ impl World {
         let conn = Conn {
             client,
             server,
-            is_owner: !self.options.has_owners() && !self.history.has_primary
+            is_owner: !self.options.has_owners() && (!self.history.has_primary || self.clients[client].is_reader())
                 || self.clients[client].topic().is_empty(),
             server_open: true,
             client_open: true,

@@ -8,6 +8,7 @@ use crate::exit::Failure;
 use crate::geo::regions::{namespaces, send_with_retry};
 use crate::geo::scope::{Scope, namespace_path};
 use crate::geo::topology::Topology;
+use crate::http::HttpClient;
 use base::{NamespaceName, RegionName};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use parity::{MoveBlocker, MoveRegion, Obstacle, Readiness, Severity, StateKind};
@@ -60,6 +61,29 @@ pub async fn check_all(
     });
     let reports: Vec<_> = stream::iter(checks).buffered(PARALLEL).try_collect().await?;
     Ok(reports.into_iter().flatten().collect())
+}
+
+/// The obstacles in the state that a protected namespace's standbys mirror; none for any other namespace.
+///
+/// # Errors
+/// If its regions cannot be listed.
+pub async fn mirror_differences(
+    own: &HttpClient,
+    first: ClientConfig,
+    overrides: &[(RegionName, String)],
+    namespace: &NamespaceName,
+) -> Result<Vec<Obstacle>, Failure> {
+    let path = format!("/admin/v2/meridian/geo/homes/{}", namespace_path(namespace));
+    if send_with_retry(own, "GET", &path, None).await?.json()["protected"] != true {
+        return Ok(Vec::new());
+    }
+    let topology = Topology::discover(first, &Scope::Namespace(namespace.clone()).path(), overrides).await?;
+    let (regions, mut all) = (topology.namespace_regions(namespace).await?, Vec::new());
+    for standby in &regions {
+        all.extend(check(&topology, namespace.clone(), &regions, &standby.name, RESOLVE_TIME).await.obstacles);
+    }
+    all.retain(|obstacle| obstacle.fails_check() && obstacle.kind.is_replicated());
+    Ok(all)
 }
 
 /// Checks one namespace, and waits up to `patience` for obstacles that may resolve.

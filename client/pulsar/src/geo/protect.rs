@@ -213,6 +213,13 @@ impl Regions {
             self.require_replica(namespace, &wanted.primary, member).await?;
         }
         for standby in wanted.standbys.iter().filter(|name| members.iter().all(|member| member.name != **name)) {
+            let registered = strings(&self.call(standby, "GET", "clusters", None).await?);
+            if let Some(other) = members.iter().find(|member| !registered.contains(&member.name.to_string())) {
+                let reason = format!("its region {} is not registered in region {standby}", other.name);
+                let remedy =
+                    "register it there. If it is lost, remove it with `meridian admin namespaces set-clusters`";
+                return Err(refuse(namespace, reason, remedy));
+            }
             self.require_unused(namespace, &policies, standby).await?;
         }
         Ok(())

@@ -67,20 +67,8 @@ impl Broker {
             {
                 self.handle_policy_change(now, TopicScope::Topic(topic.partitioned()));
             }
-            // Protection began or ended.
-            if let DirectoryChange::Primary(namespace) = &change
-                && generation != self.core.directory.generation()
-            {
-                self.handle_policy_change(now, TopicScope::Namespace(namespace.clone()));
-                // A standby drops the schemas that arrive before it replicates with this region.
-                let scope = TransferScope::Namespace(namespace.clone());
-                self.policy_sync.transfers.start(now.mono, scope, &self.core, &mut self.out);
-            }
-            // Only the primary of a protected namespace expires messages.
-            if let DirectoryChange::Primary(namespace) = &change
-                && self.core.directory.primary(namespace).is_some_and(|record| record.protected && record.to.is_none())
-            {
-                self.handle_policy_change(now, TopicScope::Namespace(namespace.clone()));
+            if let DirectoryChange::Primary(namespace) = &change {
+                self.apply_protection(now, namespace, generation != self.core.directory.generation());
             }
             if let DirectoryChange::Namespace(namespace) = change {
                 if clusters != clusters_at(&event.key, &self.core) {
@@ -107,6 +95,21 @@ impl Broker {
         self.router(now).with_bundles(|bundles, env| bundles.end_batch(&namespaces, env));
         self.with_clients(now, |clients, env| clients.handle_metadata_applied(&revoked, env));
         self.update_offload_conditions(now);
+    }
+
+    /// Called when a primary record has changed. `is_toggled` says that protection has begun or ended with it.
+    fn apply_protection(&mut self, now: Now, namespace: &base::NamespaceName, is_toggled: bool) {
+        // The topics of a protected namespace have other settings in its primary region.
+        let may_have_moved =
+            self.core.directory.primary(namespace).is_some_and(|record| record.protected && record.to.is_none());
+        if is_toggled || may_have_moved {
+            self.handle_policy_change(now, TopicScope::Namespace(namespace.clone()));
+        }
+        if is_toggled {
+            // A standby drops the schemas that arrive before it replicates with this region.
+            let scope = TransferScope::Namespace(namespace.clone());
+            self.policy_sync.transfers.start(now.mono, scope, &self.core, &mut self.out);
+        }
     }
 
     /// Notifies the components that a change of the directory concerns; `gone` is true for a deletion.

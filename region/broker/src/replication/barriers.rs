@@ -45,10 +45,11 @@ struct Scope {
 }
 
 impl Scope {
-    /// A namespace that is being moved waits only for itself, because its clients are paused.
+    /// A namespace that is being moved waits only for itself: a long transaction in another one would prevent every switchover.
     fn of(request: &BarrierRequest, core: &BrokerContext) -> Self {
         let namespace = request.topic.namespace();
-        let is_alone = !core.orders_progress(namespace) || !matches!(core.producer_routing(namespace), Routing::Local);
+        let is_alone =
+            !core.orders_progress(namespace) || matches!(core.producer_routing(namespace), Routing::Switchover(..));
         Self {
             tenant: request.topic.tenant().clone(),
             namespace: is_alone.then(|| namespace.clone()),

@@ -195,6 +195,29 @@ fn entries_that_a_connected_origin_does_not_send_are_backfilled_in_the_order_of_
 }
 
 #[test]
+fn a_replaced_replica_gets_the_entries_of_a_lost_region_again() {
+    let mut broker = with_north_behind();
+    north_has(&mut broker, 4);
+    down(&mut broker);
+    broker.advance(Duration::from_secs(2));
+    broker.handle(BrokerInput::Region(RegionEvent::Down { region: region("north"), reason: "cut".to_owned() }));
+    to_north(&mut broker);
+    broker.handle(BrokerInput::Region(RegionEvent::Up { region: region("north") }));
+    let mut sent = 0;
+    for _ in 0..5 {
+        for frame in to_north(&mut broker) {
+            sent += usize::from(matches!(frame, RegionFrame::Entry { .. }));
+            if let RegionFrame::Open { link, .. } | RegionFrame::OpenBackfill { link, .. } = frame {
+                let opened = RegionFrame::Opened { link, incarnation: 8, watermark: None, credit_bytes: 1 << 20 };
+                receive(&mut broker, "north", opened);
+            }
+        }
+        broker.advance(Duration::from_millis(100));
+    }
+    assert_eq!(sent, 4);
+}
+
+#[test]
 fn entries_are_accepted_from_a_backfill_and_then_from_the_returning_origin() {
     let mut broker = fixture();
     receive(&mut broker, "west", RegionFrame::Open { link: OF_WEST, topic: topic(), generation: 0 });

@@ -133,6 +133,29 @@ fn a_deletion_that_a_failover_has_missed_removes_nothing() {
 }
 
 #[test]
+fn only_the_messages_that_arrive_after_a_failover_are_marked_as_late() {
+    let mut regions = with_primary(true);
+    regions.publish(EAST, &["before"]);
+    regions.cut();
+    regions.publish(EAST, &["late"]);
+    fail_over(&mut regions);
+    publish(&mut regions, WEST, 3, &["after"]);
+    regions.connect();
+    run(&mut regions, 3);
+    let west = &mut regions.brokers[WEST];
+    west.connect(2);
+    west.subscribe(2, crate::fixture::clients::earliest(2, SubType::Shared));
+    west.flow(2, 10);
+    run(&mut regions, 1);
+    let bodies = regions.brokers[WEST].take_bodies(2);
+    let marks = bodies.iter().map(|body| {
+        let properties = wire::payload::PayloadView::parse(body).unwrap().metadata.properties;
+        properties.into_iter().find(|one| one.key == entry::late::PROPERTY).map(|one| one.value)
+    });
+    assert_eq!(Vec::from_iter(marks), [None, None, Some("east".to_owned())]);
+}
+
+#[test]
 fn a_returning_primary_follows_the_deletions_of_its_successor() {
     let mut regions = with_primary(true);
     regions.publish(EAST, &["old"]);

@@ -3,8 +3,10 @@
 use super::mirror::{run, with_primary};
 use super::primary::{change_primary, start_switchover};
 use super::replicated::{EAST, Regions, WEST, region};
+use crate::fixture::TOPIC;
 use crate::fixture::clients::named;
 use api::admin_command::{AdminCommand, AdminReply, TopicOp};
+use api::group_admin::KafkaOp;
 use base::{NamespaceName, TopicName};
 use tenancy::{BacklogPolicy, BacklogQuota, BacklogQuotaType, PolicyRecord, PrimaryRecord, PrimaryTransition, keys};
 use wire::pulsar::CommandProducer;
@@ -143,6 +145,22 @@ fn the_state_of_a_function_waits_for_its_output() {
         regions.release();
         assert_eq!(stored(&mut regions), round + 1);
     }
+}
+
+#[test]
+fn a_deletion_of_records_waits_for_the_output() {
+    let mut regions = pipeline(true, OUTPUT);
+    let reported = |regions: &Regions| {
+        let broker = &regions.brokers[WEST].broker;
+        let topic = &broker.topics.by_slot[&broker.topics.slot_of(&TopicName::parse(TOPIC).unwrap()).unwrap()];
+        topic.path.replication.links.reported_by(&region(EAST)).map_or(0, |state| state.deleted_before)
+    };
+    process(&mut regions, &[0]);
+    regions.brokers[EAST].topic_op(TopicOp::Kafka(Box::new(KafkaOp::DeleteBefore { offset: 2 })));
+    run(&mut regions, 2);
+    assert_eq!(reported(&regions), 0);
+    regions.release();
+    assert_eq!(reported(&regions), 2);
 }
 
 #[test]

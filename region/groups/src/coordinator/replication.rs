@@ -14,8 +14,8 @@
 //!   whose region never learned that it was one, removes them too.
 //! - I6  an offset of a transaction, and any offset of a protected namespace, is sent only after the region has the messages that
 //!   were stored before its commit. So a failover skips no input whose output is missing.
-//! - I7  a region whose topics have changed gets all rows again, because its offsets of a recreated replica are void. Its
-//!   confirmations tell, and it is asked for one every [`PROBE_INTERVAL`] and in a switchover.
+//! - I7  a region whose topics have changed gets all rows again, because its offsets of a recreated replica are void. So does one
+//!   whose coordinator was loaded again, perhaps from an older disk. Its confirmations tell, and it is asked for one every [`PROBE_INTERVAL`] and in a switchover.
 //!
 //! **Tests**  `replication/tests.rs`.
 
@@ -105,13 +105,15 @@ pub struct GroupReplication {
     last_batch: u64,
     /// The last batch of each region, until it is durable (I1), with the topics' digest at its arrival.
     received: BTreeMap<RegionId, (u64, Version, u64)>,
+    /// When the first batch arrived, in Unix milliseconds. It is part of that digest (I7).
+    first_received_ms: Option<u64>,
 }
 
 impl GroupReplication {
     pub fn new(own: RegionId, coordinator: &mut Coordinator) -> Self {
         coordinator.table.watch(rows::OFFSETS);
         let (role, last_batch) = (RegionRole::Unconfirmed, coordinator.ids.epoch << 16);
-        Self { own, role, peers: BTreeMap::new(), last_batch, received: BTreeMap::new() }
+        Self { own, role, peers: BTreeMap::new(), last_batch, received: BTreeMap::new(), first_received_ms: None }
     }
 
     /// Applies the namespace's current state. `regions` are those that get this region's offsets.
@@ -262,7 +264,8 @@ impl GroupReplication {
                 let version = coordinator.table.write(&members);
                 // A repeated batch must not postpone its confirmation.
                 if self.received.get(&from).is_none_or(|(known, ..)| *known != batch) {
-                    self.received.insert(from, (batch, version, catalog.topics_digest()));
+                    let digest = catalog.topics_digest() ^ *self.first_received_ms.get_or_insert(now.wall_ms);
+                    self.received.insert(from, (batch, version, digest));
                 }
             }
             Some(Frame::Batch(..)) | None => (),

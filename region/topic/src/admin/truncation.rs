@@ -17,6 +17,7 @@ use crate::compaction::Compaction;
 use crate::data_path::DataPath;
 use crate::log::TopicLog;
 use crate::replication::links::CURSOR_PREFIX;
+use crate::replication::links::replicas::raise;
 use api::admin_command::{AdminReply, FailureKind};
 use api::io::AdminId;
 use base::{Mono, Position, RegionName};
@@ -183,14 +184,6 @@ fn floors_at(end: Position, log: &TopicLog) -> Vec<Position> {
         raise(&mut floors, &log.state().origins.iter().map(|origin| origin.position).collect::<Vec<_>>());
     }
     floors
-}
-
-/// Keeps the higher position of each origin, in ascending order.
-pub(crate) fn raise(floors: &mut Vec<Position>, others: &[Position]) {
-    floors.extend(others);
-    floors.sort_unstable_by(|left, right| right.cmp(left));
-    floors.dedup_by_key(|floor| floor.ledger.region());
-    floors.reverse();
 }
 
 /// Advances everything that prevents trimming, except links (I1).

@@ -8,8 +8,8 @@ use crate::log::requests::{Completion, Requester};
 use crate::replication::links::rates::{LinkRead, charge_link, limit_read};
 use crate::replication::links::state_order::StateOrder;
 use crate::replication::links::{
-    AWAITED, CATCHING_UP, REPORTS_POSITIONS, RegionState, WITHHELD, awaited, position_property, send_all, send_in,
-    values, with_generation,
+    AWAITED, CATCHING_UP, REPLICA, REPORTS_POSITIONS, RegionState, WITHHELD, awaited, position_property, send_all,
+    send_in, values, with_generation,
 };
 use base::{Effects, Entry, Mono, Now, Position, RegionName, RequestId};
 use context::outbox::TopicEvent;
@@ -60,6 +60,7 @@ impl DataPath {
             (link.log_view(log), link.copying.map_or_else(|| cursor.mark_delete(), |_| Position::EARLIEST));
         let resume =
             LinkResume::from_properties(start, |name| cursor.properties().get(name).and_then(|text| text.parse().ok()));
+        link.replica = cursor.properties().get(REPLICA).and_then(|text| text.parse().ok());
         link.is_catching_up = cursor.properties().contains_key(CATCHING_UP);
         link.reports_positions = cursor.properties().contains_key(REPORTS_POSITIONS);
         // The sender resumes after the region's last local entry, and does not re-read earlier entries of third regions (`links` I3).
@@ -105,6 +106,9 @@ impl DataPath {
 
     /// Handles a response frame on one of our outgoing links.
     pub fn handle_sender_frame(&mut self, region: &RegionName, frame: &RegionFrame, env: &mut TopicEnv<'_>) {
+        if self.replication.links.record_replica(region, frame, &mut self.log, env) {
+            return self.restart_link(region, env);
+        }
         if !self.replication.links.handle_backfill_frame(frame, &mut self.log, env)
             && !self.replication.links.check_watermark(region, frame, &mut self.log, env)
         {
@@ -112,8 +116,14 @@ impl DataPath {
         }
         if let (RegionFrame::Opened { .. }, Some(link)) = (frame, self.replication.links.out.get_mut(region)) {
             link.track_awaited(region, &self.log, env);
+            self.replication.links.reconcile_backfill(&mut self.log, env);
         }
         self.resume_waiting_links(env);
+    }
+
+    fn restart_link(&mut self, region: &RegionName, env: &mut TopicEnv<'_>) {
+        self.with_sender(region, env, |sender, _, fx| sender.close("the link begins again for a new replica", fx));
+        self.replication.links.begin_again(region, &mut self.log, env);
     }
 
     pub(crate) fn with_sender(
@@ -152,8 +162,7 @@ impl DataPath {
                             && watermark < Some(self.log.chain().dropped_up_to())
                             && values::new_properties(&self.log).next().is_some()
                         {
-                            self.with_sender(region, env, |sender, _, fx| sender.close("it begins again", fx));
-                            return self.replication.links.begin_again(region, &mut self.log, env);
+                            return self.restart_link(region, env);
                         }
                     }
                 }

@@ -2,7 +2,7 @@
 
 use super::Namespace;
 use crate::TopicEnv;
-use crate::replication::{STALL_REMEDY, STALL_TIME};
+use crate::replication::{STALL_REMEDY, STALL_TIME, stall_severity};
 use api::nodes::KAFKA_GROUPS_KEY;
 use base::TopicName;
 use base::{NamespaceName, RegionId, RegionName};
@@ -10,7 +10,7 @@ use context::BrokerContext;
 use context::outbox::Progress;
 use context::primary::Routing;
 use groups::{Coordinator, GroupReplication, Outgoing, RegionRole};
-use parity::{Obstacle, Severity, StateKind};
+use parity::{Obstacle, StateKind};
 
 pub(super) fn role(namespace: &NamespaceName, core: &BrokerContext) -> RegionRole {
     let own = &core.options.region_name;
@@ -71,11 +71,16 @@ fn targets(namespace: &NamespaceName, role: RegionRole, core: &BrokerContext) ->
 }
 
 /// The connected regions that have not received recent offsets.
-pub(super) fn missing_offsets(replication: &GroupReplication, env: &TopicEnv<'_>) -> Vec<(RegionName, Obstacle)> {
+pub(super) fn missing_offsets(
+    replication: &GroupReplication,
+    namespace: &NamespaceName,
+    env: &TopicEnv<'_>,
+) -> Vec<(RegionName, Obstacle)> {
     let stalled = replication.stalled(env.now.mono, STALL_TIME).filter_map(|region| kafka_region(region, env.core));
     let obstacle = |to: &RegionName| {
         let what = format!("region {to} has not received the offsets that Kafka groups committed in the last 10 s");
-        let obstacle = Obstacle::new(StateKind::GroupOffsets, Severity::Outage, what, STALL_REMEDY.to_owned());
+        let obstacle =
+            Obstacle::new(StateKind::GroupOffsets, stall_severity(namespace, env.core), what, STALL_REMEDY.to_owned());
         (to.clone(), obstacle.resolving_if(true))
     };
     stalled.filter(|to| env.core.is_region_up(to)).map(obstacle).collect()

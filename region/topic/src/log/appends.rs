@@ -43,7 +43,7 @@ impl TopicLog {
         self.request_wake();
     }
 
-    /// Leaves a gap in the offsets of an imported log. No add may be in flight.
+    /// Leaves a gap in the offsets. No add may be in flight.
     pub(crate) fn skip_to_offset(&mut self, offset: u64) {
         self.state.next_index = offset;
     }
@@ -140,6 +140,11 @@ impl TopicLog {
         let index = self.state.remote_indexes.or_default().entry(region).or_insert_with(|| OriginIndex::new(region));
         positions.0.into_iter().for_each(|range| index.observe_range(range));
         index
+    }
+
+    /// Called when the region has a new replica.
+    pub(crate) fn forget_remote_positions(&mut self, region: RegionId) {
+        self.state.remote_indexes.or_default().insert(region, OriginIndex::new(region));
     }
 
     pub(crate) fn record_remote_offsets(&mut self, region: RegionId, layout: OffsetLayout, complete: u64) {

@@ -9,9 +9,9 @@ use context::limits::DispatchLimit;
 use context::outbox::Outbox;
 use link::LinkEntry;
 use managed::CursorId;
-use subscription::env::Env;
+use subscription::env::{Env, LateRule};
 use subscription::outflow::{LogAccess, Outflow, OutflowRecord};
-use tenancy::PublishRates;
+use tenancy::{PublishRates, Publishers};
 
 impl TopicLog {
     /// The environment for one call into a subscription.
@@ -29,6 +29,7 @@ impl TopicLog {
             out,
             limit,
             partition: self.partition(),
+            late: self.late_rule(core),
             ledger: &mut self.ledger,
             ledger_fx: &mut self.ledger_fx,
             requests: &mut self.requests,
@@ -40,6 +41,18 @@ impl TopicLog {
             txns: &mut self.txns,
             traced: core.options.traces.then(|| (&self.name, name.clone())),
         }
+    }
+
+    #[inline]
+    fn late_rule(&self, core: &BrokerContext) -> Option<LateRule> {
+        if !self.settings.is_protected_primary || self.name.is_system() {
+            return None;
+        }
+        let record = core
+            .directory
+            .primary(self.name.namespace())
+            .filter(|record| record.failed_over && record.publishers == Publishers::Home)?;
+        Some(LateRule { since_ms: record.changed_ms?, message_bytes_max: core.options.message_bytes_max as usize })
     }
 
     pub(crate) fn sample_publish_rate(&mut self, now: Mono) -> PublishRates {

@@ -1,10 +1,11 @@
 //! Passes inputs to the components that most topics never use: transactions, the compacted log, indexes and the coordinator.
 
-use crate::admin::{TrimHolders, raise};
+use crate::admin::TrimHolders;
 use crate::log::group_hold;
 use crate::log::requests::Completion;
 use crate::mirror::Outstanding;
 use crate::publishing::kafka::warn_of_missing_replicas;
+use crate::replication::links::replicas::raise;
 use crate::{Topic, TopicEnv};
 use api::admin_command::TopicOp;
 use api::group_admin::KafkaOp;
@@ -78,6 +79,7 @@ impl Topic {
             path.replication.replicated.settle_freeing(&mut path.log, &path.subs, &path.replication.links, env);
         }
         self.coordinator.settle(path, env);
+        crate::offset_sync::adopt_remote_end(&mut path.log, &mut path.publishing.queue, env.core);
         self.offset_sync.settle(&mut path.log, &path.replication.links, env);
         self.checkpointing.checkpoint_oldest_ledger(&mut self.path, env);
         if group_hold::is_active(&self.path.log) {
@@ -85,6 +87,7 @@ impl Topic {
             group_hold::settle(is_watched, &mut self.path.log, env);
         }
         if self.is_ready() {
+            self.path.replication.links.settle_deletions(&self.path.log, env);
             self.mirror.hold_trim(&mut self.path, env);
             for operation in self.mirror.settle(&self.path, env) {
                 self.follow(operation, env);

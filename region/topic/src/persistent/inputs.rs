@@ -218,6 +218,7 @@ impl Topic {
         match progress {
             _ if !self.is_ready() => (),
             Progress::Acks => self.path.replication.replicated.release(region, ticket, &mut self.path.subs, env),
+            Progress::Deletion => self.path.replication.links.release_deletion(region, ticket, &self.path.log, env),
             Progress::GroupOffsets => {
                 if let Some(region) = env.core.region_number(region) {
                     self.groups.handle_barrier(region, ticket, env.now.mono);

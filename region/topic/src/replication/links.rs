@@ -13,6 +13,7 @@
 pub(crate) mod awaited;
 mod backfill;
 mod declined;
+mod deletion_order;
 mod filter;
 mod incoming;
 pub(crate) mod rates;
@@ -51,6 +52,9 @@ pub(crate) const AWAITED: &str = "link.awaited";
 /// Link cursor property: the last entry that its producer has kept from the region.
 pub(crate) const WITHHELD: &str = "link.withheld";
 
+/// Link cursor property: the incarnation of the region's replica. The sender knows it only once it has sent an entry.
+pub(crate) const REPLICA: &str = "link.replica";
+
 /// A link to one remote region. It sends only entries that were published here (I2).
 pub struct OutLink {
     pub(crate) cursor: CursorId,
@@ -63,6 +67,9 @@ pub struct OutLink {
     /// The entries that the region should get from third regions.
     pub(crate) awaited: awaited::Awaited,
     pub(crate) copying: Option<values::Copying>,
+    deletion: Option<Box<deletion_order::DeletionOrder>>,
+    /// See [`REPLICA`].
+    pub(crate) replica: Option<u64>,
     /// See [`WITHHELD`].
     pub(crate) withheld: Option<Position>,
     /// The region reports which entries of other regions it has, though perhaps not since the topic was loaded.
@@ -84,6 +91,8 @@ impl OutLink {
             order: None,
             awaited: awaited::Awaited::default(),
             copying: None,
+            deletion: None,
+            replica: None,
             withheld: None,
             reports_positions: false,
             is_catching_up: false,
@@ -146,6 +155,7 @@ impl Links {
         out.chain(self.incoming.values().filter_map(LinkReceiver::next_deadline))
             .chain(self.backfill.next_deadline())
             .chain(self.out.values().filter_map(|link| link.awaited.next_deadline()))
+            .chain(self.out.values().filter_map(|link| link.deletion.as_ref()?.request_at))
             .fold(self.declined.next_deadline(), |a, b| earliest(a, Some(b)))
     }
 
@@ -188,6 +198,40 @@ impl Links {
         *link = OutLink { is_catching_up: true, ..OutLink::new(link.cursor, Some(ctx)) };
     }
 
+    /// Notes the replica that has accepted a link. True if it is another one, and the link must read the log again for it.
+    pub(crate) fn record_replica(
+        &mut self,
+        region: &RegionName,
+        frame: &RegionFrame,
+        log: &mut TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) -> bool {
+        let RegionFrame::Opened { link: number, incarnation, watermark, .. } = *frame else { return false };
+        let Some(link) = self.out.get_mut(region).filter(|link| link.replica != Some(incarnation)) else {
+            return false;
+        };
+        let sender = link
+            .sender
+            .as_ref()
+            .filter(|sender| sender.phase() == LinkPhase::Opening && sender.number() == link::link_number(number));
+        let Some(resume) = sender.map(LinkSender::resume) else { return false };
+        let was = link.replica.replace(incarnation).or(resume.incarnation);
+        // A region that returns with an old replica keeps the values whose tombstones are gone (`values` I2).
+        if let Some(copying) = link.copying.as_mut().filter(|_| was.is_none()) {
+            copying.is_incomplete |= watermark.is_some_and(|last| last < log.chain().dropped_up_to());
+        }
+        let is_replaced = was.is_some_and(|was| was != incarnation);
+        if let Some(number) = env.core.region_number(region).filter(|_| is_replaced) {
+            log.forget_remote_positions(number);
+        }
+        // A sender that has sent entries notices the replacement itself.
+        let begins_again = is_replaced && resume.incarnation.is_none();
+        if link.copying.is_some() && !begins_again {
+            self.move_link_cursor(region, resume, log, env);
+        }
+        begins_again
+    }
+
     pub(crate) fn move_link_cursor(
         &mut self,
         region: &RegionName,
@@ -203,11 +247,13 @@ impl Links {
         let reports = link.reports_positions.then(|| (REPORTS_POSITIONS.to_owned(), "1".to_owned()));
         let awaited = Some(link.awaited.entries.to_text()).filter(|text| !text.is_empty());
         let withheld = link.withheld.map(|last| (WITHHELD.to_owned(), last.to_string()));
+        let replica = link.replica.map(|incarnation| (REPLICA.to_owned(), incarnation.to_string()));
         let optional = [
             catching_up_property(link.is_catching_up),
             reports,
             awaited.map(|text| (AWAITED.to_owned(), text)),
             withheld,
+            replica,
         ];
         let has_copied = resume.mark_delete >= log.chain().dropped_up_to();
         let of_values = values::properties(cursor, link.copying, has_copied);
@@ -295,6 +341,15 @@ pub(crate) fn catching_up_property(is_catching_up: bool) -> Option<(String, Stri
 }
 
 impl OutLink {
+    /// The position up to which the region has this link's entries; the end of the log if it waits for an operator.
+    fn passed(&self) -> Position {
+        match &self.sender {
+            Some(sender) if matches!(sender.phase(), LinkPhase::Halted | LinkPhase::Closed) => Position::LATEST,
+            Some(sender) => sender.resume().mark_delete,
+            None => Position::EARLIEST,
+        }
+    }
+
     /// The log as this link's sender sees it. The compacted log stands for the deleted ledgers while it is copied.
     pub(crate) fn log_view(&self, log: &TopicLog) -> LogView {
         let (trimmed_up_to, freed_up_to) = match self.copying {
@@ -312,7 +367,7 @@ impl OutLink {
     /// Drops the awaited entries that the region has reported, and notes whether it makes progress.
     pub(crate) fn track_awaited(&mut self, region: &RegionName, log: &TopicLog, env: &TopicEnv<'_>) {
         if self.awaited.entries.first_origin().is_none() {
-            return self.awaited.track(env.now.mono, Some(|_| None));
+            return self.awaited.track(env.now.mono, false, Some(|_| None));
         }
         let remote = env.core.region_number(region).and_then(|number| log.state().remote_indexes.get(&number));
         if let Some(remote) = remote {
@@ -325,7 +380,7 @@ impl OutLink {
                 .for_each(|up_to| self.awaited.entries.record_arrival(origin.region, up_to));
         }
         let is_streaming = self.sender.as_ref().is_some_and(|sender| sender.phase() == LinkPhase::Streaming);
-        self.awaited.track(env.now.mono, is_streaming.then_some(arrived));
+        self.awaited.track(env.now.mono, log.settings().policies.is_protected, is_streaming.then_some(arrived));
     }
 
     /// Called when the region confirmed entries: a new region counts for the bound once it has caught up.

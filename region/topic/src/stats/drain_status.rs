@@ -5,6 +5,7 @@
 use crate::TopicEnv;
 use crate::data_path::DataPath;
 use crate::log::TopicLog;
+use crate::log::origin_offset::has_one_writer;
 use crate::stats::divergence::switchover_blockers;
 use crate::stats::lags::lags;
 use crate::stats::obstacles;
@@ -21,7 +22,16 @@ pub(crate) fn drain_status(path: &DataPath, env: &TopicEnv<'_>) -> TopicDrain {
     let replicated = subs.by_id.values().filter(|sub| sub.merger.is_replicated());
     let is_replicated = |cursor| subs.of_cursor(log.ledger(), cursor).is_some_and(|sub| sub.merger.is_replicated());
     let in_txns = log.txns().open().filter(|txn| log.txns().acks().of(*txn).any(|(cursor, ..)| is_replicated(cursor)));
-    let behind = lags(env.now, path).into_iter().map(|link| (link.region, (link.lag.messages, link.lag.bytes)));
+    // The entries of an earlier primary may still be on their way. Where standbys accept producers, some always are.
+    let awaited = |to: &RegionName| {
+        let link =
+            path.replication.links.out.get(to).filter(|link| link.reports_positions && has_one_writer(log, env.core));
+        link.and_then(|link| Some(link.awaited.entries.entries_of(link.awaited.entries.first_origin()?))).unwrap_or(0)
+    };
+    let behind = lags(env.now, path).into_iter().map(|link| {
+        let messages = link.lag.messages.max(awaited(&link.region));
+        (link.region, (messages, link.lag.bytes))
+    });
     TopicDrain {
         producers: (path.publishing.producers.len() + path.publishing.producers.waiting()) as u64,
         publishing: path.publishing.queue.unanswered(),

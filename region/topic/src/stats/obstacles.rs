@@ -8,8 +8,8 @@ use crate::TopicEnv;
 use crate::data_path::DataPath;
 use crate::mirror::{Outstanding, keeps_deleted_records, outstanding};
 use crate::replication::links::OutLink;
-use crate::replication::links::replicas::{ReplicaState, requested_horizon};
-use crate::replication::{STALL_REMEDY, STALL_TIME};
+use crate::replication::links::replicas::{ReplicaState, mirrored_horizon};
+use crate::replication::{STALL_REMEDY, STALL_TIME, stall_severity};
 use crate::stats::divergence::{needed_up_to, undeleted};
 use crate::stats::lags::lags;
 use base::RegionName;
@@ -45,7 +45,12 @@ fn stalled_acks(path: &DataPath, env: &TopicEnv<'_>) -> Vec<(RegionName, Obstacl
     let stalled = path.replication.replicated.held_since().filter(|(_, since)| *since + STALL_TIME <= env.now.mono);
     let describe = |to: &RegionName| {
         let what = format!("region {to} has not received the acknowledgements of {} for 10 s", path.log.name());
-        let obstacle = Obstacle::new(StateKind::Subscriptions, Severity::Outage, what, STALL_REMEDY.to_owned());
+        let obstacle = Obstacle::new(
+            StateKind::Subscriptions,
+            stall_severity(path.log.name().namespace(), env.core),
+            what,
+            STALL_REMEDY.to_owned(),
+        );
         (to.clone(), obstacle.resolving_if(true))
     };
     stalled.map(|(to, _)| describe(to)).collect()
@@ -98,8 +103,9 @@ fn kept_values(path: &DataPath, env: &TopicEnv<'_>) -> Vec<(RegionName, Obstacle
         let remedy = format!("delete its subscription __compaction in region {own}, or compact it in region {from}");
         (from.clone(), Obstacle::new(StateKind::CompactedValues, Severity::Loss, what, remedy).resolving_if(true))
     };
-    let has_values =
-        requested_horizon(log).is_some_and(|last| log.compacted().entries_between(base::Position::EARLIEST, last) > 0);
+    let has_values = log.settings().policies.storage.compaction_threshold_bytes.is_none()
+        && mirrored_horizon(log)
+            .is_some_and(|last| log.compacted().entries_between(base::Position::EARLIEST, last) > 0);
     path.replication
         .links
         .replicas

@@ -223,6 +223,15 @@ impl<R: Ord + Clone> ReplicatedCursor<R> {
 
     // ---- receiving ----
 
+    /// Counts what precedes another region's start of this epoch as acknowledged. Two regions that have each created the subscription
+    /// have one epoch, and each has its own base.
+    pub fn adopt_base(&mut self, theirs: &EpochState, view: &impl CursorView) {
+        if theirs.epoch == self.epoch_state.epoch && theirs.base != self.epoch_state.base {
+            let floors = view.index().floors(view.mark_delete());
+            theirs.base.iter().for_each(|base| self.inbox.add_range((Position::EARLIEST, *base), &floors));
+        }
+    }
+
     /// Handles acks from another region.
     pub fn handle_sync(&mut self, sync: &AckSync, view: &impl CursorView) -> SyncAction {
         let reply = |floors| AckSyncReply {

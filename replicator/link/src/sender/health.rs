@@ -37,7 +37,8 @@ impl LinkSender {
         if let (Phase::Halted { .. } | Phase::Closed, Some(error)) = (self.phase, &self.last_error) {
             return LinkHealth::Unhealthy(error.to_string());
         }
-        if !self.is_behind() || self.phase == Phase::Closed || (self.reader.is_throttled() && !self.window.has_sent()) {
+        let is_throttled = self.phase != Phase::Offline && self.reader.is_throttled() && !self.window.has_sent();
+        if !self.is_behind() || self.phase == Phase::Closed || is_throttled {
             return LinkHealth::Healthy;
         }
         let waited_ms = match (self.phase, &self.last_error) {

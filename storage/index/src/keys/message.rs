@@ -178,11 +178,35 @@ pub(crate) fn retain(mut entry: LiveEntry, indexes: &[u32], cost: &mut usize) ->
     // If the batch cannot be rewritten, the live set alone hides the other messages.
     if EntryFormat::of_head(&entry.data.head) == EntryFormat::Kafka {
         entry.data = rewrite_kafka(&entry.data, &live, cost).unwrap_or(entry.data);
-    } else if let Ok(Some(body)) = rewrite(&entry.data, &live, *last, cost) {
+    } else if let Ok(Some(body)) = rewrite(&entry.data, &live, *last, GROWTH_BYTES_MAX, cost) {
         entry.data = EntryData::new(entry::with_format(&entry.data.head, EntryFormat::Pulsar), body);
     }
     entry.live = Some(live);
     entry
+}
+
+/// An entry of the compacted log without the messages that only its live set hides, for a reader that gets no such set.
+///
+/// # Errors
+/// The entry cannot be decoded.
+pub fn only_live(LiveEntry { data, live, .. }: LiveEntry) -> Result<EntryData, Unreadable> {
+    let Some(live) = live else { return Ok(data) };
+    if EntryFormat::of_head(&data.head) == EntryFormat::Kafka {
+        return kafka::only_live(data, &live.to_wire()).map_err(|_| Unreadable::Malformed);
+    }
+    let (mut last, mut has_dead) = (0, false);
+    for (message, index) in Decoded::of(&data, &mut 0)?.batch(&mut 0)?.zip(0..) {
+        if live.is_unacked(index) {
+            last = index;
+        } else {
+            has_dead |= !message?.metadata.compacted_out();
+        }
+    }
+    if !has_dead {
+        return Ok(data);
+    }
+    let body = rewrite(&data, &live, last, usize::MAX, &mut 0)?.ok_or(Unreadable::Malformed)?;
+    Ok(EntryData::new(entry::with_format(&data.head, EntryFormat::Pulsar), body))
 }
 
 /// A Kafka batch keeps its format, because Pulsar's cannot hold every header. It must not outgrow a frame in either format.
@@ -196,7 +220,13 @@ fn rewrite_kafka(data: &EntryData, live: &AckSet, cost: &mut usize) -> Option<En
 
 /// Replaces every dead message by a placeholder, so that the others keep their batch indexes. Those after `last` are cut off,
 /// because a client completes a cumulative acknowledgement only with the last index of a batch.
-fn rewrite(data: &EntryData, live: &AckSet, last: u32, cost: &mut usize) -> Result<Option<Bytes>, Unreadable> {
+fn rewrite(
+    data: &EntryData,
+    live: &AckSet,
+    last: u32,
+    growth_max: usize,
+    cost: &mut usize,
+) -> Result<Option<Bytes>, Unreadable> {
     let (decoded, mut batch) = (Decoded::of(data, cost)?, BatchBuilder::default());
     for (message, index) in decoded.batch(cost)?.zip(0..=last) {
         let BatchMessage { metadata, payload } = message?;
@@ -211,6 +241,6 @@ fn rewrite(data: &EntryData, live: &AckSet, last: u32, cost: &mut usize) -> Resu
     let uncompressed_size = u32::try_from(plain.len()).ok();
     let metadata = MessageMetadata { num_messages_in_batch, uncompressed_size, ..decoded.metadata };
     let payload = compress(metadata.compression(), plain);
-    let payload = payload.filter(|payload| payload.len() <= decoded.payload.len() + GROWTH_BYTES_MAX);
+    let payload = payload.filter(|payload| payload.len() <= decoded.payload.len().saturating_add(growth_max));
     Ok(payload.map(|payload| build_body(&metadata, &payload)))
 }

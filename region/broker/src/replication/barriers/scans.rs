@@ -18,6 +18,7 @@ use std::ops::Bound;
 use std::time::Duration;
 
 const TOPICS_PER_STEP: usize = 500;
+const LOAD_INTERVAL: Duration = Duration::from_secs(1);
 const STEP_INTERVAL: Duration = Duration::from_millis(10);
 /// The candidates of a scope are kept for this long after its last request.
 const UNUSED_MAX: Duration = Duration::from_secs(60);
@@ -42,6 +43,8 @@ struct Scan {
     from: Option<Bound<TopicName>>,
     /// The topics that the region lacks entries of, each with its end once it is loaded.
     behind: Vec<(TopicName, Option<Position>)>,
+    /// The topic that it last tried to load, and when it may try that one again.
+    loading: Option<(TopicName, Mono)>,
     stalled_at: Option<Mono>,
     expires_at: Mono,
 }
@@ -81,7 +84,10 @@ impl Scans {
         self.running.remove(&key);
         self.add_changed(router);
         let (stalled_at, expires_at) = (Some(now + STALL_TIME), now + UNREQUESTED_MAX);
-        self.advance(Scan { request, from: Some(Bound::Unbounded), behind: Vec::new(), stalled_at, expires_at }, router)
+        self.advance(
+            Scan { request, from: Some(Bound::Unbounded), behind: Vec::new(), loading: None, stalled_at, expires_at },
+            router,
+        )
     }
 
     /// Returns the requests that have passed.
@@ -160,7 +166,13 @@ impl Scan {
             }
         }
         let Some((topic, end)) = self.behind.last() else { return self.from.is_none() };
-        router.load_or_assign(topic); // One at a time, beside the background loader.
+        // One at a time, beside the background loader.
+        if self.loading.as_ref().is_none_or(|(last, at)| last != topic || *at <= router.now.mono) {
+            self.loading = router
+                .load_or_assign(topic)
+                .map(|_| (topic.clone(), router.now.mono + LOAD_INTERVAL))
+                .or_else(|| self.loading.take());
+        }
         if self.stalled_at.take_if(|at| *at <= router.now.mono).is_some() {
             let cause = if end.is_some() { "lags, or has an open transaction" } else { "cannot be loaded" };
             router.out.alarm(format!(

@@ -170,6 +170,19 @@ fn i6_only_the_offsets_of_a_transaction_wait_for_the_messages() {
 }
 
 #[test]
+fn i7_a_region_that_returns_with_an_older_table_gets_the_offsets_again() {
+    let mut pair = Pair::new();
+    pair.commit(50);
+    pair.run([Serving, Standby]);
+    let mut older = Fixture::new();
+    older.advance(Duration::from_secs(60));
+    pair.regions[1].0 = older;
+    pair.restart(1);
+    (0..4).for_each(|_| pair.run([Serving, Standby]));
+    assert_eq!(pair.replicated().map(|row| row.committed.offset), Some(50));
+}
+
+#[test]
 fn i7_a_recreated_replica_gets_the_offsets_again() {
     let mut pair = Pair::new();
     pair.commit(50);

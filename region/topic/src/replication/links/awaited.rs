@@ -5,8 +5,9 @@
 //!
 //! **Invariants**
 //! - I1  in a protected namespace, a link passes an entry only when its region has all earlier entries of other origins. It stops
-//!   waiting after [`WAIT_MAX`] without progress.
-//! - I2  this region backfills the entries that their origin does not send within [`STALL_TIME`].
+//!   waiting after [`WAIT_MAX`] without progress, and after [`STOPS_MAX`] stops until it has caught up.
+//! - I2  this region backfills the entries that their origin does not send within [`STALL_TIME`]. Without protection the origin may
+//!   retain older ones, which the backfill would skip, so it gets [`UNPROTECTED_STALL_TIME`].
 //!
 //! **Tests**  `region/broker/src/topic_tests/backfill.rs`.
 
@@ -16,6 +17,9 @@ use std::time::Duration;
 
 /// A region reports its positions once a second.
 const STALL_TIME: Duration = Duration::from_secs(3);
+const UNPROTECTED_STALL_TIME: Duration = Duration::from_secs(600);
+/// Each stop waits for a report. A history with more changes of origin is that of several writers, and has no common order.
+const STOPS_MAX: u32 = 32;
 const WAIT_MAX: Duration = Duration::from_secs(30);
 /// A link that waits is woken by the region's report, and otherwise looks again after this time.
 pub(crate) const RETRY_INTERVAL: Duration = Duration::from_secs(5);
@@ -27,8 +31,8 @@ struct Wait {
     /// The origin's last entry there, and since when.
     arrived: Option<Position>,
     since: Mono,
-    /// [`STALL_TIME`] has passed.
-    is_stalled: bool,
+    /// `None` once that time has passed.
+    stalled_at: Option<Mono>,
 }
 
 #[derive(Debug, Default)]
@@ -37,20 +41,33 @@ pub(crate) struct Awaited {
     wait: Option<Box<Wait>>,
     /// The link has stopped at a later entry, until those of this origin have arrived.
     blocked_by: Option<RegionId>,
+    /// Since the link has last read to the end of the log.
+    stops: u32,
 }
 
 impl Awaited {
     /// Called when entries were added or have arrived. `arrived` is `None` while the region is not connected.
-    pub(crate) fn track(&mut self, now: Mono, arrived: Option<impl Fn(RegionId) -> Option<Position>>) {
+    pub(crate) fn track(
+        &mut self,
+        now: Mono,
+        is_protected: bool,
+        arrived: Option<impl Fn(RegionId) -> Option<Position>>,
+    ) {
         let Some((origin, arrived)) = self.entries.first_origin().zip(arrived) else { return self.wait = None };
         let arrived = arrived(origin);
         if self.wait.as_ref().is_none_or(|wait| (wait.origin, wait.arrived) != (origin, arrived)) {
-            self.wait = Some(Box::new(Wait { origin, arrived, since: now, is_stalled: false }));
+            let stalled_at = Some(now + if is_protected { STALL_TIME } else { UNPROTECTED_STALL_TIME });
+            self.wait = Some(Box::new(Wait { origin, arrived, since: now, stalled_at }));
         }
     }
 
     pub(crate) fn record_blocked(&mut self) {
+        self.stops += u32::from(self.blocked_by.is_none());
         self.blocked_by = self.entries.first_origin();
+    }
+
+    pub(crate) fn record_caught_up(&mut self) {
+        self.stops = 0;
     }
 
     /// True once the entries that the link has stopped for have arrived.
@@ -60,7 +77,8 @@ impl Awaited {
 
     /// Whether the entries keep their order (I1).
     pub(crate) fn keeps_order(&self, now: Mono) -> bool {
-        self.wait.as_ref().is_none_or(|wait| now < wait.since + WAIT_MAX)
+        self.stops <= STOPS_MAX
+            && self.wait.as_ref().is_none_or(|wait| now < wait.since + WAIT_MAX)
             && !base::seeded::is_active("OriginsUnordered")
     }
 
@@ -70,18 +88,18 @@ impl Awaited {
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        self.needing_help().filter(|wait| !wait.is_stalled).map(|wait| wait.since + STALL_TIME)
+        self.needing_help()?.stalled_at
     }
 
     /// True if the wait has become stalled.
     pub(crate) fn on_deadline(&mut self, now: Mono) -> bool {
         let is_due = self.next_deadline().is_some_and(|due| due <= now);
-        self.wait.iter_mut().for_each(|wait| wait.is_stalled |= is_due);
+        self.wait.iter_mut().filter(|_| is_due).for_each(|wait| wait.stalled_at = None);
         is_due
     }
 
     /// The origin whose entries this region is to backfill (I2).
     pub(crate) fn stalled_origin(&self) -> Option<RegionId> {
-        self.needing_help().filter(|wait| wait.is_stalled).map(|wait| wait.origin)
+        self.needing_help().filter(|wait| wait.stalled_at.is_none()).map(|wait| wait.origin)
     }
 }

@@ -50,7 +50,7 @@ struct BackfillLink {
     reading: Option<(Ticket, LinkRead)>,
     /// It replaces an origin that is connected.
     assists: bool,
-    /// The origin position and the local one of the first entry of its last read, from which a search of the compacted log starts.
+    /// The origin position of its last read, and the local one of the entry that it found. A search of the compacted log starts there.
     last_read: (Position, Position),
 }
 
@@ -261,14 +261,12 @@ impl Links {
         log: &TopicLog,
         env: &TopicEnv<'_>,
     ) -> Option<Position> {
-        let own = self
-            .out
-            .get(&key.to)
-            .filter(|own| log.settings().policies.is_protected && own.awaited.keeps_order(env.now.mono));
-        let own = own
-            .and_then(|own| own.sender.as_ref())
-            .filter(|own| !matches!(own.phase(), LinkPhase::Halted | LinkPhase::Closed));
-        let limit = own.map_or(Position::LATEST, |own| own.resume().mark_delete); // I2
+        let limit = match self.out.get(&key.to).filter(|_| {
+            log.settings().policies.is_protected && crate::log::origin_offset::has_one_writer(log, env.core)
+        }) {
+            Some(own) if own.awaited.keeps_order(env.now.mono) && !own.is_suspended => own.passed(), // I2
+            _ => Position::LATEST,
+        };
         let link = self.backfill.0.get_mut(key)?;
         let last = result.as_ref().ok().and_then(|entries| entries.last()).map(|entry| entry.position);
         let Ok(found) = result.map(|entries| entries_of(key, reading.from, entries)) else {
@@ -278,10 +276,11 @@ impl Links {
         match found.first() {
             None if last.is_some() => return last.map(Position::next),
             Some((local, _)) if *local > limit => {
+                link.last_read = (reading.from, *local);
                 link.sender.handle_throttled(env.now, reading.id, env.now.mono + ORDER_INTERVAL, fx);
                 return None;
             }
-            Some((local, entry)) => link.last_read = (entry.position, *local),
+            Some((local, _)) => link.last_read = (reading.from, *local),
             None => (),
         }
         let passed = found.into_iter().take_while(|(local, _)| *local <= limit).map(|(_, entry)| entry);

@@ -2,6 +2,7 @@
 
 use crate::TopicEnv;
 use crate::log::TopicLog;
+use crate::log::origin_offset::has_one_writer;
 use crate::replication::links::{OutLink, values};
 use base::{EntryData, RegionName};
 use bytes::BytesMut;
@@ -21,14 +22,10 @@ impl OutLink {
     ) -> Option<Vec<LinkEntry>> {
         self.order.iter().for_each(|order| order.cut(&mut entries));
         self.copying.iter_mut().for_each(|copying| copying.observe(&entries, env.core.region_number(region), log));
-        let keeps_order = log.settings().policies.is_protected && self.awaited.keeps_order(env.now.mono);
-        let (mut taken, mut is_blocked) = (Vec::with_capacity(entries.len()), false);
-        let has_arrived = |origin: &wire::stored::Origin| {
-            let remote = env.core.region_number(region);
-            let positions = remote.and_then(|number| log.state().remote_indexes.get(&number));
-            remote == Some(origin.region)
-                || positions.and_then(|positions| positions.last_origin(origin.region)) >= Some(origin.position)
-        };
+        let (is_protected, remote) = (log.settings().policies.is_protected, env.core.region_number(region));
+        let keeps_order = is_protected && has_one_writer(log, env.core) && self.awaited.keeps_order(env.now.mono);
+        let (mut taken, mut is_blocked) = (Vec::<LinkEntry>::with_capacity(entries.len()), false);
+        let positions = remote.and_then(|number| log.state().remote_indexes.get(&number));
         for entry in log.cut_unstable(entries) {
             let head = StoredHead::decode(&entry.data.head).ok();
             let origin = head.as_ref().and_then(|head| head.origin);
@@ -38,21 +35,25 @@ impl OutLink {
                 break; // `awaited` I1
             }
             let is_wanted = head.is_some() && forward_to(&entry, region) == Forward::Yes;
-            if head.is_some()
-                && !is_wanted
-                && !log.is_aborted(entry.position)
-                && !origin.is_some_and(|origin| env.core.region_number(region) == Some(origin.region))
-            {
-                self.withheld = self.withheld.max(Some(entry.position));
-            }
-            if let Some(origin) = origin.filter(|origin| is_wanted && !has_arrived(origin)) {
-                self.awaited.entries.retain_entry(origin, entry.position);
+            match origin {
+                Some(origin) if Some(origin.region) == remote => (),
+                _ if !is_wanted && head.is_some() && !log.is_aborted(entry.position) => {
+                    self.withheld = self.withheld.max(Some(entry.position));
+                }
+                Some(origin) if positions.and_then(|all| all.last_origin(origin.region)) >= Some(origin.position) => (),
+                // Without protection, the origin may have deleted a value that this region has.
+                Some(origin) if is_wanted && (is_protected || !log.chain().is_dropped(entry.position)) => {
+                    self.awaited.entries.retain_entry(origin, entry.position);
+                }
+                _ => (),
             }
             taken.push(to_link_entry(entry, head.as_ref(), is_wanted && origin.is_none(), log)); // `links` I2
         }
         self.track_awaited(region, log, env);
         if is_blocked {
             self.awaited.record_blocked();
+        } else if taken.last().is_some_and(|last| last.position >= log.stable_position()) {
+            self.awaited.record_caught_up();
         }
         (!is_blocked || !taken.is_empty()).then_some(taken)
     }

@@ -42,7 +42,7 @@ pub struct ReplicaState {
     /// Its records before this offset were deleted on request.
     pub deleted_before: u64,
     pub is_compacted: bool,
-    /// A compaction on request has covered these origin positions.
+    /// Its last compaction has covered these origin positions.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub compacted: Vec<Position>,
     /// It is protected, and has deleted its ledgers up to these origin positions.
@@ -62,9 +62,9 @@ impl ReplicaState {
     }
 }
 
-/// How far a topic without a compaction threshold is compacted. With one, every region decides for itself.
-pub(crate) fn requested_horizon(log: &TopicLog) -> Option<Position> {
-    log.compacted().horizon().filter(|_| log.settings().policies.storage.compaction_threshold_bytes.is_none())
+/// How far a protected topic is compacted. Where Kafka's configs decide that, every region applies them itself.
+pub(crate) fn mirrored_horizon(log: &TopicLog) -> Option<Position> {
+    log.compacted().horizon().filter(|_| log.settings().policies.is_protected && !log.settings().is_kafka_compacted())
 }
 
 /// For each origin, the origin position up to which a protected topic's ledgers are deleted.
@@ -80,8 +80,16 @@ fn dropped_floors(log: &TopicLog) -> Vec<Position> {
         .iter()
         .map(|last| index.first_origin(last.region).map_or(last.position, Position::previous));
     let mut floors = index.floors(dropped);
-    crate::admin::raise(&mut floors, &forgotten.collect::<Vec<_>>());
+    raise(&mut floors, &forgotten.collect::<Vec<_>>());
     floors
+}
+
+/// Keeps the higher position of each origin, in ascending order.
+pub(crate) fn raise(floors: &mut Vec<Position>, others: &[Position]) {
+    floors.extend(others);
+    floors.sort_unstable_by(|left, right| right.cmp(left));
+    floors.dedup_by_key(|floor| floor.ledger.region());
+    floors.reverse();
 }
 
 /// A region's last response to an attempt to open the link.
@@ -152,6 +160,11 @@ impl Links {
         }
     }
 
+    /// The state that `region` has last reported, if it has accepted the link.
+    pub fn reported_by(&self, region: &RegionName) -> Option<&ReplicaState> {
+        self.replicas.states().find(|(from, _)| *from == region).map(|(_, state)| state)
+    }
+
     /// Records the state that `region` reported on `link`.
     pub fn handle_replica_state(&mut self, region: &RegionName, link: u64, state: ReplicaState) {
         if self.sender_phase(region, link).is_some() {
@@ -200,10 +213,10 @@ impl Links {
                 deleted_up_to: last.filter(|last| !log.chain().contains(*last)),
                 has_ended: self.has_ended_in(region, log),
                 truncated: log.record().truncated.as_deref().cloned().unwrap_or_default(),
-                deleted_before: subscription::log_start::deleted_before(log.ledger()),
+                deleted_before: self.deleted_before_for(region, log),
                 is_compacted: log.is_compacted(),
                 dropped: dropped_floors(log),
-                compacted: requested_horizon(log).map(|last| log.state().origin_index.floors(last)).unwrap_or_default(),
+                compacted: mirrored_horizon(log).map(|last| log.state().origin_index.floors(last)).unwrap_or_default(),
             };
             // A protected topic's state can return to the default, when its compaction is stopped.
             if state != ReplicaState::default() || log.settings().policies.is_protected {

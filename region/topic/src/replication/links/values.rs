@@ -19,6 +19,7 @@ use base::{Entry, EntryData, Now, Position, RegionId, RegionName};
 use link::ReadFailed;
 use managed::{Cursor, Read};
 use storage_index::compacted::{CompactedRead, LiveEntry};
+use storage_index::keys::only_live;
 use tenancy::FunctionTopic;
 use wire::stored::StoredHead;
 
@@ -110,11 +111,8 @@ pub(crate) fn completed(done: Completion, log: &TopicLog) -> Result<Vec<Entry>, 
 fn page(values: Vec<LiveEntry>, log: &TopicLog) -> Result<Vec<Entry>, ReadFailed> {
     let end = log.chain().dropped_up_to();
     let mut entries = Vec::new();
-    for LiveEntry { position, data, live } in values.into_iter().take_while(|value| value.position <= end) {
-        let data = match live {
-            Some(live) => entry::kafka::only_live(data, &live.to_wire()).map_err(|_| ReadFailed)?, // I1
-            None => data,
-        };
+    for value in values.into_iter().take_while(|value| value.position <= end) {
+        let (position, data) = (value.position, only_live(value).map_err(|_| ReadFailed)?); // I1
         entries.push(Entry { position, data });
     }
     if entries.is_empty() {

@@ -125,6 +125,9 @@ impl ReplicatedSubs {
         if subs.by_id.get(&id).is_some_and(|sub| sub.reset.is_running()) {
             return self.wait_for_cursor(name, from, link, sync);
         }
+        if env.core.directory.protected_primary(log.name().namespace()) == Some(from) {
+            self.with_replica(id, log, subs, |replica, view| replica.adopt_base(&sync.epoch_state, view));
+        }
         // I2: the epochs of two generations differ.
         match self.with_replica(id, log, subs, |replica, view| replica.handle_sync(&sync, view)) {
             Some(SyncAction::Reply(reply)) => {

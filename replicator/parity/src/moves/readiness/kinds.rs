@@ -54,3 +54,31 @@ kinds! {
     Version "version",
     Clock "clock",
 }
+
+impl StateKind {
+    /// Whether regions replicate it, so that `geo verify` compares it. Operators provide the others.
+    pub fn is_replicated(self) -> bool {
+        match self {
+            Self::Messages
+            | Self::CompactedValues
+            | Self::Subscriptions
+            | Self::GroupOffsets
+            | Self::Deletions
+            | Self::Topics
+            | Self::Schemas
+            | Self::Policies
+            | Self::TopicPolicies
+            | Self::Quotas
+            | Self::Revocations
+            | Self::Other => true,
+            Self::Ports
+            | Self::Credentials
+            | Self::Keys
+            | Self::Workers
+            | Self::ObjectStore
+            | Self::Disk
+            | Self::Version
+            | Self::Clock => false,
+        }
+    }
+}
