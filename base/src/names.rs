@@ -227,7 +227,9 @@ impl TopicName {
     pub const SCHEMA_REGISTRY: &'static str = "__transaction_schema_registry";
     /// The local name of the topic that stores a namespace's consumer groups. Every version reserves its prefix for system topics.
     pub const GROUP_COORDINATOR: &'static str = "__transaction_kafka_groups";
-    /// Where format 8 stored them. It is an ordinary name, which a user's topic may have.
+    /// The local name of the topic that records a protected namespace's committed transactions for its standbys.
+    pub const COMMIT_LOG: &'static str = "__transaction_commits";
+    /// Where format 8 stored the groups. It is an ordinary name, which a user's topic may have.
     pub const LEGACY_GROUPS: &'static str = "__meridian_groups";
 
     /// Parses a full (`domain://tenant/ns/local`) or short name (`local`, `tenant/ns/local`).
@@ -337,6 +339,11 @@ impl TopicName {
     /// Whether this is the topic of its namespace's coordinator of consumer groups.
     pub fn is_group_coordinator(&self) -> bool {
         self.is_persistent() && self.local() == Self::GROUP_COORDINATOR
+    }
+
+    /// Whether this is the commit log of its namespace.
+    pub fn is_commit_log(&self) -> bool {
+        self.is_persistent() && self.local() == Self::COMMIT_LOG
     }
 
     /// Whether this is a system topic, used internally by Meridian or its clients and omitted from listings.

@@ -439,7 +439,7 @@ impl Directory {
         let own = self.topic_policies(topic).map(TopicPolicyRecord::effective).unwrap_or_default();
         let policies = self.with_kafka_defaults(topic, &own, self.resolve(topic.namespace(), &own)?);
         let policies = self.with_service_rules(topic, self.with_function_rules(topic, policies));
-        Some(if topic.is_group_coordinator() { groups::without_message_policies(policies) } else { policies })
+        Some(groups::with_log_rules(topic, policies))
     }
 
     /// The effective policies of a topic in this namespace that has no policies of its own.

@@ -306,6 +306,12 @@ const EXTENDED: &[Scenario] = &[
     timed("geo/drill_three_nodes.py", 240),
     // The same with one-node regions, over links with 100 ms of round trip and 1% loss.
     busy("geo/drill_slow_link.py", 85),
+    // Consumers of every protocol can tell the messages that a lost region sends when it returns.
+    waiting("geo/late_messages.py", 20),
+    // After a failover, exactly-once pipelines of Kafka and Pulsar have each result once.
+    busy("geo/whole_transactions.py", 45),
+    // Protection encrypts a standby first, and the check finds differing defaults and a removed standby.
+    waiting("geo/protected_tenant.py", 25),
     // An election resets no link, and a killed gateway loses and repeats nothing.
     busy("geo/gateways.py", 25),
     // A producer continues after a failover from a primary region that stops responding.

@@ -12,6 +12,7 @@ use mqtt_proto::v5::{LastWill, PropertyId, PublishProperties, UserProperty};
 use serde::{Deserialize, Serialize};
 use service::property::{
     CLOUD_EVENTS_PREFIX, CONTENT_TYPE, CORRELATION_ID, CORRELATION_ID_BASE64, INTERNAL_PREFIX, REPLY_TO, TTL,
+    is_internal,
 };
 use service::{Message, Received};
 use std::collections::BTreeSet;
@@ -191,7 +192,7 @@ fn encode_properties(message: &Message) -> (Vec<u8>, Option<u64>) {
         };
         match name.as_str() {
             name if name.starts_with(ESCAPE) => add_user_property(&name[ESCAPE.len()..]),
-            name if name.starts_with(INTERNAL_PREFIX) => {}
+            name if is_internal(name) => {}
             name if literal.contains(&index) => add_user_property(name),
             CONTENT_TYPE if is_string(value) => content_type = Some(value.as_bytes()),
             REPLY_TO if topic::is_name(value) => reply_to = Some(value.as_bytes()),

@@ -104,12 +104,15 @@ pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
     }
     let directory = context.directory();
     let domains = [Domain::Persistent, Domain::NonPersistent];
-    // Its consumer groups, its functions and its services go with it.
+    // Its consumer groups, its commit log, its functions and its services go with it.
     let next = |after: Option<&str>| directory.topics_of(&namespace, Domain::Persistent, after, 1).pop();
     let topics = std::iter::successors(next(None), |last| next(Some(last.local())));
     let own: Vec<_> = topics
         .take_while(|topic| {
-            topic.is_group_coordinator() || FunctionTopic::of(topic).is_some() || ServiceTopic::of(topic).is_some()
+            topic.is_group_coordinator()
+                || topic.is_commit_log()
+                || FunctionTopic::of(topic).is_some()
+                || ServiceTopic::of(topic).is_some()
         })
         .collect();
     let full = next(own.last().map(base::TopicName::local)).is_some()

@@ -4,6 +4,7 @@ pub mod admin_command;
 pub mod budget;
 pub mod client;
 pub mod client_library;
+pub mod commit_log;
 pub mod confirmation;
 mod conn;
 pub mod delayed;

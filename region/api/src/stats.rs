@@ -141,6 +141,13 @@ pub struct TransactionCounts {
     pub ongoing_txn_count: u64,
     pub aborted_txn_count: u64,
     pub committed_txn_count: u64,
+    /// Entries of a lost region's incomplete transactions, which are delivered when it returns.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub hidden_txn_entries: u64,
+}
+
+fn is_zero(count: &u64) -> bool {
+    *count == 0
 }
 
 /// The last compaction of a topic.

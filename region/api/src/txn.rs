@@ -1,5 +1,6 @@
 //! Transactions: requests of clients, messages between coordinators and topics, and admin operations.
 
+use crate::commit_log::{self, CommitSignal};
 use crate::error::ErrorCode;
 use crate::producer_txn::{ProducerCall, ProducerEpoch, ProducerOutcome, ReplyTo};
 use base::{NamespaceName, Position, SubscriptionName, TopicName, TxnId};
@@ -126,6 +127,14 @@ pub enum Signal {
     Request(Box<ProducerCall>),
     /// To the node of that producer's connection.
     Response(ReplyTo, ProducerOutcome),
+    /// Only in protected namespaces.
+    Commit(Box<CommitSignal>),
+}
+
+impl From<CommitSignal> for Signal {
+    fn from(signal: CommitSignal) -> Self {
+        Self::Commit(Box::new(signal))
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -142,12 +151,22 @@ pub struct Registration {
 
 impl TxnMessage {
     pub fn is_for_coordinator(&self) -> bool {
-        !matches!(self.signal, Signal::Register(_) | Signal::End(_) | Signal::Response(..))
+        match &self.signal {
+            Signal::Registered { .. } | Signal::Ended | Signal::Resolve | Signal::Request(_) => true,
+            Signal::Register(_) | Signal::End(_) | Signal::Response(..) => false,
+            Signal::Commit(signal) => matches!(**signal, CommitSignal::Described(_) | CommitSignal::Recorded),
+        }
     }
 
     /// The topic whose owner gets the message.
     pub fn destination(&self) -> Option<TopicName> {
-        if self.is_for_coordinator() { coordinator_topic(self.txn.coordinator) } else { Some(self.topic.clone()) }
+        match &self.signal {
+            _ if self.is_for_coordinator() => coordinator_topic(self.txn.coordinator),
+            Signal::Commit(signal) if matches!(**signal, CommitSignal::Applied(_) | CommitSignal::AwaitApplied(_)) => {
+                commit_log::topic(self.topic.namespace())
+            }
+            _ => Some(self.topic.clone()),
+        }
     }
 
     /// The reply of a topic that does not exist or cannot take part in transactions.
@@ -155,6 +174,7 @@ impl TxnMessage {
         let signal = match &self.signal {
             Signal::Register(wanted) => Signal::Registered { access: wanted.access, refusal: Some(reason.to_owned()) },
             Signal::End(_) => Signal::Ended,
+            Signal::Commit(signal) => signal.refused()?.into(),
             Signal::Request(call) => {
                 Signal::Response(call.reply_to, Err((ErrorCode::CoordinatorNotFound, reason.to_owned())))
             }

@@ -4,6 +4,7 @@
 
 use crate::replication::barriers::Barriers;
 use crate::router::TopicRouter;
+use api::commit_log::CommitSignal;
 use api::confirmation::producer_outcome_needs_confirmation;
 use api::event::ClientEvent;
 use api::io::{BrokerEffect, ConnId};
@@ -42,6 +43,9 @@ impl TxnRouting {
         }
         match router.core.owner_of(&to) {
             Owner::Local { .. } => deliver(message, router),
+            Owner::Remote(node) if matches!(&message.signal, Signal::Commit(signal) if signal.may_be_large()) => {
+                router.out.effect(frame_for(node, &[message]))
+            }
             Owner::Remote(node) if router.core.is_format_6_enabled() => {
                 self.outgoing.entry(node).or_default().push(message)
             }
@@ -82,8 +86,13 @@ fn deliver(message: TxnMessage, router: &mut TopicRouter<'_>) {
     }
     let Some(to) = message.destination() else { return };
     // A Kafka producer adds a partition or a group before anything else has created its log.
-    let is_first_use = matches!(&message.signal, Signal::Register(wanted) if wanted.producer.is_some())
-        && (to.is_group_coordinator() || router.core.is_existing_partition(&to));
+    let is_first_use = match &message.signal {
+        Signal::Register(wanted) if wanted.producer.is_some() => {
+            to.is_group_coordinator() || router.core.is_existing_partition(&to)
+        }
+        Signal::Commit(signal) => to.is_group_coordinator() || matches!(**signal, CommitSignal::Record(_)),
+        _ => false,
+    };
     // A coordinator that was deleted starts empty, and aborts what topics still know of it.
     let create = match message.is_for_coordinator() || is_first_use {
         true => CreateTopic::IfAbsent { properties: BTreeMap::new() },

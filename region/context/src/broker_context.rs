@@ -204,7 +204,16 @@ impl BrokerContext {
 
     /// Whether every node of the region knows the structures of data format 11.
     pub fn is_format_11_enabled(&self) -> bool {
-        self.cluster.view().into_iter().flat_map(View::nodes).all(|(_, record, _)| record.newest_format >= Some(11))
+        self.is_known_by_all_nodes(11)
+    }
+
+    /// The same for data format 12: commit logs, and barriers that topics share.
+    pub fn is_format_12_enabled(&self) -> bool {
+        self.is_known_by_all_nodes(12)
+    }
+
+    fn is_known_by_all_nodes(&self, format: u32) -> bool {
+        self.cluster.view().into_iter().flat_map(View::nodes).all(|(_, record, _)| record.newest_format >= Some(format))
     }
 
     /// # Errors

@@ -127,9 +127,11 @@ impl BrokerContext {
             // The region's inventory has these.
             StateKind::Revocations => None,
             // Each topic compares these on its links.
-            StateKind::Messages | StateKind::CompactedValues | StateKind::Subscriptions | StateKind::GroupOffsets => {
-                None
-            }
+            StateKind::Messages
+            | StateKind::CompactedValues
+            | StateKind::Subscriptions
+            | StateKind::GroupOffsets
+            | StateKind::Transactions => None,
             // These are capabilities.
             StateKind::Ports
             | StateKind::Credentials

@@ -77,8 +77,20 @@ pub enum Progress {
     Acks,
     GroupOffsets,
     FunctionState,
-    /// Of Kafka records.
-    Deletion,
+    /// The records of a commit log.
+    Commits,
+    /// A deletion of Kafka records, or the position up to which transactions are decided.
+    Report,
+}
+
+impl Progress {
+    /// The progress that the entries of a system topic are.
+    pub fn stored_in(topic: &base::TopicName) -> Option<Self> {
+        match tenancy::FunctionTopic::of(topic) {
+            Some(tenancy::FunctionTopic::State(_)) => Some(Self::FunctionState),
+            _ => topic.is_commit_log().then_some(Self::Commits),
+        }
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -135,6 +135,11 @@ impl BrokerContext {
         self.directory.protected_primary(namespace) == Some(&self.options.region_name)
     }
 
+    /// Whether a transaction's commit is written to the namespace's commit log, for its standbys.
+    pub fn records_commits(&self, namespace: &NamespaceName) -> bool {
+        self.orders_progress(namespace) && self.is_format_12_enabled()
+    }
+
     /// Which region serves consumers of replicated subscriptions.
     pub fn consumer_routing(&self, namespace: &NamespaceName) -> Routing<'_> {
         self.routing(namespace, |record| record.consumers(&self.options.region_name))

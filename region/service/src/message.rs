@@ -20,6 +20,13 @@ pub mod property {
     pub const CLOUD_EVENTS_PREFIX: &str = "ce_";
     /// Precedes what only one protocol needs, as in `meridian.mqtt.qos`. MQTT and AMQP clients neither see nor set these.
     pub const INTERNAL_PREFIX: &str = "meridian.";
+    /// The broker's mark of a message that a lost region has sent after a failover.
+    const LATE: &str = "meridian.late";
+
+    /// Whether MQTT and AMQP consumers do not get the property.
+    pub fn is_internal(name: &str) -> bool {
+        name.starts_with(INTERNAL_PREFIX) && name != LATE
+    }
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -6,9 +6,6 @@ use crate::env::Env;
 use base::EntryData;
 use wire::stored::StoredHead;
 
-/// A marked entry may be this much larger than the largest message: clients allow more than that for metadata.
-const GROWTH_BYTES_MAX: usize = 1 << 10;
-
 /// Applies `mark` to a late entry with the name of its origin. `None` if it is not late, or would be too large for a consumer.
 pub(crate) fn marked(
     stored: &EntryData,
@@ -20,5 +17,5 @@ pub(crate) fn marked(
     let mut cost = 0;
     let marked = mark(env.regions.get(&head.origin?.region)?.as_str(), &mut cost);
     env.out.work.add((cost >> 10) as u64);
-    marked.filter(|marked| marked.body.len() <= rule.message_bytes_max.max(stored.body.len()) + GROWTH_BYTES_MAX)
+    marked.filter(|marked| entry::late::fits(marked, stored, rule.message_bytes_max))
 }

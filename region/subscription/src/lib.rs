@@ -129,7 +129,7 @@ pub use key_shared::{KeyRanges, MovedRanges, RangeError, SlotRange};
 pub use limiter::LimiterSlot;
 use link::cursors::IdMapping;
 use managed::{CursorId, Entry, ReadError, ReadId};
-pub use merge::AckMerger;
+pub use merge::{AckMerger, between};
 pub use meters::SubscriptionMeters;
 pub use non_persistent::{NonPersistentMessage, NonPersistentSubscription};
 pub use pace::CALL_ENTRIES_MAX;

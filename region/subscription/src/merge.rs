@@ -44,7 +44,7 @@ fn add(acked: &mut AckedSet, position: Position, left: Option<&AckSet>) {
 }
 
 /// All entries after one position up to another.
-pub(crate) fn between(after: Position, up_to: Position, ledger: &ManagedLedger) -> AckedSet {
+pub fn between(after: Position, up_to: Position, ledger: &ManagedLedger) -> AckedSet {
     let mut all = AckedSet::default();
     if up_to <= after {
         return all;

@@ -89,7 +89,7 @@ impl CoordinatorHost {
                     outcome.into_iter().for_each(|outcome| respond_to_producer(call.reply_to, txn, outcome, env.out));
                 }
                 CoordinatorInput::Call(call) => handle_call(coordinator, *call, env),
-                CoordinatorInput::Message(message) => coordinator.handle_message(message),
+                CoordinatorInput::Message(message) => coordinator.handle_message(message, env.now),
                 CoordinatorInput::Admin(id, op) => handle_admin(coordinator, id, &op, env),
             },
             (Some(State::Loading { waiting, .. }), input) if waiting.len() < WAITERS_MAX => waiting.push(input),
@@ -106,7 +106,7 @@ impl CoordinatorHost {
     pub(crate) fn settle(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
         let Some(State::Running { coordinator, writer, .. }) = self.0.as_deref_mut() else { return };
         writer.confirm(coordinator.table_mut(), &mut path.log, env);
-        coordinator.handle_durable(env.now);
+        coordinator.handle_durable(env.now, |namespace| env.core.records_commits(namespace));
         writer.append(coordinator.table_mut(), path, env);
         for effect in coordinator.take_effects() {
             match effect {

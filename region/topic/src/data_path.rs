@@ -99,7 +99,7 @@ impl DataPath {
                 redirect_consumers(id, None, &mut self.log, &mut self.subs, env);
             }
             let is_affected = self.subs.is_replicated(id) && !self.subs.serves_everywhere(id, &self.log);
-            let paused = is_affected && routing != Routing::Local;
+            let paused = is_affected && (routing != Routing::Local || self.log.awaits_commits());
             self.with_sub(id, env, |sub, sub_env| sub.set_paused(paused, sub_env)); // `redirects` I5
             match routing {
                 _ if !paused => (),

@@ -23,7 +23,7 @@ use base::{Mono, NamespaceName, RegionId, SubscriptionName, TopicName, TxnId, ea
 use context::BrokerContext;
 use context::outbox::TopicEvent;
 use groups::{Catalog, Coordinator, GroupReplication, Incarnation, RegionRole, TxnOffsets};
-use table::CorruptEntry;
+use table::{CorruptEntry, Version};
 use tenancy::{Authorization, Caller, Object, Operation, OwnedCaller};
 
 /// Requests that wait for the table. They are handled in one step.
@@ -51,6 +51,9 @@ impl GroupHost {
             && !matches!(call.request.op, GroupOp::Inspect(_))
         {
             return call.fail(GroupError::NotCoordinator, env.out);
+        }
+        if log.awaits_commits() && matches!(call.request.op, GroupOp::FetchOffsets { .. }) {
+            return call.fail(GroupError::Unavailable, env.out);
         }
         match self.0.as_deref_mut() {
             Some(State::Running { coordinator, txns, .. }) => {
@@ -106,6 +109,25 @@ impl GroupHost {
             let catalog = Namespace { name: log.name().namespace(), caller: None, core: env.core };
             txns.end(txn, outcome, coordinator, &catalog, env.now);
         }
+    }
+
+    /// A transaction's offsets, for the commit log. `None` while the table loads.
+    pub(crate) fn describe_txn(&self, txn: TxnId, env: &TopicEnv<'_>) -> Option<Vec<Vec<u8>>> {
+        let State::Running { coordinator, replication, .. } = self.0.as_deref()? else { return None };
+        Some(replication.describe(txn, coordinator, env.now).into_iter().collect())
+    }
+
+    /// Stores the offsets of another region's transactions, in this version of the table. `None` while the table loads.
+    pub(crate) fn apply_described(&mut self, all: &[Vec<u8>], log: &TopicLog, env: &TopicEnv<'_>) -> Option<Version> {
+        let State::Running { coordinator, replication, .. } = self.0.as_deref_mut()? else { return None };
+        let catalog = Namespace { name: log.name().namespace(), caller: None, core: env.core };
+        all.iter().for_each(|described| replication.apply_described(described, coordinator, &catalog, env.now));
+        Some(coordinator.table_mut().write(&[]))
+    }
+
+    pub(crate) fn is_durable(&mut self, version: Version) -> bool {
+        let Some(State::Running { coordinator, .. }) = self.0.as_deref_mut() else { return false };
+        coordinator.table_mut().is_durable(version)
     }
 
     pub(crate) fn handle_frame(&mut self, frame: (RegionId, &[u8]), log: &TopicLog, env: &mut TopicEnv<'_>) {

@@ -10,8 +10,9 @@
 
 use crate::TopicEnv;
 use crate::log::TopicLog;
+use crate::log::own_cursor::{CURSOR, find_cursor};
 use crate::log::requests::{Completion, Requester};
-use crate::table_log::{CURSOR, TableLoad, find_cursor};
+use crate::table_log::TableLoad;
 use api::admin_command::{Force, TopicOp};
 use api::group::coordinator_topic;
 use api::group_admin::{KafkaOp, Migration, legacy_topic};

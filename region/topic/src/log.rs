@@ -18,6 +18,7 @@ pub mod meters;
 mod offload_meters;
 pub(crate) mod origin_offset;
 mod outgoing;
+pub(crate) mod own_cursor;
 pub mod record;
 pub mod replay;
 pub mod requests;
@@ -25,6 +26,7 @@ pub mod state;
 pub(crate) mod time_index;
 pub(crate) mod time_rule;
 mod tombstones;
+pub(crate) mod undecided;
 mod visibility;
 
 use crate::TopicEnv;
@@ -78,6 +80,7 @@ pub struct TopicLog {
     /// `delays` is catching up with the log after it was created or loaded.
     is_indexing_delays: bool,
     txns: LazyBox<Participant>,
+    awaits_commits: bool,
     kafka: kafka::KafkaReaders,
     requests: StorageRequests,
     /// The pending requests of components other than subscriptions, which `requests` has.
@@ -126,6 +129,7 @@ impl TopicLog {
             delays: LazyBox::default(),
             is_indexing_delays: false,
             txns: LazyBox::default(),
+            awaits_commits: false,
             kafka: kafka::KafkaReaders::default(),
             requests: StorageRequests::default(),
             requesters: LazyBox::default(),
@@ -217,11 +221,19 @@ impl TopicLog {
         MessageIdView { position, partition: self.partition(), batch_index: batch_index.unwrap_or(-1) }
     }
 
-    /// The last entry that may be read: no transaction is open at or before it.
+    /// The last entry that may be read: no transaction is open or undecided at or before it.
     pub fn stable_position(&self) -> Position {
+        self.last_before(self.txns.as_used().and_then(Participant::first_unstable))
+    }
+
+    /// The last entry that may be replicated or compared: no transaction of this region is open at or before it.
+    pub(crate) fn ended_position(&self) -> Position {
+        self.last_before(self.txns.as_used().and_then(Participant::first_open))
+    }
+
+    fn last_before(&self, end: Option<Position>) -> Position {
         let chain = self.ledger.chain();
-        let unstable = self.txns.as_used().and_then(Participant::first_unstable);
-        unstable.map_or_else(|| chain.last_confirmed(), |first| chain.previous(first))
+        end.map_or_else(|| chain.last_confirmed(), |first| chain.previous(first))
     }
 
     /// Whether a restart would find the topic terminated.

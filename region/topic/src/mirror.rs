@@ -13,7 +13,7 @@
 use crate::TopicEnv;
 use crate::data_path::DataPath;
 use crate::log::TopicLog;
-use crate::replication::links::replicas::{ReplicaState, mirrored_horizon, raise};
+use crate::replication::links::replicas::{ReplicaState, applied_records, mirrored_horizon, raise};
 use crate::replication::replicated::cursor_view;
 use base::lazy_box::LazyBox;
 use base::{Mono, Position, RegionId, RegionName};
@@ -50,6 +50,7 @@ struct Reported {
     is_compacted: bool,
     horizon: Option<Position>,
     dropped: Option<Position>,
+    applied: Option<(Position, Position)>,
 }
 
 #[derive(Debug, Default)]
@@ -116,6 +117,7 @@ impl Mirror {
             deleted_before: log_start::deleted_before(log.ledger()),
             is_compacted: log.is_compacted(),
             horizon: mirrored_horizon(log),
+            applied: applied_records(log),
             dropped: env.core.orders_progress(log.name().namespace()).then(|| log.chain().dropped_up_to()),
         };
         if reported != self.0.reported {

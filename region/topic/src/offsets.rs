@@ -344,7 +344,11 @@ fn continue_time_search(step: TimeStep, log: &mut TopicLog, env: &mut TopicEnv<'
 /// Responds with the offset here of a consumer that is at `offset` in another region.
 pub(crate) fn translate(from: RegionId, offset: u64, log: &TopicLog, core: &BrokerContext) -> AdminReply {
     let start = start_offset(log).min(log.state().next_index);
-    let offset = log.state().offsets.as_ref().map_or(start, |map| map.translate(from, offset, start));
+    // The log may end with a gap, in which a consumer that has read everything keeps its offset.
+    let offset = log.state().offsets.as_ref().map_or(start, |map| match map.translate(from, offset, start) {
+        end if end >= map.layout().end() => offset.min(log.state().next_index).max(end),
+        unread => unread,
+    });
     AdminReply::Translated { offset, leader_epoch: leader_epochs(log, core).at(offset) }
 }
 

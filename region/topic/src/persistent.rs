@@ -11,6 +11,7 @@
 
 mod admin_routing;
 mod close;
+mod commits;
 mod completions;
 mod encryption;
 mod features;

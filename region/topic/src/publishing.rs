@@ -32,7 +32,7 @@ use context::broker_context::LOG_FULL;
 use context::limits::{Charge, Throttle};
 use context::outbox::TopicEvent;
 use entry::{EntryFormat, EntryView};
-use wire::stored::Origin;
+use wire::stored::{Origin, StoredHead};
 
 /// The producers of a topic and their pending publishes.
 #[derive(Debug, Default)]
@@ -237,7 +237,10 @@ impl Publishing {
         }
         index_if_delayed(&view, log, env);
         let sequence = self.track_replicated(&view, &data.body, log);
-        let mut entry = NewEntry::new(data.body.clone(), &view, sequence, None, log, env.core);
+        // In the primary region the entry is late, and waits for no commit record.
+        let is_standby = || env.core.is_mirror_of(log.name().namespace()) && env.core.is_format_12_enabled();
+        let txn = StoredHead::txn_of(&data.head).filter(|_| is_standby());
+        let mut entry = NewEntry::new(data.body.clone(), &view, sequence, txn, log, env.core);
         if view.format == entry::EntryFormat::Kafka || crate::log::origin_offset::is_tracked(log, env.core) {
             entry.origin_offset = crate::log::origin_offset::of_head(&data.head);
         }

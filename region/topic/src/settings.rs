@@ -132,6 +132,9 @@ impl TopicSettings {
         if name.is_group_coordinator() {
             return Err("the log of a group coordinator stays on the disks".to_owned());
         }
+        if name.is_commit_log() {
+            return Err("the commit log of transactions stays on the disks".to_owned());
+        }
         if tenancy::FunctionTopic::of(name).is_some() {
             return Err("the system topics of functions stay on the disks".to_owned());
         }

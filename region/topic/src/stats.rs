@@ -76,6 +76,7 @@ pub(crate) fn transaction_counts(log: &TopicLog) -> api::stats::TransactionCount
         ongoing_txn_count: open,
         aborted_txn_count: totals.aborted,
         committed_txn_count: totals.committed,
+        hidden_txn_entries: log.txns().hidden_entries(),
     }
 }
 

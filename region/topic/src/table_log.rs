@@ -8,30 +8,20 @@
 use crate::TopicEnv;
 use crate::data_path::DataPath;
 use crate::log::TopicLog;
+use crate::log::own_cursor::{CURSOR, find_cursor};
 use crate::log::requests::{Completion, Requester};
-use base::{Mono, Position, TopicName};
-use managed::{CursorId, Entry, Read};
+use base::{Mono, Position};
+use managed::{Entry, Read};
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 use table::{CorruptEntry, LogEntry, Table, Version};
 
-pub(crate) const CURSOR: &str = "__table";
 const PRODUCER: &str = "meridian.table";
 const READ_ENTRIES: u32 = 1_000;
 const READ_BYTES: u64 = 1 << 20;
 const RETRY_AFTER: Duration = Duration::from_secs(1);
 /// In simulations, so that snapshots are frequent.
 const SIMULATED_SNAPSHOT_BYTES: u64 = 2_000;
-
-/// Whether this cursor of this topic belongs to a table, and is no subscription.
-pub(crate) fn is_table_cursor(topic: &TopicName, cursor: &str) -> bool {
-    cursor == CURSOR && (api::txn::coordinator_of(topic).is_some() || topic.is_group_coordinator())
-}
-
-pub(crate) fn find_cursor(log: &TopicLog) -> Option<(CursorId, Position)> {
-    let found = log.ledger().cursors().iter().find(|(_, cursor)| cursor.name() == CURSOR);
-    found.map(|(id, cursor)| (id, cursor.mark_delete()))
-}
 
 /// Replays a table.
 #[derive(Debug)]

@@ -2,14 +2,18 @@
 //! subscriptions, and sends the replies.
 //!
 //! **Invariants**
-//! - I1  nothing after the stable position is trimmed.
+//! - I1  nothing after the stable position is trimmed, nor a hidden entry that is still to be copied.
 //! - I2  with synchronous geo durability, a commit is confirmed once other regions have the log up to the stable position. It
 //!   cannot wait for more, because other open transactions may wait for this one.
 //!
 //! **Tests**  `region/broker/src/topic_tests/txn_isolation.rs`, `region/broker/src/topic_tests/txn_acks.rs`.
 
+pub(crate) mod commit_log;
+pub(crate) mod commits;
 mod last_message;
+pub(crate) mod late_copies;
 pub(crate) mod stats;
+pub(crate) mod undecided;
 
 use crate::TopicEnv;
 use crate::call::TopicCall;
@@ -43,12 +47,15 @@ struct State {
     last_message: LastMessageCalls,
     /// Commits that wait for other regions (I2), with the position that those must have.
     replicating: BTreeMap<TxnId, Position>,
-    /// The position of the trim hold (I1).
-    held: Option<Position>,
-    /// The aborted transactions, the stable position if aborted entries follow it, and the subscriptions at the last sweep.
-    swept_for: Option<(u64, Option<Position>, usize)>,
+    /// The positions of the trim holds (I1).
+    held: [Option<Position>; 2],
+    /// At the last sweep: the aborted transactions and their last entry, the stable position if that follows, and the subscriptions.
+    swept_for: Option<((u64, Position), Option<Position>, usize)>,
     /// Subscriptions that are still to be woken, so that they acknowledge aborted entries.
     to_wake: Vec<SubId>,
+    /// Committed transactions whose coordinator waits for this topic's part.
+    describable: Vec<TxnId>,
+    commits: commits::Commits,
 }
 
 base::untouched!(State);
@@ -65,9 +72,20 @@ impl Transactions {
                 }
             }
             Signal::End(outcome) => log.participant().end(txn, outcome),
-            Signal::Registered { .. } | Signal::Ended | Signal::Resolve | Signal::Request(_) | Signal::Response(..) => {
-            }
+            _ => (),
         }
+    }
+
+    pub(crate) fn is_used(&self) -> bool {
+        self.state.as_used().is_some()
+    }
+
+    pub(crate) fn commits(&mut self) -> &mut commits::Commits {
+        &mut self.state.or_default().commits
+    }
+
+    pub(crate) fn take_describable(&mut self) -> Vec<TxnId> {
+        self.state.if_used().map(|state| std::mem::take(&mut state.describable)).unwrap_or_default()
     }
 
     /// Called whenever the log has no effects left.
@@ -120,7 +138,7 @@ impl Transactions {
 
     /// When the topic must settle again.
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        self.state.as_used()?.due
+        self.state.as_used().and_then(|state| earliest(state.due, state.commits.next_deadline()))
     }
 }
 
@@ -138,10 +156,11 @@ impl State {
         for (txn, _) in self.replicating.extract_if(.., |_, position| queue.is_replicated(*position, now)) {
             send(txn, Signal::Ended, log, env);
         }
-        let hold = log.txns().oldest_entry().map(Position::previous);
-        if std::mem::replace(&mut self.held, hold) != hold {
-            let position = hold.unwrap_or(Position::LATEST);
-            log.hold_trim(env.now, TrimHolder::Transactions, position); // I1
+        for ((holder, first), held) in first_needed(log, env).into_iter().zip(&mut self.held) {
+            let hold = first.map(Position::previous);
+            if std::mem::replace(held, hold) != hold {
+                log.hold_trim(env.now, holder, hold.unwrap_or(Position::LATEST)); // I1
+            }
         }
         self.wake_for_aborted(path, env);
         let is_unfinished = !has_ended || !self.to_wake.is_empty();
@@ -165,6 +184,7 @@ impl State {
                         self.replicating.entry(txn).or_insert(position); // I2
                     }
                 }
+                Notice::Describable(txn) => self.describable.push(txn),
                 Notice::Acked { consumer: ConsumerKey { conn, consumer_id }, request_id } => {
                     env.out.emit(conn, ClientEvent::Acked { consumer_id, request_id, outcome: Ok(()) });
                 }
@@ -176,8 +196,9 @@ impl State {
     fn wake_for_aborted(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
         let DataPath { log, subs, .. } = path;
         let Some(last) = log.txns().aborted().last() else { return };
-        let stable = log.txns().oldest_entry().filter(|first| *first <= last);
-        let state = Some((log.txns().totals().aborted, stable, subs.by_id.len()));
+        let stable = first_unstable(log);
+        let state =
+            Some(((log.txns().totals().aborted, last), stable.filter(|first| *first <= last), subs.by_id.len()));
         if self.to_wake.is_empty() && std::mem::replace(&mut self.swept_for, state) != state {
             self.to_wake = subs.by_id.values().filter(|sub| !sub.is_active()).map(|sub| sub.id()).collect();
         }
@@ -185,6 +206,18 @@ impl State {
             subs.with_sub(id, log, env, |sub, sub_env| sub.wake(sub_env));
         }
     }
+}
+
+/// The first entry that is open or undecided, and the first that is hidden until its region returns (I1).
+fn first_needed(log: &TopicLog, env: &TopicEnv<'_>) -> [(TrimHolder, Option<Position>); 2] {
+    let may_return =
+        |origin| env.core.region_names.get(origin).is_some_and(|name| log.settings().replicates_with(name));
+    let hidden = log.txns().replicated().hidden().iter().filter(|(origin, ..)| may_return(origin));
+    [(TrimHolder::Transactions, first_unstable(log)), (TrimHolder::Hidden, hidden.map(|(_, first, _)| *first).min())]
+}
+
+fn first_unstable(log: &TopicLog) -> Option<Position> {
+    log.undecided().map(|(first, _)| first).into_iter().chain(log.txns().oldest_entry()).min()
 }
 
 /// Works on the transactions that have their decision; false if the step's budget ended first.
@@ -227,6 +260,6 @@ fn with_acks<R>(
     path.with_sub(id, env, act)
 }
 
-fn send(txn: TxnId, signal: Signal, log: &TopicLog, env: &mut TopicEnv<'_>) {
+pub(crate) fn send(txn: TxnId, signal: Signal, log: &TopicLog, env: &mut TopicEnv<'_>) {
     env.out.notify(TopicEvent::Txn(Box::new(TxnMessage { txn, topic: log.name().clone(), signal })));
 }

@@ -20,6 +20,7 @@ mod id_store;
 mod outcomes;
 mod producers;
 mod quotas;
+mod recording;
 mod rows;
 #[cfg(test)]
 mod tests;
@@ -29,7 +30,7 @@ use api::event::{BrokerError, ErrorCode};
 use api::io::{AdminId, ConnId};
 use api::producer_txn::{ProducerEpoch, ReplyTo};
 use api::txn::{CoordinatorStats, Outcome, Signal, TxnActionKind, TxnInfo, TxnMessage, TxnStatus};
-use base::{Mono, Now, RegionId, TxnId};
+use base::{Mono, NamespaceName, Now, RegionId, TxnId};
 use outcomes::Outcomes;
 pub use producers::Producers;
 use quotas::Quotas;
@@ -99,7 +100,7 @@ pub struct Coordinator {
 }
 
 impl Coordinator {
-    /// Resumes from a replayed table.
+    /// Resumes from a replayed table; [`Self::handle_durable`] must follow.
     ///
     /// # Errors
     /// A row cannot be read.
@@ -129,7 +130,6 @@ impl Coordinator {
             }
             coordinator.keep(txn);
         }
-        coordinator.handle_durable(now);
         Ok(coordinator)
     }
 
@@ -294,8 +294,8 @@ impl Coordinator {
         self.decide(txn, Outcome::Abort);
     }
 
-    /// Releases what waited for the entries that the host has confirmed.
-    pub fn handle_durable(&mut self, now: Now) {
+    /// Releases what waited for the entries that the host has confirmed. `is_recorded`: whether a namespace has a commit log.
+    pub fn handle_durable(&mut self, now: Now, is_recorded: impl Fn(&NamespaceName) -> bool) {
         while let Some(first) = self.deferred.first_entry().filter(|first| self.table.is_durable(*first.key())) {
             self.deferred_count -= first.get().len();
             self.effects.extend(first.remove());
@@ -303,14 +303,14 @@ impl Coordinator {
         while let Some(&(_, sequence)) = self.deciding.first().filter(|(version, _)| self.table.is_durable(*version)) {
             self.deciding.pop_first();
             if let Some(mut txn) = self.take(sequence) {
-                txn.start_ending(now, &mut self.effects);
+                txn.handle_decided(&is_recorded, now, &mut self.effects);
                 self.keep(txn);
             }
         }
     }
 
     /// Handles a topic's message.
-    pub fn handle_message(&mut self, message: TxnMessage) {
+    pub fn handle_message(&mut self, message: TxnMessage, now: Now) {
         let TxnMessage { txn: id, topic, signal } = message;
         let Some(mut txn) = self.take(id.sequence) else {
             if signal == Signal::Resolve && self.check_backlog().is_ok() {
@@ -327,6 +327,7 @@ impl Coordinator {
             }
             Signal::Ended => txn.handle_ended(&topic),
             Signal::Resolve => txn.handle_resolve(topic, &mut self.effects),
+            Signal::Commit(signal) => txn.handle_commit_signal(&topic, *signal, now, &mut self.effects),
             Signal::Register(_) | Signal::End(_) | Signal::Request(_) | Signal::Response(..) => (),
         }
         self.keep(txn);

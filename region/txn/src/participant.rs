@@ -17,17 +17,20 @@
 //! **Tests**  `participant/tests.rs`: crashes between any two effects, against a reference model.
 
 mod acks;
+mod description;
 mod journal;
 mod open;
 mod positions;
 mod records;
 mod recovery;
+mod replicated;
 #[cfg(test)]
 mod tests;
 
 pub use acks::{PendingAcks, Remaining, TxnAck, intersect};
 pub use journal::Notice;
 pub use positions::{PositionSet, Run};
+pub use replicated::{Replicated, decided_up_to};
 
 use acks::Conflict;
 use api::client::ConsumerKey;
@@ -86,6 +89,7 @@ pub struct Participant {
     resolves: BTreeSet<(Mono, TxnId)>,
     acks: PendingAcks,
     aborted: PositionSet,
+    replicated: Replicated,
     journal: Journal,
     /// Transactional appends in flight, and the last position that is known not to be one of them.
     appending: Option<(usize, Position)>,
@@ -104,8 +108,13 @@ base::untouched!(Participant);
 impl Participant {
     // ---- isolation ----
 
-    /// The position from which nothing may be read, because a transaction is open there.
+    /// The position from which nothing may be read, because a transaction is open or undecided there.
     pub fn first_unstable(&self) -> Option<Position> {
+        self.first_open().into_iter().chain(self.replicated.first_undecided).min()
+    }
+
+    /// Like [`Self::first_unstable`], without the transactions of other regions.
+    pub fn first_open(&self) -> Option<Position> {
         // The log confirms entries before the topic learns whose they are.
         let appending = self.appending.map(|(_, known)| known.next());
         self.oldest_entry().into_iter().chain(appending).min()
@@ -172,6 +181,11 @@ impl Participant {
         self.open.get(&txn).is_some_and(|open| open.first.is_some() || open.appending > 0)
     }
 
+    /// The last entry of any transaction that has ended, until it is trimmed.
+    pub fn last_finished(&self) -> Option<Position> {
+        self.last_finished
+    }
+
     pub fn totals(&self) -> Totals {
         self.totals
     }
@@ -212,7 +226,7 @@ impl Participant {
     pub fn check(&self, txn: TxnId, access: Access, role: Option<&str>) -> Result<(), BrokerError> {
         let is_usable = self.open.get(&txn).is_some_and(|open| {
             let is_registered = open.registered[access as usize].is_some_and(|push| self.journal.is_durable(push));
-            is_registered && open.owner.as_deref() == role && !self.ending.contains_key(&txn)
+            is_registered && open.owner.as_deref() == role && !open.is_described && !self.ending.contains_key(&txn)
         });
         if is_usable {
             return Ok(());
@@ -256,6 +270,11 @@ impl Participant {
     pub fn begin_append(&mut self, txn: TxnId, last: Position) {
         let Some(open) = self.open.get_mut(&txn) else { panic!("Participant I1: {txn} appends without registration") };
         open.appending += 1;
+        self.begin_replicated_append(last);
+    }
+
+    /// The same for an entry of another region's transaction.
+    pub fn begin_replicated_append(&mut self, last: Position) {
         self.appending.get_or_insert((0, last)).0 += 1;
     }
 
@@ -381,6 +400,9 @@ impl Participant {
             (None, Outcome::Abort) => self.totals.aborted += 1,
         }
         let mut changes = vec![records::remove_txn(txn)];
+        if outcome == Outcome::Commit && !open.is_described {
+            changes.extend(open.last.and_then(|last| self.replicated.pass_unrecorded(last)));
+        }
         if open.last > self.last_finished {
             self.last_finished = open.last;
             changes.extend(open.last.map(|last| Record::Last(last).put()));
@@ -428,6 +450,7 @@ impl Participant {
             self.journal.push(vec![records::remove(records::PREFIX)]);
             (self.has_records, self.last_finished, self.saved_up_to) = (false, None, None);
             self.aborted = PositionSet::default();
+            self.forget_hidden();
         }
         let trimmed = std::iter::from_fn(|| self.aborted.pop_before(first)).take(SLICE);
         self.journal.push(trimmed.map(records::remove_aborted).collect());

@@ -94,7 +94,9 @@ pub fn validate_and_summarize(body: &Bytes, message_bytes_max: u32) -> Result<(B
 /// The producer's sequence numbers, if the body is a batch of an idempotent producer. Reads the header only.
 #[inline]
 pub fn sequence_of(format: EntryFormat, body: &[u8]) -> Option<ProducerSequence> {
-    if format == EntryFormat::Kafka { Batch::parse(body).ok()?.sequence } else { None }
+    // The copy of a late batch does not continue its producer's sequence.
+    let is_copy = || RestoredOrigin::of(body).is_some_and(|origin| origin.age == 0);
+    if format == EntryFormat::Kafka && !is_copy() { Batch::parse(body).ok()?.sequence } else { None }
 }
 
 /// Appends a stored entry of any format as a record batch with the offsets of its head. The batch has only the messages in

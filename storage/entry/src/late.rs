@@ -1,15 +1,39 @@
-//! Marks the messages of an entry that a lost region has sent after a failover, as they are delivered.
+//! Marks the messages of an entry that a lost region has sent after a failover.
 
 use crate::compression::{DECOMPRESSED_BYTES_MAX, compress, decompress};
+use crate::kafka::RestoredOrigin;
 use crate::record_batch::Batch;
-use base::EntryData;
+use base::{EntryData, RegionId};
 use bytes::Bytes;
-use wire::payload::{BATCH_MESSAGES_MAX, BatchBuilder, BatchMessage, BatchView, PayloadView, build_body};
+use wire::payload::{
+    BATCH_MESSAGES_MAX, BatchBuilder, BatchMessage, BatchView, PayloadView, ReplicatedBody, build_body,
+};
 use wire::pulsar::KeyValue;
 use wire::stored::EntryFormat;
 
 /// The property or header of a late message. Its value is the region where the message was published.
 pub const PROPERTY: &str = "meridian.late";
+
+/// A marked entry may be this much larger than the largest message: clients allow more than that for metadata.
+const GROWTH_BYTES_MAX: usize = 1 << 10;
+
+/// Whether a consumer that accepts the stored entry, and messages of this size, accepts the marked one.
+pub fn fits(marked: &EntryData, stored: &EntryData, message_bytes_max: usize) -> bool {
+    marked.body.len() <= message_bytes_max.max(stored.body.len()) + GROWTH_BYTES_MAX
+}
+
+/// An entry to publish again in the place of a hidden one. It is marked if possible, and names its origin for compaction.
+pub fn copy(data: &EntryData, origin: (RegionId, &str), message_bytes_max: usize, cost: &mut usize) -> EntryData {
+    let (region, name) = origin;
+    let marked = mark(data, name, cost).filter(|marked| fits(marked, data, message_bytes_max));
+    let EntryData { head, body, .. } = marked.unwrap_or_else(|| data.clone());
+    let body = match EntryFormat::of_head(&head) {
+        EntryFormat::Kafka => RestoredOrigin { age: 0, region, is_in_order: false }.stamp(&body),
+        EntryFormat::Pulsar => ReplicatedBody::new(&body, name).map_or_else(|_| body.clone(), |named| named.to_bytes()),
+        EntryFormat::Plain | EntryFormat::Unknown(_) => body,
+    };
+    EntryData::new(head, body)
+}
 
 /// A stored entry with marked messages; `None` if it cannot be decoded. Adds the bytes that were decompressed to `cost`.
 pub fn mark(data: &EntryData, region: &str, cost: &mut usize) -> Option<EntryData> {

@@ -27,6 +27,8 @@ pub enum TrimHolder {
     Keys,
     Delay,
     Transactions,
+    /// The entries are hidden, and are to be copied when their region returns.
+    Hidden,
     /// The primary region still has the entries.
     Mirror,
     /// Unlike the others, it is moved only on demand ([`crate::ManagedLedger::awaits_groups`]), and keeps nothing from a deletion on request.

@@ -20,10 +20,10 @@ pub(super) fn incarnation_of(record: &[u8]) -> u64 {
 }
 
 impl NamespaceTopics {
-    /// Without the group coordinator's topic, the catalog and code of functions and the state of services, which belong to the
+    /// Without the group coordinator's topic, the commit log, the catalog and code of functions and the state of services, which belong to the
     /// namespace itself.
     pub(super) fn count(&self) -> usize {
-        let own = [TopicName::GROUP_COORDINATOR, functions::CATALOG, functions::CODE];
+        let own = [TopicName::GROUP_COORDINATOR, TopicName::COMMIT_LOG, functions::CATALOG, functions::CODE];
         let own = own.into_iter().chain(Kind::ALL.map(Kind::state_topic));
         let own = own.filter(|name| self.persistent.contains_key(*name));
         self.persistent.len() + self.non_persistent.len() - own.count()
@@ -37,9 +37,13 @@ impl Directory {
     }
 }
 
-/// The coordinator's log holds a table of this region, so no policy for messages applies to it.
-pub(super) fn without_message_policies(mut policies: EffectivePolicies) -> EffectivePolicies {
-    policies.replication_clusters.clear();
+/// No policy for messages applies to the commit log, or to the group coordinator's log, which holds a table of this region.
+pub(super) fn with_log_rules(topic: &TopicName, mut policies: EffectivePolicies) -> EffectivePolicies {
+    if topic.is_group_coordinator() {
+        policies.replication_clusters.clear();
+    } else if !topic.is_commit_log() {
+        return policies;
+    }
     policies.geo_durability = crate::geo_durability::GeoDurability::Async;
     policies.deduplication_enabled = false;
     policies.inactive_topics.delete_while_inactive = false;

@@ -78,10 +78,7 @@ fn with_origin(body: Bytes, origin: &str) -> Bytes {
     let Some(Ok(replicated)) = (!origin.is_empty()).then(|| wire::payload::ReplicatedBody::new(&body, origin)) else {
         return body;
     };
-    let mut whole = bytes::BytesMut::with_capacity(replicated.body_bytes());
-    replicated.put_start(&mut whole);
-    whole.extend_from_slice(&replicated.payload());
-    whole.freeze()
+    replicated.to_bytes()
 }
 
 impl<'a> Reader<'a> {

@@ -52,6 +52,14 @@ impl<'a> ReplicatedBody<'a> {
         checksum_bytes + SIZE_BYTES + self.metadata.len() + self.field.len() + self.payload.len()
     }
 
+    /// The whole body, copied.
+    pub fn to_bytes(&self) -> Bytes {
+        let mut whole = BytesMut::with_capacity(self.body_bytes());
+        self.put_start(&mut whole);
+        whole.extend_from_slice(&self.payload);
+        whole.freeze()
+    }
+
     /// Everything after the metadata, not copied.
     pub fn payload(&self) -> Bytes {
         self.payload.clone()

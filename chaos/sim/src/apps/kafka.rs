@@ -2,7 +2,7 @@
 //!
 //! | modules | contents |
 //! |---|---|
-//! | `writers`, `readers`, `share`, `admin`, `failback`, `probes` | the applications |
+//! | `writers`, `readers`, `share`, `admin`, `takeover`, `failback`, `probes` | the applications |
 //! | `producer`, `txn_producer`, `consumer`, `member`, `fetcher`, `offsets` | the clients, with the habits of Java's and of librdkafka |
 //! | `client`, `metadata`, `connection`, `apis`, `records` | routing and encoding |
 
@@ -22,6 +22,7 @@ mod producer;
 mod readers;
 mod records;
 mod share;
+mod takeover;
 mod txn_producer;
 mod writers;
 
@@ -55,6 +56,7 @@ pub(super) async fn run(app: App, layout: Layout) {
         is_drained: Rc::default(),
     };
     app.history().kafka.has_several_writers = context.clusters().len() > 1;
+    app.history().kafka.is_protected = context.layout.options.geo.primary.protected;
     Box::pin(set_up(&context)).await;
     let (groups, readers) = start_readers(&context);
     app.begin_faults().await;
@@ -122,7 +124,9 @@ fn spawn<F: Future<Output = ()> + 'static>(
 fn start_writers(context: &Context) -> Vec<TaskHandle> {
     let app = &context.app;
     let mut tasks = spawn(context, "producer", app.range(1, 2), writers::produce);
-    tasks.extend(spawn(context, "transactor", context.pick(&[0, 0, 0, 1, 2]), writers::transact));
+    // Transactions that overlap reach a standby in part.
+    let transactors = context.pick(&[0, 0, 0, 1, 2]).max(2 * u64::from(context.has_protected_failover()));
+    tasks.extend(spawn(context, "transactor", transactors, writers::transact));
     tasks.extend(spawn(context, "pulsar", app.percent(25).into(), writers::publish_with_pulsar));
     tasks.extend(spawn(context, "admin", app.percent(40).into(), admin::administer));
     tasks
@@ -162,6 +166,9 @@ fn start_readers(context: &Context) -> (Vec<Group>, Vec<TaskHandle>) {
             readers::monitor(context, name, group)
         }));
     }
+    tasks.extend(spawn(context, "takeover", context.has_protected_failover().into(), |context, name| {
+        takeover::audit(context, name, groups.iter().map(|group| group.name).collect())
+    }));
     (groups, tasks)
 }
 

@@ -90,6 +90,8 @@ pub(crate) struct Shared {
     pub(crate) stage: Stage,
     /// The newest primary region, if the namespace has one.
     pub(crate) primary: Option<usize>,
+    /// The new primary, from a protected namespace's first failover until the two regions are connected.
+    pub(crate) taken_over_by: Option<usize>,
     /// Workloads that have not finished their setup, that have not ended, and that wait for a restart of all nodes.
     in_setup: usize,
     running: usize,
@@ -335,6 +337,7 @@ pub(crate) struct Runtime {
 impl Runtime {
     pub(super) fn new(rng: Rng, is_traced: bool) -> Self {
         let shared = Shared {
+            taken_over_by: None,
             now: 0,
             step: 0,
             stage: Stage::Setup,

@@ -6,22 +6,25 @@
 
 use super::moved::{contents, messages_at};
 use super::{Violation, ViolationKind};
-use crate::history::{AUDIT, History, MOVER, Message, SubKey};
+use crate::history::{AUDIT, History, MOVER, Message};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// P1. A message that the survivors have, and never deliver, was acknowledged for them.
 pub(super) fn check_recovery_point(history: &History, found: &mut Vec<Violation>) {
     let Some(lost) = history.lost.first().map(|lost| lost.region).filter(|_| history.is_ordered) else { return };
+    // A redirected consumer keeps the region of its plan.
+    let of_lost: BTreeSet<u64> =
+        history.primary_updates.iter().filter(|one| one.region == lost).map(|one| one.boot).collect();
     let got = |name: &str| -> BTreeSet<&Message> {
-        let survivors = history.delivered.iter().filter(|one| one.sub.name == name && served_by(one.position) != lost);
-        survivors.flat_map(|one| one.present()).collect()
+        let all = history.delivered.iter().chain(&history.discarded);
+        all.filter(|one| one.sub.name == name && !of_lost.contains(&one.boot)).flat_map(|one| one.present()).collect()
     };
     let (stored, delivered) = (got(AUDIT), got(MOVER));
-    let subs: BTreeSet<&SubKey> = history.ack_sent.iter().map(|ack| &ack.sub).collect();
-    let by_sub: BTreeMap<_, _> = subs.into_iter().map(|sub| (sub, contents(history, sub))).collect();
+    let in_lost = history.delivered.iter().filter(|one| one.sub.name == MOVER && of_lost.contains(&one.boot));
+    let entries: BTreeMap<_, _> = in_lost.map(|one| (one.position, one.messages.as_slice())).collect();
     let mut first_acked = BTreeMap::new();
-    for ack in &history.ack_sent {
-        for message in messages_at(&by_sub[&ack.sub], ack.position, ack.part) {
+    for ack in history.ack_sent.iter().filter(|ack| ack.sub.name == MOVER) {
+        for message in messages_at(&entries, ack.position, ack.part) {
             first_acked.entry(message).or_insert(ack.at);
         }
     }
@@ -38,11 +41,6 @@ pub(super) fn check_recovery_point(history: &History, found: &mut Vec<Violation>
             found.push(Violation::new(ViolationKind::Lost, text));
         }
     }
-}
-
-/// The region whose log has this position. A redirected consumer keeps the region of its plan.
-fn served_by(position: base::Position) -> usize {
-    usize::from(position.ledger.region().0).saturating_sub(1)
 }
 
 /// P2

@@ -45,19 +45,10 @@ pub struct Support {
     pub clock_faults: bool,
     /// The operator removes the last region from the namespace's replication, and adds it again.
     pub region_removal: bool,
-    /// Three regions with a primary. A switchover waits only for what the old primary has written itself, so after two
-    /// switchovers around a cut link, the new primary may lack the messages and acknowledgements of the first.
-    pub third_region_with_primary: bool,
 }
 
 impl Support {
-    pub const ALL: Self = Self {
-        geographies: &Geography::ALL,
-        shards: true,
-        clock_faults: true,
-        region_removal: true,
-        third_region_with_primary: true,
-    };
+    pub const ALL: Self = Self { geographies: &Geography::ALL, shards: true, clock_faults: true, region_removal: true };
 }
 
 /// Choices of the command line. They override the seed and each workload's [`Support`].
@@ -112,9 +103,7 @@ impl Options {
         // Several regions of several nodes take long to simulate.
         let has_three_nodes = rng.percent(if is_single { 70 } else { 15 });
         let nodes = pins.nodes.unwrap_or(if has_three_nodes { 3 } else { 1 });
-        let allows_third_region =
-            geography == Geography::ActiveActive || all_support(|support| support.third_region_with_primary);
-        let drawn_regions = if rng.percent(30) && allows_third_region { 3 } else { 2 };
+        let drawn_regions = if rng.percent(30) { 3 } else { 2 };
         let regions = pins.regions.unwrap_or(drawn_regions);
         let is_sharded = rng.percent(20) && all_support(|support| support.shards);
         let is_fault_free = rng.percent(15) && geography != Geography::Failover || pins.is_fault_free;

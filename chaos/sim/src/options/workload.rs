@@ -59,8 +59,7 @@ impl Workload {
     pub fn support(self) -> Support {
         let without_primary = Support { geographies: &[Geography::Single, Geography::ActiveActive], ..Support::ALL };
         match self {
-            Self::Pulsar | Self::Lifecycle | Self::Backup => Support::ALL,
-            Self::Kafka | Self::Mqtt | Self::Amqp => Support { third_region_with_primary: false, ..Support::ALL },
+            Self::Pulsar | Self::Lifecycle | Self::Backup | Self::Kafka | Self::Mqtt | Self::Amqp => Support::ALL,
             Self::Http => Support { region_removal: false, ..Support::ALL },
             Self::Transactions | Self::Compaction => without_primary,
             // A clock that goes back by a day would postpone delayed messages beyond the end of the run.

@@ -127,7 +127,12 @@ impl World {
 
     /// Sends a frame in the order of its group, or in none.
     fn transmit(&mut self, LinkEnd { link, side }: LinkEnd, group: Option<u64>, frame: RegionFrame) {
-        let delay = 1 + self.rng.link.below(self.options.link_delay) + self.injector.delay(&frame);
+        // Some topics lag, so that acknowledgements of others could overtake their messages.
+        let has_slow_topics = self.history.is_ordered && self.options.geo.loses_region;
+        let lags =
+            has_slow_topics && matches!(&frame, RegionFrame::Entry { position, .. } if position.ledger.0 % 2 == 0);
+        let delay =
+            1 + self.rng.link.below(self.options.link_delay) + self.injector.delay(&frame) + u64::from(lags) * SECOND;
         let net = &mut self.links[link];
         let at = match group {
             Some(group) => net.send(side, group, self.now, delay),

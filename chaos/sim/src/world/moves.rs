@@ -54,6 +54,9 @@ pub(super) fn track(world: &mut World) {
     app.shared().primary = world.regions.iter().position(|region| Some(&region.name) == newest.home.as_ref());
 
     let previous = std::mem::replace(&mut world.operators.newest_record, newest.clone());
+    let is_first_failover = previous.term == 1 && newest.term > 1 && newest.protected && world.regions.len() == 2;
+    let taken_over_by = if is_first_failover { app.primary() } else { app.shared().taken_over_by };
+    app.shared().taken_over_by = taken_over_by.filter(|_| world.links.iter().all(|link| !link.alive));
     let mut operations = app.operations();
     if previous != *newest {
         // A write with an unknown outcome may take effect after its operator has given up.

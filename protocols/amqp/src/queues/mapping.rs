@@ -10,7 +10,7 @@ use bytes::Bytes;
 use serde_json::{Map, Value as Json};
 use service::property::{
     CLOUD_EVENTS_PREFIX, CONTENT_ENCODING, CONTENT_TYPE, CORRELATION_ID, CORRELATION_ID_BASE64, INTERNAL_PREFIX,
-    MESSAGE_ID, PRIORITY, REPLY_TO, TTL,
+    MESSAGE_ID, PRIORITY, REPLY_TO, TTL, is_internal,
 };
 
 const PREFIX: &str = "meridian.amqp.";
@@ -123,7 +123,7 @@ pub(crate) fn decode(stored: service::Message) -> Message {
             None => decode_field(&mut message, &name, text).map(Value::Text),
         };
         let name = name.strip_prefix(DISPLACED).map(str::to_owned).unwrap_or(name);
-        message.headers.extend(value.filter(|_| !name.starts_with(INTERNAL_PREFIX)).map(|value| (name, value)));
+        message.headers.extend(value.filter(|_| !is_internal(&name)).map(|value| (name, value)));
     }
     message
 }

@@ -93,6 +93,7 @@ pub(super) const TRANSACTIONS: &[Column<TransactionCounts>] = &[
     sum("pulsar_txn_tb_active_total", "Open transactions.", |own| number(own.ongoing_txn_count)),
     sum("pulsar_txn_tb_committed_total", "Committed transactions.", |own| number(own.committed_txn_count)),
     sum("pulsar_txn_tb_aborted_total", "Aborted transactions.", |own| number(own.aborted_txn_count)),
+    sum("meridian_txn_hidden_entries", "Entries of a lost region's incomplete transactions.", |own| number(own.hidden_txn_entries)),
 ];
 
 #[rustfmt::skip]

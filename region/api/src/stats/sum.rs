@@ -23,6 +23,7 @@ impl TopicStats {
         self.transactions.ongoing_txn_count += other.transactions.ongoing_txn_count;
         self.transactions.aborted_txn_count += other.transactions.aborted_txn_count;
         self.transactions.committed_txn_count += other.transactions.committed_txn_count;
+        self.transactions.hidden_txn_entries += other.transactions.hidden_txn_entries;
         add_publishers(&mut self.publishers, &other.publishers);
         for (name, subscription) in &other.subscriptions {
             match self.subscriptions.get_mut(name) {

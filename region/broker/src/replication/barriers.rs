@@ -23,7 +23,6 @@ use scans::Scans;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
-use tenancy::FunctionTopic;
 
 /// The least time from the start of a round to that of the next one.
 const ROUND_INTERVAL: Duration = Duration::from_millis(10);
@@ -39,9 +38,29 @@ struct Scope {
     tenant: TenantName,
     /// `None` for all of the tenant's protected namespaces whose primary is this region.
     namespace: Option<NamespaceName>,
-    /// Whether the state topics of functions are included. They cannot wait for each other.
-    has_state: bool,
+    /// Topics of this stage and of later ones are left out.
+    before: Stage,
     region: RegionName,
+}
+
+/// The order in which things reach a standby. Each stage waits only for the earlier ones, so that there is no cycle.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+enum Stage {
+    Messages,
+    FunctionState,
+    Commits,
+    /// Progress that is not stored in a topic.
+    Rest,
+}
+
+impl Stage {
+    fn of(progress: Progress) -> Self {
+        match progress {
+            Progress::Commits => Self::Commits,
+            Progress::FunctionState => Self::FunctionState,
+            Progress::Acks | Progress::GroupOffsets | Progress::Report => Self::Rest,
+        }
+    }
 }
 
 impl Scope {
@@ -53,7 +72,7 @@ impl Scope {
         Self {
             tenant: request.topic.tenant().clone(),
             namespace: is_alone.then(|| namespace.clone()),
-            has_state: request.progress != Progress::FunctionState,
+            before: Stage::of(request.progress),
             region: request.region.clone(),
         }
     }
@@ -64,8 +83,8 @@ impl Scope {
 
     /// For a topic of the scope's tenant.
     fn covers(&self, topic: &TopicName, core: &BrokerContext) -> bool {
-        let is_state = || matches!(FunctionTopic::of(topic), Some(FunctionTopic::State(_)));
-        self.covers_namespace(topic.namespace(), core) && (self.has_state || !is_state())
+        self.covers_namespace(topic.namespace(), core)
+            && Progress::stored_in(topic).map_or(Stage::Messages, Stage::of) < self.before
     }
 
     fn namespaces(&self, core: &BrokerContext) -> Vec<NamespaceName> {
@@ -211,7 +230,7 @@ impl Barriers {
                     is_passed: false,
                 },
                 // A node of an older version never responds.
-                awaited: if router.core.is_format_11_enabled() { owners.shards } else { [from].into() },
+                awaited: if router.core.is_format_12_enabled() { owners.shards } else { [from].into() },
                 waiters: std::mem::take(&mut queue.next),
                 resend_at: now.mono,
             }

@@ -171,6 +171,7 @@ impl PolicySync {
             | StateKind::CompactedValues
             | StateKind::Subscriptions
             | StateKind::GroupOffsets
+            | StateKind::Transactions
             | StateKind::Ports
             | StateKind::Credentials
             | StateKind::Keys
@@ -217,6 +218,12 @@ impl PolicySync {
         out: &mut Outbox,
     ) {
         let Some(value) = value else { return };
+        // A standby that was removed while it was away would otherwise go on as one, and could take over with old data.
+        if let Some(Key::Namespace(namespace)) = Key::parse(&key)
+            && core.orders_progress(&namespace)
+        {
+            notify_removed_regions(&Key::Namespace(namespace), &[from.clone()].into(), core, out);
+        }
         self.arrivals += 1;
         let incoming = IncomingRecord { from: from.clone(), key, value, arrival: self.arrivals, compared: None };
         self.store(incoming, core, out);

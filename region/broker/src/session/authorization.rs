@@ -95,6 +95,9 @@ impl SessionEnv<'_> {
         if name.is_group_coordinator() && operation != Operation::Lookup {
             return Err((ErrorCode::NotAllowed, api::group::reserved_for_coordinator(&name)));
         }
+        if name.is_commit_log() && operation != Operation::Lookup {
+            return Err((ErrorCode::NotAllowed, api::commit_log::reserved(&name)));
+        }
         if !name.is_coordinator() {
             self.set_class(conn, name.tenant());
         } else if operation == Operation::Produce {
@@ -123,6 +126,9 @@ impl SessionEnv<'_> {
         }
         if name.is_group_coordinator() {
             return Err((ErrorCode::NotAllowed, api::group::reserved_for_coordinator(&name)));
+        }
+        if name.is_commit_log() {
+            return Err((ErrorCode::NotAllowed, api::commit_log::reserved(&name)));
         }
         self.set_class(conn, name.tenant());
         Ok((name, subscription))

@@ -1,13 +1,14 @@
 //! Tests of a replicated subscription that is deleted and recreated, in two regions.
 
-use super::primary::set_primary;
-use super::replicated::{EAST, Regions, WEST};
+use super::mirror::with_primary;
+use super::primary::{change_primary, set_primary};
+use super::replicated::{EAST, Regions, WEST, region};
 use crate::fixture::clients::earliest;
 use api::admin_command::{AdminReply, Force, StartAt, TopicOp};
 use api::properties::mark_replicated;
 use base::{SubscriptionName, TopicName};
 use std::collections::BTreeMap;
-use tenancy::keys;
+use tenancy::{PrimaryTransition, keys};
 use wire::pulsar::CommandSubscribe;
 use wire::pulsar::command_subscribe::SubType;
 
@@ -223,4 +224,21 @@ fn a_deletion_on_an_empty_topic_survives_a_restart() {
     regions.brokers[WEST].restart();
     regions.converge();
     assert!(!regions.has_subscription(WEST));
+}
+
+#[test]
+fn a_deletion_after_a_failover_also_deletes_what_the_lost_region_has_recreated() {
+    let mut regions = with_primary(true);
+    regions.create(EAST, StartAt::Earliest);
+    regions.converge();
+    regions.cut();
+    regions.drops = |_| true;
+    regions.delete(EAST);
+    regions.create(EAST, StartAt::Earliest);
+    change_primary(&mut regions, WEST, PrimaryTransition::Failover { home: region(WEST) });
+    regions.delete(WEST);
+    regions.drops = |_| false;
+    regions.converge();
+    regions.converge();
+    assert_eq!([EAST, WEST].map(|at| regions.has_subscription(at)), [false; 2], "lifecycle I6");
 }

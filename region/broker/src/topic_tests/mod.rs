@@ -59,3 +59,4 @@ mod txn_acks;
 mod txn_fixture;
 mod txn_isolation;
 mod unload;
+mod whole_transactions;

@@ -28,6 +28,8 @@ pub(super) struct Regions {
     pub(super) brokers: [TestBroker; 2],
     /// Entry frames are held back instead of delivered.
     pub(super) hold_entries: bool,
+    /// The frames that are lost.
+    pub(super) drops: fn(&RegionFrame) -> bool,
     held: Vec<(usize, RegionFrame)>,
     sent: u64,
 }
@@ -50,8 +52,13 @@ impl Regions {
                 .set_policies(|policies| policies.replication_clusters = BTreeSet::from([region(EAST), region(WEST)]));
             broker
         };
-        let mut regions =
-            Self { brokers: [broker(EAST), broker(WEST)], hold_entries: false, held: Vec::new(), sent: 0 };
+        let mut regions = Self {
+            brokers: [broker(EAST), broker(WEST)],
+            hold_entries: false,
+            drops: |_| false,
+            held: Vec::new(),
+            sent: 0,
+        };
         regions.connect();
         for broker in &mut regions.brokers {
             broker.connect(1);
@@ -95,7 +102,7 @@ impl Regions {
                 for (_, frame) in std::mem::take(&mut self.brokers[from].sent) {
                     if self.hold_entries && matches!(frame, RegionFrame::Entry { .. }) {
                         self.held.push((from, frame));
-                    } else {
+                    } else if !(self.drops)(&frame) {
                         self.brokers[1 - from]
                             .handle(BrokerInput::Region(RegionEvent::Frame { from: region(from), frame }));
                     }

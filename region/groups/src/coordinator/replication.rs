@@ -23,13 +23,13 @@ mod frame;
 #[cfg(test)]
 mod tests;
 
-use super::{Coordinator, read_groups};
+use super::{Coordinator, read_groups, txn_offsets};
 use crate::consumer::store::PREFIX as CONSUMERS;
 use crate::offsets::row_bytes;
 use crate::rows::{self, OffsetRow};
 use crate::{Catalog, Incarnation};
 use api::group::{GroupError, Partition};
-use base::{Mono, Now, RegionId};
+use base::{Mono, Now, RegionId, TxnId};
 use frame::{Frame, Item};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -270,6 +270,31 @@ impl GroupReplication {
             }
             Some(Frame::Batch(..)) | None => (),
         }
+    }
+
+    /// The pending offsets of a transaction, for its record in the commit log; `None` if it has none.
+    pub fn describe(&self, txn: TxnId, coordinator: &Coordinator, now: Now) -> Option<Vec<u8>> {
+        let item = |key: &[u8], value: &[u8]| {
+            let mut row = OffsetRow::decode(value)?;
+            row.committed.region.get_or_insert(self.own);
+            Some(Item { key: key.to_vec(), value: row.encode(), time_ms: now.wall_ms })
+        };
+        let items = txn_offsets::map_rows(&coordinator.table, txn, item);
+        (!items.is_empty()).then(|| Frame::Batch(0, items).encode())
+    }
+
+    /// Stores the result of another region's [`Self::describe`].
+    pub fn apply_described(
+        &mut self,
+        described: &[u8],
+        coordinator: &mut Coordinator,
+        catalog: &dyn Catalog,
+        now: Now,
+    ) {
+        let Some(Frame::Batch(_, items)) = Frame::decode(described) else { return };
+        self.collect_changes(coordinator, catalog, now);
+        items.iter().for_each(|item| self.import(item, coordinator, catalog, now));
+        coordinator.table.take_changed(); // They are not sent on.
     }
 
     fn import(&self, item: &Item, coordinator: &mut Coordinator, catalog: &dyn Catalog, now: Now) {

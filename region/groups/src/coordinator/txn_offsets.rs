@@ -57,6 +57,11 @@ pub(super) fn pending_rows(table: &Table) -> impl Iterator<Item = (&[u8], &[u8])
     table.rows(PENDING).filter_map(|(key, value)| Some((key.get(PREFIX_BYTES..)?, value)))
 }
 
+/// Maps those of one transaction.
+pub(super) fn map_rows<T>(table: &Table, txn: TxnId, map: impl Fn(&[u8], &[u8]) -> Option<T>) -> Vec<T> {
+    table.rows(&prefix(txn)).filter_map(|(key, value)| map(key.get(PREFIX_BYTES..)?, value)).collect()
+}
+
 impl Coordinator {
     /// Whether none of these offsets, or none of the group's, is pending.
     pub fn are_stable(&self, group: &str, partitions: Option<&[Partition]>) -> bool {

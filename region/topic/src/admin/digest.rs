@@ -73,7 +73,7 @@ pub(super) fn respond_digest(
 ) {
     let bytes: u64 = entries.iter().map(|entry| entry.data.len() as u64 + ENTRY_BYTES).sum();
     env.limits.correct_digest(PAGE_BYTES, bytes);
-    let stable = log.stable_position();
+    let stable = log.ended_position();
     let entries = &entries[..entries.partition_point(|entry| entry.position <= stable)];
     let mut page = empty_page(&request, log, env);
     let rules = DigestRules {
@@ -83,7 +83,7 @@ pub(super) fn respond_digest(
         only: request.only,
     };
     let mut digest = Digest::resume(request.open);
-    let committed = entries.iter().filter(|entry| !log.is_aborted(entry.position));
+    let committed = entries.iter().filter(|entry| !log.is_aborted_everywhere(entry));
     committed.for_each(|entry| digest.add_entry(entry.position, &entry.data, &rules));
     digest.finish(&mut page);
     let last = entries.last().map(|entry| entry.position);
@@ -102,7 +102,7 @@ fn empty_page(request: &DigestRequest, log: &TopicLog, env: &TopicEnv<'_>) -> Di
     let number = |region: &base::RegionName| Some((region.clone(), env.core.region_number(region)?));
     let numbers: BTreeMap<_, _> = request.among.iter().filter_map(number).collect();
     let trimmed = Some(log.chain().dropped_up_to()).filter(|trimmed| *trimmed > Position::EARLIEST);
-    let end = Some(log.stable_position()).filter(|end| end.entry > EntryId::NONE);
+    let end = Some(log.ended_position()).filter(|end| end.entry > EntryId::NONE);
     let compacted = log.compacted().summary().map_or(0, |summary| summary.messages);
     let lacking_compacted = values::lacking_regions(log).filter(|region| request.among.contains(region)).collect();
     let region = env.core.options.region;

@@ -10,6 +10,7 @@ use link::LinkReceiver;
 use link::cursors::{OffsetLayout, OffsetMap, OriginIndex, PositionMap};
 use managed::AddRejected;
 use std::time::Duration;
+use wire::stored::StoredHead;
 
 /// Minimum interval between scans for idle producer names.
 const EXPIRY_INTERVAL_MIN: Duration = Duration::from_secs(60);
@@ -24,9 +25,17 @@ pub(crate) struct DedupCheck {
 
 impl TopicLog {
     #[inline]
-    pub(crate) fn add(&mut self, now: Now, ctx: u64, data: EntryData, txn: Option<TxnId>) -> Result<(), AddRejected> {
+    pub(crate) fn add(
+        &mut self,
+        now: Now,
+        ctx: u64,
+        data: EntryData,
+        head: &StoredHead,
+        txn: Option<TxnId>,
+    ) -> Result<(), AddRejected> {
         if let Some(txn) = txn {
-            self.txns.or_default().begin_append(txn, self.ledger.chain().last_confirmed());
+            let (txns, last) = (self.txns.or_default(), self.ledger.chain().last_confirmed());
+            if head.origin.is_some() { txns.begin_replicated_append(last) } else { txns.begin_append(txn, last) }
         }
         self.ledger.add(now, ctx, data, &mut self.ledger_fx)
     }
@@ -36,6 +45,9 @@ impl TopicLog {
         self.state.observe_stored(position, entry);
         if let Some(txns) = self.txns.if_used() {
             txns.observe(position, entry.bytes, entry.txn, env.now.wall_ms);
+        }
+        if entry.head.origin.is_some() && self.state.add_undecided(position, entry.txn.is_some(), &self.name) {
+            self.apply_undecided();
         }
         time_index::observe(position, entry.head.format, entry.latest_ms, entry.bytes, self, env);
         self.meters.record_written(env.now.mono, entry.latency, entry.bytes);

@@ -15,7 +15,7 @@ use crate::log::{Phase, TopicLog};
 use base::{Mono, Position};
 use entry::{EntryView, kafka};
 use managed::{Checkpoint, Entry, Read};
-use txn::participant::Participant;
+use txn::participant::{Participant, decided_up_to};
 use wire::stored::StoredHead;
 
 /// How far the replay got.
@@ -93,6 +93,7 @@ impl TopicLog {
                 }
             }
         }
+        self.state.decide_up_to(decided_up_to(&self.ledger));
         if self.state.has_idempotent_producers() {
             self.apply_checkpoint_rule(env);
         }
@@ -144,10 +145,12 @@ impl TopicLog {
                     return ReplayProgress::Done;
                 }
                 match Participant::recover(&self.ledger, env.now) {
-                    Ok(None) => return ReplayProgress::Done,
+                    Ok(None) if self.state.undecided.is_none() => return ReplayProgress::Done,
+                    Ok(None) => (),
                     Ok(Some(txns)) => *self.txns.or_default() = txns,
                     Err(key) => return ReplayProgress::Corrupt(format!("transaction record {key} is damaged")),
                 }
+                self.txns.or_default().set_first_undecided(self.state.undecided.as_ref().map(|range| range.0));
                 let first = self.txns.scan_from().map(|from| self.ledger.chain().next(from.previous()));
                 (replay.next, replay.mode) = (first.unwrap_or(Position::LATEST), ReplayMode::Transactions);
                 continue;
@@ -178,6 +181,7 @@ impl TopicLog {
     }
 
     fn observe_replayed(&mut self, entries: Vec<Entry>, env: &TopicEnv<'_>) -> Result<(), String> {
+        let decided = decided_up_to(&self.ledger);
         for entry in entries {
             let Phase::Opening(Opening::Replay(replay)) = &mut self.phase else { break };
             if entry.position > replay.until {
@@ -200,6 +204,13 @@ impl TopicLog {
                     let track =
                         if self.settings.policies.deduplication_enabled { Track::Producers } else { Track::Nothing };
                     self.state.observe(&entry, &head, &view, track);
+                    if head.origin.is_some() && entry.position > decided {
+                        self.state.add_undecided(
+                            entry.position,
+                            StoredHead::txn_of(&entry.data.head).is_some(),
+                            &self.name,
+                        );
+                    }
                 }
                 // I3
                 ReplayMode::LastOnly

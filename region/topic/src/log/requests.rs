@@ -30,11 +30,13 @@ pub enum Requester {
     Admin,
     Backfill,
     Backlog,
+    CommitLog,
     Compaction,
     Delayed,
     GroupCoordinator,
     GroupHold,
     LastMessage,
+    LateCopies,
     LegacyGroups,
     Link,
     Locator,
@@ -43,6 +45,7 @@ pub enum Requester {
     Stats,
     TimeSearch,
     TxnCoordinator,
+    Undecided,
 }
 
 /// Identifies a pending request.

@@ -56,6 +56,8 @@ pub struct LogState {
     pub tombstones: LazyBox<Tombstones>,
     /// When the last entry of each region was stored here; not saved.
     pub received_ms: LazyBox<BTreeMap<RegionId, u64>>,
+    /// See [`super::TopicLog::undecided`].
+    pub(super) undecided: Option<Box<(Position, Position)>>,
     observed: Position,
 }
 
@@ -74,6 +76,8 @@ struct SavedState {
     elsewhere: BTreeMap<u8, String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     offsets: Option<Box<OffsetMap>>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    undecided: Option<Box<(Position, Position)>>,
     #[serde(flatten)]
     ended: Tombstones,
 }
@@ -93,6 +97,7 @@ impl LogState {
             offsets: None,
             tombstones: LazyBox::default(),
             received_ms: LazyBox::default(),
+            undecided: None,
             observed: Position::EARLIEST,
         }
     }
@@ -108,9 +113,9 @@ impl LogState {
             "" => OriginIndex::unknown(own, origins.iter().map(|origin| origin.region)),
             text => decode_index(own, text)?,
         };
-        let SavedState { next_index, dedup, offsets, .. } = saved;
+        let SavedState { next_index, dedup, offsets, undecided, .. } = saved;
         let mut state =
-            Self { next_index, dedup, origins, origin_index, offsets, observed: position, ..Self::new(own) };
+            Self { next_index, dedup, origins, origin_index, offsets, undecided, observed: position, ..Self::new(own) };
         for (region, text) in &saved.elsewhere {
             state.remote_indexes.or_default().insert(RegionId(*region), decode_index(RegionId(*region), text)?);
         }
@@ -131,9 +136,19 @@ impl LogState {
         let text = |(region, index): (&RegionId, &OriginIndex)| (region.0, STANDARD_NO_PAD.encode(index.encode()));
         let elsewhere = self.remote_indexes.iter().map(text).collect();
         let (next_index, ended, idempotence) = (self.next_index, self.tombstones.clone(), self.idempotence.clone());
-        let offsets = self.offsets.clone();
-        let mut saved =
-            SavedState { format: FORMAT, next_index, dedup, idempotence, origins, names, elsewhere, offsets, ended };
+        let (offsets, undecided) = (self.offsets.clone(), self.undecided.clone());
+        let mut saved = SavedState {
+            format: FORMAT,
+            next_index,
+            dedup,
+            idempotence,
+            origins,
+            names,
+            elsewhere,
+            offsets,
+            undecided,
+            ended,
+        };
         // Strings, numbers and byte lists always serialise.
         let mut bytes = serde_json::to_vec(&saved).unwrap_or_default();
         if bytes.len() > CHECKPOINT_BYTES_MAX {

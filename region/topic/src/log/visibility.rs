@@ -3,6 +3,7 @@
 use crate::log::TopicLog;
 use base::{EntryId, Position};
 use managed::Entry;
+use wire::stored::StoredHead;
 
 impl TopicLog {
     /// The last entry at or before the stable position; [`Position::EARLIEST`] if there is none.
@@ -27,6 +28,11 @@ impl TopicLog {
     pub(crate) fn cut_unstable(&self, mut entries: Vec<Entry>) -> Vec<Entry> {
         self.txns.as_used().into_iter().for_each(|txns| txns.cut_unstable(&mut entries));
         entries
+    }
+
+    /// Whether the entry is aborted in all regions. One of another region is only hidden here.
+    pub(crate) fn is_aborted_everywhere(&self, entry: &Entry) -> bool {
+        self.is_aborted(entry.position) && !StoredHead::decode(&entry.data.head).is_ok_and(|head| head.origin.is_some())
     }
 
     /// Why the entry at `position` may not be shown, if so.

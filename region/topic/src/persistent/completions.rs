@@ -58,6 +58,13 @@ impl Topic {
             (Requester::GroupHold, Read { read, result }) => group_hold::handle_read(read, result, log, env),
             (Requester::LastMessage, Read { result, .. }) => self.transactions.handle_read(result, log, env),
             (Requester::Stats, Read { read, result }) => self.stats_requests.handle_read(read, result, log, env),
+            (Requester::Undecided, Read { result, .. }) => {
+                self.transactions.commits().undecided.handle_read(result, &mut self.path, env)
+            }
+            (Requester::LateCopies, Read { result, .. }) => {
+                self.transactions.commits().copies.handle_read(result, &mut self.path, env)
+            }
+            (Requester::CommitLog, done) => self.transactions.commits().log.complete(done, log, env),
             (Requester::Compaction, done) => self.compaction.complete(done, log, env),
             (Requester::Delayed, done) => self.delayed.complete(done, &mut self.path, env),
             (Requester::GroupCoordinator, done) => self.groups.complete(done, &self.path, env),

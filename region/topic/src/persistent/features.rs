@@ -60,6 +60,9 @@ impl Topic {
         self.delayed.open(path, env);
         self.coordinator.open(path, env);
         self.groups.open(path, env);
+        if path.log.name().is_commit_log() {
+            self.transactions.commits().log.open(&path.log);
+        }
     }
 
     pub(super) fn settle_features(&mut self, env: &mut TopicEnv<'_>) {
@@ -69,8 +72,9 @@ impl Topic {
         while let Some(done) = self.path.log.take_compacted_read() {
             self.complete(done, env);
         }
+        self.groups.settle(&mut self.path, env); // It ends transactions.
+        self.settle_commits(env);
         let path = &mut self.path;
-        self.groups.settle(path, env); // It ends transactions.
         self.transactions.settle(path, env);
         path.log.apply_offload(env);
         self.delayed.settle(path, env);
@@ -87,7 +91,7 @@ impl Topic {
             group_hold::settle(is_watched, &mut self.path.log, env);
         }
         if self.is_ready() {
-            self.path.replication.links.settle_deletions(&self.path.log, env);
+            self.path.replication.links.settle_reports(&self.path.log, env);
             self.mirror.hold_trim(&mut self.path, env);
             for operation in self.mirror.settle(&self.path, env) {
                 self.follow(operation, env);

@@ -11,6 +11,7 @@ use crate::publishing::AcceptedPublish;
 use crate::replication::links::{RegionState, send_all};
 use crate::stats::divergence::link_statuses;
 use crate::stats::{counters, metrics, stats};
+use crate::transactions::late_copies;
 use crate::{Topic, TopicEnv};
 use api::client::{ConsumerKey, ProducerKey};
 use api::request::PublishRequest;
@@ -70,7 +71,9 @@ impl Topic {
         if log.is_ready() && (log.terminated().is_none() || log.is_terminated_durably()) {
             let mut fx = Effects::new();
             let action = receiver.handle_entry(env.now, &log.state().origins, previous, position, &data, &mut fx);
-            if action == EntryAction::Store {
+            if action == EntryAction::Store && late_copies::blocks_link(from, receiver.region(), log, env.core) {
+                receiver.handle_refused(env.now);
+            } else if action == EntryAction::Store {
                 // A truncation deletes whole ledgers, so a mirror's must end where those of the origin do.
                 if position.ledger != previous.ledger && log.settings().policies.is_protected {
                     log.roll_over(env.now);
@@ -167,6 +170,7 @@ impl Topic {
                 api::txn::Signal::End(outcome) if self.path.log.name().is_group_coordinator() => {
                     self.groups.end_txn(message.txn, outcome, &self.path.log, env)
                 }
+                api::txn::Signal::Commit(signal) => self.handle_commit_signal(message.txn, message.topic, *signal, env),
                 _ => self.transactions.handle_message(*message, &mut self.path, env),
             },
             TopicCall::Coordinator(call) => self.coordinator.handle(CoordinatorInput::Call(call), env),
@@ -190,6 +194,7 @@ impl Topic {
     pub fn apply_primary(&mut self, env: &mut TopicEnv<'_>) {
         self.checkpointing.apply_failover(&mut self.path, env);
         self.path.replication.replicated.fence_service_acks(&mut self.path.log, &mut self.path.subs, env);
+        self.await_commits_after_failover(env);
         self.path.apply_primary(env);
     }
 
@@ -218,13 +223,13 @@ impl Topic {
         match progress {
             _ if !self.is_ready() => (),
             Progress::Acks => self.path.replication.replicated.release(region, ticket, &mut self.path.subs, env),
-            Progress::Deletion => self.path.replication.links.release_deletion(region, ticket, &self.path.log, env),
+            Progress::Report => self.path.replication.links.release_report(region, ticket, &self.path.log, env),
             Progress::GroupOffsets => {
                 if let Some(region) = env.core.region_number(region) {
                     self.groups.handle_barrier(region, ticket, env.now.mono);
                 }
             }
-            Progress::FunctionState => {
+            Progress::FunctionState | Progress::Commits => {
                 if let Some(order) =
                     self.path.replication.links.out.get_mut(region).and_then(|link| link.order.as_mut())
                 {

@@ -127,7 +127,7 @@ impl Topic {
         };
         for cursor in load.remaining.by_ref().take(SUBSCRIPTIONS_PER_STEP) {
             let name = self.path.log.ledger().cursor(cursor).map(Cursor::name).filter(|name| !is_internal_cursor(name));
-            let name = name.filter(|name| !crate::table_log::is_table_cursor(self.path.log.name(), name));
+            let name = name.filter(|name| !crate::log::own_cursor::is_own_cursor(self.path.log.name(), name));
             if let Some(name) = name.and_then(|name| SubscriptionName::parse(name).ok()) {
                 let id = load.subs.fresh_id();
                 load.subs.insert(make_subscription(id, name, cursor, Durability::Durable, &self.path.log));
@@ -164,6 +164,7 @@ impl Topic {
         self.path.replication.replicated.refresh_all_replicated(&self.path.log, &mut self.path.subs, env);
         self.path.replication.replicated.fence_service_acks(&mut self.path.log, &mut self.path.subs, env);
         self.path.reconcile_links(env);
+        self.await_commits_after_failover(env);
         self.compaction.consider_compaction(&mut self.path.log, env);
         for call in std::mem::take(&mut self.clients.waiters) {
             // An earlier call may be an unload, after which the others must repeat the lookup.

@@ -39,6 +39,7 @@ impl Topic {
         self.path.replication.links.declined.if_used().into_iter().for_each(|unwanted| unwanted.retry_all());
         self.path.reconcile_links(env);
         self.backlog.arm_backlog(&self.path.log, &self.path.subs, env);
+        self.await_commits_after_failover(env);
         self.path.apply_primary(env);
         self.wake_all(env);
     }

@@ -25,7 +25,7 @@ pub(crate) use new_entry::NewEntry;
 use crate::TopicEnv;
 use crate::accounting::account::Account;
 use crate::log::dedup::{Chunk, Sequence};
-use crate::log::state::{LastEntry, StoredEntry, batch_index, sequence_of};
+use crate::log::state::{LastEntry, StoredEntry, batch_index, has_pulsar_sequence, sequence_of};
 use crate::log::{TopicLog, origin_offset};
 use crate::publishing::Publishing;
 use crate::publishing::queue::geo_durability::{ProducerResponse, ResponseKind};
@@ -253,7 +253,7 @@ impl PublishQueue {
             Source::Kafka { .. } => kafka::verified_entry(encoded, body),
             _ => EntryData::new(encoded, body),
         };
-        if let Err(refused) = log.add(env.now, ctx, data, txn) {
+        if let Err(refused) = log.add(env.now, ctx, data, &head, txn) {
             // The log's limits exceed what clients and other regions can have pending, so the log has stopped. Clients reconnect
             // and resend; none of these messages got a response.
             release(&source, bytes, env);
@@ -344,6 +344,22 @@ impl Publishing {
     pub fn append_internal(&mut self, body: Bytes, log: &mut TopicLog, env: &mut TopicEnv<'_>) -> Result<u64, String> {
         let view = EntryView::validate(EntryFormat::Pulsar, &body).map_err(|error| error.to_string())?;
         self.queue.append(Source::Internal, None, NewEntry::new(body, &view, None, None, log, env.core), log, env)?;
+        Ok(self.queue.next_index)
+    }
+
+    /// Like [`Self::append_internal`], for the copy of a hidden entry. Its producer's sequence id is not counted again.
+    pub(crate) fn append_copy(
+        &mut self,
+        copy: EntryData,
+        log: &mut TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) -> Result<u64, String> {
+        let view = EntryView::of(&copy).map_err(|error| error.to_string())?;
+        super::index_if_delayed(&view, log, env);
+        let sequence = Sequence { producer: entry::late::PROPERTY, highest: 0, published_ms: 0, chunk: None };
+        let sequence = has_pulsar_sequence(&view).then(|| OwnedSequence::of_send(sequence, &view));
+        let entry = NewEntry::new(copy.body, &view, sequence, None, log, env.core);
+        self.queue.append(Source::Internal, None, entry, log, env)?;
         Ok(self.queue.next_index)
     }
 

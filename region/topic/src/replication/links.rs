@@ -8,16 +8,17 @@
 //! - I2  these links never forward an entry from another region, so loops cannot form. Entries of an unreachable or
 //!   removed region use separate links (`backfill`).
 //! - I3  a region's cursor does not pass an entry that it should get from a third region until it is known to have it.
-//! - I4  a sender sees the log only up to the stable position, skips aborted entries, and sends no transaction id.
+//! - I4  a sender sees the log only up to this region's first open transaction, and skips aborted entries. It sends a
+//!   transaction's id only to a standby that will get its commit record.
 
 pub(crate) mod awaited;
 mod backfill;
 mod declined;
-mod deletion_order;
 mod filter;
 mod incoming;
 pub(crate) mod rates;
 pub mod replicas;
+mod report_order;
 mod restored;
 pub(crate) mod state_order;
 mod suspend;
@@ -67,7 +68,7 @@ pub struct OutLink {
     /// The entries that the region should get from third regions.
     pub(crate) awaited: awaited::Awaited,
     pub(crate) copying: Option<values::Copying>,
-    deletion: Option<Box<deletion_order::DeletionOrder>>,
+    report: Option<Box<report_order::ReportOrder>>,
     /// See [`REPLICA`].
     pub(crate) replica: Option<u64>,
     /// See [`WITHHELD`].
@@ -91,7 +92,7 @@ impl OutLink {
             order: None,
             awaited: awaited::Awaited::default(),
             copying: None,
-            deletion: None,
+            report: None,
             replica: None,
             withheld: None,
             reports_positions: false,
@@ -130,12 +131,31 @@ impl Links {
             return is_refused || self.declined.contains(region) || !log.settings().replicates_with(region);
         };
         let after = |position| log.chain().entries_after(position);
+        let is_applied = || {
+            let reported = self.reported_by(region).and_then(|state| state.applied);
+            reported.is_none_or(|(applied, stored)| applied >= stored.min(last))
+        };
         match &link.sender {
             Some(sender) => {
                 matches!(sender.phase(), LinkPhase::Halted | LinkPhase::Closed)
-                    || (link.copying.is_none() && after(sender.resume().mark_delete) <= after(last))
+                    || (link.copying.is_none() && after(sender.resume().mark_delete) <= after(last) && is_applied())
             }
             None => link.is_suspended || (after(Position::EARLIEST) == after(last) && !values::can_copy(log)),
+        }
+    }
+
+    /// Whether a region has opened a link for its own entries.
+    pub(crate) fn is_receiving_from(&self, origin: RegionId, core: &BrokerContext) -> bool {
+        core.region_names.get(&origin).is_some_and(|name| self.incoming.contains_key(&(name.clone(), origin)))
+    }
+
+    /// Ends that link. The region opens it again if it is running.
+    pub(crate) fn stop_receiving_from(&mut self, origin: RegionId, reason: &str, env: &mut TopicEnv<'_>) {
+        let Some(name) = env.core.region_names.get(&origin) else { return };
+        if let Some(mut receiver) = self.incoming.remove(&(name.clone(), origin)) {
+            let mut fx = Effects::new();
+            receiver.close(reason, &mut fx);
+            send_all(env.out, name, fx);
         }
     }
 
@@ -155,7 +175,7 @@ impl Links {
         out.chain(self.incoming.values().filter_map(LinkReceiver::next_deadline))
             .chain(self.backfill.next_deadline())
             .chain(self.out.values().filter_map(|link| link.awaited.next_deadline()))
-            .chain(self.out.values().filter_map(|link| link.deletion.as_ref()?.request_at))
+            .chain(self.out.values().filter_map(|link| link.report.as_ref()?.request_at))
             .fold(self.declined.next_deadline(), |a, b| earliest(a, Some(b)))
     }
 
@@ -359,7 +379,7 @@ impl OutLink {
         LogView {
             trimmed_up_to,
             freed_up_to,
-            last_confirmed: log.stable_position(),
+            last_confirmed: log.ended_position(),
             messages_end: log.state().next_index,
         } // I4
     }

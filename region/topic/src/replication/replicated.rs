@@ -15,6 +15,7 @@
 //! (`lifecycle`, `forward`).
 
 mod ack_barrier;
+mod described;
 pub(crate) mod forward;
 mod freeing;
 mod held;

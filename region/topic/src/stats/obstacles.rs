@@ -18,7 +18,7 @@ use tenancy::ServiceTopic;
 
 /// The obstacles to a move from here, each with its target.
 pub(super) fn missing_in(path: &DataPath, env: &TopicEnv<'_>) -> Vec<(RegionName, Obstacle)> {
-    [stalled_links(path, env), stalled_acks(path, env), withheld(path)].concat()
+    [stalled_links(path, env), stalled_acks(path, env), withheld(path), hidden(path)].concat()
 }
 
 /// The obstacles to a move here, each with its source.
@@ -70,6 +70,17 @@ fn withheld(path: &DataPath) -> Vec<(RegionName, Obstacle)> {
         Some((to.clone(), Obstacle::new(StateKind::Messages, Severity::Loss, what, remedy.to_owned())))
     };
     path.replication.links.out.iter().filter_map(describe).collect()
+}
+
+/// Entries that the other regions show, and this one delivers only when their region returns.
+fn hidden(path: &DataPath) -> Vec<(RegionName, Obstacle)> {
+    let (log, count) = (&path.log, path.log.txns().hidden_entries());
+    let describe = |to: &RegionName| {
+        let what = format!("{} hides {count} entries of a lost region's incomplete transactions", log.name());
+        let remedy = "they are delivered as late messages when that region returns".to_owned();
+        (to.clone(), Obstacle::new(StateKind::Transactions, Severity::Notice, what, remedy))
+    };
+    log.settings().remote_regions.iter().filter(|_| count > 0).map(describe).collect()
 }
 
 /// The regions that have deleted records which are stored here behind the late ones of a failover.

@@ -48,7 +48,7 @@ impl Fixture {
         while let Some(entry) = self.coordinator.table.take_entry() {
             self.log.push(entry.bytes);
             self.coordinator.table.confirm(entry.version);
-            self.coordinator.handle_durable(self.now);
+            self.coordinator.handle_durable(self.now, |_| false);
         }
         self.effects()
     }
@@ -58,6 +58,7 @@ impl Fixture {
         let mut table = Table::new(1 << 20);
         self.log.iter().for_each(|entry| table.replay(entry).unwrap());
         self.coordinator = Coordinator::open(2, RegionId(7), table, self.now).unwrap();
+        self.coordinator.handle_durable(self.now, |_| false);
         self.effects()
     }
 
@@ -80,7 +81,7 @@ impl Fixture {
     }
 
     fn signal(&mut self, txn: TxnId, name: &str, signal: Signal) -> Vec<String> {
-        self.coordinator.handle_message(TxnMessage { txn, topic: topic(name), signal });
+        self.coordinator.handle_message(TxnMessage { txn, topic: topic(name), signal }, self.now);
         self.effects()
     }
 

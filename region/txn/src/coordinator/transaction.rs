@@ -1,10 +1,12 @@
 //! One unfinished transaction: its topics, the replies that it waits for, and the requests that wait for those.
 
+use super::recording::Recording;
 use super::rows::{Header, Member};
 use super::{Effect, Requester};
+use api::commit_log::CommitSignal;
 use api::event::{BrokerError, ErrorCode};
 use api::txn::{Access, Outcome, Registration, Signal, TxnInfo, TxnMessage, TxnStatus};
-use base::{Mono, Now, TopicName, TxnId, earliest};
+use base::{Mono, NamespaceName, Now, TopicName, TxnId, earliest};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use table::Version;
@@ -40,7 +42,8 @@ pub(super) struct Transaction {
     /// Not stored: after a restart a topic is asked again when a client adds it again.
     registered: BTreeSet<Target>,
     registering: BTreeMap<Target, Vec<AddRequest>>,
-    /// The topics that have not applied the decision; `None` until the decision is durable.
+    recording: Option<Box<Recording>>,
+    /// The topics that have not applied the decision; `None` until the decision is durable, and recorded where it must be.
     ending: Option<BTreeSet<TopicName>>,
     end_waiters: Vec<Requester>,
     /// When messages without a reply are repeated, and the wait before that.
@@ -61,6 +64,7 @@ impl Transaction {
             members: BTreeSet::new(),
             registered: BTreeSet::new(),
             registering: BTreeMap::new(),
+            recording: None,
             ending: None,
             end_waiters: Vec::new(),
             retry: None,
@@ -186,8 +190,37 @@ impl Transaction {
         Ok(())
     }
 
-    /// The decision is durable: sends it to every topic.
-    pub(super) fn start_ending(&mut self, now: Now, fx: &mut Vec<Effect>) {
+    /// The decision is durable. `is_recorded`: whether a namespace has a commit log.
+    pub(super) fn handle_decided(
+        &mut self,
+        is_recorded: impl Fn(&NamespaceName) -> bool,
+        now: Now,
+        fx: &mut Vec<Effect>,
+    ) {
+        let is_commit = self.header.outcome == Some(Outcome::Commit);
+        self.recording = is_commit.then(|| Recording::of(&self.members, is_recorded)).flatten().map(Box::new);
+        if self.recording.is_some() { self.retry(now, fx) } else { self.start_ending(now, fx) }
+    }
+
+    pub(super) fn handle_commit_signal(
+        &mut self,
+        topic: &TopicName,
+        signal: CommitSignal,
+        now: Now,
+        fx: &mut Vec<Effect>,
+    ) {
+        if !self.recording.as_mut().is_some_and(|recording| recording.handle(topic, signal)) {
+            return;
+        }
+        self.retry = None;
+        match self.recording.take_if(|recording| recording.is_done()) {
+            Some(_) => self.start_ending(now, fx),
+            None => self.retry(now, fx),
+        }
+    }
+
+    /// Sends the decision to every topic.
+    fn start_ending(&mut self, now: Now, fx: &mut Vec<Effect>) {
         self.ending = Some(self.members.iter().map(|member| member.topic.clone()).collect());
         self.retry(now, fx);
     }
@@ -224,6 +257,8 @@ impl Transaction {
     /// Sends the messages that have no reply yet.
     pub(super) fn retry(&mut self, now: Now, fx: &mut Vec<Effect>) {
         fx.extend(self.registering.keys().map(|target| self.registration(target)));
+        let requests = self.recording.iter().flat_map(|recording| recording.requests());
+        fx.extend(requests.map(|(topic, signal)| self.send(topic, signal.into())));
         if let (Some(ending), Some(outcome)) = (&self.ending, self.header.outcome) {
             fx.extend(ending.iter().map(|topic| self.send(topic.clone(), Signal::End(outcome))));
         }

@@ -129,6 +129,11 @@ impl PendingAcks {
         })
     }
 
+    /// The ack set of a transaction's individual acknowledgement.
+    pub fn ack_set(&self, txn: TxnId, cursor: CursorId, position: Position) -> Option<&AckSet> {
+        self.each.get(&(cursor, position, txn))?.as_ref()
+    }
+
     pub(super) fn cost(&self) -> usize {
         self.cost
     }

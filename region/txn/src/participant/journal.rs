@@ -29,6 +29,8 @@ pub enum Notice {
         outcome: Outcome,
         first: Option<Position>,
     },
+    /// The topic may describe its part of the transaction for the commit log.
+    Describable(TxnId),
     Acked {
         consumer: ConsumerKey,
         request_id: u64,

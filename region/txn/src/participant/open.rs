@@ -30,6 +30,8 @@ pub(super) struct Open {
     pub(super) appending: usize,
     /// The number of its next record of acknowledgements.
     pub(super) next_acks: u64,
+    /// It is committed, and its coordinator has asked for its part.
+    pub(super) is_described: bool,
     pub(super) resolve_at: Mono,
     pause: Duration,
     saved: Vec<Block>,
@@ -50,6 +52,7 @@ impl Open {
             first_ms: 0,
             appending: 0,
             next_acks: 0,
+            is_described: false,
             resolve_at: now.mono + pause,
             pause,
             saved: Vec::new(),

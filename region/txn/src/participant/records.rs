@@ -3,7 +3,9 @@
 //! | key | value |
 //! |---|---|
 //! | `ta` position | a block of aborted entries |
+//! | `th` | see `replicated` |
 //! | `tl` | the last entry of any finished transaction; makes older versions refuse the log until that entry is trimmed |
+//! | `to` id `d` | it is committed, and the topic has described its part for the commit log |
 //! | `to` id `e` position | a block of the entries of an open transaction |
 //! | `to` id `k` number | acknowledgements of the transaction: a cursor and its individual acks |
 //! | `to` id `u` cursor | the same, for its cumulative ack |
@@ -36,6 +38,7 @@ pub(super) enum Record {
         registration: Registration,
         after: Position,
     },
+    Described(TxnId),
     Entries {
         txn: TxnId,
         block: Block,
@@ -66,6 +69,7 @@ impl Record {
                 value.put_slice(owner.unwrap_or_default().as_bytes());
                 (txn_key(txn, if access == Access::Publish { publish } else { acknowledge }), value.into())
             }
+            Self::Described(txn) => (txn_key(txn, b"d"), Bytes::new()),
             Self::Entries { txn, block: (key, bytes) } => (with_position(txn_key(txn, b"e"), key), bytes),
             Self::Acks { txn, number, cursor, acks } => {
                 let is_cumulative = acks.iter().any(|ack| ack.is_cumulative);
@@ -101,6 +105,7 @@ impl Record {
                 let owner = (value.try_get_u8().ok()? == 1).then_some(String::from_utf8(value.to_vec()).ok()?);
                 Self::Registered { txn, registration: Registration { access, owner, deadline_ms, producer }, after }
             }
+            b'd' => Self::Described(txn),
             b'e' => Self::Entries { txn, block: (take_position(key)?, bytes.clone()) },
             kind @ (b'k' | b'u') => {
                 let (cursor, mut acks) = (CursorId(value.try_get_u64().ok()?), Vec::new());

@@ -4,6 +4,7 @@ use super::Participant;
 use super::open::Open;
 use super::positions::Run;
 use super::records::{self, Record};
+use super::replicated::{HIDDEN, Replicated};
 use base::{Now, Position};
 use managed::{Entry, ManagedLedger};
 use std::time::Duration;
@@ -16,12 +17,13 @@ impl Participant {
     /// The key of a record that cannot be decoded.
     pub fn recover(ledger: &ManagedLedger, now: Now) -> Result<Option<Self>, String> {
         let mut stored = ledger.cursors().owner_records(records::PREFIX).peekable();
-        let restored = restored_runs(ledger);
-        if stored.peek().is_none() && restored.is_empty() {
+        let (restored, replicated) = (restored_runs(ledger), Replicated::recover(ledger)?);
+        if stored.peek().is_none() && restored.is_empty() && replicated.is_none() {
             return Ok(None);
         }
-        let mut own = Self { has_records: stored.peek().is_some(), ..Self::default() };
-        for (key, value) in stored {
+        let (has_records, replicated) = (stored.peek().is_some(), replicated.unwrap_or_default());
+        let mut own = Self { has_records, replicated, ..Self::default() };
+        for (key, value) in stored.filter(|(key, _)| *key != HIDDEN) {
             match Record::decode(key, value).ok_or_else(|| format!("{key:?}"))? {
                 // The id of a deleted cursor may be reused.
                 Record::Acks { cursor, .. } if ledger.cursor(cursor).is_none() => {
@@ -46,6 +48,7 @@ impl Participant {
                 self.by_producer.extend(open.producer.map(|producer| (producer, txn)));
                 self.resolves.insert((open.resolve_at, txn));
             }
+            Record::Described(txn) => self.open.get_mut(&txn)?.is_described = true,
             Record::Entries { txn, block } => {
                 let open = self.open.get_mut(&txn)?;
                 open.restore(block, now.wall_ms);

@@ -11,7 +11,7 @@ const MAGIC: [u8; 5] = *b"\xffMORG";
 /// What compaction knew about a batch in the original log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RestoredOrigin {
-    /// How many restores ago that was, at least 1.
+    /// How many restores ago that was; 0 for the copy of a late batch (`late::copy`).
     pub age: u8,
     pub region: RegionId,
     /// It superseded all earlier records of its keys.
@@ -20,7 +20,7 @@ pub struct RestoredOrigin {
 
 impl RestoredOrigin {
     pub fn of(batch: &[u8]) -> Option<Self> {
-        let &[age @ 1..=u8::MAX, region, flag, ..] = batch.strip_prefix(&MAGIC)? else { return None };
+        let &[age, region, flag, ..] = batch.strip_prefix(&MAGIC)? else { return None };
         Some(Self { age, region: RegionId(region), is_in_order: flag == 1 })
     }
 

@@ -82,7 +82,8 @@ impl Hashing {
         let metadata = &decoded.metadata;
         let restored = RestoredOrigin::of(&entry.data.body).filter(|_| decoded.is_kafka);
         if let Some(RestoredOrigin { region, age, .. }) = restored {
-            stored.origin = Origin { region, tag: age.into() };
+            // The copy of a late batch competes by its time alone, so it has an origin of its own and no age.
+            stored.origin = Origin { region, tag: if age == 0 { 1 << u8::BITS } else { age.into() } };
         } else if let Some(name) = &metadata.replicated_from {
             stored.origin = Origin::named(name, stored.origin.region);
         }

@@ -13,6 +13,7 @@ use client::admin::manifest::setup;
 use client::exit::Failure;
 use client::http::encode;
 use futures_util::{StreamExt, stream};
+use parity::StateKind;
 
 impl BackupJob<'_> {
     /// Records the subscriptions and groups of the logs that `--without` names. After a restore they get every message that is
@@ -85,17 +86,57 @@ impl BackupJob<'_> {
         missing
     }
 
-    /// Notes on the settings that belong to this region and its nodes, as far as the caller may read them.
+    /// Notes on what the backup lacks of each kind of state, as far as the caller may read it.
     pub(super) async fn region_notes(&self, settings: &Settings) -> Result<Vec<String>, Failure> {
+        let mut notes = Vec::new();
+        for kind in StateKind::ALL {
+            notes.extend(match kind {
+                StateKind::Policies => Box::pin(self.policy_notes(settings)).await?,
+                StateKind::Revocations => self.revocation_note().await?.into_iter().collect(),
+                // These are copied with each log, of which a backup has only whole transactions (`cut`).
+                StateKind::Messages
+                | StateKind::CompactedValues
+                | StateKind::Subscriptions
+                | StateKind::GroupOffsets
+                | StateKind::Transactions
+                | StateKind::Deletions
+                | StateKind::Schemas
+                // These are in the settings.
+                | StateKind::Topics
+                | StateKind::TopicPolicies
+                | StateKind::Quotas
+                // Operators provide these.
+                | StateKind::Ports
+                | StateKind::Credentials
+                | StateKind::Keys
+                | StateKind::Workers
+                | StateKind::ObjectStore
+                | StateKind::Disk
+                | StateKind::Version
+                | StateKind::Clock
+                | StateKind::Other => Vec::new(),
+            });
+        }
+        Ok(notes)
+    }
+
+    async fn revocation_note(&self) -> Result<Option<String>, Failure> {
+        if self.options.tenant.is_some() {
+            return Ok(None);
+        }
+        let revoked = self.region.api.find("/admin/v2/meridian/revoked-tokens").await?;
+        let has_any = revoked.as_array().is_some_and(|all| !all.is_empty());
+        Ok(has_any.then(|| "revoked tokens are left out: revoke them again in a restored region".to_owned()))
+    }
+
+    /// The settings that belong to this region and its nodes.
+    async fn policy_notes(&self, settings: &Settings) -> Result<Vec<String>, Failure> {
         let (api, is_whole, mut notes) = (&self.region.api, self.options.tenant.is_none(), Vec::new());
         if is_whole {
             let dynamic = api.find("/admin/v2/brokers/configuration/values").await?;
             let names = entries(&dynamic).map(|(name, _)| name.as_str()).collect::<Vec<_>>().join(", ");
             if !names.is_empty() {
                 notes.push(format!("dynamic settings are left out; set them before a restore: {names}"));
-            }
-            if api.find("/admin/v2/meridian/revoked-tokens").await?.as_array().is_some_and(|all| !all.is_empty()) {
-                notes.push("revoked tokens are left out: revoke them again in a restored region".to_owned());
             }
         }
         let path = format!("/admin/v2/clusters/{}/namespaceIsolationPolicies", encode(&self.region.name));

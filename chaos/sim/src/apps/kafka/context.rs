@@ -35,12 +35,21 @@ impl Context {
         0..if self.layout.geography == Geography::ActiveActive { self.layout.regions } else { 1 }
     }
 
+    pub(super) fn has_protected_failover(&self) -> bool {
+        self.layout.geography == Geography::Failover && self.layout.options.geo.primary.protected
+    }
+
     pub(super) fn any_cluster(&self) -> usize {
         self.app.index(self.clusters().len())
     }
 
     pub(super) fn client(&self, name: &str, cluster: usize, release: Release) -> Client {
         let regions = if self.clusters().len() > 1 { cluster..cluster + 1 } else { 0..self.layout.regions };
+        self.client_of(name, regions, release)
+    }
+
+    /// A client with the addresses of these regions.
+    pub(super) fn client_of(&self, name: &str, regions: Range<usize>, release: Release) -> Client {
         // With the long time-out, a client outwaits a paused node and gets its late responses.
         let request_timeout = self.pick(&[4, 4, 20]) * SECOND;
         let settings = Settings { name: name.to_owned(), namespace: namespace(), release, request_timeout };

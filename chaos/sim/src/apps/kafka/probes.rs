@@ -1,7 +1,7 @@
 //! Single requests at the end of a run, for which only one response is correct.
 
 use super::apis::{Api, text};
-use super::client::{Bootstrap, Client, Route};
+use super::client::{Client, Route};
 use super::context::{Context, EVENTS, log_name};
 use super::producer::produce_request;
 use super::records;
@@ -47,8 +47,17 @@ pub(super) async fn bootstrap_at_standby(context: &Context) {
     // With one node, the pause of an owner is that of its whole region.
     let Some(primary) = app.primary().filter(|_| context.layout.nodes == 1) else { return };
     let standby = (primary + 1) % context.layout.regions;
-    let settings = context.client("kafka-probe", 0, context.modern_release()).settings;
-    let mut client = Client::new(app, settings, Bootstrap { regions: standby..standby + 1, nodes: 1 });
+    let own_host = format!("{}-1", name_of(standby));
+    let new_client = || context.client_of("kafka-probe", standby..standby + 1, context.modern_release());
+    let lists_itself = |client: &Client| client.metadata.brokers.values().any(|address| address.host == own_host);
+    // A link that is still stalled would deliver old announcements during the pause.
+    let lacks_announcements = async || {
+        let mut client = new_client();
+        let is_current = client.refresh_if_due().await.is_ok() && !lists_itself(&client);
+        (!is_current).then(|| format!("{own_host} has no announcement of the primary"))
+    };
+    app.wait_for(lacks_announcements).await;
+    let mut client = new_client();
 
     let topic = format!("persistent://{}", log_name(&context.any_partition(EVENTS)));
     let resumes_at = app.now() + PRIMARY_PAUSE;
@@ -56,8 +65,8 @@ pub(super) async fn bootstrap_at_standby(context: &Context) {
     // By then the last announcement has arrived, and the standby has restarted.
     app.sleep(SECOND).await;
     let outcome = client.refresh_if_due().await;
-    let (brokers, own_host) = (&client.metadata.brokers, format!("{}-1", name_of(standby)));
-    if !brokers.values().any(|address| address.host == own_host) {
+    if !lists_itself(&client) {
+        let brokers = &client.metadata.brokers;
         app.history()
             .invalid
             .push(format!("{own_host} lists only {brokers:?} while the primary is paused: {outcome:?}"));

@@ -184,7 +184,7 @@ impl<'a> Checker<'a> {
         (needs_flag && !later.is_redelivered).then_some("again without the redelivered flag")
     }
 
-    /// Each consumer gets the first deliveries of one publisher's messages in order.
+    /// Each consumer gets the first deliveries of one publisher's messages in order. One from before a failover may be late.
     fn reordered_deliveries(&self) -> Vec<String> {
         let mut previous = BTreeMap::new();
         self.report("after a later message of its publisher", |delivery| {
@@ -193,7 +193,11 @@ impl<'a> Checker<'a> {
                 return false;
             }
             let publisher = self.history.messages[delivery.message].publisher;
-            previous.insert((delivery.consumer, publisher), delivery.message) > Some(delivery.message)
+            let later = previous.insert((delivery.consumer, publisher), delivery.message);
+            let step = |message: usize| self.history.messages[message].step;
+            later.is_some_and(|later| {
+                later > delivery.message && !self.operations.failover_between(step(delivery.message), step(later))
+            })
         })
     }
 

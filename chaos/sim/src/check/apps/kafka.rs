@@ -32,6 +32,7 @@ pub(super) fn check(history: &KafkaHistory, has_failover: bool, found: &mut Vec<
         (ViolationKind::Isolation, transactions::check_isolation),
         (ViolationKind::Outcome, transactions::check_fencing),
         (ViolationKind::Duplicate, transactions::check_exactly_once),
+        (ViolationKind::Isolation, transactions::check_takeover),
         (ViolationKind::Sharing, groups::check_single_owner),
         (ViolationKind::Fence, groups::check_members_rejoin),
         (ViolationKind::AckForgotten, groups::check_commits_kept),

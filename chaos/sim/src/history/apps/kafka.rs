@@ -162,6 +162,14 @@ pub struct Failback {
     pub step: u64,
 }
 
+/// The time after a protected namespace's first failover in which the former primary was cut off.
+#[derive(Clone, Copy, Debug)]
+pub struct Takeover {
+    pub by: usize,
+    /// A step at which that time had not ended yet.
+    pub until: u64,
+}
+
 /// An error code that the client has no specific handling for.
 #[derive(Clone, Debug)]
 pub struct ErrorResponse {
@@ -192,6 +200,8 @@ pub struct KafkaHistory {
     pub errors: Vec<ErrorResponse>,
     /// The last move of the run, if the workload made it.
     pub failback: Option<Failback>,
+    pub is_protected: bool,
+    pub takeover: Option<Takeover>,
 }
 
 impl KafkaHistory {

@@ -4,11 +4,12 @@ use crate::TopicEnv;
 use crate::log::TopicLog;
 use crate::log::origin_offset::has_one_writer;
 use crate::replication::links::{OutLink, values};
-use base::{EntryData, RegionName};
+use base::{EntryData, Position, RegionName};
 use bytes::BytesMut;
 use link::{Forward, LinkEntry};
 use managed::Entry;
 use subscription::outflow::forward_to;
+use tenancy::GeoDurability;
 use wire::stored::StoredHead;
 
 impl OutLink {
@@ -26,7 +27,16 @@ impl OutLink {
         let keeps_order = is_protected && has_one_writer(log, env.core) && self.awaited.keeps_order(env.now.mono);
         let (mut taken, mut is_blocked) = (Vec::<LinkEntry>::with_capacity(entries.len()), false);
         let positions = remote.and_then(|number| log.state().remote_indexes.get(&number));
-        for entry in log.cut_unstable(entries) {
+        let ended = log.ended_position();
+        // A standby that catches up may lack the commit records, and one that confirms receipts must show what it has.
+        let recorded_after = log.txns().replicated().recorded_after().filter(|_| {
+            !self.is_catching_up
+                && log.settings().policies.geo_durability == GeoDurability::Async
+                && env.core.records_commits(log.name().namespace())
+                && !base::seeded::is_active("TransactionsReplicatedInPart")
+        });
+        let open = log.txns().as_used().and_then(|txns| txns.first_open()).unwrap_or(Position::LATEST);
+        for entry in entries.into_iter().take_while(|entry| entry.position < open) {
             let head = StoredHead::decode(&entry.data.head).ok();
             let origin = head.as_ref().and_then(|head| head.origin);
             is_blocked =
@@ -47,12 +57,13 @@ impl OutLink {
                 }
                 _ => (),
             }
-            taken.push(to_link_entry(entry, head.as_ref(), is_wanted && origin.is_none(), log)); // `links` I2
+            let keeps_txn = recorded_after.is_some_and(|after| after < entry.position);
+            taken.push(to_link_entry(entry, head.as_ref(), is_wanted && origin.is_none(), keeps_txn, log)); // `links` I2
         }
         self.track_awaited(region, log, env);
         if is_blocked {
             self.awaited.record_blocked();
-        } else if taken.last().is_some_and(|last| last.position >= log.stable_position()) {
+        } else if taken.last().is_some_and(|last| last.position >= ended) {
             self.awaited.record_caught_up();
         }
         (!is_blocked || !taken.is_empty()).then_some(taken)
@@ -63,6 +74,7 @@ fn to_link_entry(
     Entry { position, data }: Entry,
     head: Option<&StoredHead>,
     is_sent: bool,
+    keeps_txn: bool,
     log: &TopicLog,
 ) -> LinkEntry {
     let (messages_end, published_ms) = match head {
@@ -71,7 +83,7 @@ fn to_link_entry(
         None => (0, 0),
     };
     let forward = if is_sent && !log.is_aborted(position) { Forward::Yes } else { Forward::Skip };
-    let data = if log.txns().as_used().is_some() || position <= log.chain().dropped_up_to() {
+    let data = if (log.txns().as_used().is_some() && !keeps_txn) || position <= log.chain().dropped_up_to() {
         without_txn(data)
     } else {
         data

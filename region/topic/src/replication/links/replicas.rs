@@ -12,6 +12,8 @@
 
 use crate::TopicEnv;
 use crate::log::TopicLog;
+use crate::log::own_cursor::find_cursor;
+use crate::replication::links::report_order::Ordered;
 use crate::replication::links::{Links, send};
 use base::{Position, RegionName, untouched};
 use context::outbox::{Outbox, TopicEvent};
@@ -48,6 +50,12 @@ pub struct ReplicaState {
     /// It is protected, and has deleted its ledgers up to these origin positions.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub dropped: Vec<Position>,
+    /// It is the primary, and the other region has the commit records of its transactions with an entry up to here.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub decided: Option<Position>,
+    /// It is a commit log: the origin positions of the other region's last applied record, and of its last stored one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub applied: Option<(Position, Position)>,
 }
 
 impl ReplicaState {
@@ -82,6 +90,12 @@ fn dropped_floors(log: &TopicLog) -> Vec<Position> {
     let mut floors = index.floors(dropped);
     raise(&mut floors, &forgotten.collect::<Vec<_>>());
     floors
+}
+
+/// The local positions of a commit log's last applied record, and of the last one of another region.
+pub(crate) fn applied_records(log: &TopicLog) -> Option<(Position, Position)> {
+    let applied = || find_cursor(log).map_or(Position::EARLIEST, |(_, mark)| mark);
+    log.name().is_commit_log().then(|| (applied(), log.state().origin_index.last_local()))
 }
 
 /// Keeps the higher position of each origin, in ascending order.
@@ -166,7 +180,13 @@ impl Links {
     }
 
     /// Records the state that `region` reported on `link`.
-    pub fn handle_replica_state(&mut self, region: &RegionName, link: u64, state: ReplicaState) {
+    pub fn handle_replica_state(&mut self, region: &RegionName, link: u64, mut state: ReplicaState) {
+        // Reports may be reordered, and none is repeated.
+        if let Some(Replica::Open { link: known, state: earlier }) = self.replicas.get(region)
+            && *known == link
+        {
+            state.applied = state.applied.max(earlier.applied);
+        }
         if self.sender_phase(region, link).is_some() {
             self.replicas.or_default().set(region, Replica::Open { link, state });
         }
@@ -205,15 +225,22 @@ impl Links {
     /// Sends the state of the local replica on the incoming links of the `wanted` regions.
     pub(crate) fn report_replica_state(&self, wanted: impl Fn(&RegionName) -> bool, out: &mut Outbox, log: &TopicLog) {
         let predecessor = log.record().predecessor.as_ref();
-        for ((region, _), receiver) in self.incoming.iter().filter(|((region, _), _)| wanted(region)) {
+        for ((region, origin), receiver) in self.incoming.iter().filter(|((region, _), _)| wanted(region)) {
             let last = predecessor.and_then(|known| known.last_entries.get(region).copied());
+            let Ordered { deleted_before, decided } = self.ordered_for(region, log);
+            let of_origin = |local| {
+                let mut floors = log.state().origin_index.floors(local).into_iter();
+                floors.find(|floor| floor.ledger.region() == *origin).unwrap_or(Position::EARLIEST)
+            };
             let state = ReplicaState {
+                decided,
+                applied: applied_records(log).map(|(applied, stored)| (of_origin(applied), of_origin(stored))),
                 terminated: log.is_terminated_durably(),
                 // A former owner with an empty log may have mistaken its successor's entries for old ones.
                 deleted_up_to: last.filter(|last| !log.chain().contains(*last)),
                 has_ended: self.has_ended_in(region, log),
                 truncated: log.record().truncated.as_deref().cloned().unwrap_or_default(),
-                deleted_before: self.deleted_before_for(region, log),
+                deleted_before,
                 is_compacted: log.is_compacted(),
                 dropped: dropped_floors(log),
                 compacted: mirrored_horizon(log).map(|last| log.state().origin_index.floors(last)).unwrap_or_default(),

@@ -1,7 +1,7 @@
-//! Holds a function's state back until the standby has the messages that were stored before it (ADR 0042).
+//! Holds a function's state, or a commit log, back until the standby has the messages that were stored before it (ADR 0042).
 //!
 //! **Invariants**
-//! - I1  in a protected namespace's primary region, a link reads an entry of a state topic only after a barrier that began after the
+//! - I1  in a protected namespace's primary region, a link reads an entry of such a topic only after a barrier that began after the
 //!   entry was committed.
 //!
 //! **Tests**  `region/broker/src/topic_tests/recovery_point.rs`.
@@ -11,9 +11,8 @@ use crate::log::TopicLog;
 use base::{Mono, Position, RegionName};
 use context::outbox::{BARRIER_RETRY_INTERVAL, Progress, next_ticket};
 use managed::Entry;
-use tenancy::FunctionTopic;
 
-/// How far one link of a state topic may read.
+/// How far one link of such a topic may read.
 #[derive(Debug)]
 pub(crate) struct StateOrder {
     released: Position,
@@ -31,22 +30,23 @@ impl StateOrder {
         log: &TopicLog,
         env: &mut TopicEnv<'_>,
     ) -> Option<Mono> {
-        let is_state = matches!(FunctionTopic::of(log.name()), Some(FunctionTopic::State(_)));
-        if !is_state || !env.core.orders_progress(log.name().namespace()) {
+        let Some(progress) =
+            Progress::stored_in(log.name()).filter(|_| env.core.orders_progress(log.name().namespace()))
+        else {
             *order = None;
             return None;
-        }
+        };
         let order =
             order.get_or_insert_with(|| Box::new(Self { released: Position::EARLIEST, requested: None, ticket: 0 }));
         let after = |position| log.chain().entries_after(position);
-        let (unread, stable) = (after(from.previous()), log.stable_position());
+        let (unread, stable) = (after(from.previous()), log.ended_position());
         if unread > after(order.released) || unread <= after(stable) {
             return None;
         }
         if order.requested.is_none() {
             (order.requested, order.ticket) = (Some(stable), next_ticket(order.ticket, env.now.mono));
         }
-        env.out.request_barrier(log.name(), region, Progress::FunctionState, order.ticket);
+        env.out.request_barrier(log.name(), region, progress, order.ticket);
         Some(env.now.mono + BARRIER_RETRY_INTERVAL)
     }
 

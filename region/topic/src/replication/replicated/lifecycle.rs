@@ -14,6 +14,7 @@
 //!   that deletion, and the queue is still the old one. The other regions adopt the primary's cursor.
 //! - I5  after a failover, acknowledgements of the lost region's MQTT service do not count. They stand for messages that it moved
 //!   into its state, and the new primary does not adopt later changes of that state.
+//! - I6  a protected primary's deletion after a failover also deletes the generations that the lost region had created meanwhile.
 //!
 //! **Tests**  `region/broker/src/topic_tests/generations.rs`.
 
@@ -38,6 +39,9 @@ use tenancy::service::{Kind, MQTT_TOPIC};
 
 /// The distance between the epochs that two failovers start (I5).
 const SEEKS_PER_TERM: u64 = 1 << 15;
+
+/// The distance between the generations that the deletions after two failovers end (I6).
+const GENERATIONS_PER_TERM: u64 = 1 << 20;
 
 /// An ack sync from another region, with the local subscription that it is for.
 pub(crate) struct RoutedSync<'a> {
@@ -64,7 +68,9 @@ impl ReplicatedSubs {
         let has_peers =
             subs.cursor_property(id, EPOCH_START, log).is_some() || !log.settings().remote_regions.is_empty();
         if was_replicated && has_peers {
-            let generation = epoch_start_of(id, log, subs).epoch.generation();
+            let of_term =
+                first_generation_of_term(log, env).filter(|_| env.core.orders_progress(log.name().namespace()));
+            let generation = epoch_start_of(id, log, subs).epoch.generation().max(of_term.unwrap_or(0)); // I6
             log.record_subscription_deleted(sub.name().as_str(), generation);
             // Otherwise a region learns of it only when it has new acknowledgements to send.
             let declined = ControlFrame::Declined { subscription: sub.name().to_string(), deleted: Some(generation) };
@@ -147,7 +153,7 @@ impl ReplicatedSubs {
     }
 
     /// Resets the cursor to the start of another region's later epoch; `first` is the first entry of that epoch here.
-    fn follow_epoch(
+    pub(super) fn follow_epoch(
         &mut self,
         id: SubId,
         mut epoch_state: EpochState,
@@ -248,7 +254,12 @@ impl ReplicatedSubs {
         if !is_settled || epoch_state.epoch.generation() > deleted {
             return;
         }
-        if is_unconfirmed(id, from, log, subs) || is_overruled(from, log, env) {
+        let is_from_primary = env.core.directory.protected_primary(log.name().namespace()) == Some(from);
+        let of_term = first_generation_of_term(log, env).filter(|_| is_from_primary);
+        if of_term.is_some_and(|first| epoch_state.epoch.generation() < first && first <= deleted) {
+            record_confirmed(id, from, log, subs, env); // I6
+            self.state.or_default().deleted_in.entry(id).or_default().insert(from.clone());
+        } else if is_unconfirmed(id, from, log, subs) || is_overruled(from, log, env) {
             let next = EpochState { epoch: Epoch::first_of(deleted.saturating_add(1)), ..epoch_state };
             self.change_epoch_without_reset(id, &next, log, subs, env);
         } else {
@@ -268,7 +279,7 @@ fn start_of_epoch(epoch: &EpochState, first: Option<Position>, log: &TopicLog) -
 }
 
 /// Creates a subscription that so far exists only in another region.
-fn create_from_sync(
+pub(super) fn create_from_sync(
     name: &SubscriptionName,
     sync: &AckSync,
     log: &mut TopicLog,
@@ -280,6 +291,12 @@ fn create_from_sync(
     let mut properties = BTreeMap::from([(EPOCH_START.to_owned(), epoch_state.to_text())]);
     mark_replicated(&mut properties);
     subs.create_subscription(name.clone(), StartAt::After(to), properties, CreationWaiter::Internal, log, env);
+}
+
+/// `None` unless the primary region has taken over in a failover.
+fn first_generation_of_term(log: &TopicLog, env: &TopicEnv<'_>) -> Option<u32> {
+    let record = env.core.primary_record(log.name().namespace()).filter(|record| record.failed_over)?;
+    u32::try_from(record.term.saturating_mul(GENERATIONS_PER_TERM)).ok()
 }
 
 /// Whether this is the primary of a protected namespace, which keeps what a standby or a deposed primary has deleted.

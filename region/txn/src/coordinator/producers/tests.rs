@@ -47,6 +47,7 @@ fn open(log: &[Bytes], now: Now) -> (Coordinator, Producers) {
     let mut table = Table::new(2_000);
     log.iter().for_each(|entry| table.replay(entry).unwrap());
     let mut coordinator = Coordinator::open(2, RegionId(7), table, now).unwrap();
+    coordinator.handle_durable(now, |_| false);
     let producers = Producers::open(&mut coordinator).unwrap();
     (coordinator, producers)
 }
@@ -80,7 +81,7 @@ impl Fixture {
         while let Some(entry) = self.coordinator.table.take_entry() {
             self.log.push(entry.bytes);
             self.coordinator.table.confirm(entry.version);
-            self.coordinator.handle_durable(self.now);
+            self.coordinator.handle_durable(self.now, |_| false);
         }
     }
 
@@ -109,7 +110,7 @@ impl Fixture {
                 self.committed.extend(records.into_iter().map(|record| (record, key.0.clone())));
                 Signal::Ended
             }
-            _ => return self.coordinator.handle_message(message),
+            _ => return self.coordinator.handle_message(message, self.now),
         };
         self.network.push(TxnMessage { signal, ..message });
     }

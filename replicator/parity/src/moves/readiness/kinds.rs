@@ -34,6 +34,8 @@ kinds! {
     CompactedValues "compacted-values",
     Subscriptions "subscriptions",
     GroupOffsets "group-offsets",
+    /// The commit records that make transactions whole.
+    Transactions "transactions",
     /// Deleted topics and records, truncation and termination.
     Deletions "deletions",
     /// Partition counts and Kafka's configs.
@@ -63,6 +65,7 @@ impl StateKind {
             | Self::CompactedValues
             | Self::Subscriptions
             | Self::GroupOffsets
+            | Self::Transactions
             | Self::Deletions
             | Self::Topics
             | Self::Schemas

@@ -1,6 +1,6 @@
 //! What the responses together reveal about the logs.
 
-use crate::history::apps::kafka::{KafkaHistory, Log, Partition, RecordNumber, RoundTrip};
+use crate::history::apps::kafka::{KafkaHistory, Log, Partition, Record, RecordNumber, RoundTrip};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A response that showed a record at an offset.
@@ -49,6 +49,11 @@ impl<'a> Evidence<'a> {
     pub(super) fn log(&self, region: usize, partition: &'a Partition) -> &Log {
         static EMPTY: Log = Log::new();
         self.logs.get(&(self.log_id(region), partition)).unwrap_or(&EMPTY)
+    }
+
+    /// Whether a new primary may have hidden the record, and published it again when its region returned.
+    pub(super) fn may_be_copied(&self, record: &Record) -> bool {
+        self.has_failover && self.history.is_protected && record.txn.is_some()
     }
 
     /// Whether the second request must see the effect of the first.

@@ -28,7 +28,7 @@ pub(super) fn check_idempotence(evidence: &Evidence<'_>) -> Vec<String> {
         for (number, offsets) in offsets {
             let record = &evidence.history.records[number];
             let copies_max = if evidence.has_failover { record.sent_to.len() } else { 1 };
-            if record.producer_id.is_some() && offsets.len() > copies_max {
+            if record.producer_id.is_some() && offsets.len() > copies_max && !evidence.may_be_copied(record) {
                 found.push(format!("record {number} is at the offsets {offsets:?}: {record:?}"));
             }
         }
@@ -40,9 +40,12 @@ pub(super) fn check_idempotence(evidence: &Evidence<'_>) -> Vec<String> {
 pub(super) fn check_order(evidence: &Evidence<'_>) -> Vec<String> {
     let mut found = Vec::new();
     for log in evidence.logs.values() {
-        let mut latest = BTreeMap::new();
+        let (mut latest, mut seen) = (BTreeMap::new(), BTreeSet::new());
         for (offset, &number) in log {
             let record = &evidence.history.records[number];
+            if !seen.insert(number) && evidence.may_be_copied(record) {
+                continue;
+            }
             let origins: BTreeSet<_> = record.sent_to.iter().map(|region| evidence.log_id(*region)).collect();
             if let Some(producer) = record.producer_id
                 && origins.len() == 1

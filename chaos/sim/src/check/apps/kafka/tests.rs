@@ -4,7 +4,7 @@ use super::{check, unprocessed_record};
 use crate::check::ViolationKind as Kind;
 use crate::history::apps::kafka::{
     Acquisition, Assignment, Commit, ErrorResponse, Failback, Fetch, FetchedOffset, Initialization, KafkaHistory,
-    ListedOffset, OffsetQuery, Partition, Reader, Record, RoundTrip, Transaction,
+    ListedOffset, OffsetQuery, Partition, Reader, Record, RoundTrip, Takeover, Transaction,
 };
 use kafka_protocol::ResponseError as Code;
 use kafka_protocol::messages::ApiKey;
@@ -154,4 +154,22 @@ fn whether_an_error_is_fatal_depends_on_the_request() {
     let error = |api| ErrorResponse { client: String::new(), api, code: Code::NotLeaderOrFollower, step: 0 };
     assert_eq!(kinds(false, |history| history.errors.push(error(ApiKey::Produce))), []);
     assert_eq!(kinds(false, |history| history.errors.push(error(ApiKey::Heartbeat))), [Kind::FatalError]);
+}
+
+#[test]
+fn a_new_primary_shows_whole_transactions_and_one_result_of_each_input() {
+    let with_second_record = |source, origin_offset, until| {
+        kinds(true, |history| {
+            history.takeover = Some(Takeover { by: 0, until });
+            let stored_at = Some((1, origin_offset));
+            history.records.push(Record { source, stored_at, ..history.records[2].clone() });
+            history.final_reads[0].records.insert(3, 3);
+            history.fetches.push(history.final_reads[0].clone());
+            history.fetched_offsets.clear();
+        })
+    };
+    assert_eq!(with_second_record(None, 3, 25), []);
+    assert_eq!(with_second_record(None, 2, 25), [Kind::Isolation]);
+    assert_eq!(with_second_record(Some(0), 3, 25), [Kind::Isolation]);
+    assert_eq!(with_second_record(Some(0), 2, 15), [], "the former primary had returned");
 }

@@ -1,7 +1,8 @@
 //! Isolation, fencing and exactly-once processing.
 
 use super::evidence::{Evidence, durable_records};
-use std::collections::BTreeMap;
+use crate::history::apps::kafka::{RoundTrip, TxnNumber};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// No record or offset of a transaction is visible before its producer asks to commit it.
 pub(super) fn check_isolation(evidence: &Evidence<'_>) -> Vec<String> {
@@ -35,7 +36,7 @@ pub(super) fn check_fencing(evidence: &Evidence<'_>) -> Vec<String> {
     unfenced.collect()
 }
 
-/// An input has one result. After a failover, processing is at-least-once.
+/// An input has one result. A region that returns after a failover may bring a second one.
 pub(super) fn check_exactly_once(evidence: &Evidence<'_>) -> Vec<String> {
     if evidence.has_failover {
         return Vec::new();
@@ -48,4 +49,36 @@ pub(super) fn check_exactly_once(evidence: &Evidence<'_>) -> Vec<String> {
         Some(format!("record {input} has the results {first} and {result}"))
     });
     repeated.collect()
+}
+
+/// The transactions of which a new primary has shown a record or an offset while the former one was cut off.
+fn shown_at_takeover(evidence: &Evidence<'_>) -> BTreeSet<TxnNumber> {
+    let history = evidence.history;
+    let Some(takeover) = history.takeover else { return BTreeSet::new() };
+    let is_early = |trip: RoundTrip| trip.region == takeover.by && trip.received <= takeover.until;
+    let fetched = history.fetches.iter().filter(|fetch| is_early(fetch.trip)).flat_map(|fetch| fetch.records.values());
+    let offsets = history.fetched_offsets.iter().filter(|fetched| is_early(fetched.trip));
+    let of_offsets = offsets.filter_map(|fetched| history.commits[fetched.commit?].txn);
+    fetched.filter_map(|number| history.records[*number].txn).chain(of_offsets).collect()
+}
+
+/// Such a transaction is whole: none of its records arrives late, at another offset. And no two of them have the same input.
+pub(super) fn check_takeover(evidence: &Evidence<'_>) -> Vec<String> {
+    let (history, shown) = (evidence.history, shown_at_takeover(evidence));
+    let Some(takeover) = history.takeover else { return Vec::new() };
+    let (mut found, mut results) = (Vec::new(), BTreeMap::new());
+    for (number, record) in history.records.iter().enumerate() {
+        let Some(txn) = record.txn.filter(|txn| shown.contains(txn)) else { continue };
+        let first = evidence.log(takeover.by, &record.partition).iter().find(|(_, stored)| **stored == number);
+        if first.zip(record.stored_at).is_some_and(|((here, _), (_, there))| *here != there) {
+            found.push(format!("transaction {txn} was shown without record {number} during {takeover:?}: {record:?}"));
+        }
+        // Any other producer may have stored the input twice.
+        let is_unique =
+            |input: &usize| history.records[*input].producer_id.is_some() && history.records[*input].sent_to.len() == 1;
+        if let Some(other) = record.source.filter(is_unique).and_then(|input| results.insert(input, number)) {
+            found.push(format!("the results {other} and {number} of one input were shown during {takeover:?}"));
+        }
+    }
+    found
 }

@@ -1,0 +1,126 @@
+//! Tests that the standby of a protected namespace shows a transaction whole, with its acknowledgements, or not at all.
+
+use super::mirror::{run, with_primary};
+use super::primary::change_primary;
+use super::replicated::{EAST, Regions, WEST, region};
+use super::txn_fixture::{self, Txn};
+use api::admin_command::{AdminReply, TopicOp};
+use tenancy::PrimaryTransition;
+use wire::pulsar::command_subscribe::SubType;
+use wire::region::RegionFrame;
+
+/// East's consumer on connection 2 has received two inputs. The results go to the same topic.
+fn pipeline() -> Regions {
+    let mut regions = with_primary(true);
+    txn_fixture::enable(&mut regions.brokers[EAST]);
+    regions.publish(EAST, &["a", "b"]);
+    assert_eq!(regions.consume(EAST, 2, SubType::Shared, true), ["a", "b"]);
+    run(&mut regions, 1);
+    regions
+}
+
+/// A transaction that has acknowledged an input and published its result.
+fn process(regions: &mut Regions, input: u64, result: &str) -> Txn {
+    let east = &mut regions.brokers[EAST];
+    let (txn, ids) = (Txn::begin(east), east.ids.clone());
+    txn.publish(east, 1, 100 + input, result);
+    east.ids = ids;
+    east.lines(2);
+    assert_eq!(txn.ack(east, 2, input), "acked");
+    txn
+}
+
+fn fail_over(regions: &mut Regions) {
+    regions.cut();
+    regions.drops = |_| true;
+    change_primary(regions, WEST, PrimaryTransition::Failover { home: region(WEST) });
+}
+
+fn reconnect(regions: &mut Regions) {
+    regions.drops = |_| false;
+    regions.connect();
+    run(regions, 4);
+}
+
+/// The first transaction is committed, and its result is in the standby. Its record waits for the second one, which is open.
+fn without_record() -> Regions {
+    let mut regions = pipeline();
+    let first = process(&mut regions, 0, "A");
+    process(&mut regions, 1, "B");
+    first.commit(&mut regions.brokers[EAST]);
+    run(&mut regions, 1);
+    assert_eq!(regions.backlog(WEST), 3);
+    regions
+}
+
+#[test]
+fn a_transaction_without_its_record_is_hidden_until_its_region_returns() {
+    for restarts in [false, true] {
+        let mut regions = without_record();
+        if restarts {
+            regions.brokers[WEST].restart();
+        }
+        fail_over(&mut regions);
+        assert_eq!(regions.consume(WEST, 2, SubType::Shared, true), ["a", "b"], "undecided I3");
+        regions.brokers[WEST].ack(2, &[0, 1], None);
+        assert_eq!(regions.backlog(WEST), 0);
+        assert_eq!(txn_fixture::stats(&mut regions.brokers[WEST]).transactions.hidden_txn_entries, 1);
+        if restarts {
+            regions.brokers[WEST].restart();
+            assert_eq!(regions.backlog(WEST), 0);
+            run(&mut regions, 6); // No other region confirms that it is the primary.
+            assert!(regions.consume(WEST, 2, SubType::Shared, true).is_empty());
+        }
+        reconnect(&mut regions);
+        assert_eq!(regions.texts(WEST, 2), ["A"], "late_copies I1: restarts: {restarts}");
+        regions.brokers[WEST].restart();
+        reconnect(&mut regions);
+        assert_eq!(regions.backlog(WEST), 1, "it is copied once");
+    }
+}
+
+#[test]
+fn a_record_brings_the_acknowledgements_of_its_transaction() {
+    for restarts in [false, true] {
+        let mut regions = pipeline();
+        process(&mut regions, 0, "A").commit(&mut regions.brokers[EAST]);
+        // Neither the acknowledgements nor the report of decided entries cross on their own.
+        regions.drops = |frame| matches!(frame, RegionFrame::AckSync { .. } | RegionFrame::AckSyncReply { .. });
+        run(&mut regions, 1);
+        if restarts {
+            regions.brokers[WEST].restart();
+        }
+        fail_over(&mut regions);
+        assert_eq!(regions.consume(WEST, 2, SubType::Shared, true), ["b", "A"]);
+    }
+}
+
+#[test]
+fn a_standby_shows_a_transaction_once_the_primary_reports_it_as_decided() {
+    let last_visible = |regions: &mut Regions| {
+        let replies = regions.brokers[WEST].topic_op(TopicOp::LastMessageId);
+        let [AdminReply::MessageId(id)] = &replies[..] else { panic!("{replies:?}") };
+        id.position.entry.0
+    };
+    let mut regions = pipeline();
+    let (first, second) = (process(&mut regions, 0, "A"), process(&mut regions, 1, "B"));
+    first.commit(&mut regions.brokers[EAST]);
+    run(&mut regions, 1);
+    assert_eq!(last_visible(&mut regions), 1);
+    second.abort(&mut regions.brokers[EAST]);
+    run(&mut regions, 2);
+    assert_eq!((last_visible(&mut regions), regions.backlog(WEST)), (2, 2));
+}
+
+#[test]
+fn a_failover_while_the_primary_runs_delivers_each_result_once_and_in_order() {
+    let mut regions = without_record();
+    regions.publish(EAST, &["c"]);
+    change_primary(&mut regions, WEST, PrimaryTransition::Failover { home: region(WEST) });
+    regions.consume(WEST, 3, SubType::Shared, true);
+    run(&mut regions, 40); // The open transaction times out.
+    regions.brokers[WEST].close(3);
+    let results =
+        regions.consume(WEST, 4, SubType::Shared, true).into_iter().filter(|text| !["a", "b"].contains(&&text[..]));
+    assert_eq!(Vec::from_iter(results), ["A", "c"], "late_copies I2");
+}
