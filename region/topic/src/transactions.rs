@@ -156,7 +156,12 @@ impl State {
         for (txn, _) in self.replicating.extract_if(.., |_, position| queue.is_replicated(*position, now)) {
             send(txn, Signal::Ended, log, env);
         }
-        for ((holder, first), held) in first_needed(log, env).into_iter().zip(&mut self.held) {
+        let first_hidden = first_awaited(log, env);
+        if !log.txns().replicated().hidden().is_empty() && log.participant().set_abandoned(first_hidden.is_none()) {
+            path.subs.active.extend(path.subs.by_id.keys());
+        }
+        let needed = [(TrimHolder::Transactions, first_unstable(log)), (TrimHolder::Hidden, first_hidden)];
+        for ((holder, first), held) in needed.into_iter().zip(&mut self.held) {
             let hold = first.map(Position::previous);
             if std::mem::replace(held, hold) != hold {
                 log.hold_trim(env.now, holder, hold.unwrap_or(Position::LATEST)); // I1
@@ -208,12 +213,12 @@ impl State {
     }
 }
 
-/// The first entry that is open or undecided, and the first that is hidden until its region returns (I1).
-fn first_needed(log: &TopicLog, env: &TopicEnv<'_>) -> [(TrimHolder, Option<Position>); 2] {
+/// The first entry that is hidden until its region returns.
+pub(crate) fn first_awaited(log: &TopicLog, env: &TopicEnv<'_>) -> Option<Position> {
     let may_return =
         |origin| env.core.region_names.get(origin).is_some_and(|name| log.settings().replicates_with(name));
     let hidden = log.txns().replicated().hidden().iter().filter(|(origin, ..)| may_return(origin));
-    [(TrimHolder::Transactions, first_unstable(log)), (TrimHolder::Hidden, hidden.map(|(_, first, _)| *first).min())]
+    hidden.map(|(_, first, _)| *first).min()
 }
 
 fn first_unstable(log: &TopicLog) -> Option<Position> {

@@ -48,13 +48,16 @@ use std::rc::Rc;
 const FINAL_READ_TIMEOUT: Time = 60 * SECOND;
 
 pub(super) async fn run(app: App, layout: Layout) {
-    let context = Context {
+    let mut context = Context {
         app: app.clone(),
         layout,
         partition_count: app.range(1, 3) as i32,
         is_draining: Rc::default(),
         is_drained: Rc::default(),
     };
+    if context.has_protected_failover() {
+        context.partition_count = 3; // For transactions that cross in part.
+    }
     app.history().kafka.has_several_writers = context.clusters().len() > 1;
     app.history().kafka.is_protected = context.layout.options.geo.primary.protected;
     Box::pin(set_up(&context)).await;

@@ -92,6 +92,8 @@ pub(crate) struct Shared {
     pub(crate) primary: Option<usize>,
     /// The new primary, from a protected namespace's first failover until the two regions are connected.
     pub(crate) taken_over_by: Option<usize>,
+    /// When a Kafka transaction was last committed.
+    pub(crate) committed_at: Option<Time>,
     /// Workloads that have not finished their setup, that have not ended, and that wait for a restart of all nodes.
     in_setup: usize,
     running: usize,
@@ -338,6 +340,7 @@ impl Runtime {
     pub(super) fn new(rng: Rng, is_traced: bool) -> Self {
         let shared = Shared {
             taken_over_by: None,
+            committed_at: None,
             now: 0,
             step: 0,
             stage: Stage::Setup,

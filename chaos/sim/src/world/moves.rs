@@ -8,6 +8,8 @@ use super::{Event, Fault, Phase, World};
 use crate::queue::{MS, SECOND, Time};
 use tenancy::{PrimaryPhase, PrimaryRecord};
 
+const COMMIT_POLL: Time = 20 * MS;
+
 pub(super) fn plan(world: &mut World, until: Time) {
     let primary = world.options.geo.primary;
     for number in 0..primary.switchovers + primary.failovers {
@@ -21,13 +23,22 @@ pub(super) fn leave_primary(world: &mut World, planned: bool) {
     let (Some(old), Phase::Faults { until }) = (world.apps.app().and_then(|app| app.primary()), world.phase) else {
         return;
     };
+    // A protected primary fails right after a commit, when the standby has only a part of the transaction.
+    let is_targeted = !planned && world.options.geo.primary.protected;
+    let committed_at = world.apps.app().and_then(|app| app.shared().committed_at).filter(|_| is_targeted);
+    let awaits_commit = committed_at.is_some_and(|at| at + COMMIT_POLL < world.now) && world.now + 2 * SECOND < until;
+    if awaits_commit {
+        return world.queue.schedule(world.now + COMMIT_POLL, Event::Fault(Fault::LeavePrimary { planned }));
+    }
     let regions = world.regions.len();
     let to = (old + 1 + one_of(regions - 1, &mut world.rng.nemesis)) % regions;
     if planned {
         return world.move_primary(to, true);
     }
-    let for_time = world.rng.nemesis.range(SECOND, 5 * SECOND);
-    match world.rng.nemesis.below(5) {
+    // Clients need time to read from the new primary before the former one returns.
+    let (for_time_min, kinds) = if committed_at.is_some() { (5 * SECOND, 4) } else { (SECOND, 5) };
+    let for_time = world.rng.nemesis.range(for_time_min, for_time_min + 4 * SECOND);
+    match world.rng.nemesis.below(kinds) {
         0 | 1 => world.on_fault(Fault::Geo(GeoFault::Outage { region: old, down_for: for_time })),
         2 | 3 => {
             for link in 0..world.links.len() {

@@ -119,7 +119,12 @@ impl Txn {
     }
 
     pub(super) fn publish(self, broker: &mut TestBroker, conn: u64, sequence_id: u64, text: &str) {
-        let metadata = MessageMetadata { producer_name: "p".to_owned(), sequence_id, ..Default::default() };
+        self.publish_with(broker, conn, MessageMetadata { sequence_id, ..Default::default() }, text);
+    }
+
+    pub(super) fn publish_with(self, broker: &mut TestBroker, conn: u64, metadata: MessageMetadata, text: &str) {
+        let (sequence_id, metadata) =
+            (metadata.sequence_id, MessageMetadata { producer_name: "p".to_owned(), ..metadata });
         let (txnid_most_bits, txnid_least_bits) = (Some(0), Some(self.0));
         let send = CommandSend { producer_id: 1, sequence_id, txnid_most_bits, txnid_least_bits, ..Default::default() };
         broker.frame(conn, send, Some(build_body(&metadata, text.as_bytes())));

@@ -6,6 +6,7 @@ use super::replicated::{EAST, Regions, WEST, region};
 use super::txn_fixture::{self, Txn};
 use api::admin_command::{AdminReply, TopicOp};
 use tenancy::PrimaryTransition;
+use wire::pulsar::MessageMetadata;
 use wire::pulsar::command_subscribe::SubType;
 use wire::region::RegionFrame;
 
@@ -123,4 +124,35 @@ fn a_failover_while_the_primary_runs_delivers_each_result_once_and_in_order() {
     let results =
         regions.consume(WEST, 4, SubType::Shared, true).into_iter().filter(|text| !["a", "b"].contains(&&text[..]));
     assert_eq!(Vec::from_iter(results), ["A", "c"], "late_copies I2");
+}
+
+#[test]
+fn other_regions_learn_that_a_hidden_entry_was_skipped_when_its_copy_replaces_it() {
+    for is_chunk in [false, true] {
+        let mut regions = pipeline();
+        let east = &mut regions.brokers[EAST];
+        let (first, second) = (Txn::begin(east), Txn::begin(east));
+        let chunk = MessageMetadata {
+            uuid: Some("u".to_owned()),
+            chunk_id: Some(0),
+            num_chunks_from_msg: Some(2),
+            ..Default::default()
+        };
+        let metadata = if is_chunk { chunk } else { MessageMetadata::default() };
+        first.publish_with(east, 1, MessageMetadata { sequence_id: 100, ..metadata }, "A");
+        second.publish(east, 1, 101, "B");
+        first.commit(east);
+        run(&mut regions, 1);
+        fail_over(&mut regions);
+        assert_eq!(regions.consume(WEST, 2, SubType::Shared, true), ["a", "b"]);
+        regions.brokers[WEST].ack(2, &[0, 1], None);
+        reconnect(&mut regions);
+        run(&mut regions, 40); // The open transaction times out.
+        assert_eq!(regions.texts(WEST, 2), ["A"]);
+        assert_eq!(regions.backlog(EAST), 1 + u64::from(is_chunk), "replicated I3: the copy, and the original chunk");
+        let copy = regions.brokers[WEST].ids.values().max_by_key(|id| (id.ledger_id, id.entry_id)).unwrap().entry_id;
+        regions.brokers[WEST].ack(2, &[copy], None);
+        run(&mut regions, 2);
+        assert_eq!((regions.backlog(WEST), regions.backlog(EAST)), (0, 0), "is_chunk: {is_chunk}");
+    }
 }

@@ -160,6 +160,10 @@ impl Admin {
             holders.compaction.set_truncating(false, env.now.mono);
             let cause = match regions_behind(end.unwrap_or(last), log).next() {
                 Some(region) => format!("region {region} still lacks them"),
+                None if crate::transactions::first_awaited(log, env).is_some() => {
+                    "it hides incomplete transactions until their region returns or is removed from the namespace"
+                        .to_owned()
+                }
                 None => "the storage is slow".to_owned(),
             };
             let reason = format!(

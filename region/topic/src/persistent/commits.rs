@@ -25,10 +25,7 @@ impl Topic {
         match signal {
             CommitSignal::Describe => self.path.log.participant().close(txn),
             CommitSignal::Apply(last, _)
-                if self.transactions.commits().applying.as_ref().is_some_and(|own| own.last == last) =>
-            {
-                ()
-            }
+                if self.transactions.commits().applying.as_ref().is_some_and(|own| own.last == last) => {}
             CommitSignal::Apply(last, parts) => {
                 self.transactions.commits().applying = self.apply_parts(last, &parts, env).map(Box::new)
             }

@@ -42,7 +42,7 @@ use base::lazy_box::LazyBox;
 use base::{Mono, Position, RegionName, SubscriptionName, earliest, untouched};
 use context::outbox::Outbox;
 use link::cursors::{
-    AckSync, AckSyncReply, AckedSet, EpochState, Forwarder, OriginIndex, PositionSender, ReplicatedCursor,
+    AckSync, AckSyncReply, AckedSet, CursorView, EpochState, Forwarder, OriginIndex, PositionSender, ReplicatedCursor,
 };
 use managed::{Cursor, CursorId};
 use std::collections::{BTreeMap, BTreeSet};
@@ -82,8 +82,8 @@ struct SyncState {
     deferred: DeferredSyncs,
     /// Subscriptions whose cursors are being reset.
     resetting: BTreeSet<SubId>,
-    /// Subscriptions that have not acknowledged all entries that only the compacted log has.
-    in_compacted: BTreeSet<SubId>,
+    /// Subscriptions with acks that are not streamed: of entries that only the compacted log has, or that are hidden.
+    withholding: BTreeSet<SubId>,
     /// Replies that wait until the merged acks are durable.
     pending_replies: BTreeMap<SubId, Vec<(RegionName, u64, AckSyncReply)>>,
     /// The regions that have deleted a subscription which exists here. They report it again on every new link.
@@ -333,7 +333,9 @@ impl ReplicatedSubs {
         }
         let wanted = |region: &&RegionName| !links.declined.contains(region);
         let regions: Vec<&RegionName> = log.settings().remote_regions.iter().filter(wanted).collect();
-        let is_synced = |id| subs.by_id.get(id).is_none_or(|sub| !sub.merger.has_new_acks());
+        let withholds = |cursor| !cursor_view(Some(cursor), log).withheld().is_empty();
+        let is_synced =
+            |id| subs.by_id.get(id).is_none_or(|sub| !sub.merger.has_new_acks() && !withholds(sub.cursor()));
         let mut all = self.state.by_sub.iter();
         if all.all(|(id, replica)| is_synced(id) && regions.iter().all(|region| replica.is_confirmed_by(region))) {
             log.forget_trimmed_origins();
@@ -361,7 +363,7 @@ impl ReplicatedSubs {
         let Some(sub) = subs.by_id.get_mut(&id) else {
             self.state.or_default().by_sub.remove(&id);
             self.state.or_default().pending_replies.remove(&id);
-            self.state.or_default().in_compacted.remove(&id);
+            self.state.or_default().withholding.remove(&id);
             return true;
         };
         if sub.reset.is_running() {
@@ -369,7 +371,7 @@ impl ReplicatedSubs {
         }
         let now = env.now.mono;
         let (new_acks, can_merge) = (sub.take_new_acks(log.ledger()), sub.can_merge(now));
-        self.resend_after_compacted(id, sub.cursor(), now, log);
+        self.resend_withheld(id, sub.cursor(), now, log);
         // After a reset, the cursor's properties have the new epoch.
         let was_reset = self.state.or_default().resetting.remove(&id);
         let stored_epoch = was_reset.then(|| epoch_start_of(id, log, subs));
@@ -378,7 +380,7 @@ impl ReplicatedSubs {
                 replica.start_epoch(now, epoch, view);
             }
             if let Some(new_acks) = new_acks {
-                replica.add(now, &new_acks, view.names);
+                replica.add(now, &new_acks, view);
             }
             if can_merge { replica.take_ready(view) } else { AckedSet::default() }
         });
@@ -405,12 +407,13 @@ impl ReplicatedSubs {
         !is_behind
     }
 
-    /// Acks of freed entries are not streamed, so all acks are sent again once a subscription has passed those entries.
-    fn resend_after_compacted(&mut self, id: SubId, cursor: managed::CursorId, now: Mono, log: &TopicLog) {
-        let SyncState { in_compacted, by_sub, links, .. } = self.state.or_default();
-        if cursor_view(Some(cursor), log).freed_mark().is_some() {
-            in_compacted.insert(id);
-        } else if let Some(replica) = by_sub.get_mut(&id).filter(|_| in_compacted.remove(&id)) {
+    /// Acks of freed and of hidden entries are not streamed, so all acks are sent again once that has ended.
+    fn resend_withheld(&mut self, id: SubId, cursor: managed::CursorId, now: Mono, log: &TopicLog) {
+        let SyncState { withholding, by_sub, links, .. } = self.state.or_default();
+        let view = cursor_view(Some(cursor), log);
+        if view.freed_mark().is_some() || !view.withheld().is_empty() {
+            withholding.insert(id);
+        } else if let Some(replica) = by_sub.get_mut(&id).filter(|_| withholding.remove(&id)) {
             links.keys().for_each(|region| replica.link_up(now, region.clone()));
         }
     }
@@ -442,7 +445,7 @@ pub fn send_sync_reply(out: &mut Outbox, to: &RegionName, link: u64, payload: Ve
 
 pub(crate) fn cursor_view(cursor: Option<CursorId>, log: &TopicLog) -> LocalCursor<'_> {
     let cursor = cursor.and_then(|id| log.ledger().cursor(id));
-    LocalCursor { ledger: log.ledger(), names: &log.state().origin_index, cursor }
+    LocalCursor { ledger: log.ledger(), names: &log.state().origin_index, cursor, txns: log.txns().replicated() }
 }
 
 /// The mark-delete position that skips the entries before the epoch's base, as exactly as one position can.

@@ -12,13 +12,14 @@ use crate::replication::links::replicas::{ReplicaState, mirrored_horizon};
 use crate::replication::{STALL_REMEDY, STALL_TIME, stall_severity};
 use crate::stats::divergence::{needed_up_to, undeleted};
 use crate::stats::lags::lags;
+use crate::transactions::first_awaited;
 use base::RegionName;
 use parity::{Obstacle, Severity, StateKind};
 use tenancy::ServiceTopic;
 
 /// The obstacles to a move from here, each with its target.
 pub(super) fn missing_in(path: &DataPath, env: &TopicEnv<'_>) -> Vec<(RegionName, Obstacle)> {
-    [stalled_links(path, env), stalled_acks(path, env), withheld(path), hidden(path)].concat()
+    [stalled_links(path, env), stalled_acks(path, env), withheld(path), hidden(path, env)].concat()
 }
 
 /// The obstacles to a move here, each with its source.
@@ -72,15 +73,30 @@ fn withheld(path: &DataPath) -> Vec<(RegionName, Obstacle)> {
     path.replication.links.out.iter().filter_map(describe).collect()
 }
 
-/// Entries that the other regions show, and this one delivers only when their region returns.
-fn hidden(path: &DataPath) -> Vec<(RegionName, Obstacle)> {
+/// Entries of incomplete transactions, which the other regions would show.
+fn hidden(path: &DataPath, env: &TopicEnv<'_>) -> Vec<(RegionName, Obstacle)> {
     let (log, count) = (&path.log, path.log.txns().hidden_entries());
-    let describe = |to: &RegionName| {
-        let what = format!("{} hides {count} entries of a lost region's incomplete transactions", log.name());
-        let remedy = "they are delivered as late messages when that region returns".to_owned();
-        (to.clone(), Obstacle::new(StateKind::Transactions, Severity::Notice, what, remedy))
+    let (hidden, may_return) = (log.txns().replicated(), first_awaited(log, env).is_some());
+    let last = hidden.hidden().iter().map(|(_, _, last)| *last).max();
+    let is_needed = count > 0 && (may_return || !needed_up_to(last, path).is_zero());
+    let has_returned = may_return && hidden.hidden().iter().all(|(origin, ..)| env.core.is_region_id_up(*origin));
+    let remedy = match may_return {
+        true => "start the lost region: they are then delivered as late messages",
+        false => "let the topic's earlier messages be consumed and expire, or truncate it",
     };
-    log.settings().remote_regions.iter().filter(|_| count > 0).map(describe).collect()
+    let describe = |to: &RegionName| {
+        let is_origin = env.core.region_number(to).is_some_and(|number| hidden.has_hidden(number));
+        let what = format!(
+            "{} hides {count} entries of a lost region's incomplete transactions, which region {to} would show",
+            log.name()
+        );
+        let severity = if is_origin { Severity::Notice } else { Severity::Loss };
+        (
+            to.clone(),
+            Obstacle::new(StateKind::Transactions, severity, what, remedy.to_owned()).resolving_if(has_returned),
+        )
+    };
+    log.settings().remote_regions.iter().filter(|_| is_needed).map(describe).collect()
 }
 
 /// The regions that have deleted records which are stored here behind the late ones of a failover.

@@ -19,6 +19,7 @@ use crate::log::requests::{ReadResult, Requester};
 use base::lazy_box::LazyBox;
 use base::{Mono, Position, RegionId, RegionName};
 use context::BrokerContext;
+use entry::EntryView;
 use managed::{Entry, Read};
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -40,6 +41,7 @@ enum Stage {
         origin: RegionId,
         last: Position,
         end: u64,
+        has_chunks: bool,
     },
 }
 
@@ -94,8 +96,9 @@ impl State {
         match self.stage {
             Stage::Idle => (),
             Stage::Pausing(until) if until <= env.now.mono => self.stage = Stage::Idle,
-            Stage::Appending { origin, last, end } if end <= path.log.state().next_index => {
-                path.log.participant().record_copied(origin, last); // I1
+            Stage::Appending { origin, last, end, has_chunks } if end <= path.log.state().next_index => {
+                let chunks_end = has_chunks.then(|| path.log.chain().last_confirmed());
+                record_copied(origin, last, chunks_end, path, env); // I1
                 self.stage = Stage::Idle;
             }
             Stage::Pausing(_) | Stage::Reading(_) | Stage::Appending { .. } => return,
@@ -112,21 +115,41 @@ impl State {
         self.stage = match log.read(Requester::LateCopies, env.now, from, READ_ENTRIES, READ_BYTES) {
             Read::Ready(entries) => append(origin, &entries, path, env),
             Read::Pending(_) => Stage::Reading(origin),
-            Read::AtTail => Stage::Appending { origin, last, end: 0 },
+            Read::AtTail => Stage::Appending { origin, last, end: 0, has_chunks: false },
             Read::Busy => Stage::Pausing(env.now.mono + RETRY_INTERVAL),
         };
-        if let Stage::Appending { origin, last, end: 0 } = self.stage {
-            path.log.participant().record_copied(origin, last);
+        if let Stage::Appending { origin, last, end: 0, .. } = self.stage {
+            record_copied(origin, last, None, path, env);
             self.stage = Stage::Pausing(env.now.mono + Duration::from_millis(1));
         }
     }
+}
+
+fn record_copied(
+    origin: RegionId,
+    last: Position,
+    chunks_end: Option<Position>,
+    path: &mut DataPath,
+    env: &mut TopicEnv<'_>,
+) {
+    path.log.participant().record_copied(origin, last, chunks_end);
+    if path.log.txns().replicated().has_hidden(origin) {
+        return;
+    }
+    path.subs.active.extend(path.subs.by_id.keys()); // They have withheld acknowledgements.
+    let region = env.core.region_names.get(&origin).map_or("unknown", RegionName::as_str);
+    env.out.alarm(format!(
+        "{} has delivered the last transactions of region {region} as late messages. If their input was processed again after the \
+         failover, its results and its changes of state now exist twice",
+        path.log.name()
+    ));
 }
 
 /// Appends the copies of the hidden entries among these. Without any, the stage's `end` is 0.
 fn append(origin: RegionId, entries: &[Entry], path: &mut DataPath, env: &mut TopicEnv<'_>) -> Stage {
     let DataPath { log, publishing, .. } = path;
     let name = env.core.region_names.get(&origin).map_or("unknown", RegionName::as_str);
-    let (mut last, mut end) = (None, 0);
+    let (mut last, mut end, mut has_chunks) = (None, 0, false);
     for entry in entries {
         let from = StoredHead::decode(&entry.data.head).ok().and_then(|head| head.origin);
         if log.is_aborted(entry.position) && from.is_some_and(|from| from.region == origin) {
@@ -138,11 +161,17 @@ fn append(origin: RegionId, entries: &[Entry], path: &mut DataPath, env: &mut To
                 Ok(index) => end = index,
                 Err(_) => break,
             }
+            has_chunks |= EntryView::of(&entry.data).is_ok_and(|view| view.chunk.is_some());
         }
         last = Some(entry.position);
         if env.out.work.is_spent() {
             break;
         }
     }
-    last.map_or(Stage::Pausing(env.now.mono + RETRY_INTERVAL), |last| Stage::Appending { origin, last, end })
+    last.map_or(Stage::Pausing(env.now.mono + RETRY_INTERVAL), |last| Stage::Appending {
+        origin,
+        last,
+        end,
+        has_chunks,
+    })
 }

@@ -277,17 +277,17 @@ impl State {
         for (position, origin, txn) in entries {
             let follows_hidden = || hides_rest && (known.has_hidden(origin.region) || !hidden.is_empty());
             if txn.map_or_else(follows_hidden, |txn| !known.is_decided(txn, origin.position)) {
-                hidden.push((origin.region, position));
+                hidden.push((origin.position, position));
             }
         }
         self.decide(up_to, &hidden, log);
         // A new link is the sign that the region has returned (`late_copies`).
         for (origin, _) in hidden {
-            path.replication.links.stop_receiving_from(origin, "this region has taken over", env);
+            path.replication.links.stop_receiving_from(origin.ledger.region(), "this region has taken over", env);
         }
     }
 
-    fn decide(&mut self, up_to: Position, hidden: &[(RegionId, Position)], log: &mut TopicLog) {
+    fn decide(&mut self, up_to: Position, hidden: &[(Position, Position)], log: &mut TopicLog) {
         let participant = log.participant();
         participant.decide(up_to, hidden);
         self.deciding = Some((participant.last_change(), up_to));

@@ -14,6 +14,8 @@
 //! **Invariants**
 //! - I1  a transaction's id is forgotten only after a floor that covers its entries is stored.
 //! - I2  entries are hidden, and their range is stored, in the write that decides them.
+//! - I3  other regions show the entries that are hidden here, so they learn that a subscription has skipped them only when the copies
+//!   replace them. The copy of a chunk replaces nothing there until it is consumed: it follows the message's other chunks.
 //!
 //! **Tests**  `region/broker/src/topic_tests/whole_transactions.rs`.
 
@@ -39,6 +41,12 @@ struct Decided {
     up_to: Option<Position>,
     /// For each region, the origin position up to which its entries are decided.
     floors: Vec<Position>,
+    /// For each region, the origin positions of the first and the last entry that was hidden (I3).
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    withheld: Vec<(Position, Position)>,
+    /// The local position at or before which the last copy of a chunk is.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    chunks_end: Option<Position>,
 }
 
 #[derive(Debug, Default)]
@@ -49,6 +57,8 @@ pub struct Replicated {
     committed: BTreeMap<TxnId, Position>,
     /// By origin; inclusive.
     hidden: Vec<(RegionId, Position, Position)>,
+    /// No region with hidden entries belongs to the namespace any more.
+    is_abandoned: bool,
 }
 
 fn read<T: DeserializeOwned>(ledger: &ManagedLedger, key: &'static [u8]) -> Option<Result<T, String>> {
@@ -86,6 +96,7 @@ impl Replicated {
             decided: decided.unwrap_or_default(),
             committed,
             hidden: hidden.unwrap_or_default(),
+            is_abandoned: false,
         }))
     }
 
@@ -122,8 +133,29 @@ impl Replicated {
         &self.hidden
     }
 
+    fn hide(&mut self, origin: Position, local: Position) {
+        let (region, withheld) = (origin.ledger.region(), &mut self.decided.withheld);
+        if self.hidden.is_empty() {
+            withheld.clear(); // They are of an earlier failover.
+        }
+        match withheld.iter_mut().find(|(first, _)| first.ledger.region() == region) {
+            Some((_, last)) => *last = origin,
+            None => withheld.push((origin, origin)),
+        }
+        match self.hidden.iter_mut().find(|(other, ..)| *other == region) {
+            Some((_, _, last)) => *last = local,
+            None => self.hidden.push((region, local, local)),
+        }
+    }
+
     pub fn has_hidden(&self, origin: RegionId) -> bool {
         self.hidden.iter().any(|(region, ..)| *region == origin)
+    }
+
+    /// The ranges of origin positions whose acknowledgements a subscription with this mark-delete keeps from other regions (I3).
+    pub fn withheld_acks(&self, mark_delete: Position) -> &[(Position, Position)] {
+        let awaits_copies = !self.hidden.is_empty() && !self.is_abandoned;
+        if awaits_copies || Some(mark_delete) < self.decided.chunks_end { &self.decided.withheld } else { &[] }
     }
 
     pub fn has_commits(&self) -> bool {
@@ -160,6 +192,11 @@ impl Participant {
         self.replicated.first_undecided = first;
     }
 
+    /// Tells whether all regions with hidden entries have left the namespace. False if that is no change.
+    pub fn set_abandoned(&mut self, is_abandoned: bool) -> bool {
+        std::mem::replace(&mut self.replicated.is_abandoned, is_abandoned) != is_abandoned
+    }
+
     /// Stores that a transaction, whose last entry has this origin position, has its record.
     pub fn add_commit(&mut self, txn: TxnId, last: Position) {
         if self.replicated.committed.len() >= COMMITTED_MAX {
@@ -190,18 +227,13 @@ impl Participant {
         changes.chunks(SLICE).for_each(|slice| _ = self.journal.push(slice.to_vec()));
     }
 
-    /// Decides the entries up to a local position, and hides some of them. Each of those comes with its origin, ascending.
-    pub fn decide(&mut self, up_to: Position, hidden: &[(RegionId, Position)]) {
+    /// Decides the entries up to a local position, and hides some of them. Those are given by origin and local position, ascending.
+    pub fn decide(&mut self, up_to: Position, hidden: &[(Position, Position)]) {
         let own = &mut self.replicated;
         own.decided.up_to = own.decided.up_to.max(Some(up_to));
+        hidden.iter().for_each(|&(origin, local)| own.hide(origin, local));
         let mut changes = vec![put(DECIDED, &own.decided)];
         if let Some(&(_, last)) = hidden.last() {
-            for &(origin, position) in hidden {
-                match own.hidden.iter_mut().find(|(region, ..)| *region == origin) {
-                    Some((_, _, last)) => *last = position,
-                    None => own.hidden.push((origin, position, position)),
-                }
-            }
             let blocks = self.aborted.insert(hidden.iter().map(|(_, position)| Run::of(*position)).collect());
             changes.extend(blocks.into_iter().map(|block| Record::Aborted(block).put()));
             let last = self.last_finished.map_or(last, |known| known.max(last));
@@ -211,8 +243,12 @@ impl Participant {
         self.journal.push(changes); // I2
     }
 
-    /// Stores that a region's hidden entries up to this local position have durable copies.
-    pub fn record_copied(&mut self, origin: RegionId, up_to: Position) {
+    /// Stores that a region's hidden entries up to this local position have durable copies. If one is a chunk, they end at `chunks_end`.
+    pub fn record_copied(&mut self, origin: RegionId, up_to: Position, chunks_end: Option<Position>) {
+        if chunks_end.is_some() {
+            self.replicated.decided.chunks_end = chunks_end;
+            self.journal.push(vec![put(DECIDED, &self.replicated.decided)]); // I3
+        }
         let hidden = &mut self.replicated.hidden;
         hidden.retain(|(region, _, last)| *region != origin || up_to < *last);
         hidden.iter_mut().filter(|(region, ..)| *region == origin).for_each(|(_, first, _)| *first = up_to.next());

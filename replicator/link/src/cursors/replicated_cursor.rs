@@ -115,18 +115,22 @@ impl<R: Ord + Clone> ReplicatedCursor<R> {
     }
 
     /// Clients of this region durably acknowledged these local positions.
-    pub fn add(&mut self, now: Mono, locals: &AckedSet, index: &OriginIndex) {
+    pub fn add(&mut self, now: Mono, locals: &AckedSet, view: &impl CursorView) {
         if !self.is_streaming() {
             return;
         }
-        let origins = self.after_start(index.to_origin(locals));
+        let origins = self.to_send(view.index().to_origin(locals), view);
         self.senders.values_mut().for_each(|sender| sender.add(now, &origins));
     }
 
-    /// I1
-    fn after_start(&self, mut origins: AckedSet) -> AckedSet {
+    fn to_send(&self, mut origins: AckedSet, view: &impl CursorView) -> AckedSet {
         for start in &self.epoch_state.start {
-            origins.take_up_to(start.ledger.region(), *start);
+            origins.take_up_to(start.ledger.region(), *start); // I1
+        }
+        for (first, last) in view.withheld() {
+            let earlier = origins.take_up_to(first.ledger.region(), first.previous());
+            origins.take_up_to(last.ledger.region(), *last);
+            origins.merge(&earlier);
         }
         origins
     }
@@ -142,7 +146,7 @@ impl<R: Ord + Clone> ReplicatedCursor<R> {
             origins.take_up_to(floor.ledger.region(), *floor);
         }
         origins.merge(&view.index().origins_up_to(mark_delete, floors));
-        self.after_start(origins)
+        self.to_send(origins, view)
     }
 
     /// Handles a region's reply.

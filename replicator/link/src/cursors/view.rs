@@ -19,6 +19,10 @@ pub trait CursorView {
     fn individual_acks(&self, page: Range<Position>) -> AckedSet;
     /// The exclusive end of a page of about `weight` that starts at `from`; [`Position::LATEST`] if the rest fits.
     fn page_end(&self, from: Position, pieces: usize) -> Position;
+    /// Inclusive ranges of origin positions whose acks other regions must not get yet.
+    fn withheld(&self) -> &[(Position, Position)] {
+        &[]
+    }
     /// Whether the log has this entry.
     fn contains(&self, position: Position) -> bool {
         last_entry_of(self, position.ledger).is_some_and(|last| position.entry.0 <= last)

@@ -210,7 +210,7 @@ impl World {
             places.insert(place.ledger, place.entry.0, place.entry.0);
             self.clients.entry(replica.epoch_state.epoch).or_default().insert(*name);
         }
-        self.cursors[region].add(self.now, &places, &replica.index);
+        self.cursors[region].add(self.now, &places, &*replica);
     }
 
     /// Trims the ledgers of a region that are fully acknowledged and replicated.

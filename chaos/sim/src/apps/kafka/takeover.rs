@@ -1,9 +1,10 @@
 //! Reads the results and offsets that a new primary has while the former one is cut off.
 
+use super::client::Route;
 use super::context::{Context, RESULTS};
-use super::fetcher::Fetcher;
+use super::fetcher::{Fetcher, list_offset};
 use super::readers::record_offsets;
-use crate::history::apps::kafka::Takeover;
+use crate::history::apps::kafka::{OffsetQuery, Takeover};
 use crate::queue::{MS, Time};
 
 pub(super) async fn audit(context: Context, name: String, groups: Vec<&'static str>) {
@@ -14,8 +15,14 @@ pub(super) async fn audit(context: Context, name: String, groups: Vec<&'static s
     let (mut client, mut fetcher) =
         (context.client_of(&name, by..by + 1, context.modern_release()), Fetcher::default());
     context.partitions(RESULTS).into_iter().for_each(|partition| fetcher.assign(partition, None));
+    let (from, mut unlisted) = (app.step(), context.partitions(RESULTS));
     while taken_over_by().is_some() && !app.is_healed() {
-        app.history().kafka.takeover = Some(Takeover { by, until: app.step() });
+        app.history().kafka.takeover = Some(Takeover { by, from, until: app.step() });
+        if let Some(partition) = unlisted.last() {
+            let listed =
+                list_offset(&mut client, &Route::Leader(partition.clone()), partition, OffsetQuery::Latest).await;
+            unlisted.pop_if(|_| listed.is_ok());
+        }
         fetcher.fetch(&mut client).await;
         if fetcher.take(usize::MAX).is_empty() {
             for group in &groups {

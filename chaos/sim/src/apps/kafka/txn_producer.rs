@@ -127,6 +127,10 @@ impl TxnProducer {
         let response = client.call(&self.coordinator, &request, FENCED).await;
         response.error.map_or(Ok(()), Err)?;
         client.app.history().kafka.transactions[txn].is_committed = commits;
+        if commits {
+            let now = client.app.now();
+            client.app.shared().committed_at = Some(now);
+        }
         if client.is(Release::Newest) {
             self.producer.set_identity(ProducerIdentity {
                 id: response.body.producer_id.0,

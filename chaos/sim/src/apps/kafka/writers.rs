@@ -59,13 +59,20 @@ pub(super) async fn transact(context: Context, name: String) {
         let mut successor = None;
         let transaction = async {
             let txn = producer.begin();
-            for _ in 0..app.range(1, 3) {
-                producer.send(txn, &context.any_partition(RESULTS), &vec![None; 1 + app.index(3)]).await?;
+            // A standby gets a wide transaction in part while a narrow one is open.
+            let partitions = match context.has_protected_failover().then(|| app.percent(60)) {
+                Some(true) => context.partitions(RESULTS),
+                Some(false) => vec![context.any_partition(RESULTS)],
+                None => (0..app.range(1, 3)).map(|_| context.any_partition(RESULTS)).collect(),
+            };
+            let lingers = app.percent(if context.has_protected_failover() && partitions.len() == 1 { 80 } else { 15 });
+            for partition in partitions {
+                producer.send(txn, &partition, &vec![None; 1 + app.index(3)]).await?;
                 if app.percent(10) {
                     successor = Some(TxnProducer::initialize(producer.producer.client.successor(), timeout_ms).await);
                 }
             }
-            app.pause(if app.percent(15) { 4 * SECOND } else { 200 * MS }).await;
+            app.pause(if lingers { 4 * SECOND } else { 200 * MS }).await;
             producer.end(txn, app.percent(75)).await
         };
         let outcome: Result<(), Code> = Box::pin(transaction).await;
@@ -74,7 +81,7 @@ pub(super) async fn transact(context: Context, name: String) {
         } else if outcome.is_err() {
             producer = TxnProducer::initialize(producer.producer.client.successor(), timeout_ms).await;
         }
-        app.pause(SECOND).await;
+        app.pause(if context.has_protected_failover() { 100 * MS } else { SECOND }).await;
     }
 }
 

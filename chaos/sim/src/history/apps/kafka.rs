@@ -166,7 +166,8 @@ pub struct Failback {
 #[derive(Clone, Copy, Debug)]
 pub struct Takeover {
     pub by: usize,
-    /// A step at which that time had not ended yet.
+    /// Steps at which that time had begun, and had not ended yet.
+    pub from: u64,
     pub until: u64,
 }
 

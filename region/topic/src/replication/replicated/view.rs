@@ -10,6 +10,7 @@ pub(crate) struct LocalCursor<'a> {
     pub(crate) ledger: &'a ManagedLedger,
     pub(crate) names: &'a OriginIndex,
     pub(crate) cursor: Option<&'a Cursor>,
+    pub(crate) txns: &'a txn::participant::Replicated,
 }
 
 impl LocalCursor<'_> {
@@ -37,6 +38,10 @@ impl CursorView for LocalCursor<'_> {
         let (mark, chain) = (self.mark_delete(), self.ledger.chain());
         let last = if mark.entry.0 < 0 { chain.clamp(mark) } else { mark };
         if last.entry.0 < 0 { self.ledger.store().trimmed_up_to().min(mark) } else { last }
+    }
+
+    fn withheld(&self) -> &[(Position, Position)] {
+        self.txns.withheld_acks(self.mark_delete())
     }
 
     fn page_end(&self, from: Position, pieces: usize) -> Position {

@@ -160,7 +160,7 @@ fn whether_an_error_is_fatal_depends_on_the_request() {
 fn a_new_primary_shows_whole_transactions_and_one_result_of_each_input() {
     let with_second_record = |source, origin_offset, until| {
         kinds(true, |history| {
-            history.takeover = Some(Takeover { by: 0, until });
+            history.takeover = Some(Takeover { by: 0, from: 0, until });
             let stored_at = Some((1, origin_offset));
             history.records.push(Record { source, stored_at, ..history.records[2].clone() });
             history.final_reads[0].records.insert(3, 3);

@@ -1,7 +1,7 @@
 //! Isolation, fencing and exactly-once processing.
 
 use super::evidence::{Evidence, durable_records};
-use crate::history::apps::kafka::{RoundTrip, TxnNumber};
+use crate::history::apps::kafka::{OffsetQuery, RoundTrip, TxnNumber};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// No record or offset of a transaction is visible before its producer asks to commit it.
@@ -62,15 +62,21 @@ fn shown_at_takeover(evidence: &Evidence<'_>) -> BTreeSet<TxnNumber> {
     fetched.filter_map(|number| history.records[*number].txn).chain(of_offsets).collect()
 }
 
-/// Such a transaction is whole: none of its records arrives late, at another offset. And no two of them have the same input.
+/// Such a transaction is whole: none of its records is missing, or arrives late at another offset. And no two of them have the same input.
 pub(super) fn check_takeover(evidence: &Evidence<'_>) -> Vec<String> {
     let (history, shown) = (evidence.history, shown_at_takeover(evidence));
     let Some(takeover) = history.takeover else { return Vec::new() };
+    let is_within =
+        |trip: RoundTrip| trip.region == takeover.by && takeover.from <= trip.sent && trip.received <= takeover.until;
+    let listed = history.listed_offsets.iter().filter(|one| one.query == OffsetQuery::Latest && is_within(one.trip));
+    let ends: BTreeMap<_, _> = listed.rev().map(|one| (&one.partition, one.offset)).collect();
     let (mut found, mut results) = (Vec::new(), BTreeMap::new());
     for (number, record) in history.records.iter().enumerate() {
         let Some(txn) = record.txn.filter(|txn| shown.contains(txn)) else { continue };
         let first = evidence.log(takeover.by, &record.partition).iter().find(|(_, stored)| **stored == number);
-        if first.zip(record.stored_at).is_some_and(|((here, _), (_, there))| *here != there) {
+        let was_absent = |offset: i64| ends.get(&record.partition).is_some_and(|end| *end <= offset);
+        let elsewhere = record.stored_at.filter(|(region, _)| *region != takeover.by).map(|(_, offset)| offset);
+        if elsewhere.is_some_and(|there| was_absent(there) || first.is_some_and(|(here, _)| *here != there)) {
             found.push(format!("transaction {txn} was shown without record {number} during {takeover:?}: {record:?}"));
         }
         // Any other producer may have stored the input twice.
