@@ -10,6 +10,7 @@ import time
 from pathlib import Path
 from typing import Any
 
+from figures.protection import set_protected
 from measured_server import report
 from region import BINARY, joined, until
 
@@ -40,6 +41,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("directory", type=Path)
     parser.add_argument("--rounds", type=int, default=5, help="the median is reported")
+    parser.add_argument("--protect", action="store_true", help="protect the namespace first")
     options = parser.parse_args()
     options.directory.mkdir(parents=True, exist_ok=True)
     rounds = []
@@ -47,6 +49,8 @@ def main() -> None:
         with tempfile.TemporaryDirectory(dir=options.directory) as data:
             regions = joined(data)
             try:
+                if options.protect:
+                    set_protected(regions["east"], True)
                 rounds.append(measure(regions["east"], regions["west"], data))
             finally:
                 for region in regions.values():

@@ -10,7 +10,12 @@ from region import run, until
 NAMESPACE, PEER = "bank/books", "north"
 LOG = f"persistent://{NAMESPACE}/debits-partition-0"
 PATH = f"/admin/v2/{LOG.replace('://', '/')}"
-LOGIN = {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN", "sasl.username": NAMESPACE, "sasl.password": "token:none"}
+LOGIN = {
+    "security.protocol": "SASL_PLAINTEXT",
+    "sasl.mechanism": "PLAIN",
+    "sasl.username": NAMESPACE,
+    "sasl.password": "token:none",
+}
 
 
 def geo(server, *words):

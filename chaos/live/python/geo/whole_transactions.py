@@ -83,12 +83,21 @@ def start_pipelines(east, west, shell):
     publish(east, "transfers", ["a", "b"])
     shell.connect("app", east.node)
     shell.ok("app", "commit", copy(shell, "a", OUTPUTS))
-    until("west shows the first transfer", lambda: west.ask("GET", f"/admin/v2/persistent/{NAMESPACE}/pulsar-credits/lastMessageId")[1].get("entryId") == 0)
+    until(
+        "west shows the first transfer",
+        lambda: west.ask("GET", f"/admin/v2/persistent/{NAMESPACE}/pulsar-credits/lastMessageId")[1].get("entryId") == 0,
+    )
     pipeline = KafkaPipeline(east)
-    until("west has offsets", lambda: len(west.ask("GET", f"/admin/v2/kafka/{NAMESPACE}/groups/billing")[1].get("partitions", [])) == 2)
+    until(
+        "west has offsets",
+        lambda: len(west.ask("GET", f"/admin/v2/kafka/{NAMESPACE}/groups/billing")[1].get("partitions", [])) == 2,
+    )
     shell.ok("app", "send", shell.ok("app", "begin", TIMEOUT), f"persistent://{NAMESPACE}/pulsar-credits", "k", "never")
     shell.ok("app", "commit", copy(shell, "b", OUTPUTS))
-    until("west has its debit", lambda: west.http("GET", f"/admin/v2/persistent/{NAMESPACE}/pulsar-debits/stats")["msgInCounter"] == 2)
+    until(
+        "west has its debit",
+        lambda: west.http("GET", f"/admin/v2/persistent/{NAMESPACE}/pulsar-debits/stats")["msgInCounter"] == 2,
+    )
     shell.ok("app", "close")
     return pipeline
 
@@ -123,7 +132,9 @@ def main(folder, nodes="1"):
     for topic in OUTPUTS:
         until(f"the late {topic} arrive", lambda topic=topic: kafka_results(west, topic)[1] >= repeated, 3 * TIMEOUT)
         assert kafka_results(west, topic)[0] == Counter(range(INPUTS))
-        until(f"Pulsar's late {topic} arrive", lambda topic=topic: pulsar_results(west, topic) == ["a", "b", "b late"], 3 * TIMEOUT)
+        until(
+            f"Pulsar's late {topic} arrive", lambda topic=topic: pulsar_results(west, topic) == ["a", "b", "b late"], 3 * TIMEOUT
+        )
     west.must("geo", "failback", "--namespace", NAMESPACE, "--to", "east")
     print(f"passed; {len(repeated)} of {len(lost.committed)} inputs were processed again")
 
