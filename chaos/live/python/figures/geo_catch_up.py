@@ -10,8 +10,8 @@ import time
 from pathlib import Path
 from typing import Any
 
-from figures.protection import set_protected
 from measured_server import report
+from protection import set_protected
 from region import BINARY, joined, until
 
 # With the benchmark's baselines, this stays below the idle timeout of the link.

@@ -1,5 +1,5 @@
-"""Measures the replication lag between two one-node regions with `meridian bench geo`, without a primary region and with protection,
-in turns. Writes `geo_lag.json` into DIRECTORY."""
+"""Measures the replication lag between two one-node regions with `meridian bench geo`, without a primary region and with
+protection, in turns. Writes `geo_lag.json` into DIRECTORY."""
 
 import argparse
 import json
@@ -9,8 +9,8 @@ import tempfile
 from pathlib import Path
 from typing import Any
 
-from figures.protection import NAMESPACE, set_protected
 from measured_server import report
+from protection import NAMESPACE, set_protected
 from region import BINARY, joined
 
 

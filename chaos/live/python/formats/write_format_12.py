@@ -1,4 +1,4 @@
-"""Writes the test data of format 12 into OUT: what `kept.py` writes, and a namespace that has taken over with a hidden transaction."""
+"""Writes the test data of format 12 into OUT: what `kept.py` writes, and a namespace with a hidden transaction."""
 
 import tempfile
 

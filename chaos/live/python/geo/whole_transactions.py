@@ -1,4 +1,4 @@
-"""A protected primary is killed under exactly-once pipelines. The new one has each result once, and the rest arrives marked as late.
+"""A protected primary is killed under exactly-once pipelines. The new one has each result once; the rest arrives late, marked.
 
 Usage: whole_transactions.py DIRECTORY [NODES]
 """
