@@ -9,7 +9,7 @@ mod named;
 pub use named::{NAMED, NamedBug};
 
 use crate::kinds::Kind;
-use crate::options::Variant;
+use crate::options::{Options, Variant, Workload};
 
 /// A seeded bug must be caught by one of so many seeds, counted from zero.
 pub const SEEDS_TO_CATCH: u64 = 200;
@@ -60,6 +60,8 @@ pub enum Bug {
     AcksOvertakeOutput,
     /// Protected: a link does not wait for the earlier entries of other origins.
     OriginsUnordered,
+    /// Protected: a standby gets a transaction's records as ordinary ones, topic by topic.
+    TransactionsReplicatedInPart,
     /// Recovery: a broker takes a producer that reconnects for a new one, and so drops sequence ids that it reuses.
     ReconnectUnnoticed,
     /// Recovery: ledger ids do not follow the clock, so a restored region uses them again.
@@ -180,7 +182,8 @@ impl Bug {
     pub const PRIMARY: [Self; 2] = PRIMARY;
 
     /// Bugs that are searched for in runs with a protected namespace.
-    pub const PROTECTED: [Self; 2] = [Self::AcksOvertakeOutput, Self::OriginsUnordered];
+    pub const PROTECTED: [Self; 3] =
+        [Self::AcksOvertakeOutput, Self::OriginsUnordered, Self::TransactionsReplicatedInPart];
 
     /// Bugs that are searched for in runs where a region fails and recovers.
     pub const RECOVERY: [Self; 2] = [Self::ReconnectUnnoticed, Self::LedgerIdsReused];
@@ -230,6 +233,7 @@ impl Bug {
     pub fn kind(self) -> Kind {
         match self {
             Self::Named(bug) => Kind::Workload(bug.workload),
+            Self::TransactionsReplicatedInPart => Kind::Workload(Workload::Kafka),
             _ if CLUSTER.contains(&self) => Kind::Takeover,
             _ if GEO.contains(&self) => Kind::Geo,
             _ if PRIMARY.contains(&self) => Kind::Primary,
@@ -243,6 +247,22 @@ impl Bug {
         }
     }
 
+    /// Whether a run of its kind can show it. The search skips the others.
+    fn may_show_in(self, options: &Options) -> bool {
+        let (geo, primary) = (&options.geo, options.geo.primary);
+        match self {
+            Self::OriginsUnordered => primary.failovers == 0 && !geo.loses_region && !geo.fault_free,
+            // Only these read from a new primary while the former one is cut off.
+            Self::TransactionsReplicatedInPart => primary.protected && primary.failovers > 0 && options.regions == 2,
+            _ => true,
+        }
+    }
+
+    /// The seeds from `start` in which it is searched for.
+    pub fn seeds(self, start: u64) -> impl Iterator<Item = u64> {
+        (start..).filter(move |seed| self.may_show_in(&self.kind().options(*seed)))
+    }
+
     /// Its name for `base::seeded`.
     pub(crate) fn switch(self) -> Option<&'static str> {
         match self {
@@ -250,6 +270,7 @@ impl Bug {
             Self::Managed(name) | Self::Link(name) => Some(name),
             Self::AcksOvertakeOutput => Some("AcksOvertakeOutput"),
             Self::OriginsUnordered => Some("OriginsUnordered"),
+            Self::TransactionsReplicatedInPart => Some("TransactionsReplicatedInPart"),
             _ => None,
         }
     }

@@ -231,6 +231,7 @@ fn rules_broken_by(bug: Bug) -> &'static [&'static str] {
         Bug::GatewayFollowsLeader => &["G1:"],
         Bug::AcksOvertakeOutput => &["P1:"],
         Bug::OriginsUnordered => &["P2:"],
+        Bug::TransactionsReplicatedInPart => &["was shown without record"],
         _ => &[],
     }
 }
@@ -244,14 +245,16 @@ fn recorded_seed(bug: Bug) -> Option<u64> {
     include_str!("../seeds/bugs.txt").lines().find_map(|line| line.strip_prefix(&prefix)?.parse().ok())
 }
 
-/// Returns a seed below `seeds_max` that catches a bug. The recorded one is tried first, which only saves time.
+/// Returns one of a bug's first `seeds_max` seeds that catches it. The recorded one is tried first, which only saves time.
 fn assert_caught(bug: Bug, seeds_max: u64) -> u64 {
     let catches = |seed: &u64| {
         let found = simulate(bug.kind().options(*seed), Some(bug), TraceMode::Nothing).violations;
         let is_broken = |rule: &&str| found.iter().any(|violation| violation.text.contains(rule));
         !found.is_empty() && rules_broken_by(bug).iter().all(is_broken)
     };
-    let mut seeds = recorded_seed(bug).filter(|seed| *seed < seeds_max).into_iter().chain(0..seeds_max);
+    let searched: Vec<u64> = bug.seeds(0).zip(0..seeds_max).map(|(seed, _)| seed).collect();
+    let mut seeds =
+        recorded_seed(bug).filter(|seed| searched.contains(seed)).into_iter().chain(searched.iter().copied());
     seeds.find(catches).unwrap_or_else(|| panic!("{} was not caught in {seeds_max} seeds", bug.name()))
 }
 

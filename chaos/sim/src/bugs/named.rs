@@ -16,8 +16,6 @@ pub const NAMED: &[NamedBug] = &[
     // Kafka
     // A failback hands the members of groups over, so that they commit past records that they have dropped.
     NamedBug { name: "KafkaMembersKeptAtFailback", workload: Workload::Kafka, seed: 24 },
-    // A standby gets a transaction's records as ordinary ones, topic by topic.
-    NamedBug { name: "TransactionsReplicatedInPart", workload: Workload::Kafka, seed: 24 },
     // After a move, TxnOffsetCommit gets an error on which Kafka Streams shuts down.
     NamedBug { name: "KafkaFatalTxnOffsetError", workload: Workload::Kafka, seed: 51 },
     // The last member's LeaveGroup is confirmed before it is stored.

@@ -41,8 +41,10 @@ pub(super) fn measure(args: &Args) -> bool {
     let seeds = args.seeds.unwrap_or(40);
     let mut are_caught = true;
     for bug in Bug::all().into_iter().filter(|bug| args.selects_bug(&bug.name())) {
-        let search =
-            |kind: Kind, seeds| search_bug(&bug.name(), kind.name(), seeds, &|seed| detect(kind.options(seed), bug));
+        let search = |kind: Kind, seeds| {
+            let catches = |index: u64| detect(kind.options(bug.seeds(0).nth(usize::try_from(index).ok()?)?), bug);
+            search_bug(&bug.name(), kind.name(), seeds, &catches)
+        };
         let mut is_caught = match bug.kind() {
             Kind::Run => search(Kind::Run, seeds) || search(Kind::Cluster, seeds),
             Kind::Takeover => search(Kind::Takeover, TAKEOVERS_PER_SEED * seeds) || search(Kind::Cluster, seeds),
@@ -75,7 +77,8 @@ pub(super) fn catch(args: &Args) -> Result<bool, String> {
     let mut are_caught = true;
     for bug in bugs {
         let (name, kind) = (bug.name(), bug.kind());
-        let found = seeds.clone().find_map(|seed| Some((seed, detect(args.options(kind, seed), bug)?)));
+        let mut searched = bug.seeds(seeds.start).take(seeds.clone().count());
+        let found = searched.find_map(|seed| Some((seed, detect(args.options(kind, seed), bug)?)));
         are_caught &= found.is_some();
         print_line(&match found {
             Some((seed, violation)) => format!("{name}: {} --seed {seed}: {}", kind.name(), summary(&violation)),

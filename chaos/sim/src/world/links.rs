@@ -8,7 +8,7 @@ use super::{Event, Phase, World};
 use crate::history::{History, MOVER};
 use crate::net::RegionLink;
 use crate::options::Options;
-use crate::queue::{MS, SECOND};
+use crate::queue::{MS, SECOND, Time};
 use api::io::RegionEvent;
 use base::RegionName;
 use node::Input;
@@ -127,12 +127,8 @@ impl World {
 
     /// Sends a frame in the order of its group, or in none.
     fn transmit(&mut self, LinkEnd { link, side }: LinkEnd, group: Option<u64>, frame: RegionFrame) {
-        // Some topics lag, so that acknowledgements of others could overtake their messages.
-        let has_slow_topics = self.history.is_ordered && self.options.geo.loses_region;
-        let lags =
-            has_slow_topics && matches!(&frame, RegionFrame::Entry { position, .. } if position.ledger.0 % 2 == 0);
-        let delay =
-            1 + self.rng.link.below(self.options.link_delay) + self.injector.delay(&frame) + u64::from(lags) * SECOND;
+        let delay = 1 + self.rng.link.below(self.options.link_delay) + self.injector.delay(&frame);
+        let delay = delay + self.lag_of(&frame);
         let net = &mut self.links[link];
         let at = match group {
             Some(group) => net.send(side, group, self.now, delay),
@@ -141,6 +137,17 @@ impl World {
         if let Some(at) = at {
             self.queue.schedule(at, Event::Frame { link, to: 1 - side, conn: net.conn, frame });
         }
+    }
+
+    /// Holds back some topics of a protected namespace, so that acknowledgements and commits could overtake their entries.
+    fn lag_of(&self, frame: &RegionFrame) -> Time {
+        let geo = &self.options.geo;
+        let may_lose = match self.options.composition {
+            Some(_) => geo.primary.protected && geo.primary.failovers > 0,
+            None => self.history.is_ordered && geo.loses_region,
+        };
+        u64::from(may_lose && matches!(frame, RegionFrame::Entry { position, .. } if position.ledger.0 % 2 == 0))
+            * SECOND
     }
 
     pub(super) fn on_frame(&mut self, link: usize, to: usize, conn: u64, frame: RegionFrame) {

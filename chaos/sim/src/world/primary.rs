@@ -65,6 +65,13 @@ impl World {
             let (to, planned) = (one_of(regions, &mut rng), number < primary.switchovers);
             let at = from + SECOND + rng.below(until - from);
             self.queue.schedule(at, Event::Fault(Fault::MovePrimary { to, planned }));
+            if self.history.is_ordered && !self.options.geo.loses_region && !self.options.geo.fault_free {
+                // A standby misses the move, and then gets the entries of both primaries at once.
+                let absent = (to + 1 + one_of(regions - 1, &mut rng)) % regions;
+                for link in (0..self.links.len()).filter(|link| self.links[*link].between.contains(&absent)) {
+                    self.queue.schedule(at - SECOND, Event::Fault(Fault::Cut { link, for_time: 4 * SECOND }));
+                }
+            }
             if rng.percent(20) {
                 // A concurrent operator, with the same or another target.
                 let (to, soon) = (one_of(regions, &mut rng), rng.below(SECOND));

@@ -260,6 +260,7 @@ impl Client {
             match property {
                 Property::SubscriptionId(id) => subscription_ids.push(id),
                 Property::MessageExpiry(left) if Some(left) <= message.expiry_s => {}
+                Property::User(name, _) if name == "meridian.late" && self.site.app.operations().has_failover() => {}
                 other => forwarded.push(other),
             }
         }
