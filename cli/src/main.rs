@@ -59,6 +59,8 @@ struct Cli {
 enum Command {
     /// Run one region on this machine: ready in under a second, data in ./data
     Server(Box<server_cmd::ServerArgs>),
+    /// Run a witness: a third voter on automatic failovers, which stores no messages
+    Witness(Box<server_cmd::witness::WitnessArgs>),
     /// Run two local regions under load, and break their link or kill their nodes
     Playground(crate::playground_cmd::PlaygroundArgs),
     /// Administer a region with pulsar-admin's commands
@@ -132,6 +134,7 @@ fn main() -> ExitCode {
     let cli = Cli::try_parse().unwrap_or_else(|error| suggest_admin(error, words()).exit());
     let done = match cli.command {
         Command::Server(args) => server_cmd::run(&args),
+        Command::Witness(args) => server_cmd::witness::run(*args),
         Command::Playground(args) => playground_cmd::run(args),
         Command::Produce(args) => produce::run(&args),
         Command::Consume(args) => consume::run(&args),

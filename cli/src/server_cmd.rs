@@ -1,5 +1,7 @@
 //! `meridian server`: one region in this process.
 
+pub(crate) mod witness;
+
 use crate::console::Console;
 use crate::logging;
 use base::RegionName;
@@ -152,6 +154,13 @@ pub(crate) struct ServerArgs {
 
 /// Runs a server until it is asked to stop (`server::signals`).
 pub(crate) fn run(args: &ServerArgs) -> Result<(), Failure> {
+    serve(args, || args.settings())
+}
+
+fn serve(
+    args: &ServerArgs,
+    settings: impl FnOnce() -> Result<(ServerConfig, Vec<String>), ConfigError>,
+) -> Result<(), Failure> {
     init::supervise_if_pid1().map_err(|error| Failure::io("cannot start the server as a child of process 1", error))?;
     logging::start()?;
     stop::set_exit_hook(logging::flush);
@@ -160,7 +169,7 @@ pub(crate) fn run(args: &ServerArgs) -> Result<(), Failure> {
         stop_with_stdin();
     }
     limits::prepare().map_err(Failure::config)?;
-    let (config, ignored) = args.settings().map_err(Failure::config)?;
+    let (config, ignored) = settings().map_err(Failure::config)?;
     if !ignored.is_empty() {
         tracing::warn!(
             keys = ignored.join(" "),
@@ -173,12 +182,12 @@ pub(crate) fn run(args: &ServerArgs) -> Result<(), Failure> {
     guarded
         .map_err(|error| Failure::io("cannot start the watchdog: set [node] watchdog_ms = 0 to do without", error))?;
     let own = config.generated_certificate_dir().map(|dir| dir.join("ca.pem"));
-    let (console, host) = (Arc::new(Console::of(&config)), client_host(&config));
-    let server =
-        Server::start_with(config, Some(console)).map_err(|error| Failure::with_code(error.exit_code(), error))?;
+    let (has_console, host) = (!config.is_witness, client_host(&config));
+    let console = has_console.then(|| Arc::new(Console::of(&config)) as _);
+    let server = Server::start_with(config, console).map_err(|error| Failure::with_code(error.exit_code(), error))?;
     let mut lines = own.map_or_else(Vec::new, |trust| tls_instructions(&trust, &host, &server.ports));
     lines.push(server.ready_line());
-    let url = console_url(&host, &server.ports);
+    let url = console_url(&host, &server.ports).filter(|_| has_console);
     tracing::info!(version = env!("CARGO_PKG_VERSION"), console = url, "server started");
     // Scripts may expect the ready line to be the last one.
     lines.extend(url.filter(|_| term::is_terminal()).map(|url| format!("Console: {url}")));
@@ -256,7 +265,11 @@ pub(crate) fn defaults() -> Result<ServerConfig, ConfigError> {
 
 impl ServerArgs {
     pub(crate) fn settings(&self) -> Result<(ServerConfig, Vec<String>), ConfigError> {
-        let mut settings = Settings::new(defaults()?);
+        self.settings_over(defaults()?)
+    }
+
+    fn settings_over(&self, defaults: ServerConfig) -> Result<(ServerConfig, Vec<String>), ConfigError> {
+        let mut settings = Settings::new(defaults);
         if let Some(path) = &self.broker_conf {
             settings.broker_conf(path)?;
         }

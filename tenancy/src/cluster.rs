@@ -49,6 +49,9 @@ pub struct ClusterData {
     /// The region's number, 1–255, agreed at joining.
     #[serde(rename = "regionNumber", deserialize_with = "region_number", skip_serializing_if = "Option::is_none")]
     pub number: Option<RegionId>,
+    /// It only votes on automatic failovers, and has no namespaces (ADR 0044).
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub witness: bool,
 }
 
 fn region_number<'de, D: serde::Deserializer<'de>>(from: D) -> Result<Option<RegionId>, D::Error> {

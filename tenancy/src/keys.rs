@@ -17,7 +17,7 @@
 //! /encryption/tenants/T           /encryption/nodes/ID             /encryption/master
 //! /usage/T/N/NODE                 /ml/T/N/DOMAIN/LOCAL!usage       /accountants/ID
 //! /pages/ml/T/N/DOMAIN/LOCAL/ID   (built by `managed`)             /counters/skipped-ledgers
-//! /generations/T/N/DOMAIN/LOCAL
+//! /generations/T/N/DOMAIN/LOCAL   /ballots/T/N                     /voter
 //! ```
 //!
 //! **Invariants**
@@ -61,6 +61,10 @@ pub const COOKIES: &str = "/cookies/";
 pub const STAMPS: &str = "/stamps/";
 /// The primary region of each namespace that has one.
 pub const PRIMARIES: &str = "/homes/";
+/// What this region knows of each automatic failover, as a voter.
+pub const BALLOTS: &str = "/ballots/";
+/// Written by each node that becomes the region's voter.
+pub const VOTER: &str = "/voter";
 /// Token revocations.
 pub const REVOKED_TOKENS: &str = "/revoked-tokens/";
 /// Tombstones of topics and namespaces deleted here that may still exist in other regions.

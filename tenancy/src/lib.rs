@@ -10,6 +10,7 @@ pub mod keys;
 pub mod service;
 
 mod authorize;
+mod auto_failover;
 mod backlog;
 mod bundle;
 mod caller;
@@ -47,6 +48,9 @@ mod usage;
 mod values;
 
 pub use authorize::{Denied, authorize};
+pub use auto_failover::{
+    AutoFailover, AutoFailoverError, AutoFailoverState, ElectionResult, FailoverSettings, Standby,
+};
 pub use backlog::{
     Backlog, BacklogAction, BacklogExcess, BacklogPolicy, BacklogQuota, BacklogQuotaType, BacklogQuotas, check_backlog,
 };
@@ -77,8 +81,8 @@ pub use offload::EffectiveOffload;
 pub use offload_credentials::{OffloadPolicies, remove_credentials};
 pub use operation::{Object, Operation};
 pub use placement::{
-    AutoFailover, BookieInfo, FailureDomain, FailureDomains, IsolationPolicies, IsolationPolicy, Racks, ResourceQuota,
-    UnloadScope,
+    BookieInfo, FailureDomain, FailureDomains, IsolationFailover, IsolationPolicies, IsolationPolicy, Racks,
+    ResourceQuota, UnloadScope,
 };
 pub use policies::{LocalPolicies, OffloadThreshold, Policies, PolicyRecord};
 pub use primary::{PrimaryAuthor, PrimaryError, PrimaryPhase, PrimaryRecord, PrimaryTransition, Publishers, ServedBy};

@@ -24,7 +24,7 @@ pub struct IsolationPolicy {
     #[serde(deserialize_with = "lenient::or_default")]
     pub secondary: Vec<String>,
     #[serde(deserialize_with = "lenient::or_default")]
-    pub auto_failover_policy: AutoFailover,
+    pub auto_failover_policy: IsolationFailover,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unload_scope: Option<UnloadScope>,
 }
@@ -32,13 +32,13 @@ pub struct IsolationPolicy {
 /// When secondary nodes are used.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct AutoFailover {
+pub struct IsolationFailover {
     pub policy_type: String,
     #[serde(deserialize_with = "lenient::or_default")]
     pub parameters: BTreeMap<String, String>,
 }
 
-impl AutoFailover {
+impl IsolationFailover {
     /// A parameter that is a whole number.
     pub fn number(&self, name: &str) -> Option<usize> {
         self.parameters.get(name)?.trim().parse().ok()

@@ -15,14 +15,17 @@
 //!
 //! **Tests**  `tests/primary.rs`.
 
+use crate::{AutoFailover, AutoFailoverError, ElectionResult};
 use base::{RegionId, RegionName};
 use serde::{Deserialize, Serialize};
 
 /// Limit on terms and steps: the largest integer that every JSON parser represents exactly.
 const COUNT_MAX: u64 = 1 << 53;
+/// Stands for the role in the record of an election.
+const ELECTED_BY: &str = "automatic failover";
 
 /// Whether a switchover is in progress.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum PrimaryPhase {
     /// The primary serves clients.
@@ -33,7 +36,7 @@ pub enum PrimaryPhase {
 }
 
 /// Where messages may be published.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Publishers {
     #[default]
@@ -42,7 +45,7 @@ pub enum Publishers {
 }
 
 /// The metadata record of a namespace's primary region.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(default)]
 pub struct PrimaryRecord {
     pub term: u64,
@@ -71,6 +74,8 @@ pub struct PrimaryRecord {
     /// The role that requested the change.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub by: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub auto_failover: Option<Box<AutoFailover>>,
 }
 
 /// A requested change of the primary region.
@@ -110,6 +115,8 @@ pub enum PrimaryError {
     Moving { home: RegionName, to: RegionName },
     #[error("a record of term {term} and step {step} is out of range: numbers go up to {COUNT_MAX}")]
     OutOfRange { term: u64, step: u64 },
+    #[error(transparent)]
+    AutoFailover(#[from] AutoFailoverError),
 }
 
 /// The region that serves a region's clients.
@@ -126,12 +133,14 @@ impl PrimaryRecord {
     /// Whether this record replaces `other` (I1). `number` gives the region numbers, which are the same everywhere.
     pub fn is_newer_than(&self, other: &Self, number: impl Fn(&RegionName) -> Option<RegionId>) -> bool {
         let rank = |record: &Self| (record.term, record.step, record.writer.as_ref().and_then(&number));
-        (rank(self), &self.writer) > (rank(other), &other.writer)
+        let revision = |record: &Self| record.auto_failover.as_ref().map(|auto| auto.revision);
+        (rank(self), &self.writer, revision(self)) > (rank(other), &other.writer, revision(other))
     }
 
     /// # Errors
-    /// [`PrimaryError::OutOfRange`] if the record could have no successor.
+    /// [`PrimaryError::OutOfRange`] if the record could have no successor, or the limit that its automatic failover exceeds.
     pub fn check(&self) -> Result<(), PrimaryError> {
+        self.auto_failover.iter().try_for_each(|auto| auto.settings.check())?;
         if self.term < COUNT_MAX && self.step < COUNT_MAX {
             return Ok(());
         }
@@ -170,7 +179,84 @@ impl PrimaryRecord {
         let PrimaryAuthor { writer, by, now_ms } = author;
         let publishers = publishers.unwrap_or(self.publishers);
         let (writer, changed_ms) = (Some(writer), Some(now_ms));
-        Ok(Self { term, step, home, failed_over, protected, phase, to, until_ms, publishers, writer, changed_ms, by })
+        let auto_failover = self.auto_failover.as_deref().map(|auto| match &home {
+            Some(to) if term > self.term => Box::new(auto.moved(to, self.home.as_ref()).overridden()),
+            Some(to) if home != self.home => Box::new(auto.moved(to, None)),
+            _ => Box::new(auto.clone()),
+        });
+        Self {
+            term,
+            step,
+            home,
+            failed_over,
+            protected,
+            phase,
+            to,
+            until_ms,
+            publishers,
+            writer,
+            changed_ms,
+            by,
+            auto_failover,
+        }
+        .with_protection(protected)
+    }
+
+    /// Turns protection on or off. An automatic failover ends with it.
+    ///
+    /// # Errors
+    /// If that is running.
+    pub fn with_protection(mut self, on: bool) -> Result<Self, PrimaryError> {
+        self.protected = on && self.home.is_some();
+        if !self.allows_auto_failover() && self.auto_failover.take().is_some_and(|auto| !auto.is_paused()) {
+            return Err(AutoFailoverError::Running.into());
+        }
+        Ok(self)
+    }
+
+    fn allows_auto_failover(&self) -> bool {
+        self.protected && self.publishers == Publishers::Home
+    }
+
+    /// The automatic failover, unless it is paused.
+    pub fn running_failover(&self) -> Option<&AutoFailover> {
+        self.auto_failover.as_deref().filter(|auto| !auto.is_paused())
+    }
+
+    /// The record after region `own` has changed its automatic failover.
+    ///
+    /// # Errors
+    /// Unless that region is the primary of a protected namespace (I3).
+    pub fn with_auto_failover(&self, own: &RegionName, auto: AutoFailover) -> Result<Self, PrimaryError> {
+        match &self.home {
+            Some(home) if home != own => Err(PrimaryError::NotPrimary { home: home.clone() }),
+            Some(_) if self.allows_auto_failover() => Ok(Self { auto_failover: Some(Box::new(auto)), ..self.clone() }),
+            _ => Err(AutoFailoverError::Unprotected.into()),
+        }
+    }
+
+    /// The record of a region that a majority has elected for `term`. The primary itself may be elected again, which is no move.
+    #[must_use]
+    pub fn elected(&self, term: u64, election: ElectionResult) -> Self {
+        let (home, changed_ms) = (Some(election.to.clone()), Some(election.at_ms));
+        let is_move = home != self.home;
+        let auto_failover = self.auto_failover.as_deref().map(|auto| match is_move {
+            true => {
+                AutoFailover { last_election: Some(election.clone()), ..auto.moved(&election.to, self.home.as_ref()) }
+            }
+            false => auto.clone(),
+        });
+        Self {
+            term,
+            writer: home.clone(),
+            home,
+            failed_over: self.failed_over || is_move,
+            protected: self.protected,
+            changed_ms,
+            by: Some(ELECTED_BY.to_owned()),
+            auto_failover: auto_failover.map(Box::new),
+            ..Self::default()
+        }
     }
 
     /// Checks that this region may make a planned change (I3).

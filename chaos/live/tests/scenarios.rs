@@ -300,6 +300,8 @@ const EXTENDED: &[Scenario] = &[
     busy("memory_limit.py", 12),
     // What lags while a link is cut is shown and regions are proven equal or not.
     waiting("watched_regions.py", 9),
+    // With a witness, a standby takes over after a cut, a kill and a freeze, unless it is barred or the failover is paused.
+    timed("geo/auto_failover.py", 70),
     // Topics that differ between regions are reported and block planned moves.
     waiting("geo/diverged_topics.py", 6),
     // The drill with three-node regions, Java and Go clients, transactions, a function and a source.

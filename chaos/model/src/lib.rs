@@ -6,6 +6,8 @@
 //! restart with an empty disk. [`Scenario`] bounds the model, [`explore`] searches it, and [`properties`] must hold in every
 //! state.
 //!
+//! [`leases`] is a model of its own, of automatic failover.
+//!
 //! **State space reduction**  Time is frozen and timeouts have budgets. The set of sent messages only grows: each may be
 //! delivered at any time and any number of times, so loss is the same as non-delivery. Request ids are excluded from a state's
 //! [`fingerprint`].
@@ -17,6 +19,7 @@
 pub mod bookie;
 mod client;
 pub mod fingerprint;
+pub mod leases;
 pub mod properties;
 pub mod scenario;
 mod search;

@@ -2,3 +2,4 @@
 
 mod defects;
 mod explore;
+mod leases;

@@ -62,6 +62,8 @@ pub enum Bug {
     OriginsUnordered,
     /// Protected: a standby gets a transaction's records as ordinary ones, topic by topic.
     TransactionsReplicatedInPart,
+    /// Automatic failover: a bug in the lease or its use, by its name for `base::seeded`.
+    Lease(&'static str),
     /// Recovery: a broker takes a producer that reconnects for a new one, and so drops sequence ids that it reuses.
     ReconnectUnnoticed,
     /// Recovery: ledger ids do not follow the clock, so a restored region uses them again.
@@ -185,6 +187,10 @@ impl Bug {
     pub const PROTECTED: [Self; 3] =
         [Self::AcksOvertakeOutput, Self::OriginsUnordered, Self::TransactionsReplicatedInPart];
 
+    /// Bugs that are searched for in runs with an automatic failover. `chaos/model` finds those of the protocol itself.
+    pub const LEASE: [Self; 3] =
+        [Self::Lease("LeaseIgnored"), Self::Lease("Lease(MinorityDecides)"), Self::Lease("BarredStandbyStaysEligible")];
+
     /// Bugs that are searched for in runs where a region fails and recovers.
     pub const RECOVERY: [Self; 2] = [Self::ReconnectUnnoticed, Self::LedgerIdsReused];
 
@@ -217,6 +223,7 @@ impl Bug {
             .chain(GEO)
             .chain(PRIMARY)
             .chain(Self::PROTECTED)
+            .chain(Self::LEASE)
             .chain(Self::RECOVERY)
             .chain(Self::OFFLOAD)
             .chain(Self::SCALE.map(|(bug, _)| bug))
@@ -234,6 +241,7 @@ impl Bug {
         match self {
             Self::Named(bug) => Kind::Workload(bug.workload),
             Self::TransactionsReplicatedInPart => Kind::Workload(Workload::Kafka),
+            Self::Lease(_) => Kind::Lease,
             _ if CLUSTER.contains(&self) => Kind::Takeover,
             _ if GEO.contains(&self) => Kind::Geo,
             _ if PRIMARY.contains(&self) => Kind::Primary,
@@ -252,6 +260,7 @@ impl Bug {
         let (geo, primary) = (&options.geo, options.geo.primary);
         match self {
             Self::OriginsUnordered => primary.failovers == 0 && !geo.loses_region && !geo.fault_free,
+            Self::Lease("BarredStandbyStaysEligible") => primary.auto_failover.is_some_and(|auto| auto.is_sync),
             // Only these read from a new primary while the former one is cut off.
             Self::TransactionsReplicatedInPart => primary.protected && primary.failovers > 0 && options.regions == 2,
             _ => true,
@@ -267,7 +276,7 @@ impl Bug {
     pub(crate) fn switch(self) -> Option<&'static str> {
         match self {
             Self::Named(bug) => Some(bug.name),
-            Self::Managed(name) | Self::Link(name) => Some(name),
+            Self::Managed(name) | Self::Link(name) | Self::Lease(name) => Some(name),
             Self::AcksOvertakeOutput => Some("AcksOvertakeOutput"),
             Self::OriginsUnordered => Some("OriginsUnordered"),
             Self::TransactionsReplicatedInPart => Some("TransactionsReplicatedInPart"),

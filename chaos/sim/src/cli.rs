@@ -117,6 +117,7 @@ impl Runner<'_> {
             (Kind::Geo, geo_seeds),
             (Kind::Primary, geo_seeds / 2),
             (Kind::Protected, geo_seeds / 2),
+            (Kind::Lease, geo_seeds / 2),
             (Kind::Recovery, geo_seeds / 2),
         ];
         plan.extend(CLUSTER_SHARES.map(|(kind, share)| (kind, cluster_seeds / share)));

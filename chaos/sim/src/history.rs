@@ -164,13 +164,16 @@ pub struct Restored {
 }
 
 /// A process learned the namespace's primary region.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Default)]
 pub struct PrimaryUpdate {
     pub region: usize,
     pub boot: u64,
     pub step: u64,
     /// Its region serves consumers of replicated subscriptions from now on.
     pub serves: bool,
+    pub at: Time,
+    /// The record's term and step.
+    pub epoch: (u64, u64),
 }
 
 /// A consumer of a replicated subscription sent an acknowledgement, whatever became of it.
@@ -294,6 +297,10 @@ pub struct History {
     pub has_primary: bool,
     /// The namespace is protected, and its primary changes only by switchovers and after the loss of a region.
     pub is_ordered: bool,
+    /// An automatic failover runs, and no operator has overridden it.
+    pub is_leased: bool,
+    /// Receipts wait for the standbys.
+    pub is_sync: bool,
     /// The audit subscriptions are not durable, and begin again with each subscribe request, which is counted here.
     pub reader_sessions: BTreeMap<SubKey, u64>,
     pub primary_updates: Vec<PrimaryUpdate>,
@@ -348,9 +355,10 @@ impl History {
         acked.position.map(|position| usize::from(position.ledger.region().0).saturating_sub(1))
     }
 
-    /// Whether a publish may have gone with its region.
+    /// Whether a publish may have gone with its region. An elected standby has every synchronous one.
     pub fn may_be_lost(&self, acked: &Acked) -> bool {
-        !self.lost.is_empty() && self.origin_of(acked).is_none_or(|origin| self.is_lost(origin))
+        !(self.lost.is_empty() || self.is_leased && self.is_sync)
+            && self.origin_of(acked).is_none_or(|origin| self.is_lost(origin))
     }
 
     /// Whether a region is gone, with all that only it had.

@@ -15,6 +15,7 @@ pub enum Kind {
     Geo,
     Primary,
     Protected,
+    Lease,
     Recovery,
     Offload,
     FailingStore,
@@ -26,7 +27,7 @@ pub enum Kind {
 impl Kind {
     pub fn all() -> Vec<Self> {
         let mut all = vec![Self::Run, Self::Cluster, Self::Takeover, Self::Reset, Self::Tenants, Self::Resubscribe];
-        all.extend([Self::Recreate, Self::Geo, Self::Primary, Self::Protected]);
+        all.extend([Self::Recreate, Self::Geo, Self::Primary, Self::Protected, Self::Lease]);
         all.extend([Self::Recovery, Self::Offload, Self::FailingStore]);
         all.extend(Variant::ALL.map(Self::Variant));
         all.extend(Workload::ALL.map(Self::Workload));
@@ -47,6 +48,7 @@ impl Kind {
             Self::Geo => "geo",
             Self::Primary => "home",
             Self::Protected => "protected",
+            Self::Lease => "lease",
             Self::Recovery => "recovery",
             Self::Offload => "offload",
             Self::FailingStore => "failing-store",
@@ -77,6 +79,7 @@ impl Kind {
             Self::Geo => Options::of_geo_seed(seed).with_regions(pins.regions.unwrap_or(3)),
             Self::Primary => Options::of_primary_seed(seed),
             Self::Protected => Options::of_protected_seed(seed),
+            Self::Lease => Options::of_lease_seed(seed),
             Self::Recovery => Options::of_recovery_seed(seed),
             Self::Offload => Options::of_offload_seed(seed),
             Self::FailingStore => Options::of_failing_store_seed(seed),

@@ -14,6 +14,7 @@ use membership::{AliveRecord, NodeRecord, OwnerRecord, ShardAddresses};
 use meta_api::{MetaEvent, MetaRequest, MetaResponse, MetaState, Write};
 use std::collections::{BTreeSet, VecDeque};
 use tenancy::keys::Key;
+use tenancy::{AutoFailover, FailoverSettings, GeoDurability};
 use tenancy::{
     Bundles, ClusterData, Persistence, Policies, PolicyRecord, PrimaryRecord, PublishRate, Retention, TenantInfo, keys,
 };
@@ -129,6 +130,12 @@ impl Region {
                 ..Persistence::default()
             }),
             replication_clusters: all,
+            geo_durability: options
+                .geo
+                .primary
+                .auto_failover
+                .filter(|auto| auto.is_sync)
+                .map(|_| GeoDurability::Sync { regions: 1 }),
             bundles: if options.scale.is_some() { Bundles::even(16) } else { Bundles::default() },
             retention: options.keeps_all().then_some(KEEP_ALL),
             deduplication_enabled: Some(bug != Some(Bug::DeduplicationOff)),
@@ -162,6 +169,7 @@ impl Region {
                     home,
                     writer,
                     protected: options.geo.primary.protected,
+                    auto_failover: auto_failover(options).map(Box::new),
                     ..PrimaryRecord::default()
                 },
             );
@@ -424,4 +432,10 @@ impl Region {
             self.put(key, &record);
         }
     }
+}
+
+fn auto_failover(options: &Options) -> Option<AutoFailover> {
+    let (auto, voters) = (options.geo.primary.auto_failover?, (0..options.regions).map(parse_region).collect());
+    AutoFailover::start(None, FailoverSettings { timeout_ms: auto.timeout_ms, max_loss_s: auto.max_loss_s, voters }, 0)
+        .ok()
 }

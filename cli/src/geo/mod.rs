@@ -5,6 +5,7 @@
 //! `failback` move the primary regions of namespaces, and `set-primary` and `remove-primary` create and remove them. The
 //! work is done in `client::geo`; this module parses the flags and displays the results.
 
+mod auto_failover;
 mod check;
 mod migration;
 mod migration_report;
@@ -28,6 +29,14 @@ pub(crate) enum GeoCommand {
     Protect(protect::ProtectArgs),
     /// End the protection of a namespace or a tenant; it stays replicated
     Unprotect(protect::ScopeArgs),
+    /// Register a witness in all regions, as a voter on automatic failovers
+    AddWitness(auto_failover::AddWitnessArgs),
+    /// Remove a witness from all regions
+    RemoveWitness(auto_failover::RemoveWitnessArgs),
+    /// Pause the automatic failover of namespaces: the primary serves without a lease, and no standby takes over
+    PauseFailover(auto_failover::PauseArgs),
+    /// Resume the automatic failover of namespaces, with their current regions and all witnesses as voters
+    ResumeFailover(protect::ScopeArgs),
     /// Check whether namespaces could move to a region now without loss, and name every obstacle
     Check(check::CheckArgs),
     /// Show replication lag, link health, and the messages that only this region has (RPO)
@@ -60,6 +69,10 @@ pub(crate) fn run(command: GeoCommand) -> Result<(), Failure> {
     match command {
         GeoCommand::Protect(args) => protect::protect(&args),
         GeoCommand::Unprotect(args) => protect::unprotect(&args),
+        GeoCommand::AddWitness(args) => auto_failover::add_witness(&args),
+        GeoCommand::RemoveWitness(args) => auto_failover::remove_witness(&args),
+        GeoCommand::PauseFailover(args) => auto_failover::set_paused(&args.scope, Some(args.force)),
+        GeoCommand::ResumeFailover(args) => auto_failover::set_paused(&args, None),
         GeoCommand::Check(args) => check::run(&args),
         GeoCommand::Status(args) => status::run(&args),
         GeoCommand::Verify(args) => verify::run(&args),

@@ -5,6 +5,7 @@
 use super::{CommonArgs, check};
 use base::RegionName;
 use client::exit::Failure;
+use client::geo::auto_failover::Wanted;
 use client::geo::protect::{self, Protection};
 use client::geo::regions::parse_region_arg;
 use client::geo::scope::Scope;
@@ -12,11 +13,12 @@ use client::runtime::block_on;
 use parity::pluralize;
 use serde_json::json;
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct ScopeArgs {
     #[command(flatten)]
-    common: CommonArgs,
+    pub(super) common: CommonArgs,
     /// This namespace
     #[arg(long, value_name = "TENANT/NAMESPACE", conflicts_with = "tenant", required_unless_present = "tenant")]
     namespace: Option<String>,
@@ -29,7 +31,7 @@ pub(crate) struct ScopeArgs {
 }
 
 impl ScopeArgs {
-    fn read(&self) -> Result<(Scope, Vec<(RegionName, String)>), Failure> {
+    pub(super) fn read(&self) -> Result<(Scope, Vec<(RegionName, String)>), Failure> {
         let regions = self.region.iter().map(|text| parse_region_arg(text)).collect::<Result<_, _>>()?;
         Ok((Scope::read(self.tenant.as_deref(), self.namespace.as_deref(), None)?, regions))
     }
@@ -39,7 +41,8 @@ impl ScopeArgs {
 #[command(
     after_help = "The regions must be registered in each other, and the caller must be a super user in all. The tenant and its namespaces \
 are created in the standbys. Running it again is harmless, and finishes an interrupted run. It ends with the result of `geo check`.\n\nExamples:\n  \
-meridian geo protect --namespace acme/orders --primary east --standby west\n  meridian geo protect --tenant acme --primary east --standby west,north"
+meridian geo protect --namespace acme/orders --primary east --standby west\n  meridian geo protect --tenant acme --primary east --standby west,north\n  \
+meridian geo protect --namespace acme/orders --primary east --standby west --auto-failover 5s --max-loss 1s"
 )]
 pub(crate) struct ProtectArgs {
     #[command(flatten)]
@@ -50,6 +53,24 @@ pub(crate) struct ProtectArgs {
     /// The regions that mirror it, separated by commas
     #[arg(long, value_name = "REGION", required = true, value_delimiter = ',')]
     standby: Vec<String>,
+    /// Fail over without an operator once the primary has been silent for this long, such as 5s. Needs three voters: regions and witnesses
+    #[arg(long, value_name = "DURATION", value_parser = term::duration::seconds)]
+    auto_failover: Option<Duration>,
+    /// Elect no standby that is further behind than this, in whole seconds [default: no limit]
+    #[arg(long, value_name = "DURATION", value_parser = term::duration::seconds, requires = "auto_failover")]
+    max_loss: Option<Duration>,
+}
+
+impl ProtectArgs {
+    fn auto_failover(&self) -> Result<Option<Wanted>, Failure> {
+        if self.max_loss.is_some_and(|loss| loss.subsec_nanos() > 0) {
+            return Err(Failure::usage("--max-loss takes whole seconds, such as 1s"));
+        }
+        let max_loss_s = self.max_loss.map(|loss| u32::try_from(loss.as_secs()).unwrap_or(u32::MAX));
+        Ok(self
+            .auto_failover
+            .map(|timeout| Wanted { timeout_ms: u64::try_from(timeout.as_millis()).unwrap_or(u64::MAX), max_loss_s }))
+    }
 }
 
 /// Runs `protect`.
@@ -57,7 +78,7 @@ pub(super) fn protect(args: &ProtectArgs) -> Result<(), Failure> {
     let ((scope, regions), common) = (args.scope.read()?, &args.scope.common);
     let parse = |name: &String| RegionName::parse(name.trim()).map_err(Failure::usage);
     let standbys: BTreeSet<_> = args.standby.iter().map(parse).collect::<Result<_, _>>()?;
-    let wanted = Protection { primary: parse(&args.primary)?, standbys };
+    let wanted = Protection { primary: parse(&args.primary)?, standbys, auto_failover: args.auto_failover()? };
     if wanted.standbys.contains(&wanted.primary) {
         return Err(Failure::usage(format!("region {} is the primary, and cannot be a standby too", wanted.primary)));
     }
@@ -73,7 +94,8 @@ pub(super) fn protect(args: &ProtectArgs) -> Result<(), Failure> {
     } else {
         "; run `meridian geo check` until it passes"
     };
-    term::output(&format!("{count} protected{later}{advice}"))
+    let how = if wanted.auto_failover.is_some() { " with automatic failover" } else { "" };
+    term::output(&format!("{count} protected{how}{later}{advice}"))
 }
 
 /// Runs `unprotect`.

@@ -1,14 +1,14 @@
 //! `meridian geo status`: replication lag and link health, summed over all nodes.
 
-use super::CommonArgs;
+use super::{CommonArgs, auto_failover};
 use base::RegionName;
 use client::access::{ClientConfig, Security, WebUrl};
 use client::admin::api::ensure_success;
 use client::clock;
 use client::exit::Failure;
 use client::geo::scope::Scope;
-use client::geo::topology;
 use client::geo::topology::Primaries;
+use client::geo::{topology, witness};
 use client::http::HttpClient;
 use client::runtime::block_on;
 use parity::{GatewayStatus, GeoStatus, Lag, NodeAddress, RemoteStatus, format_bytes, format_duration, pluralize};
@@ -53,18 +53,19 @@ pub(super) fn run(args: &StatusArgs) -> Result<(), Failure> {
     let scope = Scope::read(args.tenant.as_deref(), args.namespace.as_deref(), args.topic.as_deref())?;
     let access = args.common.api.access()?;
     let (limit, page) = (usize::from(args.limit), usize::from(args.page));
-    let (mut survey, node_error, primaries) = block_on(async {
+    let (mut survey, node_error, primaries, witnesses) = block_on(async {
         let deadline = clock::now() + LOAD_TIMEOUT;
         let (mut survey, mut node_error) = gather(&access, &scope, limit * page).await?;
         while survey.unknown.topics() > 0 && node_error.is_none() && clock::now() < deadline {
             tokio::time::sleep(LOAD_POLL).await;
             (survey, node_error) = gather(&access, &scope, limit * page).await?;
         }
+        let http = HttpClient::new(access.web.clone(), access.caller.clone());
         // Omitted on error: older regions have no primary regions, and a tenant admin may not list them.
-        let primaries = topology::primaries(&HttpClient::new(access.web.clone(), access.caller.clone())).await.ok();
+        let primaries = topology::primaries(&http).await.ok();
         let covered =
             |primaries: Primaries| primaries.into_iter().filter(|(name, _)| scope.covers(name)).collect::<Primaries>();
-        Ok((survey, node_error, primaries.map(covered)))
+        Ok((survey, node_error, primaries.map(covered), witness::connections(&http).await))
     })?;
     for remote in survey.regions.values_mut() {
         remote.lagging_topics = remote.lagging_topics.split_off(remote.lagging_topics.len().min(limit * (page - 1)));
@@ -76,11 +77,12 @@ pub(super) fn run(args: &StatusArgs) -> Result<(), Failure> {
         let mut value = json!(survey);
         value["isWell"] = json!(survey.is_healthy() && node_error.is_none());
         value["onlyHere"]["isComplete"] = json!(is_complete);
-        value["homes"] = json!(primaries);
+        (value["homes"], value["witnesses"]) = (json!(primaries), json!(witnesses));
         term::output(&serde_json::to_string_pretty(&value).unwrap_or_default())?;
     } else {
         let skipped = limit * (page - 1);
         lines(&survey, skipped, is_complete).iter().try_for_each(|line| term::output(line))?;
+        witnesses.iter().try_for_each(|(name, link)| term::output(&auto_failover::describe_witness(name, link)))?;
         if let Some(primaries) = &primaries {
             primary_lines(primaries, skipped, limit, survey.taken_at).iter().try_for_each(|line| term::output(line))?;
         }
@@ -195,7 +197,10 @@ fn primary_lines(primaries: &Primaries, skipped: usize, limit: usize, now_ms: u6
         }
     };
     let mut lines = vec!["Primary regions of namespaces; all others are served in every region:".to_owned()];
-    lines.extend(primaries.iter().skip(skipped).take(limit).map(line));
+    for one in primaries.iter().skip(skipped).take(limit) {
+        let details = one.2.auto_failover.iter().flat_map(|auto| auto_failover::describe(auto, now_ms));
+        lines.extend([line(one)].into_iter().chain(details.map(|detail| format!("    {detail}"))));
+    }
     let more = primaries.len().saturating_sub(skipped + limit);
     if more > 0 {
         lines.push(format!("  … and {more} more: see --limit and --page"));

@@ -5,6 +5,7 @@
 //!
 //! **Out of scope**  Aggregation, status texts and comparison (`parity`); topic state (`broker`).
 
+pub(crate) mod failover;
 pub(crate) mod primaries;
 pub(crate) mod protection;
 pub(crate) mod readiness;
@@ -78,7 +79,10 @@ pub(crate) fn connections(
         unreplicated += u64::from(others.is_empty());
         needed.extend(others);
     }
-    let regions = context.directory().clusters().filter(|(region, data)| *region != own && data.number.is_some());
+    let regions = context
+        .directory()
+        .clusters()
+        .filter(|(region, data)| *region != own && data.number.is_some() && !data.witness);
     let connected =
         |region: &RegionName| RegionConnection { is_needed: needed.contains(region), ..core.connection(region) };
     (regions.map(|(region, _)| (region.clone(), connected(region))).collect(), unreplicated)

@@ -7,6 +7,7 @@
 
 mod columns;
 pub(crate) mod console;
+pub(crate) mod failover;
 pub(crate) mod groups;
 mod latency;
 mod node;

@@ -117,7 +117,8 @@ pub(crate) fn check(context: &Context<'_>, info: &TenantInfo) -> Result<(), ApiE
         return Err(ApiError::bad_value("Clusters can not be empty: give allowedClusters"));
     }
     info.check()?;
-    let unknown = info.allowed_clusters.iter().find(|name| context.directory().cluster(name).is_none());
+    let unknown =
+        info.allowed_clusters.iter().find(|name| context.directory().cluster(name).is_none_or(|data| data.witness));
     match unknown {
         Some(name) => Err(ApiError::bad_value(format!("Clusters do not exist: {name}; create it first"))),
         None => Ok(()),

@@ -19,6 +19,7 @@ use crate::ownership::Bundles;
 use crate::registrar::Registrar;
 use crate::replication::barriers::Barriers;
 use crate::replication::deletions::PendingDeletions;
+use crate::replication::failover::Failover;
 use crate::replication::inventories::Inventories;
 use crate::replication::kafka::NodeAnnouncer;
 use crate::replication::policy_sync::PolicySync;
@@ -67,6 +68,7 @@ pub struct Broker {
     inventories: Inventories,
     deletions: PendingDeletions,
     barriers: Barriers,
+    failover: Failover,
     txn_routing: TxnRouting,
 }
 
@@ -111,6 +113,7 @@ impl Broker {
             inventories: Inventories::default(),
             deletions: PendingDeletions::default(),
             barriers: Barriers::default(),
+            failover: Failover::new(rng.fork("lease").next_u64()),
             txn_routing: TxnRouting::default(),
             topics: Topics::new(region, rng),
         }
@@ -137,6 +140,7 @@ impl Broker {
         self.limits.set_now(now.mono);
         self.out.wall_ms = now.wall_ms;
         self.out.work.begin_step();
+        self.check_leases(now);
         if !matches!(input, BrokerInput::MetaEvents(_)) {
             self.start_primaries(now);
         }
@@ -156,7 +160,9 @@ impl Broker {
             }
             BrokerInput::TxnMessages(content) => {
                 let RouterUsers { router, barriers, .. } = &mut self.split(now);
-                crate::txn_routing::receive(&content, barriers, router);
+                if let Some(message) = crate::txn_routing::receive(&content, barriers, router) {
+                    self.with_failover(now, |failover, env| failover.receive_from_shard(message, env));
+                }
             }
             BrokerInput::Keys { issuer, fetched } => {
                 self.with_clients(now, |clients, env| clients.handle_keys(&issuer, fetched, env))
@@ -203,12 +209,14 @@ impl Broker {
         let rest = earliest(rest, self.sweeper.next_deadline(&self.topics.sweep));
         let rest = earliest(rest, earliest(self.announcer.next_deadline(), self.inventories.next_deadline()));
         let rest = earliest(rest, earliest(self.deletions.next_deadline(), self.barriers.next_deadline()));
+        let rest = earliest(rest, self.failover.next_deadline());
         earliest(earliest(clients, self.primaries.next_deadline()), rest)
     }
 
     pub fn on_deadline(&mut self, now: Now) {
         self.limits.set_now(now.mono);
         self.out.work.begin_step();
+        self.check_leases(now);
         self.with_clients(now, |clients, env| clients.handles.continue_teardown(env));
         self.out.work.begin_step(); // Each kind of job has its own budget, so that none starves another.
         for key in self.clients.handles.producers.throttled.due(now.mono) {
@@ -377,6 +385,9 @@ impl Broker {
             }
             TopicEvent::GroupHold(message) => crate::group_holds::route(*message, &mut self.router(now)),
             TopicEvent::Barrier(request) => self.barriers.request(*request, now.mono, &self.core),
+            TopicEvent::StandbyOverdue { topic, region } => {
+                self.with_failover(now, |failover, env| failover.handle_overdue(&topic, &region, env));
+            }
             TopicEvent::ReplicaIsNew { topic, region } => {
                 crate::replication::policy_sync::send_topic(&topic, &region, &self.core, &mut self.out);
             }
@@ -394,6 +405,9 @@ impl Broker {
             }
             Some(Component::PolicySync) => {
                 self.policy_sync.handle_meta(now.mono, id, &response, &self.core, &mut self.out)
+            }
+            Some(Component::Failover | Component::Voter) => {
+                self.with_failover(now, |failover, env| failover.handle_meta(id, response, env));
             }
             Some(Component::Bundles) => {
                 self.router(now).with_bundles(|bundles, env| bundles.handle_meta(id, response, env))

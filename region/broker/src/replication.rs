@@ -3,6 +3,7 @@
 pub(crate) mod accept;
 pub(crate) mod barriers;
 pub(crate) mod deletions;
+pub(crate) mod failover;
 pub(crate) mod inventories;
 pub(crate) mod kafka;
 pub(crate) mod lag;

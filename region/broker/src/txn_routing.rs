@@ -3,6 +3,7 @@
 //! A message is dropped if its destination has no owner or has moved. Its sender repeats it.
 
 use crate::replication::barriers::Barriers;
+use crate::replication::failover;
 use crate::router::TopicRouter;
 use api::commit_log::CommitSignal;
 use api::confirmation::producer_outcome_needs_confirmation;
@@ -70,13 +71,19 @@ fn frame_for(to: NodeId, messages: &[TxnMessage]) -> BrokerEffect {
     BrokerEffect::TxnMessages { to, content: serde_json::to_vec(messages).unwrap_or_default().into() }
 }
 
-/// Delivers the messages of a frame from another node.
-pub(crate) fn receive(content: &[u8], barriers: &mut Barriers, router: &mut TopicRouter<'_>) {
+/// Delivers the messages of a frame from another node. Returns one that is about an automatic failover.
+pub(crate) fn receive(
+    content: &[u8],
+    barriers: &mut Barriers,
+    router: &mut TopicRouter<'_>,
+) -> Option<failover::Message> {
     match serde_json::from_slice::<Vec<TxnMessage>>(content) {
         Ok(messages) => messages.into_iter().for_each(|message| deliver(message, router)),
         Err(_) if let Ok(message) = serde_json::from_slice(content) => barriers.receive(message, router),
+        Err(_) if let Ok(message) = serde_json::from_slice(content) => return Some(message),
         Err(_) => crate::group_holds::receive(content, router),
     }
+    None
 }
 
 fn deliver(message: TxnMessage, router: &mut TopicRouter<'_>) {

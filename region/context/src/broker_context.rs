@@ -77,6 +77,7 @@ pub struct BrokerContext {
     pub(crate) routes: BTreeMap<RegionName, RegionRoute>,
     /// Namespaces whose primary was this region before startup and is not yet confirmed.
     pub unconfirmed_primaries: UnconfirmedPrimaries,
+    pub failover: crate::failover::FailoverView,
     pub deleted_claims: DeletedClaims,
     /// Key → version of the directory's records that are replicated between regions.
     versions: BTreeMap<String, u64>,
@@ -162,6 +163,7 @@ impl BrokerContext {
             switchover_deadlines: BTreeMap::new(),
             routes: BTreeMap::new(),
             unconfirmed_primaries: UnconfirmedPrimaries::default(),
+            failover: Default::default(),
             deleted_claims: DeletedClaims::default(),
             versions: BTreeMap::new(),
             revision: 0,

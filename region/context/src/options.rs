@@ -16,6 +16,8 @@ pub struct BrokerOptions {
     pub incarnation: u64,
     /// Whether other nodes serve topics of this region as well.
     pub shared: bool,
+    /// It only votes on automatic failovers.
+    pub is_witness: bool,
     pub region_name: RegionName,
     pub region: RegionId,
     /// Where clients reach this broker.
@@ -75,6 +77,7 @@ impl BrokerOptions {
             shards: Vec::new(),
             incarnation: 0,
             shared: false,
+            is_witness: false,
             region_name,
             region,
             urls: BrokerUrls::default(),

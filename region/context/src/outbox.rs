@@ -57,6 +57,8 @@ pub enum TopicEvent {
     ClaimedTopicDeleted { topic: base::TopicName, claim: link::cursors::IdClaim },
     /// For a transaction's coordinator or one of its topics, on any node.
     Txn(Box<api::txn::TxnMessage>),
+    /// A standby blocks the topic's receipts, or exceeds the largest loss of its automatic failover.
+    StandbyOverdue { topic: base::TopicName, region: RegionName },
     /// See [`Outbox::request_barrier`].
     Barrier(Box<BarrierRequest>),
     /// For a namespace's group coordinator or one of its topics, on any node.

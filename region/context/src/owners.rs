@@ -34,6 +34,10 @@ components! {
     Schemas,
     /// Records that came from other regions.
     PolicySync,
+    /// The decisions of automatic failovers.
+    Failover,
+    /// The ballots of the region's voter.
+    Voter,
     /// Bundle ownership changes.
     Bundles,
     /// Ownership checks for client commands that may have reached the wrong node.

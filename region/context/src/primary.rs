@@ -44,7 +44,7 @@ pub enum Routing<'a> {
     Remote(&'a RegionName),
     /// No region, during a switchover from the first region to the second.
     Switchover(&'a RegionName, Option<&'a RegionName>),
-    /// Possibly this region, but another region may have a newer record.
+    /// Possibly this region, but another region may have a newer record: it has just started, or has no lease.
     Unconfirmed,
 }
 
@@ -66,8 +66,8 @@ impl Routing<'_> {
                 format!("namespace {namespace} is moving from region {from} to {to}: try again in a moment")
             }
             Self::Unconfirmed => format!(
-                "this region has just started and is confirming that it is still the primary of namespace \
-                 {namespace}: try again in a moment"
+                "this region is confirming that it is still the primary of namespace {namespace}, because it has just started or \
+                 has lost its lease: try again in a moment"
             ),
         }
     }
@@ -122,7 +122,11 @@ impl BrokerContext {
         namespace: &NamespaceName,
         served: impl Fn(&'a PrimaryRecord) -> ServedBy<'a>,
     ) -> Routing<'a> {
-        match self.primary_record(namespace).map(served) {
+        let record = self.primary_record(namespace);
+        match record.map(served) {
+            Some(ServedBy::Local) if record.is_some_and(|record| self.lacks_lease(namespace, record)) => {
+                Routing::Unconfirmed
+            }
             Some(ServedBy::Local) if self.unconfirmed_primaries.contains(namespace) => Routing::Unconfirmed, // I1
             None | Some(ServedBy::Local) => Routing::Local,
             Some(ServedBy::Remote(region)) => Routing::Remote(region),

@@ -74,6 +74,9 @@ impl DataPath {
 
     /// Called when the primary region or the set of replicated subscriptions changed.
     pub(crate) fn apply_primary(&mut self, env: &mut TopicEnv<'_>) {
+        if env.core.is_fenced(self.log.name().namespace()) {
+            self.publishing.queue.drop_responses(&self.log, env);
+        }
         if !self.log.is_ready() {
             return; // No client is attached yet; waiting ones are checked once the topic is ready.
         }

@@ -157,10 +157,11 @@ fn needs_current_view(state: &ConnState, path: &str) -> bool {
     if path.starts_with("/topics/") {
         return state.pending.lock().unwrap_or_else(PoisonError::into_inner).is_some();
     }
-    !matches!(
-        path.trim_end_matches('/'),
-        "/livez" | "/readyz" | "/status.html" | "/metrics" | "/admin/v2/brokers/ready"
-    )
+    !path.starts_with("/readyz/primary/")
+        && !matches!(
+            path.trim_end_matches('/'),
+            "/livez" | "/readyz" | "/status.html" | "/metrics" | "/admin/v2/brokers/ready"
+        )
 }
 
 async fn handle(State(state): State<ConnState>, request: Request) -> Response {

@@ -20,7 +20,7 @@ const LEVELS: &[(Kind, &[&str])] = &[
     (Kind::Pure, &["wire", "auth", "crypt", "table"]),
     (Kind::Pure, &["entry", "tenancy", "ledger", "bookie", "meta-api"]),
     (Kind::Pure, &["offload", "service"]),
-    (Kind::Pure, &["link", "parity", "managed", "membership", "schemas", "selector", "offloader"]),
+    (Kind::Pure, &["link", "parity", "lease", "managed", "membership", "schemas", "selector", "offloader"]),
     (Kind::Pure, &["api", "storage-index", "mqtt", "amqp"]),
     (Kind::Pure, &["pulsar-protocol", "http-protocol", "kafka", "hosting", "postgres-wire", "txn", "groups"]),
     (Kind::Pure, &["context"]),

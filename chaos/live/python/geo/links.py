@@ -101,11 +101,15 @@ class Network:
         """Registers a region and the earlier ones, or those named, in each other."""
         for other in among or self.sites:
             for own, remote in ((site, other), (other, site)):
-                record = remote.http("GET", f"/admin/v2/clusters/{remote.name}")
-                relays = ",".join(f"127.0.0.1:{self.relay(own, remote, node.ports['quic'])}" for node in remote.nodes)
-                own.http("PUT", f"/admin/v2/clusters/{remote.name}", record | {"replicatorUrl": f"quic://{relays}"})
+                self.divert(own, remote, "PUT")
         self.sites.append(site)
         return site
+
+    def divert(self, own, remote, method="POST"):
+        """Makes one region reach another through relays."""
+        record = remote.http("GET", f"/admin/v2/clusters/{remote.name}")
+        relays = ",".join(f"127.0.0.1:{self.relay(own, remote, node.ports['quic'])}" for node in remote.nodes)
+        own.http(method, f"/admin/v2/clusters/{remote.name}", record | {"replicatorUrl": f"quic://{relays}"})
 
     def relay(self, own, remote, port):
         front = socket.socket(type=socket.SOCK_DGRAM)

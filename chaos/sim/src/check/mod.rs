@@ -143,6 +143,7 @@ pub fn check(history: &History) -> Vec<Violation> {
         moved::check_failed_over,
         recreated::check_incarnations,
         primary::check_fences,
+        primary::check_leases,
         primary::check_planned_moves,
         primary::check_followed,
         primary::check_discarded,

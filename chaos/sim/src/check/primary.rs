@@ -5,6 +5,7 @@
 //! - F2  with only planned moves and no other faults, an acknowledged message is never redelivered in any region.
 //! - F3  every message with a receipt reaches the subscription in some region.
 //! - F4  with only planned moves and no other faults, a client discards only messages that it has received before.
+//! - F5  under an automatic failover, no region sends a receipt or a message after a later primary has.
 
 use super::{Violation, ViolationKind};
 use crate::history::{History, MOVER, Message, PrimaryUpdate};
@@ -24,6 +25,33 @@ pub(super) fn check_fences(history: &History, found: &mut Vec<Violation>) {
                 "F1: {:?} {:?} was delivered in step {}, and the region knew from step {} on that it does not serve",
                 delivered.sub, delivered.messages, delivered.step, fence.step
             );
+            found.push(Violation::new(ViolationKind::Fence, text));
+        }
+    }
+}
+
+/// F5
+pub(super) fn check_leases(history: &History, found: &mut Vec<Violation>) {
+    let known = |boot: u64, is_before: &dyn Fn(&PrimaryUpdate) -> bool| {
+        history.primary_updates.iter().rfind(|one| one.boot == boot && is_before(one))
+    };
+    // A switchover ends with the receipts of the former primary.
+    let serving = |update: &&PrimaryUpdate| update.serves && history.is_leased;
+    let receipts = history
+        .acked
+        .iter()
+        .filter_map(|one| Some((one.at, known(one.boot, &|update| update.at <= one.at).filter(serving)?)));
+    let delivered = history.delivered.iter().filter(|one| one.sub.name == MOVER);
+    let messages = delivered
+        .filter_map(|one| Some((one.step, known(one.boot, &|update| update.step <= one.step).filter(serving)?)));
+    for (what, mut all) in
+        [("receipt at time", Vec::from_iter(receipts)), ("message in step", Vec::from_iter(messages))]
+    {
+        all.sort_by_key(|(when, _)| *when);
+        if let Some([(_, later), (when, former)]) =
+            all.array_windows().find(|[(_, a), (_, b)]| a.region != b.region && a.epoch > b.epoch)
+        {
+            let text = format!("F5: a {what} {when} was sent under {former:?}, after one under {later:?}");
             found.push(Violation::new(ViolationKind::Fence, text));
         }
     }

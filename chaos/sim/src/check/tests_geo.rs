@@ -109,8 +109,20 @@ fn after_switchover() -> History {
     history.delivered.extend([0, 1].map(|number| delivered(0, MOVER, number, 10)));
     history.delivered.extend([2, 3].map(|number| delivered(1, MOVER, number, 30)));
     history.confirmed_acks.push(ack_confirmed(0, 0, 15));
-    history.primary_updates.push(PrimaryUpdate { region: 0, boot: 0, step: 20, serves: false });
-    history.primary_updates.push(PrimaryUpdate { region: 1, boot: 1, step: 25, serves: true });
+    history.primary_updates.push(PrimaryUpdate {
+        region: 0,
+        boot: 0,
+        step: 20,
+        serves: false,
+        ..PrimaryUpdate::default()
+    });
+    history.primary_updates.push(PrimaryUpdate {
+        region: 1,
+        boot: 1,
+        step: 25,
+        serves: true,
+        ..PrimaryUpdate::default()
+    });
     history
 }
 
@@ -120,7 +132,13 @@ fn delivery_by_a_region_that_knows_it_is_not_primary_is_found() {
     let mut history = after_switchover();
     history.delivered.push(delivered(0, MOVER, 2, 21));
     assert_eq!(kinds(&history), [ViolationKind::Fence]);
-    history.primary_updates.push(PrimaryUpdate { region: 0, boot: 0, step: 21, serves: true });
+    history.primary_updates.push(PrimaryUpdate {
+        region: 0,
+        boot: 0,
+        step: 21,
+        serves: true,
+        ..PrimaryUpdate::default()
+    });
     assert_eq!(kinds(&history), [], "it is the primary again from this step on");
     history.primary_updates.clear();
     assert_eq!(kinds(&history), [], "the region had not been notified");

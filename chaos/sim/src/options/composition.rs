@@ -208,7 +208,7 @@ fn draw_geo(geography: Geography, fault_free: bool, may_protect: bool, rng: &mut
         outages: u64::from(rng.percent(10)),
         one_way_cuts: u64::from(rng.percent(20)),
         fault_free,
-        primary: PrimaryOptions { switchovers, failovers, cumulative: false, protected },
+        primary: PrimaryOptions { switchovers, failovers, protected, ..PrimaryOptions::default() },
         ..GeoOptions::default()
     }
 }

@@ -178,6 +178,7 @@ impl fmt::Display for GeoOptions {
         let Self { shape, outages, loses_region, fault_free, one_way_cuts, skew_ms, departures, primary, .. } = self;
         write!(f, "shape={shape:?} outage={outages} loss={loses_region} calm={fault_free} one-way={one_way_cuts} ")?;
         write!(f, "departure={departures} switchover={} failover={} ", primary.switchovers, primary.failovers)?;
+        primary.auto_failover.iter().try_for_each(|auto| write!(f, "{auto:?} "))?;
         write!(f, "skew={skew_ms:?}ms")
     }
 }

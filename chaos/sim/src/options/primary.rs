@@ -20,6 +20,17 @@ pub struct PrimaryOptions {
     pub cumulative: bool,
     /// The standbys mirror all state.
     pub protected: bool,
+    pub auto_failover: Option<AutoFailoverOptions>,
+}
+
+/// An automatic failover whose voters are the regions.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct AutoFailoverOptions {
+    pub timeout_ms: u64,
+    pub max_loss_s: Option<u32>,
+    pub is_sync: bool,
+    /// Times that the current primary, or a standby, is cut off, paused or down.
+    pub isolations: u64,
 }
 
 impl PrimaryOptions {
@@ -46,6 +57,23 @@ impl Options {
         Self { topics: 2, ..options }
     }
 
+    /// Like [`Self::of_protected_seed`], with an automatic failover instead of an operator's.
+    pub fn of_lease_seed(seed: u64) -> Self {
+        let (mut options, mut rng) = (Self::of_protected_seed(seed), Rng::new(seed).fork("lease options"));
+        let auto = AutoFailoverOptions {
+            timeout_ms: rng.range(2_000, 3_000),
+            max_loss_s: rng.percent(30).then_some(1),
+            is_sync: rng.percent(40),
+            isolations: rng.range(1, 3),
+        };
+        let geo = &mut options.geo;
+        (geo.primary.failovers, geo.primary.auto_failover, geo.fault_free) = (0, Some(auto), false);
+        geo.loses_region |= auto.is_sync;
+        // The lease's assumption about clocks.
+        options.clocks.iter_mut().for_each(|clocks| clocks.mono.0 = clocks.mono.0.clamp(-50_000, 50_000));
+        Self { faults_for: options.faults_for + 10 * SECOND, messages: 2 * options.messages, ..options }
+    }
+
     /// The options of a seed for three regions, one of which is the primary.
     pub fn of_primary_seed(seed: u64) -> Self {
         let mut rng = Rng::new(seed).fork("home options");
@@ -64,11 +92,12 @@ impl Options {
         let cumulative = Rng::new(seed).fork("cumulative consumers").percent(CUMULATIVE);
         if orderly {
             let calm = options.without_faults();
-            let primary = PrimaryOptions { switchovers, failovers: 0, cumulative, protected: false };
+            let primary = PrimaryOptions { switchovers, failovers: 0, cumulative, ..PrimaryOptions::default() };
             let geo = GeoOptions { loses_region: false, fault_free: true, primary, ..calm.geo.clone() };
             return Self { geo, ..calm };
         }
-        let primary = PrimaryOptions { switchovers, failovers: rng.range(0, 2), cumulative, protected: false };
+        let primary =
+            PrimaryOptions { switchovers, failovers: rng.range(0, 2), cumulative, ..PrimaryOptions::default() };
         Self { geo: GeoOptions { primary, fault_free: false, ..options.geo.clone() }, ..options }
     }
 }

@@ -34,6 +34,8 @@ pub enum GeoFault {
     Outage { region: usize, down_for: Time },
     /// All nodes crash, and their disks are lost.
     Loss { region: usize },
+    /// The current primary, or sometimes a standby, is cut off, paused or down.
+    Isolation { for_time: Time },
     /// One direction is cut, and no new connection is made meanwhile.
     OneWayCut { link: usize, side: usize, for_time: Time },
     /// An operator in region `via` removes `region` from the namespace's replication.
@@ -61,6 +63,12 @@ impl World {
             let (via, region) = (one_of(regions, &mut rng), one_of(regions, &mut rng));
             faults.push(GeoFault::Departure { via, region, for_time: rng.range(100 * MS, 10 * SECOND) });
         }
+        if let Some(auto) = geo.primary.auto_failover {
+            let timeout = auto.timeout_ms * MS;
+            faults.extend(
+                (0..auto.isolations).map(|_| GeoFault::Isolation { for_time: rng.range(timeout / 2, 3 * timeout) }),
+            );
+        }
         for fault in faults {
             self.queue.schedule(from + rng.below(until - from), Event::Fault(Fault::Geo(fault)));
         }
@@ -80,6 +88,7 @@ impl World {
                 }
             }
             GeoFault::Loss { region } => self.lose(region),
+            GeoFault::Isolation { for_time } => self.isolate(for_time),
             GeoFault::OneWayCut { link, side, for_time } => {
                 self.links[link].cut_one_way(side, self.now + for_time);
                 self.notice_stall(link, for_time);
@@ -91,6 +100,30 @@ impl World {
             }
             GeoFault::Return { via } => self.replicate_to(via, |_| true),
         }
+    }
+
+    fn isolate(&mut self, for_time: Time) {
+        let records = self.regions.iter().map(|region| region.primary_record());
+        let home = records.max_by_key(|record| (record.term, record.step)).and_then(|record| record.home);
+        let primary = self.regions.iter().position(|region| Some(&region.name) == home.as_ref());
+        let region = primary
+            .filter(|_| self.rng.nemesis.percent(75))
+            .unwrap_or_else(|| one_of(self.regions.len(), &mut self.rng.nemesis));
+        let links: Vec<_> =
+            (0..self.links.len()).filter_map(|link| Some((link, self.links[link].side_of(region)?))).collect();
+        let faults: Vec<Fault> = match self.rng.nemesis.below(5) {
+            0 => vec![Fault::Geo(GeoFault::Outage { region, down_for: for_time })],
+            1 => self.hosts_of(region).into_iter().map(|host| Fault::Freeze { host, for_time }).collect(),
+            2 => {
+                let flip = one_of(2, &mut self.rng.nemesis);
+                links
+                    .into_iter()
+                    .map(|(link, side)| Fault::Geo(GeoFault::OneWayCut { link, side: side ^ flip, for_time }))
+                    .collect()
+            }
+            _ => links.into_iter().map(|(link, _)| Fault::Cut { link, for_time }).collect(),
+        };
+        faults.into_iter().for_each(|fault| self.on_fault(fault));
     }
 
     /// Removes a region and all its clients; its replicated subscriptions resume elsewhere.

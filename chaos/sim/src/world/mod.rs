@@ -309,12 +309,15 @@ impl World {
         for host in &mut hosts {
             host.wall_jump(options.geo.skew_ms.get(host.region).copied().unwrap_or(0));
         }
+        let primary = options.geo.primary;
         let history = History {
             regions: options.regions,
             retains_all: options.keeps_all(),
             is_fault_free: options.geo.fault_free,
             backfills: options.regions > 2,
-            is_ordered: options.geo.primary.protected && options.geo.primary.failovers == 0,
+            is_ordered: primary.protected && primary.failovers == 0 && primary.auto_failover.is_none(),
+            is_leased: primary.auto_failover.is_some(),
+            is_sync: primary.auto_failover.is_some_and(|auto| auto.is_sync),
             has_primary: options.geo.primary.has_primary(),
             quota: options.quota,
             // Only regions of one node have a quota.

@@ -82,6 +82,7 @@ impl World {
 
     /// Starts a move.
     pub(super) fn move_primary(&mut self, to: usize, planned: bool) {
+        self.history.is_leased &= planned;
         if let Some(app) = self.apps.app() {
             let action = if planned { Action::Switchover { to } } else { Action::Failover { to } };
             app.operations().begin(action, self.step, self.now);
@@ -176,6 +177,7 @@ impl World {
         let is_lost = |name: &RegionName| self.lost.iter().any(|region| self.regions[*region].name == *name);
         match primary {
             Some(primary) if !is_lost(&primary) => true,
+            Some(_) if self.awaits_election() => false,
             Some(_) => {
                 self.move_primary(living, false);
                 false
@@ -185,6 +187,15 @@ impl World {
                 false
             }
         }
+    }
+
+    /// Whether a standby of a lost primary may still be elected, so that no operator steps in.
+    fn awaits_election(&self) -> bool {
+        let living = (0..self.regions.len()).filter(|region| !self.lost.contains(region));
+        let is_eligible = |region: &crate::region::Region| {
+            region.primary_record().running_failover().is_some_and(|auto| auto.is_eligible(&region.name))
+        };
+        living.map(|region| &self.regions[region]).any(is_eligible)
     }
 
     /// Whether the surviving regions of a protected namespace have the same deletions and partitioned topics (I2).
@@ -203,7 +214,7 @@ impl World {
     /// Schedules a failover, since the lost region may be the primary.
     pub(super) fn plan_successor(&mut self, lost: usize) {
         let others: Vec<usize> = (0..self.regions.len()).filter(|region| *region != lost).collect();
-        if self.options.geo.primary.has_primary() && self.phase != Phase::Over {
+        if self.options.geo.primary.has_primary() && self.phase != Phase::Over && !self.history.is_leased {
             let to = others[one_of(others.len(), &mut self.rng.nemesis)];
             let at = self.now + self.rng.nemesis.below(TAKE_OVER_WITHIN);
             self.queue.schedule(at, Event::Fault(Fault::MovePrimary { to, planned: false }));
@@ -217,13 +228,19 @@ impl World {
         if !self.options.geo.primary.has_primary() {
             return;
         }
-        let (region, step) = (self.hosts[host].region, self.step);
+        let (region, step, at) = (self.hosts[host].region, self.step, self.now);
         for event in events.iter().filter(|event| matches!(Key::parse(&event.key), Some(Key::Primary(_)))) {
             let record: PrimaryRecord =
                 event.value.as_ref().and_then(|value| serde_json::from_slice(value).ok()).unwrap_or_default();
             let serves = record.consumers(&self.regions[region].name) == tenancy::ServedBy::Local;
-            let updates =
-                self.hosts[host].shards().map(|shard| PrimaryUpdate { region, boot: shard.id(), step, serves });
+            let updates = self.hosts[host].shards().map(|shard| PrimaryUpdate {
+                region,
+                boot: shard.id(),
+                step,
+                serves,
+                at,
+                epoch: (record.term, record.step),
+            });
             self.history.primary_updates.extend(updates);
         }
     }

@@ -2,8 +2,9 @@
 //!
 //! `regions` and `topology` find the regions. `verify` compares their topics, `migration` moves the primary regions of
 //! namespaces, and `primary` sets or removes one. `protect` makes standbys mirror a namespace, and `check` finds what
-//! stands against a move. The decisions are made in `parity`; this module sends its requests.
+//! stands against a move. `auto_failover` and `witness` set up moves without an operator. The decisions are made in `parity`; this module sends its requests.
 
+pub mod auto_failover;
 pub mod check;
 mod deleted;
 pub mod difference;
@@ -17,3 +18,4 @@ mod rpc;
 pub mod scope;
 pub mod topology;
 pub mod verify;
+pub mod witness;

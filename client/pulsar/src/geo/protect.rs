@@ -6,6 +6,7 @@
 
 use crate::access::ClientConfig;
 use crate::exit::Failure;
+use crate::geo::auto_failover;
 use crate::geo::check::{self, CheckReport};
 use crate::geo::primary;
 use crate::geo::regions::{read, send_with_retry, strings};
@@ -28,6 +29,8 @@ const LOCAL_POLICIES: [&str; 3] = ["replication_clusters", "bundles", "is_allow_
 pub struct Protection {
     pub primary: RegionName,
     pub standbys: BTreeSet<RegionName>,
+    /// `None` leaves an automatic failover as it is.
+    pub auto_failover: Option<auto_failover::Wanted>,
 }
 
 impl Protection {
@@ -37,8 +40,8 @@ impl Protection {
 }
 
 /// The regions of one command.
-struct Regions {
-    topology: Topology,
+pub(super) struct Regions {
+    pub(super) topology: Topology,
 }
 
 /// Protects the namespaces in `scope`. Returns the check of each for each standby.
@@ -61,10 +64,16 @@ pub async fn protect(
     for namespace in &namespaces {
         regions.require_no_conflict(namespace, wanted).await?;
     }
+    if let Some(auto) = wanted.auto_failover {
+        auto_failover::require_voters(&regions, &namespaces, wanted, auto).await?;
+    }
     regions.mirror_tenant(tenant, matches!(scope, Scope::Tenant(_)), wanted).await?;
     regions.mirror_encryption(tenant, wanted).await?;
     for namespace in &namespaces {
         regions.protect(namespace, wanted).await?;
+    }
+    if let Some(auto) = wanted.auto_failover {
+        auto_failover::start(&regions, &namespaces, wanted, auto).await?;
     }
     let mut reports = Vec::new();
     for namespace in namespaces {
@@ -92,6 +101,9 @@ pub async fn unprotect(
     let mut changed = Vec::new();
     for namespace in super::regions::namespaces(&topology.regions, scope).await? {
         let record = primary::newest(&topology.namespace_regions(&namespace).await?);
+        if record.running_failover().is_some() {
+            auto_failover::pause_all(&regions, &[namespace.clone()].into(), false).await?;
+        }
         if record.protected {
             primary::change(topology, &namespace, record.home.as_ref(), Some(false)).await?;
             changed.push(namespace);
@@ -118,25 +130,25 @@ fn tenant_of(scope: &Scope) -> Result<&TenantName, Failure> {
     }
 }
 
-fn require_success(region: &RegionName, response: &HttpResponse) -> Result<Value, Failure> {
+pub(super) fn require_success(region: &RegionName, response: &HttpResponse) -> Result<Value, Failure> {
     match response.is_success() {
         true => Ok(response.json()),
         false => Err(Failure::refused(format!("region {region}: {}", response.reason()))),
     }
 }
 
-fn refuse(subject: impl std::fmt::Display, reason: impl std::fmt::Display, remedy: &str) -> Failure {
+pub(super) fn refuse(subject: impl std::fmt::Display, reason: impl std::fmt::Display, remedy: &str) -> Failure {
     Failure::refused(format!("{subject} is unchanged: {reason}\n  what to do: {remedy}"))
 }
 
 impl Regions {
-    async fn discover(first: ClientConfig, overrides: &[(RegionName, String)]) -> Result<Self, Failure> {
+    pub(super) async fn discover(first: ClientConfig, overrides: &[(RegionName, String)]) -> Result<Self, Failure> {
         let mut topology = Topology::discover(first, &Scope::All.path(), overrides).await?;
         topology.forget_records();
         Ok(Self { topology })
     }
 
-    fn http(&self, region: &RegionName) -> Result<&HttpClient, Failure> {
+    pub(super) fn http(&self, region: &RegionName) -> Result<&HttpClient, Failure> {
         self.topology.require_known(region)?;
         self.topology.http(region).map_err(|reason| {
             let blocker = MoveBlocker::Unreachable { region: region.clone(), reason, is_primary: false };
@@ -144,7 +156,7 @@ impl Regions {
         })
     }
 
-    async fn send(
+    pub(super) async fn send(
         &self,
         region: &RegionName,
         method: &str,
@@ -154,7 +166,7 @@ impl Regions {
         send_with_retry(self.http(region)?, method, &format!("/admin/v2/{path}"), body).await
     }
 
-    async fn call(
+    pub(super) async fn call(
         &self,
         region: &RegionName,
         method: &str,

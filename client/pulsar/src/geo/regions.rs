@@ -35,7 +35,7 @@ pub fn parse_region_arg(text: &str) -> Result<(RegionName, String), Failure> {
     Ok((RegionName::parse(name).map_err(Failure::usage)?, location.to_owned()))
 }
 
-fn client(first: &ClientConfig, location: &str) -> Result<HttpClient, Failure> {
+pub(super) fn client(first: &ClientConfig, location: &str) -> Result<HttpClient, Failure> {
     if location.contains(':') {
         return Ok(HttpClient::new(WebUrl::parse(location)?, first.caller.clone()));
     }

@@ -14,8 +14,10 @@ use serde_json::Value;
 use std::collections::BTreeSet;
 use tenancy::{ClusterData, IsolationPolicies, keys};
 
+/// Without the witnesses: tools allow tenants on every listed cluster.
 pub(crate) fn list(context: &Context<'_>, _call: Call) -> Next {
-    let names: Vec<&RegionName> = context.directory().clusters().map(|(name, _)| name).collect();
+    let names: Vec<&RegionName> =
+        context.directory().clusters().filter(|(_, data)| !data.witness).map(|(name, _)| name).collect();
     Ok(Step::Reply(json(&names)))
 }
 
@@ -64,6 +66,10 @@ fn merge(name: &RegionName, body: &Value, mut new: ClusterData, old: ClusterData
     if !given("replicatorTrust") {
         new.replicator_trust = old.replicator_trust;
     }
+    if new.witness && !old.witness {
+        return Err(ApiError::new(409, format!("{name} is a region: start the witness with another --name")));
+    }
+    new.witness = old.witness;
     match (new.number, old.number) {
         (Some(new), Some(old)) if new != old => Err(ApiError::new(
             409,
@@ -172,6 +178,7 @@ fn delete_records(name: RegionName) -> Next {
             let reason = format!("Cluster not empty: namespace {user} is replicated in {name}; remove it there first");
             return Err(ApiError::bad_value(reason));
         }
+        crate::geo::failover::require_no_voter(context, &name)?;
         let gone = [key.clone(), keys::isolation_key(&name), keys::failure_domains_key(&name)];
         Ok(Edit { compare: Vec::new(), writes: gone.map(|key| Write::Delete { key }).into(), response: no_content() })
     })

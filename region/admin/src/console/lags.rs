@@ -27,7 +27,8 @@ pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
         let mut obstacles: BTreeMap<_, _> = readiness::announced(context, &region, name).into_iter().collect();
         obstacles.values_mut().for_each(|all| all.retain(|one| readiness::is_visible(one.kind, is_operator)));
         let regions = &record.policies.replication_clusters;
-        json!({ "name": name, "regions": regions, "home": directory.primary(name), "obstacles": obstacles })
+        let is_fenced = context.core.is_fenced(name);
+        json!({ "name": name, "regions": regions, "home": directory.primary(name), "obstacles": obstacles, "isFenced": is_fenced })
     });
     let namespaces: Vec<Value> = shown.collect();
     let (has_more, own) = (replicated.next().is_some(), directory.cluster_name().clone());

@@ -128,6 +128,13 @@ pub(crate) fn change(context: &Context<'_>, call: Call) -> Next {
         let reason = format!("only a super user turns the protection of namespace {namespace} on or off"); // I3
         return Err(ApiError::new(403, reason));
     }
+    // Replication delivers such a record. One that a tenant admin has made up could be of any size, or have other voters.
+    if let ChangeBody::Learn { record } = &wish
+        && [Some(&**record), directory.primary(&namespace)].into_iter().flatten().any(|one| one.auto_failover.is_some())
+        && !is_operator(context, &call)
+    {
+        return get(context, call);
+    }
     if protects == Some(true) && !is_protected && !matches!(wish, ChangeBody::Learn { .. }) {
         if !context.core.is_format_11_enabled() {
             return Err(ApiError::new(
@@ -225,8 +232,8 @@ fn decide(
     }
     let writer = context.directory().cluster_name().clone();
     let next = current.apply(transition, seen.publishers, PrimaryAuthor { writer, by, now_ms });
-    let next = next.map_err(|error| rejected(namespace, &error))?;
-    Ok(Ok(PrimaryRecord { protected: seen.protected.unwrap_or(next.protected) && next.home.is_some(), ..next }))
+    let next = next.and_then(|next| next.with_protection(seen.protected.unwrap_or(current.protected)));
+    next.map(Ok).map_err(|error| rejected(namespace, &error))
 }
 
 fn outdated(namespace: &NamespaceName, record: &PrimaryRecord) -> HttpResponse {

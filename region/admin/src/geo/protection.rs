@@ -94,6 +94,7 @@ pub(crate) fn of_new_namespace(
         protected: true,
         writer,
         changed_ms,
+        auto_failover: super::failover::of_new_namespace(context, namespace, regions).map(Box::new),
         ..PrimaryRecord::default()
     };
     Some((regions.clone(), record))

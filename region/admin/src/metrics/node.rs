@@ -157,6 +157,7 @@ pub(super) fn add(families: &mut Families, cluster: &Labels, snapshot: &MetricsS
 }
 
 fn add_readiness(families: &mut Families, cluster: &Labels, snapshot: &MetricsSnapshot) {
+    snapshot.failovers.write(families, cluster);
     for ((namespace, to), counts) in &snapshot.obstacles {
         let labels = cluster.and("namespace", &namespace.to_string()).and("remote_cluster", to.as_str());
         let help = "1 while this node knows of no obstacle to a switchover.";

@@ -17,6 +17,7 @@ pub(crate) struct MetricsSnapshot {
     pub disks: Vec<api::stats::DiskStats>,
     /// For each namespace whose primary is this region, and each of its standbys: the obstacles to a move by kind.
     pub obstacles: Obstacles,
+    pub failovers: super::failover::Failovers,
     /// Kept in batches, because a single list would be copied whenever it grows.
     pub batches: Vec<Vec<TopicMetrics>>,
 }

@@ -52,6 +52,7 @@ fn chunks(topics: Vec<TopicMetrics>, metrics: MetricsOptions) -> Vec<String> {
             [(parity::StateKind::Ports, 1)].into(),
         )]
         .into(),
+        failovers: Default::default(),
         batches: vec![topics],
     });
     MetricsPage { census: snapshot, ..MetricsPage::default() }.into_chunks().collect()

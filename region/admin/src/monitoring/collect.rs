@@ -27,6 +27,7 @@ pub(crate) fn of_node(then: impl FnOnce(&Context<'_>, MetricsSnapshot) -> Next +
                 tenants,
                 members,
                 obstacles: Default::default(),
+                failovers: Default::default(),
                 batches: Vec::new(),
             },
         )
@@ -52,6 +53,7 @@ pub(crate) fn add_obstacles(
     let page: Vec<_> = context.directory().primaries(after).take(NAMESPACES_PER_STEP).map(|(name, _)| name).collect();
     let region = (!page.is_empty()).then(|| context.core.region_inventory(context.now));
     for (name, region) in page.iter().zip(region.iter().cycle()) {
+        snapshot.failovers.add(name, context.core);
         for (to, obstacles) in readiness::announced(context, region, name) {
             let counts = snapshot.obstacles.entry(((*name).clone(), to)).or_default();
             obstacles.iter().filter(|one| one.fails_check()).for_each(|one| *counts.entry(one.kind).or_default() += 1);

@@ -83,6 +83,7 @@ pub(crate) fn dispatch(
             return Err(unknown_path(&request.path, &path));
         }
     };
+    crate::geo::failover::require_region(context, route.pattern)?;
     let ambiguity = AmbiguousName::of(&request, route.pattern, &path, &params);
     let (scheme, query) = (request.scheme, query(&request.query));
     let (host, pattern) = (request.host, route.pattern);

@@ -2,7 +2,7 @@
 
 use crate::cluster::placement::{affinity, bookies, domains, isolation, quotas};
 use crate::cluster::{broker_ops, brokers, clusters, nodes, probes, revocations};
-use crate::geo::{primaries, readiness, switchover};
+use crate::geo::{failover, primaries, readiness, switchover};
 use crate::monitoring::prometheus;
 use crate::table::Route;
 use crate::{geo, tenants};
@@ -12,6 +12,7 @@ pub(super) const PROBES: &[Route] = rows! { "";
     Get "status.html" open probes::status;
     Get "livez" open probes::ok;
     Get "readyz" open probes::ok;
+    Get "readyz/primary/:tenant/:namespace" open failover::probe;
     Get "admin/v2/brokers/health" open broker_ops::health;
     Get "admin/v2/brokers/ready" open probes::ok;
 };
@@ -102,6 +103,8 @@ pub(super) const GEO: &[Route] = rows! { "admin/v2/meridian/geo";
     Get "/homes" (Broker ReadBroker) primaries::list;
     Get "/homes/:tenant/:namespace" (Namespace ReadNamespacePolicies) primaries::get;
     Post "/homes/:tenant/:namespace" (Namespace WriteNamespacePolicies) primaries::change;
+    Get "/failover" (Broker ReadBroker) failover::voters;
+    Post "/failover/:tenant/:namespace" (Broker WriteBroker) failover::change;
     Get "/check" (Broker ReadBroker) readiness::of_region;
     Get "/check/:tenant/:namespace" (Namespace ReadNamespacePolicies) readiness::of_namespace;
     Post "/tenants/:tenant" (Tenant WriteTenant) tenants::mirror::mirror_tenant;

@@ -2,6 +2,7 @@
 
 use crate::broker::{Broker, RouterUsers};
 use crate::replication::accept::open_link;
+use crate::replication::failover::{FAILOVER_KEY, Failover, FailoverEnv};
 use crate::replication::inventories::INVENTORY_KEY;
 use crate::replication::policy_sync::schemas::is_known_version;
 use crate::replication::switchover::confirm_by_record;
@@ -11,6 +12,7 @@ use api::io::RegionEvent;
 use api::nodes::KAFKA_KEYS;
 use base::{NamespaceName, NodeId, Now};
 use context::primary::Routing;
+use std::collections::BTreeSet;
 use topic::replication::links::RegionState;
 use wire::region::RegionFrame;
 
@@ -36,6 +38,7 @@ impl Broker {
             RegionEvent::Up { region } => {
                 self.core.record_region_up(&region, now);
                 self.announcer.handle_region_up(now.mono, &self.core);
+                self.failover.tick_soon(now.mono, &self.core);
                 self.inventories.announce_soon(now.mono);
                 self.router(now)
                     .with_persistent_topics(|_| true, |topic, env| topic.handle_region(&region, RegionState::Up, env));
@@ -67,6 +70,11 @@ impl Broker {
             {
                 self.announcer.handle_record(&from, &key);
                 kafka::receive(from, &key, value.unwrap_or_default(), &mut self.router(now));
+            }
+            RegionEvent::Frame { from, frame: RegionFrame::Policy { key, value, .. } } if key == FAILOVER_KEY => {
+                self.with_failover(now, |failover, env| {
+                    failover.receive_from_region(from, &value.unwrap_or_default(), env)
+                });
             }
             RegionEvent::Frame { from, frame: RegionFrame::Policy { key, value, .. } } if key == INVENTORY_KEY => {
                 let value = value.unwrap_or_default();
@@ -101,6 +109,7 @@ impl Broker {
         self.announcer.on_deadline(now.mono, crate::session::nodes::live_nodes, &mut self.core, &mut self.out);
         self.inventories.on_deadline(now, &mut self.core, &mut self.out);
         self.primaries.roll_back_overdue(now, &self.core, &mut self.out);
+        self.with_failover(now, Failover::on_deadline);
         let RouterUsers { router, primaries, deletions, barriers, .. } = &mut self.split(now);
         if deletions.next_deadline().is_some_and(|due| due <= now.mono) {
             primaries.start(router); // A deletion may load a topic before any input has started the tracking.
@@ -109,16 +118,44 @@ impl Broker {
         barriers.on_deadline(router);
     }
 
-    /// Applies a namespace's primary record to its topics and parked lookups.
-    pub(super) fn apply_primary(&mut self, now: Now, namespace: &NamespaceName) {
-        self.router(now).with_topics(|name| name.namespace() == namespace, |topic, env| topic.apply_primary(env));
-        if matches!(self.core.producer_routing(namespace), Routing::Switchover(..) | Routing::Remote(_)) {
+    pub(super) fn with_failover(&mut self, now: Now, act: impl FnOnce(&mut Failover, &mut FailoverEnv<'_>)) {
+        let Self { failover, core, out, barriers, inventories, policy_sync, .. } = self;
+        act(failover, &mut FailoverEnv { now, core, out, barriers, inventories, policy_sync });
+        self.check_leases(now);
+    }
+
+    /// Applies the leases that have begun or ended.
+    #[inline]
+    pub(super) fn check_leases(&mut self, now: Now) {
+        self.failover.expire(now.mono, &mut self.core);
+        if let Some(changed) = self.failover.take_changed(&self.core, &mut self.out) {
+            self.apply_primaries(now, &changed);
+            self.clients.services.hosts.check_soon(now.mono);
+        }
+    }
+
+    fn apply_primary(&mut self, now: Now, namespace: &NamespaceName) {
+        self.apply_primaries(now, &[namespace.clone()].into());
+    }
+
+    /// Applies the primary records of namespaces to their topics and parked lookups.
+    fn apply_primaries(&mut self, now: Now, namespaces: &BTreeSet<NamespaceName>) {
+        self.router(now)
+            .with_topics(|name| namespaces.contains(name.namespace()), |topic, env| topic.apply_primary(env));
+        let is_left = |namespace: &&NamespaceName| {
+            matches!(self.core.producer_routing(namespace), Routing::Switchover(..) | Routing::Remote(_))
+                || self.core.is_fenced(namespace)
+        };
+        let left: Vec<_> = namespaces.iter().filter(is_left).collect();
+        if !left.is_empty() {
             self.router(now).with_persistent_topics(base::TopicName::is_coordinator, |topic, _| {
-                topic.coordinator.abort_open(namespace)
+                left.iter().for_each(|namespace| topic.coordinator.abort_open(namespace));
             });
         }
-        if matches!(self.core.consumer_routing(namespace), Routing::Local | Routing::Remote(_)) {
-            self.with_clients(now, |clients, env| clients.lookups.release_lookups(namespace, env));
+        for namespace in namespaces {
+            if matches!(self.core.consumer_routing(namespace), Routing::Local | Routing::Remote(_)) {
+                self.with_clients(now, |clients, env| clients.lookups.release_lookups(namespace, env));
+            }
         }
     }
 }

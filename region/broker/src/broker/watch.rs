@@ -58,6 +58,9 @@ impl Broker {
             if let (Some(clusters), Some(key)) = (&clusters, Key::parse(&event.key)) {
                 policy_sync::notify_removed_regions(&key, clusters, &self.core, &mut self.out);
             }
+            if let DirectoryChange::Primary(namespace) | DirectoryChange::Namespace(namespace) = &change {
+                self.failover.handle_change(now.mono, namespace, &mut self.core);
+            }
             self.handle_directory_change(now, &change, gone);
             self.clients.services.hosts.handle_change(now.mono, &change, gone);
             // A topic's properties select its default policies. The partitions of a deleted topic keep theirs until they close.
@@ -95,6 +98,7 @@ impl Broker {
         self.router(now).with_bundles(|bundles, env| bundles.end_batch(&namespaces, env));
         self.with_clients(now, |clients, env| clients.handle_metadata_applied(&revoked, env));
         self.update_offload_conditions(now);
+        self.check_leases(now);
     }
 
     /// Called when a primary record has changed. `is_toggled` says that protection has begun or ended with it.
@@ -125,6 +129,7 @@ impl Broker {
             DirectoryChange::Cluster(_) => {
                 router.core.refresh_regions();
                 maintenance.handle_policy_change(TopicScope::Region, router);
+                self.failover.handle_regions_change(now.mono, &mut self.core);
             }
             DirectoryChange::Tenant(tenant) => {
                 router.limits.classes.update(tenant, &router.core.directory);

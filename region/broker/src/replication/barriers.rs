@@ -14,7 +14,7 @@ mod scans;
 
 use crate::router::TopicRouter;
 use api::io::BrokerEffect;
-use base::{Mono, NamespaceName, NodeId, RegionName, TenantName, TopicName, earliest};
+use base::{Mono, NamespaceName, NodeId, Now, RegionName, TenantName, TopicName, earliest};
 use context::BrokerContext;
 use context::outbox::{BarrierRequest, Progress};
 use context::primary::Routing;
@@ -41,6 +41,19 @@ struct Scope {
     /// Topics of this stage and of later ones are left out.
     before: Stage,
     region: RegionName,
+    /// For an automatic failover: all shards must have the same primary record, and no link is left out.
+    is_catch_up: bool,
+}
+
+/// A standby has everything that the namespace had stored when the round `began`.
+#[derive(Debug)]
+pub(crate) struct CatchUp {
+    pub namespace: NamespaceName,
+    pub region: RegionName,
+    /// Of the automatic failover, in all shards.
+    pub revision: u64,
+    pub began: Now,
+    pub took: Duration,
 }
 
 /// The order in which things reach a standby. Each stage waits only for the earlier ones, so that there is no cycle.
@@ -74,6 +87,7 @@ impl Scope {
             namespace: is_alone.then(|| namespace.clone()),
             before: Stage::of(request.progress),
             region: request.region.clone(),
+            is_catch_up: false,
         }
     }
 
@@ -95,6 +109,11 @@ impl Scope {
         all.filter(|namespace| core.orders_progress(namespace)).cloned().collect()
     }
 
+    /// The revision of the automatic failover that a catch-up is for.
+    fn revision(&self, core: &BrokerContext) -> Option<u64> {
+        Some(core.own_failover(self.namespace.as_ref().filter(|_| self.is_catch_up)?)?.revision)
+    }
+
     fn owners(&self, core: &BrokerContext) -> Owners {
         let (mut epochs, mut shards) = (Vec::new(), BTreeSet::from([core.options.node]));
         let namespaces = self.namespaces(core);
@@ -108,7 +127,7 @@ impl Scope {
             }
         }
         let bundles = u32::try_from(epochs.len().max(namespaces.len())).unwrap_or(u32::MAX);
-        Owners { digest: tenancy::digest_of(&(namespaces, epochs)), shards, bundles }
+        Owners { digest: tenancy::digest_of(&(namespaces, epochs, self.revision(core))), shards, bundles }
     }
 }
 
@@ -139,6 +158,8 @@ struct Round {
     awaited: BTreeSet<NodeId>,
     waiters: Waiters,
     resend_at: Mono,
+    began: Now,
+    revision: Option<u64>,
 }
 
 /// The topics of this shard that wait for one scope.
@@ -147,6 +168,8 @@ struct Queue {
     running: Option<Round>,
     /// Those that asked after the running round began (I2).
     next: Waiters,
+    /// A catch-up was requested since the last round began.
+    is_requested: bool,
     next_at: Mono,
     expires_at: Mono,
 }
@@ -155,7 +178,7 @@ impl Queue {
     fn deadline(&self) -> Mono {
         match &self.running {
             Some(round) => round.resend_at,
-            None if self.next.is_empty() => self.expires_at,
+            None if self.next.is_empty() && !self.is_requested => self.expires_at,
             None => self.next_at,
         }
     }
@@ -167,6 +190,7 @@ pub(crate) struct Barriers {
     scans: Scans,
     last_round: u64,
     due: Option<Mono>,
+    catch_ups: Vec<CatchUp>,
 }
 
 impl Barriers {
@@ -183,6 +207,19 @@ impl Barriers {
         }
         queue.expires_at = now + UNREQUESTED_MAX;
         self.due = earliest(self.due, Some(queue.deadline().max(now)));
+    }
+
+    /// Begins a round for a standby of an automatic failover, or keeps the running one from expiring.
+    pub(crate) fn request_catch_up(&mut self, namespace: &NamespaceName, region: &RegionName, now: Mono) {
+        let (tenant, namespace, region) = (namespace.tenant().clone(), Some(namespace.clone()), region.clone());
+        let queue =
+            self.queues.entry(Scope { tenant, namespace, before: Stage::Rest, region, is_catch_up: true }).or_default();
+        (queue.is_requested, queue.expires_at) = (queue.running.is_none(), now + UNREQUESTED_MAX);
+        self.due = earliest(self.due, Some(queue.deadline().max(now)));
+    }
+
+    pub(crate) fn take_catch_ups(&mut self) -> Vec<CatchUp> {
+        std::mem::take(&mut self.catch_ups)
     }
 
     pub(crate) fn receive(&mut self, message: BarrierMessage, router: &mut TopicRouter<'_>) {
@@ -220,8 +257,10 @@ impl Barriers {
         let round = queue.running.get_or_insert_with(|| {
             // A response to an earlier process of this node must not match.
             self.last_round = (self.last_round + 1).max(now.wall_ms << 10);
-            queue.next_at = now.mono + ROUND_INTERVAL.max(pause);
+            (queue.next_at, queue.is_requested) = (now.mono + ROUND_INTERVAL.max(pause), false);
             Round {
+                began: now,
+                revision: scope.revision(router.core),
                 request: BarrierMessage {
                     scope,
                     round: self.last_round,
@@ -263,6 +302,16 @@ impl Barriers {
         queue.running.as_mut().filter(|round| round.request.round == response.round)?.awaited.remove(&response.from);
         let passed = queue.running.take_if(|round| round.awaited.is_empty())?;
         self.due = earliest(self.due, Some(queue.deadline().max(router.now.mono)));
+        if let Some((revision, namespace)) = passed.revision.zip(passed.request.scope.namespace) {
+            let (began, region) = (passed.began, passed.request.scope.region);
+            self.catch_ups.push(CatchUp {
+                namespace,
+                region,
+                revision,
+                began,
+                took: router.now.mono.since(began.mono),
+            });
+        }
         for ((topic, progress), ticket) in passed.waiters {
             let Some(slot) = router.topics.slot_of(&topic) else { continue };
             router.with_persistent(slot, |topic, env| {

@@ -14,7 +14,7 @@ use bytes::Bytes;
 use context::BrokerContext;
 use context::inventory::ANNOUNCE_INTERVAL;
 use context::outbox::Outbox;
-use parity::{Inventory, NamespaceInventory, RegionInventory, StateKind};
+use parity::{Inventory, NamespaceInventory, Obstacle, RegionInventory, StateKind};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -27,6 +27,8 @@ const FIRST_DELAY: Duration = Duration::from_secs(1);
 const PAGE_NAMESPACES: usize = 32;
 const PAGE_INTERVAL: Duration = Duration::from_millis(10);
 const RETRY_ROUNDS: u32 = 30;
+/// An obstacle that replication may remove keeps a standby from being elected once three announcements have shown it.
+const RESOLVE_TIME: Duration = Duration::from_secs(25);
 
 #[derive(Serialize, Deserialize)]
 struct Announcement {
@@ -45,6 +47,8 @@ pub(crate) struct Inventories {
     /// The last namespace of the running round.
     after: Option<NamespaceName>,
     differences: BTreeMap<(NamespaceName, RegionName), Differences>,
+    /// For the standbys of automatic failovers: the first obstacle in their last announcement, and from when it counts.
+    obstacles: BTreeMap<NamespaceName, BTreeMap<RegionName, Option<(Obstacle, Mono)>>>,
 }
 
 impl Inventories {
@@ -75,6 +79,7 @@ impl Inventories {
         self.due = Some(now.mono + pause);
         if self.after.is_none() {
             core.inventories.expire(now.mono);
+            self.obstacles.retain(|namespace, _| core.is_gateway && core.own_failover(namespace).is_some());
             self.differences
                 .retain(|(namespace, region), _| core.inventory_peers(namespace).any(|peer| peer == region));
         }
@@ -101,6 +106,9 @@ impl Inventories {
             let (own, theirs) =
                 (Inventory { region: own, namespace }, Inventory { region: region.clone(), namespace: theirs.clone() });
             let name = &own.namespace.name;
+            if core.own_failover(name).is_some() {
+                self.record_obstacle(now.mono, &own, &theirs);
+            }
             resend.extend(self.compare(&own, &theirs).into_iter().map(|kind| (name.clone(), kind)));
         }
         // All namespaces share the revocations.
@@ -108,6 +116,35 @@ impl Inventories {
         resend.retain(|(_, kind)| *kind != StateKind::Revocations || !std::mem::replace(&mut has_revocations, true));
         core.inventories.insert(now.mono, region, namespaces);
         resend
+    }
+
+    fn record_obstacle(&mut self, now: Mono, own: &Inventory, theirs: &Inventory) {
+        // A gateway does not know of the workers that poll other nodes.
+        let all = own.obstacles(theirs).into_iter().filter(|one| one.fails_check() && one.kind != StateKind::Workers);
+        let known = self
+            .obstacles
+            .entry(own.namespace.name.clone())
+            .or_default()
+            .entry(theirs.region.name.clone())
+            .or_default();
+        *known = all.min_by_key(|one| one.may_resolve).map(|first| match known.take() {
+            Some(before) if before.0 == first => before,
+            _ if first.may_resolve => (first, now + RESOLVE_TIME),
+            _ => (first, now),
+        });
+    }
+
+    /// Whether a standby of an automatic failover passes `geo check`, as far as inventories show; `None` if that is unknown.
+    pub(crate) fn readiness(
+        &self,
+        now: Mono,
+        namespace: &NamespaceName,
+        region: &RegionName,
+    ) -> Option<Result<(), &Obstacle>> {
+        match self.obstacles.get(namespace)?.get(region)? {
+            Some((obstacle, counts_from)) => (*counts_from <= now).then_some(Err(obstacle)),
+            None => Some(Ok(())),
+        }
     }
 
     /// The kinds whose records are due (I1, I2).

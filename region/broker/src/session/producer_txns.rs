@@ -113,6 +113,9 @@ fn check_available(groups: &TopicName, op: &ProducerOp<Addition>, env: &SessionE
             ProducerOp::Init { .. } | ProducerOp::Add { .. },
             routing @ (Routing::Remote(_) | Routing::Switchover(..)),
         ) => Err((ErrorCode::CoordinatorNotFound, routing.reason(namespace, true))),
+        (_, routing) if core.is_fenced(namespace) => {
+            Err((ErrorCode::CoordinatorNotFound, routing.reason(namespace, true)))
+        }
         _ => Ok(()),
     }
 }

@@ -195,6 +195,7 @@ impl Topic {
         self.checkpointing.apply_failover(&mut self.path, env);
         self.path.replication.replicated.fence_service_acks(&mut self.path.log, &mut self.path.subs, env);
         self.await_commits_after_failover(env);
+        self.path.publishing.queue.apply_durability(&self.path.log, env);
         self.path.apply_primary(env);
     }
 

@@ -78,7 +78,7 @@ pub enum Source {
     Link,
     /// The broker itself, which needs no response.
     Internal,
-    /// A client that already got an error for an overdue add; the entry may still be stored.
+    /// A client that got an error for an overdue add, or was closed with the lease; the entry may still be stored.
     TimedOut,
 }
 

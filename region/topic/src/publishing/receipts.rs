@@ -9,6 +9,7 @@
 //!   accepted longer ago than the bound.
 //! - I3  sync: when a receipt is sent, as many regions as the policy requires have the message, or all that its producer named if
 //!   fewer.
+//!   Under an automatic failover, every region that is not barred has it.
 //! - I4  a region whose state is unknown is assumed to lack everything.
 //! - I5  message ages take at most [`BUCKETS_MAX`] buckets, however long publishing is blocked.
 //!
@@ -20,7 +21,7 @@
 #[cfg(test)]
 mod tests;
 
-use base::{Mono, Now, Position, RegionName};
+use base::{Mono, Now, Position, RegionName, earliest};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 use tenancy::GeoDurability;
@@ -31,6 +32,8 @@ pub(crate) const BUCKETS_PER_BOUND: u32 = 32;
 pub(crate) const BUCKETS_MAX: usize = 64;
 /// Publishing counts as blocked once a receipt has waited this long.
 pub(crate) const BLOCKED_AFTER: Duration = Duration::from_secs(1);
+/// An overdue region is reported this often, until it is barred.
+const REPORT_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The replication progress of a remote region. The default means unknown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,7 +42,8 @@ pub(crate) struct Confirmed {
     pub up_to: Position,
     /// Broker timestamp of the first entry after `up_to`, in Unix milliseconds, if known.
     pub waiting_since_ms: Option<u64>,
-    /// The bound does not apply: the region has deleted the topic, or is new and still catching up.
+    /// The bound does not apply: the region has deleted the topic, or is new and still catching up. Under an automatic failover it is
+    /// barred instead, and no policy applies.
     pub is_exempt: bool,
 }
 
@@ -99,6 +103,8 @@ pub(crate) struct Receipts<T> {
     tracked_since: Mono,
     /// The alarm that publishing is blocked has been raised.
     alarmed: bool,
+    /// Under an automatic failover: how long a region may block publishing, and the earliest time to report one.
+    barring: Option<(Duration, Mono)>,
 }
 
 impl<T> Default for Receipts<T> {
@@ -111,6 +117,7 @@ impl<T> Default for Receipts<T> {
             tracked_after: Position::EARLIEST,
             tracked_since: Mono(0),
             alarmed: false,
+            barring: None,
         }
     }
 }
@@ -136,6 +143,37 @@ impl<T> Receipts<T> {
         for region in regions.iter().filter(|region| is_tracked(region)) {
             self.regions.entry(region.clone()).or_default(); // I4
         }
+    }
+
+    /// Sets how long a region may block publishing before it is overdue; `None` without an automatic failover.
+    pub(crate) fn set_grace(&mut self, grace: Option<Duration>) {
+        self.barring = grace.map(|grace| (grace, Mono(0)));
+    }
+
+    pub(crate) fn has_failover(&self) -> bool {
+        self.barring.is_some()
+    }
+
+    fn overdue_at(&self) -> Option<Mono> {
+        let (grace, report_at) = self.barring?;
+        let blocked = self.waiting.front().map(|(since, _)| *since + grace.max(BLOCKED_AFTER));
+        let behind = match self.policy {
+            GeoDurability::Bounded { seconds } => self
+                .buckets
+                .front()
+                .map(|first| first.since + Duration::from_millis(u64::from(seconds) * 1_000 + 1) + grace),
+            GeoDurability::Async | GeoDurability::Sync { .. } => None,
+        };
+        earliest(blocked, behind).map(|at| at.max(report_at))
+    }
+
+    /// The regions that are to be barred.
+    pub(crate) fn take_overdue(&mut self, now: Now) -> Vec<RegionName> {
+        if self.overdue_at().is_none_or(|at| now.mono < at) {
+            return Vec::new();
+        }
+        self.barring = self.barring.map(|(grace, _)| (grace, now.mono + REPORT_INTERVAL));
+        self.regions.keys().filter(|region| self.is_blocked_by(region, now)).cloned().collect()
     }
 
     /// Whether a receipt may be sent without any check.
@@ -198,6 +236,9 @@ impl<T> Receipts<T> {
                     || !self.exceeds_bound(confirmed, seconds, now)
             }),
             // I3
+            GeoDurability::Sync { .. } if self.has_failover() => {
+                self.targets(receipt).all(|(_, confirmed)| confirmed.is_exempt || confirmed.up_to >= receipt.position)
+            }
             GeoDurability::Sync { regions } => {
                 let have = self.targets(receipt).filter(|(_, confirmed)| confirmed.up_to >= receipt.position).count();
                 let named = receipt.only.as_ref().map(|_| self.targets(receipt).count());
@@ -248,6 +289,7 @@ impl<T> Receipts<T> {
                 RegionLag::Unknown => self.blocked_receipt(now).is_some(),
                 RegionLag::For(_) | RegionLag::Zero => self.exceeds_bound(confirmed, seconds, now),
             },
+            GeoDurability::Sync { .. } if confirmed.is_exempt && self.has_failover() => false,
             GeoDurability::Sync { .. } => self.blocked_receipt(now).is_some_and(|(_, next)| {
                 self.targets(next).any(|(own, confirmed)| own == region && confirmed.up_to < next.position)
             }),
@@ -269,7 +311,7 @@ impl<T> Receipts<T> {
             }
             GeoDurability::Sync { regions } => {
                 let (waited, next) = self.blocked_receipt(now)?;
-                if next.only.is_none() && self.regions.len() < count(regions) {
+                if next.only.is_none() && !self.has_failover() && self.regions.len() < count(regions) {
                     return Some(BlockReason::TooFew { regions: self.regions.len() });
                 }
                 Some(BlockReason::Unconfirmed { by: by.map(|(region, _)| region.clone()).collect(), waited })
@@ -277,15 +319,19 @@ impl<T> Receipts<T> {
         }
     }
 
-    /// When to raise the alarm that publishing is blocked.
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        earliest(self.alarm_at(), self.overdue_at())
+    }
+
+    /// When to raise the alarm that publishing is blocked.
+    fn alarm_at(&self) -> Option<Mono> {
         let (since, _) = self.waiting.front().filter(|_| !self.alarmed)?;
         Some(*since + BLOCKED_AFTER)
     }
 
     /// Returns the reason for the alarm, once per blocked period.
     pub(crate) fn on_deadline(&mut self, now: Now) -> Option<BlockReason> {
-        if self.next_deadline().is_none_or(|at| now.mono < at) {
+        if self.alarm_at().is_none_or(|at| now.mono < at) {
             return None;
         }
         self.alarmed = true;

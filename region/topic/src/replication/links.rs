@@ -123,13 +123,18 @@ impl Links {
         }
     }
 
-    /// Whether the region has the entries up to `last` that are meant for it, or gets them only after an operator has acted.
-    pub fn has_sent(&self, region: &RegionName, last: Position, log: &TopicLog) -> bool {
+    /// Whether the region gets further entries only after an operator has acted.
+    pub fn waits_for_operator(&self, region: &RegionName) -> bool {
         let is_lasting = |reason: &str| reason.starts_with(CONFLICT) || reason.contains(NOT_REPLICATED);
-        let is_refused = matches!(self.replicas.get(region), Some(Replica::Rejected(reason)) if is_lasting(reason));
-        let Some(link) = self.out.get(region).filter(|_| !is_refused) else {
-            return is_refused || self.declined.contains(region) || !log.settings().replicates_with(region);
-        };
+        matches!(self.replicas.get(region), Some(Replica::Rejected(reason)) if is_lasting(reason))
+            || self.out.get(region).map_or(self.declined.contains(region), |link| {
+                link.sender.as_ref().map_or(link.is_suspended, |sender| matches!(sender.phase(), LinkPhase::Halted))
+            })
+    }
+
+    /// Whether the region has the entries up to `last` that are meant for it.
+    pub fn has_sent(&self, region: &RegionName, last: Position, log: &TopicLog) -> bool {
+        let Some(link) = self.out.get(region) else { return !log.settings().replicates_with(region) };
         let after = |position| log.chain().entries_after(position);
         let is_applied = || {
             let reported = self.reported_by(region).and_then(|state| state.applied);
@@ -137,10 +142,10 @@ impl Links {
         };
         match &link.sender {
             Some(sender) => {
-                matches!(sender.phase(), LinkPhase::Halted | LinkPhase::Closed)
+                matches!(sender.phase(), LinkPhase::Closed)
                     || (link.copying.is_none() && after(sender.resume().mark_delete) <= after(last) && is_applied())
             }
-            None => link.is_suspended || (after(Position::EARLIEST) == after(last) && !values::can_copy(log)),
+            None => after(Position::EARLIEST) == after(last) && !values::can_copy(log),
         }
     }
 

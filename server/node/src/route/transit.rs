@@ -36,6 +36,12 @@ impl Node {
                 RelayEffect::Frame { from, frame } => {
                     handle_region(self, now, BASE_LANE, RegionEvent::Frame { from, frame })
                 }
+                // A witness advertises no routes, so that no messages pass through it.
+                RelayEffect::Send { frame: RegionFrame::Routes { .. }, .. }
+                    if self.broker.core().options.is_witness =>
+                {
+                    ()
+                }
                 RelayEffect::Send { to, group, frame } => out.push(Output::Region { to, lane, group, frame }),
             }
         }

@@ -29,6 +29,7 @@ pub(super) fn broker_options(
         node: me.node,
         incarnation: me.incarnation,
         shared: me.shared,
+        is_witness: config.is_witness,
         urls: urls.broker(),
         shards: urls.shards(),
         http_url: urls.web_url(),

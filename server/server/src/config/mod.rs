@@ -73,6 +73,8 @@ pub struct ServerConfig {
     pub insecure: bool,
     /// Create the default tenants and namespaces, such as `public/default`, at the first start.
     pub create_defaults: bool,
+    /// It only votes on automatic failovers.
+    pub is_witness: bool,
     pub auth: AuthConfig,
     pub tls: TlsConfig,
     pub encryption: EncryptionConfig,
@@ -170,6 +172,7 @@ impl ServerConfig {
             shard_port_base: 6700,
             insecure: false,
             create_defaults: true,
+            is_witness: false,
             auth: AuthConfig::default(),
             tls: TlsConfig { refresh_check_s: 300, ..TlsConfig::default() },
             encryption: EncryptionConfig::default(),
@@ -229,6 +232,17 @@ impl ServerConfig {
         self.check_resources()?;
         self.check_storage()?;
         self.check_node()
+    }
+
+    /// Leaves only what a witness needs: HTTP, the port for regions, and one shard.
+    pub fn restrict_to_witness(&mut self) {
+        let tls = &mut self.tls;
+        let plain =
+            [&mut self.pulsar_port, &mut self.kafka_port, &mut self.mqtt_port, &mut self.amqp_port, &mut self.sql_port];
+        let encrypted =
+            [&mut tls.pulsar_port, &mut tls.kafka_port, &mut tls.mqtt_port, &mut tls.amqp_port, &mut tls.sql_port];
+        plain.into_iter().chain(encrypted).for_each(|port| *port = None);
+        (self.is_witness, self.create_defaults, self.worker) = (true, false, WorkerConfig::default());
     }
 
     /// Caps the announced message size at what can be delivered; clients chunk or reject larger messages.

@@ -138,7 +138,7 @@ impl ServerConfig {
 
     pub(super) fn check_tls(&self) -> Result<(), ConfigError> {
         let tls = &self.tls;
-        if self.pulsar_port.is_none() && tls.pulsar_port.is_none() {
+        if self.pulsar_port.is_none() && tls.pulsar_port.is_none() && !self.is_witness {
             let rule = "it is empty, and so is brokerServicePortTls: Pulsar clients need one of them";
             return Err(ConfigError::new("brokerServicePort", rule));
         }

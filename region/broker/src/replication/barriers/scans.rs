@@ -7,11 +7,11 @@
 //! - I1  every topic of this shard whose entries the region may lack is among the scope's candidates when a scan begins.
 //! - I2  a topic that is not loaded may have a backlog, so the scan waits for it.
 //!
-//! **Out of scope**  Links that wait for an operator: they count as passed, and `geo check` reports them.
+//! **Out of scope**  Links that wait for an operator: they count as passed, except for a catch-up, and `geo check` reports them.
 
 use super::{BarrierMessage, Scope, UNREQUESTED_MAX};
 use crate::router::TopicRouter;
-use base::{Domain, Mono, NamespaceName, NodeId, Position, RegionName, TenantName, TopicName, earliest};
+use base::{Domain, Mono, NamespaceName, NodeId, Position, TenantName, TopicName, earliest};
 use membership::Owner;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
@@ -148,12 +148,12 @@ impl Candidates {
 impl Scan {
     /// Looks at the next candidates, and drops the topics that the region has caught up with. True once none is left.
     fn step(&mut self, candidates: &mut BTreeSet<TopicName>, router: &mut TopicRouter<'_>) -> bool {
-        let region = &self.request.scope.region;
+        let (scope, region) = (&self.request.scope, &self.request.scope.region);
         if let Some(from) = self.from.take() {
             let page: Vec<_> = candidates.range((from, Bound::Unbounded)).take(TOPICS_PER_STEP).cloned().collect();
             self.from = page.get(TOPICS_PER_STEP - 1).cloned().map(Bound::Excluded);
             for (topic, mut end) in page.into_iter().map(|topic| (topic, None)) {
-                if is_passed(&topic, &mut end, region, router) {
+                if is_passed(&topic, &mut end, scope, router) {
                     candidates.remove(&topic);
                 } else {
                     self.behind.push((topic, end));
@@ -161,7 +161,7 @@ impl Scan {
             }
         }
         for _ in 0..TOPICS_PER_STEP {
-            if self.behind.pop_if(|(topic, end)| is_passed(topic, end, region, router)).is_none() {
+            if self.behind.pop_if(|(topic, end)| is_passed(topic, end, scope, router)).is_none() {
                 break;
             }
         }
@@ -173,7 +173,7 @@ impl Scan {
                 .map(|_| (topic.clone(), router.now.mono + LOAD_INTERVAL))
                 .or_else(|| self.loading.take());
         }
-        if self.stalled_at.take_if(|at| *at <= router.now.mono).is_some() {
+        if self.stalled_at.take_if(|at| *at <= router.now.mono).is_some() && !scope.is_catch_up {
             let cause = if end.is_some() { "lags, or has an open transaction" } else { "cannot be loaded" };
             router.out.alarm(format!(
                 "acknowledgements and offsets of tenant {} have waited {} s to be replicated to region {region}: {topic} {cause}",
@@ -186,11 +186,17 @@ impl Scan {
 }
 
 /// Whether this shard need not wait for the topic any more. `end` is set when it is first seen loaded.
-fn is_passed(name: &TopicName, end: &mut Option<Position>, region: &RegionName, router: &TopicRouter<'_>) -> bool {
+fn is_passed(name: &TopicName, end: &mut Option<Position>, scope: &Scope, router: &TopicRouter<'_>) -> bool {
+    let region = &scope.region;
     let topic = router.topics.slot_of(name).and_then(|slot| router.topics.by_slot.get(&slot));
     if let Some(path) = topic.filter(|topic| topic.is_ready()).map(|topic| &topic.path) {
         let end = *end.get_or_insert_with(|| path.log.chain().last_confirmed());
-        return path.replication.links.has_sent(region, end, &path.log);
+        let links = &path.replication.links;
+        return if links.waits_for_operator(region) {
+            !scope.is_catch_up
+        } else {
+            links.has_sent(region, end, &path.log)
+        };
     }
     let core = &router.core;
     let is_replicated = || core.directory.effective(name).is_some_and(|own| own.replication_clusters.contains(region));

@@ -9,17 +9,19 @@
 //! - R2  while publishing is blocked, closing a producer does not wait for its receipts.
 //! - R3  other regions get an entry only after its transaction has ended, so a response that a transaction may wait for waits only
 //!   for the stable position. It passes the waiting receipts of other producers.
+//! - R4  a primary region without its lease sends no receipt, also none for a message that it accepted before.
 //!
 //! **Tests**  `region/broker/src/topic_tests/receipts.rs`.
 
 use crate::TopicEnv;
 use crate::log::TopicLog;
-use crate::publishing::queue::PublishQueue;
+use crate::publishing::queue::{PublishQueue, Source, release};
 use crate::publishing::receipts::{BlockReason, Confirmed, Receipt};
 use crate::replication::links::Links;
 use api::client::ProducerKey;
 use api::event::{ClientEvent, ErrorCode, ProducerReady};
 use base::{Mono, Now, Position, RegionName, earliest};
+use context::outbox::TopicEvent;
 use entry::EntryView;
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -100,7 +102,22 @@ impl PublishQueue {
         let last = log.last_position();
         let policy =
             if log.name().is_persistent() { log.settings().policies.geo_durability } else { GeoDurability::Async };
-        self.receipts.set_policy(env.now.mono, policy, &log.settings().remote_regions, last);
+        let failover = env.core.own_failover(log.name().namespace()).filter(|_| log.name().is_persistent());
+        let (stricter, grace) = failover.map(|auto| auto.settings.durability(policy)).unzip();
+        self.receipts.set_grace(grace);
+        self.receipts.set_policy(env.now.mono, stricter.unwrap_or(policy), &log.settings().remote_regions, last);
+    }
+
+    /// Drops the responses to all messages that were accepted so far (R4).
+    pub(crate) fn drop_responses(&mut self, log: &TopicLog, env: &mut TopicEnv<'_>) {
+        self.forget_receipts(|_| true, log, env);
+        for pending in &mut self.pending {
+            let Some(key) = pending.source.producer() else { continue };
+            release(&std::mem::replace(&mut pending.source, Source::TimedOut), pending.bytes, env);
+            if let Some(then) = pending.on_close.take() {
+                env.out.emit(key.conn, *then);
+            }
+        }
     }
 
     /// The target regions of a message, if its producer named them and receipts wait for regions.
@@ -169,7 +186,13 @@ impl PublishQueue {
             return false;
         }
         if log.is_ready() {
-            self.receipts.update_confirmed(|region| links.confirmed(region));
+            let has_failover = self.receipts.has_failover();
+            self.receipts.update_confirmed(|region| match links.confirmed(region) {
+                confirmed if has_failover => {
+                    Confirmed { is_exempt: env.core.is_barred(log.name().namespace(), region), ..confirmed }
+                }
+                confirmed => confirmed,
+            });
         }
         while let Some(response) = self.receipts.pop(env.now) {
             env.ingress.release_receipt(response.key.conn, env.out);
@@ -235,6 +258,9 @@ impl PublishQueue {
     }
 
     pub(crate) fn on_receipts_deadline(&mut self, log: &TopicLog, env: &mut TopicEnv<'_>) {
+        for region in self.receipts.take_overdue(env.now) {
+            env.out.notify(TopicEvent::StandbyOverdue { topic: log.name().clone(), region });
+        }
         if let Some(block) = self.receipts.on_deadline(env.now)
             && env.core.may_raise_hold_alarm(env.now.mono)
         {
@@ -269,6 +295,12 @@ impl PublishQueue {
             }
             BlockReason::TooFew { regions } => format!("it is replicated to {regions} other regions"),
         };
+        if self.receipts.has_failover() {
+            let topic = log.name();
+            return format!(
+                "publishing to {topic} waits for other regions: {cause}. It resumes when they confirm, or the voters bar them"
+            );
+        }
         let own = env.core.directory.topic_policies(log.name());
         let (noun, target) = match own.is_some_and(|own| own.policies.geo_durability.is_some()) {
             true => ("topics", log.name().partitioned().to_string()),

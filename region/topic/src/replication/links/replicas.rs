@@ -219,7 +219,8 @@ impl Links {
     }
 
     pub(crate) fn has_ended_in(&self, region: &RegionName, log: &TopicLog) -> bool {
-        log.is_terminated_durably() && log.terminated().is_some_and(|last| self.has_sent(region, last, log))
+        log.is_terminated_durably()
+            && log.terminated().is_some_and(|last| self.waits_for_operator(region) || self.has_sent(region, last, log))
     }
 
     /// Sends the state of the local replica on the incoming links of the `wanted` regions.

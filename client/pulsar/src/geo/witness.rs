@@ -1,0 +1,146 @@
+//! Registers a witness in all regions and them in it, or removes it (ADR 0044).
+
+use crate::access::ClientConfig;
+use crate::clock;
+use crate::exit::Failure;
+use crate::geo::auto_failover::{POLL_INTERVAL, VOTERS_PATH, VoterStatus, status};
+use crate::geo::protect::{Regions, refuse, require_success};
+use crate::geo::regions::{client, read, send_with_retry};
+use crate::http::{HttpClient, encode};
+use crate::notice::Notice;
+use base::RegionName;
+use parity::RegionConnection;
+use serde_json::{Value, json};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+const CONNECT_TIME: Duration = Duration::from_secs(15);
+
+/// Returns the witness's name, and the regions. With `trust`, the regions accept only that certificate authority, whatever the
+/// witness reports over HTTP.
+///
+/// # Errors
+/// If `location` is no witness, or a region is unreachable, of an older version, or cannot connect to it.
+pub async fn add(
+    first: ClientConfig,
+    overrides: &[(RegionName, String)],
+    location: &str,
+    trust: Option<&str>,
+) -> Result<(RegionName, Vec<RegionName>), Failure> {
+    let witness = client(&first, location)?;
+    let name = name_of(&witness, location).await?;
+    let mut record = replicator_of(&witness, &name).await?;
+    record["witness"] = true.into();
+    if let Some(trust) = trust {
+        record["replicatorTrust"] = trust.into();
+    }
+    let regions = Regions::discover(first, overrides).await?;
+    let (names, mut records): (Vec<_>, Vec<_>) = (regions.topology.known.keys().cloned().collect(), Vec::new());
+    for region in &names {
+        status(&regions, region).await?;
+        let theirs = replicator_of(regions.http(region)?, region).await?;
+        if *region == name || theirs["regionNumber"] == record["regionNumber"] {
+            let reason = format!("the witness has the name or the number of region {region}");
+            return Err(refuse(
+                "everything",
+                reason,
+                "start it with an empty data directory, and another --name or --region-number",
+            ));
+        }
+        if let Some(host) = hosts_of(&theirs).intersection(&hosts_of(&record)).next() {
+            Notice::InputWarning(&format!(
+                "the witness and region {region} are both on {host}: if that fails, no majority is left. Run it in a third place"
+            )).emit();
+        }
+        records.push(theirs);
+    }
+    for (region, theirs) in names.iter().zip(&records) {
+        register(&witness, &name, region, theirs).await?;
+        register(regions.http(region)?, region, &name, &record).await?;
+    }
+    await_connections(&regions, &names, &name).await?;
+    Ok((name, names))
+}
+
+/// Returns the regions that had the witness.
+///
+/// # Errors
+/// If a region is unreachable, or the witness votes on a running automatic failover.
+pub async fn remove(
+    first: ClientConfig,
+    overrides: &[(RegionName, String)],
+    name: &RegionName,
+) -> Result<Vec<RegionName>, Failure> {
+    let (regions, mut having) = (Regions::discover(first, overrides).await?, Vec::new());
+    for region in regions.topology.known.keys() {
+        if status(&regions, region).await?.witnesses.contains_key(name) {
+            having.push(region.clone());
+        }
+    }
+    for region in &having {
+        regions.call(region, "DELETE", &format!("clusters/{}", encode(name.as_str())), None).await?;
+    }
+    Ok(having)
+}
+
+/// A region's connections to its witnesses; none if it does not tell this caller.
+pub async fn connections(http: &HttpClient) -> BTreeMap<RegionName, RegionConnection> {
+    let response = read(http, &format!("/admin/v2/{VOTERS_PATH}")).await.ok();
+    response
+        .and_then(|body| serde_json::from_value::<VoterStatus>(body).ok())
+        .map(|status| status.witnesses)
+        .unwrap_or_default()
+}
+
+async fn name_of(witness: &HttpClient, location: &str) -> Result<RegionName, Failure> {
+    let response = send_with_retry(witness, "GET", &format!("/admin/v2/{VOTERS_PATH}"), None).await?;
+    let reason = match serde_json::from_slice::<VoterStatus>(&response.body) {
+        Ok(status) if status.is_witness => return Ok(status.name),
+        Ok(status) => format!("{location} is region {}, which has its own vote", status.name),
+        Err(_) => format!("{location} does not respond like a witness: {}", response.reason()),
+    };
+    Err(refuse(
+        "everything",
+        reason,
+        "start `meridian witness` in a third place, and give the address of its HTTP port",
+    ))
+}
+
+/// The part of a voter's own cluster record that others need to connect to it.
+async fn replicator_of(http: &HttpClient, name: &RegionName) -> Result<Value, Failure> {
+    let own = read(http, &format!("/admin/v2/clusters/{}", encode(name.as_str()))).await?;
+    Ok(
+        json!({ "replicatorUrl": own["replicatorUrl"], "replicatorTrust": own["replicatorTrust"], "regionNumber": own["regionNumber"] }),
+    )
+}
+
+fn hosts_of(record: &Value) -> BTreeSet<&str> {
+    let addresses = record["replicatorUrl"].as_str().unwrap_or_default().trim_start_matches("quic://").split(',');
+    addresses.filter_map(|address| Some(address.rsplit_once(':')?.0)).collect()
+}
+
+async fn register(http: &HttpClient, at: &RegionName, name: &RegionName, record: &Value) -> Result<(), Failure> {
+    let path = format!("/admin/v2/clusters/{}", encode(name.as_str()));
+    let method = if send_with_retry(http, "GET", &path, None).await?.is_success() { "POST" } else { "PUT" };
+    require_success(at, &send_with_retry(http, method, &path, Some(record)).await?).map(drop)
+}
+
+async fn await_connections(regions: &Regions, names: &[RegionName], witness: &RegionName) -> Result<(), Failure> {
+    let deadline = clock::now() + CONNECT_TIME;
+    for region in names {
+        while let Some(link) = Some(status(regions, region).await?.witnesses.remove(witness).unwrap_or_default())
+            .filter(|link| !link.is_up)
+        {
+            if clock::now() >= deadline {
+                return Err(Failure::refused(format!(
+                    "witness {witness} is registered, but region {region} cannot connect to it at {}: {}\n  what to do: check --trust, \
+                     the witness's --advertised address and its UDP port, and run this again; or run `meridian geo remove-witness --name {witness}`",
+                    link.address.unwrap_or_default(),
+                    link.reason.as_deref().unwrap_or("no response"),
+                )));
+            }
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,160 @@
+//! Endpoints of automatic failover: starting and pausing it, its voters, and the probe that follows the primary (ADR 0044).
+//!
+//! **Out of scope**  The allowed changes (`tenancy::AutoFailover`); leases and elections (`broker::replication::failover`).
+//!
+//! **Tests**  `tests/failover.rs`.
+
+use crate::handler::call::Call;
+use crate::handler::record::{Edit, decode_or_default, edit_record, put_json};
+use crate::handler::step::{Context, Next, Step};
+use crate::http::response::{ApiError, json, text};
+use base::{NamespaceName, RegionName};
+use context::primary::Routing;
+use serde::Deserialize;
+use serde_json::json;
+use std::collections::{BTreeMap, BTreeSet};
+use tenancy::{AutoFailover, AutoFailoverError, FailoverSettings, PrimaryError, PrimaryRecord, keys};
+
+/// The route patterns that a witness serves, besides its probes.
+const WITNESS_ROUTES: [&str; 5] = [
+    "metrics",
+    "admin/v2/clusters",
+    "admin/v2/clusters/:cluster",
+    "admin/v2/meridian/geo/failover",
+    "admin/v2/brokers/ready",
+];
+
+#[derive(Clone, Copy, Debug, Deserialize)]
+#[serde(tag = "do", rename_all = "lowercase", deny_unknown_fields)]
+enum ChangeBody {
+    Start {
+        timeout_ms: u64,
+        #[serde(default)]
+        max_loss_s: Option<u32>,
+    },
+    Resume {},
+    Pause {
+        #[serde(default)]
+        force: bool,
+    },
+}
+
+/// A witness stores no messages, so it has no endpoints for tenants or topics.
+pub(crate) fn require_region(context: &Context<'_>, pattern: &str) -> Result<(), ApiError> {
+    if !context.core.options.is_witness || WITNESS_ROUTES.contains(&pattern) || matches!(pattern, "livez" | "readyz") {
+        return Ok(());
+    }
+    let name = &context.core.options.region_name;
+    Err(ApiError::new(
+        503,
+        format!("{name} is a witness, which only votes on automatic failovers: use the address of a region"),
+    ))
+}
+
+/// Unauthenticated, so the refusal is the same for every cause.
+pub(crate) fn probe(context: &Context<'_>, call: Call) -> Next {
+    let core = context.core;
+    let is_served = |namespace: NamespaceName| {
+        core.orders_progress(&namespace) && core.consumer_routing(&namespace) == Routing::Local
+    };
+    if core.cluster.view().is_some_and(|view| view.is_isolated()) || !call.namespace().is_ok_and(is_served) {
+        return Err(ApiError::new(503, "this node does not serve such a protected namespace now"));
+    }
+    Ok(Step::Reply(text("ok")))
+}
+
+/// This voter's connections to the others.
+pub(crate) fn voters(context: &Context<'_>, _call: Call) -> Next {
+    let (core, own) = (context.core, &context.core.options.region_name);
+    let others =
+        core.directory.clusters().filter(|(name, data)| *name != own && data.witness != core.options.is_witness);
+    let connections: BTreeMap<_, _> = others.map(|(name, _)| (name, core.connection(name))).collect();
+    let (is_witness, is_supported) = (core.options.is_witness, core.is_format_12_enabled());
+    Ok(Step::Reply(json(&json!({
+        "name": own,
+        "isWitness": is_witness,
+        "isSupported": is_supported,
+        if is_witness { "regions" } else { "witnesses" }: connections,
+    }))))
+}
+
+pub(crate) fn change(context: &Context<'_>, call: Call) -> Next {
+    let namespace = call.known_namespace(context)?;
+    let body: ChangeBody = call.required("automatic failover change ({\"do\":\"start\"|\"resume\"|\"pause\", …})")?;
+    if !context.core.is_format_12_enabled() {
+        return Err(ApiError::new(
+            412,
+            format!("namespace {namespace} is unchanged: upgrade every node of this region"),
+        ));
+    }
+    let key = keys::primary_key(&namespace);
+    edit_record(key.clone(), move |context, found| {
+        let current: PrimaryRecord = decode_or_default(found, &key)?;
+        let next = decide(context, &namespace, &current, body).map_err(|error| {
+            let status = if error == AutoFailoverError::Running.into() { 409 } else { 412 };
+            ApiError::new(status, format!("namespace {namespace} is unchanged: {error}"))
+        })?;
+        let writes = (next != current).then(|| put_json(key.clone(), &next)).into_iter().collect::<Result<_, _>>()?;
+        Ok(Edit { compare: Vec::new(), writes, response: json(&next) })
+    })
+}
+
+fn decide(
+    context: &Context<'_>,
+    namespace: &NamespaceName,
+    record: &PrimaryRecord,
+    body: ChangeBody,
+) -> Result<PrimaryRecord, PrimaryError> {
+    let (current, now_ms) = (record.auto_failover.as_deref(), context.now.wall_ms);
+    let regions =
+        context.directory().namespace(namespace).map(|own| own.replication_clusters.clone()).unwrap_or_default();
+    let voters = voters_of(context, regions);
+    let next = match (body, current) {
+        (ChangeBody::Start { timeout_ms, max_loss_s }, _) => {
+            AutoFailover::start(current, FailoverSettings { timeout_ms, max_loss_s, voters }, now_ms)?
+        }
+        (ChangeBody::Resume {}, Some(auto)) if auto.is_paused() => {
+            AutoFailover::start(current, FailoverSettings { voters, ..auto.settings.clone() }, now_ms)?
+        }
+        (ChangeBody::Resume {}, Some(auto)) => AutoFailover::start(current, auto.settings.clone(), now_ms)?,
+        (ChangeBody::Pause { force }, Some(auto)) => auto.pause(force),
+        (_, None) => return Err(AutoFailoverError::Missing.into()),
+    };
+    record.with_auto_failover(&context.core.options.region_name, next)
+}
+
+fn voters_of(context: &Context<'_>, mut regions: BTreeSet<RegionName>) -> BTreeSet<RegionName> {
+    regions.extend(context.core.witnesses().cloned());
+    regions
+}
+
+/// A new namespace of a protected tenant gets the automatic failover that most of the others have.
+pub(crate) fn of_new_namespace(
+    context: &Context<'_>,
+    namespace: &NamespaceName,
+    regions: &BTreeSet<RegionName>,
+) -> Option<AutoFailover> {
+    let directory = context.directory();
+    let others = directory.namespaces_of(namespace.tenant()).filter_map(|(name, _)| directory.primary(name));
+    let mut counts = BTreeMap::<_, usize>::new();
+    for auto in others.filter(|record| record.protected).map(|record| record.auto_failover.as_deref()) {
+        *counts
+            .entry(auto.map(|auto| (!auto.is_paused(), auto.settings.timeout_ms, auto.settings.max_loss_s)))
+            .or_default() += 1;
+    }
+    let (is_running, timeout_ms, max_loss_s) = counts.into_iter().max_by_key(|(_, count)| *count)?.0?;
+    let settings = FailoverSettings { timeout_ms, max_loss_s, voters: voters_of(context, regions.clone()) };
+    let started = AutoFailover::start(None, settings, context.now.wall_ms).ok()?;
+    Some(if is_running { started } else { started.pause(true) })
+}
+
+/// A voter that is removed would still count towards the majority.
+pub(crate) fn require_no_voter(context: &Context<'_>, name: &RegionName) -> Result<(), ApiError> {
+    let votes =
+        |record: &PrimaryRecord| record.running_failover().is_some_and(|auto| auto.settings.voters.contains(name));
+    context.directory().primaries(None).find(|(_, record)| votes(record)).map_or(Ok(()), |(namespace, _)| {
+        Err(ApiError::bad_value(format!(
+            "{name} votes on the automatic failover of namespace {namespace}: run `meridian geo pause-failover` first"
+        )))
+    })
+}

@@ -1,0 +1,84 @@
+//! Writes the decisions of automatic failovers into primary records, and reports them in the log and the audit log.
+//!
+//! A decision replaces exactly the record that it was made from. One that fails is made again, if it still applies.
+
+use super::FailoverEnv;
+use crate::pending_meta::PendingMeta;
+use api::io::BrokerEffect;
+use auth::{AuditCaller, AuditEvent, AuditKind, AuditResult};
+use base::{NamespaceName, RequestId};
+use context::outbox::Outbox;
+use context::owners::Component;
+use meta_api::{Compare, MetaRequest, MetaResponse, Write};
+use std::collections::BTreeSet;
+use tenancy::{AutoFailover, PrimaryRecord, keys};
+
+const WRITING_MAX: usize = 2_000;
+
+#[derive(Debug)]
+pub(super) struct Decisions {
+    pending: PendingMeta<(NamespaceName, String)>,
+    writing: BTreeSet<NamespaceName>,
+}
+
+impl Default for Decisions {
+    fn default() -> Self {
+        Self { pending: PendingMeta::new(Component::Failover.id(), WRITING_MAX), writing: BTreeSet::new() }
+    }
+}
+
+impl Decisions {
+    /// Changes the automatic failover of a namespace whose primary is this region.
+    pub(super) fn write_change(
+        &mut self,
+        namespace: &NamespaceName,
+        auto: AutoFailover,
+        text: String,
+        env: &mut FailoverEnv<'_>,
+    ) {
+        let own = &env.core.options.region_name;
+        if let Some(Ok(record)) = env.core.primary_record(namespace).map(|record| record.with_auto_failover(own, auto))
+        {
+            self.write(namespace, &record, text, env);
+        }
+    }
+
+    pub(super) fn write(
+        &mut self,
+        namespace: &NamespaceName,
+        record: &PrimaryRecord,
+        text: String,
+        env: &mut FailoverEnv<'_>,
+    ) {
+        let key = keys::primary_key(namespace);
+        let (Some(version), Ok(value)) = (env.core.version_of(&key), serde_json::to_vec(record)) else { return };
+        let compare = vec![Compare::Version { key: key.clone(), version }];
+        let request = MetaRequest::Txn { compare, writes: vec![Write::Put { key, value: value.into() }] };
+        if !self.writing.contains(namespace) && self.pending.send(request, (namespace.clone(), text), env.out).is_ok() {
+            self.writing.insert(namespace.clone());
+        }
+    }
+
+    pub(super) fn handle_meta(&mut self, id: RequestId, response: &MetaResponse, out: &mut Outbox) {
+        let Some((namespace, text)) = self.pending.take(id) else { return };
+        self.writing.remove(&namespace);
+        if matches!(response, MetaResponse::Committed { .. }) {
+            report(&namespace, AuditResult::Allowed, text, out);
+        }
+    }
+}
+
+pub(super) fn report(namespace: &NamespaceName, result: AuditResult, reason: String, out: &mut Outbox) {
+    out.alarm(format!("automatic failover of namespace {namespace}: {reason}"));
+    out.effect(BrokerEffect::Audit(Box::new(AuditEvent {
+        kind: AuditKind::Change,
+        result,
+        caller: AuditCaller::default(),
+        peer: String::new(),
+        operation: "AutoFailover".to_owned(),
+        object: tenancy::Object::Namespace(namespace).to_string(),
+        request: String::new(),
+        code: String::new(),
+        reason,
+    })));
+}

@@ -1,0 +1,125 @@
+//! A shard's leases: renews them, and keeps `context::failover::FailoverView` equal to them.
+//!
+//! **Invariants**
+//! - I1  receipts wait for a standby again as soon as the record no longer bars it, and stop waiting only once a majority has the bar.
+
+use super::FailoverEnv;
+use super::transport::{Body, Transport};
+use base::{Mono, NamespaceName, RegionName, earliest};
+use context::BrokerContext;
+use context::outbox::Outbox;
+use lease::{Claim, Holder, Renewed};
+use std::collections::BTreeSet;
+
+#[derive(Debug)]
+pub(super) struct Leases {
+    pub holder: Holder,
+    /// No lease ends earlier.
+    next_expiry: Option<Mono>,
+    /// The claims that wait for a lease or a confirmation. Only these are reviewed with each response.
+    awaited: BTreeSet<NamespaceName>,
+    changed: BTreeSet<NamespaceName>,
+    /// The leases that have expired and not returned, and how many of them the log has reported.
+    lost: BTreeSet<NamespaceName>,
+    reported: usize,
+}
+
+impl Leases {
+    pub(super) fn new(id: u64) -> Self {
+        let (awaited, changed, lost) = Default::default();
+        Self { holder: Holder::new(id), next_expiry: None, awaited, changed, lost, reported: 0 }
+    }
+
+    pub(super) fn next_expiry(&self) -> Option<Mono> {
+        self.next_expiry
+    }
+
+    #[inline]
+    pub(super) fn take_changed(&mut self, core: &BrokerContext, out: &mut Outbox) -> Option<BTreeSet<NamespaceName>> {
+        if self.changed.is_empty() {
+            return None;
+        }
+        let reported = std::mem::replace(&mut self.reported, self.lost.len());
+        if let Some(first) =
+            self.lost.first().filter(|_| self.reported > reported && core.options.node.shard_index() == 0)
+        {
+            out.alarm(format!(
+                "no majority of the voters has renewed the lease of {}, such as {first}: this node serves none of them until one does",
+                parity::pluralize(self.reported as u64, "namespace")
+            ));
+        }
+        Some(std::mem::take(&mut self.changed))
+    }
+
+    /// False if the claim is unchanged.
+    pub(super) fn set_claim(
+        &mut self,
+        now: Mono,
+        namespace: &NamespaceName,
+        claim: Option<Claim>,
+        core: &mut BrokerContext,
+    ) -> bool {
+        let is_changed = self.holder.set_claim(namespace, claim);
+        if is_changed {
+            self.review(now, namespace, core);
+            self.lost.remove(namespace);
+        }
+        is_changed
+    }
+
+    /// Renews with one voter, or with all.
+    pub(super) fn renew(&self, now: Mono, only: Option<&RegionName>, transport: &mut Transport) {
+        for (voter, renewal) in self.holder.renewals(now).filter(|(voter, _)| only.is_none_or(|only| only == *voter)) {
+            transport.send(voter, Body::Renewal(renewal));
+        }
+    }
+
+    pub(super) fn handle_response(
+        &mut self,
+        voter: &RegionName,
+        renewed: Renewed,
+        transport: &mut Transport,
+        env: &mut FailoverEnv<'_>,
+    ) {
+        if self.holder.handle_response(env.now.mono, voter, renewed) {
+            return self.renew(env.now.mono, Some(voter), transport);
+        }
+        std::mem::take(&mut self.awaited).iter().for_each(|namespace| self.review(env.now.mono, namespace, env.core));
+    }
+
+    pub(super) fn review_all(&mut self, now: Mono, core: &mut BrokerContext) {
+        let all: Vec<_> = self.holder.claims().map(|(namespace, _)| namespace.clone()).collect();
+        self.next_expiry = None;
+        all.iter().for_each(|namespace| self.review(now, namespace, core));
+    }
+
+    fn review(&mut self, now: Mono, namespace: &NamespaceName, core: &mut BrokerContext) {
+        let (view, claim) = (&mut core.failover, self.holder.claim(namespace));
+        let (expiry, is_confirmed) =
+            (self.holder.expiry(namespace).filter(|at| now < *at), self.holder.is_confirmed(namespace));
+        self.next_expiry = earliest(self.next_expiry, expiry);
+        if claim.is_some() && (expiry.is_none() || !is_confirmed) {
+            self.awaited.insert(namespace.clone());
+        }
+        if expiry.is_some() != view.leased.contains(namespace) {
+            self.changed.insert(namespace.clone());
+            if view.leased.remove(namespace) {
+                self.lost.insert(namespace.clone());
+            } else {
+                view.leased.insert(namespace.clone());
+                self.lost.remove(namespace);
+                core.unconfirmed_primaries.confirm(namespace);
+            }
+        }
+        let before = view.barred.get(namespace);
+        let standbys =
+            claim.into_iter().flat_map(|claim| &claim.auto.standbys).filter(|(_, standby)| standby.is_barred());
+        let is_stored = |region: &&RegionName| is_confirmed || before.is_some_and(|before| before.contains(*region)); // I1
+        let barred: BTreeSet<_> = standbys.map(|(region, _)| region).filter(is_stored).cloned().collect();
+        if before != Some(&barred).filter(|barred| !barred.is_empty()) {
+            self.changed.insert(namespace.clone());
+            view.barred.remove(namespace);
+            view.barred.extend((!barred.is_empty()).then(|| (namespace.clone(), barred)));
+        }
+    }
+}

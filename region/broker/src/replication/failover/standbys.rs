@@ -1,0 +1,185 @@
+//! Decides on the primary's gateway which standbys may be elected.
+//!
+//! **States**  barred → ineligible → eligible, each step after a replication barrier. A standby without a state counts as ineligible.
+//!
+//! **Invariants**
+//! - I1  a standby becomes eligible by a barrier that began after every shard had the record that does not bar it. So it has all
+//!   earlier messages, and receipts of later ones wait for it as their policy requires.
+
+use super::FailoverEnv;
+use super::decisions::Decisions;
+use super::transport::{Body, CompleteUntil, Transport};
+use crate::replication::barriers::CatchUp;
+use base::{Mono, NamespaceName, RegionName};
+use lease::{Claim, Holder};
+use parity::{StateKind, format_duration};
+use std::collections::BTreeMap;
+use std::time::Duration;
+use tenancy::{AutoFailoverState, Standby};
+
+/// Barriers per tick that only compare eligible standbys.
+const COMPARISONS_MAX: usize = 64;
+
+#[derive(Debug, Default)]
+pub(super) struct Standbys {
+    /// When each barred standby may be tried again, so that one that cannot keep up blocks receipts rarely.
+    retry_at: BTreeMap<(NamespaceName, RegionName), Mono>,
+    /// The last namespace whose standbys were compared.
+    compared: Option<NamespaceName>,
+    reviewed_since: Option<Mono>,
+}
+
+pub(super) fn bar(
+    namespace: &NamespaceName,
+    region: &RegionName,
+    reason: String,
+    decisions: &mut Decisions,
+    env: &mut FailoverEnv<'_>,
+) {
+    let is_barred =
+        env.core.own_failover(namespace).and_then(|auto| auto.standbys.get(region)).is_some_and(Standby::is_barred);
+    if !is_barred {
+        set_state(namespace, region, Standby::Barred { reason }, decisions, env);
+    }
+}
+
+fn set_state(
+    namespace: &NamespaceName,
+    region: &RegionName,
+    state: Standby,
+    decisions: &mut Decisions,
+    env: &mut FailoverEnv<'_>,
+) {
+    let Some(auto) = env.core.own_failover(namespace).filter(|auto| auto.standbys.get(region) != Some(&state)) else {
+        return;
+    };
+    let text = match &state {
+        Standby::Eligible => format!("region {region} has caught up, and may be elected"),
+        Standby::Ineligible { reason } => format!("region {region} may not be elected: {reason}"),
+        Standby::Barred { reason } => {
+            format!("region {region} may not be elected, and receipts do not wait for it: {reason}")
+        }
+    };
+    decisions.write_change(namespace, auto.with_standby(region, state), text, env);
+}
+
+/// How much longer than the other remote voters a standby has been silent. A pause of this node does not count.
+fn silence_of(region: &RegionName, claim: &Claim, holder: &Holder, reviewed_since: Mono) -> Option<Duration> {
+    let remote = claim.voters().iter().filter(|voter| **voter != claim.holder);
+    let newest = remote.filter_map(|voter| holder.answered(voter)).max()?;
+    Some(newest.since(holder.answered(region).unwrap_or(reviewed_since)))
+}
+
+impl Standbys {
+    /// Called every `tick`.
+    pub(super) fn review(
+        &mut self,
+        tick: Duration,
+        holder: &Holder,
+        (decisions, transport): (&mut Decisions, &mut Transport),
+        env: &mut FailoverEnv<'_>,
+    ) {
+        self.retry_at.retain(|(namespace, region), _| env.core.is_barred(namespace, region));
+        let mut progress = BTreeMap::<RegionName, CompleteUntil>::new();
+        for passed in env.barriers.take_catch_ups() {
+            if let Some(claim) = holder.claim(&passed.namespace).filter(|claim| claim.auto.revision == passed.revision)
+            {
+                advance(&passed, claim, decisions, env);
+                progress.entry(passed.region).or_default().push((passed.namespace, passed.began.wall_ms));
+            }
+        }
+        progress.into_iter().for_each(|(region, times)| transport.send(&region, Body::Progress(times)));
+        for (namespace, claim) in holder.claims().filter(|(_, claim)| claim.auto.state == AutoFailoverState::On) {
+            let since = *self.reviewed_since.get_or_insert(env.now.mono);
+            for region in claim.voters().iter().filter(|voter| **voter != claim.holder) {
+                let limit = claim.auto.settings.max_loss().map(|loss| loss + tick);
+                let silence =
+                    limit.and_then(|limit| silence_of(region, claim, holder, since).filter(|silence| *silence > limit));
+                self.review_one((namespace, claim), region, silence, decisions, env);
+            }
+        }
+        self.compare(holder, env);
+    }
+
+    /// `silence` is set if it exceeds the largest loss.
+    fn review_one(
+        &mut self,
+        (namespace, claim): (&NamespaceName, &Claim),
+        region: &RegionName,
+        silence: Option<Duration>,
+        decisions: &mut Decisions,
+        env: &mut FailoverEnv<'_>,
+    ) {
+        let (now, state) = (env.now.mono, claim.auto.standbys.get(region));
+        let is_member =
+            env.core.directory.namespace(namespace).is_some_and(|own| own.replication_clusters.contains(region));
+        if !is_member {
+            if state == Some(&Standby::Eligible) {
+                let reason = "it no longer replicates the namespace".to_owned();
+                set_state(namespace, region, Standby::Ineligible { reason }, decisions, env);
+            }
+            return;
+        }
+        if let Some(silence) = silence {
+            return bar(
+                namespace,
+                region,
+                format!("it has not responded for {}", format_time(silence)),
+                decisions,
+                env,
+            );
+        }
+        let is_due = match (state, env.inventories.readiness(now, namespace, region)) {
+            (Some(Standby::Barred { .. }), _) => {
+                now >= *self.retry_at.entry((namespace.clone(), region.clone())).or_insert(now + claim.timeout())
+            }
+            (_, Some(Err(obstacle))) => {
+                // Tenant admins read the record, and must not see the fingerprints of credentials.
+                let what = if obstacle.kind == StateKind::Credentials {
+                    "it accepts other credentials"
+                } else {
+                    &obstacle.what
+                };
+                let reason = format!("{what}; {}", obstacle.remedy);
+                return set_state(namespace, region, Standby::Ineligible { reason }, decisions, env);
+            }
+            (Some(Standby::Eligible), _) | (_, None) => false,
+            (_, Some(Ok(()))) => true,
+        };
+        if is_due && env.core.is_region_up(region) {
+            env.barriers.request_catch_up(namespace, region, now);
+        }
+    }
+
+    /// Measures how complete the standbys are, in the next namespaces that have several to choose from.
+    fn compare(&mut self, holder: &Holder, env: &mut FailoverEnv<'_>) {
+        let after = self.compared.take();
+        let is_next = |namespace: &NamespaceName| after.as_ref().is_none_or(|after| namespace > after);
+        let all = holder.claims().filter(|(namespace, claim)| claim.eligible().nth(1).is_some() && is_next(namespace));
+        for (index, (namespace, claim)) in all.take(COMPARISONS_MAX).enumerate() {
+            for region in claim.eligible().filter(|region| env.core.is_region_up(region)) {
+                env.barriers.request_catch_up(namespace, region, env.now.mono);
+            }
+            self.compared = (index + 1 == COMPARISONS_MAX).then(|| namespace.clone());
+        }
+    }
+}
+
+/// Takes a standby's next step after a barrier (I1).
+fn advance(passed: &CatchUp, claim: &Claim, decisions: &mut Decisions, env: &mut FailoverEnv<'_>) {
+    let CatchUp { namespace, region, took, .. } = passed;
+    let lag_max = claim.auto.settings.max_loss().unwrap_or(Duration::MAX).min(claim.timeout()) / 2;
+    let next = match claim.auto.standbys.get(region) {
+        Some(Standby::Barred { .. }) if *took <= lag_max => {
+            Standby::Ineligible { reason: "it is catching up".to_owned() }
+        }
+        Some(Standby::Barred { .. } | Standby::Eligible) => return,
+        _ if matches!(env.inventories.readiness(env.now.mono, namespace, region), Some(Ok(()))) => Standby::Eligible,
+        _ => return,
+    };
+    set_state(namespace, region, next, decisions, env);
+}
+
+pub(super) fn format_time(time: Duration) -> String {
+    format_duration(u64::try_from(time.as_millis()).unwrap_or(u64::MAX))
+}
