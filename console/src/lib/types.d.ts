@@ -126,6 +126,24 @@ export interface Primary {
   by?: string;
   changed_ms?: number;
   protected?: boolean;
+  auto_failover?: AutoFailover;
+}
+
+export interface AutoFailover {
+  state: "starting" | "on" | "pausing" | "paused";
+  timeout_ms: number;
+  max_loss_s?: number;
+  voters: string[];
+  standbys: Record<string, { state: "eligible" | "ineligible" | "barred"; reason?: string } | undefined>;
+  last_election?: Election;
+}
+
+export interface Election {
+  from: string;
+  to: string;
+  at_ms: number;
+  silent_ms: number;
+  votes: string[];
 }
 
 /** A reason against a switchover. */
@@ -141,6 +159,8 @@ export interface Replicated {
   home: Primary | null;
   /** By standby region; empty unless this region is the primary. */
   obstacles?: Record<string, Obstacle[]>;
+  /** This region is the primary, and the node that responded has no lease. */
+  isFenced?: boolean;
 }
 
 export interface Lags {

@@ -1,9 +1,10 @@
 // Replication links to the other regions, and the replicated namespaces.
-/** @import { Remote, Replicated, ViewProps } from "../lib/types.js" */
+/** @import { AutoFailover, Remote, Replicated, ViewProps } from "../lib/types.js" */
 /** @import { Link } from "../lib/sums.js" */
 /** @import { Column } from "../parts/table.js" */
 import { useState } from "preact/hooks";
-import { ago, count, counted, size, span } from "../lib/format.js";
+import { STATES, electionText, settingsText, standbyStatuses } from "../lib/failover.js";
+import { ago, count, counted, moment, size, span } from "../lib/format.js";
 import { html } from "../lib/html.js";
 import { FAST_POLL_MS, useLoad } from "../lib/load.js";
 import * as region from "../lib/region.js";
@@ -63,6 +64,33 @@ function standbysOf({ home, obstacles = {} }) {
   return html`${standbys}<p class="dim">${home?.protected ? "Protected" : "Not protected"}</p>`;
 }
 
+/** @type {Column<Replicated & { auto: AutoFailover }>[]} */
+const FAILOVERS = [
+  { title: "Namespace", cell: (row) => namespaceLink(row.name) },
+  {
+    title: "State",
+    kind: "third",
+    cell: ({ auto, isFenced }) => html`
+      ${state(STATES[auto.state].tone, STATES[auto.state].label)}<p class="dim">${settingsText(auto)}</p>
+      ${isFenced && html`${state("bad", "This node is fenced")}<p class="dim">It has no lease from a majority of the voters, so it does not serve this namespace.</p>`}`,
+  },
+  {
+    title: "Standby regions",
+    kind: "third",
+    cell: (row) =>
+      standbyStatuses(row, row.auto).map(
+        ({ tone, label, reason }) =>
+          html`<div>${state(tone, label)}${reason && html`<p class="dim">${reason}</p>`}</div>`,
+      ),
+  },
+  {
+    title: "Last election",
+    kind: "third",
+    cell: ({ auto: { last_election: last } }) =>
+      last ? html`${electionText(last)}<p class="dim">${moment(last.at_ms)}</p>` : html`<span class="dim">None</span>`,
+  },
+];
+
 /** @param {ViewProps} props */
 export function Regions({ caller, scope, query }) {
   const search = query.get("search") ?? "";
@@ -74,6 +102,9 @@ export function Regions({ caller, scope, query }) {
   const { links, unreplicated, localNamespaces } = lags.data;
   const { namespaces, hasMore } = found.data ?? lags.data;
   const lagging = links.flatMap((link) => link.laggingTopics.map((topic) => ({ ...topic, region: link.name })));
+  const failovers = namespaces.flatMap((row) =>
+    row.home?.auto_failover ? { ...row, auto: row.home.auto_failover } : [],
+  );
   /** @type {Column<Replicated>[]} */
   const columns = [
     { title: "Namespace", kind: "wide", cell: (row) => namespaceLink(row.name) },
@@ -107,6 +138,12 @@ export function Regions({ caller, scope, query }) {
       <${Table} columns=${columns} rows=${namespaces} id=${(/** @type {Replicated} */ row) => row.name} empty=${search ? "No namespace matches." : "No namespace is replicated."} />
       ${hasMore && html`<footer><span class="dim">Showing the first ${namespaces.length}. Search to see the others.</span></footer>`}
     <//>
+    ${
+      failovers.length > 0 &&
+      html`<${Panel} title="Automatic failover">
+      <${Table} columns=${FAILOVERS} rows=${failovers} id=${(/** @type {Replicated} */ row) => row.name} />
+    <//>`
+    }
     ${
       lagging.length > 0 &&
       html`<${Panel} title="Largest replication backlogs">
