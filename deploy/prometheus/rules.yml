@@ -183,6 +183,49 @@ groups:
           severity: critical
         annotations:
           summary: 'producers of {{ or $labels.topic $labels.namespace }} wait for another region'
+  - name: meridian-failover
+    rules:
+      - alert: MeridianFailoverBlocked
+        expr: max by (cluster, namespace) (meridian_failover_blocked) == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'the primary region of {{ $labels.namespace }} is silent and {{ $labels.cluster }} does not take over: if it is lost, run meridian geo failover'
+      - alert: MeridianNodeFenced
+        expr: count by (cluster, instance) (meridian_failover_fenced == 1)
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $labels.instance }} has no lease for {{ $value }} namespaces and does not serve them: reconnect {{ $labels.cluster }} to the other voters'
+      - alert: MeridianNoEligibleStandby
+        expr: max by (cluster, namespace) (meridian_failover_eligible_standbys unless meridian_failover_paused == 1) == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'no standby of {{ $labels.namespace }} may be elected: run meridian geo status in its primary region'
+      - alert: MeridianStandbyBarred
+        expr: max by (cluster, namespace) (meridian_failover_barred_standbys) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'receipts of {{ $labels.namespace }} do not wait for {{ $value }} of its standbys: start or reconnect those that meridian geo status names'
+      - alert: MeridianVoterDisconnected
+        expr: max by (cluster, voter) (meridian_failover_voter_connected) == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.cluster }} is not connected to the voter {{ $labels.voter }}: start it, or check its UDP port'
+      - alert: MeridianStandbyElected
+        expr: time() - max by (cluster, namespace) (meridian_failover_last_election_timestamp_seconds > 0) < 900
+        labels:
+          severity: info
+        annotations:
+          summary: '{{ $labels.namespace }} has failed over automatically: run meridian geo status, and check the former primary region'
   - name: meridian-kafka
     rules:
       - alert: MeridianKafkaGroupStalled

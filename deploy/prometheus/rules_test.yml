@@ -289,6 +289,78 @@ tests:
           - exp_labels: {severity: warning, cluster: east, namespace: a/b, remote_cluster: west}
             exp_annotations: {summary: 'a/b cannot move from east to west: run meridian geo check'}
 
+  - name: a primary that stays silent or fenced, but not one that is replaced or gets its lease back
+    interval: 1m
+    input_series:
+      - {series: 'meridian_failover_blocked{cluster="west", namespace="a/b", instance="west-0"}', values: 0 1x8}
+      - {series: 'meridian_failover_blocked{cluster="west", namespace="a/b", instance="west-1"}', values: 0x9}
+      - {series: 'meridian_failover_blocked{cluster="west", namespace="a/brief", instance="west-0"}', values: 0 1 0x7}
+      - {series: 'meridian_failover_fenced{cluster="east", namespace="a/b", instance="east-0"}', values: 0 1x8}
+      - {series: 'meridian_failover_fenced{cluster="east", namespace="a/c", instance="east-0"}', values: 0 1x8}
+      - {series: 'meridian_failover_fenced{cluster="east", namespace="a/b", instance="east-1"}', values: 0 1 0x7}
+    alert_rule_test:
+      - {alertname: MeridianFailoverBlocked, eval_time: 1m}
+      - alertname: MeridianFailoverBlocked
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: west, namespace: a/b}
+            exp_annotations: {summary: 'the primary region of a/b is silent and west does not take over: if it is lost, run meridian geo failover'}
+      - {alertname: MeridianNodeFenced, eval_time: 1m}
+      - alertname: MeridianNodeFenced
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: east, instance: east-0}
+            exp_annotations: {summary: 'east-0 has no lease for 2 namespaces and does not serve them: reconnect east to the other voters'}
+
+  - name: standbys and voters that a failover would lack, unless it is paused
+    interval: 1m
+    input_series:
+      - {series: 'meridian_failover_eligible_standbys{cluster="east", namespace="a/b"}', values: 0x9}
+      - {series: 'meridian_failover_paused{cluster="east", namespace="a/b"}', values: 0x9}
+      - {series: 'meridian_failover_eligible_standbys{cluster="east", namespace="a/paused"}', values: 0x9}
+      - {series: 'meridian_failover_paused{cluster="east", namespace="a/paused"}', values: 1x9}
+      - {series: 'meridian_failover_eligible_standbys{cluster="east", namespace="a/ready"}', values: 1x9}
+      - {series: 'meridian_failover_paused{cluster="east", namespace="a/ready"}', values: 0x9}
+      - {series: 'meridian_failover_barred_standbys{cluster="east", namespace="a/b"}', values: 1x9}
+      - {series: 'meridian_failover_barred_standbys{cluster="east", namespace="a/ready"}', values: 1 1 0x7}
+      - {series: 'meridian_failover_voter_connected{cluster="east", voter="witness", instance="east-0"}', values: 0x9}
+      - {series: 'meridian_failover_voter_connected{cluster="east", voter="witness", instance="east-1"}', values: 0x9}
+      - {series: 'meridian_failover_voter_connected{cluster="east", voter="west", instance="east-0"}', values: 1x9}
+      - {series: 'meridian_failover_voter_connected{cluster="east", voter="west", instance="east-1"}', values: 0x9}
+    alert_rule_test:
+      - {alertname: MeridianNoEligibleStandby, eval_time: 4m}
+      - alertname: MeridianNoEligibleStandby
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: east, namespace: a/b}
+            exp_annotations: {summary: 'no standby of a/b may be elected: run meridian geo status in its primary region'}
+      - {alertname: MeridianStandbyBarred, eval_time: 4m}
+      - alertname: MeridianStandbyBarred
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: east, namespace: a/b}
+            exp_annotations: {summary: 'receipts of a/b do not wait for 1 of its standbys: start or reconnect those that meridian geo status names'}
+      - {alertname: MeridianVoterDisconnected, eval_time: 4m}
+      - alertname: MeridianVoterDisconnected
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: east, voter: witness}
+            exp_annotations: {summary: 'east is not connected to the voter witness: start it, or check its UDP port'}
+
+  - name: an election is reported for 15 minutes
+    interval: 1m
+    input_series:
+      - {series: 'meridian_failover_last_election_timestamp_seconds{cluster="west", namespace="a/b"}', values: 0 0 120x20}
+      - {series: 'meridian_failover_last_election_timestamp_seconds{cluster="west", namespace="a/never"}', values: 0x22}
+    alert_rule_test:
+      - {alertname: MeridianStandbyElected, eval_time: 1m}
+      - {alertname: MeridianStandbyElected, eval_time: 17m}
+      - alertname: MeridianStandbyElected
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: info, cluster: west, namespace: a/b}
+            exp_annotations: {summary: 'a/b has failed over automatically: run meridian geo status, and check the former primary region'}
+
   - name: a region that is cut off gives one alert of each kind, however many topics there are
     interval: 1m
     input_series:

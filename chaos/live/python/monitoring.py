@@ -10,6 +10,7 @@ import subprocess
 import sys
 from contextlib import ExitStack
 from functools import partial
+from itertools import permutations
 from pathlib import Path
 from string import Template
 from typing import Any
@@ -17,6 +18,7 @@ from typing import Any
 import dashboards
 import yaml
 from functions.plain import FLAGS, deploy
+from geo.witness import Witness
 from region import Region, joined, run, until
 from scraped import KEPT, NAMESPACE, PLACES, Prometheus, exchange
 from services.fixtures import Mqtt, amqp_channel
@@ -75,6 +77,19 @@ def use_worker(region: Region, files: Path) -> None:
         assert code == 0, (words, error)
 
 
+def use_auto_failover(regions: dict[str, Region], witness: Witness) -> None:
+    """Each region becomes the primary of a namespace, because only a primary reports whether its standbys are ready."""
+    for primary, standby in permutations(regions):
+        region, namespace = regions[primary], f"acme/{primary}"
+        region.http("PUT", f"/admin/v2/namespaces/{namespace}", {"replication_clusters": [primary]})
+        for words in (
+            ["add-witness", "--url", witness.url],
+            ["protect", "--namespace", namespace, "--primary", primary, "--standby", standby, "--auto-failover", "60s"],
+        ):
+            code, _, error = run("geo", *words, "--admin-url", f"http://127.0.0.1:{region.ports['http']}")
+            assert code == 0, (words, error)
+
+
 def main() -> None:
     rules = [rule for group in yaml.safe_load(RULES.read_text())["groups"] for rule in group["rules"]]
     check_lines(rules)
@@ -93,6 +108,9 @@ def main() -> None:
             stack.callback(region.kill)
         for region in regions.values():
             use_worker(region, files)
+        witness = Witness(folder)
+        stack.callback(witness.kill)
+        use_auto_failover(regions, witness)
         prometheus = Prometheus(program, folder / "prometheus", regions, [RULES])
         stack.enter_context(prometheus.process)
         stack.callback(prometheus.process.kill)
@@ -116,6 +134,7 @@ def main() -> None:
         prometheus.expect('absent(ALERTS{alertname!~"MeridianVolume.*|MeridianNotScraped"})', 1)
         regions["west"].kill()
         prometheus.expect('count(ALERTS{alertname="MeridianNodeDown",kubernetes_pod_name="west-0"})', 1)
+        prometheus.expect('count(ALERTS{alertname="MeridianVoterDisconnected",cluster="east",voter="west"})', 1)
         print(f"{len(rules)} alerts, {queries} queries of {len(boards)} boards")
 
 
