@@ -1,6 +1,6 @@
 """The Helm chart: what it renders fits the schemas of Kubernetes, values that cannot work are refused, and real nodes run from
 it, with TLS and tokens. They start at once before their names exist, form a region, and go on when they get other addresses or
-lose a volume."""
+lose a volume. A witness from the chart joins two regions."""
 
 import base64
 import json
@@ -9,13 +9,14 @@ import shutil
 import subprocess
 import sys
 import tomllib
+from contextlib import ExitStack
 from pathlib import Path
 
 import kubernetes_validate
 import pulsar
 import yaml
 from pods import Pod, one, publish_names, step_apart
-from region import BINARY, QUIET, drain, run, until
+from region import BINARY, QUIET, drain, joined, run, until
 
 ROOT = Path(__file__).resolve().parents[3]
 CHART = ROOT / "deploy/helm/meridian"
@@ -64,6 +65,7 @@ ACCUSTOMED = {
         },
     },
 }
+WITNESS = {**GUARDED, "clusterName": "witness", "meridian": {"regionNumber": 9, "witness": {"enabled": True}}, "broker": {}}
 REFUSED = [
     ({"meridian": {"insecure": True}}, "images.broker.repository"),
     ({"meridian": {"insecure": True}, "defaultPulsarImageRepository": "apachepulsar/pulsar-all"}, "an image of Meridian"),
@@ -76,6 +78,10 @@ REFUSED = [
     ({**OPEN, "broker": {"ports": {"mqttssl": 8883}}}, "broker.ports.mqttssl needs TLS"),
     ({**IMAGE, "meridian": {"insecure": True, "shards": "auto"}}, "meridian.shards"),
     ({**OPEN, "fullnameOverride": "m" * 46}, "set fullnameOverride"),
+    ({**WITNESS, "meridian": {"witness": {"enabled": True}, "worker": {"enabled": True}}}, "a witness has no workers"),
+    ({**WITNESS, "broker": {"configData": {"tokenAudience": "a"}}}, "put its settings into meridian.config"),
+    ({**WITNESS, "broker": {"service": {"type": "NodePort"}}}, "use LoadBalancer"),
+    ({**WITNESS, "broker": {"service": {"type": "LoadBalancer"}}}, "meridian.witness.advertised"),
 ]
 
 
@@ -196,6 +202,26 @@ def check_worker() -> None:
         subprocess.run([Path(BINARY).with_name("meridian-worker"), *container["args"], "--help"], check=True, capture_output=True)
 
 
+def check_witness() -> None:
+    openid = {"enabled": True, "openIDAllowedAudiences": ["a"], "openIDTokenIssuerTrustCertsFilePath": "/ca.pem"}
+    chosen = {
+        "meridian": {"witness": {"enabled": True, "advertised": "witness.example.com"}},
+        "auth": {"authentication": {"enabled": True, "openid": openid}},
+        "broker": {"service": {"type": "LoadBalancer"}, "ports": {"kafka": 9092}},
+    }
+    objects = render(IMAGE | chosen)
+    check_wiring(objects)
+    assert "Secret" not in [it["kind"] for it in objects]
+    stateful = one(objects, "StatefulSet")["spec"]
+    [claim], [container] = stateful["volumeClaimTemplates"], stateful["template"]["spec"]["containers"]
+    assert (stateful["replicas"], claim["spec"]["resources"]["requests"]["storage"]) == (1, "2Gi"), stateful
+    assert "--advertised=witness.example.com" in container["args"] and container["resources"]["requests"]["memory"] == "128Mi"
+    ports = one(objects, "Service", "east-meridian-witness")["spec"]["ports"]
+    assert ports == [{"name": "http", "port": 8080}, {"name": "quic", "port": 6660, "protocol": "UDP"}], ports
+    auth = tomllib.loads(one(objects, "ConfigMap")["data"]["meridian.toml"])["auth"]
+    assert (auth["openid_allowed_audiences"], auth["openid_token_issuer_trust_certs_file"]) == (["a"], "/ca.pem"), auth
+
+
 def secrets(folder):
     """What the user brings: a key for tokens, and a certificate for the names that docs/guides/install.md asks for."""
     assert run("token", "keygen", "--out", str(folder / "SECRETKEY"))[0] == 0
@@ -296,6 +322,29 @@ def lose_volume(release):
     release.publish("the first founder has joined as a new node")
 
 
+def join_witness(folder, own_secrets, token):
+    """The regions reach the witness by its Service's name, which leads to the pod here."""
+    witness = Pod(folder, [*render(WITNESS), *own_secrets], 0, "127.62.2.1")
+    witness.host, witness.token = "east-meridian-witness.messages.svc.cluster.local", token
+    publish_names(folder, [witness])
+    with ExitStack() as stack:
+        witness.launch()
+        stack.callback(witness.kill)
+        witness.ready()
+        witness.check_probes()
+        assert witness.ask("GET", "/admin/v2/clusters", token="none")[0] == 401
+        assert witness.addresses["https"].endswith(":8443") and "pulsar" not in witness.addresses, witness.addresses
+        regions = joined(folder)
+        for region in regions.values():
+            stack.callback(region.kill)
+        east = regions["east"]
+        access = ["--admin-url", f"http://127.0.0.1:{east.ports['http']}", "--auth-token", f"token:{token}"]
+        code, _, error = run("geo", "add-witness", "--url", f"http://{witness.host}:8080", *access)
+        assert code == 0, error
+        record = east.http("GET", "/admin/v2/clusters/witness")
+        assert (record["replicatorUrl"], record["regionNumber"]) == (f"quic://{witness.host}:6660", 9), record
+
+
 def main(folder):
     if not HELM:
         print("NOT RUN: there is no helm; .ci/helm fetches it")
@@ -305,12 +354,14 @@ def main(folder):
     check_protocol_ports()
     check_shards_and_volumes()
     check_worker()
+    check_witness()
     objects = render(GUARDED)
     check_wiring(objects)
     if not apart:
         print("NOT RUN: nodes from the chart need openssl, ip, and namespaces of mounts and networks (unshare)")
         return
-    release = Release(folder, [*objects, *secrets(folder)])
+    own_secrets = list(secrets(folder))
+    release = Release(folder, [*objects, *own_secrets])
     try:
         for step in (form, move, lose_volume):
             step(release)
@@ -319,6 +370,7 @@ def main(folder):
         for pod in release.pods:
             if pod.running():
                 pod.kill()
+    join_witness(folder, own_secrets, release.token)
 
 
 if __name__ == "__main__":

@@ -19,6 +19,19 @@ meridian:
     storageClassName:
   # Added to the node's TOML file, for settings that Pulsar's broker.conf has no name for: {node: {watchdog_ms: 0}}.
   config: {}
+  # Run one witness, which votes on automatic failovers, instead of a region. clusterName is its name. The values under tls, auth
+  # and broker apply to it, except for broker's replicaCount, resources, client ports and storageOffload.
+  witness:
+    enabled: false
+    # The host name or address at which the regions reach its Service. Empty: the Service's name in this cluster.
+    advertised: ""
+    volume:
+      size: 2Gi
+      storageClassName:
+    resources:
+      requests:
+        memory: 128Mi
+        cpu: 100m
   # Pods that run functions. They keep no data and open no port.
   worker:
     enabled: false

@@ -73,6 +73,14 @@ def check_upgrades(kubeconfig: Path) -> None:
     assert "does not let an upgrade add volumes" in helm(two_disks, *words).stderr
     running["spec"] = rendered(two_disks, "StatefulSet")["spec"]
     assert "keep data on the volume disk-1" in helm(values(3, "1Ti"), *words).stderr
+    witness = OPEN | {"meridian": {"insecure": True, "witness": {"enabled": True}}}
+    assert "would delete east-meridian-broker" in helm(witness, *words).stderr
+    del Api.documents[STATEFUL_SET]
+    Api.documents[STATEFUL_SET.replace("-broker", "-witness")] = rendered(witness, "StatefulSet") | {
+        "metadata": running["metadata"] | {"name": "east-meridian-witness"}
+    }
+    assert (done := helm(witness, *words)).returncode == 0, done.stderr
+    assert "would delete east-meridian-witness" in helm(OPEN, *words).stderr
 
 
 def check_settings() -> None:

@@ -51,6 +51,12 @@
 {{- if $store.gcsServiceAccountSecret }}{{ $_ := set $offload "gcs_key_file" "/etc/meridian/offload/key.json" }}{{ end }}
 {{- $_ := set $all "offload" $offload }}
 {{- end }}
+{{- if include "meridian.witness" . }}
+{{- $tls := $all.tls }}
+{{- $all = dict "server" (pick $server "data" "region" "region_number" "bind" "insecure" "http_port" "quic_port") }}
+{{- with $tls }}{{ $_ := set $all "tls" (pick . "certificate_file" "key_file" "https_port") }}{{ end }}
+{{- with include "meridian.witnessAuth" . | fromYaml }}{{ $_ := set $all "auth" . }}{{ end }}
+{{- end }}
 {{- range $section, $settings := mergeOverwrite $all .Values.meridian.config }}
 [{{ $section }}]
 {{- range $key, $value := $settings }}
@@ -59,6 +65,24 @@
 {{ $key }} = {{ without $value nil | toJson }}
 {{- else if not (kindIs "invalid" $value) }}
 {{ $key }} = {{ toJson $value }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* A witness reads no broker.conf, so it gets the same settings as the section [auth]. */}}
+{{- define "meridian.witnessAuth" -}}
+{{- $auth := .Values.auth }}
+{{- if $auth.authentication.enabled }}
+authentication_enabled: true
+authorization_enabled: {{ $auth.authorization.enabled }}
+super_user_roles: {{ values $auth.superUsers | compact | sortAlpha | toJson }}
+{{- if include "meridian.jwt" . }}
+{{ ternary "token_secret_key" "token_public_key" $auth.authentication.jwt.usingSecretKey }}: file:///etc/meridian/token/key
+{{- end }}
+{{- if $auth.authentication.openid.enabled }}
+{{- range $key, $value := omit $auth.authentication.openid "enabled" }}
+openid_{{ trimPrefix "openID" $key | trimSuffix "Path" | snakecase }}: {{ toJson $value }}
 {{- end }}
 {{- end }}
 {{- end }}

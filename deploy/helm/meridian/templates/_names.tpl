@@ -9,8 +9,25 @@
 {{ .Values.fullnameOverride | default (ternary .Release.Name (printf "%s-%s" .Release.Name $name) (contains $name .Release.Name)) }}
 {{- end }}
 
+{{/* The value is absent after `helm upgrade --reuse-values` from a chart without a witness. */}}
+{{- define "meridian.witness" -}}
+{{ if (.Values.meridian.witness).enabled }}true{{ end }}
+{{- end }}
+
+{{- define "meridian.component" -}}
+{{ if include "meridian.witness" . }}witness{{ else }}{{ .Values.broker.component }}{{ end }}
+{{- end }}
+
 {{- define "meridian.broker" -}}
-{{ include "meridian.fullname" . }}-{{ .Values.broker.component }}
+{{ include "meridian.fullname" . }}-{{ include "meridian.component" . }}
+{{- end }}
+
+{{- define "meridian.replicas" -}}
+{{ if include "meridian.witness" . }}1{{ else }}{{ int .Values.broker.replicaCount }}{{ end }}
+{{- end }}
+
+{{- define "meridian.witnessHost" -}}
+{{ .Values.meridian.witness.advertised | default (printf "%s.%s.svc.%s" (include "meridian.broker" .) (include "meridian.namespace" .) .Values.clusterDomain) }}
 {{- end }}
 
 {{- define "meridian.namespace" -}}
@@ -41,7 +58,7 @@
 {{- define "meridian.selector" -}}
 app: {{ include "meridian.name" . | quote }}
 release: {{ .Release.Name | quote }}
-component: {{ .Values.broker.component | quote }}
+component: {{ include "meridian.component" . | quote }}
 {{- end }}
 
 {{/* No label `cluster`: every series has its own. */}}
@@ -55,7 +72,13 @@ component: {{ .Values.broker.component | quote }}
 {{- range list "kafka" "kafkassl" "mqtt" "mqttssl" "amqp" "amqpssl" "sql" "sqlssl" -}}
 {{- if int (get $.Values.broker.ports .) }}{{ $names = append $names . }}{{ end -}}
 {{- end -}}
+{{- if include "meridian.witness" . }}{{ $names = ternary (list "http") (list "http" "https") (empty (include "meridian.tls" .)) }}{{ end -}}
 {{ join " " $names }}
+{{- end }}
+
+{{/* Those, and the port for the other nodes of a region. */}}
+{{- define "meridian.podPorts" -}}
+{{ include "meridian.ports" . }}{{ if not (include "meridian.witness" .) }} peer{{ end }}
 {{- end }}
 
 {{/* The ports of the shards after the first, by name. Clients reach them through the pods' own names. */}}

@@ -9,6 +9,9 @@
 {{- $own := dict "path" "/var/lib/meridian-metadata" "value" "meridian.metadataVolume" }}
 {{- $_ := set $all "metadata" (merge $own .Values.meridian.metadataVolume) }}
 {{- end }}
+{{- if include "meridian.witness" . }}
+{{- $all = dict "data" (merge (dict "path" "/var/lib/meridian" "value" "meridian.witness.volume") .Values.meridian.witness.volume) }}
+{{- end }}
 {{- toYaml $all }}
 {{- end }}
 

@@ -17,11 +17,30 @@
 {{- fail (printf "meridian.%s: the chart declares ports and volumes for a fixed count; use 1 to 64" $key) }}
 {{- end }}
 {{- end }}
+{{- $witness := include "meridian.witness" . }}
+{{- if $witness }}
+{{- if or (.Values.meridian.worker).enabled (gt (int .Values.meridian.shards) 1) .Values.meridian.identitySecret }}
+{{- fail "meridian.witness.enabled: a witness has no workers, shards or identity Secret; remove meridian.worker, meridian.shards and meridian.identitySecret" }}
+{{- end }}
+{{- if omit .Values.broker.configData "PULSAR_MEM" "PULSAR_GC" "PULSAR_EXTRA_OPTS" }}
+{{- fail "broker.configData: a witness reads no broker.conf; put its settings into meridian.config" }}
+{{- end }}
+{{- if eq .Values.broker.service.type "NodePort" }}
+{{- fail "broker.service.type: a witness advertises broker.ports.quic, which a NodePort does not keep; use LoadBalancer" }}
+{{- end }}
+{{- if and (eq .Values.broker.service.type "LoadBalancer") (not .Values.meridian.witness.advertised) }}
+{{- fail "meridian.witness.advertised must be the load balancer's host name or address, at which the regions reach the witness" }}
+{{- end }}
+{{- end }}
+{{- $other := printf "%s-%s" (include "meridian.fullname" .) (ternary "witness" .Values.broker.component (empty $witness)) }}
+{{- if and (ne $other (include "meridian.broker" .)) (lookup "apps/v1" "StatefulSet" (include "meridian.namespace" .) $other) }}
+{{- fail (printf "meridian.witness.enabled: a release is either a region or a witness, and this change would delete %s; install another release" $other) }}
+{{- end }}
 {{- /* Empty at the first install, and where the chart is rendered without a cluster. */}}
 {{- $running := lookup "apps/v1" "StatefulSet" (include "meridian.namespace" .) (include "meridian.broker" .) }}
 {{- /* Without a ready pod the region may never have formed, as with three pods on one machine. */}}
 {{- $before := ternary (dig "spec" "replicas" 0 $running) 0 (gt (dig "status" "readyReplicas" 0 $running | int) 0) | int }}
-{{- $after := int .Values.broker.replicaCount }}
+{{- $after := include "meridian.replicas" . | int }}
 {{- if and (gt $before 2) (has $after (list 1 2)) }}
 {{- fail (printf "broker.replicaCount: a running region of %d nodes cannot shrink below 3; for a single node, install a new release and restore a backup into it" $before) }}
 {{- end }}

@@ -7,5 +7,7 @@ metadata:
 data:
   meridian.toml: |
     {{- include "meridian.toml" . | trim | nindent 4 }}
+  {{- if not (include "meridian.witness" .) }}
   broker.conf: |
     {{- include "meridian.brokerConf" . | trim | nindent 4 }}
+  {{- end }}

@@ -2,7 +2,7 @@
 The certificates by which the nodes of a region know each other. They are made once: a node with others is refused. So the Secret
 outlives the release, as the volumes do, and cannot be overwritten by a tool that renders the chart without seeing the cluster.
 */ -}}
-{{- if not .Values.meridian.identitySecret }}
+{{- if not (or .Values.meridian.identitySecret (include "meridian.witness" .)) }}
 apiVersion: v1
 kind: Secret
 metadata:

@@ -11,7 +11,7 @@ spec:
   publishNotReadyAddresses: true
   selector: {{- include "meridian.selector" . | nindent 4 }}
   ports:
-    {{- range append (include "meridian.ports" . | splitList " ") "peer" }}
+    {{- range include "meridian.podPorts" . | splitList " " }}
     - {name: {{ . }}, port: {{ get $.Values.broker.ports . | int }}}
     {{- end }}
     {{- range $name, $port := include "meridian.shardPorts" . | fromYaml }}
@@ -36,4 +36,7 @@ spec:
   ports:
     {{- range include "meridian.ports" . | splitList " " }}
     - {name: {{ . }}, port: {{ get $.Values.broker.ports . | int }}}
+    {{- end }}
+    {{- if include "meridian.witness" . }}
+    - {name: quic, port: {{ int .Values.broker.ports.quic }}, protocol: UDP}
     {{- end }}

@@ -2,6 +2,8 @@
 {{- $store := $broker.storageOffload | default dict }}
 {{- $image := .Values.images.broker }}
 {{- $volumes := include "meridian.volumes" . | fromYaml }}
+{{- $witness := include "meridian.witness" . }}
+{{- if $witness }}{{ $store = dict }}{{ end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -11,7 +13,7 @@ metadata:
   annotations: {{- toYaml $broker.appAnnotations | nindent 4 }}
 spec:
   serviceName: {{ include "meridian.broker" . }}-headless
-  replicas: {{ int $broker.replicaCount }}
+  replicas: {{ include "meridian.replicas" . }}
   # No node is ready without the others: one after the other they would never start.
   podManagementPolicy: Parallel
   minReadySeconds: {{ int $broker.minReadySeconds }}
@@ -57,10 +59,16 @@ spec:
           image: {{ include "meridian.image" . | quote }}
           imagePullPolicy: {{ $image.pullPolicy | default .Values.defaultPullPolicy }}
           args:
+            {{- if $witness }}
+            - witness
+            - --config=/etc/meridian/config/meridian.toml
+            - {{ print "--advertised=" (include "meridian.witnessHost" .) | quote }}
+            {{- else }}
             - server
             - --config=/etc/meridian/config/meridian.toml
             - --broker-conf=/etc/meridian/config/broker.conf
             - --advertised=$(POD_NAME).{{ include "meridian.domain" . }}
+            {{- end }}
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -71,7 +79,7 @@ spec:
           envFrom: [{secretRef: {name: {{ . | quote }}}}]
           {{- end }}
           ports:
-            {{- range append (include "meridian.ports" . | splitList " ") "peer" }}
+            {{- range include "meridian.podPorts" . | splitList " " }}
             - {name: {{ . }}, containerPort: {{ get $broker.ports . | int }}}
             {{- end }}
             {{- range $name, $port := include "meridian.shardPorts" . | fromYaml }}
@@ -86,7 +94,7 @@ spec:
             {{- omit $probe "enabled" | toYaml | nindent 12 }}
           {{- end }}
           {{- end }}
-          resources: {{- toYaml $broker.resources | nindent 12 }}
+          resources: {{- toYaml (ternary $broker .Values.meridian.witness (empty $witness)).resources | nindent 12 }}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -96,7 +104,9 @@ spec:
             - {name: {{ $name }}, mountPath: {{ $volume.path }}}
             {{- end }}
             - {name: config, mountPath: /etc/meridian/config, readOnly: true}
+            {{- if not $witness }}
             - {name: identity, mountPath: /etc/meridian/identity, readOnly: true}
+            {{- end }}
             {{- if include "meridian.tls" . }}
             - {name: tls, mountPath: /etc/meridian/tls, readOnly: true}
             {{- end }}
@@ -112,12 +122,14 @@ spec:
       volumes:
         - name: config
           configMap: {name: {{ include "meridian.broker" . }}}
+        {{- if not $witness }}
         - name: identity
           secret:
             secretName: {{ include "meridian.identity" . }}
             defaultMode: 288 # 0440
             # The authority's key is for renewing: no node needs it.
             items: [{key: ca.pem, path: ca.pem}, {key: cert.pem, path: cert.pem}, {key: key.pem, path: key.pem}]
+        {{- end }}
         {{- if include "meridian.tls" . }}
         - name: tls
           secret: {secretName: {{ .Release.Name }}-{{ .Values.tls.broker.cert_name }}, defaultMode: 288}
