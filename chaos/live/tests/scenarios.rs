@@ -302,6 +302,8 @@ const EXTENDED: &[Scenario] = &[
     waiting("watched_regions.py", 9),
     // With a witness, a standby takes over after a cut, a kill and a freeze, unless it is barred or the failover is paused.
     timed("geo/auto_failover.py", 70),
+    // Clients of five protocols follow a kill, a freeze and a switchover through the shipped HAProxy configuration.
+    timed("geo/one_address.py", 60),
     // Topics that differ between regions are reported and block planned moves.
     waiting("geo/diverged_topics.py", 6),
     // The drill with three-node regions, Java and Go clients, transactions, a function and a source.
