@@ -92,7 +92,7 @@ pub enum AutoFailoverError {
     )]
     Timeout,
     #[error(
-        "the largest loss must be from {} to {} seconds. To lose nothing, run `meridian admin namespaces set-geo-durability --mode sync`",
+        "the largest loss must be from {} to {} seconds. For none, use `meridian admin namespaces set-geo-durability --mode sync --regions 1`",
         MAX_LOSS_S.start(),
         MAX_LOSS_S.end()
     )]

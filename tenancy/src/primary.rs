@@ -132,9 +132,9 @@ pub enum ServedBy<'a> {
 impl PrimaryRecord {
     /// Whether this record replaces `other` (I1). `number` gives the region numbers, which are the same everywhere.
     pub fn is_newer_than(&self, other: &Self, number: impl Fn(&RegionName) -> Option<RegionId>) -> bool {
-        let rank = |record: &Self| (record.term, record.step, record.writer.as_ref().and_then(&number));
-        let revision = |record: &Self| record.auto_failover.as_ref().map(|auto| auto.revision);
-        (rank(self), &self.writer, revision(self)) > (rank(other), &other.writer, revision(other))
+        let auto = |record: &Self| record.auto_failover.as_ref().map(|auto| (auto.since_ms, auto.revision)).unzip();
+        let rank = |record: &Self| (record.term, record.step, auto(record).0, record.writer.as_ref().and_then(&number));
+        (rank(self), &self.writer, auto(self).1) > (rank(other), &other.writer, auto(other).1)
     }
 
     /// # Errors

@@ -1,6 +1,7 @@
 //! The crate's integration tests, linked as one binary.
 
 mod authorize;
+mod auto_failover;
 mod backlog;
 mod caller;
 mod directory;

@@ -314,6 +314,8 @@ const EXTENDED: &[Scenario] = &[
     waiting("geo/late_messages.py", 20),
     // After a failover, exactly-once pipelines of Kafka and Pulsar have each result once.
     busy("geo/whole_transactions.py", 45),
+    // No lost node of a three-node region causes an automatic failover, and the loss of the region does.
+    timed("geo/auto_failover_three_nodes.py", 120),
     // Protection encrypts a standby first, and the check finds differing defaults and a removed standby.
     waiting("geo/protected_tenant.py", 25),
     // An election resets no link, and a killed gateway loses and repeats nothing.

@@ -37,7 +37,7 @@ fn each_seeded_bug_is_found() {
         ("Lease(NoMarginForDrift)", CUTS),
         ("Lease(GrantsAfterVote)", CUTS),
         ("Lease(RenewalsNotChecked)", CUTS),
-        ("Lease(ExpiryNotAwaited)", CUTS),
+        ("Lease(ExpiryNotAwaited)", LOST_DISK),
         ("Lease(CountedFromResponse)", DELAY),
         ("Lease(GrantsForgottenAtStart)", RESTART),
         ("Lease(EmptyVoterGrants)", LOST_DISK),

@@ -170,7 +170,10 @@ impl GroupHost {
         txns.take_ended(coordinator).into_iter().for_each(|(txn, outcome)| path.log.participant().end(txn, outcome));
         regions::exchange(replication, coordinator, path.log.name(), None, env);
         writer.append(coordinator.table_mut(), path, env);
-        coordinator.take_responses().into_iter().for_each(|(to, outcome)| respond(to, outcome, env.out));
+        for (to, outcome) in coordinator.take_responses() {
+            let is_fenced = env.core.is_fenced(path.log.name().namespace());
+            respond(to, if is_fenced { Err(GroupError::NotCoordinator) } else { outcome }, env.out);
+        }
     }
 
     pub(crate) fn complete(&mut self, done: Completion, path: &DataPath, env: &mut TopicEnv<'_>) {

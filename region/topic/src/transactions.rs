@@ -45,8 +45,8 @@ pub struct Transactions {
 struct State {
     due: Option<Mono>,
     last_message: LastMessageCalls,
-    /// Commits that wait for other regions (I2), with the position that those must have.
-    replicating: BTreeMap<TxnId, Position>,
+    /// Commits that wait for other regions (I2) or for the lease, with the position that those must have, and since when.
+    replicating: BTreeMap<TxnId, (Position, Mono)>,
     /// The positions of the trim holds (I1).
     held: [Option<Position>; 2],
     /// At the last sweep: the aborted transactions and their last entry, the stable position if that follows, and the subscriptions.
@@ -152,10 +152,12 @@ impl State {
         log.write_txn_records(env.now);
         self.report(path, env);
         let log = &mut path.log;
-        let (queue, now) = (&path.publishing.queue, env.now);
-        for (txn, _) in self.replicating.extract_if(.., |_, position| queue.is_replicated(*position, now)) {
-            send(txn, Signal::Ended, log, env);
-        }
+        let queue = &path.publishing.queue;
+        let confirmed: Vec<_> =
+            self.replicating.extract_if(.., |_, (position, _)| queue.may_confirm(*position, log, env)).collect();
+        confirmed.into_iter().for_each(|(txn, _)| send(txn, Signal::Ended, log, env));
+        let report_at =
+            self.replicating.values().min().and_then(|oldest| queue.report_blocked_commit(*oldest, log, env));
         let first_hidden = first_awaited(log, env);
         if !log.txns().replicated().hidden().is_empty() && log.participant().set_abandoned(first_hidden.is_none()) {
             path.subs.active.extend(path.subs.by_id.keys());
@@ -169,7 +171,8 @@ impl State {
         }
         self.wake_for_aborted(path, env);
         let is_unfinished = !has_ended || !self.to_wake.is_empty();
-        self.due = earliest(path.log.txns().next_deadline(), is_unfinished.then_some(env.now.mono));
+        self.due =
+            earliest(earliest(path.log.txns().next_deadline(), report_at), is_unfinished.then_some(env.now.mono));
     }
 
     /// Sends the replies whose changes are durable.
@@ -183,10 +186,11 @@ impl State {
                         log.request_wake();
                     }
                     let position = log.last_stable_entry();
-                    if outcome == Outcome::Abort || path.publishing.queue.is_replicated(position, env.now) {
+                    path.publishing.queue.record_stable(position, env.now.mono);
+                    if outcome == Outcome::Abort || path.publishing.queue.may_confirm(position, log, env) {
                         send(txn, Signal::Ended, log, env);
                     } else {
-                        self.replicating.entry(txn).or_insert(position); // I2
+                        self.replicating.entry(txn).or_insert((position, env.now.mono)); // I2
                     }
                 }
                 Notice::Describable(txn) => self.describable.push(txn),

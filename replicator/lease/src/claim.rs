@@ -67,6 +67,12 @@ impl Claim {
         self.auto.standbys.keys().filter(|region| self.auto.is_eligible(region))
     }
 
+    /// Whether the two differ at most in the states of their standbys.
+    pub fn has_same_routing(&self, other: &Self) -> bool {
+        (&self.holder, &self.rest, self.auto.state, &self.auto.settings)
+            == (&other.holder, &other.rest, other.auto.state, &other.auto.settings)
+    }
+
     pub(crate) fn majority(&self) -> usize {
         self.voters().len() / 2 + usize::from(!base::seeded::is_active("Lease(MinorityDecides)"))
     }

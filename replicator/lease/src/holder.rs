@@ -22,16 +22,18 @@ struct Held {
 /// A voter's responses.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct Grants {
-    /// The last renewal that it has granted in full.
-    all: Option<Stamp>,
-    /// The later grants of single namespaces.
-    later: BTreeMap<NamespaceName, Stamp>,
+    /// The last renewal that it has granted, apart from the `refused` namespaces.
+    last: Option<Stamp>,
+    refused: BTreeMap<NamespaceName, Refused>,
     /// See [`Renewal::since`].
     since: u64,
-    /// The namespaces for which it has voted for a successor, and since when.
-    opposed: BTreeMap<NamespaceName, Mono>,
-    /// When the last renewal was sent that it has responded to.
-    answered: Option<Mono>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+struct Refused {
+    last_grant: Option<Stamp>,
+    /// Since when the voter awaits a successor.
+    opposed_since: Option<Mono>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -55,7 +57,10 @@ impl Holder {
         }
         self.generation += 1;
         let (generation, former) = (self.generation, self.held.remove(namespace));
-        self.grants.values_mut().for_each(|grants| _ = grants.opposed.remove(namespace));
+        self.grants
+            .values_mut()
+            .filter_map(|grants| grants.refused.get_mut(namespace))
+            .for_each(|one| one.opposed_since = None);
         let Some(claim) = claim else { return true };
         for voter in claim.voters() {
             self.grants.entry(voter.clone()).or_default();
@@ -77,49 +82,51 @@ impl Holder {
     /// One for each voter.
     pub fn renewals(&self, now: Mono) -> impl Iterator<Item = (&RegionName, Renewal)> {
         let stamp = Stamp { holder: self.id, generation: self.generation, sent_at: now.0 };
-        self.grants.iter().filter_map(move |(voter, Grants { since, .. })| {
-            let mut own = self.held.iter().filter(|(_, held)| held.claim.voters().contains(voter)).peekable();
-            own.peek()?;
-            let changed = own.take_while(|_| *since < self.generation).filter(|(_, held)| held.generation > *since);
-            let claims = changed.map(|(namespace, held)| (namespace.clone(), held.claim.clone())).collect();
-            Some((voter, Renewal { stamp, since: *since, claims }))
+        self.grants.iter().filter_map(move |(voter, Grants { since, refused, .. })| {
+            let is_own = |held: &Held| held.claim.voters().contains(voter);
+            self.held.values().find(|held| is_own(held))?;
+            let all = self.held.iter().take_while(|_| *since < self.generation || !refused.is_empty());
+            let sent = all.filter(|(namespace, held)| {
+                is_own(held) && (held.generation > *since || refused.contains_key(namespace))
+            });
+            let claims = sent.map(|(namespace, held)| (namespace.clone(), held.claim.clone())).collect();
+            let released =
+                refused.keys().filter(|namespace| !self.held.get(namespace).is_some_and(is_own)).cloned().collect();
+            Some((voter, Renewal { stamp, since: *since, claims, released }))
         })
     }
 
     /// Returns whether the voter needs a renewal with all claims.
     pub fn handle_response(&mut self, now: Mono, voter: &RegionName, Renewed { mut stamp, refused }: Renewed) -> bool {
-        let Some(grants) = self.grants.get_mut(voter).filter(|_| stamp.holder == self.id) else { return false };
         if is_active("Lease(CountedFromResponse)") {
             stamp.sent_at = now.0;
         }
-        grants.answered = grants.answered.max(Some(Mono(stamp.sent_at)));
+        let is_current = |grants: &&mut Grants| stamp.holder == self.id && grants.last <= Some(stamp);
+        let Some(grants) = self.grants.get_mut(voter).filter(is_current) else { return false };
         let Some(refused) = refused else { return std::mem::take(&mut grants.since) > 0 };
-        if grants.all.is_some_and(|all| stamp <= all) {
-            return false;
-        }
-        let (refused, opposed) = (BTreeMap::from_iter(refused), std::mem::take(&mut grants.opposed));
-        if refused.is_empty() {
-            (grants.all, grants.since) = (Some(stamp), stamp.generation);
-            grants.later.retain(|_, later| *later > stamp);
-            return false;
-        }
-        for namespace in self.held.keys() {
-            match refused.get(namespace) {
-                Some(Refusal::Voted) => {
-                    _ = grants.opposed.insert(namespace.clone(), opposed.get(namespace).copied().unwrap_or(now))
-                }
-                Some(Refusal::NotExpired | Refusal::Outdated) => (),
-                None if grants.later.get(namespace) < Some(&stamp) => _ = grants.later.insert(namespace.clone(), stamp),
-                None => (),
-            }
-        }
+        let refused = refused.into_iter().map(|(namespace, refusal)| {
+            let before = grants
+                .refused
+                .get(&namespace)
+                .copied()
+                .unwrap_or(Refused { last_grant: grants.last, opposed_since: None });
+            (
+                namespace,
+                Refused {
+                    opposed_since: (refusal == Refusal::Voted).then(|| before.opposed_since.unwrap_or(now)),
+                    ..before
+                },
+            )
+        });
+        *grants = Grants { last: Some(stamp), refused: refused.collect(), since: stamp.generation };
         false
     }
 
     /// The last renewal of a namespace that each of its voters has granted.
     fn granted<'a>(&'a self, namespace: &'a NamespaceName, held: &'a Held) -> impl Iterator<Item = Stamp> + 'a {
         let voters = held.claim.voters().iter().filter_map(|voter| self.grants.get(voter));
-        let last = voters.filter_map(|grants| grants.later.get(namespace).copied().or(grants.all));
+        let last =
+            voters.filter_map(|grants| grants.refused.get(namespace).map_or(grants.last, |refused| refused.last_grant));
         last.filter(|stamp| stamp.generation >= held.first_generation) // I2
     }
 
@@ -142,13 +149,13 @@ impl Holder {
 
     /// When the last renewal was sent that a voter has responded to.
     pub fn answered(&self, voter: &RegionName) -> Option<Mono> {
-        self.grants.get(voter)?.answered
+        self.grants.get(voter)?.last.map(|last| Mono(last.sent_at))
     }
 
     /// Whether a voter has awaited a successor for a whole time-out. That election has failed, and the holder must win a later one to
     /// get the voter's grants again.
     pub fn is_opposed(&self, now: Mono, namespace: &NamespaceName) -> bool {
-        let mut since = self.grants.values().filter_map(|grants| grants.opposed.get(namespace));
-        since.any(|since| self.claim(namespace).is_some_and(|claim| now >= *since + claim.timeout()))
+        let mut since = self.grants.values().filter_map(|grants| grants.refused.get(namespace)?.opposed_since);
+        since.any(|since| self.claim(namespace).is_some_and(|claim| now >= since + claim.timeout()))
     }
 }

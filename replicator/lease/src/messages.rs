@@ -8,10 +8,12 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Renewal {
     pub(crate) stamp: Stamp,
-    /// The generation whose claims the voter has all granted, or 0.
+    /// The last generation that the voter has responded to, or 0.
     pub(crate) since: u64,
-    /// Those that have changed after it, so that a renewal's size does not grow with the namespaces.
+    /// Those that have changed after it or were refused, so that a renewal's size does not grow with the namespaces.
     pub(crate) claims: Vec<(NamespaceName, Claim)>,
+    /// The refused namespaces that the holder no longer claims.
+    pub(crate) released: Vec<NamespaceName>,
 }
 
 /// Those of one holder are in the order of their renewals.
@@ -37,7 +39,7 @@ pub struct Renewed {
 pub(crate) enum Refusal {
     /// Another region may still hold the lease.
     NotExpired,
-    /// The voter has a later claim.
+    /// The voter has a later claim, or needs this one again to tell.
     Outdated,
     /// It has voted for a successor, which has not claimed the namespace.
     Voted,

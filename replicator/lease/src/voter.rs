@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Each start of a holder adds one.
-const VERIFIED_MAX: usize = 10_000;
+const CHECKED_MAX: usize = 1_000;
 
 /// What a voter stores of a namespace.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -35,6 +35,13 @@ struct Revocation {
     at: Mono,
 }
 
+/// The voter has seen all claims of this generation of a holder, and still grants them, apart from the `refused` ones.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+struct Checked {
+    generation: u64,
+    refused: BTreeMap<NamespaceName, Refusal>,
+}
+
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Voter {
     started: Mono,
@@ -44,15 +51,15 @@ pub struct Voter {
     heard: BTreeMap<RegionName, Mono>,
     /// For the ballots that have got a successor since the start.
     revoked: BTreeMap<NamespaceName, Revocation>,
-    /// The generation of each holder whose claims were all granted, and still would be.
-    verified: BTreeMap<(RegionName, u64), u64>,
+    /// By region and holder.
+    checked: BTreeMap<(RegionName, u64), Checked>,
 }
 
 impl Voter {
     pub fn new(now: Mono, ballots: BTreeMap<NamespaceName, Ballot>) -> Self {
         let started = if is_active("Lease(GrantsForgottenAtStart)") { Mono(0) } else { now }; // I1
-        let (heard, revoked, verified) = Default::default();
-        Self { started, ballots, changed: BTreeSet::new(), heard, revoked, verified }
+        let (heard, revoked, checked) = Default::default();
+        Self { started, ballots, changed: BTreeSet::new(), heard, revoked, checked }
     }
 
     pub fn ballots(&self) -> &BTreeMap<NamespaceName, Ballot> {
@@ -70,25 +77,41 @@ impl Voter {
         self.heard.get(region).copied().unwrap_or(self.started)
     }
 
-    pub fn renew(&mut self, now: Mono, from: &RegionName, Renewal { stamp, since, claims }: Renewal) -> Renewed {
+    pub fn renew(
+        &mut self,
+        now: Mono,
+        from: &RegionName,
+        Renewal { stamp, since, claims, released }: Renewal,
+    ) -> Renewed {
         let key = (from.clone(), stamp.holder);
-        if since > 0 && self.verified.get(&key).is_none_or(|known| !(since..=stamp.generation).contains(known)) {
+        if since > 0
+            && self.checked.get(&key).is_none_or(|known| !(since..=stamp.generation).contains(&known.generation))
+        {
             return Renewed { stamp, refused: None };
         }
-        let refusals = claims.into_iter().filter_map(|(namespace, claim)| {
+        let mut refused = self.checked.remove(&key).filter(|_| since > 0).unwrap_or_default().refused;
+        released.iter().for_each(|namespace| _ = refused.remove(namespace));
+        for (namespace, claim) in claims {
             let is_valid = claim.holder == *from && claim.auto.settings.check().is_ok();
-            let refusal = if is_valid { self.grant(now, &namespace, claim).err() } else { Some(Refusal::Outdated) };
-            Some((namespace, refusal?))
-        });
-        let refused: Vec<_> = refusals.collect();
-        if refused.is_empty() {
-            if self.verified.len() >= VERIFIED_MAX {
-                self.verified.clear();
-            }
-            self.verified.insert(key, stamp.generation);
+            match if is_valid { self.grant(now, &namespace, claim) } else { Err(Refusal::Outdated) } {
+                Ok(()) => refused.remove(&namespace),
+                Err(refusal) => refused.insert(namespace, refusal),
+            };
         }
+        if self.checked.len() >= CHECKED_MAX {
+            self.checked.clear();
+        }
+        self.checked.insert(key, Checked { generation: stamp.generation, refused: refused.clone() });
         self.heard.insert(from.clone(), now);
-        Renewed { stamp, refused: Some(refused) }
+        Renewed { stamp, refused: Some(refused.into_iter().collect()) }
+    }
+
+    /// Makes the holders of a region send their claim of a namespace again (I2).
+    fn recheck(&mut self, region: &RegionName, namespace: &NamespaceName) {
+        let of_region = self.checked.range_mut((region.clone(), 0)..=(region.clone(), u64::MAX));
+        for (_, checked) in of_region.filter(|_| !is_active("Lease(RenewalsNotChecked)")) {
+            checked.refused.insert(namespace.clone(), Refusal::Outdated);
+        }
     }
 
     fn grant(&mut self, now: Mono, namespace: &NamespaceName, claim: Claim) -> Result<(), Refusal> {
@@ -139,10 +162,11 @@ impl Voter {
     }
 
     fn store(&mut self, namespace: &NamespaceName, claim: Claim) {
-        let holder = claim.holder.clone();
-        self.verified.retain(|(region, _), _| *region == holder);
-        let is_new = self.ballots.get(namespace).is_none_or(|ballot| ballot.is_new);
-        self.ballots.insert(namespace.clone(), Ballot { claim, successor: None, is_new });
+        let (holder, is_new) = (claim.holder.clone(), self.ballots.get(namespace).is_none_or(|ballot| ballot.is_new));
+        let former = self.ballots.insert(namespace.clone(), Ballot { claim, successor: None, is_new });
+        former
+            .filter(|former| former.claim.holder != holder)
+            .inspect(|former| self.recheck(&former.claim.holder, namespace));
         self.revoked.remove(namespace);
         self.changed.insert(namespace.clone());
     }
@@ -152,9 +176,8 @@ impl Voter {
         let ballot = self.ballots.get_mut(namespace).filter(|ballot| ballot.successor.as_ref() != Some(&successor));
         let Some(ballot) = ballot else { return };
         ballot.successor = Some(successor);
-        if !is_active("Lease(RenewalsNotChecked)") {
-            self.verified.clear(); // I2
-        }
+        let holder = ballot.claim.holder.clone();
+        self.recheck(&holder, namespace);
         self.revoked.insert(namespace.clone(), Revocation { last_grant, at: now });
         self.changed.insert(namespace.clone());
     }

@@ -1,7 +1,4 @@
-"""Two regions and a witness: a standby takes over after a cut, a kill and a freeze, and after nothing else.
-
-Usage: auto_failover.py DIRECTORY [NODES]
-"""
+"""Two regions and a witness: a standby takes over after a cut, a kill and a freeze, and after nothing else."""
 
 import sys
 import time
@@ -85,7 +82,10 @@ def sync_goes_on_without_a_standby(primary, standby):
     assert standby_state(primary, standby) == "barred"
     primary.kill()
     standby.start()
-    until("the standby says why it waits", lambda: "does not take over: it has fallen behind" in "".join(n.logged() for n in standby.nodes))
+    until(
+        "the standby says why it waits",
+        lambda: "does not take over: it has fallen behind" in "".join(n.logged() for n in standby.nodes),
+    )
     assert not serves(standby)
     primary.start()
     await_eligible(primary, standby)
@@ -96,10 +96,9 @@ def sync_goes_on_without_a_standby(primary, standby):
     assert (got := read_all(standby, "ledger")) == ["both", "alone", "last", "next"], got
 
 
-def main(folder, count=1):
-    seconds = 2 if count == 1 else 5
+def main(folder, seconds=2):
     network, witness = Network(), Witness(folder)
-    east, west = (network.join(Site(folder, name, number, count)) for number, name in enumerate(("east", "west"), 1))
+    east, west = (network.join(Site(folder, name, number)) for number, name in enumerate(("east", "west"), 1))
     set_up(network, east, witness, f"{seconds}s")
     url = "pulsar://" + ",".join(f"127.0.0.1:{site.node.ports['pulsar']}" for site in (east, west))
     with closing(ConnectedClients(folder, url, ["python"])) as clients:
@@ -130,4 +129,4 @@ def main(folder, count=1):
 
 
 if __name__ == "__main__":
-    main(sys.argv[1], *map(int, sys.argv[2:]))
+    main(sys.argv[1])

@@ -2,7 +2,7 @@
 //!
 //! **Out of scope**  The allowed changes (`tenancy::AutoFailover`); leases and elections (`broker::replication::failover`).
 //!
-//! **Tests**  `tests/failover.rs`.
+//! **Tests**  `tests/protection.rs`.
 
 use crate::handler::call::Call;
 use crate::handler::record::{Edit, decode_or_default, edit_record, put_json};

@@ -44,6 +44,13 @@ pub(crate) fn require_deletable(context: &Context<'_>, call: &Call) -> Result<()
     }
     let topic = call.topic()?;
     let is_standby = matches!(context.core.consumer_routing(topic.namespace()), Routing::Remote(_));
+    let failover = context.core.primary_record(topic.namespace()).and_then(PrimaryRecord::running_failover);
+    if failover.is_some_and(|auto| auto.is_eligible(context.directory().cluster_name())) {
+        let reason = format!(
+            "{topic} is unchanged: this region may be elected while it lacks the topic. Run `meridian geo pause-failover` first"
+        );
+        return Err(ApiError::new(412, reason));
+    }
     if is_standby && context.core.is_mirror_of(topic.namespace()) {
         return Ok(());
     }

@@ -107,3 +107,48 @@ fn only_a_super_user_sees_the_accepted_credentials() {
         assert_eq!(text.contains("\"credentials\""), is_shown, "{role}: {text}");
     }
 }
+
+const FAILOVER: &str = "/admin/v2/meridian/geo/failover/acme/orders";
+const START: &str = r#"{"do":"start","timeout_ms":5000}"#;
+
+/// East is the primary, and its automatic failover is starting.
+fn with_auto_failover() -> Fixture {
+    let mut fixture = fixture();
+    fixture.ok(Put, "/admin/v2/clusters/witness", r#"{"regionNumber":9,"witness":true}"#);
+    assert!(fixture.rejected(Post, FAILOVER, START).1.contains("needs a protected namespace"));
+    protect(&mut fixture, "east");
+    fixture.ok(Post, FAILOVER, START);
+    fixture
+}
+
+#[test]
+fn a_tenant_admin_can_neither_change_an_automatic_failover_nor_replace_its_record() {
+    let mut fixture = with_auto_failover();
+    let record = fixture.get(PRIMARY);
+    fixture.set_role(Some("boss"));
+    assert_eq!(fixture.rejected(Post, FAILOVER, r#"{"do":"pause"}"#).0, 401);
+    let without = json!({"do": "learn", "record": {"term": 9, "home": "east", "protected": true}});
+    fixture.ok(Post, PRIMARY, &without.to_string());
+    assert_eq!(fixture.get(PRIMARY), record);
+}
+
+#[test]
+fn a_witness_is_no_region_and_stays_while_it_votes() {
+    let mut fixture = with_auto_failover();
+    assert!(!fixture.get("/admin/v2/clusters").to_string().contains("witness"));
+    assert_eq!(fixture.rejected(Put, "/admin/v2/tenants/other", r#"{"allowedClusters":["witness"]}"#).0, 412);
+    assert_eq!(fixture.rejected(Post, "/admin/v2/clusters/west", r#"{"witness":true}"#).0, 409);
+    assert!(fixture.rejected(Delete, "/admin/v2/clusters/witness", "").1.contains("pause-failover"));
+    fixture.ok(Post, FAILOVER, r#"{"do":"pause"}"#);
+    fixture.ok(Delete, "/admin/v2/clusters/witness", "");
+    assert!(fixture.rejected(Post, FAILOVER, r#"{"do":"resume"}"#).1.contains("add-witness"));
+}
+
+#[test]
+fn a_later_namespace_of_a_protected_tenant_gets_its_automatic_failover() {
+    let mut fixture = with_auto_failover();
+    fixture.ok(Post, MIRROR, r#"{"regions":["east","west"],"primary":"east"}"#);
+    fixture.ok(Put, "/admin/v2/namespaces/acme/later", "");
+    let auto = &fixture.get("/admin/v2/meridian/geo/homes/acme/later")["auto_failover"];
+    assert_eq!((&auto["timeout_ms"], &auto["voters"]), (&json!(5000), &json!(["east", "west", "witness"])));
+}

@@ -58,8 +58,12 @@ impl Broker {
             if let (Some(clusters), Some(key)) = (&clusters, Key::parse(&event.key)) {
                 policy_sync::notify_removed_regions(&key, clusters, &self.core, &mut self.out);
             }
-            if let DirectoryChange::Primary(namespace) | DirectoryChange::Namespace(namespace) = &change {
-                self.failover.handle_change(now.mono, namespace, &mut self.core);
+            // Applying a primary record visits every topic, and a lost standby changes those of all namespaces.
+            if let DirectoryChange::Primary(namespace) | DirectoryChange::Namespace(namespace) = &change
+                && self.failover.handle_change(now.mono, namespace, &mut self.core)
+                && matches!(change, DirectoryChange::Primary(_))
+            {
+                continue;
             }
             self.handle_directory_change(now, &change, gone);
             self.clients.services.hosts.handle_change(now.mono, &change, gone);

@@ -91,16 +91,21 @@ impl Failover {
         self.leases.take_changed(core, out)
     }
 
-    /// Called when a namespace or its primary record has changed.
-    pub(crate) fn handle_change(&mut self, now: Mono, namespace: &NamespaceName, core: &mut BrokerContext) {
+    /// Called when a namespace or its primary record has changed. True if no more than the states of its standbys has.
+    pub(crate) fn handle_change(&mut self, now: Mono, namespace: &NamespaceName, core: &mut BrokerContext) -> bool {
         let claim =
             core.primary_record(namespace).and_then(|record| Claim::of(record, |region| core.number_of(region)));
+        let known = self.leases.holder.claim(namespace).or_else(|| self.others.get(namespace));
+        let has_same_routing = known.zip(claim.as_ref()).is_some_and(|(known, claim)| known.has_same_routing(claim));
         let (own, other) = match claim {
             Some(claim) if claim.holder == core.options.region_name => (Some(claim), None),
             claim => (None, claim),
         };
         let is_new = other.is_some() && self.others.get(namespace) != other.as_ref();
-        if other.as_ref().is_some_and(|claim| self.others.get(namespace).is_none_or(|known| known.holder != claim.holder)) {
+        if other
+            .as_ref()
+            .is_some_and(|claim| self.others.get(namespace).is_none_or(|known| known.holder != claim.holder))
+        {
             self.elections.record_move(now, namespace);
         }
         match other {
@@ -110,12 +115,13 @@ impl Failover {
         if self.leases.set_claim(now, namespace, own, core) || is_new {
             self.tick_at = earliest(self.tick_at, Some(now + CHANGE_DELAY));
         }
+        has_same_routing
     }
 
     /// Called when a cluster record has changed: claims have region numbers.
     pub(crate) fn handle_regions_change(&mut self, now: Mono, core: &mut BrokerContext) {
         let claimed: Vec<_> = self.claims().map(|(namespace, _)| namespace.clone()).collect();
-        claimed.iter().for_each(|namespace| self.handle_change(now, namespace, core));
+        claimed.iter().for_each(|namespace| _ = self.handle_change(now, namespace, core));
         self.tick_soon(now, core);
     }
 

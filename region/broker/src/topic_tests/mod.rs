@@ -2,6 +2,7 @@
 
 mod accounts;
 mod admin;
+mod auto_failover;
 mod backfill;
 mod backlog;
 mod compacted_reads;

@@ -7,7 +7,7 @@ use wire::stored::StoredHead;
 
 impl TopicLog {
     /// The last entry at or before the stable position; [`Position::EARLIEST`] if there is none.
-    pub(crate) fn last_stable_entry(&self) -> Position {
+    pub fn last_stable_entry(&self) -> Position {
         Some(self.stable_position()).filter(|stable| stable.entry > EntryId::NONE).unwrap_or(Position::EARLIEST)
     }
 

@@ -33,7 +33,7 @@ pub(crate) const BUCKETS_MAX: usize = 64;
 /// Publishing counts as blocked once a receipt has waited this long.
 pub(crate) const BLOCKED_AFTER: Duration = Duration::from_secs(1);
 /// An overdue region is reported this often, until it is barred.
-const REPORT_INTERVAL: Duration = Duration::from_millis(200);
+pub(crate) const REPORT_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The replication progress of a remote region. The default means unknown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -152,6 +152,23 @@ impl<T> Receipts<T> {
 
     pub(crate) fn has_failover(&self) -> bool {
         self.barring.is_some()
+    }
+
+    pub(crate) fn grace(&self) -> Option<Duration> {
+        self.barring.map(|(grace, _)| grace)
+    }
+
+    /// The regions that are not exempt, and lack this position.
+    pub(crate) fn lacking(&self, position: Position) -> impl Iterator<Item = &RegionName> {
+        self.regions
+            .iter()
+            .filter(move |(_, confirmed)| !confirmed.is_exempt && confirmed.up_to < position)
+            .map(|(region, _)| region)
+    }
+
+    /// Whether [`Self::record_stored`] takes this position.
+    pub(crate) fn is_after_stored(&self, position: Position) -> bool {
+        position > self.buckets.back().map_or(self.tracked_after, |last| last.last)
     }
 
     fn overdue_at(&self) -> Option<Mono> {

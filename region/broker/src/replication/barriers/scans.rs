@@ -190,7 +190,11 @@ fn is_passed(name: &TopicName, end: &mut Option<Position>, scope: &Scope, router
     let region = &scope.region;
     let topic = router.topics.slot_of(name).and_then(|slot| router.topics.by_slot.get(&slot));
     if let Some(path) = topic.filter(|topic| topic.is_ready()).map(|topic| &topic.path) {
-        let end = *end.get_or_insert_with(|| path.log.chain().last_confirmed());
+        // Otherwise a standby would stay barred for as long as one transaction follows the other.
+        let skips_open = scope.is_catch_up && router.core.is_barred(name.namespace(), region);
+        let end = *end.get_or_insert_with(|| {
+            if skips_open { path.log.last_stable_entry() } else { path.log.chain().last_confirmed() }
+        });
         let links = &path.replication.links;
         return if links.waits_for_operator(region) {
             !scope.is_catch_up

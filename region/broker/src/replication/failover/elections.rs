@@ -52,7 +52,8 @@ impl Elections {
         let mut wanted: Vec<_> = opposed.map(|(namespace, claim)| (namespace.clone(), claim.clone())).collect();
         let mut standings = BTreeMap::<&RegionName, CompleteUntil>::new();
         for (namespace, claim) in others {
-            let heard_at = voter.last_heard(&claim.holder).max(self.moved_at.get(namespace).copied().unwrap_or_default());
+            let heard_at =
+                voter.last_heard(&claim.holder).max(self.moved_at.get(namespace).copied().unwrap_or_default());
             let (silence, timeout) = (now.since(heard_at), claim.timeout());
             if silence < timeout / 2 || !claim.voters().contains(&own) {
                 continue;

@@ -95,13 +95,17 @@ impl Standbys {
                 let limit = claim.auto.settings.max_loss().map(|loss| loss + tick);
                 let silence =
                     limit.and_then(|limit| silence_of(region, claim, holder, since).filter(|silence| *silence > limit));
-                self.review_one((namespace, claim), region, silence, decisions, env);
+                // A connection is noticed as lost only later, and an idle namespace passes every barrier.
+                let responds = holder.answered(region).is_some_and(|at| env.now.mono.since(at) <= claim.timeout() / 2);
+                if self.review_one((namespace, claim), region, silence, decisions, env) && responds {
+                    env.barriers.request_catch_up(namespace, region, env.now.mono);
+                }
             }
         }
         self.compare(holder, env);
     }
 
-    /// `silence` is set if it exceeds the largest loss.
+    /// `silence` is set if it exceeds the largest loss. Returns whether a barrier is due.
     fn review_one(
         &mut self,
         (namespace, claim): (&NamespaceName, &Claim),
@@ -109,46 +113,37 @@ impl Standbys {
         silence: Option<Duration>,
         decisions: &mut Decisions,
         env: &mut FailoverEnv<'_>,
-    ) {
+    ) -> bool {
         let (now, state) = (env.now.mono, claim.auto.standbys.get(region));
         let is_member =
             env.core.directory.namespace(namespace).is_some_and(|own| own.replication_clusters.contains(region));
-        if !is_member {
-            if state == Some(&Standby::Eligible) {
-                let reason = "it no longer replicates the namespace".to_owned();
-                set_state(namespace, region, Standby::Ineligible { reason }, decisions, env);
+        let next = match (state, silence, env.inventories.readiness(now, namespace, region)) {
+            (Some(Standby::Eligible), ..) if !is_member => {
+                Standby::Ineligible { reason: "it no longer replicates the namespace".to_owned() }
             }
-            return;
-        }
-        if let Some(silence) = silence {
-            return bar(
-                namespace,
-                region,
-                format!("it has not responded for {}", format_time(silence)),
-                decisions,
-                env,
-            );
-        }
-        let is_due = match (state, env.inventories.readiness(now, namespace, region)) {
-            (Some(Standby::Barred { .. }), _) => {
-                now >= *self.retry_at.entry((namespace.clone(), region.clone())).or_insert(now + claim.timeout())
+            _ if !is_member => return false,
+            (Some(Standby::Barred { .. }), ..) => {
+                let retry_at =
+                    self.retry_at.entry((namespace.clone(), region.clone())).or_insert(now + claim.timeout());
+                return silence.is_none() && now >= *retry_at;
             }
-            (_, Some(Err(obstacle))) => {
+            (_, Some(silence), _) => {
+                Standby::Barred { reason: format!("it has not responded for {}", format_time(silence)) }
+            }
+            (.., Some(Err(obstacle))) => {
                 // Tenant admins read the record, and must not see the fingerprints of credentials.
                 let what = if obstacle.kind == StateKind::Credentials {
                     "it accepts other credentials"
                 } else {
                     &obstacle.what
                 };
-                let reason = format!("{what}; {}", obstacle.remedy);
-                return set_state(namespace, region, Standby::Ineligible { reason }, decisions, env);
+                Standby::Ineligible { reason: format!("{what}; {}", obstacle.remedy) }
             }
-            (Some(Standby::Eligible), _) | (_, None) => false,
-            (_, Some(Ok(()))) => true,
+            (Some(Standby::Eligible), ..) | (.., None) => return false,
+            (.., Some(Ok(()))) => return true,
         };
-        if is_due && env.core.is_region_up(region) {
-            env.barriers.request_catch_up(namespace, region, now);
-        }
+        set_state(namespace, region, next, decisions, env);
+        false
     }
 
     /// Measures how complete the standbys are, in the next namespaces that have several to choose from.

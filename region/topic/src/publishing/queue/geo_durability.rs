@@ -9,14 +9,14 @@
 //! - R2  while publishing is blocked, closing a producer does not wait for its receipts.
 //! - R3  other regions get an entry only after its transaction has ended, so a response that a transaction may wait for waits only
 //!   for the stable position. It passes the waiting receipts of other producers.
-//! - R4  a primary region without its lease sends no receipt, also none for a message that it accepted before.
+//! - R4  a primary region without its lease sends no receipt, also none for a message that it accepted before, and confirms no commit.
 //!
 //! **Tests**  `region/broker/src/topic_tests/receipts.rs`.
 
 use crate::TopicEnv;
 use crate::log::TopicLog;
 use crate::publishing::queue::{PublishQueue, Source, release};
-use crate::publishing::receipts::{BlockReason, Confirmed, Receipt};
+use crate::publishing::receipts::{BLOCKED_AFTER, BlockReason, Confirmed, REPORT_INTERVAL, Receipt};
 use crate::replication::links::Links;
 use api::client::ProducerKey;
 use api::event::{ClientEvent, ErrorCode, ProducerReady};
@@ -174,14 +174,40 @@ impl PublishQueue {
         self.receipts.insert(env.now.mono, Receipt { response, position, only }, follows);
     }
 
-    /// Whether other regions have the log up to `position`, as far as a synchronous policy requires it.
-    pub(crate) fn is_replicated(&self, position: Position, now: Now) -> bool {
+    /// A transaction has ended. Its entries count towards the largest loss of an automatic failover from now on.
+    pub(crate) fn record_stable(&mut self, position: Position, now: Mono) {
+        if self.receipts.has_failover() && self.receipts.is_after_stored(position) {
+            self.receipts.record_stored(now, position);
+        }
+    }
+
+    /// Whether a commit may be confirmed, for which other regions should have the log up to `position` (R4).
+    pub(crate) fn may_confirm(&self, position: Position, log: &TopicLog, env: &TopicEnv<'_>) -> bool {
+        let waits = self.receipts.has_failover() || matches!(self.receipts.policy(), GeoDurability::Sync { .. });
         let receipt = Receipt { response: (), position, only: None };
-        !matches!(self.receipts.policy(), GeoDurability::Sync { .. }) || self.receipts.may_send(&receipt, now)
+        !waits || (self.receipts.may_send(&receipt, env.now) && !env.core.is_fenced(log.name().namespace()))
+    }
+
+    /// Reports the standbys that have blocked a commit for too long. Returns when to call it again.
+    pub(crate) fn report_blocked_commit(
+        &self,
+        (position, since): (Position, Mono),
+        log: &TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) -> Option<Mono> {
+        let due = since + self.receipts.grace()?.max(BLOCKED_AFTER);
+        if env.now.mono < due {
+            return Some(due);
+        }
+        self.receipts.lacking(position).for_each(|region| report_overdue(region.clone(), log, env));
+        Some(env.now.mono + REPORT_INTERVAL)
     }
 
     /// Sends the receipts that are confirmed; true if the topic waited for them and must close its log now.
     pub(crate) fn settle_receipts(&mut self, log: &TopicLog, links: &Links, env: &mut TopicEnv<'_>) -> bool {
+        if self.receipts.has_failover() {
+            links.report_incomplete(log, env);
+        }
         if self.receipts.is_pass_through() && !self.is_closing() {
             return false;
         }
@@ -258,9 +284,7 @@ impl PublishQueue {
     }
 
     pub(crate) fn on_receipts_deadline(&mut self, log: &TopicLog, env: &mut TopicEnv<'_>) {
-        for region in self.receipts.take_overdue(env.now) {
-            env.out.notify(TopicEvent::StandbyOverdue { topic: log.name().clone(), region });
-        }
+        self.receipts.take_overdue(env.now).into_iter().for_each(|region| report_overdue(region, log, env));
         if let Some(block) = self.receipts.on_deadline(env.now)
             && env.core.may_raise_hold_alarm(env.now.mono)
         {
@@ -316,7 +340,22 @@ impl PublishQueue {
     }
 }
 
+fn report_overdue(region: RegionName, log: &TopicLog, env: &mut TopicEnv<'_>) {
+    env.out.notify(TopicEvent::StandbyOverdue { topic: log.name().clone(), region });
+}
+
 impl Links {
+    /// Reports the eligible standbys that lack older messages, for which no receipt waits.
+    fn report_incomplete(&self, log: &TopicLog, env: &mut TopicEnv<'_>) {
+        for (region, _) in
+            self.out.iter().filter(|(region, link)| link.is_catching_up || self.waits_for_operator(region))
+        {
+            if env.core.own_failover(log.name().namespace()).is_some_and(|auto| auto.is_eligible(region)) {
+                report_overdue(region.clone(), log, env);
+            }
+        }
+    }
+
     /// What a region has confirmed for this topic, according to its link.
     fn confirmed(&self, region: &RegionName) -> Confirmed {
         let Some(link) = self.out.get(region) else {

@@ -1,0 +1,327 @@
+//! Tests of automatic failover among whole brokers: regions, and a witness as the last one.
+
+use super::primary::namespace;
+use super::txn_fixture::{self, CONTROL, Txn};
+use crate::fixture::clients::named;
+use crate::fixture::{TestBroker, options};
+use api::io::{BrokerInput, RegionEvent};
+use auth::AuditResult;
+use base::{RegionId, RegionName};
+use context::BrokerOptions;
+use context::primary::Routing;
+use std::time::Duration;
+use tenancy::{AutoFailover, ClusterData, FailoverSettings, GeoDurability, PrimaryRecord, Standby, keys};
+use wire::pulsar::TxnAction;
+use wire::region::RegionFrame;
+
+const TIMEOUT: Duration = Duration::from_secs(5);
+const STEP: Duration = Duration::from_millis(20);
+const EAST: usize = 0;
+const WEST: usize = 1;
+const NORTH: usize = 2;
+
+type Filter = Box<dyn Fn(usize, usize, &RegionFrame) -> bool>;
+
+struct Voters {
+    brokers: Vec<TestBroker>,
+    names: Vec<RegionName>,
+    /// Which frames are lost, by sender and receiver.
+    drops: Filter,
+    /// The bytes of all records that were sent about the failover.
+    lease_bytes: usize,
+    published: u64,
+}
+
+impl Voters {
+    /// East is the primary, and has a producer on connection 1. `adjust` changes a region's options.
+    fn start(
+        regions: usize,
+        max_loss_s: Option<u32>,
+        durability: GeoDurability,
+        adjust: fn(usize, &mut BrokerOptions),
+    ) -> Self {
+        let names = ["east", "west", "north"].into_iter().take(regions).chain(["witness"]);
+        let names: Vec<_> = names.map(|name| RegionName::parse(name).unwrap()).collect();
+        let number = |index: usize| RegionId(u8::try_from(index).unwrap() + 1);
+        let settings = FailoverSettings { timeout_ms: 5_000, max_loss_s, voters: names.iter().cloned().collect() };
+        let (home, auto_failover) =
+            (Some(names[EAST].clone()), Some(Box::new(AutoFailover::start(None, settings, 1).unwrap())));
+        let record =
+            PrimaryRecord { step: 1, writer: home.clone(), home, protected: true, auto_failover, ..Default::default() };
+        let broker = |index: usize| {
+            let mut own = BrokerOptions { region_name: names[index].clone(), region: number(index), ..options() };
+            adjust(index, &mut own);
+            let mut broker = TestBroker::new(own, |_| ());
+            for (other, name) in names.iter().enumerate() {
+                let data = ClusterData { number: Some(number(other)), witness: other == regions, ..Default::default() };
+                broker.put(keys::cluster_key(name), &data);
+            }
+            if index < regions {
+                broker.set_policies(|policies| {
+                    policies.replication_clusters = names[..regions].iter().cloned().collect();
+                    policies.geo_durability = Some(durability);
+                });
+                broker.put(keys::primary_key(&namespace()), &record);
+            }
+            for region in names.iter().filter(|name| **name != names[index]).cloned() {
+                broker.handle(BrokerInput::Region(RegionEvent::Up { region }));
+            }
+            broker
+        };
+        let brokers = (0..names.len()).map(broker).collect();
+        let mut voters = Self { brokers, names, drops: Box::new(|_, _, _| false), lease_bytes: 0, published: 0 };
+        voters.run(2 * TIMEOUT);
+        voters.add_producer(EAST, 1);
+        voters
+    }
+
+    fn new(regions: usize, max_loss_s: Option<u32>, durability: GeoDurability) -> Self {
+        let voters = Self::start(regions, max_loss_s, durability, |_, _| ());
+        assert!((1..regions).all(|standby| voters.standby(EAST, standby) == Some(Standby::Eligible)));
+        voters
+    }
+
+    fn add_producer(&mut self, at: usize, conn: u64) {
+        self.brokers[at].connect(conn);
+        self.brokers[at].produce(conn, named(1, "p"));
+        self.run(10 * STEP);
+        assert_eq!(self.brokers[at].lines(conn), ["producer 1 p"]);
+    }
+
+    /// Exchanges frames, and checks after each step that at most one region serves.
+    fn run(&mut self, time: Duration) {
+        for _ in 0..time.as_millis() / STEP.as_millis() {
+            for from in 0..self.brokers.len() {
+                for (to, frame) in std::mem::take(&mut self.brokers[from].sent) {
+                    let to = self.names.iter().position(|name| *name == to).unwrap();
+                    if let RegionFrame::Policy { key, value: Some(value), .. } = &frame {
+                        self.lease_bytes += if key == "failover" { value.len() } else { 0 };
+                    }
+                    if !(self.drops)(from, to, &frame) {
+                        self.brokers[to]
+                            .handle(BrokerInput::Region(RegionEvent::Frame { from: self.names[from].clone(), frame }));
+                    }
+                }
+            }
+            self.brokers.iter_mut().for_each(|broker| broker.advance(STEP));
+            assert!(self.serving().len() <= 1, "{:?}", self.serving());
+        }
+    }
+
+    fn serving(&self) -> Vec<usize> {
+        let serves =
+            |index: &usize| self.brokers[*index].broker.core().producer_routing(&namespace()) == Routing::Local;
+        (0..self.brokers.len() - 1).filter(serves).collect()
+    }
+
+    fn isolate(&mut self, region: usize) {
+        self.drops = Box::new(move |from, to, _| from == region || to == region);
+    }
+
+    fn cut(&mut self, a: usize, b: usize) {
+        self.drops = Box::new(move |from, to, _| [from, to] == [a, b] || [from, to] == [b, a]);
+    }
+
+    fn heal(&mut self) {
+        self.drops = Box::new(|_, _, _| false);
+    }
+
+    fn record(&self, at: usize) -> &PrimaryRecord {
+        self.brokers[at].broker.core().directory.primary(&namespace()).unwrap()
+    }
+
+    fn standby(&self, at: usize, standby: usize) -> Option<Standby> {
+        self.record(at).auto_failover.as_ref().unwrap().standbys.get(&self.names[standby]).cloned()
+    }
+
+    /// Publishes in east, and returns the number of receipts that have arrived after `wait`.
+    fn publish(&mut self, wait: Duration) -> usize {
+        self.brokers[EAST].publish(1, self.published, "m");
+        self.published += 1;
+        self.run(wait);
+        self.receipts()
+    }
+
+    fn receipts(&mut self) -> usize {
+        self.brokers[EAST].lines(1).iter().filter(|line| line.starts_with("receipt")).count()
+    }
+}
+
+#[test]
+fn a_primary_without_its_lease_sends_no_receipt_for_a_message_that_it_accepted_before() {
+    let mut voters = Voters::new(2, None, GeoDurability::Async);
+    voters.brokers[EAST].hold_storage = true;
+    assert_eq!(voters.publish(STEP), 0);
+    voters.isolate(EAST);
+    voters.run(TIMEOUT + 30 * STEP);
+    assert_eq!(voters.serving(), [WEST]);
+    voters.brokers[EAST].release_storage();
+    assert_eq!(voters.brokers[EAST].lines(1), ["close producer 1"]);
+    let decision = &voters.brokers[WEST].audited.last().unwrap().reason;
+    assert!(decision.contains("takes over from region east") && decision.contains("west, witness"), "{decision}");
+
+    voters.run(3 * TIMEOUT);
+    assert!(voters.standby(WEST, EAST).unwrap().is_barred(), "although it lacks no message");
+
+    voters.heal();
+    voters.brokers[WEST].handle(BrokerInput::Region(RegionEvent::Up { region: voters.names[EAST].clone() }));
+    voters.run(4 * TIMEOUT);
+    assert_eq!(
+        (voters.serving(), voters.standby(WEST, EAST)),
+        (vec![WEST], Some(Standby::Eligible)),
+        "there is no failback"
+    );
+}
+
+#[test]
+fn the_loss_of_one_link_of_the_witness_or_of_the_standby_stops_nothing() {
+    let faults: [fn(&mut Voters); 4] =
+        [|v| v.cut(EAST, WEST), |v| v.cut(EAST, 2), |v| v.isolate(2), |v| v.isolate(WEST)];
+    for fault in faults {
+        let mut voters = Voters::new(2, None, GeoDurability::Async);
+        fault(&mut voters);
+        (0..20).for_each(|_| assert_eq!(voters.publish(TIMEOUT / 5), 1));
+        voters.heal();
+        voters.run(TIMEOUT);
+        assert_eq!((voters.serving(), voters.record(EAST).term), (vec![EAST], 0));
+    }
+}
+
+#[test]
+fn a_standby_that_exceeds_the_largest_loss_is_not_elected_and_says_why() {
+    let mut voters = Voters::new(2, Some(1), GeoDurability::Async);
+    voters.drops =
+        Box::new(|_, to, frame| to == WEST && !matches!(frame, RegionFrame::Policy { key, .. } if key == "failover"));
+    assert_eq!((0..8).map(|_| voters.publish(TIMEOUT / 10)).sum::<usize>(), 8);
+    assert_eq!(voters.standby(WEST, WEST), Some(Standby::Eligible), "the record has not reached it");
+    voters.isolate(EAST);
+    voters.run(4 * TIMEOUT);
+    assert_eq!(voters.serving(), [0; 0]);
+    let refusals: Vec<_> =
+        voters.brokers[WEST].audited.iter().filter(|event| event.result == AuditResult::Refused).collect();
+    assert!(
+        matches!(refusals[..], [only] if only.reason.contains("has fallen behind on persistent://acme/orders/t")),
+        "{refusals:?}"
+    );
+    voters.heal();
+    voters.run(TIMEOUT);
+    assert_eq!(voters.serving(), [EAST]);
+}
+
+#[test]
+fn a_primary_that_is_cut_off_stops_its_receipts_at_the_largest_loss() {
+    let mut voters = Voters::new(2, Some(1), GeoDurability::Async);
+    voters.isolate(EAST);
+    assert_eq!((0..10).map(|_| voters.publish(TIMEOUT / 16)).sum::<usize>(), 4);
+    voters.run(TIMEOUT);
+    assert_eq!((voters.serving(), voters.receipts()), (vec![WEST], 0));
+}
+
+#[test]
+fn sync_waits_for_every_standby_until_a_majority_has_barred_it() {
+    let mut voters = Voters::new(3, None, GeoDurability::Sync { regions: 1 });
+    assert_eq!(voters.publish(10 * STEP), 1);
+    voters.isolate(NORTH);
+    assert_eq!(voters.publish(TIMEOUT - STEP), 0);
+    voters.run(10 * STEP);
+    assert_eq!((voters.receipts(), voters.publish(10 * STEP)), (1, 1));
+    assert!(voters.standby(EAST, NORTH).unwrap().is_barred());
+    voters.heal();
+    voters.run(4 * TIMEOUT);
+    assert_eq!(voters.standby(EAST, NORTH), Some(Standby::Eligible));
+    voters.isolate(NORTH);
+    assert_eq!(voters.publish(TIMEOUT / 2), 0, "receipts wait for it again");
+}
+
+/// East has an open transaction with one message.
+fn begin_transaction(voters: &mut Voters) -> Txn {
+    txn_fixture::enable(&mut voters.brokers[EAST]);
+    let txn = Txn::begin(&mut voters.brokers[EAST]);
+    txn.publish(&mut voters.brokers[EAST], 1, 0, "x");
+    txn
+}
+
+#[test]
+fn a_primary_without_its_lease_confirms_no_commit_until_it_has_one_again() {
+    let mut voters = Voters::new(2, None, GeoDurability::Async);
+    let txn = begin_transaction(&mut voters);
+    voters.drops = Box::new(|_, _, _| true);
+    voters.run(TIMEOUT);
+    assert!(!txn.try_end(&mut voters.brokers[EAST], TxnAction::Commit));
+    voters.heal();
+    voters.run(TIMEOUT);
+    assert_eq!(voters.brokers[EAST].lines(CONTROL).len(), 1);
+}
+
+#[test]
+fn a_standby_that_lacks_only_a_transaction_is_barred() {
+    for (max_loss_s, durability) in [(None, GeoDurability::Sync { regions: 1 }), (Some(1), GeoDurability::Async)] {
+        let mut voters = Voters::new(2, max_loss_s, durability);
+        let txn = begin_transaction(&mut voters);
+        voters.drops = Box::new(|_, _, frame| matches!(frame, RegionFrame::Entry { .. }));
+        let is_confirmed = txn.try_end(&mut voters.brokers[EAST], TxnAction::Commit);
+        voters.run(TIMEOUT + 30 * STEP);
+        assert!(voters.standby(EAST, WEST).unwrap().is_barred(), "{durability:?}");
+        assert_eq!(voters.brokers[EAST].lines(CONTROL).len(), usize::from(!is_confirmed));
+    }
+}
+
+#[test]
+fn the_most_complete_standby_is_elected() {
+    for (behind, ahead) in [(WEST, NORTH), (NORTH, WEST)] {
+        let mut voters = Voters::new(3, None, GeoDurability::Async);
+        voters.drops = Box::new(move |_, to, frame| to == behind && matches!(frame, RegionFrame::Entry { .. }));
+        assert_eq!(voters.publish(TIMEOUT / 2), 1);
+        voters.isolate(EAST);
+        voters.run(TIMEOUT + 40 * STEP);
+        assert_eq!(voters.serving(), [ahead]);
+    }
+}
+
+#[test]
+fn a_standby_that_fails_the_check_is_not_elected() {
+    let without_tls =
+        |index, options: &mut BrokerOptions| options.ports = if index == WEST { vec![] } else { vec!["pulsar-tls"] };
+    let mut voters = Voters::start(3, None, GeoDurability::Async, without_tls);
+    let state = voters.standby(EAST, WEST).unwrap();
+    assert!(state.reason().unwrap().contains("has no pulsar-tls port"), "{state:?}");
+    voters.isolate(EAST);
+    voters.run(TIMEOUT + 40 * STEP);
+    assert_eq!(voters.serving(), [NORTH]);
+}
+
+#[test]
+fn a_primary_gets_the_grants_of_a_voter_back_after_a_failed_election() {
+    let mut voters = Voters::new(2, None, GeoDurability::Async);
+    // The witness gets west's pre-vote, but not its request for the vote.
+    let is_vote = |frame: &RegionFrame| matches!(frame, RegionFrame::Policy { value: Some(value), .. } if String::from_utf8_lossy(value).contains("\"is_pre_vote\":false"));
+    voters.drops = Box::new(move |from, to, frame| from == EAST || to == EAST || is_vote(frame));
+    voters.run(TIMEOUT + 40 * STEP);
+    voters.drops = Box::new(move |from, _, frame| from == WEST && is_vote(frame));
+    voters.run(3 * TIMEOUT);
+    assert!(voters.record(WEST).term > 0 && !voters.record(WEST).failed_over, "{:?}", voters.record(WEST));
+    voters.isolate(2);
+    voters.run(2 * TIMEOUT);
+    assert_eq!(voters.serving(), [EAST]);
+}
+
+#[test]
+fn the_size_of_renewals_does_not_grow_with_the_namespaces() {
+    let mut voters = Voters::new(2, None, GeoDurability::Async);
+    let bytes_per_timeout = |voters: &mut Voters| {
+        voters.run(4 * TIMEOUT);
+        voters.lease_bytes = 0;
+        voters.run(TIMEOUT);
+        voters.lease_bytes
+    };
+    let (of_one, record) = (bytes_per_timeout(&mut voters), voters.record(EAST).clone());
+    let policies = voters.brokers[EAST].broker.core().directory.namespace_record(&namespace()).unwrap().clone();
+    let names: Vec<_> =
+        (0..100).map(|number| base::NamespaceName::new("acme", &format!("n{number}")).unwrap()).collect();
+    for name in &names {
+        voters.brokers[EAST].put(keys::namespace_key(name), &policies);
+        voters.brokers[EAST].put(keys::primary_key(name), &record);
+    }
+    assert!(bytes_per_timeout(&mut voters) < of_one * 11 / 10);
+    assert!(names.iter().all(|name| !voters.brokers[EAST].broker.core().is_fenced(name)));
+}
