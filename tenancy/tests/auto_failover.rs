@@ -1,5 +1,7 @@
 //! The changes of an automatic failover, and what moves do to it.
 
+#![allow(clippy::unwrap_used, reason = "a test may stop at the first surprise")]
+
 use base::{RegionId, RegionName};
 use tenancy::{
     AutoFailover, AutoFailoverError, AutoFailoverState, FailoverSettings, GeoDurability, PrimaryAuthor, PrimaryError,

@@ -17,7 +17,6 @@ const PAUSE: Scenario = scenario(2, &[], Some(Decision::Pause));
 const SWITCHOVER: Scenario = scenario(2, &[], Some(Decision::Switchover));
 
 #[test]
-#[expect(clippy::print_stdout, reason = "the search cost is this test's result")]
 fn every_scenario_is_safe() {
     for scenario in [CUTS, DELAY, RESTART, LOST_DISK, BAR, PAUSE, SWITCHOVER] {
         let report = explore(scenario, 2, STEPS_MAX);
@@ -30,7 +29,6 @@ fn every_scenario_is_safe() {
 }
 
 #[test]
-#[expect(clippy::print_stdout, reason = "the search cost is this test's result")]
 fn each_seeded_bug_is_found() {
     let bugs = [
         ("Lease(MinorityDecides)", CUTS),

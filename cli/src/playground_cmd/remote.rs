@@ -68,7 +68,7 @@ pub(crate) struct Link {
     control: Control,
     /// The region that sends
     from: String,
-    /// The region that receives
+    /// The region that receives, or all
     to: String,
     /// Apply to both directions
     #[arg(long)]
@@ -169,6 +169,9 @@ fn table(status: &serde_json::Value) -> Vec<String> {
             text(&link, "lag_ms"),
         ));
     }
+    lines.extend(
+        rows("serving").iter().filter_map(|region| Some(format!("acme/live is served in {}", region.as_str()?))),
+    );
     if let Some(totals) = status.get("invariants") {
         let words = ["published", "delivered", "missing", "duplicated", "reordered", "lag_ms"];
         lines.push(words.map(|word| format!("{word} {}", text(totals, word))).join("  "));

@@ -5,6 +5,7 @@
 //!
 //! **Out of scope**  Assertions about the service: `chaos/live` drives this through the control port.
 
+mod auto_failover;
 mod control;
 mod data;
 mod invariants;
@@ -62,6 +63,9 @@ pub struct Options {
     /// Add TLS ports to every node, and use them for the load
     #[arg(long)]
     pub tls: bool,
+    /// Add a witness, and the namespace acme/live, which fails over automatically
+    #[arg(long)]
+    pub witness: bool,
     /// Keep the data on exit, and reuse the data of an earlier run
     #[arg(long)]
     pub keep: bool,
@@ -116,7 +120,8 @@ fn node_configs(options: &Options, data: &Path, ports: &Ports) -> Vec<NodeSpec> 
         }
     };
     let regions = REGIONS.iter().take(usize::from(options.regions)).zip(0..);
-    regions.flat_map(|(region, k)| (0..options.nodes).map(move |n| config(region, k, n))).collect()
+    let witness = options.witness.then(|| config(node::WITNESS, 4, 0));
+    regions.flat_map(|(region, k)| (0..options.nodes).map(move |n| config(region, k, n))).chain(witness).collect()
 }
 
 /// Runs a playground until Ctrl-C or SIGTERM.
@@ -124,6 +129,9 @@ fn node_configs(options: &Options, data: &Path, ports: &Ports) -> Vec<NodeSpec> 
 /// # Errors
 /// If a port or the data directory is in use, or a node does not start.
 pub async fn run(options: &Options) -> Result<(), Failure> {
+    if options.witness && options.regions < 2 {
+        return Err(Failure::usage("--witness needs at least two regions"));
+    }
     let ports = Ports::of(options)?;
     let data = DataDir::acquire(&options.data, if options.keep { data::Keep::All } else { data::Keep::Nothing })?;
     let configs = node_configs(options, data.path(), &ports);
@@ -147,6 +155,9 @@ pub async fn run(options: &Options) -> Result<(), Failure> {
     if !options.no_load {
         load::start(&world, &callers.acme, options.load_rate, &mut tasks);
     }
+    if options.witness {
+        tasks.spawn(auto_failover::watch(Arc::clone(&world)));
+    }
     tasks.spawn(control::serve(listener, Arc::clone(&world)));
     announce(&world, &data, control, options)?;
     tasks.spawn(show::live(Arc::clone(&world)));
@@ -160,7 +171,8 @@ pub async fn run(options: &Options) -> Result<(), Failure> {
 
 async fn start(world: &Arc<World>, callers: &setup::Callers) -> Result<(), Failure> {
     world.start().await?;
-    setup::provision(world, callers).await
+    setup::provision(world, callers).await?;
+    auto_failover::protect(world, &callers.admin).await
 }
 
 fn announce(world: &World, data: &DataDir, control: SocketAddr, options: &Options) -> Result<(), Failure> {

@@ -16,6 +16,8 @@ use std::time::Duration;
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::{Child, ChildStdin, Command};
 
+/// Stands for the region of the witness.
+pub(super) const WITNESS: &str = "witness";
 /// Start timeout; allows for debug builds on a busy machine.
 const START_MAX: Duration = Duration::from_secs(60);
 /// Timeout of a graceful stop.
@@ -79,6 +81,10 @@ pub(super) struct TlsPorts {
 }
 
 impl NodeSpec {
+    pub(super) fn is_witness(&self) -> bool {
+        self.region == WITNESS
+    }
+
     /// The service URL for the playground's own clients.
     pub(super) fn client_url(&self) -> String {
         self.tls_ports.map_or_else(|| self.pulsar_url(), |ports| format!("pulsar+ssl://127.0.0.1:{}", ports.pulsar))
@@ -155,8 +161,13 @@ impl Node {
         let log = std::fs::File::options().create(true).append(true).open(self.log());
         let log = log.map_err(|error| Failure::io(format!("cannot write {}", self.log().display()), error))?;
         let mut command = Command::new(&binary);
-        command.arg("server").arg("--config").arg(self.spec.dir.join("node.toml")).arg("--stop-with-stdin");
-        command.args(binary.with_file_name("meridian-worker").is_file().then_some("--worker"));
+        let is_witness = self.spec.is_witness();
+        command
+            .arg(if is_witness { "witness" } else { "server" })
+            .arg("--config")
+            .arg(self.spec.dir.join("node.toml"))
+            .arg("--stop-with-stdin");
+        command.args((!is_witness && binary.with_file_name("meridian-worker").is_file()).then_some("--worker"));
         // The playground's own settings must win over the user's environment.
         for (name, _) in std::env::vars_os().filter(|(name, _)| name.to_string_lossy().starts_with("MERIDIAN_")) {
             command.env_remove(name);

@@ -1,6 +1,6 @@
 //! Playground provisioning: files for the children, then tenants, namespaces and peers through the admin API.
 
-use super::node::{NodeSpec, TlsPorts};
+use super::node::{NodeSpec, TlsPorts, WITNESS};
 use super::world::World;
 use auth::{SigningKey, TokenClaims, create_token};
 use client::access::{Caller, WebUrl};
@@ -175,8 +175,8 @@ impl Region<'_> {
 /// Registers the regions with each other, and creates the tenants and namespaces.
 pub(super) async fn provision(world: &World, callers: &Callers) -> Result<(), Failure> {
     let mut regions = Vec::new();
-    for region in world.regions() {
-        let Some(spec) = world.specs().find(|spec| spec.region == region) else { continue };
+    for region in world.regions().iter().map(String::as_str).chain([WITNESS]) {
+        let Some(spec) = world.all_specs().find(|spec| spec.region == region) else { continue };
         let http = HttpClient::new(WebUrl::parse(&spec.admin_url())?, callers.admin.clone());
         regions.push(Region { spec, http });
     }
@@ -187,6 +187,7 @@ pub(super) async fn provision(world: &World, callers: &Callers) -> Result<(), Fa
     for region in &regions {
         register_peers(world, region, &records).await?;
     }
+    regions.retain(|region| !region.spec.is_witness());
     let names: Vec<&str> = regions.iter().map(|region| region.spec.region.as_str()).collect();
     for region in &regions {
         provision_region(region, &names).await?;
@@ -204,6 +205,7 @@ async fn register_peers(world: &World, region: &Region<'_>, records: &[(&NodeSpe
             "replicatorUrl": world.replicator_url(&region.spec.region, &peer.region),
             "replicatorTrust": record.get("replicatorTrust"),
             "regionNumber": peer.number,
+            "witness": peer.is_witness(),
         });
         let path = format!("clusters/{}", peer.region);
         region.ensure(&path, &body, Some((&path, &body))).await?;

@@ -1,6 +1,7 @@
 //! Terminal output of the playground: addresses, suggested commands, and a live status line.
 
-use super::node::NodeState;
+use super::auto_failover::NAMESPACE;
+use super::node::{NodeState, WITNESS};
 use super::setup::{FAILOVER_NAMESPACE, LOAD_TOPIC, ROLES, token_file, trust_file};
 use super::world::{Status, World};
 use std::net::SocketAddr;
@@ -51,8 +52,29 @@ pub(super) fn welcome(world: &World, data: &Path, control: SocketAddr, no_load: 
         lines.push(bold("Lose a region and get it back, in five minutes:"));
         lines.extend(steps);
     }
+    lines.extend(automatic_failover(world, data, control));
     lines.push(String::new());
     lines
+}
+
+/// Commands that show an automatic failover, if there is a witness.
+fn automatic_failover(world: &World, data: &Path, control: SocketAddr) -> Vec<String> {
+    let Some(first) = world.specs().next().filter(|_| world.specs_of(WITNESS).next().is_some()) else {
+        return Vec::new();
+    };
+    let others: String = world.specs().skip(1).map(|spec| format!(",127.0.0.1:{}", spec.pulsar_port)).collect();
+    let client =
+        format!("--service-url {}{others} --auth-token {}", first.pulsar_url(), token_file(data, "acme").display());
+    let (primary, port) = (&first.region, control_flag(control));
+    vec![
+        String::new(),
+        paint("1", &format!("Cut off the primary of {NAMESPACE}, and watch it fail over by itself:")),
+        format!("  1. meridian consume {NAMESPACE}/ticks -s me --from earliest {client}"),
+        format!("  2. meridian produce {NAMESPACE}/ticks -n 300 --rate 5 -m 'tick {{{{n}}}}' {client}"),
+        format!(
+            "  3. meridian playground cut {primary} all --both{port}   … later …   meridian playground heal {primary} all --both{port}"
+        ),
+    ]
 }
 
 /// The `--control` flag, if the port is not the default.
@@ -159,15 +181,19 @@ pub(super) async fn live(world: Arc<World>) {
 
 /// One line of at most a terminal's width.
 pub(super) fn summary(status: &Status) -> String {
-    let links = status.links.iter().map(|link| {
+    let links = status.links.iter().filter(|link| link.from != WITNESS && link.to != WITNESS).map(|link| {
         let lag = if link.settings.cut { paint("31", "cut") } else { paint_lag(link.lag_ms) };
         format!("{}→{} {lag}", link.from, link.to)
     });
     let links: Vec<String> = links.take(4).collect();
     let totals = status.invariants;
     let bad = |count: u64, word: &str| paint(if count == 0 { "32" } else { "1;31" }, &format!("{count} {word}"));
+    let served = status.serving.as_ref().map_or_else(String::new, |serving| match serving.is_empty() {
+        true => format!("{NAMESPACE} {} │ ", paint("31", "fails over")),
+        false => format!("{NAMESPACE} in {} │ ", serving.join(",")),
+    });
     format!(
-        "{} │ {} │ {} out {} in │ {} · {} · {}",
+        "{served}{} │ {} │ {} out {} in │ {} · {} · {}",
         node_states(status.nodes.iter().map(|node| (node.id.as_str(), node.state))),
         links.join(" "),
         totals.published,

@@ -1,7 +1,7 @@
 //! The playground's regions, nodes and links, and the control port's operations on them.
 
 use super::invariants::{Invariants, Totals};
-use super::node::{Node, NodeSpec, NodeState, SharedState};
+use super::node::{Node, NodeSpec, NodeState, SharedState, WITNESS};
 use super::relay;
 use super::relay::{Direction, LinkSettings};
 use client::clock;
@@ -22,6 +22,8 @@ pub(super) struct World {
     /// (dialing region, node id of the target) → address of the relay.
     relays: BTreeMap<(String, String), SocketAddr>,
     pub(super) invariants: Mutex<Invariants>,
+    /// See [`Status::serving`].
+    pub(super) serving: Mutex<Option<Vec<String>>>,
 }
 
 /// One node in `GET /status`.
@@ -60,6 +62,9 @@ pub(super) struct Status {
     pub(super) nodes: Vec<NodeStatus>,
     pub(super) links: Vec<LinkStatus>,
     pub(super) invariants: Totals,
+    /// With a witness: the regions that serve the namespace with an automatic failover.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) serving: Option<Vec<String>>,
 }
 
 /// The body of `POST /link`.
@@ -67,6 +72,7 @@ pub(super) struct Status {
 #[serde(deny_unknown_fields)]
 pub struct LinkChange {
     pub from: String,
+    /// A region, the witness, or `all`.
     pub to: String,
     #[serde(default)]
     pub both: bool,
@@ -102,11 +108,13 @@ impl World {
             let seed = seed.wrapping_add(u64::try_from(index).unwrap_or(0));
             links.push(Direction::new(&from, &to, seed, tasks));
         }
+        let loaded: Vec<String> = regions.iter().filter(|region| *region != WITNESS).cloned().collect();
         let mut world = Self {
+            serving: Mutex::default(),
             nodes: Vec::new(),
             links,
             relays: BTreeMap::new(),
-            invariants: Mutex::new(Invariants::new(&regions)),
+            invariants: Mutex::new(Invariants::new(&loaded)),
         };
         for (dialer, target) in pairs(&regions) {
             let (Some(forward), Some(back)) = (world.link(&dialer, &target), world.link(&target, &dialer)) else {
@@ -126,7 +134,13 @@ impl World {
         Ok(world)
     }
 
+    /// The nodes of the regions.
     pub(super) fn specs(&self) -> impl Iterator<Item = &NodeSpec> {
+        self.all_specs().filter(|spec| !spec.is_witness())
+    }
+
+    /// With the witness.
+    pub(super) fn all_specs(&self) -> impl Iterator<Item = &NodeSpec> {
         self.nodes.iter().map(|(spec, _, _)| spec)
     }
 
@@ -139,7 +153,7 @@ impl World {
 
     /// The nodes of a region.
     pub(super) fn specs_of<'a>(&'a self, region: &'a str) -> impl Iterator<Item = &'a NodeSpec> {
-        self.specs().filter(move |spec| spec.region == region)
+        self.all_specs().filter(move |spec| spec.region == region)
     }
 
     /// The service URL of a region, listing all its nodes.
@@ -203,7 +217,7 @@ impl World {
         let selected: Vec<usize> =
             (0..self.nodes.len()).filter(|at| self.nodes.get(*at).is_some_and(|n| is_selected(&n.0))).collect();
         if selected.is_empty() {
-            let known: Vec<&str> = self.specs().map(|spec| spec.id.as_str()).collect();
+            let known: Vec<&str> = self.all_specs().map(|spec| spec.id.as_str()).collect();
             let (known, regions) = (known.join(", "), self.regions().join(", "));
             return Err(Failure::refused(format!(
                 "there is no node '{id}': take one of {known}, or all of a region: {regions}"
@@ -250,11 +264,11 @@ impl World {
         if let Some(delay) = change.delay_ms.filter(|delay| *delay > 60_000) {
             return Err(Failure::refused(format!("delay_ms {delay} is more than a minute")));
         }
-        let mut links = vec![self.link(&change.from, &change.to).ok_or_else(missing)?];
-        if change.both {
-            links.push(self.link(&change.to, &change.from).ok_or_else(missing)?);
-        }
-        for link in links {
+        let is_named = |from: &str, to: &str| from == change.from && (to == change.to || change.to == "all");
+        let is_changed =
+            |link: &&Arc<Direction>| is_named(&link.from, &link.to) || (change.both && is_named(&link.to, &link.from));
+        self.links.iter().find(is_changed).ok_or_else(missing)?;
+        for link in self.links.iter().filter(is_changed) {
             link.change(|settings| {
                 settings.cut = change.cut.unwrap_or(settings.cut);
                 settings.delay_ms = change.delay_ms.unwrap_or(settings.delay_ms);
@@ -294,7 +308,8 @@ impl World {
             settings: link.settings(),
             lag_ms: invariants.lag_ms(&link.from, &link.to, now_ms),
         });
-        Status { nodes: nodes.collect(), links: links.collect(), invariants: invariants.totals(now_ms) }
+        let serving = lock(&self.serving).clone();
+        Status { nodes: nodes.collect(), links: links.collect(), invariants: invariants.totals(now_ms), serving }
     }
 }
 

@@ -127,9 +127,12 @@ impl Links {
     pub fn waits_for_operator(&self, region: &RegionName) -> bool {
         let is_lasting = |reason: &str| reason.starts_with(CONFLICT) || reason.contains(NOT_REPLICATED);
         matches!(self.replicas.get(region), Some(Replica::Rejected(reason)) if is_lasting(reason))
-            || self.out.get(region).map_or(self.declined.contains(region), |link| {
-                link.sender.as_ref().map_or(link.is_suspended, |sender| matches!(sender.phase(), LinkPhase::Halted))
-            })
+            || self.out.get(region).map_or_else(
+                || self.declined.contains(region),
+                |link| {
+                    link.sender.as_ref().map_or(link.is_suspended, |sender| matches!(sender.phase(), LinkPhase::Halted))
+                },
+            )
     }
 
     /// Whether the region has the entries up to `last` that are meant for it.

@@ -124,7 +124,7 @@ impl Standbys {
             _ if !is_member => return false,
             (Some(Standby::Barred { .. }), ..) => {
                 let retry_at =
-                    self.retry_at.entry((namespace.clone(), region.clone())).or_insert(now + claim.timeout());
+                    self.retry_at.entry((namespace.clone(), region.clone())).or_insert_with(|| now + claim.timeout());
                 return silence.is_none() && now >= *retry_at;
             }
             (_, Some(silence), _) => {
