@@ -7,11 +7,12 @@ use std::time::Duration;
 use term::flags::ConnectionArgs;
 
 /// Commands that print no result. An entry does not cover its subcommands.
-const WITHOUT_RESULT: [&str; 7] =
-    ["server", "playground", "completions", "functions", "context add", "context use", "context remove"];
+const WITHOUT_RESULT: [&str; 8] =
+    ["server", "witness", "playground", "completions", "functions", "context add", "context use", "context remove"];
 /// Commands that contact no region. An entry covers its subcommands.
-const WITHOUT_REGION: [&str; 13] = [
+const WITHOUT_REGION: [&str; 14] = [
     "server",
+    "witness",
     "functions",
     "playground",
     "completions",

@@ -37,6 +37,8 @@ pub enum Decision {
 
 #[derive(Clone, Copy, Debug)]
 pub struct Scenario {
+    /// The ticks for which the primary has been silent when the search begins. If any, votes and faults end with the next tick.
+    pub silent: u8,
     pub ticks: u8,
     /// Each happens at most once.
     pub faults: &'static [Fault],

@@ -5,13 +5,15 @@ use model::leases::{Decision, Fault, Scenario, explore};
 const STEPS_MAX: usize = 30_000_000;
 
 const fn scenario(ticks: u8, faults: &'static [Fault], decision: Option<Decision>) -> Scenario {
-    Scenario { ticks, faults, decision, bug: None }
+    Scenario { silent: 0, ticks, faults, decision, bug: None }
 }
 
 const CUTS: Scenario = scenario(3, &[], None);
 const DELAY: Scenario = scenario(2, &[Fault::Delay], None);
 const RESTART: Scenario = scenario(2, &[Fault::Restart], None);
 const LOST_DISK: Scenario = scenario(2, &[Fault::LostDisk], None);
+/// The witness has time to forget its vote, and to grant the former primary again.
+const LOST_VOTE: Scenario = Scenario { silent: 2, ..LOST_DISK };
 const BAR: Scenario = scenario(2, &[], Some(Decision::Bar));
 const PAUSE: Scenario = scenario(2, &[], Some(Decision::Pause));
 const SWITCHOVER: Scenario = scenario(2, &[], Some(Decision::Switchover));
@@ -28,6 +30,13 @@ fn every_scenario_is_safe() {
     }
 }
 
+/// All of its 1.4 million states take two minutes. This goes as deep as the search for its seeded bug.
+#[test]
+fn a_lost_vote_is_safe_in_the_first_steps() {
+    let report = explore(LOST_VOTE, 2, 1_500_000);
+    assert!(report.counterexample.is_none() && report.uncovered.is_empty(), "{report:#?}");
+}
+
 #[test]
 fn each_seeded_bug_is_found() {
     let bugs = [
@@ -35,7 +44,7 @@ fn each_seeded_bug_is_found() {
         ("Lease(NoMarginForDrift)", CUTS),
         ("Lease(GrantsAfterVote)", CUTS),
         ("Lease(RenewalsNotChecked)", CUTS),
-        ("Lease(ExpiryNotAwaited)", LOST_DISK),
+        ("Lease(ExpiryNotAwaited)", LOST_VOTE),
         ("Lease(CountedFromResponse)", DELAY),
         ("Lease(GrantsForgottenAtStart)", RESTART),
         ("Lease(EmptyVoterGrants)", LOST_DISK),

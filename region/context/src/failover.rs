@@ -3,6 +3,7 @@
 //! **Out of scope**  Keeping that up to date (`broker::replication::failover`).
 
 use crate::BrokerContext;
+use crate::primary::Routing;
 use base::{NamespaceName, RegionName};
 use std::collections::{BTreeMap, BTreeSet};
 use tenancy::{AutoFailover, PrimaryRecord};
@@ -11,6 +12,8 @@ use tenancy::{AutoFailover, PrimaryRecord};
 pub struct FailoverView {
     /// The namespaces whose lease this shard holds during the current step.
     pub leased: BTreeSet<NamespaceName>,
+    /// Those that have had no lease for so long that a standby may have been elected.
+    pub abandoned: BTreeSet<NamespaceName>,
     /// The standbys whose bar a majority has stored.
     pub barred: BTreeMap<NamespaceName, BTreeSet<RegionName>>,
     /// On a standby's gateway: why it does not replace a silent primary.
@@ -35,6 +38,22 @@ impl BrokerContext {
             && record.home.as_ref() == Some(&self.options.region_name)
             && !self.failover.leased.contains(namespace)
             && !base::seeded::is_active("LeaseIgnored")
+    }
+
+    /// Where lookups and Kafka's metadata send clients. Those that still reach a primary that is cut off would otherwise stay with it.
+    /// If the standby was not elected, it sends them on, or back.
+    pub fn lookup_routing(&self, namespace: &NamespaceName) -> Routing<'_> {
+        let likely_successor = || {
+            let auto = self.own_failover(namespace).filter(|auto| auto.needs_lease())?;
+            let standbys = auto.standbys.keys().filter(|region| !self.is_barred(namespace, region));
+            standbys.min_by_key(|region| !auto.is_eligible(region))
+        };
+        match self.consumer_routing(namespace) {
+            Routing::Unconfirmed if self.failover.abandoned.contains(namespace) => {
+                likely_successor().map_or(Routing::Unconfirmed, Routing::Remote)
+            }
+            routing => routing,
+        }
     }
 
     pub fn is_barred(&self, namespace: &NamespaceName, region: &RegionName) -> bool {

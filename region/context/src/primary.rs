@@ -233,7 +233,7 @@ impl BrokerContext {
     /// Routes an HTTP lookup like one in Pulsar's binary protocol (`lookups`).
     pub fn http_lookup(&self, topic: &TopicName) -> HttpLookup {
         let namespace = topic.namespace();
-        match self.consumer_routing(namespace) {
+        match self.lookup_routing(namespace) {
             _ if FunctionTopic::of(topic).is_some() => HttpLookup::Local,
             Routing::Remote(primary) if self.replicates_all(topic) => {
                 let data = self.directory.cluster(primary);

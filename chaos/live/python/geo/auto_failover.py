@@ -5,7 +5,7 @@ import time
 from contextlib import closing
 
 from geo.connected import ConnectedClients
-from geo.kinds import NAMESPACE, publish, read_all
+from geo.kinds import NAMESPACE, TIMEOUT, kafka, publish, read_all
 from geo.links import Network, Site
 from geo.witness import PROBE, Witness, add_witness, await_eligible, protect, record, serves, standby_state
 from region import until
@@ -39,11 +39,24 @@ def await_takeover(old, new, is_old_running):
     assert (election["from"], election["votes"]) == (old.name, sorted([new.name, "witness"])), election
 
 
+def produce(producer, text):
+    errors = []
+    producer.produce("events", text, on_delivery=lambda error, _record: errors.append(error))
+    assert (producer.flush(TIMEOUT), errors) == (0, [None]), errors
+
+
 def fail_over_three_times(east, west, clients):
+    kafka(east).create("events")
+    producer = kafka(east).producer()
+    produce(producer, "before")
     with clients.publishing():
         east.is_cut = True
         await_takeover(east, west, True)
-        east.is_cut = False
+        # These know only the former primary, which still responds to them.
+        produce(producer, "after")
+        publish(east, "redirected", ["after"])
+        assert read_all(west, "redirected") == ["after"] and kafka(west).read("events")[-1].value() == b"after"
+    east.is_cut = False
     await_eligible(west, east)
     clients.check(west, "cut", may_repeat=True)
     with clients.publishing():

@@ -72,6 +72,8 @@ pub enum Action {
 pub struct State {
     tick: u8,
     last_tick: u8,
+    /// The last tick with votes and faults.
+    unsettled_until: u8,
     faults: Vec<Fault>,
     decision: Option<Decision>,
     regions: [Arc<Region>; 2],
@@ -105,7 +107,8 @@ impl State {
             |id| Arc::new(Region { record: Arc::default(), holder: Holder::new(id), campaigns: Campaigns::default() });
         let mut state = Self {
             tick: FIRST_TICK,
-            last_tick: FIRST_TICK + scenario.ticks,
+            last_tick: FIRST_TICK + scenario.silent + scenario.ticks,
+            unsettled_until: if scenario.silent > 0 { FIRST_TICK + scenario.silent } else { u8::MAX },
             faults: scenario.faults.to_vec(),
             decision: scenario.decision,
             regions: [region(0), region(1)],
@@ -115,9 +118,9 @@ impl State {
             serving: [true, false],
         };
         [EAST, WEST].into_iter().try_for_each(|region| state.set_record(region, record.clone()))?;
-        (0..NAMES.len()).try_fold(state, |state, voter| {
-            state.after(Action::Request { kind: Kind::Renewal, region: EAST, voter, immediate: 2 })
-        })
+        let renewals =
+            (0..NAMES.len()).map(|voter| Action::Request { kind: Kind::Renewal, region: EAST, voter, immediate: 2 });
+        renewals.chain((0..scenario.silent).map(|_| Action::Tick)).try_fold(state, Self::after)
     }
 
     pub(super) fn has_lost_receipts(&self) -> bool {
@@ -149,6 +152,11 @@ impl State {
     /// `None` if the action is not possible.
     pub(super) fn after(mut self, action: Action) -> Option<Self> {
         match action {
+            Action::Request { kind: Kind::Election, .. } | Action::Restart { .. }
+                if self.tick > self.unsettled_until =>
+            {
+                return None;
+            }
             Action::Tick => self.tick += 1,
             Action::Request { kind, region, voter, immediate } => {
                 let message = self.request(kind, region, voter)?;

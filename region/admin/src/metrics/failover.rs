@@ -9,9 +9,9 @@ use std::collections::BTreeMap;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Failovers {
     /// For each namespace: the values of [`OF_NAMESPACE`].
-    namespaces: Vec<(NamespaceName, [u64; OF_NAMESPACE.len()])>,
+    pub(super) namespaces: Vec<(NamespaceName, [u64; OF_NAMESPACE.len()])>,
     /// Whether each of their other voters is connected.
-    voters: BTreeMap<RegionName, bool>,
+    pub(super) voters: BTreeMap<RegionName, bool>,
 }
 
 const OF_NAMESPACE: [(&str, &str); 6] = [

@@ -52,7 +52,10 @@ fn chunks(topics: Vec<TopicMetrics>, metrics: MetricsOptions) -> Vec<String> {
             [(parity::StateKind::Ports, 1)].into(),
         )]
         .into(),
-        failovers: Default::default(),
+        failovers: super::failover::Failovers {
+            namespaces: vec![(base::NamespaceName::parse("a/b").unwrap(), Default::default())],
+            voters: [(RegionName::parse("west").unwrap(), true)].into(),
+        },
         batches: vec![topics],
     });
     MetricsPage { census: snapshot, ..MetricsPage::default() }.into_chunks().collect()

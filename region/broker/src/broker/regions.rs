@@ -153,7 +153,7 @@ impl Broker {
             });
         }
         for namespace in namespaces {
-            if matches!(self.core.consumer_routing(namespace), Routing::Local | Routing::Remote(_)) {
+            if matches!(self.core.lookup_routing(namespace), Routing::Local | Routing::Remote(_)) {
                 self.with_clients(now, |clients, env| clients.lookups.release_lookups(namespace, env));
             }
         }

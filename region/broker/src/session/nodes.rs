@@ -21,7 +21,7 @@ const DOWN_NODES_LISTED: Duration = Duration::from_secs(10);
 /// Needs no permission: lookups give the same addresses to any tenant.
 pub(crate) fn list(conn: ConnId, request_id: u64, namespace: &NamespaceName, env: &mut SessionEnv<'_>) {
     let core = &env.router.core;
-    let primary = match core.consumer_routing(namespace) {
+    let primary = match core.lookup_routing(namespace) {
         Routing::Remote(name) => core.region_number(name).zip(core.kafka_regions.get(name)),
         _ => None,
     };
@@ -57,7 +57,7 @@ fn owner_epochs(namespace: &NamespaceName, core: &BrokerContext) -> OwnerEpochs 
     else {
         return OwnerEpochs::Constant;
     };
-    if matches!(core.consumer_routing(namespace), Routing::Remote(_)) {
+    if matches!(core.lookup_routing(namespace), Routing::Remote(_)) {
         return OwnerEpochs::Constant;
     }
     if policies.replication_clusters.len() > 1 && core.primary_record(namespace).is_none() {

@@ -3,7 +3,7 @@
 use super::primary::namespace;
 use super::txn_fixture::{self, CONTROL, Txn};
 use crate::fixture::clients::named;
-use crate::fixture::{TestBroker, options};
+use crate::fixture::{TOPIC, TestBroker, options};
 use api::io::{BrokerInput, RegionEvent};
 use auth::AuditResult;
 use base::{RegionId, RegionName};
@@ -11,7 +11,7 @@ use context::BrokerOptions;
 use context::primary::Routing;
 use std::time::Duration;
 use tenancy::{AutoFailover, ClusterData, FailoverSettings, GeoDurability, PrimaryRecord, Standby, keys};
-use wire::pulsar::TxnAction;
+use wire::pulsar::{CommandLookupTopic, TxnAction};
 use wire::region::RegionFrame;
 
 const TIMEOUT: Duration = Duration::from_secs(5);
@@ -53,7 +53,12 @@ impl Voters {
             adjust(index, &mut own);
             let mut broker = TestBroker::new(own, |_| ());
             for (other, name) in names.iter().enumerate() {
-                let data = ClusterData { number: Some(number(other)), witness: other == regions, ..Default::default() };
+                let data = ClusterData {
+                    number: Some(number(other)),
+                    broker_service_url: Some(format!("pulsar://{name}:6650")),
+                    witness: other == regions,
+                    ..Default::default()
+                };
                 broker.put(keys::cluster_key(name), &data);
             }
             if index < regions {
@@ -160,6 +165,14 @@ fn a_primary_without_its_lease_sends_no_receipt_for_a_message_that_it_accepted_b
     let decision = &voters.brokers[WEST].audited.last().unwrap().reason;
     assert!(decision.contains("takes over from region east") && decision.contains("west, witness"), "{decision}");
 
+    voters.run(TIMEOUT / 5);
+    let lookup = CommandLookupTopic { topic: TOPIC.to_owned(), request_id: 7, ..Default::default() };
+    voters.brokers[EAST].send_command(1, lookup);
+    let response = voters.brokers[EAST].lines(1).concat();
+    assert!(
+        response.contains("pulsar://west:6650"),
+        "a client that reaches only the former primary is sent on: {response}"
+    );
     voters.run(3 * TIMEOUT);
     assert!(voters.standby(WEST, EAST).unwrap().is_barred(), "although it lacks no message");
 

@@ -9,7 +9,7 @@ use base::{Mono, NamespaceName, RegionName, earliest};
 use context::BrokerContext;
 use context::outbox::Outbox;
 use lease::{Claim, Holder, Renewed};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Debug)]
 pub(super) struct Leases {
@@ -22,12 +22,14 @@ pub(super) struct Leases {
     /// The leases that have expired and not returned, and how many of them the log has reported.
     lost: BTreeSet<NamespaceName>,
     reported: usize,
+    /// When each claim without a lease counts as abandoned.
+    abandon_at: BTreeMap<NamespaceName, Mono>,
 }
 
 impl Leases {
     pub(super) fn new(id: u64) -> Self {
-        let (awaited, changed, lost) = Default::default();
-        Self { holder: Holder::new(id), next_expiry: None, awaited, changed, lost, reported: 0 }
+        let (awaited, changed, lost, abandon_at) = Default::default();
+        Self { holder: Holder::new(id), next_expiry: None, awaited, changed, lost, reported: 0, abandon_at }
     }
 
     pub(super) fn next_expiry(&self) -> Option<Mono> {
@@ -110,6 +112,13 @@ impl Leases {
                 self.lost.remove(namespace);
                 core.unconfirmed_primaries.confirm(namespace);
             }
+        }
+        if let Some(claim) = claim.filter(|claim| claim.auto.needs_lease() && expiry.is_none()) {
+            // The voters wait a tenth of the time-out longer than the lease lasts, and an election takes a few round trips.
+            let at = *self.abandon_at.entry(namespace.clone()).or_insert_with(|| now + claim.timeout() / 5);
+            self.changed.extend((at <= now && view.abandoned.insert(namespace.clone())).then(|| namespace.clone()));
+        } else if self.abandon_at.remove(namespace).is_some() {
+            view.abandoned.remove(namespace);
         }
         let before = view.barred.get(namespace);
         let standbys =

@@ -56,7 +56,7 @@ impl Lookups {
         env: &mut SessionEnv<'_>,
     ) -> bool {
         let namespace = topic.namespace();
-        match env.router.core.consumer_routing(namespace) {
+        match env.router.core.lookup_routing(namespace) {
             // Workers read them in every region.
             _ if tenancy::FunctionTopic::of(topic).is_some() => false,
             Routing::Local => Self::respond_with_registered_url(conn, request_id, namespace, env),
