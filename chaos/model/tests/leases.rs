@@ -49,6 +49,7 @@ fn each_seeded_bug_is_found() {
         ("Lease(GrantsForgottenAtStart)", RESTART),
         ("Lease(EmptyVoterGrants)", LOST_DISK),
         ("Lease(StaleCandidateWins)", BAR),
+        ("BarredStandbyStaysEligible", BAR),
         ("Lease(PauseNotConfirmed)", PAUSE),
     ];
     let is_missed = |(bug, scenario): &(&'static str, Scenario)| {

@@ -188,8 +188,7 @@ impl Bug {
         [Self::AcksOvertakeOutput, Self::OriginsUnordered, Self::TransactionsReplicatedInPart];
 
     /// Bugs that are searched for in runs with an automatic failover. `chaos/model` finds those of the protocol itself.
-    pub const LEASE: [Self; 3] =
-        [Self::Lease("LeaseIgnored"), Self::Lease("Lease(MinorityDecides)"), Self::Lease("BarredStandbyStaysEligible")];
+    pub const LEASE: [Self; 2] = [Self::Lease("LeaseIgnored"), Self::Lease("Lease(MinorityDecides)")];
 
     /// Bugs that are searched for in runs where a region fails and recovers.
     pub const RECOVERY: [Self; 2] = [Self::ReconnectUnnoticed, Self::LedgerIdsReused];
@@ -260,7 +259,6 @@ impl Bug {
         let (geo, primary) = (&options.geo, options.geo.primary);
         match self {
             Self::OriginsUnordered => primary.failovers == 0 && !geo.loses_region && !geo.fault_free,
-            Self::Lease("BarredStandbyStaysEligible") => primary.auto_failover.is_some_and(|auto| auto.is_sync),
             // Only these read from a new primary while the former one is cut off.
             Self::TransactionsReplicatedInPart => primary.protected && primary.failovers > 0 && options.regions == 2,
             _ => true,

@@ -231,7 +231,6 @@ fn rules_broken_by(bug: Bug) -> &'static [&'static str] {
         Bug::GatewayFollowsLeader => &["G1:"],
         Bug::AcksOvertakeOutput => &["P1:"],
         Bug::OriginsUnordered => &["P2:"],
-        Bug::Lease("BarredStandbyStaysEligible") => &["F3:"],
         Bug::Lease(_) => &["F5:"],
         Bug::TransactionsReplicatedInPart => &["was shown without record"],
         _ => &[],
@@ -277,7 +276,7 @@ fn each_io_layer_bug_is_caught() {
 
 #[test]
 fn each_bug_of_protected_namespaces_is_caught_by_a_seed_that_passes_without_it() {
-    for bug in [Bug::PROTECTED, Bug::LEASE].concat() {
+    for bug in Bug::PROTECTED.into_iter().chain(Bug::LEASE) {
         assert_passes(bug.kind().options(assert_caught(bug, SEEDS_TO_CATCH)), bug.kind().name());
     }
 }

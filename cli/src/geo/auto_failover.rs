@@ -4,7 +4,7 @@
 
 use super::CommonArgs;
 use super::protect::ScopeArgs;
-use base::RegionName;
+use base::{NamespaceName, RegionName};
 use client::exit::Failure;
 use client::geo::regions::parse_region_arg;
 use client::geo::{auto_failover, witness};
@@ -37,7 +37,7 @@ impl RegionArgs {
 
 #[derive(Debug, clap::Args)]
 #[command(
-    after_help = "The caller must be a super user in the witness and in all regions. Run it again after the witness has lost its data \
+    after_help = "All regions must respond, and the caller must be a super user in them and in the witness. Run it again after the witness has lost its data \
 or changed its address. Namespaces that have an automatic failover get the new voter with their next `geo protect --auto-failover`.\n\n\
 Example:\n  meridian geo add-witness --url https://witness.example.com:8443"
 )]
@@ -139,4 +139,16 @@ pub(super) fn describe_witness(name: &RegionName, link: &parity::RegionConnectio
         true => format!("Witness {name} is connected."),
         false => format!("Witness {name} is not connected: {}", link.reason.as_deref().unwrap_or("no response")),
     }
+}
+
+/// # Errors
+/// If any namespace is `fenced`.
+pub(super) fn require_leases(fenced: &[NamespaceName]) -> Result<(), Failure> {
+    let Some(first) = fenced.first() else { return Ok(()) };
+    Err(Failure::refused(format!(
+        "this region does not serve {}, such as {first}: no majority of the voters renews its lease. A standby may have taken over, \
+         whatever is shown above\n  what to do: ask the standbys, and reconnect the voters. If you know that no standby is running, use \
+         `meridian geo pause-failover --namespace {first} --force`",
+        pluralize(fenced.len() as u64, "namespace")
+    )))
 }

@@ -53,7 +53,7 @@ pub(super) fn run(args: &StatusArgs) -> Result<(), Failure> {
     let scope = Scope::read(args.tenant.as_deref(), args.namespace.as_deref(), args.topic.as_deref())?;
     let access = args.common.api.access()?;
     let (limit, page) = (usize::from(args.limit), usize::from(args.page));
-    let (mut survey, node_error, primaries, witnesses) = block_on(async {
+    let (mut survey, node_error, primaries, voter) = block_on(async {
         let deadline = clock::now() + LOAD_TIMEOUT;
         let (mut survey, mut node_error) = gather(&access, &scope, limit * page).await?;
         while survey.unknown.topics() > 0 && node_error.is_none() && clock::now() < deadline {
@@ -65,8 +65,10 @@ pub(super) fn run(args: &StatusArgs) -> Result<(), Failure> {
         let primaries = topology::primaries(&http).await.ok();
         let covered =
             |primaries: Primaries| primaries.into_iter().filter(|(name, _)| scope.covers(name)).collect::<Primaries>();
-        Ok((survey, node_error, primaries.map(covered), witness::connections(&http).await))
+        Ok((survey, node_error, primaries.map(covered), witness::voter_status(&http).await))
     })?;
+    let (witnesses, mut fenced) = voter.map(|voter| (voter.witnesses, voter.fenced)).unwrap_or_default();
+    fenced.retain(|name| scope.covers(name));
     for remote in survey.regions.values_mut() {
         remote.lagging_topics = remote.lagging_topics.split_off(remote.lagging_topics.len().min(limit * (page - 1)));
         remote.tenants.rows.truncate(limit);
@@ -75,7 +77,8 @@ pub(super) fn run(args: &StatusArgs) -> Result<(), Failure> {
     let is_complete = survey.is_complete() && node_error.is_none();
     if args.common.output.is_json() {
         let mut value = json!(survey);
-        value["isWell"] = json!(survey.is_healthy() && node_error.is_none());
+        value["isWell"] = json!(survey.is_healthy() && node_error.is_none() && fenced.is_empty());
+        value["fenced"] = json!(fenced);
         value["onlyHere"]["isComplete"] = json!(is_complete);
         (value["homes"], value["witnesses"]) = (json!(primaries), json!(witnesses));
         term::output(&serde_json::to_string_pretty(&value).unwrap_or_default())?;
@@ -87,6 +90,7 @@ pub(super) fn run(args: &StatusArgs) -> Result<(), Failure> {
             primary_lines(primaries, skipped, limit, survey.taken_at).iter().try_for_each(|line| term::output(line))?;
         }
     }
+    auto_failover::require_leases(&fenced)?;
     let unhealthy: Vec<&str> =
         survey.regions.iter().filter(|(_, remote)| !remote.is_well).map(|(name, _)| name.as_str()).collect();
     match (unhealthy.is_empty(), node_error) {

@@ -9,6 +9,7 @@ use client::exit::Failure;
 use client::geo::auto_failover::Wanted;
 use client::geo::protect::{self, Protection};
 use client::geo::scope::Scope;
+use client::geo::witness::voter_status;
 use client::http::HttpClient;
 use client::task::lock;
 use serde_json::json;
@@ -36,7 +37,7 @@ pub(super) async fn protect(world: &World, admin: &Caller) -> Result<(), Failure
     let connected = async {
         for spec in world.specs() {
             let http = HttpClient::new(client::access::WebUrl::parse(&spec.admin_url())?, admin.clone());
-            while !client::geo::witness::connections(&http).await.values().any(|link| link.is_up) {
+            while !voter_status(&http).await.is_some_and(|status| status.witnesses.values().any(|link| link.is_up)) {
                 tokio::time::sleep(POLL_INTERVAL).await;
             }
         }

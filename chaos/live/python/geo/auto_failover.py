@@ -22,6 +22,7 @@ def set_up(network, east, witness, timeout):
     refuses(east, "has its own vote", "add-witness", "--url", f"http://127.0.0.1:{east.node.ports['http']}")
     refuses(east, "geo protect --auto-failover", "pause-failover", "--namespace", NAMESPACE)
     assert east.ask("GET", PROBE) == east.ask("GET", "/readyz/primary/no/such") and not serves(east)
+    refuses(east, "--trust", "add-witness", "--url", witness.url, "--trust", "nonsense")
     add_witness(network, witness)
     refuses(east, "from 2 to 600 seconds", *wanted, "300ms")
     assert "pulsar=" not in witness.ready_line and witness.ask("PUT", "/admin/v2/tenants/acme", {})[0] == 503
@@ -135,6 +136,7 @@ def main(folder, seconds=2):
     sync_goes_on_without_a_standby(east, west)
     witness.kill()
     until("a primary without a majority stops", lambda: not serves(west))
+    refuses(west, "does not serve 1 namespace", "status")
     refuses(west, "--force", "pause-failover", "--namespace", NAMESPACE)
     west.must("geo", "pause-failover", "--namespace", NAMESPACE, "--force")
     until("it serves without a lease", lambda: serves(west))

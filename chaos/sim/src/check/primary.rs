@@ -5,7 +5,7 @@
 //! - F2  with only planned moves and no other faults, an acknowledged message is never redelivered in any region.
 //! - F3  every message with a receipt reaches the subscription in some region.
 //! - F4  with only planned moves and no other faults, a client discards only messages that it has received before.
-//! - F5  under an automatic failover, no region sends a receipt or a message after a later primary has.
+//! - F5  under an automatic failover, no region sends a receipt or a message once another one has become the primary.
 
 use super::{Violation, ViolationKind};
 use crate::history::{History, MOVER, Message, PrimaryUpdate};
@@ -32,29 +32,30 @@ pub(super) fn check_fences(history: &History, found: &mut Vec<Violation>) {
 
 /// F5
 pub(super) fn check_leases(history: &History, found: &mut Vec<Violation>) {
-    let known = |boot: u64, is_before: &dyn Fn(&PrimaryUpdate) -> bool| {
-        history.primary_updates.iter().rfind(|one| one.boot == boot && is_before(one))
+    let updates = &history.primary_updates[..if history.is_leased { history.primary_updates.len() } else { 0 }];
+    let outdated = |boot: u64, is_before: &dyn Fn(&PrimaryUpdate) -> bool| {
+        let serving = |update: &&PrimaryUpdate| update.serves;
+        // A switchover ends with the receipts of the former primary.
+        let own = updates.iter().rfind(|one| one.boot == boot && is_before(one)).filter(serving)?;
+        let later = updates
+            .iter()
+            .filter(serving)
+            .find(|one| one.region != own.region && one.epoch > own.epoch && is_before(one))?;
+        Some(format!("under {own:?}, after {later:?}"))
     };
-    // A switchover ends with the receipts of the former primary.
-    let serving = |update: &&PrimaryUpdate| update.serves && history.is_leased;
     let receipts = history
         .acked
         .iter()
-        .filter_map(|one| Some((one.at, known(one.boot, &|update| update.at <= one.at).filter(serving)?)));
-    let delivered = history.delivered.iter().filter(|one| one.sub.name == MOVER);
-    let messages = delivered
-        .filter_map(|one| Some((one.step, known(one.boot, &|update| update.step <= one.step).filter(serving)?)));
-    for (what, mut all) in
-        [("receipt at time", Vec::from_iter(receipts)), ("message in step", Vec::from_iter(messages))]
-    {
-        all.sort_by_key(|(when, _)| *when);
-        if let Some([(_, later), (when, former)]) =
-            all.array_windows().find(|[(_, a), (_, b)]| a.region != b.region && a.epoch > b.epoch)
-        {
-            let text = format!("F5: a {what} {when} was sent under {former:?}, after one under {later:?}");
-            found.push(Violation::new(ViolationKind::Fence, text));
-        }
-    }
+        .filter_map(|one| Some(format!("F5: {one:?} was sent {}", outdated(one.boot, &|update| update.at <= one.at)?)));
+    let messages = history.delivered.iter().filter(|one| one.sub.name == MOVER).filter_map(|one| {
+        Some(format!(
+            "F5: {:?} was delivered in step {} {}",
+            one.messages,
+            one.step,
+            outdated(one.boot, &|update| update.step <= one.step)?
+        ))
+    });
+    found.extend(receipts.chain(messages).take(1).map(|text| Violation::new(ViolationKind::Fence, text)));
 }
 
 /// F2

@@ -40,6 +40,9 @@ pub struct VoterStatus {
     pub is_supported: bool,
     #[serde(default)]
     pub witnesses: BTreeMap<RegionName, RegionConnection>,
+    /// The namespaces that this node of their primary does not serve, because it has no lease.
+    #[serde(default)]
+    pub fenced: Vec<NamespaceName>,
 }
 
 /// # Errors
@@ -155,7 +158,7 @@ pub(super) async fn pause_all(
         Some(namespace) => Err(Failure::refused(format!(
             "the automatic failover of {namespace} is not paused yet: no majority of its voters has confirmed that, so a standby may \
              still take over\n  what to do: reconnect the voters. If you know that no standby is running, use `meridian geo \
-             pause-failover --force`"
+             pause-failover --namespace {namespace} --force`"
         ))),
     }
 }

@@ -6,12 +6,12 @@ use crate::exit::Failure;
 use crate::geo::auto_failover::{POLL_INTERVAL, VOTERS_PATH, VoterStatus, status};
 use crate::geo::protect::{Regions, refuse, require_success};
 use crate::geo::regions::{client, read, send_with_retry};
-use crate::http::{HttpClient, encode};
+use crate::http::{HttpClient, HttpResponse, encode};
 use crate::notice::Notice;
 use base::RegionName;
-use parity::RegionConnection;
+use net::identity::Trust;
 use serde_json::{Value, json};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 const CONNECT_TIME: Duration = Duration::from_secs(15);
@@ -27,6 +27,7 @@ pub async fn add(
     location: &str,
     trust: Option<&str>,
 ) -> Result<(RegionName, Vec<RegionName>), Failure> {
+    trust.map(Trust::parse).transpose().map_err(|error| Failure::usage(format!("--trust: {}", error.rule)))?;
     let witness = client(&first, location)?;
     let name = name_of(&witness, location).await?;
     let mut record = replicator_of(&witness, &name).await?;
@@ -54,11 +55,18 @@ pub async fn add(
         }
         records.push(theirs);
     }
+    let mut former = Vec::new();
     for (region, theirs) in names.iter().zip(&records) {
-        register(&witness, &name, region, theirs).await?;
-        register(regions.http(region)?, region, &name, &record).await?;
+        register(&witness, &name, region, Some(theirs)).await?;
+        former.push(register(regions.http(region)?, region, &name, Some(&record)).await?);
     }
-    await_connections(&regions, &names, &name).await?;
+    if let Err(failure) = await_connections(&regions, &names, &name).await {
+        // The former registration may be that of a working voter.
+        for (region, record) in names.iter().zip(former) {
+            register(regions.http(region)?, region, &name, record.as_ref()).await?;
+        }
+        return Err(failure);
+    }
     Ok((name, names))
 }
 
@@ -77,19 +85,20 @@ pub async fn remove(
             having.push(region.clone());
         }
     }
+    if having.is_empty() {
+        return Err(Failure::refused(format!(
+            "no region has a witness {name}: `meridian geo status` lists the witnesses"
+        )));
+    }
     for region in &having {
         regions.call(region, "DELETE", &format!("clusters/{}", encode(name.as_str())), None).await?;
     }
     Ok(having)
 }
 
-/// A region's connections to its witnesses; none if it does not tell this caller.
-pub async fn connections(http: &HttpClient) -> BTreeMap<RegionName, RegionConnection> {
-    let response = read(http, &format!("/admin/v2/{VOTERS_PATH}")).await.ok();
-    response
-        .and_then(|body| serde_json::from_value::<VoterStatus>(body).ok())
-        .map(|status| status.witnesses)
-        .unwrap_or_default()
+/// `None` if the node does not tell this caller.
+pub async fn voter_status(http: &HttpClient) -> Option<VoterStatus> {
+    serde_json::from_value(read(http, &format!("/admin/v2/{VOTERS_PATH}")).await.ok()?).ok()
 }
 
 async fn name_of(witness: &HttpClient, location: &str) -> Result<RegionName, Failure> {
@@ -97,6 +106,14 @@ async fn name_of(witness: &HttpClient, location: &str) -> Result<RegionName, Fai
     let reason = match serde_json::from_slice::<VoterStatus>(&response.body) {
         Ok(status) if status.is_witness => return Ok(status.name),
         Ok(status) => format!("{location} is region {}, which has its own vote", status.name),
+        Err(_) if matches!(response.status, 401 | 403) => {
+            let reason = format!("{location} refuses the credentials: {}", response.reason());
+            return Err(refuse(
+                "everything",
+                reason,
+                "give those of one of its super users, with --url CONTEXT if they are not the regions'",
+            ));
+        }
         Err(_) => format!("{location} does not respond like a witness: {}", response.reason()),
     };
     Err(refuse(
@@ -119,10 +136,22 @@ fn hosts_of(record: &Value) -> BTreeSet<&str> {
     addresses.filter_map(|address| Some(address.rsplit_once(':')?.0)).collect()
 }
 
-async fn register(http: &HttpClient, at: &RegionName, name: &RegionName, record: &Value) -> Result<(), Failure> {
+/// Sets or removes a cluster record, and returns the former one.
+async fn register(
+    http: &HttpClient,
+    at: &RegionName,
+    name: &RegionName,
+    record: Option<&Value>,
+) -> Result<Option<Value>, Failure> {
     let path = format!("/admin/v2/clusters/{}", encode(name.as_str()));
-    let method = if send_with_retry(http, "GET", &path, None).await?.is_success() { "POST" } else { "PUT" };
-    require_success(at, &send_with_retry(http, method, &path, Some(record)).await?).map(drop)
+    let former = Some(send_with_retry(http, "GET", &path, None).await?).filter(HttpResponse::is_success);
+    let method = match (&former, record) {
+        (_, None) => "DELETE",
+        (Some(_), _) => "POST",
+        (None, _) => "PUT",
+    };
+    require_success(at, &send_with_retry(http, method, &path, record).await?)?;
+    Ok(former.map(|response| response.json()))
 }
 
 async fn await_connections(regions: &Regions, names: &[RegionName], witness: &RegionName) -> Result<(), Failure> {
@@ -133,8 +162,8 @@ async fn await_connections(regions: &Regions, names: &[RegionName], witness: &Re
         {
             if clock::now() >= deadline {
                 return Err(Failure::refused(format!(
-                    "witness {witness} is registered, but region {region} cannot connect to it at {}: {}\n  what to do: check --trust, \
-                     the witness's --advertised address and its UDP port, and run this again; or run `meridian geo remove-witness --name {witness}`",
+                    "witness {witness} is not added: region {region} cannot connect to it at {}: {}\n  what to do: check --trust, \
+                     the witness's --advertised address and its UDP port, and run this again",
                     link.address.unwrap_or_default(),
                     link.reason.as_deref().unwrap_or("no response"),
                 )));

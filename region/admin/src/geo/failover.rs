@@ -63,7 +63,7 @@ pub(crate) fn probe(context: &Context<'_>, call: Call) -> Next {
     Ok(Step::Reply(text("ok")))
 }
 
-/// This voter's connections to the others.
+/// This voter's connections to the others, and the leases that this node lacks.
 pub(crate) fn voters(context: &Context<'_>, _call: Call) -> Next {
     let (core, own) = (context.core, &context.core.options.region_name);
     let others =
@@ -74,6 +74,7 @@ pub(crate) fn voters(context: &Context<'_>, _call: Call) -> Next {
         "name": own,
         "isWitness": is_witness,
         "isSupported": is_supported,
+        "fenced": Vec::from_iter(core.directory.primaries(None).map(|(name, _)| name).filter(|name| core.is_fenced(name))),
         if is_witness { "regions" } else { "witnesses" }: connections,
     }))))
 }
@@ -113,10 +114,9 @@ fn decide(
         (ChangeBody::Start { timeout_ms, max_loss_s }, _) => {
             AutoFailover::start(current, FailoverSettings { timeout_ms, max_loss_s, voters }, now_ms)?
         }
-        (ChangeBody::Resume {}, Some(auto)) if auto.is_paused() => {
+        (ChangeBody::Resume {}, Some(auto)) => {
             AutoFailover::start(current, FailoverSettings { voters, ..auto.settings.clone() }, now_ms)?
         }
-        (ChangeBody::Resume {}, Some(auto)) => AutoFailover::start(current, auto.settings.clone(), now_ms)?,
         (ChangeBody::Pause { force }, Some(auto)) => auto.pause(force),
         (_, None) => return Err(AutoFailoverError::Missing.into()),
     };

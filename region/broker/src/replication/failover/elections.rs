@@ -70,7 +70,8 @@ impl Elections {
                 wanted.push((namespace.clone(), claim.clone()));
             }
             // The other voters may have heard the primary somewhat later.
-            if silence >= timeout + timeout / 2 && !yields {
+            let is_member = || env.core.inventory_peers(namespace).next().is_some();
+            if silence >= timeout + timeout / 2 && !yields && is_member() {
                 report_blocked(namespace, claim, silence, reported.get(namespace), env);
             }
         }

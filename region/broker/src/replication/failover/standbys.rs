@@ -57,7 +57,7 @@ fn set_state(
         Standby::Eligible => format!("region {region} has caught up, and may be elected"),
         Standby::Ineligible { reason } => format!("region {region} may not be elected: {reason}"),
         Standby::Barred { reason } => {
-            format!("region {region} may not be elected, and receipts do not wait for it: {reason}")
+            format!("region {region} is barred as soon as a majority of the voters has stored that: {reason}")
         }
     };
     decisions.write_change(namespace, auto.with_standby(region, state), text, env);
