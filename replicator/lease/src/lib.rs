@@ -24,4 +24,4 @@ pub use campaigns::{Campaigns, Elected};
 pub use claim::Claim;
 pub use holder::Holder;
 pub use messages::{Election, Renewal, Renewed, Votes};
-pub use voter::{Ballot, Voter};
+pub use voter::{Ballot, Voter}; // I1, I2

@@ -12,7 +12,7 @@ use base::RegionName;
 use meta_api::Write;
 use serde_json::Value;
 use std::collections::BTreeSet;
-use tenancy::{ClusterData, IsolationPolicies, keys};
+use tenancy::{ClusterData, IsolationPolicies, PrimaryRecord, keys};
 
 /// Without the witnesses: tools allow tenants on every listed cluster.
 pub(crate) fn list(context: &Context<'_>, _call: Call) -> Next {
@@ -178,8 +178,19 @@ fn delete_records(name: RegionName) -> Next {
             let reason = format!("Cluster not empty: namespace {user} is replicated in {name}; remove it there first");
             return Err(ApiError::bad_value(reason));
         }
-        crate::geo::failover::require_no_voter(context, &name)?;
+        require_no_voter(context, &name)?;
         let gone = [key.clone(), keys::isolation_key(&name), keys::failure_domains_key(&name)];
         Ok(Edit { compare: Vec::new(), writes: gone.map(|key| Write::Delete { key }).into(), response: no_content() })
+    })
+}
+
+/// A voter that is removed would still count towards the majority.
+fn require_no_voter(context: &Context<'_>, name: &RegionName) -> Result<(), ApiError> {
+    let votes =
+        |record: &PrimaryRecord| record.running_failover().is_some_and(|auto| auto.settings.voters.contains(name));
+    context.directory().primaries(None).find(|(_, record)| votes(record)).map_or(Ok(()), |(namespace, _)| {
+        Err(ApiError::bad_value(format!(
+            "{name} votes on the automatic failover of namespace {namespace}: run `meridian geo pause-failover` first"
+        )))
     })
 }

@@ -147,14 +147,3 @@ pub(crate) fn of_new_namespace(
     let started = AutoFailover::start(None, settings, context.now.wall_ms).ok()?;
     Some(if is_running { started } else { started.pause(true) })
 }
-
-/// A voter that is removed would still count towards the majority.
-pub(crate) fn require_no_voter(context: &Context<'_>, name: &RegionName) -> Result<(), ApiError> {
-    let votes =
-        |record: &PrimaryRecord| record.running_failover().is_some_and(|auto| auto.settings.voters.contains(name));
-    context.directory().primaries(None).find(|(_, record)| votes(record)).map_or(Ok(()), |(namespace, _)| {
-        Err(ApiError::bad_value(format!(
-            "{name} votes on the automatic failover of namespace {namespace}: run `meridian geo pause-failover` first"
-        )))
-    })
-}
