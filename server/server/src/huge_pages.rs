@@ -1,4 +1,4 @@
-//! Turns transparent huge pages off under a small memory limit.
+//! Turns transparent huge pages off under a small memory limit, and in a witness.
 //!
 //! The kernel keeps merging partly used ranges into huge pages, which would drive an idle node into such a limit. Otherwise they
 //! must be on from the start: the log's write buffer is allocated early, and direct I/O from scattered pages can be half as fast.
@@ -10,7 +10,7 @@ const MEMORY_LIMIT_MIN: u64 = 1 << 30;
 
 /// Does nothing for a node with a worker, which would inherit the setting.
 pub fn configure(config: &ServerConfig) {
-    if config.resources().memory_limit_bytes < MEMORY_LIMIT_MIN
+    if (config.is_witness || config.resources().memory_limit_bytes < MEMORY_LIMIT_MIN)
         && !config.worker.is_enabled()
         && let Err(error) = disable_transparent_huge_pages(true)
     {
