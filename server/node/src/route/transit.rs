@@ -38,10 +38,7 @@ impl Node {
                 }
                 // A witness advertises no routes, so that no messages pass through it.
                 RelayEffect::Send { frame: RegionFrame::Routes { .. }, .. }
-                    if self.broker.core().options.is_witness =>
-                {
-                    ()
-                }
+                    if self.broker.core().options.is_witness => {}
                 RelayEffect::Send { to, group, frame } => out.push(Output::Region { to, lane, group, frame }),
             }
         }
