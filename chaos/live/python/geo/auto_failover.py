@@ -42,8 +42,8 @@ def await_takeover(old, new, is_old_running):
 
 def produce(producer, text):
     errors = []
-    producer.produce("events", text, on_delivery=lambda error, _record: errors.append(error))
-    assert (producer.flush(TIMEOUT), errors) == (0, [None]), errors
+    producer.produce("events", text, on_delivery=lambda error, _record: errors.append(str(error)))
+    assert (producer.flush(TIMEOUT), errors) == (0, ["None"]), errors
 
 
 def fail_over_three_times(east, west, clients):

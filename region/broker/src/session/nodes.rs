@@ -57,7 +57,8 @@ fn owner_epochs(namespace: &NamespaceName, core: &BrokerContext) -> OwnerEpochs 
     else {
         return OwnerEpochs::Constant;
     };
-    if matches!(core.lookup_routing(namespace), Routing::Remote(_)) {
+    // A primary without its lease keeps its own epochs while it names a standby, because its clients have seen those.
+    if matches!(core.consumer_routing(namespace), Routing::Remote(_)) {
         return OwnerEpochs::Constant;
     }
     if policies.replication_clusters.len() > 1 && core.primary_record(namespace).is_none() {
