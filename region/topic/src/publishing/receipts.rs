@@ -33,7 +33,7 @@ pub(crate) const BUCKETS_MAX: usize = 64;
 /// Publishing counts as blocked once a receipt has waited this long.
 pub(crate) const BLOCKED_AFTER: Duration = Duration::from_secs(1);
 /// An overdue region is reported this often, until it is barred.
-pub(crate) const REPORT_INTERVAL: Duration = Duration::from_millis(200);
+pub(crate) const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The replication progress of a remote region. The default means unknown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -103,8 +103,11 @@ pub(crate) struct Receipts<T> {
     tracked_since: Mono,
     /// The alarm that publishing is blocked has been raised.
     alarmed: bool,
-    /// Under an automatic failover: how long a region may block publishing, and the earliest time to report one.
-    barring: Option<(Duration, Mono)>,
+    has_failover: bool,
+    /// Under an automatic failover: how long a region may block publishing, and the earliest monotonic time to report one. They are in
+    /// whole seconds, because every topic has them.
+    grace_s: u16,
+    report_at_s: u32,
 }
 
 impl<T> Default for Receipts<T> {
@@ -117,7 +120,9 @@ impl<T> Default for Receipts<T> {
             tracked_after: Position::EARLIEST,
             tracked_since: Mono(0),
             alarmed: false,
-            barring: None,
+            has_failover: false,
+            grace_s: 0,
+            report_at_s: 0,
         }
     }
 }
@@ -147,15 +152,16 @@ impl<T> Receipts<T> {
 
     /// Sets how long a region may block publishing before it is overdue; `None` without an automatic failover.
     pub(crate) fn set_grace(&mut self, grace: Option<Duration>) {
-        self.barring = grace.map(|grace| (grace, Mono(0)));
+        self.has_failover = grace.is_some();
+        self.grace_s = u16::try_from(grace.unwrap_or_default().as_millis().div_ceil(1_000)).unwrap_or(u16::MAX);
     }
 
     pub(crate) fn has_failover(&self) -> bool {
-        self.barring.is_some()
+        self.has_failover
     }
 
     pub(crate) fn grace(&self) -> Option<Duration> {
-        self.barring.map(|(grace, _)| grace)
+        self.has_failover.then(|| Duration::from_secs(self.grace_s.into()))
     }
 
     /// The regions that are not exempt, and lack this position.
@@ -172,7 +178,7 @@ impl<T> Receipts<T> {
     }
 
     fn overdue_at(&self) -> Option<Mono> {
-        let (grace, report_at) = self.barring?;
+        let (grace, report_at) = (self.grace()?, Mono(0) + Duration::from_secs(self.report_at_s.into()));
         let blocked = self.waiting.front().map(|(since, _)| *since + grace.max(BLOCKED_AFTER));
         let behind = match self.policy {
             GeoDurability::Bounded { seconds } => self
@@ -189,7 +195,7 @@ impl<T> Receipts<T> {
         if self.overdue_at().is_none_or(|at| now.mono < at) {
             return Vec::new();
         }
-        self.barring = self.barring.map(|(grace, _)| (grace, now.mono + REPORT_INTERVAL));
+        self.report_at_s = u32::try_from((now.mono + REPORT_INTERVAL).since(Mono(0)).as_secs()).unwrap_or(u32::MAX);
         self.regions.keys().filter(|region| self.is_blocked_by(region, now)).cloned().collect()
     }
 
