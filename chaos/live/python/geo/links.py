@@ -8,6 +8,7 @@ import select
 import socket
 import threading
 import time
+from collections import Counter, defaultdict
 
 from cluster import Cluster
 from functions.fixture import Worker
@@ -15,6 +16,9 @@ from region import free_ports, run, until
 from services.fixtures import Server
 
 PROTOCOLS = ("kafka", "mqtt", "amqp")
+# A link with a limited rate drops the packets that would wait for longer.
+QUEUE_S = 0.1
+IP_AND_UDP_HEADER_BYTES = 28
 
 
 class OneNode(Server):
@@ -92,10 +96,14 @@ class Site:
 
 
 class Network:
-    """Carries the packets between regions: one way takes `delay_s`, and the fraction `loss` is dropped."""
+    """Carries the packets between regions: one way takes `delay_s`, and the fraction `loss` is dropped.
 
-    def __init__(self, delay_s=0.0, loss=0.0):
-        self.delay_s, self.loss, self.sites = delay_s, loss, []
+    With `bits_per_s`, each direction between two regions has that rate, and `carried_bytes` counts its traffic.
+    """
+
+    def __init__(self, delay_s=0.0, loss=0.0, bits_per_s=None):
+        self.delay_s, self.loss, self.bits_per_s, self.sites = delay_s, loss, bits_per_s, []
+        self.lock, self.busy_until, self.carried_bytes = threading.Lock(), defaultdict(float), Counter()
 
     def join(self, site, among=None):
         """Registers a region and the earlier ones, or those named, in each other."""
@@ -117,6 +125,19 @@ class Network:
         threading.Thread(target=self.forward, args=(front, port, (own, remote)), daemon=True).start()
         return front.getsockname()[1]
 
+    def transmit(self, source: Site, target: Site, size: int) -> float | None:
+        """When a packet has left the link's queue, or None if the queue is full."""
+        now, link = time.monotonic(), (source.name, target.name)
+        if not self.bits_per_s:
+            return now
+        size += IP_AND_UDP_HEADER_BYTES
+        with self.lock:
+            if self.busy_until[link] > now + QUEUE_S:
+                return None
+            self.busy_until[link] = max(now, self.busy_until[link]) + 8 * size / self.bits_per_s
+            self.carried_bytes[link] += size
+            return self.busy_until[link]
+
     def forward(self, front, port, ends):
         backs, delayed, order = {}, [], itertools.count()
         while True:
@@ -124,7 +145,8 @@ class Network:
             for ready in select.select([front, *backs.values()], [], [], timeout)[0]:
                 with contextlib.suppress(OSError):
                     data, sender = ready.recvfrom(65536)
-                    if any(site.is_cut for site in ends) or random.random() < self.loss:
+                    sent_at = self.transmit(*(ends if ready is front else reversed(ends)), len(data))
+                    if sent_at is None or any(site.is_cut for site in ends) or random.random() < self.loss:
                         continue
                     if ready is not front:
                         hop = front, next(address for address, back in backs.items() if back is ready)
@@ -132,7 +154,7 @@ class Network:
                         if sender not in backs:
                             backs[sender] = socket.socket(type=socket.SOCK_DGRAM)
                         hop = backs[sender], ("127.0.0.1", port)
-                    heapq.heappush(delayed, (time.monotonic() + self.delay_s, next(order), data, *hop))
+                    heapq.heappush(delayed, (sent_at + self.delay_s, next(order), data, *hop))
             while delayed and delayed[0][0] <= time.monotonic():
                 _, _, data, through, to = heapq.heappop(delayed)
                 with contextlib.suppress(OSError):
