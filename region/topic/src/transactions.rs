@@ -4,7 +4,8 @@
 //! **Invariants**
 //! - I1  nothing after the stable position is trimmed, nor a hidden entry that is still to be copied.
 //! - I2  with synchronous geo durability, a commit is confirmed once other regions have the log up to the stable position. It
-//!   cannot wait for more, because other open transactions may wait for this one.
+//!   cannot wait for more, because other open transactions may wait for this one. Under an automatic failover it waits for its own
+//!   entries too: that ends, at the latest, when the voters bar the standby.
 //!
 //! **Tests**  `region/broker/src/topic_tests/txn_isolation.rs`, `region/broker/src/topic_tests/txn_acks.rs`.
 
@@ -185,8 +186,10 @@ impl State {
                     if first.is_some() {
                         log.request_wake();
                     }
-                    let position = log.last_stable_entry();
-                    path.publishing.queue.record_stable(position, env.now.mono);
+                    let stable = log.last_stable_entry();
+                    path.publishing.queue.record_stable(stable, env.now.mono);
+                    let finished = log.txns().last_finished().filter(|_| path.publishing.queue.promises_no_loss());
+                    let position = finished.map_or(stable, |last| last.max(stable));
                     if outcome == Outcome::Abort || path.publishing.queue.may_confirm(position, log, env) {
                         send(txn, Signal::Ended, log, env);
                     } else {

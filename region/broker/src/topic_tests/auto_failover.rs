@@ -280,6 +280,27 @@ fn a_standby_that_lacks_only_a_transaction_is_barred() {
 }
 
 #[test]
+fn sync_confirms_a_commit_behind_an_open_transaction_only_when_no_standby_without_it_may_be_elected() {
+    for ends_earlier in [true, false] {
+        let mut voters = Voters::new(2, None, GeoDurability::Sync { regions: 1 });
+        let (earlier, later) = (begin_transaction(&mut voters), Txn::begin(&mut voters.brokers[EAST]));
+        later.publish(&mut voters.brokers[EAST], 1, 1, "y");
+        voters.run(10 * STEP);
+        assert!(!later.try_end(&mut voters.brokers[EAST], TxnAction::Commit));
+        voters.run(TIMEOUT / 2);
+        assert_eq!(voters.brokers[EAST].lines(CONTROL).len(), 0);
+        if ends_earlier {
+            earlier.abort(&mut voters.brokers[EAST]);
+        }
+        voters.run(TIMEOUT);
+        assert_eq!(voters.brokers[EAST].lines(CONTROL).len(), 1);
+        assert_eq!(voters.standby(EAST, WEST) == Some(Standby::Eligible), ends_earlier);
+        voters.run(if ends_earlier { Duration::ZERO } else { 4 * TIMEOUT });
+        assert_eq!(voters.standby(EAST, WEST) == Some(Standby::Eligible), ends_earlier, "it still lacks the commit");
+    }
+}
+
+#[test]
 fn the_most_complete_standby_is_elected() {
     for (behind, ahead) in [(WEST, NORTH), (NORTH, WEST)] {
         let mut voters = Voters::new(3, None, GeoDurability::Async);

@@ -181,6 +181,11 @@ impl PublishQueue {
         }
     }
 
+    /// Whether every standby that may be elected must have all that is confirmed.
+    pub(crate) fn promises_no_loss(&self) -> bool {
+        self.receipts.has_failover() && matches!(self.receipts.policy(), GeoDurability::Sync { .. })
+    }
+
     /// Whether a commit may be confirmed, for which other regions should have the log up to `position` (R4).
     pub(crate) fn may_confirm(&self, position: Position, log: &TopicLog, env: &TopicEnv<'_>) -> bool {
         let waits = self.receipts.has_failover() || matches!(self.receipts.policy(), GeoDurability::Sync { .. });
