@@ -1,6 +1,7 @@
 //! The playground's namespace with an automatic failover: sets it up, and watches which region serves it.
 
 use super::node::{NodeSpec, WITNESS};
+use super::probes::KAFKA_TOPIC;
 use super::world::World;
 use base::{NamespaceName, RegionName};
 use client::access::{Caller, ClientConfig};
@@ -34,6 +35,8 @@ pub(super) async fn protect(world: &World, admin: &Caller) -> Result<(), Failure
     ensure_success(
         http.send("POST", &format!("{path}/permissions/acme"), Some(&json!(["produce", "consume"]))).await?,
     )?;
+    let topic = format!("/admin/v2/persistent/{NAMESPACE}/{KAFKA_TOPIC}/partitions");
+    ensure_success(http.send("PUT", &topic, Some(&json!(1))).await?)?;
     let connected = async {
         for spec in world.specs() {
             let http = HttpClient::new(client::access::WebUrl::parse(&spec.admin_url())?, admin.clone());

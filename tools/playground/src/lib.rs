@@ -11,6 +11,7 @@ mod data;
 mod invariants;
 mod load;
 mod node;
+mod probes;
 mod relay;
 mod setup;
 mod show;
@@ -157,6 +158,9 @@ pub async fn run(options: &Options) -> Result<(), Failure> {
     }
     if options.witness {
         tasks.spawn(auto_failover::watch(Arc::clone(&world)));
+        if !options.no_load {
+            probes::start(&world, &callers.acme, &mut tasks);
+        }
     }
     tasks.spawn(control::serve(listener, Arc::clone(&world)));
     announce(&world, &data, control, options)?;

@@ -188,9 +188,14 @@ pub(super) fn summary(status: &Status) -> String {
     let links: Vec<String> = links.take(4).collect();
     let totals = status.invariants;
     let bad = |count: u64, word: &str| paint(if count == 0 { "32" } else { "1;31" }, &format!("{count} {word}"));
+    let protocols = status.receipts.iter().map(|(protocol, receipts)| {
+        let (color, mark) = if receipts.is_waiting { ("31", '✗') } else { ("32", '✓') };
+        paint(color, &format!(" {protocol:?}{mark}").to_lowercase())
+    });
+    let protocols: String = protocols.collect();
     let served = status.serving.as_ref().map_or_else(String::new, |serving| match serving.is_empty() {
-        true => format!("{NAMESPACE} {} │ ", paint("31", "fails over")),
-        false => format!("{NAMESPACE} in {} │ ", serving.join(",")),
+        true => format!("{NAMESPACE} {}{protocols} │ ", paint("31", "fails over")),
+        false => format!("{NAMESPACE} in {}{protocols} │ ", serving.join(",")),
     });
     format!(
         "{served}{} │ {} │ {} out {} in │ {} · {} · {}",

@@ -2,6 +2,7 @@
 
 use super::invariants::{Invariants, Totals};
 use super::node::{Node, NodeSpec, NodeState, SharedState, WITNESS};
+use super::probes::{Protocol, Receipts};
 use super::relay;
 use super::relay::{Direction, LinkSettings};
 use client::clock;
@@ -24,6 +25,7 @@ pub(super) struct World {
     pub(super) invariants: Mutex<Invariants>,
     /// See [`Status::serving`].
     pub(super) serving: Mutex<Option<Vec<String>>>,
+    pub(super) receipts: Mutex<BTreeMap<Protocol, Receipts>>,
 }
 
 /// One node in `GET /status`.
@@ -65,6 +67,9 @@ pub(super) struct Status {
     /// With a witness: the regions that serve the namespace with an automatic failover.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) serving: Option<Vec<String>>,
+    /// Of the messages that are published to that namespace.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) receipts: BTreeMap<Protocol, Receipts>,
 }
 
 /// The body of `POST /link`.
@@ -111,6 +116,7 @@ impl World {
         let loaded: Vec<String> = regions.iter().filter(|region| *region != WITNESS).cloned().collect();
         let mut world = Self {
             serving: Mutex::default(),
+            receipts: Mutex::default(),
             nodes: Vec::new(),
             links,
             relays: BTreeMap::new(),
@@ -308,8 +314,14 @@ impl World {
             settings: link.settings(),
             lag_ms: invariants.lag_ms(&link.from, &link.to, now_ms),
         });
-        let serving = lock(&self.serving).clone();
-        Status { nodes: nodes.collect(), links: links.collect(), invariants: invariants.totals(now_ms), serving }
+        let (serving, receipts) = (lock(&self.serving).clone(), lock(&self.receipts).clone());
+        Status {
+            nodes: nodes.collect(),
+            links: links.collect(),
+            invariants: invariants.totals(now_ms),
+            serving,
+            receipts,
+        }
     }
 }
 

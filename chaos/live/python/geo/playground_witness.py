@@ -17,8 +17,22 @@ def start(line):
     return subprocess.Popen([BINARY, *words], stdout=subprocess.PIPE, text=True)
 
 
+def status():
+    return json.loads(run("playground", "status", "-o", "json", *CONTROL)[1])
+
+
 def serving():
-    return json.loads(run("playground", "status", "-o", "json", *CONTROL)[1]).get("serving")
+    return status().get("serving")
+
+
+def await_receipts():
+    for protocol in ("pulsar", "kafka", "mqtt", "amqp"):
+
+        def count(protocol=protocol):
+            return status().get("receipts", {}).get(protocol, {}).get("count", 0)
+
+        before = count()
+        until(f"{protocol} gets receipts", lambda before=before, count=count: count() > before)
 
 
 def main(folder):
@@ -32,10 +46,12 @@ def main(folder):
     consumer, producer, received = start(printed[title + 1]), start(printed[title + 2]), set()
     threading.Thread(target=lambda: [received.add(line) for line in consumer.stdout], daemon=True).start()
     until("messages flow", lambda: len(received) > 3)
+    await_receipts()
     assert start(printed[title + 3]).wait() == 0
     until("west serves", lambda: serving() == ["west"])
     count = len(received)
     until("messages flow again", lambda: len(received) > count + 10)
+    await_receipts()
     assert run("playground", "heal", "east", "all", "--both", *CONTROL)[0] == 0
     numbers = {int(line.split()[1]) for line in set(received) if line.startswith("tick ")}
     until("none is missing", lambda: all(f"tick {number}\n" in received for number in range(min(numbers), max(numbers))))
