@@ -15,6 +15,7 @@ use crate::region::name_of;
 use admin::Method;
 use base::Rng;
 use bytes::Bytes;
+use meta_api::{MetaRequest, Write};
 
 /// In a run without other faults, the minimum time before the region is lost.
 const QUIET_PERIOD: Time = 4 * SECOND;
@@ -26,6 +27,8 @@ const ACK_SYNC_WITHIN: Time = 100 * MS;
 const OPEN_WITHIN: Time = 2 * SECOND;
 /// Pause between two tries to have the namespace replicated to all.
 const RETRY_INTERVAL: Time = 2 * SECOND;
+/// Percentage of the isolations during which a voter loses its ballots.
+const BALLOT_LOSS_PERCENT: u64 = 25;
 
 /// The start or end of a region-level fault.
 #[derive(Clone, Copy, Debug)]
@@ -36,6 +39,8 @@ pub enum GeoFault {
     Loss { region: usize },
     /// The current primary, or sometimes a standby, is cut off, paused or down.
     Isolation { for_time: Time },
+    /// A voter restarts without its ballots, like a witness that has lost its disk.
+    BallotLoss { region: usize },
     /// One direction is cut, and no new connection is made meanwhile.
     OneWayCut { link: usize, side: usize, for_time: Time },
     /// An operator in region `via` removes `region` from the namespace's replication.
@@ -89,6 +94,7 @@ impl World {
             }
             GeoFault::Loss { region } => self.lose(region),
             GeoFault::Isolation { for_time } => self.isolate(for_time),
+            GeoFault::BallotLoss { region } => self.lose_ballots(region),
             GeoFault::OneWayCut { link, side, for_time } => {
                 self.links[link].cut_one_way(side, self.now + for_time);
                 self.notice_stall(link, for_time);
@@ -124,6 +130,17 @@ impl World {
             _ => links.into_iter().map(|(link, _)| Fault::Cut { link, for_time }).collect(),
         };
         faults.into_iter().for_each(|fault| self.on_fault(fault));
+        if self.rng.nemesis.percent(BALLOT_LOSS_PERCENT) {
+            let (region, after) = (one_of(self.regions.len(), &mut self.rng.nemesis), self.rng.nemesis.below(for_time));
+            self.queue.schedule(self.now + after, Event::Fault(Fault::Geo(GeoFault::BallotLoss { region })));
+        }
+    }
+
+    fn lose_ballots(&mut self, region: usize) {
+        self.on_geo_fault(GeoFault::Outage { region, down_for: 100 * MS });
+        let ballots = self.regions[region].metadata().iter_prefix(tenancy::keys::BALLOTS);
+        let writes = ballots.map(|(key, _)| Write::Delete { key: key.to_owned() }).collect();
+        self.regions[region].apply(&MetaRequest::Txn { compare: Vec::new(), writes });
     }
 
     /// Removes a region and all its clients; its replicated subscriptions resume elsewhere.
