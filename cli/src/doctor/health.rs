@@ -24,6 +24,14 @@ const REPLICA_METRICS: [(&str, Level, &str, &str); 5] = [
     ("meridian_ledgers_unchecked", Warning, "ledgers were recovered, and their replicas are not all checked", "restart no node until that is 0"),
 ];
 
+/// Metrics of automatic failovers, with the value that is a finding.
+#[rustfmt::skip]
+const FAILOVER_METRICS: [(&str, u64, Level, &str); 3] = [
+    ("meridian_failover_fenced", 1, Problem, "is not served, because no majority of the voters renews its lease"),
+    ("meridian_failover_blocked", 1, Problem, "has a silent primary region, and this region does not take over"),
+    ("meridian_failover_voter_connected", 0, Warning, "is not connected, and votes on automatic failovers"),
+];
+
 pub(crate) fn evaluate(facts: &Facts) -> Vec<Finding> {
     let mut found = nodes(facts);
     found.push(quorum(facts));
@@ -33,6 +41,7 @@ pub(crate) fn evaluate(facts: &Facts) -> Vec<Finding> {
     found.extend(memory(facts));
     found.extend(repair(facts));
     found.extend(lag(facts));
+    found.extend(failovers(facts));
     found.extend(clocks(facts));
     found.extend(certificates(facts));
     found.extend(stores(facts));
@@ -219,6 +228,17 @@ fn repair(facts: &Facts) -> Vec<Finding> {
     found
 }
 
+fn failovers(facts: &Facts) -> impl Iterator<Item = Finding> {
+    FAILOVER_METRICS.into_iter().filter_map(|(name, bad, level, what)| {
+        // The last label names the namespace or the voter.
+        let found = samples(facts, name).filter(|(.., value)| *value == bad);
+        let names: BTreeSet<_> = found.filter_map(|(_, labels, _)| labels.rsplit('"').nth(1)).collect();
+        let others = if names.len() > 1 { format!(", like {} more", names.len() - 1) } else { String::new() };
+        let text = format!("{} {what}{others}", names.first()?);
+        Some(level.of("failover", text).remedy("`meridian geo status` shows the cause and what to do"))
+    })
+}
+
 fn lag(facts: &Facts) -> Vec<Finding> {
     let surveys = reports(facts).filter_map(|(_, report)| report.survey.clone().ok());
     let total = surveys.reduce(|mut total: GeoStatus, survey| {
@@ -389,7 +409,7 @@ mod tests {
     #[rustfmt::skip]
     fn each_fault_of_a_region_has_its_findings_and_no_others() {
         type Row = (fn(&mut Facts), &'static [(Level, &'static str)], &'static str);
-        let rows: [Row; 25] = [
+        let rows: [Row; 27] = [
             (|_| (), &[], ""),
             (|f| drop(f.reports.remove(&3)), &[(Problem, "nodes"), (Warning, "quorum")], "remove-node 3"),
             (|f| f.reports.extend([2, 3].map(|id| (id, Err("refused".into())))), &[(Problem, "nodes"), (Problem, "nodes"), (Problem, "quorum")], "not a majority"),
@@ -408,6 +428,8 @@ mod tests {
             (|f| add_metric(f, "meridian_certificate_end_seconds{certificate=\"client-port\"} 1090000"), &[(Warning, "certificate")], "TLS listeners on node 1 expires"),
             (|f| f.unused_policies = Ok(vec![UnusedPolicy { warning: "x has no effect".into(), count: 3, examples: vec!["a/b".into()] }]), &[(Warning, "policies")], "x has no effect. It is set on a/b and 2 more"),
             (|f| f.unused_policies = Err("too old".into()), &[(Note, "policies")], "not checked: too old"),
+            (|f| add_metric(f, "meridian_failover_fenced{cluster=\"east\",namespace=\"a/b\"} 1"), &[(Problem, "failover")], "a/b is not served"),
+            (|f| add_metric(f, "meridian_failover_fenced{namespace=\"a/b\"} 0\nmeridian_failover_voter_connected{voter=\"w\"} 0"), &[(Warning, "failover")], "w is not connected"),
             (|f| single_node_with(f, false, 1), &[(Problem, "lag")], "lacks 3 messages"),
             (|f| single_node_with(f, true, 300_000), &[(Warning, "lag")], "5 min old"),
             (|f| single_node_with(f, true, 300), &[], ""),
