@@ -316,6 +316,8 @@ const EXTENDED: &[Scenario] = &[
     busy("geo/whole_transactions.py", 45),
     // No lost node of a three-node region causes an automatic failover, and the loss of the region does.
     timed("geo/auto_failover_three_nodes.py", 120),
+    // An older region, an untrusted witness and a time-out of a few round trips are refused or warned of.
+    waiting("geo/failover_set_up.py", 30),
     // In the playground, messages continue after the primary is cut off.
     waiting("geo/playground_witness.py", 25),
     // Protection encrypts a standby first, and the check finds differing defaults and a removed standby.

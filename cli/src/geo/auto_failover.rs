@@ -88,9 +88,13 @@ pub(super) fn set_paused(args: &ScopeArgs, pause: Option<bool>) -> Result<(), Fa
     let (scope, regions) = args.read()?;
     let records = block_on(auto_failover::set_paused(args.common.api.access()?, &regions, &scope, pause))?;
     let verb = if pause.is_some() { "paused" } else { "resumed" };
+    let count = pluralize(records.len() as u64, "namespace");
     term::output(&match args.common.output.is_json() {
         true => json!({ verb: Vec::from_iter(records.keys()) }).to_string(),
-        false => format!("automatic failover {verb} in {}", pluralize(records.len() as u64, "namespace")),
+        false if records.values().filter_map(|one| one.running_failover()).any(|auto| !auto.needs_lease()) => {
+            format!("automatic failover resumes in {count} when a majority of the voters confirms it")
+        }
+        false => format!("automatic failover {verb} in {count}"),
     })
 }
 

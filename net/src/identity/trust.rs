@@ -62,6 +62,16 @@ impl Trust {
         Ok(Self::Sha256(fingerprint))
     }
 
+    /// Whether both name a common certificate authority.
+    pub fn shares_authority_with(&self, other: &Self) -> bool {
+        let fingerprints = |trust: &Self| match trust {
+            Self::Pem(text) => certificates(text).unwrap_or_default().iter().map(fingerprint).collect(),
+            Self::Sha256(one) => vec![*one],
+        };
+        let theirs = fingerprints(other);
+        fingerprints(self).iter().any(|own| theirs.contains(own))
+    }
+
     /// The trusted root certificates. A fingerprint selects its CA from the chain that the peer presented.
     fn roots(&self, presented: &[CertificateDer<'_>]) -> Result<RootCertStore, rustls::Error> {
         let mut roots = RootCertStore::empty();

@@ -73,7 +73,7 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
         crate::cluster::settings::check_count_limit("maxNamespacesPerTenant", max, "namespaces in the tenant", own)?;
         let local = directory.cluster_name();
         let mut policies = given.clone().at_creation(local);
-        let protection = protection::of_new_namespace(context, &namespace);
+        let protection = protection::of_new_namespace(context, &namespace)?;
         if let Some((regions, _)) = &protection {
             policies.replication_clusters.extend(regions.clone());
             policies.share_rates(local, None);

@@ -6,6 +6,7 @@ use crate::BrokerContext;
 use crate::primary::Routing;
 use base::{NamespaceName, RegionName};
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 use tenancy::{AutoFailover, PrimaryRecord};
 
 #[derive(Debug, Default)]
@@ -18,6 +19,8 @@ pub struct FailoverView {
     pub barred: BTreeMap<NamespaceName, BTreeSet<RegionName>>,
     /// On a standby's gateway: why it does not replace a silent primary.
     pub blocked: BTreeMap<NamespaceName, String>,
+    /// How long each voter took to respond to its last renewal.
+    pub round_trips: BTreeMap<RegionName, Duration>,
 }
 
 impl BrokerContext {

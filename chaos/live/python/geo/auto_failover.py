@@ -8,6 +8,7 @@ from geo.connected import ConnectedClients
 from geo.kinds import NAMESPACE, TIMEOUT, kafka, publish, read_all
 from geo.links import Network, Site
 from geo.witness import PROBE, Witness, add_witness, await_eligible, protect, record, serves, standby_state
+from kafka.kafka_clients import poll
 from region import until
 
 
@@ -50,11 +51,14 @@ def fail_over_three_times(east, west, clients):
     kafka(east).create("events")
     producer = kafka(east).producer()
     produce(producer, "before")
-    with clients.publishing():
+    with clients.publishing(), kafka(east).consumer("follower") as follower:
+        follower.subscribe(["events"])
+        follower.commit(poll(follower), asynchronous=False)
         east.is_cut = True
         await_takeover(east, west, True)
         # These know only the former primary, which still responds to them.
         produce(producer, "after")
+        until("the consumer follows", lambda: poll(follower).value() == b"after")
         publish(east, "redirected", ["after"])
         assert read_all(west, "redirected") == ["after"] and kafka(west).read("events")[-1].value() == b"after"
     east.is_cut = False

@@ -23,6 +23,8 @@ pub(super) const VOTERS_PATH: &str = "meridian/geo/failover";
 /// A new voter confirms nothing for one time-out, and a standby may have a backlog.
 const START_TIME: Duration = Duration::from_secs(20);
 const PAUSE_TIME: Duration = Duration::from_secs(10);
+/// With fewer round trips per time-out, a few lost packets cause a failover.
+const ROUND_TRIPS_MIN: u64 = 10;
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 #[derive(Clone, Copy, Debug)]
@@ -43,6 +45,9 @@ pub struct VoterStatus {
     /// The namespaces that this node of their primary does not serve, because it has no lease.
     #[serde(default)]
     pub fenced: Vec<NamespaceName>,
+    /// Of the last renewal with each voter.
+    #[serde(default)]
+    pub round_trips_ms: BTreeMap<RegionName, u64>,
 }
 
 /// # Errors
@@ -124,7 +129,17 @@ pub(super) async fn start(
         }
         started.insert(namespace.clone(), record_in(home, &response)?);
     }
-    await_eligible(regions, &mut started).await
+    await_eligible(regions, &mut started).await?;
+    let slowest = status(regions, home).await?.round_trips_ms.into_iter().max_by_key(|(_, ms)| *ms);
+    if let Some((voter, ms)) = slowest.filter(|(_, ms)| ms * ROUND_TRIPS_MIN > wanted.timeout_ms) {
+        Notice::InputWarning(&format!(
+            "a round trip from region {home} to voter {voter} takes {ms} ms, so a few lost packets can cause a failover: use \
+             --auto-failover {}s or more",
+            (ms * ROUND_TRIPS_MIN).div_ceil(1_000)
+        ))
+        .emit();
+    }
+    Ok(())
 }
 
 /// Pauses or resumes the namespaces in `scope` that have an automatic failover. Returns their records.

@@ -56,6 +56,11 @@ pub async fn protect(
 ) -> Result<Vec<(RegionName, CheckReport)>, Failure> {
     let tenant = tenant_of(scope)?;
     let mut regions = Regions::discover(first, overrides).await?;
+    let voters = super::witness::voter_status(regions.topology.regions.own()?).await;
+    if let Some(witness) = wanted.regions().find(|name| voters.iter().any(|all| all.witnesses.contains_key(*name))) {
+        let reason = format!("{witness} is a witness, which stores no messages");
+        return Err(refuse("everything", reason, "name only regions: every witness votes without being named"));
+    }
     for region in wanted.regions() {
         regions.require_current(region, wanted).await?; // P1
     }

@@ -27,11 +27,21 @@ pub async fn add(
     location: &str,
     trust: Option<&str>,
 ) -> Result<(RegionName, Vec<RegionName>), Failure> {
-    trust.map(Trust::parse).transpose().map_err(|error| Failure::usage(format!("--trust: {}", error.rule)))?;
+    let wanted =
+        trust.map(Trust::parse).transpose().map_err(|error| Failure::usage(format!("--trust: {}", error.rule)))?;
     let witness = client(&first, location)?;
     let name = name_of(&witness, location).await?;
     let mut record = replicator_of(&witness, &name).await?;
     record["witness"] = true.into();
+    let reported = record["replicatorTrust"].as_str().and_then(|text| Trust::parse(text).ok());
+    if wanted.zip(reported).is_some_and(|(wanted, reported)| !wanted.shares_authority_with(&reported)) {
+        let reason = format!("{location} reports another certificate authority than --trust names");
+        return Err(refuse(
+            "everything",
+            reason,
+            "check --url, and compare --trust with the witness's DATA/identity/ca.pem",
+        ));
+    }
     if let Some(trust) = trust {
         record["replicatorTrust"] = trust.into();
     }

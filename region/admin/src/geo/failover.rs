@@ -24,6 +24,9 @@ const WITNESS_ROUTES: [&str; 5] = [
     "admin/v2/brokers/ready",
 ];
 
+/// A voter that starts gets the claims of all namespaces in one frame of at most 16 MiB.
+const NAMESPACES_MAX: usize = 10_000;
+
 #[derive(Clone, Copy, Debug, Deserialize)]
 #[serde(tag = "do", rename_all = "lowercase", deny_unknown_fields)]
 enum ChangeBody {
@@ -75,6 +78,7 @@ pub(crate) fn voters(context: &Context<'_>, _call: Call) -> Next {
         "isWitness": is_witness,
         "isSupported": is_supported,
         "fenced": Vec::from_iter(core.directory.primaries(None).map(|(name, _)| name).filter(|name| core.is_fenced(name))),
+        "roundTripsMs": BTreeMap::from_iter(core.failover.round_trips.iter().map(|(name, time)| (name, time.as_millis()))),
         if is_witness { "regions" } else { "witnesses" }: connections,
     }))))
 }
@@ -91,6 +95,9 @@ pub(crate) fn change(context: &Context<'_>, call: Call) -> Next {
     let key = keys::primary_key(&namespace);
     edit_record(key.clone(), move |context, found| {
         let current: PrimaryRecord = decode_or_default(found, &key)?;
+        if current.auto_failover.is_none() && matches!(body, ChangeBody::Start { .. }) {
+            require_room(context, &namespace)?;
+        }
         let next = decide(context, &namespace, &current, body).map_err(|error| {
             let status = if error == AutoFailoverError::Running.into() { 409 } else { 412 };
             ApiError::new(status, format!("namespace {namespace} is unchanged: {error}"))
@@ -123,6 +130,16 @@ fn decide(
     record.with_auto_failover(&context.core.options.region_name, next)
 }
 
+fn require_room(context: &Context<'_>, namespace: &NamespaceName) -> Result<(), ApiError> {
+    let mut others = context.directory().primaries(None).filter(|(_, record)| record.auto_failover.is_some());
+    let Some(_) = others.nth(NAMESPACES_MAX - 1) else { return Ok(()) };
+    let reason = format!(
+        "namespace {namespace} cannot get an automatic failover: this region has one in {NAMESPACES_MAX} namespaces, which is the \
+         limit. Run `meridian geo unprotect` for others"
+    );
+    Err(ApiError::new(412, reason))
+}
+
 fn voters_of(context: &Context<'_>, mut regions: BTreeSet<RegionName>) -> BTreeSet<RegionName> {
     regions.extend(context.core.witnesses().cloned());
     regions
@@ -133,7 +150,7 @@ pub(crate) fn of_new_namespace(
     context: &Context<'_>,
     namespace: &NamespaceName,
     regions: &BTreeSet<RegionName>,
-) -> Option<AutoFailover> {
+) -> Result<Option<AutoFailover>, ApiError> {
     let directory = context.directory();
     let others = directory.namespaces_of(namespace.tenant()).filter_map(|(name, _)| directory.primary(name));
     let mut counts = BTreeMap::<_, usize>::new();
@@ -142,8 +159,14 @@ pub(crate) fn of_new_namespace(
             .entry(auto.map(|auto| (!auto.is_paused(), auto.settings.timeout_ms, auto.settings.max_loss_s)))
             .or_default() += 1;
     }
-    let (is_running, timeout_ms, max_loss_s) = counts.into_iter().max_by_key(|(_, count)| *count)?.0?;
+    let Some((Some((is_running, timeout_ms, max_loss_s)), _)) = counts.into_iter().max_by_key(|(_, count)| *count)
+    else {
+        return Ok(None);
+    };
+    require_room(context, namespace)?;
     let settings = FailoverSettings { timeout_ms, max_loss_s, voters: voters_of(context, regions.clone()) };
-    let started = AutoFailover::start(None, settings, context.now.wall_ms).ok()?;
-    Some(if is_running { started } else { started.pause(true) })
+    let started = AutoFailover::start(None, settings, context.now.wall_ms).map_err(|error| {
+        ApiError::new(412, format!("namespace {namespace} cannot get the automatic failover of its tenant: {error}"))
+    })?;
+    Ok(Some(if is_running { started } else { started.pause(true) }))
 }

@@ -78,10 +78,12 @@ pub(crate) fn require_unprotected(context: &Context<'_>, namespace: &NamespaceNa
 pub(crate) fn of_new_namespace(
     context: &Context<'_>,
     namespace: &NamespaceName,
-) -> Option<(BTreeSet<RegionName>, PrimaryRecord)> {
+) -> Result<Option<(BTreeSet<RegionName>, PrimaryRecord)>, ApiError> {
     let directory = context.directory();
-    let NewNamespaces { primary, regions } =
-        directory.tenant(namespace.tenant())?.mirror.as_ref()?.new_namespaces.as_ref()?;
+    let mirror = directory.tenant(namespace.tenant()).and_then(|tenant| tenant.mirror.as_ref());
+    let Some(NewNamespaces { primary, regions }) = mirror.and_then(|mirror| mirror.new_namespaces.as_ref()) else {
+        return Ok(None);
+    };
     // The tenant may have moved since it was protected.
     let mut counts = BTreeMap::from([(primary, 0_usize)]);
     // A namespace that has lost its standbys does not move with the others.
@@ -101,8 +103,8 @@ pub(crate) fn of_new_namespace(
         protected: true,
         writer,
         changed_ms,
-        auto_failover: super::failover::of_new_namespace(context, namespace, regions).map(Box::new),
+        auto_failover: super::failover::of_new_namespace(context, namespace, regions)?.map(Box::new),
         ..PrimaryRecord::default()
     };
-    Some((regions.clone(), record))
+    Ok(Some((regions.clone(), record)))
 }

@@ -152,3 +152,13 @@ fn a_later_namespace_of_a_protected_tenant_gets_its_automatic_failover() {
     let auto = &fixture.get("/admin/v2/meridian/geo/homes/acme/later")["auto_failover"];
     assert_eq!((&auto["timeout_ms"], &auto["voters"]), (&json!(5000), &json!(["east", "west", "witness"])));
 }
+
+#[test]
+fn a_later_namespace_that_cannot_get_the_automatic_failover_of_its_tenant_is_refused() {
+    let mut fixture = with_auto_failover();
+    fixture.ok(Post, MIRROR, r#"{"regions":["east","west"],"primary":"east"}"#);
+    fixture.ok(Post, FAILOVER, r#"{"do":"pause"}"#);
+    fixture.ok(Delete, "/admin/v2/clusters/witness", "");
+    let (status, reason) = fixture.rejected(Put, "/admin/v2/namespaces/acme/later", "");
+    assert!(status == 412 && reason.contains("add-witness"), "{reason}");
+}

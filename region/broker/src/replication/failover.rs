@@ -34,6 +34,7 @@ use meta_api::MetaResponse;
 use standbys::Standbys;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
+use tenancy::AutoFailover;
 use transport::{Body, Transport};
 use voting::Voting;
 
@@ -110,8 +111,12 @@ impl Failover {
         }
         match other {
             Some(claim) => _ = self.others.insert(namespace.clone(), claim),
-            None => _ = self.others.remove(namespace),
+            None => {
+                self.others.remove(namespace);
+                self.elections.forget(namespace);
+            }
         }
+        self.standbys.handle_change();
         if self.leases.set_claim(now, namespace, own, core) || is_new {
             self.tick_at = earliest(self.tick_at, Some(now + CHANGE_DELAY));
         }
@@ -149,7 +154,7 @@ impl Failover {
         let shortest = self.claims().map(|(_, claim)| claim.timeout() / TICKS_PER_TIMEOUT).min();
         let tick = shortest.map_or(TICK_MAX, |tick| tick.min(TICK_MAX));
         self.tick_at = Some(now + tick);
-        self.leases.review_all(now, env.core);
+        self.leases.review_awaited(now, env.core);
         self.voting.follow_gateway(env);
         self.leases.renew(now, None, &mut self.transport);
         if env.core.is_gateway {
@@ -165,7 +170,9 @@ impl Failover {
     fn complete_changes(&mut self, env: &mut FailoverEnv<'_>) {
         let holder = &self.leases.holder;
         for (namespace, claim) in holder.claims() {
-            if let Some(next) = claim.auto.confirmed().filter(|_| holder.is_confirmed(namespace)) {
+            // With round trips that are too slow for a lease, the primary would stop serving.
+            let is_safe = |next: &AutoFailover| next.is_paused() || env.core.failover.leased.contains(namespace);
+            if let Some(next) = claim.auto.confirmed().filter(|next| holder.is_confirmed(namespace) && is_safe(next)) {
                 let text = if next.is_paused() { "it is paused" } else { "it is on" };
                 self.decisions.write_change(
                     namespace,

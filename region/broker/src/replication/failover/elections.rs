@@ -33,6 +33,12 @@ impl Elections {
         self.moved_at.insert(namespace.clone(), now);
     }
 
+    /// No other region claims the namespace any longer.
+    pub(super) fn forget(&mut self, namespace: &NamespaceName) {
+        self.moved_at.remove(namespace);
+        self.complete_until.remove(namespace);
+    }
+
     /// Called every tick. `voter` is `None` unless this shard is the region's voter.
     pub(super) fn review(
         &mut self,
@@ -44,14 +50,13 @@ impl Elections {
     ) {
         let (now, own, reported) =
             (env.now.mono, env.core.options.region_name.clone(), std::mem::take(&mut env.core.failover.blocked));
-        self.moved_at.retain(|namespace, _| others.contains_key(namespace));
         let Some(voter) = voter else { return self.campaigns.set([]) };
-        self.complete_until.retain(|namespace, _| others.contains_key(namespace));
         self.yields_until.retain(|_, until| now < *until);
         let opposed = holder.claims().filter(|(namespace, _)| holder.is_opposed(now, namespace));
         let mut wanted: Vec<_> = opposed.map(|(namespace, claim)| (namespace.clone(), claim.clone())).collect();
         let mut standings = BTreeMap::<&RegionName, CompleteUntil>::new();
-        for (namespace, claim) in others {
+        let is_silent = |claim: &Claim| now.since(voter.last_heard(&claim.holder)) >= claim.timeout() / 2;
+        for (namespace, claim) in others.iter().filter(|(_, claim)| is_silent(claim)) {
             let heard_at =
                 voter.last_heard(&claim.holder).max(self.moved_at.get(namespace).copied().unwrap_or_default());
             let (silence, timeout) = (now.since(heard_at), claim.timeout());
@@ -69,9 +74,10 @@ impl Elections {
             if silence >= timeout && (is_eligible || is_recent) && !yields {
                 wanted.push((namespace.clone(), claim.clone()));
             }
-            // The other voters may have heard the primary somewhat later.
+            // The other voters may have heard the primary somewhat later, and an eligible standby may have waited for a rival.
+            let patience = if is_eligible { timeout } else { timeout / 2 };
             let is_member = || env.core.inventory_peers(namespace).next().is_some();
-            if silence >= timeout + timeout / 2 && !yields && is_member() {
+            if silence >= timeout + patience && !yields && is_member() {
                 report_blocked(namespace, claim, silence, reported.get(namespace), env);
             }
         }

@@ -16,7 +16,7 @@ pub(super) struct Leases {
     pub holder: Holder,
     /// No lease ends earlier.
     next_expiry: Option<Mono>,
-    /// The claims that wait for a lease or a confirmation. Only these are reviewed with each response.
+    /// The claims that wait for a lease or a confirmation. Only these are reviewed before `next_expiry`.
     awaited: BTreeSet<NamespaceName>,
     changed: BTreeSet<NamespaceName>,
     /// The leases that have expired and not returned, and how many of them the log has reported.
@@ -86,7 +86,14 @@ impl Leases {
         if self.holder.handle_response(env.now.mono, voter, renewed) {
             return self.renew(env.now.mono, Some(voter), transport);
         }
-        std::mem::take(&mut self.awaited).iter().for_each(|namespace| self.review(env.now.mono, namespace, env.core));
+        if let Some(sent_at) = self.holder.answered(voter) {
+            env.core.failover.round_trips.insert(voter.clone(), env.now.mono.since(sent_at));
+        }
+        self.review_awaited(env.now.mono, env.core);
+    }
+
+    pub(super) fn review_awaited(&mut self, now: Mono, core: &mut BrokerContext) {
+        std::mem::take(&mut self.awaited).iter().for_each(|namespace| self.review(now, namespace, core));
     }
 
     pub(super) fn review_all(&mut self, now: Mono, core: &mut BrokerContext) {

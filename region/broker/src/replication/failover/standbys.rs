@@ -6,9 +6,9 @@
 //! - I1  a standby becomes eligible by a barrier that began after every shard had the record that does not bar it. So it has all
 //!   earlier messages, and receipts of later ones wait for it as their policy requires.
 
-use super::FailoverEnv;
 use super::decisions::Decisions;
 use super::transport::{Body, CompleteUntil, Transport};
+use super::{FailoverEnv, TICKS_PER_TIMEOUT};
 use crate::replication::barriers::CatchUp;
 use base::{Mono, NamespaceName, RegionName};
 use lease::{Claim, Holder};
@@ -19,6 +19,10 @@ use tenancy::{AutoFailoverState, Standby};
 
 /// Barriers per tick that only compare eligible standbys.
 const COMPARISONS_MAX: usize = 64;
+/// While no record changes, each tick reviews the eligible standbys of this many namespaces, or of a tenth if that is more.
+const REVIEWS_PER_TICK: usize = 100;
+/// A reason may quote a topic's name, and one frame holds the claims of all namespaces.
+const REASON_BYTES_MAX: usize = 400;
 
 #[derive(Debug, Default)]
 pub(super) struct Standbys {
@@ -27,6 +31,8 @@ pub(super) struct Standbys {
     /// The last namespace whose standbys were compared.
     compared: Option<NamespaceName>,
     reviewed_since: Option<Mono>,
+    /// The ticks since a record has changed.
+    quiet_ticks: usize,
 }
 
 pub(super) fn bar(
@@ -46,10 +52,13 @@ pub(super) fn bar(
 fn set_state(
     namespace: &NamespaceName,
     region: &RegionName,
-    state: Standby,
+    mut state: Standby,
     decisions: &mut Decisions,
     env: &mut FailoverEnv<'_>,
 ) {
+    if let Standby::Ineligible { reason } | Standby::Barred { reason } = &mut state {
+        reason.truncate(reason.floor_char_boundary(REASON_BYTES_MAX));
+    }
     let Some(auto) = env.core.own_failover(namespace).filter(|auto| auto.standbys.get(region) != Some(&state)) else {
         return;
     };
@@ -71,6 +80,10 @@ fn silence_of(region: &RegionName, claim: &Claim, holder: &Holder, reviewed_sinc
 }
 
 impl Standbys {
+    pub(super) fn handle_change(&mut self) {
+        self.quiet_ticks = 0;
+    }
+
     /// Called every `tick`.
     pub(super) fn review(
         &mut self,
@@ -89,12 +102,20 @@ impl Standbys {
             }
         }
         progress.into_iter().for_each(|(region, times)| transport.send(&region, Body::Progress(times)));
-        for (namespace, claim) in holder.claims().filter(|(_, claim)| claim.auto.state == AutoFailoverState::On) {
+        let turn_ticks = holder.claims().size_hint().0.div_ceil(REVIEWS_PER_TICK).clamp(1, TICKS_PER_TIMEOUT as usize);
+        let (quiet_ticks, witnesses) = (self.quiet_ticks, Vec::from_iter(env.core.witnesses().cloned()));
+        self.quiet_ticks += 1;
+        let running = holder.claims().filter(|(_, claim)| claim.auto.state == AutoFailoverState::On);
+        for (index, (namespace, claim)) in running.enumerate() {
             let since = *self.reviewed_since.get_or_insert(env.now.mono);
-            for region in claim.voters().iter().filter(|voter| **voter != claim.holder) {
+            let is_due = quiet_ticks == 0 || (index + quiet_ticks).is_multiple_of(turn_ticks);
+            for region in claim.voters().iter().filter(|voter| **voter != claim.holder && !witnesses.contains(voter)) {
                 let limit = claim.auto.settings.max_loss().map(|loss| loss + tick);
                 let silence =
                     limit.and_then(|limit| silence_of(region, claim, holder, since).filter(|silence| *silence > limit));
+                if !is_due && silence.is_none() && claim.auto.is_eligible(region) {
+                    continue;
+                }
                 // A connection is noticed as lost only later, and an idle namespace passes every barrier.
                 let responds = holder.answered(region).is_some_and(|at| env.now.mono.since(at) <= claim.timeout() / 2);
                 if self.review_one((namespace, claim), region, silence, decisions, env) && responds {
