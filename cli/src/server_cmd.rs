@@ -59,6 +59,12 @@ pub(crate) struct ServerArgs {
     /// Host name or address advertised to others [default: the bind address, or the host's name with 0.0.0.0 and ::]
     #[arg(long, value_name = "HOST")]
     advertised: Option<String>,
+    /// Addresses for clients in other networks, each as NAME:SCHEME://HOST:PORT, separated by commas
+    #[arg(long, value_name = "LIST")]
+    advertised_listeners: Vec<String>,
+    /// Further ports whose clients get a listener's addresses, each as NAME:SCHEME://IP:PORT
+    #[arg(long, value_name = "LIST")]
+    bind_addresses: Vec<String>,
     /// Port for Pulsar clients, 0 = any free one [default: 6650]
     #[arg(long, value_name = "PORT")]
     pulsar_port: Option<String>,
@@ -314,6 +320,8 @@ impl ServerArgs {
             ("--region-number", "server", "region_number", self.region_number.clone()),
             ("--bind", "server", "bind", self.bind.clone()),
             ("--advertised", "server", "advertised", self.advertised.clone()),
+            ("--advertised-listeners", "server", "advertised_listeners", list(&self.advertised_listeners)),
+            ("--bind-addresses", "server", "bind_addresses", list(&self.bind_addresses)),
             ("--pulsar-port", "server", "pulsar_port", self.pulsar_port.clone()),
             ("--http-port", "server", "http_port", self.http_port.clone()),
             ("--kafka-port", "server", "kafka_port", self.kafka_port.clone()),

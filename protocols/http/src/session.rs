@@ -82,6 +82,7 @@ fn routing_id(request: &ClientRequest) -> Option<u64> {
         | ClientRequest::Service(_)
         | ClientRequest::Host(_)
         | ClientRequest::Lookup { .. }
+        | ClientRequest::LookupInListener { .. }
         | ClientRequest::ListTopics(_)
         | ClientRequest::Connect(_)
         | ClientRequest::RenewCredentials(_)

@@ -69,16 +69,12 @@ fn credentials(command: &CommandConnect) -> Credentials {
     }
 }
 
-/// # Errors
-/// The error response, if the client names a listener that this broker does not have.
-pub fn lookup(command: CommandLookupTopic) -> Result<ClientRequest, ClientEvent> {
-    let request_id = command.request_id;
-    let listener = command.advertised_listener_name.as_deref().unwrap_or_default();
-    if !listener.is_empty() && listener != "internal" {
-        let error = (ErrorCode::NodeUnavailable, format!("the broker do not have {listener} listener"));
-        return Err(ClientEvent::Lookup { request_id, outcome: Err(error) });
+pub fn lookup(command: CommandLookupTopic) -> ClientRequest {
+    let CommandLookupTopic { request_id, topic, advertised_listener_name, .. } = command;
+    match advertised_listener_name.filter(|name| !name.is_empty()) {
+        Some(listener) => ClientRequest::LookupInListener { request_id, topic, listener },
+        None => ClientRequest::Lookup { request_id, topic },
     }
-    Ok(ClientRequest::Lookup { request_id, topic: command.topic })
 }
 
 pub fn partitions(command: CommandPartitionedTopicMetadata) -> ClientRequest {

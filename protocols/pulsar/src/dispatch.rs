@@ -11,7 +11,6 @@ use wire::frame::encode_command;
 use wire::pulsar::base_command::Command;
 
 pub(crate) fn decode(command: Command, payload: Option<Bytes>, wall_ms: u64) -> Decoded {
-    let rejected = |event| Decoded::Answered(Some(event));
     Decoded::Request(match command {
         Command::Send(send) => ClientRequest::Publish(decoder::publish(&send, payload)),
         Command::Ack(ack) => ClientRequest::Ack(decoder::ack(ack)),
@@ -20,7 +19,7 @@ pub(crate) fn decode(command: Command, payload: Option<Bytes>, wall_ms: u64) -> 
         Command::AuthResponse(response) => decoder::auth_response(response),
         Command::Ping(_) => ClientRequest::Ping,
         Command::Pong(_) => ClientRequest::Pong,
-        Command::LookupTopic(lookup) => return decoder::lookup(lookup).map_or_else(rejected, Decoded::Request),
+        Command::LookupTopic(lookup) => decoder::lookup(lookup),
         Command::PartitionMetadata(query) => decoder::partitions(query),
         Command::Producer(producer) => ClientRequest::CreateProducer(Box::new(decoder::produce(*producer))),
         Command::CloseProducer(close) => {
@@ -35,7 +34,7 @@ pub(crate) fn decode(command: Command, payload: Option<Bytes>, wall_ms: u64) -> 
         Command::NegativeAck(failed) => ClientRequest::OrderedNack(decoder::ordered_nack(&failed)),
         Command::Seek(seek) => match decoder::seek(seek) {
             Ok(request) => ClientRequest::Seek(request),
-            Err(rejection) => return rejected(rejection),
+            Err(rejection) => return Decoded::Answered(Some(rejection)),
         },
         Command::GetLastMessageId(query) => {
             ClientRequest::GetLastMessageId { request_id: query.request_id, consumer_id: query.consumer_id }

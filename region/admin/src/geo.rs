@@ -16,6 +16,7 @@ use crate::handler::commands::{command, unexpected};
 use crate::handler::record::require_namespace;
 use crate::handler::step::{Context, Next, Step};
 use crate::handler::topic::{existing, require_persistent, single};
+use crate::http::listeners::web_urls;
 use crate::http::response::{ApiError, json};
 use api::admin_command::{AdminCommand, AdminReply, SurveyCursor, TopicOp, TopicScope};
 use base::{NamespaceName, RegionName, TopicName};
@@ -62,7 +63,7 @@ fn status(context: &Context<'_>, call: &Call, scope: TopicScope) -> Next {
     let (regions, unreplicated) = connections(context, |namespace| scope.covers_namespace(namespace));
     let mut surveyor = StatusBuilder::new(context.now.wall_ms, topics_max);
     regions.into_iter().for_each(|(region, connection)| surveyor.add_region(&region, connection));
-    gather(Box::new(surveyor), scope, unreplicated, None)
+    gather(Box::new(surveyor), scope, unreplicated, None, call.listener.clone())
 }
 
 /// The connection state of the other regions, and how many of the selected namespaces are not replicated.
@@ -88,7 +89,13 @@ pub(crate) fn connections(
     (regions.map(|(region, _)| (region.clone(), connected(region))).collect(), unreplicated)
 }
 
-fn gather(mut surveyor: Box<StatusBuilder>, scope: TopicScope, unreplicated: u64, from: Option<SurveyCursor>) -> Next {
+fn gather(
+    mut surveyor: Box<StatusBuilder>,
+    scope: TopicScope,
+    unreplicated: u64,
+    from: Option<SurveyCursor>,
+    listener: Option<String>,
+) -> Next {
     Step::command(AdminCommand::Survey { from, scope: scope.clone() }, move |context, reply| {
         let AdminReply::Survey { list, next } = reply else { return Err(unexpected()) };
         for (topic, state) in list {
@@ -98,26 +105,25 @@ fn gather(mut surveyor: Box<StatusBuilder>, scope: TopicScope, unreplicated: u64
             }
         }
         match next {
-            Some(next) => {
-                Ok(Step::Yield { then: Box::new(move |_, ()| gather(surveyor, scope, unreplicated, Some(next))) })
-            }
+            Some(next) => Ok(Step::Yield {
+                then: Box::new(move |_, ()| gather(surveyor, scope, unreplicated, Some(next), listener)),
+            }),
             None => {
                 let core = context.core;
-                let survey = surveyor.finish(&core.options.region_name, unreplicated, other_nodes(core));
+                let survey =
+                    surveyor.finish(&core.options.region_name, unreplicated, other_nodes(core, listener.as_deref()));
                 Ok(Step::Reply(json(&survey)))
             }
         }
     })
 }
 
-fn other_nodes(core: &BrokerContext) -> Vec<NodeAddress> {
+fn other_nodes(core: &BrokerContext, listener: Option<&str>) -> Vec<NodeAddress> {
     let Some(view) = core.cluster.view() else { return Vec::new() };
     let others = view.nodes().filter(|(node, _, _)| *node != core.options.node);
-    let address = others.map(|(node, record, _)| NodeAddress {
-        id: node.0,
-        is_up: view.alive(node).is_some(),
-        http_url: record.http_url.clone(),
-        https_url: record.https_url.clone(),
+    let address = others.map(|(node, record, _)| {
+        let (http_url, https_url) = web_urls(core, listener, record);
+        NodeAddress { id: node.0, is_up: view.alive(node).is_some(), http_url, https_url }
     });
     address.collect()
 }

@@ -1,6 +1,7 @@
 //! HTTP requests and responses as plain data.
 
 pub(crate) mod compressed;
+pub(crate) mod listeners;
 pub(crate) mod report;
 pub(crate) mod response;
 pub(crate) mod warnings;
@@ -42,6 +43,8 @@ pub struct HttpRequest {
     pub peer: String,
     /// The requested host, with its port if one was given.
     pub host: Option<String>,
+    /// The advertised listener of its port, or of the `X-Pulsar-ListenerName` header.
+    pub listener: Option<String>,
     /// The Authorization header.
     pub authorization: Option<String>,
     /// The `X-Original-Principal` header: the role that a proxy acts for.

@@ -20,6 +20,7 @@ mod task;
 
 use crate::handler::forwarding;
 use crate::handler::step::{Context, Next, Step, VISIBLE_TIME_MAX};
+use crate::http::listeners::RequestListeners;
 use crate::http::response::ApiError;
 use crate::http::warnings::WarningLog;
 use crate::metrics::console::Snapshot;
@@ -117,6 +118,7 @@ pub struct AdminApi {
     /// Audit events for changes, emitted with the response.
     changes: BTreeMap<HttpId, Box<AuditEvent>>,
     warnings: WarningLog,
+    listeners: RequestListeners,
     jobs: jobs::Jobs,
 }
 
@@ -139,6 +141,7 @@ impl AdminApi {
             targets: BTreeMap::new(),
             changes: BTreeMap::new(),
             warnings: WarningLog::default(),
+            listeners: RequestListeners::default(),
             jobs: jobs::Jobs::default(),
         }
     }
@@ -147,11 +150,12 @@ impl AdminApi {
         &mut self,
         now: Now,
         id: HttpId,
-        request: HttpRequest,
+        mut request: HttpRequest,
         core: &BrokerContext,
         fx: &mut Effects<AdminEffect>,
     ) {
         self.expire_tasks(now, core, fx);
+        self.listeners.begin(id, &mut request, core);
         let context = Context { now, core };
         if core.cluster.view().is_some() && !request.query.split('&').any(|pair| pair == "redirect=false") {
             let query = if request.query.is_empty() { String::new() } else { format!("?{}", request.query) };
@@ -378,6 +382,7 @@ impl AdminApi {
         let audit = self.changes.remove(&id).and_then(|event| audit::with_outcome(event, &response));
         audit.into_iter().for_each(|event| fx.push(AdminEffect::Audit(event)));
         self.warnings.finish(id, &mut response).into_iter().for_each(|text| fx.push(AdminEffect::Warn { text }));
+        self.listeners.finish(id, &mut response);
         fx.push(AdminEffect::Reply { id, response });
     }
 

@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use std::fmt;
+use std::sync::Arc;
 
 /// One client connection; never reused within the life of a process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -21,6 +22,8 @@ pub struct ConnInfo {
     pub tls_common_name: Option<String>,
     /// Whether the connection is encrypted; decides which URL a lookup names first.
     pub tls: bool,
+    /// The advertised listener that its port belongs to.
+    pub listener: Option<Arc<str>>,
 }
 
 /// A client's credentials.

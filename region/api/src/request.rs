@@ -35,6 +35,12 @@ pub enum ClientRequest {
         request_id: u64,
         topic: String,
     },
+    /// A `Lookup` for the addresses of an advertised listener.
+    LookupInListener {
+        request_id: u64,
+        topic: String,
+        listener: String,
+    },
     ListTopics(Box<ListTopicsRequest>),
     CreateProducer(Box<CreateProducer>),
     Publish(PublishRequest),

@@ -22,6 +22,7 @@ use crate::replication::deletions::PendingDeletions;
 use crate::replication::failover::Failover;
 use crate::replication::inventories::Inventories;
 use crate::replication::kafka::NodeAnnouncer;
+use crate::replication::listeners::ListenerAnnouncer;
 use crate::replication::policy_sync::PolicySync;
 use crate::replication::switchover::PrimaryState;
 use crate::router::TopicRouter;
@@ -65,6 +66,7 @@ pub struct Broker {
     pub(crate) maintenance: Maintenance,
     sweeper: Sweeper,
     announcer: NodeAnnouncer,
+    listeners: ListenerAnnouncer,
     inventories: Inventories,
     deletions: PendingDeletions,
     barriers: Barriers,
@@ -87,7 +89,10 @@ struct RouterUsers<'a> {
 }
 
 impl Broker {
-    pub fn new(core: BrokerContext, rng: Rng) -> Self {
+    pub fn new(mut core: BrokerContext, rng: Rng) -> Self {
+        let mut out = Outbox::new();
+        core.refresh_listeners();
+        out.listeners = core.listeners.clone();
         let options: &BrokerOptions = &core.options;
         let (region, pending) = (options.region, options.pending_bytes_max);
         let mut limits = Limits::new();
@@ -96,7 +101,7 @@ impl Broker {
             core,
             sessions: Sessions::default(),
             clients: Clients::new(rng.fork("boot").next_u64() >> 32),
-            out: Outbox::new(),
+            out,
             ingress: Ingress::new(pending),
             limits,
             close_limiter: CloseLimiter::default(),
@@ -110,6 +115,7 @@ impl Broker {
             maintenance: Maintenance::default(),
             sweeper: Sweeper::default(),
             announcer: NodeAnnouncer::default(),
+            listeners: ListenerAnnouncer::default(),
             inventories: Inventories::default(),
             deletions: PendingDeletions::default(),
             barriers: Barriers::default(),
@@ -209,7 +215,7 @@ impl Broker {
         let rest = earliest(rest, self.sweeper.next_deadline(&self.topics.sweep));
         let rest = earliest(rest, earliest(self.announcer.next_deadline(), self.inventories.next_deadline()));
         let rest = earliest(rest, earliest(self.deletions.next_deadline(), self.barriers.next_deadline()));
-        let rest = earliest(rest, self.failover.next_deadline());
+        let rest = earliest(rest, earliest(self.failover.next_deadline(), self.listeners.next_deadline(&self.core)));
         earliest(earliest(clients, self.primaries.next_deadline()), rest)
     }
 

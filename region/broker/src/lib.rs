@@ -53,3 +53,4 @@ pub use crate::usage::reports::USAGE_KEY;
 pub use broker::Broker;
 pub use memory::MemoryBudgets;
 pub use replication::inventories::INVENTORY_KEY;
+pub use replication::listeners::LISTENERS_KEY;

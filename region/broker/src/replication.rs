@@ -7,5 +7,6 @@ pub(crate) mod failover;
 pub(crate) mod inventories;
 pub(crate) mod kafka;
 pub(crate) mod lag;
+pub(crate) mod listeners;
 pub(crate) mod policy_sync;
 pub(crate) mod switchover;

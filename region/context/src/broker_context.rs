@@ -29,6 +29,8 @@ pub struct BrokerContext {
     pub authorization: Authorization,
     /// Clients keep the address they connected to: no advertised address is configured, and this broker serves all topics.
     pub keep_client_address: bool,
+    /// Shared with the outbox.
+    pub listeners: std::sync::Arc<crate::listeners::Listeners>,
     /// Roles that may connect on behalf of others; none by default.
     pub proxies: ProxyRules,
     /// Keys of encrypted tenants; has no master key by default.
@@ -150,6 +152,7 @@ impl BrokerContext {
             authenticator,
             authorization,
             keep_client_address: false,
+            listeners: Default::default(),
             proxies: ProxyRules::default(),
             keyring: Keyring::default(),
             usage: Default::default(),

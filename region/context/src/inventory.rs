@@ -9,9 +9,10 @@ use base::{Mono, NamespaceName, Now, RegionName};
 use parity::{Capability, Inventory, NamespaceInventory, Obstacle, RegionInventory, Severity, StateKind};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::time::Duration;
 use tenancy::service::Kind;
-use tenancy::{Policies, TenantInfo, digest_of};
+use tenancy::{Policies, TenantInfo, digest_of, keys};
 
 /// How often regions announce their inventories.
 pub const ANNOUNCE_INTERVAL: Duration = Duration::from_secs(10);
@@ -34,9 +35,9 @@ impl RemoteInventories {
         self.regions.insert(region.name.clone(), (now, region));
     }
 
-    /// Drops those that are no longer announced.
-    pub fn expire(&mut self, now: Mono) {
-        self.namespaces.retain(|_, (at, _)| now.since(*at) <= 3 * ANNOUNCE_INTERVAL);
+    /// Drops those that are no longer announced. An unchanged one is repeated after `rounds` intervals.
+    pub fn expire(&mut self, now: Mono, rounds: u32) {
+        self.namespaces.retain(|_, (at, _)| now.since(*at) <= 3 * rounds * ANNOUNCE_INTERVAL);
     }
 
     /// Its time is that region's clock now.
@@ -92,6 +93,19 @@ impl BrokerContext {
             offers,
             digests: StateKind::ALL.iter().filter_map(|kind| Some((*kind, self.digest(*kind, name)?))).collect(),
         })
+    }
+
+    /// Changes with what [`Self::namespace_inventory`] reads of the namespace and its tenant, and costs much less.
+    pub fn inventory_stamp(&self, name: &NamespaceName) -> u64 {
+        let (directory, tenant) = (&self.directory, name.tenant());
+        let records = [keys::tenant_key(tenant), keys::namespace_key(name), keys::primary_key(name)];
+        let has_key = self.keyring.tenant(tenant).map(|_| self.keyring.key_error(tenant, None).is_none());
+        let services = [Kind::Mqtt, Kind::Amqp].map(|kind| directory.has_state_topic(kind, name));
+        let uses = (services, directory.uses_kafka(name), directory.has_worker_catalog(name));
+        let kinds = [StateKind::Deletions, StateKind::Topics, StateKind::TopicPolicies, StateKind::Schemas];
+        let parts =
+            (records.map(|key| self.version_of(&key)), has_key, uses, kinds.map(|kind| self.digest(kind, name)));
+        BuildHasherDefault::<DefaultHasher>::new().hash_one(parts)
     }
 
     /// What the namespace's clients use of [`Self::region_inventory`].

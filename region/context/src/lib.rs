@@ -9,6 +9,7 @@ pub mod inventory;
 pub mod keyring;
 pub mod ledger_counter;
 pub mod limits;
+pub mod listeners;
 pub mod offload_rules;
 pub mod offloading;
 mod options;

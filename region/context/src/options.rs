@@ -1,7 +1,7 @@
 //! The settings of a broker.
 
 use base::{NodeId, RegionId, RegionName};
-use membership::ShardAddresses;
+use membership::{ListenerAddresses, ShardAddresses};
 use std::time::Duration;
 use wire::commands::BrokerUrls;
 
@@ -29,6 +29,8 @@ pub struct BrokerOptions {
     /// `host:port` of the Kafka ports that are open.
     pub kafka_address: Option<String>,
     pub kafka_tls_address: Option<String>,
+    /// This node's advertised listeners.
+    pub listeners: ListenerAddresses,
     /// The names of all client ports that are open, such as `kafka-tls`.
     pub ports: Vec<&'static str>,
     /// Free text for the handshake.
@@ -85,6 +87,7 @@ impl BrokerOptions {
             https_url: None,
             kafka_address: None,
             kafka_tls_address: None,
+            listeners: ListenerAddresses::new(),
             ports: Vec::new(),
             server_version: "Meridian".to_owned(),
             message_bytes_max: 5 << 20,

@@ -12,6 +12,7 @@ mod unconfirmed;
 
 pub use unconfirmed::Discarded;
 
+use crate::listeners::{Choice, Listeners};
 use crate::owners::{Component, NO_REPLY, TOPIC_REQUEST};
 use crate::scheduling::SchedulingClass;
 use crate::tenant_memory::{ConnMemory, GRAIN_BYTES, TenantMemory};
@@ -27,6 +28,7 @@ use bytes::{Bytes, BytesMut};
 use effect_queue::EffectQueue;
 use meta_api::MetaRequest;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use wire::region::RegionFrame;
 
 /// Unwritten bytes of one connection at which dispatch to it pauses. Far below the limit at which the server closes a slow
@@ -139,7 +141,8 @@ struct Window {
     protocol: Protocol,
     memory: ConnMemory,
     bytes_max: u64,
-
+    /// `None` for a client of the ordinary addresses.
+    listeners: Option<Box<Choice>>,
     /// Redirects of consumers that wait for their FLOW, by consumer id.
     redirects: BTreeMap<u64, BrokerUrls>,
 }
@@ -151,7 +154,7 @@ impl Window {
             protocol,
             memory: ConnMemory::default(),
             bytes_max: WINDOW_BYTES,
-
+            listeners: None,
             redirects: BTreeMap::new(),
         }
     }
@@ -193,6 +196,8 @@ pub struct Outbox {
     pub work: WorkMeter,
     /// The time of the input being handled, in Unix milliseconds.
     pub wall_ms: u64,
+    /// Equal to those of the broker's context.
+    pub listeners: Arc<Listeners>,
 }
 
 impl Outbox {
@@ -209,6 +214,20 @@ impl Outbox {
     /// Registers a connection, or changes its protocol.
     pub fn open_window(&mut self, conn: ConnId, protocol: Protocol) {
         self.windows.entry(conn).or_insert_with(|| Window::new(protocol)).protocol = protocol;
+    }
+
+    /// Gives a connection the addresses of the listener that its port belongs to.
+    pub fn set_listener(&mut self, conn: ConnId, name: Arc<str>) {
+        if let Some(window) = self.windows.get_mut(&conn) {
+            window.listeners.get_or_insert_default().of_port = Some(name);
+        }
+    }
+
+    /// Gives the response to a lookup the addresses of this listener.
+    pub fn name_listener(&mut self, conn: ConnId, request_id: u64, name: &str) {
+        if let Some(window) = self.windows.get_mut(&conn) {
+            window.listeners.get_or_insert_default().name_for_lookup(request_id, name);
+        }
     }
 
     /// Records the result of a connection's handshake.
@@ -249,9 +268,13 @@ impl Outbox {
     }
 
     /// Sends an event to a client; dropped if its connection is closed.
-    pub fn emit(&mut self, conn: ConnId, event: ClientEvent) {
+    pub fn emit(&mut self, conn: ConnId, mut event: ClientEvent) {
         let Self { windows, effects, .. } = self;
         let Some(window) = windows.get_mut(&conn) else { return };
+        if let Some(name) = window.listeners.as_mut().and_then(|choice| choice.take_for(&event)) {
+            let is_tls = if let Protocol::Wire(_, client) = window.protocol { Some(client.tls) } else { None };
+            self.listeners.translate(&name, is_tls, &mut event);
+        }
         if effects.is_confirming() && event.needs_confirmation() {
             effects.unconfirmed().hold_connection(conn);
         }

@@ -27,19 +27,31 @@ impl BrokerOptions {
         shard.node() == self.node.node()
     }
 
+    /// The version and the client addresses of this shard, in the form of a node's record.
+    pub fn own_record(&self) -> NodeRecord {
+        let mut record = NodeRecord {
+            http_url: self.http_url.clone(),
+            https_url: self.https_url.clone(),
+            kafka_address: self.kafka_address.clone(),
+            kafka_tls_address: self.kafka_tls_address.clone(),
+            version: Some(membership::VERSION.to_owned()),
+            shards: self.shards.clone(),
+            listeners: self.listeners.clone(),
+            ..NodeRecord::default()
+        };
+        record.set_broker_urls(self.urls.clone());
+        record
+    }
+
     /// The record of a standalone node with several shards. It is not stored, so that startup writes nothing.
     pub fn standalone_record(&self) -> Option<NodeRecord> {
         let first = self.shards.first().filter(|_| !self.shared && self.shard_count() > 1)?;
         let record = NodeRecord {
             // Owner records stay valid across restarts, until the number of shards changes.
             incarnation: self.shard_count() as u64,
-            http_url: self.http_url.clone(),
-            https_url: self.https_url.clone(),
-            version: Some(membership::VERSION.to_owned()),
             data_format: Some(self.data_format),
             newest_format: Some(entry::DATA_FORMAT_NEWEST),
-            shards: self.shards.clone(),
-            ..NodeRecord::default()
+            ..self.own_record()
         };
         Some(record.with_addresses(first))
     }

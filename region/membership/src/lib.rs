@@ -21,7 +21,7 @@ pub use balance::{SHEDDING_EXCLUDED, parse_namespaces};
 pub use controller::{Controller, ControllerEffect, ControllerInput, FAILURE_TIMEOUT};
 pub use gateways::{choose_gateways, set_partitioned};
 pub use isolation::{CompiledPolicy, Isolation, IsolationRole};
-pub use records::{AliveRecord, NodeRecord, OwnerRecord, ShardAddresses, VERSION, address_of};
+pub use records::{AliveRecord, ListenerAddresses, NodeRecord, OwnerRecord, ShardAddresses, VERSION, address_of};
 pub use shards::default_bundles;
 pub use view::{
     Assignment, BundleId, Owner, OwnerChange, Ownership, PlacementRule, UNSTORED, VIEW_PREFIXES, View, ViewChange,

@@ -6,6 +6,7 @@
 use base::NodeId;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use wire::commands::BrokerUrls;
 
 /// The version of this binary.
@@ -62,7 +63,13 @@ pub struct NodeRecord {
     /// All shards, starting with shard 0; empty if there is only one. Older versions drop the field.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub shards: Vec<ShardAddresses>,
+    /// Older versions drop the field.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub listeners: ListenerAddresses,
 }
+
+/// Advertised listeners by name. Each maps ordinary addresses to those that its clients use instead, both as `host:port`.
+pub type ListenerAddresses = BTreeMap<String, BTreeMap<String, String>>;
 
 /// Where clients reach one broker shard; `None` for a port that is off.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -110,6 +117,16 @@ impl NodeRecord {
     pub fn set_broker_urls(&mut self, urls: BrokerUrls) {
         self.pulsar_url = urls.plain.or_else(|| urls.tls.clone()).unwrap_or_default();
         self.pulsar_tls_url = urls.tls;
+    }
+
+    /// The ordinary `host:port` of each Pulsar, Kafka and HTTP port, of all shards.
+    pub fn client_addresses(&self) -> impl Iterator<Item = &str> {
+        let shards = self.shards.iter().flat_map(|shard| {
+            [&shard.pulsar_url, &shard.pulsar_tls_url, &shard.kafka_address, &shard.kafka_tls_address]
+        });
+        let optional = [&self.pulsar_tls_url, &self.https_url, &self.kafka_address, &self.kafka_tls_address];
+        let all = optional.into_iter().chain(shards).flatten().chain([&self.pulsar_url, &self.http_url]);
+        all.map(|url| address_of(url))
     }
 
     /// `http://host:port`; `None` where that port is off.

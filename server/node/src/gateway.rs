@@ -193,7 +193,7 @@ impl Gateway {
             RegionFrame::Policy { key, .. } => {
                 // A newly started node acts as a namespace's primary only after another region has confirmed it.
                 if key.starts_with(PRIMARIES)
-                    || [broker::USAGE_KEY, broker::INVENTORY_KEY].contains(&key.as_str())
+                    || [broker::USAGE_KEY, broker::INVENTORY_KEY, broker::LISTENERS_KEY].contains(&key.as_str())
                     || key.starts_with(api::nodes::KAFKA_KEYS)
                 {
                     self.broadcast(&ClusterFrame::Inbound { from: from.clone(), frame: frame.clone() }, out);

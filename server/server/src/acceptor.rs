@@ -69,6 +69,8 @@ pub(crate) struct PortSpec {
 pub(crate) struct Acceptor {
     pub protocol: &'static Protocol,
     pub port: u16,
+    /// The advertised listener that the port belongs to.
+    pub listener: Option<Arc<str>>,
     /// `None`: plaintext.
     pub tls: Option<ServerTls>,
     /// Set on both ports, for a protocol in which the client requests TLS.

@@ -39,8 +39,8 @@ pub(crate) struct Certificates {
 struct ListenerCertificate {
     tls: ServerTls,
     expiry: ExpiryWarning,
-    /// The advertised host that lookups return.
-    host: String,
+    /// The hosts that TLS clients are sent to.
+    hosts: BTreeSet<String>,
 }
 
 /// A certificate that this server generates for itself.
@@ -77,7 +77,7 @@ impl Certificates {
         }
         let ports = match tls.options() {
             Some(options) => {
-                Some(ListenerCertificate::open(options, config.host()).map_err(|error| tls.config_error(&error))?)
+                Some(ListenerCertificate::open(options, tls_hosts(config)).map_err(|error| tls.config_error(&error))?)
             }
             None => None,
         };
@@ -157,12 +157,12 @@ impl GeneratedCertificate {
 }
 
 impl ListenerCertificate {
-    fn open(options: ServerTlsOptions, host: String) -> Result<Self, FileError> {
+    fn open(options: ServerTlsOptions, hosts: BTreeSet<String>) -> Result<Self, FileError> {
         let mut warnings = Vec::new();
         let tls = ServerTls::load(options, &mut warnings)?;
         let remedy = "replace the file; it is reloaded without a restart".to_owned();
         let expiry = ExpiryWarning::new("client-port", "the certificate of the TLS ports", remedy);
-        let ports = Self { tls, expiry, host };
+        let ports = Self { tls, expiry, hosts };
         ports.warn(warnings);
         Ok(ports)
     }
@@ -184,12 +184,12 @@ impl ListenerCertificate {
     }
 
     fn warn(&self, mut warnings: Vec<String>) {
-        warnings.extend(self.tls.host_mismatch(&self.host).map(|names| {
+        let mismatches = self.hosts.iter().filter_map(|host| Some((host, self.tls.host_mismatch(host)?)));
+        warnings.extend(mismatches.map(|(host, names)| {
             let has = if names.is_empty() { "no name at all (subjectAltName)".to_owned() } else { names };
             format!(
-                "clients are sent to {}, and the certificate has {has}: those that verify host names refuse it. Set \
-                 advertisedAddress (--advertised) to a name that the certificate has",
-                self.host
+                "clients are sent to {host}, and the certificate has {has}: those that verify host names refuse it. Set \
+                 advertisedAddress (--advertised) and the listeners to names that the certificate has"
             )
         }));
         warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
@@ -210,6 +210,12 @@ impl RegionCertificate {
     }
 }
 
+/// The advertised host, and those of the listeners' TLS addresses.
+fn tls_hosts(config: &ServerConfig) -> BTreeSet<String> {
+    let listeners = config.advertised_listeners().into_iter().filter(|port| port.is_tls());
+    listeners.map(|port| port.host).chain([config.host()]).collect()
+}
+
 /// The host names and addresses that clients may use for this server.
 fn subject_names(config: &ServerConfig) -> BTreeSet<String> {
     let mut names: BTreeSet<String> = ["localhost", "127.0.0.1", "::1"].map(str::to_owned).into();
@@ -221,7 +227,10 @@ fn subject_names(config: &ServerConfig) -> BTreeSet<String> {
         let bare = name.trim_matches(['[', ']']);
         bare.parse::<IpAddr>().map_or_else(|_| bare.to_owned(), |address| address.to_string())
     };
-    names.extend(others.into_iter().flatten().map(plain).filter(|name| !name.is_empty() && name.is_ascii()));
+    let listeners = config.advertised_listeners().into_iter().map(|port| port.host);
+    names.extend(
+        others.into_iter().flatten().chain(listeners).map(plain).filter(|name| !name.is_empty() && name.is_ascii()),
+    );
     names
 }
 

@@ -90,7 +90,7 @@ async fn serve(
     let Some((AcceptedConn { reader, tls, tls_common_name }, first, shard)) = accepted else { return };
     let (context, new_conn) = (&handler.shards[shard], NewConn { conn, from: peer, acceptor });
     let write_buffer = WriteBuffer::new(pending);
-    let info = ConnInfo { peer: peer.to_string(), tls_common_name, tls };
+    let info = ConnInfo { peer: peer.to_string(), tls_common_name, tls, listener: new_conn.acceptor.listener.clone() };
     let opened = tokio::select! {
         opened = context.node.send(ShardInput::ConnOpened { conn, info, write_buffer: Arc::clone(&write_buffer) }) => opened,
         () = evicted.notified() => return,

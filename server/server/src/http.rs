@@ -58,6 +58,8 @@ const BODY_TIME_MAX: Duration = Duration::from_secs(10);
 /// The header in which Pulsar's proxy names the original principal.
 const ORIGINAL_PRINCIPAL: &str = "x-original-principal";
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
+/// Chooses an advertised listener, whatever the port is.
+const LISTENER_NAME: &str = "x-pulsar-listenername";
 /// Connections served at once; further ones wait to be accepted.
 pub(crate) const CONNECTIONS_MAX: usize = 8192;
 
@@ -129,6 +131,8 @@ struct ConnState {
     pending: Arc<Mutex<Option<UnauthenticatedConn>>>,
     scheme: Scheme,
     tls_common_name: Option<String>,
+    /// The advertised listener that its port belongs to.
+    listener: Option<Arc<str>>,
 }
 
 async fn serve_connection(handler: HttpHandler, Incoming { stream, from, acceptor, pending, .. }: Incoming) {
@@ -140,7 +144,15 @@ async fn serve_connection(handler: HttpHandler, Incoming { stream, from, accepto
     let scheme = if tls { Scheme::Https } else { Scheme::Http };
     let timer = HeadTimer::new(keep_alive::IDLE_TIME_MAX, Arc::clone(&handler.free_connections));
     let pending = Arc::new(Mutex::new(Some(pending)));
-    let state = ConnState { handler, local, address: from, pending, scheme, tls_common_name };
+    let state = ConnState {
+        handler,
+        local,
+        address: from,
+        pending,
+        scheme,
+        tls_common_name,
+        listener: acceptor.listener.clone(),
+    };
     let app = Router::new().fallback(handle).layer(map_response(keep_alive::announce)).with_state(state);
     let mut builder = Builder::new(TokioExecutor::new()).http1_only();
     builder.http1().timer(timer).header_read_timeout(HEAD_TIME_MAX).max_buf_size(HEAD_BYTES_MAX);
@@ -184,7 +196,7 @@ async fn respond(state: ConnState, request: Request) -> Response {
         Ok(response) => return response,
         Err(request) => request,
     };
-    let ConnState { handler, address, pending, scheme, tls_common_name, .. } = state;
+    let ConnState { handler, address, pending, scheme, tls_common_name, listener, .. } = state;
     let HttpHandler { node, renderer, pages, .. } = handler;
     let (parts, body) = request.into_parts();
     let Some(method) = method_of(&parts.method) else {
@@ -220,6 +232,7 @@ async fn respond(state: ConnState, request: Request) -> Response {
         query: parts.uri.query().unwrap_or_default().to_owned(),
         peer: address.to_string(),
         host: host.map(str::to_owned),
+        listener: text(LISTENER_NAME).filter(|name| !name.is_empty()).or(listener.as_deref()).map(str::to_owned),
         authorization: authorization.map(str::to_owned),
         original_principal: original_principal.map(str::to_owned),
         tls_common_name,

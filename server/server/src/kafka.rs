@@ -74,7 +74,10 @@ async fn serve(conn: ConnId, Incoming { stream, from, shard, acceptor, pending }
         scram_users,
         scram_nonce: scram_nonce.expose(),
     };
-    let (clock, info) = (acceptor.clock, ConnInfo { peer: from.to_string(), tls_common_name, tls });
+    let (clock, info) = (
+        acceptor.clock,
+        ConnInfo { peer: from.to_string(), tls_common_name, tls, listener: acceptor.listener.clone() },
+    );
     let task = KafkaTask::new(clock.now().mono, conn, info, connection, request_memory, share_sessions);
     let mut client = Client { task, node: context.node, clock, reader, pending: Some(pending) };
     tokio::select! {

@@ -85,6 +85,7 @@ impl PostgresHandler {
             query: String::new(),
             peer: from.to_string(),
             host: None,
+            listener: None,
             authorization: None,
             original_principal: None,
             tls_common_name: accepted.tls_common_name,

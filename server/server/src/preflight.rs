@@ -89,8 +89,9 @@ pub fn ports(config: &ServerConfig) -> Vec<Port> {
             ports.push(Port { setting: SHARD_PORTS_SETTING, address, bound: Err(io::Error::other(error)) });
         }
     }
-    for (setting, port) in wanted {
-        let address = SocketAddr::new(config.bind, port);
+    let ordinary = wanted.into_iter().map(|(setting, port)| (setting, SocketAddr::new(config.bind, port)));
+    let of_listeners = config.bound_listeners().into_iter().map(|(address, _)| (crate::config::BIND_SETTING, address));
+    for (setting, address) in ordinary.chain(of_listeners) {
         ports.push(Port { setting, address, bound: TcpListener::bind(address).map(|listener| held.push(listener)) });
     }
     let address = SocketAddr::new(config.bind, config.quic_port);

@@ -171,7 +171,7 @@ pub(crate) static HTTP: Registration = Registration {
     },
 };
 
-static KAFKA: Registration = Registration {
+pub(crate) static KAFKA: Registration = Registration {
     protocol: Protocol {
         plain: PortSpec {
             name: "kafka",

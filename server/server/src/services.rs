@@ -91,7 +91,7 @@ impl ServiceHandler {
             () = evicted.notified() => None,
         };
         let Some(AcceptedConn { reader, tls, tls_common_name }) = accepted else { return };
-        let info = ConnInfo { peer: from.to_string(), tls_common_name, tls };
+        let info = ConnInfo { peer: from.to_string(), tls_common_name, tls, listener: None };
         self.admit(Channel::tcp(reader), from, info, WebCredentials::default(), pending).await;
     }
 

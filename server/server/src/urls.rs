@@ -7,7 +7,7 @@ use crate::acceptor::PortSpec;
 use crate::config::ServerConfig;
 use crate::listener::Ports;
 use crate::protocols::{HTTP, PULSAR};
-use membership::ShardAddresses;
+use membership::{ListenerAddresses, ShardAddresses};
 use std::net::SocketAddr;
 use wire::commands::BrokerUrls;
 
@@ -34,6 +34,17 @@ impl Urls {
             ShardAddresses { pulsar_url, pulsar_tls_url, kafka_address, kafka_tls_address }
         };
         if self.ports.len() > 1 { self.ports.iter().map(addresses).collect() } else { Vec::new() }
+    }
+
+    pub(crate) fn listeners(&self, config: &ServerConfig) -> ListenerAddresses {
+        let mut all = ListenerAddresses::new();
+        for own in config.advertised_listeners() {
+            let ordinary = self.ports.get(own.shard).and_then(|ports| ports.get(own.spec.ready_key));
+            let pair =
+                ordinary.map(|at| (format!("{}:{}", self.host, at.port()), format!("{}:{}", own.host, own.port)));
+            all.entry(own.name).or_default().extend(pair);
+        }
+        all
     }
 
     /// `host:port`.

@@ -147,7 +147,7 @@ impl World {
         };
         self.conns.insert(id, conn);
         self.conn_of.insert(client, id);
-        let info = ConnInfo { peer: format!("client:{client}"), tls_common_name: None, tls: false };
+        let info = ConnInfo { peer: format!("client:{client}"), tls_common_name: None, tls: false, listener: None };
         self.feed(server, Input::Client(ClientInput::Opened { conn: id, info }));
         self.with_client(client, SendStamp::default(), |client, io| client.on_open(io));
     }

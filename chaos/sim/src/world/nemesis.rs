@@ -367,6 +367,7 @@ impl World {
             query,
             peer: "10.0.0.1:1".to_owned(),
             host: None,
+            listener: None,
             authorization: None,
             original_principal: None,
             tls_common_name: None,

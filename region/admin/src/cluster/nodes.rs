@@ -10,6 +10,7 @@ use crate::cluster::last_replica::require_other_replicas;
 use crate::handler::call::Call;
 use crate::handler::record::{Edit, edit_record};
 use crate::handler::step::{Context, Next, Step};
+use crate::http::listeners::web_urls;
 use crate::http::response::{ApiError, json, no_content};
 use base::NodeId;
 use context::BrokerContext;
@@ -19,27 +20,31 @@ use serde_json::{Value, json as object};
 use tenancy::keys;
 
 /// The region's nodes with their state and roles.
-pub(crate) fn status(context: &Context<'_>, _call: Call) -> Next {
-    let core = context.core;
+pub(crate) fn status(context: &Context<'_>, call: Call) -> Next {
+    let (core, listener) = (context.core, call.listener.as_deref());
     let Some(view) = core.cluster.view() else {
         let bundles =
             context.directory().namespaces().map(|(_, record)| record.policies.bundles.ranges().count()).sum();
-        let (http_url, https_url) = (core.options.http_url.clone(), core.options.https_url.clone());
-        let version = Some(membership::VERSION.to_owned());
-        let mut record = NodeRecord { http_url, https_url, version, ..NodeRecord::default() };
-        record.set_broker_urls(core.options.urls.clone());
-        let node = describe(core, core.options.node, &record, true, bundles);
+        let node = describe(core, listener, core.options.node, &core.options.own_record(), true, bundles);
         return Ok(Step::Reply(json(&object!({ "region": core.options.region_name, "nodes": [node] }))));
     };
     let bundles = |node: NodeId| view.bundles_on(node).count();
     let nodes: Vec<Value> = view
         .nodes()
-        .map(|(node, record, _)| describe(core, node, record, view.alive(node).is_some(), bundles(node)))
+        .map(|(node, record, _)| describe(core, listener, node, record, view.alive(node).is_some(), bundles(node)))
         .collect();
     Ok(Step::Reply(json(&object!({ "region": core.options.region_name, "nodes": nodes }))))
 }
 
-fn describe(core: &BrokerContext, node: NodeId, record: &NodeRecord, up: bool, bundles: usize) -> Value {
+fn describe(
+    core: &BrokerContext,
+    listener: Option<&str>,
+    node: NodeId,
+    record: &NodeRecord,
+    up: bool,
+    bundles: usize,
+) -> Value {
+    let (http_url, https_url) = web_urls(core, listener, record);
     let is_leader = core.leader == Some(node);
     let zone = core.cluster.view().and_then(|view| view.zones().find(|(own, _)| *own == node));
     let metadata = match (&core.members, is_leader) {
@@ -63,9 +68,10 @@ fn describe(core: &BrokerContext, node: NodeId, record: &NodeRecord, up: bool, b
         "peerAddress": record.peer_address,
         "pulsarUrl": record.pulsar_url,
         "pulsarTlsUrl": record.pulsar_tls_url,
-        "httpUrl": record.http_url,
-        "httpsUrl": record.https_url,
+        "httpUrl": http_url,
+        "httpsUrl": https_url,
         "quicUrl": record.quic_url,
+        "advertisedListeners": record.listeners,
     })
 }
 

@@ -25,6 +25,8 @@ pub(crate) struct Call {
     pub scheme: Scheme,
     /// The requested host, as in [`crate::HttpRequest`].
     pub host: Option<String>,
+    /// As in [`crate::HttpRequest`].
+    pub listener: Option<String>,
     /// The route's path pattern.
     pub pattern: &'static str,
     pub params: Params,

@@ -86,10 +86,11 @@ pub(crate) fn dispatch(
     crate::geo::failover::require_region(context, route.pattern)?;
     let ambiguity = AmbiguousName::of(&request, route.pattern, &path, &params);
     let (scheme, query) = (request.scheme, query(&request.query));
-    let (host, pattern) = (request.host, route.pattern);
+    let (host, listener, pattern) = (request.host, request.listener, route.pattern);
     let is_strict = context.directory().defaults().fail_on_unknown_properties;
     let (query_text, body) = (request.query, request.body);
-    let mut call = Call { identity, scheme, host, pattern, params, query, query_text, body, is_strict, warnings };
+    let mut call =
+        Call { identity, scheme, host, listener, pattern, params, query, query_text, body, is_strict, warnings };
     // A caller without permission on the name with the plus must not learn whether it exists.
     if let Some(ambiguity) =
         ambiguity.filter(|ambiguity| ambiguity.as_plus(&mut call, |call| is_allowed(context, route.access, call)))

@@ -108,6 +108,7 @@ fn client_input_is_never_audited() {
             query: format!("token={CANARY}"),
             peer: "10.0.0.7:1".to_owned(),
             host: None,
+            listener: None,
             authorization: Some(header),
             original_principal: None,
             tls_common_name: None,

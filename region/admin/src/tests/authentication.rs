@@ -25,6 +25,7 @@ fn with_token() -> HttpRequest {
         query: String::new(),
         peer: "10.0.0.7:1".to_owned(),
         host: None,
+        listener: None,
         authorization: Some(format!("Bearer {}", TOKEN.join("."))),
         original_principal: None,
         tls_common_name: None,

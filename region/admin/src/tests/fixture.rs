@@ -302,6 +302,7 @@ impl Fixture {
             query: query.to_owned(),
             peer: "10.0.0.7:51234".to_owned(),
             host: self.host.clone(),
+            listener: None,
             authorization: None,
             original_principal: self.original.clone(),
             tls_common_name: self.role.clone(),

@@ -7,13 +7,16 @@ use crate::handler::call::Call;
 use crate::handler::record::policies;
 use crate::handler::step::{Context, Next, Step};
 use crate::handler::topic::existing;
+use crate::http::listeners::LISTENER_PARAMETER;
 use crate::http::response::{ApiError, json, text};
 use crate::topics::auto_create;
 use crate::{HttpResponse, Scheme};
 use api::admin_command::AdminCommand;
+use api::event::BrokerUrls;
 use api::txn::coordinator_of;
 use base::{RegionName, TopicName};
 use context::BrokerContext;
+use context::listeners;
 use context::primary::HttpLookup;
 use membership::Owner;
 use serde_json::json as object;
@@ -21,10 +24,8 @@ use tenancy::keys;
 
 pub(crate) fn broker(context: &Context<'_>, call: Call) -> Next {
     let topic = call.topic_in_known_namespace(context)?;
-    let listener = call.query.get("listenerName").map_or("", String::as_str);
-    if !listener.is_empty() && listener != "internal" {
-        let listener: String = listener.chars().take(64).collect();
-        return Err(ApiError::new(400, format!("the broker has no listener '{listener}': leave listenerName out")));
+    if let Some(unknown) = call.listener.as_ref().filter(|name| !context.core.listeners.has(name)) {
+        return Err(ApiError::new(400, listeners::missing(unknown)));
     }
     // A client that reads the local replica is not redirected to the primary region.
     let target = if call.flag("local") { HttpLookup::Local } else { context.core.http_lookup(&topic) };
@@ -39,7 +40,7 @@ pub(crate) fn broker(context: &Context<'_>, call: Call) -> Next {
         HttpLookup::Region { name, http_url, https_url } => {
             let url = if call.scheme == Scheme::Https { https_url } else { http_url };
             let url = url.ok_or_else(|| no_url(&topic, &name))?;
-            Ok(Step::Reply(redirect_to_region(&url, &topic)))
+            Ok(Step::Reply(redirect_to_region(&url, &topic, call.query.get(LISTENER_PARAMETER))))
         }
         HttpLookup::Unavailable(_) => {
             let again = topic.clone();
@@ -63,23 +64,31 @@ fn no_url(topic: &TopicName, region: &RegionName) -> ApiError {
 }
 
 /// Redirects the lookup to another region.
-fn redirect_to_region(url: &str, topic: &TopicName) -> HttpResponse {
+fn redirect_to_region(url: &str, topic: &TopicName, listener: Option<&String>) -> HttpResponse {
     let (domain, namespace, local) = (topic.domain().as_str(), topic.namespace(), keys::encode(topic.local()));
-    let location = format!("{}/lookup/v2/topic/{domain}/{namespace}/{local}", url.trim_end_matches('/'));
+    let query = listener.map(|name| format!("?{LISTENER_PARAMETER}={}", keys::encode(name))).unwrap_or_default();
+    let location = format!("{}/lookup/v2/topic/{domain}/{namespace}/{local}{query}", url.trim_end_matches('/'));
     HttpResponse { status: 307, headers: vec![("Location".to_owned(), location)], ..text("") }
 }
 
 fn lookup_local(context: &Context<'_>, call: Call) -> Next {
     let topic = call.topic()?;
     let core = context.core;
-    let owner = match core.owner_of(&topic) {
+    let mut owner = match core.owner_of(&topic) {
         Owner::Local { .. } => core.local_lookup_result(),
         Owner::Remote(shard) => core.lookup_result_for(shard),
         Owner::Unowned => {
             return Step::command(AdminCommand::FindOwner { topic }, move |context, _| broker(context, call));
         }
     };
-    let host = call.host.as_deref().filter(|_| core.keep_client_address).and_then(host_name);
+    owner.keep_address = core.keep_client_address;
+    if let Some(name) = call.listener.as_ref().filter(|name| !core.listeners.is_ordinary(name)) {
+        core.listeners.translate_lookup(name, &mut owner);
+        if owner.urls == BrokerUrls::default() {
+            return Err(ApiError::new(503, listeners::missing(name)));
+        }
+    }
+    let host = call.host.as_deref().filter(|_| owner.keep_address).and_then(host_name);
     let there = |url: String| host.map(|host| at_host(&url, host)).unwrap_or(url);
     let [plain, tls, http, https] =
         [owner.urls.plain, owner.urls.tls, owner.http_url, owner.https_url].map(|url| url.map(there));

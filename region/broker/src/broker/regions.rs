@@ -4,6 +4,7 @@ use crate::broker::{Broker, RouterUsers};
 use crate::replication::accept::open_link;
 use crate::replication::failover::{FAILOVER_KEY, Failover, FailoverEnv};
 use crate::replication::inventories::INVENTORY_KEY;
+use crate::replication::listeners::LISTENERS_KEY;
 use crate::replication::policy_sync::schemas::is_known_version;
 use crate::replication::switchover::confirm_by_record;
 use crate::replication::{kafka, policy_sync};
@@ -39,7 +40,7 @@ impl Broker {
                 self.core.record_region_up(&region, now);
                 self.announcer.handle_region_up(now.mono, &self.core);
                 self.failover.tick_soon(now.mono, &self.core);
-                self.inventories.announce_soon(now.mono);
+                self.inventories.handle_region_up(now.mono);
                 self.router(now)
                     .with_persistent_topics(|_| true, |topic, env| topic.handle_region(&region, RegionState::Up, env));
                 self.policy_sync.send_all(now.mono, region, &self.core, &mut self.out);
@@ -70,6 +71,9 @@ impl Broker {
             {
                 self.announcer.handle_record(&from, &key);
                 kafka::receive(from, &key, value.unwrap_or_default(), &mut self.router(now));
+            }
+            RegionEvent::Frame { from, frame: RegionFrame::Policy { key, value, .. } } if key == LISTENERS_KEY => {
+                self.listeners.receive(from, &value.unwrap_or_default(), &mut self.core, &mut self.out);
             }
             RegionEvent::Frame { from, frame: RegionFrame::Policy { key, value, .. } } if key == FAILOVER_KEY => {
                 self.with_failover(now, |failover, env| {
@@ -107,6 +111,7 @@ impl Broker {
             self.apply_primary(now, &namespace);
         }
         self.announcer.on_deadline(now.mono, crate::session::nodes::live_nodes, &mut self.core, &mut self.out);
+        self.listeners.on_deadline(now.mono, &mut self.core, &mut self.out);
         self.inventories.on_deadline(now, &mut self.core, &mut self.out);
         self.primaries.roll_back_overdue(now, &self.core, &mut self.out);
         self.with_failover(now, Failover::on_deadline);

@@ -141,7 +141,7 @@ impl TwoNodeBroker {
 
     /// Connects a client.
     fn connect(&mut self) {
-        let info = ConnInfo { peer: "127.0.0.1:9".to_owned(), tls_common_name: None, tls: false };
+        let info = ConnInfo { peer: "127.0.0.1:9".to_owned(), tls_common_name: None, tls: false, listener: None };
         self.handle(BrokerInput::Client(ClientInput::Opened { conn: CONN, info }));
         self.frame(CommandConnect { protocol_version: Some(21), ..CommandConnect::default() });
         self.responses.clear();

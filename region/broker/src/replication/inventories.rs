@@ -9,12 +9,15 @@
 //!
 //! **Tests**  `topic_tests/mirror.rs`.
 
+mod selection;
+
 use base::{Mono, NamespaceName, Now, RegionName};
 use bytes::Bytes;
 use context::BrokerContext;
 use context::inventory::ANNOUNCE_INTERVAL;
 use context::outbox::Outbox;
 use parity::{Inventory, NamespaceInventory, Obstacle, RegionInventory, StateKind};
+use selection::{Reason, Selection};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -23,8 +26,9 @@ use std::time::Duration;
 pub const INVENTORY_KEY: &str = "inventory";
 /// Lets the records of a change or a connect arrive first.
 const FIRST_DELAY: Duration = Duration::from_secs(1);
-/// Namespaces per step and frame, and the pause between steps.
+/// Namespaces that a step announces in one frame, those that it may pass over, and the pause between steps.
 const PAGE_NAMESPACES: usize = 32;
+const PAGE_CANDIDATES: usize = 512;
 const PAGE_INTERVAL: Duration = Duration::from_millis(10);
 const RETRY_ROUNDS: u32 = 30;
 /// An obstacle that replication may remove keeps a standby from being elected once three announcements have shown it.
@@ -34,6 +38,9 @@ const RESOLVE_TIME: Duration = Duration::from_secs(25);
 struct Announcement {
     region: RegionInventory,
     namespaces: Vec<NamespaceInventory>,
+    /// Those whose inventory the sender wants in return.
+    #[serde(default)]
+    requests: Vec<NamespaceName>,
 }
 
 /// For each kind that differs: both digests, and the number of announcements that have shown them.
@@ -46,6 +53,7 @@ pub(crate) struct Inventories {
     repeats: bool,
     /// The last namespace of the running round.
     after: Option<NamespaceName>,
+    selection: Selection,
     differences: BTreeMap<(NamespaceName, RegionName), Differences>,
     /// For the standbys of automatic failovers: the first obstacle in their last announcement, and from when it counts.
     obstacles: BTreeMap<NamespaceName, BTreeMap<RegionName, Option<(Obstacle, Mono)>>>,
@@ -56,7 +64,12 @@ impl Inventories {
         self.due
     }
 
-    /// Called when a region has connected, or a primary record has changed.
+    pub(crate) fn handle_region_up(&mut self, now: Mono) {
+        self.selection.forget();
+        self.announce_soon(now);
+    }
+
+    /// Called when a primary record or a namespace's regions have changed.
     pub(crate) fn announce_soon(&mut self, now: Mono) {
         self.due = base::earliest(self.due, Some(now + FIRST_DELAY));
         self.repeats = true;
@@ -66,11 +79,8 @@ impl Inventories {
         if self.due.take_if(|due| *due <= now.mono).is_none() || core.directory.primaries(None).next().is_none() {
             return;
         }
-        let after = self.after.take();
-        let page = core.directory.primaries(after.as_ref()).filter(|_| core.is_gateway).take(PAGE_NAMESPACES);
-        let page: Vec<_> = page.map(|(namespace, _)| namespace).collect();
+        let page = self.next_page(now, core);
         announce(now, &page, core, out);
-        self.after = page.get(PAGE_NAMESPACES - 1).copied().cloned();
         let pause = match self.after {
             Some(_) => PAGE_INTERVAL,
             None if std::mem::take(&mut self.repeats) => FIRST_DELAY,
@@ -78,11 +88,29 @@ impl Inventories {
         };
         self.due = Some(now.mono + pause);
         if self.after.is_none() {
-            core.inventories.expire(now.mono);
+            core.inventories.expire(now.mono, self.selection.rounds());
             self.obstacles.retain(|namespace, _| core.is_gateway && core.own_failover(namespace).is_some());
             self.differences
                 .retain(|(namespace, region), _| core.inventory_peers(namespace).any(|peer| peer == region));
         }
+    }
+
+    fn next_page<'a>(&mut self, now: Now, core: &'a BrokerContext) -> Vec<(&'a NamespaceName, Reason)> {
+        let (after, mut page) = (self.after.take(), Vec::new());
+        if after.is_none() {
+            self.selection.begin_round(now, core);
+        }
+        let candidates = core.directory.primaries(after.as_ref()).take_while(|_| core.is_gateway);
+        for (count, (namespace, _)) in (1..).zip(candidates) {
+            let differs_from = |peer: &RegionName| self.differences.contains_key(&(namespace.clone(), peer.clone()));
+            let differs = !self.differences.is_empty() && core.inventory_peers(namespace).any(differs_from);
+            page.extend(self.selection.select(namespace, differs, core).map(|reason| (namespace, reason)));
+            if page.len() == PAGE_NAMESPACES || count == PAGE_CANDIDATES {
+                self.after = Some(namespace.clone());
+                break;
+            }
+        }
+        page
     }
 
     /// Keeps an announcement. Returns the records that are to be sent to its region again.
@@ -93,7 +121,10 @@ impl Inventories {
         value: &[u8],
         core: &mut BrokerContext,
     ) -> Vec<(NamespaceName, StateKind)> {
-        let Ok(Announcement { region, mut namespaces }) = serde_json::from_slice(value) else { return Vec::new() };
+        let Ok(Announcement { region, mut namespaces, requests }) = serde_json::from_slice(value) else {
+            return Vec::new();
+        };
+        requests.into_iter().for_each(|namespace| self.selection.request(namespace));
         namespaces.retain(|one| {
             core.directory.namespace(&one.name).is_some_and(|own| own.replication_clusters.contains(from))
         });
@@ -161,16 +192,18 @@ impl Inventories {
     }
 }
 
-fn announce(now: Now, page: &[&NamespaceName], core: &BrokerContext, out: &mut Outbox) {
-    let mut by_region = BTreeMap::<&RegionName, Vec<NamespaceInventory>>::new();
-    for namespace in page {
+fn announce(now: Now, page: &[(&NamespaceName, Reason)], core: &BrokerContext, out: &mut Outbox) {
+    let mut by_region = BTreeMap::<&RegionName, (Vec<NamespaceInventory>, Vec<NamespaceName>)>::new();
+    for (namespace, reason) in page {
         let Some(inventory) = core.namespace_inventory(namespace) else { continue };
         for to in core.inventory_peers(namespace).filter(|to| core.is_region_up(to)) {
-            by_region.entry(to).or_default().push(inventory.clone());
+            let (namespaces, requests) = by_region.entry(to).or_default();
+            namespaces.push(inventory.clone());
+            requests.extend((*reason == Reason::Changed).then(|| inventory.name.clone()));
         }
     }
-    for (to, namespaces) in by_region {
-        let value = serde_json::to_vec(&Announcement { region: core.region_inventory(now), namespaces });
+    for (to, (namespaces, requests)) in by_region {
+        let value = serde_json::to_vec(&Announcement { region: core.region_inventory(now), namespaces, requests });
         out.send_record(to.clone(), INVENTORY_KEY.to_owned(), 0, core.options.region, value.ok().map(Bytes::from));
     }
 }

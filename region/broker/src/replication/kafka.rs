@@ -12,7 +12,7 @@ use base::{Mono, NamespaceName, RegionName};
 use bytes::Bytes;
 use context::BrokerContext;
 use context::outbox::Outbox;
-use membership::Owner;
+use membership::{Owner, address_of};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use topic::call::TopicCall;
@@ -110,10 +110,9 @@ pub(crate) fn receive(from: RegionName, key: &str, value: Bytes, router: &mut To
     } else if key == KAFKA_NODES_KEY
         && let Ok(mut region) = serde_json::from_slice::<RegionNodes>(&value)
     {
-        if let Some(host) = registered_host(&from, router.core).filter(|_| region.is_host_detected) {
-            for address in region.nodes.iter_mut().flat_map(|node| [&mut node.kafka, &mut node.kafka_tls]).flatten() {
-                address.replace_range(..address.rfind(':').unwrap_or(0), &host);
-            }
+        if region.is_host_detected {
+            let addresses = region.nodes.iter_mut().flat_map(|node| [&mut node.kafka, &mut node.kafka_tls]);
+            addresses.flatten().for_each(|address| use_registered_host(address, &from, router.core));
         }
         if router.core.is_gateway && !router.core.options.has_kafka_port() {
             let writer = router.core.options.region;
@@ -125,10 +124,12 @@ pub(crate) fn receive(from: RegionName, key: &str, value: Bytes, router: &mut To
     }
 }
 
-/// The host to which Pulsar clients are redirected.
-fn registered_host(region: &RegionName, core: &BrokerContext) -> Option<String> {
+/// Replaces the host of a region's `host:port` with the one to which Pulsar clients are redirected.
+pub(super) fn use_registered_host(address: &mut String, region: &RegionName, core: &BrokerContext) {
     let urls = core.broker_urls(region, ConnId(0));
-    Some(urls.plain.or(urls.tls)?.split_once("://")?.1.rsplit_once(':')?.0.to_owned())
+    if let Some((host, _)) = urls.plain.or(urls.tls).as_deref().and_then(|url| address_of(url).rsplit_once(':')) {
+        address.replace_range(..address.rfind(':').unwrap_or(0), host);
+    }
 }
 
 /// Every node but the coordinator's drops the frame.

@@ -69,6 +69,7 @@ impl Clients {
 
     pub(crate) fn open(conn: ConnId, info: ConnInfo, protocol: Protocol, env: &mut SessionEnv<'_>) {
         env.router.out.open_window(conn, protocol);
+        info.listener.iter().for_each(|name| env.router.out.set_listener(conn, name.clone()));
         env.router.ingress.open(conn);
         let options = &env.router.core.options;
         let (max, over) = (options.connections_max, env.sessions.polled().len() as u64 >= options.connections_max);
@@ -205,6 +206,10 @@ impl Clients {
             }
 
             Request::Lookup { request_id, topic } => lookups.handle_lookup(conn, request_id, &topic, env),
+            Request::LookupInListener { request_id, topic, listener } => {
+                env.router.out.name_listener(conn, request_id, &listener);
+                lookups.handle_lookup(conn, request_id, &topic, env);
+            }
             Request::GetPartitions { request_id, topic, create } => {
                 lookups.handle_get_partitions(conn, request_id, &topic, create, env)
             }

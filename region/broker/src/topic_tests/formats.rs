@@ -24,7 +24,7 @@ fn body(sequence_id: u64, value: &str) -> Bytes {
 
 /// Publishes as an API client; returns the error code of a rejection.
 fn publish(broker: &mut TestBroker, conn: u64, format: EntryFormat, body: Bytes) -> Result<(), ErrorCode> {
-    let info = ConnInfo { peer: "10.0.0.1:1".to_owned(), tls_common_name: None, tls: false };
+    let info = ConnInfo { peer: "10.0.0.1:1".to_owned(), tls_common_name: None, tls: false, listener: None };
     broker.handle(BrokerInput::Client(ClientInput::ApiClientOpened { conn: ConnId(conn), info }));
     for request in [
         ClientRequest::Authenticate(Box::default()),

@@ -39,7 +39,7 @@ fn request(broker: &mut TestBroker, request: ClientRequest) {
 }
 
 fn connect(broker: &mut TestBroker) {
-    let info = ConnInfo { peer: "10.0.0.1:1".to_owned(), tls_common_name: None, tls: false };
+    let info = ConnInfo { peer: "10.0.0.1:1".to_owned(), tls_common_name: None, tls: false, listener: None };
     broker.handle(BrokerInput::Client(ClientInput::ApiClientOpened { conn: ConnId(API), info }));
     request(broker, ClientRequest::Authenticate(Box::default()));
     let create = CreateProducer { topic: TOPIC.to_owned(), ..Default::default() };

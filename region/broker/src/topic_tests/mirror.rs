@@ -10,6 +10,7 @@ use base::{SubscriptionName, TopicName};
 use context::BrokerContext;
 use meta_api::Write;
 use parity::StateKind;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use tenancy::{PartitionedRecord, PrimaryRecord, PrimaryTransition, Retention, Revocation, RevocationTarget};
 use tenancy::{TenantInfo, TenantMirror, keys};
 use wire::pulsar::command_subscribe::SubType;
@@ -375,6 +376,39 @@ fn a_record_that_a_region_has_lost_is_sent_again() {
     run(&mut regions, 9);
     assert_eq!(core(&regions, WEST).directory.partitions(&name), None, "inventories I1");
     run(&mut regions, 15);
+    assert_eq!(core(&regions, WEST).directory.partitions(&name), Some(3));
+}
+
+#[test]
+fn of_many_namespaces_a_round_announces_the_changed_ones_and_a_part_of_the_others() {
+    static ANNOUNCED: AtomicUsize = AtomicUsize::new(0);
+    let mut regions = with_primary(false);
+    let policies = core(&regions, EAST).directory.namespace(&namespace()).unwrap().clone();
+    let (primary, record) = (
+        core(&regions, EAST).directory.primary(&namespace()).unwrap().clone(),
+        tenancy::PolicyRecord { policies, ..Default::default() },
+    );
+    for name in (1..500).map(|number| base::NamespaceName::new("acme", &format!("n{number}")).unwrap()) {
+        for broker in &mut regions.brokers {
+            broker.put(keys::namespace_key(&name), &record);
+            broker.put(keys::primary_key(&name), &primary);
+        }
+    }
+    run(&mut regions, 30);
+    regions.drops = |frame| {
+        if let wire::region::RegionFrame::Policy { value: Some(value), .. } = frame {
+            ANNOUNCED.fetch_add(String::from_utf8_lossy(value).matches("isProtected").count(), Ordering::Relaxed);
+        }
+        false
+    };
+    run(&mut regions, 50);
+    assert!((800..=1_200).contains(&ANNOUNCED.load(Ordering::Relaxed)), "each once by each region: {ANNOUNCED:?}");
+
+    let name = TopicName::parse("persistent://acme/orders/wide").unwrap();
+    regions.brokers[EAST].put(keys::partitioned_key(&name), &PartitionedRecord { partitions: 3, ..Default::default() });
+    run(&mut regions, 1);
+    regions.brokers[WEST].write(Write::Delete { key: keys::partitioned_key(&name) });
+    run(&mut regions, 31);
     assert_eq!(core(&regions, WEST).directory.partitions(&name), Some(3));
 }
 

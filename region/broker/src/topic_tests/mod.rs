@@ -27,6 +27,7 @@ mod kafka_cleanup;
 mod kafka_produce;
 mod kafka_regions;
 mod ledgers;
+mod listeners;
 mod log_ops;
 mod many_topics;
 mod message_ids;

@@ -31,7 +31,7 @@ pub(super) fn request(broker: &mut TestBroker, request: ClientRequest) -> Vec<Cl
 pub(super) fn open_as(broker: &mut TestBroker, credentials: Credentials) {
     broker.close(API);
     broker.events.remove(&API);
-    let info = ConnInfo { peer: "10.0.0.1:1".to_owned(), tls_common_name: None, tls: false };
+    let info = ConnInfo { peer: "10.0.0.1:1".to_owned(), tls_common_name: None, tls: false, listener: None };
     broker.handle(BrokerInput::Client(ClientInput::ApiClientOpened { conn: ConnId(API), info }));
     assert_eq!(request(broker, ClientRequest::Authenticate(Box::new(credentials))), [ClientEvent::Connected]);
 }

@@ -146,7 +146,7 @@ records! {
     RemoteId { conn, index }
     ServiceId { namespace, kind }
     AuthenticatedClient { info, principal, original, is_original_verified }
-    ConnInfo { peer, tls_common_name, tls }
+    ConnInfo { peer, tls_common_name, tls; listener }
     Principal { role, other_roles, expires_at_ms, method, token_id, issued_at_ms, internal }
     FunctionIdentity { namespace, name, id, scope }
 

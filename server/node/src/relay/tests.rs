@@ -24,7 +24,12 @@ const OWNER: NodeId = NodeId(1);
 const MIB: usize = 1 << 20;
 
 fn client(role: &str) -> AuthenticatedClient {
-    let info = ConnInfo { peer: "10.0.0.7:4000".to_owned(), tls_common_name: Some(role.to_owned()), tls: true };
+    let info = ConnInfo {
+        peer: "10.0.0.7:4000".to_owned(),
+        tls_common_name: Some(role.to_owned()),
+        tls: true,
+        listener: None,
+    };
     AuthenticatedClient {
         info,
         principal: Principal::new(role, AuthMethod::Tls),

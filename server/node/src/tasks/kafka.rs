@@ -253,6 +253,7 @@ fn http_request(
         query,
         peer: info.peer.clone(),
         host: None,
+        listener: None,
         authorization,
         original_principal: None,
         tls_common_name: info.tls_common_name.clone(),

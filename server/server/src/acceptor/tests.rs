@@ -39,6 +39,7 @@ fn acceptor_with_timeout(
     let (log_limiter, clock) = (LogLimiter::default(), Clock::start());
     let handshake_permits = Arc::new(Semaphore::new(1));
     Acceptor {
+        listener: None,
         protocol,
         port: 1,
         tls,

@@ -1,9 +1,9 @@
 //! TCP listeners for clients: bound before anything else starts, served once startup is complete.
 
-use crate::acceptor::{Acceptor, HANDSHAKE_TIME_MAX};
+use crate::acceptor::{Acceptor, HANDSHAKE_TIME_MAX, PortSpec};
 use crate::boot_error::{BootError, io_error};
 use crate::clock::Clock;
-use crate::config::ServerConfig;
+use crate::config::{BIND_SETTING, ServerConfig};
 use crate::handshake_limiter::HandshakeLimiter;
 use crate::limits::FdBudget;
 use crate::listener::{Listener, Ports};
@@ -11,7 +11,6 @@ use crate::log_limiter::LogLimiter;
 use crate::protocols::{HandlerContext, PROTOCOLS, Registration, SHARD_PORTS_SETTING, enabled_ports, shard_ports};
 use crate::task;
 use net::tls::ServerTls;
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use tokio::net::TcpListener;
@@ -22,10 +21,31 @@ const BACKLOG: i32 = 4096;
 
 /// Ports that are bound and not served yet.
 pub(super) struct Listeners {
-    /// By shard and key in `ports`.
-    sockets: BTreeMap<(usize, &'static str), TcpListener>,
-    /// By shard.
+    sockets: Vec<BoundPort>,
+    /// The ordinary ports, by shard.
     pub(super) ports: Vec<Ports>,
+}
+
+struct BoundPort {
+    socket: TcpListener,
+    address: SocketAddr,
+    spec: &'static PortSpec,
+    shard: usize,
+    /// The advertised listener that it belongs to.
+    listener: Option<Arc<str>>,
+}
+
+impl BoundPort {
+    async fn open(address: SocketAddr, spec: &'static PortSpec, shard: usize, flag: &str) -> Result<Self, BootError> {
+        let purpose = spec.purpose;
+        let text =
+            format!("listen on {address} for {purpose} ({flag}); is another server running? choose another port");
+        let bound = TcpListener::bind(address).await.and_then(|socket| {
+            rustix::net::listen(&socket, BACKLOG)?;
+            Ok(Self { address: socket.local_addr()?, socket, spec, shard, listener: None })
+        });
+        bound.map_err(io_error(text))
+    }
 }
 
 impl Listeners {
@@ -34,7 +54,7 @@ impl Listeners {
     /// # Errors
     /// Names the port that is in use, and its flag.
     pub(super) async fn open(config: &ServerConfig) -> Result<Self, BootError> {
-        let (mut sockets, mut ports) = (BTreeMap::new(), vec![Ports(Vec::new()); config.resources().shards]);
+        let (mut sockets, mut ports) = (Vec::new(), vec![Ports(Vec::new()); config.resources().shards]);
         let mut wanted: Vec<_> = enabled_ports(config).map(|(port, number)| (0, port, number, port.flag)).collect();
         for shard in 1..ports.len() {
             wanted.extend(
@@ -43,17 +63,15 @@ impl Listeners {
                     .map(|(port, number)| (shard, port, number, SHARD_PORTS_SETTING)),
             );
         }
+        // First, so that a free port that is picked below is none of them.
+        for (address, port) in config.bound_listeners() {
+            let bound = BoundPort::open(address, port.spec, port.shard, BIND_SETTING).await?;
+            sockets.push(BoundPort { listener: Some(port.name.into()), ..bound });
+        }
         for (shard, port, number, flag) in wanted {
-            let (address, purpose) = (SocketAddr::new(config.bind, number), port.purpose);
-            let text =
-                format!("listen on {address} for {purpose} ({flag}); is another server running? choose another port");
-            let bound = TcpListener::bind(address).await.and_then(|socket| {
-                rustix::net::listen(&socket, BACKLOG)?;
-                Ok((socket.local_addr()?, socket))
-            });
-            let (address, socket) = bound.map_err(io_error(text))?;
-            sockets.insert((shard, port.ready_key), socket);
-            ports[shard].0.push((port.ready_key, address));
+            let bound = BoundPort::open(SocketAddr::new(config.bind, number), port, shard, flag).await?;
+            ports[shard].0.push((port.ready_key, bound.address));
+            sockets.push(bound);
         }
         Ok(Self { sockets, ports })
     }
@@ -66,31 +84,28 @@ impl Listeners {
             let (limiter, handler) = (HandshakeLimiter::new(protocol.plain.name, *handshake_limits), handler(context));
             let negotiable_tls = tls.map(tls_config);
             let encrypted = tls.map(|tls| (&protocol.tls, &protocol.plain, Some(tls_config(tls))));
-            let ports = [(&protocol.plain, &protocol.tls, None)].into_iter().chain(encrypted);
-            for (shard, (own, other, tls)) in
-                ports.flat_map(|port| std::iter::repeat_n(port, self.ports.len()).enumerate())
-            {
-                let number = |key| self.ports[shard].get(key).map(|address| address.port());
-                let Some((socket, port)) = self.sockets.remove(&(shard, own.ready_key)).zip(number(own.ready_key))
-                else {
-                    continue;
-                };
-                let acceptor = Arc::new(Acceptor {
-                    protocol,
-                    port,
-                    tls,
-                    negotiable_tls: negotiable_tls.clone(),
-                    other_port: number(other.ready_key),
-                    handshake_permits: Arc::clone(&handshake_permits),
-                    timeout: HANDSHAKE_TIME_MAX,
-                    log_limiter: LogLimiter::default(),
-                    clock: Clock::start(),
-                });
-                let (limiter, handler) = (Arc::clone(&limiter), Arc::clone(&handler));
-                let pool = handler.pool().unwrap_or(&context.pool).clone();
-                let (budget, view) = (FdBudget::new(own.name), context.view.clone());
-                let listener = Listener { socket, shard, acceptor, budget, limiter, handler, view };
-                task::spawn(&pool, own.name, listener.run(pool.clone()));
+            for (own, other, tls) in [(&protocol.plain, &protocol.tls, None)].into_iter().chain(encrypted) {
+                let sockets = self.sockets.extract_if(.., |port| port.spec.ready_key == own.ready_key);
+                for BoundPort { socket, address, shard, listener, .. } in sockets {
+                    let other_port = self.ports[shard].get(other.ready_key).filter(|_| listener.is_none());
+                    let acceptor = Arc::new(Acceptor {
+                        protocol,
+                        port: address.port(),
+                        listener,
+                        tls: tls.clone(),
+                        negotiable_tls: negotiable_tls.clone(),
+                        other_port: other_port.map(|address| address.port()),
+                        handshake_permits: Arc::clone(&handshake_permits),
+                        timeout: HANDSHAKE_TIME_MAX,
+                        log_limiter: LogLimiter::default(),
+                        clock: Clock::start(),
+                    });
+                    let (limiter, handler) = (Arc::clone(&limiter), Arc::clone(&handler));
+                    let pool = handler.pool().unwrap_or(&context.pool).clone();
+                    let (budget, view) = (FdBudget::new(own.name), context.view.clone());
+                    let listener = Listener { socket, shard, acceptor, budget, limiter, handler, view };
+                    task::spawn(&pool, own.name, listener.run(pool.clone()));
+                }
             }
         }
         self.ports

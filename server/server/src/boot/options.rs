@@ -36,6 +36,7 @@ pub(super) fn broker_options(
         https_url: urls.https_url(),
         kafka_address: urls.kafka_address(),
         kafka_tls_address: urls.kafka_tls_address(),
+        listeners: urls.listeners(config),
         ports: crate::protocols::enabled_ports(config).map(|(port, _)| port.name).collect(),
         server_version: format!("Pulsar Server 4.2.0 (Meridian {})", env!("CARGO_PKG_VERSION")),
         message_bytes_max: config.message_bytes_max,

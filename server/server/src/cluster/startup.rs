@@ -214,7 +214,7 @@ impl ClusterStartup {
             record.set_broker_urls(urls.broker());
             (record.http_url, record.https_url) = (urls.web_url(), urls.https_url());
             (record.kafka_address, record.kafka_tls_address) = (urls.kafka_address(), urls.kafka_tls_address());
-            record.shards = urls.shards();
+            (record.shards, record.listeners) = (urls.shards(), urls.listeners(config));
             record.quic_url = urls.quic_url();
             record.gateways = u8::try_from(config.replication.gateways).ok();
             record.peer_address = config.peer_address();

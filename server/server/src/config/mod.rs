@@ -11,6 +11,7 @@ mod encryption;
 mod file;
 #[doc(hidden)]
 pub mod fuzz;
+mod listeners;
 pub(crate) mod machine;
 mod node;
 mod offload;
@@ -31,6 +32,8 @@ pub use self::tls::TlsConfig;
 pub(crate) use address::url_host;
 pub use audit::{AuditConfig, AuditTarget};
 pub use encryption::EncryptionConfig;
+pub(crate) use listeners::BIND_SETTING;
+pub use listeners::ListenersConfig;
 pub use machine::Machine;
 pub use node::NodeConfig;
 pub(crate) use resources::CACHE_BYTES_MIN;
@@ -57,6 +60,7 @@ pub struct ServerConfig {
     pub bind: IpAddr,
     /// The advertised name or address. `None`: the bind address, or the host name when binding all addresses.
     pub advertised: Option<String>,
+    pub listeners: ListenersConfig,
     /// `None`: no plaintext Pulsar port.
     pub pulsar_port: Option<u16>,
     /// `None`: no plaintext HTTP port.
@@ -162,6 +166,7 @@ impl ServerConfig {
             region_number: None,
             bind: IpAddr::from([127, 0, 0, 1]),
             advertised: None,
+            listeners: ListenersConfig::default(),
             pulsar_port: Some(6650),
             http_port: Some(8080),
             kafka_port: None,
@@ -230,6 +235,7 @@ impl ServerConfig {
         self.check_tls()?;
         self.check_audit()?;
         self.check_resources()?;
+        self.check_listeners()?;
         self.check_storage()?;
         self.check_node()
     }
@@ -242,6 +248,7 @@ impl ServerConfig {
         let encrypted =
             [&mut tls.pulsar_port, &mut tls.kafka_port, &mut tls.mqtt_port, &mut tls.amqp_port, &mut tls.sql_port];
         plain.into_iter().chain(encrypted).for_each(|port| *port = None);
+        self.listeners = ListenersConfig::default();
         (self.is_witness, self.create_defaults, self.worker) = (true, false, WorkerConfig::default());
     }
 

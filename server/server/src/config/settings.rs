@@ -25,6 +25,7 @@ mod value;
 mod worker;
 
 use super::traces::RawTracesConfig;
+use super::{BIND_SETTING, ListenersConfig};
 use super::{ConfigError, ServerConfig, broker_conf, file, security_keys};
 use ::auth::{KeySource, PublicAlg, TokenKey};
 use std::path::Path;
@@ -41,6 +42,8 @@ pub struct Settings {
     keys: KeySources,
     traces: RawTracesConfig,
     ignored: Vec<String>,
+    /// The listeners that a `broker.conf` has set.
+    pulsar_listeners: ListenersConfig,
 }
 
 /// Locations of keys and password files, which are read after all sources are applied.
@@ -151,7 +154,8 @@ static REGION_ROWS: LazyLock<Vec<Setting>> = LazyLock::new(|| {
 impl Settings {
     /// Starts from the embedded defaults.
     pub fn new(defaults: ServerConfig) -> Self {
-        Self { config: defaults, keys: KeySources::default(), traces: RawTracesConfig::default(), ignored: Vec::new() }
+        let (keys, traces, ignored, pulsar_listeners) = Default::default();
+        Self { config: defaults, keys, traces, ignored, pulsar_listeners }
     }
 
     /// Takes the keys that Meridian knows from a Pulsar `broker.conf` or `standalone.conf` and remembers the others.
@@ -193,6 +197,7 @@ impl Settings {
                 self.apply_without_quoting(setting, entry.value.trim(), &format!("{location}: {}", entry.key))?;
             }
         }
+        self.pulsar_listeners = self.config.listeners.clone();
         Ok(())
     }
 
@@ -267,7 +272,7 @@ impl Settings {
     /// # Errors
     /// [`ConfigError`] for a key that cannot be read or settings that contradict each other.
     pub fn finish(mut self) -> Result<(ServerConfig, Vec<String>), ConfigError> {
-        let keys = self.keys;
+        let keys = std::mem::take(&mut self.keys);
         if let Some(source) = &keys.secret {
             self.config.auth.token_keys.push(TokenKey::Hmac(read_key("tokenSecretKey", source)?));
         }
@@ -285,10 +290,28 @@ impl Settings {
             let rule = "this is not a text file: create the file with `htpasswd -m`";
             self.config.auth.basic_users = Some(users.ok_or_else(|| ConfigError::new("basicAuthConf", rule))?);
         }
-        (self.config.traces, self.config.traces_warning) = self.traces.finish()?;
+        (self.config.traces, self.config.traces_warning) = std::mem::take(&mut self.traces).finish()?;
         self.config.apply_tls_defaults();
+        self.ignore_unusable_listeners();
         self.config.check()?;
         Ok((self.config, self.ignored))
+    }
+
+    /// Released versions ignore the listeners of a `broker.conf`, so these must not stop a server.
+    fn ignore_unusable_listeners(&mut self) {
+        while let Err(ConfigError { setting, rule }) = self.config.check_listeners() {
+            let (own, pulsar) = (&mut self.config.listeners, &self.pulsar_listeners);
+            let (key, entries, written) = match setting == BIND_SETTING {
+                true => ("bindAddresses", &mut own.bound, &pulsar.bound),
+                false => ("advertisedListeners", &mut own.advertised, &pulsar.advertised),
+            };
+            if entries != written {
+                return;
+            }
+            entries.clear();
+            // Without the quoted entry (I3).
+            self.ignored.push(format!("{key} ({})", rule.rsplit("': ").next().unwrap_or_default()));
+        }
     }
 }
 

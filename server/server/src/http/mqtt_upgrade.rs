@@ -46,7 +46,8 @@ pub(super) fn respond(state: ConnState, mut request: Request) -> Response {
     let token = Some(Box::new(head.credentials())).filter(|credentials| credentials.method == "token");
     let web = WebCredentials { token, is_cross_site: head.is_cross_site() };
     let (from, upgrade) = (state.address, hyper::upgrade::on(&mut request));
-    let info = ConnInfo { peer: from.to_string(), tls_common_name: state.tls_common_name, tls: head.tls };
+    let info =
+        ConnInfo { peer: from.to_string(), tls_common_name: state.tls_common_name, tls: head.tls, listener: None };
     task::spawn(&Handle::current(), "connection", async move {
         let Ok(upgraded) = upgrade.await else { return };
         handler.serve_websocket(TokioIo::new(upgraded), from, info, web).await;

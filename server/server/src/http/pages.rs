@@ -59,7 +59,7 @@ impl PageRequest {
         *original.uri_mut() = path.parse().unwrap_or_default();
         let (path, query) = path.split_once('?').unwrap_or((path, ""));
         let (path, query, body) = (path.to_owned(), query.to_owned(), Bytes::new());
-        let request = HttpRequest { method: Method::Get, path, query, body, ..self.request.clone() };
+        let request = HttpRequest { method: Method::Get, path, query, body, listener: None, ..self.request.clone() };
         super::call_admin(&self.node, &self.renderer, request, &mut original).await
     }
 }

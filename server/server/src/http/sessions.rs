@@ -120,7 +120,12 @@ impl SessionRegistry {
             Err(response) => return Ok(response),
         };
         let tls = peer.scheme == Scheme::Https;
-        let info = ConnInfo { peer: peer.address.to_string(), tls_common_name: peer.tls_common_name.clone(), tls };
+        let info = ConnInfo {
+            peer: peer.address.to_string(),
+            tls_common_name: peer.tls_common_name.clone(),
+            tls,
+            listener: peer.listener.clone(),
+        };
         let (reply, result) = oneshot::channel();
         let session_request = SessionRequest {
             conn,

@@ -101,7 +101,7 @@ mod tests {
         let (mut client, server) = duplex(1024);
         client.write_all(b"\x10\x0d\0\x04MQTT\x04\x02\0\0\0\x01a").await.unwrap();
         let (conn, clock) = (ConnId(1), Clock::start());
-        let info = ConnInfo { peer: "test".to_owned(), tls_common_name: None, tls: false };
+        let info = ConnInfo { peer: "test".to_owned(), tls_common_name: None, tls: false, listener: None };
         let session = Session::new(conn, 0);
         session.inbox().push(InboxItem::Event(0, ClientEvent::Connected));
         let mut admission =

@@ -26,7 +26,7 @@ fn start_task(world: &mut World, stream: &SharedStream) -> Option<()> {
     world.last_conn += 1;
     let conn = ConnId(world.last_conn);
     world.trace.record(world.now, format_args!("{shard} accepts {protocol:?} socket {id} as {conn:?}"));
-    let info = ConnInfo { peer: format!("client:{id}"), tls_common_name: None, tls: false };
+    let info = ConnInfo { peer: format!("client:{id}"), tls_common_name: None, tls: false, listener: None };
     let accepted = Accepted { stream: Rc::clone(stream), shard, conn, info, now, message_bytes_max };
     let driver = match protocol {
         Protocol::Kafka => kafka::accept(world, accepted),

@@ -17,7 +17,7 @@ fn owner() -> TwoNodeBroker {
     fixture.admin(create());
     fixture.connect();
     fixture.frame(reader(1));
-    let info = ConnInfo { peer: "127.0.0.1:10".to_owned(), tls_common_name: None, tls: false };
+    let info = ConnInfo { peer: "127.0.0.1:10".to_owned(), tls_common_name: None, tls: false, listener: None };
     fixture.handle(BrokerInput::Client(ClientInput::ApiClientOpened { conn: API_CONN, info }));
     request(&mut fixture, ClientRequest::Authenticate(Box::<Credentials>::default()));
     assert!(matches!((&fixture.responses[..], &fixture.events[..]), ([Command::Success(_)], [ClientEvent::Connected])));

@@ -14,7 +14,8 @@ impl Session {
         let Phase::Active(identity) = &self.phase else { return None };
         let caller = identity.caller();
         Some(AuthenticatedClient {
-            info: self.info.clone(),
+            // Lookups stay on this node.
+            info: api::client::ConnInfo { listener: None, ..self.info.clone() },
             principal: caller.principal.clone(),
             original: caller.original.cloned(),
             is_original_verified: matches!(**identity, ConnIdentity::ProxiedVerified { .. }),

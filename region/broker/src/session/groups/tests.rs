@@ -33,7 +33,7 @@ fn request(broker: &mut TestBroker, conn: u64, request: ClientRequest) -> Vec<Cl
 }
 
 fn open(broker: &mut TestBroker, conn: u64, role: &str) {
-    let info = ConnInfo { peer: format!("10.0.0.{conn}:1"), tls_common_name: None, tls: false };
+    let info = ConnInfo { peer: format!("10.0.0.{conn}:1"), tls_common_name: None, tls: false, listener: None };
     broker.handle(BrokerInput::Client(ClientInput::ApiClientOpened { conn: ConnId(conn), info }));
     let data = connect_as(role).auth_data.unwrap();
     let credentials = Credentials { method: "token".to_owned(), data, ..Credentials::default() };

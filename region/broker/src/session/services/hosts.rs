@@ -371,7 +371,12 @@ fn service_of(topic: &TopicName) -> Option<ServiceId> {
 }
 
 fn open_session(conn: ConnId, service: &ServiceId, env: &mut SessionEnv<'_>) {
-    let info = ConnInfo { peer: format!("{}-service:0", service.kind.name()), tls_common_name: None, tls: false };
+    let info = ConnInfo {
+        peer: format!("{}-service:0", service.kind.name()),
+        tls_common_name: None,
+        tls: false,
+        listener: None,
+    };
     let principal = InternalIdentity::Service(service.namespace.clone()).into_principal();
     let identity = ConnIdentity::Direct(AuthSession::new(principal, RefreshSupport::Unsupported));
     let session = Session::new(env.now, info, &env.router.core.options);

@@ -23,7 +23,7 @@ fn opened(conn: u64) -> TestBroker {
 }
 
 fn open(fixture: &mut TestBroker, conn: u64) {
-    let info = ConnInfo { peer: format!("10.0.0.{conn}:1"), tls_common_name: None, tls: false };
+    let info = ConnInfo { peer: format!("10.0.0.{conn}:1"), tls_common_name: None, tls: false, listener: None };
     fixture.handle(BrokerInput::Client(ClientInput::ApiClientOpened { conn: ConnId(conn), info }));
     assert_eq!(request(fixture, conn, ClientRequest::Authenticate(Box::default())), [ClientEvent::Connected]);
 }
@@ -109,7 +109,7 @@ fn a_message_is_stored_delivered_and_acknowledged_without_a_pulsar_frame() {
 fn a_client_must_authenticate_first_and_only_once() {
     let mut fixture = TestBroker::new(options(), |_| ());
     for conn in [1, 2] {
-        let info = ConnInfo { peer: "10.0.0.1:1".to_owned(), tls_common_name: None, tls: false };
+        let info = ConnInfo { peer: "10.0.0.1:1".to_owned(), tls_common_name: None, tls: false, listener: None };
         fixture.handle(BrokerInput::Client(ClientInput::ApiClientOpened { conn: ConnId(conn), info }));
     }
     let first = request(&mut fixture, 1, subscribe(TOPIC));
@@ -263,7 +263,7 @@ fn an_api_client_gets_layouts_and_pongs_as_events() {
 fn subscribe_as_host(fixture: &mut TestBroker, conn: u64, epoch: u64) -> Vec<ClientEvent> {
     let namespace = base::TopicName::parse(TOPIC).unwrap().namespace().clone();
     let client = Box::new(AuthenticatedClient {
-        info: ConnInfo { peer: "amqp-service:0".to_owned(), tls_common_name: None, tls: false },
+        info: ConnInfo { peer: "amqp-service:0".to_owned(), tls_common_name: None, tls: false, listener: None },
         principal: auth::InternalIdentity::Service(namespace).into_principal(),
         original: None,
         is_original_verified: false,

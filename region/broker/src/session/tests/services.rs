@@ -37,7 +37,7 @@ fn attach_as(
     namespace: &str,
     client_id: Option<&str>,
 ) -> Result<u64, Refusal> {
-    let info = ConnInfo { peer: format!("10.0.0.{conn}:1"), tls_common_name: None, tls: false };
+    let info = ConnInfo { peer: format!("10.0.0.{conn}:1"), tls_common_name: None, tls: false, listener: None };
     fixture.handle(BrokerInput::Client(ClientInput::ApiClientOpened { conn: ConnId(conn), info }));
     let credentials = Credentials { method: "token".to_owned(), data: token_of(&claims(role)), ..Default::default() };
     assert_eq!(request(fixture, conn, ClientRequest::Authenticate(Box::new(credentials))), ClientEvent::Connected);

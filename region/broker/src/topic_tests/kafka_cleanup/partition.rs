@@ -59,7 +59,7 @@ impl Partition {
     }
 
     fn connect(&mut self) {
-        let info = ConnInfo { peer: "10.0.0.1:1".to_owned(), tls_common_name: None, tls: false };
+        let info = ConnInfo { peer: "10.0.0.1:1".to_owned(), tls_common_name: None, tls: false, listener: None };
         self.broker.handle(BrokerInput::Client(ClientInput::ApiClientOpened { conn: ConnId(API), info }));
         self.request(ClientRequest::Authenticate(Box::default()));
         let create = CreateProducer { topic: TOPIC.to_owned(), ..Default::default() };

@@ -237,6 +237,7 @@ impl<S> HostTask<S> {
             query: query.to_owned(),
             peer: format!("{}-service:0", self.service.kind.name()),
             host: None,
+            listener: None,
             authorization: token.map(|token| format!("Bearer {token}")),
             original_principal: None,
             tls_common_name: None,

@@ -1,6 +1,6 @@
 //! `[server]`: addresses, ports and the region's name.
 
-use super::value::{Value, flag, number, port, text};
+use super::value::{Value, flag, list, number, port, text};
 use super::{Setting, settings};
 use base::{RegionId, RegionName};
 use std::net::IpAddr;
@@ -18,6 +18,11 @@ pub(super) const ROWS: &[Setting] = settings! {
     /// Host that clients, nodes and other regions are told to connect to.
     /// [default: the bind address; the host name for `0.0.0.0` or `::`]
     "server" "advertised" "advertisedAddress" (text config.advertised)
+    /// This node's addresses for [clients in other networks](docs/guides/clients.md#advertised-listeners), each as
+    /// `NAME:SCHEME://HOST:PORT`.
+    "server" "advertised_listeners" "advertisedListeners" (list config.listeners.advertised)
+    /// Further ports whose clients get the addresses of a listener, each as `NAME:SCHEME://IP:PORT`.
+    "server" "bind_addresses" "bindAddresses" (list config.listeners.bound)
     /// Plaintext Pulsar port. 0 picks a free port; an empty value disables it, if the TLS port is set.
     "server" "pulsar_port" "brokerServicePort" (port config.pulsar_port)
     /// Plaintext HTTP port. 0 picks a free port; an empty value disables it, if the HTTPS port is set.

@@ -52,7 +52,7 @@ fn local_owner() -> LookupResult {
 /// A client that consumes a topic with this owner, and the node's input channel.
 async fn consumer(owner: LookupResult) -> (Client, mpsc::Receiver<ShardInput>) {
     let (node, inputs) = NodeHandle::channel();
-    let info = ConnInfo { peer: "test".to_owned(), tls_common_name: None, tls: false };
+    let info = ConnInfo { peer: "test".to_owned(), tls_common_name: None, tls: false, listener: None };
     let params = http_protocol::route(&request()).unwrap().unwrap();
     let clock = Clock::start();
     let task = HttpTask::open(clock.now(), ConnId(1), info, &request(), params);

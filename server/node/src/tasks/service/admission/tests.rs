@@ -13,7 +13,7 @@ const CONNACK_UNAVAILABLE: &[u8] = b"\x20\x02\0\x03";
 /// An admission that has forwarded `connect`, and then received `outcome`.
 fn forwarded(connect: &[u8], outcome: InboxItem) -> Admission {
     let now = Mono(0);
-    let info = ConnInfo { peer: "client:1".to_owned(), tls_common_name: None, tls: false };
+    let info = ConnInfo { peer: "client:1".to_owned(), tls_common_name: None, tls: false, listener: None };
     let session = Session::new(ConnId(1), 0);
     let mut admission = Admission::new(now, Kind::Mqtt, session, vec![NodeId(1)], info, WebCredentials::default());
     admission.handle_data(now, connect);

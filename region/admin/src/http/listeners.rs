@@ -1,0 +1,44 @@
+//! Redirects the clients of an advertised listener to that listener's addresses.
+
+use crate::handler::call::query;
+use crate::http::response::ApiError;
+use crate::{HttpId, HttpRequest, HttpResponse};
+use context::BrokerContext;
+use context::listeners::{Listeners, missing};
+use membership::NodeRecord;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// Names a listener in a lookup, whatever the port is.
+pub(crate) const LISTENER_PARAMETER: &str = "listenerName";
+
+/// The HTTP and HTTPS URL at which a client's tools query a node. A listener that lacks them keeps the ordinary ones.
+pub(crate) fn web_urls(core: &BrokerContext, listener: Option<&str>, node: &NodeRecord) -> (String, Option<String>) {
+    let translate =
+        |url: &String| listener.and_then(|name| core.listeners.url(name, url)).unwrap_or_else(|| url.clone());
+    (translate(&node.http_url), node.https_url.as_ref().map(translate))
+}
+
+/// The listeners of the requests that have no response yet.
+#[derive(Debug, Default)]
+pub(crate) struct RequestListeners(BTreeMap<HttpId, (String, Arc<Listeners>)>);
+
+impl RequestListeners {
+    pub(crate) fn begin(&mut self, id: HttpId, request: &mut HttpRequest, core: &BrokerContext) {
+        let is_lookup = request.path.starts_with("/lookup/");
+        let named = is_lookup.then(|| query(&request.query).remove(LISTENER_PARAMETER)).flatten();
+        request.listener = named.filter(|name| !name.is_empty()).or(request.listener.take());
+        if let Some(name) = request.listener.as_ref().filter(|name| !core.listeners.is_ordinary(name)) {
+            self.0.insert(id, (name.clone(), Arc::clone(&core.listeners)));
+        }
+    }
+
+    pub(crate) fn finish(&mut self, id: HttpId, response: &mut HttpResponse) {
+        let Some((name, listeners)) = self.0.remove(&id) else { return };
+        let Some((_, location)) = response.headers.iter_mut().find(|(header, _)| header == "Location") else { return };
+        match listeners.url(&name, location) {
+            Some(url) => *location = url,
+            None => *response = ApiError::new(503, format!("another node serves this, and {}", missing(&name))).into(),
+        }
+    }
+}
