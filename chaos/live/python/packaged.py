@@ -93,6 +93,7 @@ def unpack(folder):
     assert said(root / "usr/bin/meridian-worker", "--version").split()[1] == run("--version")[1].split()[1]
     said("md5sum", "--check", "--quiet", "DEBIAN/md5sums", cwd=root)
     assert (root / (root / "DEBIAN/conffiles").read_text().strip("/\n")).is_file()
+    assert (root / "usr/share/meridian/haproxy/haproxy.cfg").read_text() == (ROOT / "deploy/haproxy/haproxy.cfg").read_text()
     for script in ("postinst", "prerm", "postrm"):
         said("sh", "-n", root / "DEBIAN" / script)
     return root
