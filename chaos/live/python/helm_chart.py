@@ -1,20 +1,22 @@
 """The Helm chart: what it renders fits the schemas of Kubernetes, values that cannot work are refused, and real nodes run from
 it, with TLS and tokens. They start at once before their names exist, form a region, and go on when they get other addresses or
-lose a volume. A witness from the chart joins two regions."""
+lose a volume. A witness from the chart joins two regions. A pod with external access advertises its Service."""
 
 import base64
 import json
 import os
 import shutil
+import socket
 import subprocess
 import sys
 import tomllib
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from pathlib import Path
 
 import kubernetes_validate
 import pulsar
 import yaml
+from kafka.kafka_clients import TIMEOUT, Clients
 from pods import Pod, one, publish_names, step_apart
 from region import BINARY, QUIET, drain, joined, run, until
 
@@ -66,6 +68,18 @@ ACCUSTOMED = {
     },
 }
 WITNESS = {**GUARDED, "clusterName": "witness", "meridian": {"regionNumber": 9, "witness": {"enabled": True}}, "broker": {}}
+DOMAIN = "east.example.com"
+HOSTNAME = "external-dns.alpha.kubernetes.io/hostname"
+POD_NAME = "statefulset.kubernetes.io/pod-name"
+ACCESS = {"enabled": True, "domain": DOMAIN}
+PLAINTEXT_PORTS = {"kafka": 9092, "mqtt": 1883, "amqp": 5672, "sql": 5432}
+TLS_PORTS = {"kafkassl": 9093, "mqttssl": 8883, "amqpssl": 5671, "sqlssl": 5433}
+
+
+def external(access=None, **meridian):
+    return IMAGE | {"meridian": {"insecure": True, "externalAccess": ACCESS | (access or {}), **meridian}}
+
+
 REFUSED = [
     ({"meridian": {"insecure": True}}, "images.broker.repository"),
     ({"meridian": {"insecure": True}, "defaultPulsarImageRepository": "apachepulsar/pulsar-all"}, "an image of Meridian"),
@@ -82,6 +96,16 @@ REFUSED = [
     ({**WITNESS, "broker": {"configData": {"tokenAudience": "a"}}}, "put its settings into meridian.config"),
     ({**WITNESS, "broker": {"service": {"type": "NodePort"}}}, "use LoadBalancer"),
     ({**WITNESS, "broker": {"service": {"type": "LoadBalancer"}}}, "meridian.witness.advertised"),
+    (external({"domain": ""}), "set it to a DNS domain"),
+    (external({"domain": None}), "set it to a DNS domain"),
+    (external({"domain": f"*.{DOMAIN}"}), "set it to a DNS domain"),
+    (external(witness={"enabled": True}), "a witness serves no clients"),
+    (external({"type": "NodePort"}), "use LoadBalancer or ClusterIP"),
+    (external({"type": "ClusterIP", "loadBalancerSourceRanges": ["10.0.0.0/8"]}), "applies only to load balancers"),
+    (external(config={"server": {"bind_addresses": "a"}}), "would override bind_addresses"),
+    (external() | {"broker": {"configData": {"advertisedListeners": "a"}}}, "would override advertisedListeners"),
+    (external() | {"broker": {"ports": {"http": 7000}}}, "broker.ports.http: meridian.externalAccess uses port 7000"),
+    (external(shards=2) | {"broker": {"ports": {"shardBase": 7001}}}, "broker.ports.shardBase"),
 ]
 
 
@@ -222,10 +246,53 @@ def check_witness() -> None:
     assert (auth["openid_allowed_audiences"], auth["openid_token_issuer_trust_certs_file"]) == (["a"], "/ca.pem"), auth
 
 
+def external_services(objects):
+    """By DNS name."""
+    services = [it for it in objects if it["kind"] == "Service"]
+    return {it["metadata"]["annotations"][HOSTNAME]: it for it in services if HOSTNAME in it["metadata"]["annotations"]}
+
+
+def target_ports(service):
+    return {port["port"]: port.get("targetPort", port["port"]) for port in service["spec"]["ports"]}
+
+
+def check_external_services() -> None:
+    def pod(values):
+        return one(render(values), "StatefulSet")["spec"]["template"]
+
+    # Null removes the defaults, as `helm upgrade --reuse-values` from an older chart does.
+    absent = render(IMAGE | {"meridian": {"insecure": True, "externalAccess": None}})
+    assert not external_services(absent) and one(absent, "StatefulSet")["spec"]["template"] == pod(OPEN)
+    bare = render(external(dict.fromkeys(("type", "annotations", "loadBalancerSourceRanges"))))
+    assert [it["spec"]["type"] for it in external_services(bare).values()] == ["LoadBalancer"] * 4
+    grown = pod(external() | {"broker": {"replicaCount": 4}})
+    assert grown == one(bare, "StatefulSet")["spec"]["template"], "scaling must not restart the pods"
+    assert "external:http://[::]:7400" in pod(external(config={"server": {"bind": "::"}}))["spec"]["containers"][0]["args"][-1]
+
+    access = {"annotations": {"internal": "true", HOSTNAME: "ignored"}, "loadBalancerSourceRanges": ["10.0.0.0/8"]}
+    ports = PLAINTEXT_PORTS | TLS_PORTS
+    objects = render(external(access, shards=64) | {"tls": GUARDED["tls"], "broker": {"ports": ports}})
+    template, services = one(objects, "StatefulSet")["spec"]["template"], external_services(objects)
+    declared = template["spec"]["containers"][0]["ports"]
+    assert len({port["containerPort"] for port in declared}) == len({port["name"] for port in declared}) == len(declared)
+    assert max(len(port["name"]) for port in declared) <= 15, "Kubernetes refuses longer names"
+    for service in services.values():
+        assert service["metadata"]["annotations"]["internal"] == "true", service
+        assert service["spec"]["loadBalancerSourceRanges"] == ["10.0.0.0/8"], service
+    bootstrap = services.pop(f"east-meridian-broker.{DOMAIN}")
+    assert target_ports(bootstrap) == {6651: 7100, 9093: 7300, 8443: 7401, 8883: 8883, 5671: 5671, 5433: 5433}, bootstrap
+    assert bootstrap["spec"]["selector"] == template["metadata"]["labels"] and "publishNotReadyAddresses" not in bootstrap["spec"]
+    assert list(services) == [f"east-meridian-broker-{index}.{DOMAIN}" for index in range(3)], list(services)
+    for host, service in services.items():
+        assert service["spec"]["selector"] == template["metadata"]["labels"] | {POD_NAME: host.split(".")[0]}, service
+        assert service["spec"]["publishNotReadyAddresses"], service
+        assert target_ports(service) == {port: port for port in (*range(7100, 7164), *range(7300, 7364), 7401)}, service
+
+
 def secrets(folder):
     """What the user brings: a key for tokens, and a certificate for the names that docs/guides/install.md asks for."""
     assert run("token", "keygen", "--out", str(folder / "SECRETKEY"))[0] == 0
-    names = "subjectAltName=DNS:*.east-meridian-broker-headless.messages.svc.cluster.local"
+    names = f"subjectAltName=DNS:*.east-meridian-broker-headless.messages.svc.cluster.local,DNS:*.{DOMAIN}"
     words = ["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=east", "-addext", names]
     subprocess.run([*words, "-keyout", "tls.key", "-out", "tls.crt"], cwd=folder, check=True, capture_output=True)
     for name, keys in (("east-token-symmetric-key", ["SECRETKEY"]), ("east-tls-broker", ["tls.crt", "tls.key"])):
@@ -345,6 +412,42 @@ def join_witness(folder, own_secrets, token):
         assert (record["replicatorUrl"], record["regionNumber"]) == (f"quic://{witness.host}:6660", 9), record
 
 
+def serve_external_clients(folder, own_secrets, is_tls):
+    """The Services' names lead straight to the pod, so clients bootstrap from the target ports."""
+    ports, tls = (PLAINTEXT_PORTS | TLS_PORTS, GUARDED["tls"]) if is_tls else (PLAINTEXT_PORTS, {})
+    objects = render(external(shards=2) | {"tls": tls, "broker": {"replicaCount": 1, "ports": ports}})
+    pod = Pod(folder / ("external-tls" if is_tls else "external"), [*objects, *own_secrets], 0, "127.62.3.1")
+    services, bootstrap_host, host = external_services(objects), f"east-meridian-broker.{DOMAIN}", f"{pod.name}.{DOMAIN}"
+    (folder / "hosts").write_text(f"{pod.address} {pod.host} {' '.join(services)}\n")
+    bootstrap, exposed = target_ports(services[bootstrap_host]), target_ports(services[host])
+    assert set(bootstrap) == ({6651, 8443, *TLS_PORTS.values()} if is_tls else {6650, 8080, *PLAINTEXT_PORTS.values()}), bootstrap
+    scheme, pulsar_port, kafka_port = ("pulsar+ssl", 6651, 9093) if is_tls else ("pulsar", 6650, 9092)
+    with ExitStack() as stack:
+        pod.launch()
+        stack.callback(pod.kill)
+        pod.ready()
+        pod.check_probes()
+        for port in (*bootstrap.values(), *exposed.values()):
+            socket.create_connection((host, port), TIMEOUT).close()
+
+        lookups = [f"/lookup/v2/topic/persistent/public/default/orders-{number}" for number in range(24)]
+        keys = ("brokerUrlTls", "httpUrlTls") if is_tls else ("brokerUrl", "httpUrl")
+        urls = {pod.http("GET", f"{path}?listenerName=external")[key] for path in lookups for key in keys}
+        assert pod.host in pod.http("GET", lookups[0])[keys[0]]
+        certificate = str(folder / "tls.crt")
+        kafka = {"bootstrap.servers": f"{bootstrap_host}:{bootstrap[kafka_port]}"}
+        kafka |= {"security.protocol": "ssl", "ssl.ca.location": certificate} if is_tls else {}
+        brokers = Clients(settings=kafka).admin.list_topics(timeout=TIMEOUT).brokers.values()
+        advertised = {url.split("://")[1] for url in urls} | {f"{broker.host}:{broker.port}" for broker in brokers}
+        assert advertised == {f"{host}:{port}" for port in exposed}, (advertised, exposed)
+
+        trust = {"tls_trust_certs_file_path": certificate, "tls_validate_hostname": True}
+        with closing(pulsar.Client(f"{scheme}://{bootstrap_host}:{bootstrap[pulsar_port]}", logger=QUIET, **trust)) as client:
+            consumer = client.subscribe(TOPIC, "external")
+            client.create_producer(TOPIC).send(b"from outside")
+            assert consumer.receive(TIMEOUT * 1000).data() == b"from outside"
+
+
 def main(folder):
     if not HELM:
         print("NOT RUN: there is no helm; .ci/helm fetches it")
@@ -355,6 +458,7 @@ def main(folder):
     check_shards_and_volumes()
     check_worker()
     check_witness()
+    check_external_services()
     objects = render(GUARDED)
     check_wiring(objects)
     if not apart:
@@ -371,6 +475,8 @@ def main(folder):
             if pod.running():
                 pod.kill()
     join_witness(folder, own_secrets, release.token)
+    for is_tls in (False, True):
+        serve_external_clients(folder, own_secrets, is_tls)
 
 
 if __name__ == "__main__":

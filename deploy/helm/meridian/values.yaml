@@ -19,6 +19,18 @@ meridian:
     storageClassName:
   # Added to the node's TOML file, for settings that Pulsar's broker.conf has no name for: {node: {watchdog_ms: 0}}.
   config: {}
+  # For clients outside the Kubernetes cluster: a bootstrap Service, and one Service per pod with ports from 7000 to 7401. With TLS,
+  # only the TLS ports are exposed.
+  externalAccess:
+    enabled: false
+    # Required. Each pod is advertised as POD_NAME.DOMAIN, and clients bootstrap from FULLNAME-broker.DOMAIN.
+    domain: ""
+    # LoadBalancer, or ClusterIP where clients have a route to the Services' addresses.
+    type: LoadBalancer
+    # For each of these Services. The chart adds ExternalDNS's hostname annotation.
+    annotations: {}
+    # The client networks that the load balancers accept, as CIDR blocks. Empty: all.
+    loadBalancerSourceRanges: []
   # Run one witness, which votes on automatic failovers, instead of a region. clusterName is its name. The values under tls, auth
   # and broker apply to it, except for broker's replicaCount, resources, client ports and storageOffload.
   witness:

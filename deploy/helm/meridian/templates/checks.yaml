@@ -32,6 +32,35 @@
 {{- fail "meridian.witness.advertised must be the load balancer's host name or address, at which the regions reach the witness" }}
 {{- end }}
 {{- end }}
+{{- if include "meridian.external" . }}
+{{- $access := .Values.meridian.externalAccess }}
+{{- if $witness }}
+{{- fail "meridian.externalAccess: a witness serves no clients; remove it, and set broker.service.type=LoadBalancer and meridian.witness.advertised" }}
+{{- end }}
+{{- if not (regexMatch "^(?i)[a-z0-9]([a-z0-9-]*[a-z0-9])?([.][a-z0-9]([a-z0-9-]*[a-z0-9])?)*$" (toString ($access.domain | default ""))) }}
+{{- fail "meridian.externalAccess.domain: each pod is advertised as POD_NAME.DOMAIN; set it to a DNS domain such as east.example.com" }}
+{{- end }}
+{{- $type := include "meridian.externalType" . }}
+{{- if not (has $type (list "LoadBalancer" "ClusterIP")) }}
+{{- fail (printf "meridian.externalAccess.type: the Services must keep the advertised port numbers, which %s does not; use LoadBalancer or ClusterIP" $type) }}
+{{- end }}
+{{- if and $access.loadBalancerSourceRanges (ne $type "LoadBalancer") }}
+{{- fail "meridian.externalAccess.loadBalancerSourceRanges applies only to load balancers; remove it, or set meridian.externalAccess.type=LoadBalancer" }}
+{{- end }}
+{{- $inToml := pick (.Values.meridian.config.server | default dict) "advertised_listeners" "bind_addresses" }}
+{{- $inConf := pick .Values.broker.configData "advertisedListeners" "bindAddresses" "PULSAR_PREFIX_advertisedListeners" "PULSAR_PREFIX_bindAddresses" }}
+{{- with keys $inToml $inConf }}
+{{- fail (printf "meridian.externalAccess would override %s; remove that setting, or disable meridian.externalAccess" (sortAlpha . | first)) }}
+{{- end }}
+{{- $taken := dict }}
+{{- range include "meridian.podPorts" . | splitList " " }}{{ $_ := set $taken (get $.Values.broker.ports . | int | toString) . }}{{ end }}
+{{- range include "meridian.shardPorts" . | fromYaml }}{{ $_ := set $taken (int . | toString) "shardBase" }}{{ end }}
+{{- range $port := include "meridian.externalPorts" . | fromYaml }}
+{{- with get $taken (int $port | toString) }}
+{{- fail (printf "broker.ports.%s: meridian.externalAccess uses port %d; choose ports outside 7000 to 7401" . (int $port)) }}
+{{- end }}
+{{- end }}
+{{- end }}
 {{- $other := printf "%s-%s" (include "meridian.fullname" .) (ternary "witness" .Values.broker.component (empty $witness)) }}
 {{- if and (ne $other (include "meridian.broker" .)) (lookup "apps/v1" "StatefulSet" (include "meridian.namespace" .) $other) }}
 {{- fail (printf "meridian.witness.enabled: a release is either a region or a witness, and this change would delete %s; install another release" $other) }}

@@ -68,6 +68,9 @@ spec:
             - --config=/etc/meridian/config/meridian.toml
             - --broker-conf=/etc/meridian/config/broker.conf
             - --advertised=$(POD_NAME).{{ include "meridian.domain" . }}
+            {{- if include "meridian.external" . }}
+            {{- include "meridian.externalArgs" . | trim | nindent 12 }}
+            {{- end }}
             {{- end }}
           env:
             - name: POD_NAME
@@ -84,6 +87,11 @@ spec:
             {{- end }}
             {{- range $name, $port := include "meridian.shardPorts" . | fromYaml }}
             - {name: {{ $name }}, containerPort: {{ int $port }}}
+            {{- end }}
+            {{- if include "meridian.external" . }}
+            {{- range include "meridian.externalPorts" . | fromYaml }}
+            - {name: external-{{ int . }}, containerPort: {{ int . }}}
+            {{- end }}
             {{- end }}
             - {name: quic, containerPort: {{ int $broker.ports.quic }}, protocol: UDP}
           {{- range $kind, $path := dict "startup" "/readyz" "liveness" "/livez" "readiness" "/readyz" }}
