@@ -14,8 +14,8 @@ class Witness(Region):
 
     is_cut = False
 
-    def __init__(self, folder, name="witness", number=9):
-        super().__init__(folder, name, "--region-number", str(number))
+    def __init__(self, folder, name="witness", number=9, flags=()):
+        super().__init__(folder, name, "--region-number", str(number), *flags)
         self.nodes = [self]
 
     def start(self):
@@ -28,7 +28,7 @@ class Witness(Region):
 
     @property
     def url(self):
-        return f"http://127.0.0.1:{self.ports['http']}"
+        return f"http://{self.host}:{self.ports['http']}"
 
 
 def add_witness(network, witness):
