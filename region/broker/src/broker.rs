@@ -90,18 +90,15 @@ struct RouterUsers<'a> {
 
 impl Broker {
     pub fn new(mut core: BrokerContext, rng: Rng) -> Self {
-        let mut out = Outbox::new();
-        core.refresh_listeners();
-        out.listeners = core.listeners.clone();
         let options: &BrokerOptions = &core.options;
         let (region, pending) = (options.region, options.pending_bytes_max);
         let mut limits = Limits::new();
         limits.pools.is_sharded = options.shard_count() > 1;
         Self {
+            out: Outbox::with_listeners(core.refresh_listeners()),
             core,
             sessions: Sessions::default(),
             clients: Clients::new(rng.fork("boot").next_u64() >> 32),
-            out,
             ingress: Ingress::new(pending),
             limits,
             close_limiter: CloseLimiter::default(),
@@ -213,10 +210,7 @@ impl Broker {
         let rest = earliest(rest, self.maintenance.next_deadline(&self.topics));
         let rest = earliest(rest, self.topics.accountant.next_deadline());
         let rest = earliest(rest, self.sweeper.next_deadline(&self.topics.sweep));
-        let rest = earliest(rest, earliest(self.announcer.next_deadline(), self.inventories.next_deadline()));
-        let rest = earliest(rest, earliest(self.deletions.next_deadline(), self.barriers.next_deadline()));
-        let rest = earliest(rest, earliest(self.failover.next_deadline(), self.listeners.next_deadline(&self.core)));
-        earliest(earliest(clients, self.primaries.next_deadline()), rest)
+        earliest(earliest(clients, self.next_regions_deadline()), rest)
     }
 
     pub fn on_deadline(&mut self, now: Now) {

@@ -208,8 +208,7 @@ impl Bundles {
             }
             ViewChange::Node(node) => {
                 self.liveness_changed_at.entry(node).or_insert(env.now.mono);
-                env.core.refresh_listeners();
-                env.out.listeners = env.core.listeners.clone();
+                env.out.listeners = env.core.refresh_listeners();
                 refresh_bookies(env);
                 if me.shard_index() > 0 {
                     self.refresh_all(env); // That node's version may activate or deactivate this shard.

@@ -3,17 +3,21 @@
 //! The broker works with ordinary addresses only, and translates them where a response leaves it.
 //!
 //! **Invariants**
-//! - I1  a client of a listener never gets an ordinary address of this region. It gets another region's if that has no counterpart.
+//! - I1  a client of one of this region's listeners never gets an ordinary address of this region.
+//! - I2  the clients of a listener that a region lacks use that region's ordinary addresses.
 
 use crate::BrokerContext;
 use api::event::{BrokerUrls, ClientEvent, ErrorCode, LookupResult};
 use base::RegionName;
-use membership::{ListenerAddresses, NodeRecord};
+use membership::{ListenerAddresses, NodeRecord, address_of};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// Pulsar's usual name for the ordinary addresses.
 const INTERNAL: &str = "internal";
+/// The error for a redirect that [`Listeners::leads_back`].
+pub const MOVING: &str = "another region serves this namespace, and advertises the address that this connection has used. Try again \
+    when the load balancer has followed; it can follow only one namespace";
 /// Longer names are not quoted whole, and match no listener.
 pub const NAME_CHARS_MAX: usize = 64;
 
@@ -29,19 +33,23 @@ pub struct Listeners {
 impl Listeners {
     /// Whether clients can choose this name.
     pub fn has(&self, name: &str) -> bool {
-        name == INTERNAL || self.own.contains_key(name)
+        name == INTERNAL || self.is_defined(name)
+    }
+
+    fn is_defined(&self, name: &str) -> bool {
+        self.own.contains_key(name) || self.remote.values().any(|all| all.contains_key(name))
     }
 
     /// Whether the name stands for the ordinary addresses.
     pub fn is_ordinary(&self, name: &str) -> bool {
-        name == INTERNAL && !self.own.contains_key(name)
+        name == INTERNAL && !self.is_defined(name)
     }
 
-    /// Translates `host:port` (I1).
+    /// Translates `host:port` (I1, I2).
     fn address<'a>(&'a self, name: &str, address: &'a str) -> Option<&'a str> {
         let find = |all: &'a ListenerAddresses| all.get(name)?.get(address).map(String::as_str);
         if self.ordinary.contains(address) {
-            return find(&self.own);
+            return if self.own.contains_key(name) { find(&self.own) } else { self.has(name).then_some(address) };
         }
         self.remote.values().find_map(find).or(Some(address))
     }
@@ -52,6 +60,14 @@ impl Listeners {
         let (addresses, path) = rest.split_at(rest.find(['/', '?']).unwrap_or(rest.len()));
         let addresses: Vec<_> = addresses.split(',').filter_map(|address| self.address(name, address)).collect();
         (!addresses.is_empty()).then(|| format!("{scheme}://{}{path}", addresses.join(",")))
+    }
+
+    /// Whether a URL of another region has the same counterpart as one of this region: a load balancer in front of both, which has not
+    /// followed the primary yet.
+    pub fn leads_back(&self, name: &str, url: &str) -> bool {
+        let address = address_of(url).split(['/', '?']).next().unwrap_or_default();
+        let theirs = self.address(name, address).filter(|_| !self.ordinary.contains(address));
+        theirs.zip(self.own.get(name)).is_some_and(|(theirs, own)| own.values().any(|one| one == theirs))
     }
 
     fn translate_urls<const N: usize>(&self, name: &str, urls: [&mut Option<String>; N]) {
@@ -70,13 +86,19 @@ impl Listeners {
             _ if self.is_ordinary(name) => (),
             (ClientEvent::Lookup { outcome, .. }, Some(is_tls)) => {
                 let Ok(owner) = outcome else { return };
+                if owner.urls.plain.iter().chain(&owner.urls.tls).any(|url| self.leads_back(name, url)) {
+                    *outcome = Err((ErrorCode::NotReady, MOVING.to_owned()));
+                    return;
+                }
                 self.translate_lookup(name, owner);
                 if !self.has(name) || if is_tls { &owner.urls.tls } else { &owner.urls.plain }.is_none() {
                     *outcome = Err((ErrorCode::NodeUnavailable, missing(name)));
                 }
             }
             (ClientEvent::Lookup { outcome: Ok(owner), .. }, None) => {
-                self.translate_urls(name, [&mut owner.http_url, &mut owner.https_url]);
+                for url in [&mut owner.http_url, &mut owner.https_url] {
+                    *url = url.as_deref().filter(|url| !self.leads_back(name, url)).and_then(|url| self.url(name, url));
+                }
             }
             (ClientEvent::Redirect { urls, .. }, _) => self.translate_urls(name, [&mut urls.plain, &mut urls.tls]),
             (ClientEvent::Nodes(list), _) => {
@@ -129,7 +151,7 @@ impl Choice {
 
 impl BrokerContext {
     /// Reads this region's listeners from its nodes' records. The view may still hold this node's previous one.
-    pub fn refresh_listeners(&mut self) {
+    pub fn refresh_listeners(&mut self) -> Arc<Listeners> {
         let (options, own) = (&self.options, self.options.own_record());
         let nodes = self.cluster.view().into_iter().flat_map(|view| view.nodes());
         let others = nodes.filter(|(id, ..)| *id != options.node.node()).map(|(_, record, _)| record);
@@ -141,5 +163,6 @@ impl BrokerContext {
             }
         }
         self.listeners = Arc::new(listeners);
+        Arc::clone(&self.listeners)
     }
 }

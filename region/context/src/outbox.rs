@@ -211,6 +211,10 @@ impl Outbox {
         Self::default()
     }
 
+    pub fn with_listeners(listeners: Arc<Listeners>) -> Self {
+        Self { listeners, ..Self::default() }
+    }
+
     /// Registers a connection, or changes its protocol.
     pub fn open_window(&mut self, conn: ConnId, protocol: Protocol) {
         self.windows.entry(conn).or_insert_with(|| Window::new(protocol)).protocol = protocol;

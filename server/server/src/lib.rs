@@ -7,6 +7,7 @@
 //! the metadata store, a small pool for sockets, HTTP and QUIC, and another for the object store, if there is one.
 
 mod acceptor;
+mod advertised;
 mod audit;
 mod boot;
 mod boot_error;

@@ -22,15 +22,20 @@ from geo.proxied_regions import (
     protect_with_witness,
     start_nodes,
 )
-from geo.proxy_clients import PUBLISHERS
+from geo.proxy_clients import HOST, PUBLISHERS
 from geo.witness import Witness, await_eligible, serves
-from region import Region, until
+from region import Region, free_ports, until
 
 
 class OneNode(Region):
-    def __init__(self, folder, name, number, host, ports):
-        self.host, self.client_ports = host, ports
-        super().__init__(folder, name, "--region-number", str(number), "--bind", host)
+    def __init__(self, folder, name, number, host, ports, advertises_proxy):
+        self.host, self.client_ports, flags = host, ports, []
+        if advertises_proxy:
+            schemes = ("pulsar", "kafka", "http")
+            self.client_ports = ports | dict(zip(schemes, free_ports(len(schemes)), strict=True))
+            for flag, at in (("--advertised-listeners", HOST), ("--bind-addresses", host)):
+                flags += [flag, ",".join(f"lb:{scheme}://{at}:{ports[scheme]}" for scheme in schemes)]
+        super().__init__(folder, name, "--region-number", str(number), "--bind", host, *flags)
 
     def start(self):
         self.ports |= self.client_ports
@@ -40,10 +45,10 @@ class OneNode(Region):
 class LoopbackSite(ProxiedSite):
     """A region whose nodes have the addresses 127.0.NUMBER.1 and up."""
 
-    def __init__(self, folder, name, number, count, ports):
+    def __init__(self, folder, name, number, count, ports, advertises_proxy):
         hosts = [f"127.0.{number}.{index + 1}" for index in range(count)]
         if count == 1:
-            nodes = [OneNode(folder, name, number, hosts[0], ports)]
+            nodes = [OneNode(folder, name, number, hosts[0], ports, advertises_proxy)]
         else:
             nodes = start_nodes(folder, name, number, hosts, ports)
         super().__init__(name, nodes)
@@ -90,10 +95,10 @@ def switch_over(old, new, proxy, publishers):
         check_nothing_is_missing(publisher)
 
 
-def start_regions(stack, folder, count, ports):
+def start_regions(stack, folder, count, ports, advertises_proxy):
     sites = []
     for number, name in enumerate(("east", "west"), 1):
-        sites.append(LoopbackSite(folder, name, number, count, ports))
+        sites.append(LoopbackSite(folder, name, number, count, ports, advertises_proxy))
         stack.callback(sites[-1].kill)
     east, west = sites
     witness = Witness(folder)
@@ -108,6 +113,7 @@ def main():
     parser.add_argument("--nodes", type=int, choices=(1, 3), default=1, help="nodes in each region")
     parser.add_argument("--trials", type=int, default=1, help="how many times each fault happens")
     parser.add_argument("--defaults", action="store_true", help="also run clients with default settings, which takes minutes")
+    parser.add_argument("--listener", action="store_true", help="one-node regions advertise the proxy's address")
     options = parser.parse_args()
     if not (program := find_haproxy()):
         print("NOT RUN: there is no haproxy; .ci/haproxy fetches it")
@@ -115,7 +121,7 @@ def main():
     ports = client_ports()
     times = defaultdict(list)
     with ExitStack() as stack:
-        primary, standby = start_regions(stack, options.folder, options.nodes, ports)
+        primary, standby = start_regions(stack, options.folder, options.nodes, ports, options.listener)
         proxy = stack.enter_context(closing(Proxy(program, options.folder, (primary, standby), ports)))
         until("the proxy routes to east", lambda: proxy.routes_to(primary))
         publishers = [kind(ports, True) for kind in PUBLISHERS]

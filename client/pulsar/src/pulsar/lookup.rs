@@ -233,7 +233,9 @@ impl Client {
             }
             authoritative = response.authoritative.or(Some(true));
         }
-        Err(ClientError::Unsupported(format!("a lookup of {topic} with more than {REDIRECTS_MAX} redirects")))
+        Err(ClientError::Config(format!(
+            "the lookup of {topic} has had {REDIRECTS_MAX} redirects: check the regions' registered and advertised addresses"
+        )))
     }
 
     /// The partitions of a topic, or the topic itself. It may be created, by the policy of its namespace.

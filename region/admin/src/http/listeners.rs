@@ -1,10 +1,9 @@
 //! Redirects the clients of an advertised listener to that listener's addresses.
 
-use crate::handler::call::query;
 use crate::http::response::ApiError;
 use crate::{HttpId, HttpRequest, HttpResponse};
 use context::BrokerContext;
-use context::listeners::{Listeners, missing};
+use context::listeners::{Listeners, MOVING, missing};
 use membership::NodeRecord;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -26,8 +25,9 @@ pub(crate) struct RequestListeners(BTreeMap<HttpId, (String, Arc<Listeners>)>);
 impl RequestListeners {
     pub(crate) fn begin(&mut self, id: HttpId, request: &mut HttpRequest, core: &BrokerContext) {
         let is_lookup = request.path.starts_with("/lookup/");
-        let named = is_lookup.then(|| query(&request.query).remove(LISTENER_PARAMETER)).flatten();
-        request.listener = named.filter(|name| !name.is_empty()).or(request.listener.take());
+        let mut query = form_urlencoded::parse(request.query.as_bytes()).take_while(|_| is_lookup);
+        let named = query.find(|(key, _)| key == LISTENER_PARAMETER).map(|(_, name)| name.into_owned());
+        request.listener = named.filter(|name| !name.is_empty()).or_else(|| request.listener.take());
         if let Some(name) = request.listener.as_ref().filter(|name| !core.listeners.is_ordinary(name)) {
             self.0.insert(id, (name.clone(), Arc::clone(&core.listeners)));
         }
@@ -37,6 +37,7 @@ impl RequestListeners {
         let Some((name, listeners)) = self.0.remove(&id) else { return };
         let Some((_, location)) = response.headers.iter_mut().find(|(header, _)| header == "Location") else { return };
         match listeners.url(&name, location) {
+            Some(_) if listeners.leads_back(&name, location) => *response = ApiError::new(503, MOVING).into(),
             Some(url) => *location = url,
             None => *response = ApiError::new(503, format!("another node serves this, and {}", missing(&name))).into(),
         }

@@ -11,7 +11,7 @@ use crate::replication::{kafka, policy_sync};
 use crate::usage::reports::{USAGE_KEY, UsageReports};
 use api::io::RegionEvent;
 use api::nodes::KAFKA_KEYS;
-use base::{NamespaceName, NodeId, Now};
+use base::{NamespaceName, NodeId, Now, earliest};
 use context::primary::Routing;
 use std::collections::BTreeSet;
 use topic::replication::links::RegionState;
@@ -104,6 +104,13 @@ impl Broker {
                 self.router(now).with_table(|topics, env| topics.handle_link_frame(&from, frame, env));
             }
         }
+    }
+
+    pub(super) fn next_regions_deadline(&self) -> Option<base::Mono> {
+        let announcements = earliest(self.announcer.next_deadline(), self.listeners.next_deadline(&self.core));
+        let mirror = earliest(self.inventories.next_deadline(), self.deletions.next_deadline());
+        let moves = earliest(self.primaries.next_deadline(), self.failover.next_deadline());
+        earliest(earliest(announcements, mirror), earliest(moves, self.barriers.next_deadline()))
     }
 
     pub(super) fn on_regions_deadline(&mut self, now: Now) {

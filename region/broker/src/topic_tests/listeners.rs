@@ -59,10 +59,28 @@ fn a_client_of_a_listener_is_sent_to_the_same_listener_of_the_primary_while_that
     regions.brokers[WEST].put(keys::cluster_key(&region(EAST)), &registered);
     set_primary(&mut regions, EAST, EAST);
     connect(&mut regions.brokers[WEST], 2, "outside", false);
-    let value = Some(r#"{"listeners":{"outside":{"pod:6650":"east-edge:1"}},"is_host_detected":true}"#.into());
-    let frame = RegionFrame::Policy { key: "listeners".to_owned(), version: 0, writer: RegionId(1), value };
-    regions.brokers[WEST].handle(BrokerInput::Region(RegionEvent::Frame { from: region(EAST), frame }));
-    assert!(look_up(&mut regions.brokers[WEST], 2, None).ends_with("pulsar://east-edge:1"));
+    let west = &mut regions.brokers[WEST];
+    announce(west, "outside", "edge:16650");
+    assert!(look_up(west, 2, None).contains("ServiceNotReady"), "both regions are behind one load balancer");
+    announce(west, "outside", "east-edge:1");
+    assert!(look_up(west, 2, None).ends_with("pulsar://east-edge:1"));
     run(&mut regions, 11);
     assert!(look_up(&mut regions.brokers[WEST], 2, None).ends_with("pulsar://east:6650"));
+}
+
+#[test]
+fn a_listener_that_only_another_region_has_stands_for_the_ordinary_addresses() {
+    let west = &mut Regions::new().brokers[WEST];
+    west.connect(2);
+    assert!(look_up(west, 2, Some("office")).contains("ServiceNotReady"));
+    announce(west, "office", "east-edge:1");
+    assert_eq!(look_up(west, 2, Some("office")), "lookup 7 connect pulsar://broker-1:6650");
+}
+
+/// From east, which has detected its host.
+fn announce(west: &mut TestBroker, name: &str, address: &str) {
+    let value = serde_json::json!({ "listeners": { name: { "pod:6650": address } }, "is_host_detected": true });
+    let value = Some(value.to_string().into());
+    let frame = RegionFrame::Policy { key: "listeners".to_owned(), version: 0, writer: RegionId(1), value };
+    west.handle(BrokerInput::Region(RegionEvent::Frame { from: region(EAST), frame }));
 }

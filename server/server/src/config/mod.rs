@@ -11,7 +11,6 @@ mod encryption;
 mod file;
 #[doc(hidden)]
 pub mod fuzz;
-mod listeners;
 pub(crate) mod machine;
 mod node;
 mod offload;
@@ -28,12 +27,9 @@ pub use self::auth::{AuthConfig, AuthProvider, IssuersConfig};
 pub use self::offload::OffloadConfig;
 pub(crate) use self::offload::StoreConfig;
 pub use self::tls::TlsConfig;
-#[cfg(test)]
 pub(crate) use address::url_host;
 pub use audit::{AuditConfig, AuditTarget};
 pub use encryption::EncryptionConfig;
-pub(crate) use listeners::BIND_SETTING;
-pub use listeners::ListenersConfig;
 pub use machine::Machine;
 pub use node::NodeConfig;
 pub(crate) use resources::CACHE_BYTES_MIN;
@@ -109,6 +105,15 @@ pub struct ServerConfig {
     /// A warning about OpenTelemetry variables that are ignored.
     pub traces_warning: Option<String>,
     pub worker: WorkerConfig,
+}
+
+pub(crate) const BIND_SETTING: &str = "--bind-addresses";
+
+/// The entries of the advertised listeners and of their bind addresses, as they were written.
+#[derive(Clone, Debug, Default)]
+pub struct ListenersConfig {
+    pub advertised: Vec<String>,
+    pub bound: Vec<String>,
 }
 
 /// The worker that the server runs as a child process.

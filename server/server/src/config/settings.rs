@@ -169,7 +169,7 @@ impl Settings {
     }
 
     /// Applies the decoded contents of a `broker.conf`.
-    pub(super) fn properties(&mut self, source: &str, content: &str) -> Result<(), ConfigError> {
+    pub(crate) fn properties(&mut self, source: &str, content: &str) -> Result<(), ConfigError> {
         let entries = broker_conf::entries(content).map_err(|broker_conf::BadEscape(line)| {
             let rule = r"\u must be followed by four hexadecimal digits; write \\ for a backslash";
             ConfigError::new(&format!("{source}:{line}"), rule)

@@ -1,14 +1,13 @@
-//! The settings of advertised listeners, in the syntax of Pulsar's `advertisedListeners` and `bindAddresses`.
+//! The ports of advertised listeners, from settings in the syntax of Pulsar's `advertisedListeners` and `bindAddresses`.
 
-use super::{ConfigError, ServerConfig};
 use crate::acceptor::PortSpec;
+use crate::config::{BIND_SETTING, ConfigError, ServerConfig, url_host};
 use crate::protocols::{HTTP, KAFKA, PULSAR, enabled_ports, shard_ports};
 use context::listeners::NAME_CHARS_MAX;
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 
 const ADVERTISED_SETTING: &str = "--advertised-listeners";
-pub(crate) const BIND_SETTING: &str = "--bind-addresses";
 /// Every node's record holds them, once per shard.
 const ENTRIES_MAX: usize = 48;
 
@@ -21,13 +20,6 @@ static SCHEMES: [(&str, &PortSpec, bool); 6] = [
     ("http", &HTTP.protocol.plain, false),
     ("https", &HTTP.protocol.tls, false),
 ];
-
-/// The entries of both settings, as they were written.
-#[derive(Clone, Debug, Default)]
-pub struct ListenersConfig {
-    pub advertised: Vec<String>,
-    pub bound: Vec<String>,
-}
 
 /// One port of a listener.
 #[derive(Debug)]
@@ -82,7 +74,7 @@ fn parse(entry: &str, config: &ServerConfig) -> Result<Vec<ListenerPort>, String
     }
     let shards = if is_per_shard { config.resources().shards } else { 1 };
     let first = port.parse::<u16>().ok().filter(|port| *port > 0).ok_or("use a port from 1 to 65535")?;
-    let (name, host) = (name.to_owned(), super::address::url_host(bare));
+    let (name, host) = (name.to_owned(), url_host(bare));
     let port_of = |shard| {
         let keeps_ports = shard > 0 && (spec.configured)(config) == Some(first);
         let ordinary = keeps_ports.then(|| shard_ports(config, shard).ok()).flatten().unwrap_or_default();
@@ -128,7 +120,7 @@ impl ServerConfig {
         all.into_iter().filter_map(|port| Some((port.socket_address()?, port))).collect()
     }
 
-    pub(super) fn check_listeners(&self) -> Result<(), ConfigError> {
+    pub(crate) fn check_listeners(&self) -> Result<(), ConfigError> {
         let advertised = parse_all(ADVERTISED_SETTING, &self.listeners.advertised, self)?;
         let bound = parse_all(BIND_SETTING, &self.listeners.bound, self)?;
         let refuse = |setting, port: &ListenerPort, rule: &str| {
