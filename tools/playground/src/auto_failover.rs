@@ -1,7 +1,6 @@
 //! The playground's namespace with an automatic failover: sets it up, and watches which region serves it.
 
 use super::node::{NodeSpec, WITNESS};
-use super::probes::KAFKA_TOPIC;
 use super::world::World;
 use base::{NamespaceName, RegionName};
 use client::access::{Caller, ClientConfig};
@@ -18,6 +17,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 pub(super) const NAMESPACE: &str = "acme/live";
+pub(super) const KAFKA_TOPIC: &str = "kafka-probe";
 const WANTED: Wanted = Wanted { timeout_ms: 5_000, max_loss_s: None };
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 

@@ -4,9 +4,9 @@
 
 mod amqp;
 
-use super::auto_failover::NAMESPACE;
+use super::auto_failover::{KAFKA_TOPIC, NAMESPACE};
 use super::node::NodeSpec;
-use super::world::World;
+use super::world::{Protocol, Receipts, World};
 use client::access::{Caller, ServiceUrl};
 use client::clock;
 use client::pulsar::{Batch, ResendingProducer};
@@ -14,37 +14,17 @@ use client::task::lock;
 use kafka_client::{Address, Cluster, Config, Dialer, Login, Mechanism, Producer};
 use mqtt_proto::v3::{Connect, Packet, Publish};
 use mqtt_proto::{Pid, QosPid, TopicName};
-use serde::Serialize;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 
-pub(super) const KAFKA_TOPIC: &str = "kafka-probe";
 const PAYLOAD: &[u8] = b"probe";
 const INTERVAL: Duration = Duration::from_millis(500);
 const ATTEMPT_TIME_MAX: Duration = Duration::from_secs(2);
 
 type Attempt<T = ()> = Result<T, Box<dyn std::error::Error + Send + Sync>>;
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[serde(rename_all = "lowercase")]
-pub(super) enum Protocol {
-    Pulsar,
-    Kafka,
-    Mqtt,
-    Amqp,
-}
-
-/// The receipts of one protocol.
-#[derive(Clone, Copy, Debug, Default, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub(super) struct Receipts {
-    count: u64,
-    /// The last attempt got none.
-    pub(super) is_waiting: bool,
-}
 
 pub(super) fn start(world: &Arc<World>, caller: &Caller, tasks: &mut JoinSet<()>) {
     for protocol in [Protocol::Pulsar, Protocol::Kafka, Protocol::Mqtt, Protocol::Amqp] {

@@ -2,7 +2,6 @@
 
 use super::invariants::{Invariants, Totals};
 use super::node::{Node, NodeSpec, NodeState, SharedState, WITNESS};
-use super::probes::{Protocol, Receipts};
 use super::relay;
 use super::relay::{Direction, LinkSettings};
 use client::clock;
@@ -26,6 +25,24 @@ pub(super) struct World {
     /// See [`Status::serving`].
     pub(super) serving: Mutex<Option<Vec<String>>>,
     pub(super) receipts: Mutex<BTreeMap<Protocol, Receipts>>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum Protocol {
+    Pulsar,
+    Kafka,
+    Mqtt,
+    Amqp,
+}
+
+/// The receipts of one protocol.
+#[derive(Clone, Copy, Debug, Default, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Receipts {
+    pub(super) count: u64,
+    /// The last attempt got none.
+    pub(super) is_waiting: bool,
 }
 
 /// One node in `GET /status`.
