@@ -141,7 +141,10 @@ pub(super) fn describe(auto: &AutoFailover, now_ms: u64) -> Vec<String> {
 pub(super) fn describe_witness(name: &RegionName, link: &parity::RegionConnection) -> String {
     match link.is_up {
         true => format!("Witness {name} is connected."),
-        false => format!("Witness {name} is not connected: {}", link.reason.as_deref().unwrap_or("no response")),
+        false => format!(
+            "Witness {name} is not connected: {}\n  what to do: if it has lost its data or changed its address, run `meridian geo add-witness` again",
+            link.reason.as_deref().unwrap_or("no response")
+        ),
     }
 }
 

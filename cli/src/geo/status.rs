@@ -87,7 +87,7 @@ pub(super) fn run(args: &StatusArgs) -> Result<(), Failure> {
         lines(&survey, skipped, is_complete).iter().try_for_each(|line| term::output(line))?;
         witnesses.iter().try_for_each(|(name, link)| term::output(&auto_failover::describe_witness(name, link)))?;
         if let Some(primaries) = &primaries {
-            primary_lines(primaries, skipped, limit, survey.taken_at).iter().try_for_each(|line| term::output(line))?;
+            primary_lines(primaries, skipped, limit, &survey).iter().try_for_each(|line| term::output(line))?;
         }
     }
     auto_failover::require_leases(&fenced)?;
@@ -183,9 +183,14 @@ fn lines(survey: &GeoStatus, skipped: usize, is_complete: bool) -> Vec<String> {
 }
 
 /// The primary region of each namespace that has one.
-fn primary_lines(primaries: &Primaries, skipped: usize, limit: usize, now_ms: u64) -> Vec<String> {
-    let primaries: Vec<_> =
+fn primary_lines(primaries: &Primaries, skipped: usize, limit: usize, survey: &GeoStatus) -> Vec<String> {
+    let now_ms = survey.taken_at;
+    let mut primaries: Vec<_> =
         primaries.iter().filter_map(|(name, record)| Some((name.to_string(), record.home.as_ref()?, record))).collect();
+    // Those without a standby that may be elected come first.
+    primaries.sort_by_key(|(.., record)| {
+        record.running_failover().is_none_or(|auto| auto.standbys.keys().any(|region| auto.is_eligible(region)))
+    });
     if primaries.is_empty() {
         return vec!["No namespace has a primary region: every region serves all of its clients.".to_owned()];
     }
@@ -203,6 +208,10 @@ fn primary_lines(primaries: &Primaries, skipped: usize, limit: usize, now_ms: u6
     let mut lines = vec!["Primary regions of namespaces; all others are served in every region:".to_owned()];
     for one in primaries.iter().skip(skipped).take(limit) {
         let details = one.2.auto_failover.iter().flat_map(|auto| auto_failover::describe(auto, now_ms));
+        let is_silent = survey.regions.get(one.1.as_str()).is_some_and(|primary| !primary.connection.is_up);
+        let details = details.chain((is_silent && one.2.running_failover().is_some()).then(|| {
+            format!("these states may be out of date: {} is not connected, and may have barred a standby since", one.1)
+        }));
         lines.extend([line(one)].into_iter().chain(details.map(|detail| format!("    {detail}"))));
     }
     let more = primaries.len().saturating_sub(skipped + limit);
@@ -369,11 +378,11 @@ mod tests {
             (name("acme/orders"), leaving),
             (name("acme/z"), PrimaryRecord { home: region("west"), ..PrimaryRecord::default() }),
         ];
-        let lines = primary_lines(&primaries.into(), 0, 2, 100_000);
+        let lines = primary_lines(&primaries.into(), 0, 2, &GeoStatus { taken_at: 100_000, ..GeoStatus::default() });
         assert_eq!(lines[1], "  acme/bills   east, since 60 s");
         assert_eq!(lines[2], "  acme/orders  east, moving to west, since 60 s");
         assert_eq!(lines[3], "  … and 1 more: see --limit and --page");
-        assert!(primary_lines(&Primaries::new(), 0, 9, 0)[0].contains("every region serves"));
+        assert!(primary_lines(&Primaries::new(), 0, 9, &GeoStatus::default())[0].contains("every region serves"));
     }
 
     #[test]

@@ -104,7 +104,7 @@ def sync_goes_on_without_a_standby(primary, standby):
         "the standby says why it waits",
         lambda: "does not take over: it has fallen behind" in "".join(n.logged() for n in standby.nodes),
     )
-    assert not serves(standby)
+    assert not serves(standby) and "these states may be out of date" in standby.cli("geo", "status")[1]
     primary.start()
     await_eligible(primary, standby)
     publish(primary, "ledger", ["last"])

@@ -1,4 +1,4 @@
-"""Setting up an automatic failover refuses or warns of voters and time-outs that would not work, and changes nothing that does."""
+"""Setting up an automatic failover refuses or warns of voters and time-outs that would not work."""
 
 import os
 import sys

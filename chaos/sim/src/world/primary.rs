@@ -25,7 +25,7 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tenancy::PrimaryRecord;
-use tenancy::keys::Key;
+use tenancy::keys::{BALLOTS, Key};
 
 const REQUEST_TIMEOUT: Time = 3 * SECOND;
 /// The longest client pause in a planned move.
@@ -195,7 +195,10 @@ impl World {
         let is_eligible = |region: &crate::region::Region| {
             region.primary_record().running_failover().is_some_and(|auto| auto.is_eligible(&region.name))
         };
-        living.map(|region| &self.regions[region]).any(is_eligible)
+        // A voter that has lost its ballot does not vote before it hears from a primary again.
+        let has_ballot = |region: &crate::region::Region| region.metadata().iter_prefix(BALLOTS).next().is_some();
+        let mut living = living.map(|region| &self.regions[region]);
+        living.clone().all(has_ballot) && living.any(is_eligible)
     }
 
     /// Whether the surviving regions of a protected namespace have the same deletions and partitioned topics (I2).

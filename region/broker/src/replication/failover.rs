@@ -65,13 +65,15 @@ pub(crate) struct Failover {
     decisions: Decisions,
     transport: Transport,
     tick_at: Option<Mono>,
+    /// The last tick that followed a whole interval. Changes cause others in between.
+    counted_at: Mono,
 }
 
 impl Failover {
     /// `id` must differ from that of any other shard or start.
     pub(crate) fn new(id: u64) -> Self {
-        let (others, voting, elections, standbys, decisions, transport) = Default::default();
-        Self { leases: Leases::new(id), others, voting, elections, standbys, decisions, transport, tick_at: None }
+        let (others, voting, elections, standbys, decisions, transport, tick_at, counted_at) = Default::default();
+        Self { leases: Leases::new(id), others, voting, elections, standbys, decisions, transport, tick_at, counted_at }
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
@@ -154,9 +156,11 @@ impl Failover {
         let shortest = self.claims().map(|(_, claim)| claim.timeout() / TICKS_PER_TIMEOUT).min();
         let tick = shortest.map_or(TICK_MAX, |tick| tick.min(TICK_MAX));
         self.tick_at = Some(now + tick);
+        let is_periodic = now.since(self.counted_at) >= tick;
+        self.counted_at = if is_periodic { now } else { self.counted_at };
         self.leases.review_awaited(now, env.core);
         self.voting.follow_gateway(env);
-        self.leases.renew(now, None, &mut self.transport);
+        self.leases.renew_all(now, is_periodic, &mut self.transport);
         if env.core.is_gateway {
             self.complete_changes(env);
             self.standbys.review(tick, &self.leases.holder, (&mut self.decisions, &mut self.transport), env);
@@ -225,6 +229,8 @@ impl Failover {
                 self.voting.ask(from, shard, |voter, from| Body::Votes(voter.vote(now, from, election)))
             }
             Body::Renewed(renewed) => self.leases.handle_response(&from, renewed, &mut self.transport, env),
+            Body::Ping => self.transport.respond(from, shard, Body::Pong),
+            Body::Pong => self.leases.handle_pong(now, &from, &mut self.transport),
             Body::Votes(votes) => {
                 self.elections.handle_votes(&from, votes, &mut self.transport, env);
                 self.elections.write_results(self.voting.voter(), &mut self.decisions, env);

@@ -187,6 +187,14 @@ fn a_primary_without_its_lease_sends_no_receipt_for_a_message_that_it_accepted_b
 }
 
 #[test]
+fn a_primary_that_can_send_but_not_receive_is_replaced() {
+    let mut voters = Voters::new(2, None, GeoDurability::Async);
+    voters.drops = Box::new(|_, to, _| to == EAST);
+    voters.run(TIMEOUT + TIMEOUT * 7 / 10);
+    assert_eq!(voters.serving(), [WEST]);
+}
+
+#[test]
 fn the_loss_of_one_link_of_the_witness_or_of_the_standby_stops_nothing() {
     let faults: [fn(&mut Voters); 4] =
         [|v| v.cut(EAST, WEST), |v| v.cut(EAST, 2), |v| v.isolate(2), |v| v.isolate(WEST)];

@@ -2,6 +2,7 @@
 //!
 //! **Invariants**
 //! - I1  receipts wait for a standby again as soon as the record no longer bars it, and stop waiting only once a majority has the bar.
+//! - I2  a voter whose responses do not arrive gets no more renewals, which would keep it from electing a standby.
 
 use super::FailoverEnv;
 use super::transport::{Body, Transport};
@@ -10,6 +11,9 @@ use context::BrokerContext;
 use context::outbox::Outbox;
 use lease::{Claim, Holder, Renewed};
 use std::collections::{BTreeMap, BTreeSet};
+
+/// Less than half of the shortest time-out.
+const UNANSWERED_TICKS_MAX: u32 = 4;
 
 #[derive(Debug)]
 pub(super) struct Leases {
@@ -24,12 +28,14 @@ pub(super) struct Leases {
     reported: usize,
     /// When each claim without a lease counts as abandoned.
     abandon_at: BTreeMap<NamespaceName, Mono>,
+    /// The ticks since each voter's last response.
+    unanswered: BTreeMap<RegionName, u32>,
 }
 
 impl Leases {
     pub(super) fn new(id: u64) -> Self {
-        let (awaited, changed, lost, abandon_at) = Default::default();
-        Self { holder: Holder::new(id), next_expiry: None, awaited, changed, lost, reported: 0, abandon_at }
+        let (awaited, changed, lost, abandon_at, unanswered) = Default::default();
+        Self { holder: Holder::new(id), next_expiry: None, awaited, changed, lost, reported: 0, abandon_at, unanswered }
     }
 
     pub(super) fn next_expiry(&self) -> Option<Mono> {
@@ -69,10 +75,23 @@ impl Leases {
         is_changed
     }
 
-    /// Renews with one voter, or with all.
-    pub(super) fn renew(&self, now: Mono, only: Option<&RegionName>, transport: &mut Transport) {
-        for (voter, renewal) in self.holder.renewals(now).filter(|(voter, _)| only.is_none_or(|only| only == *voter)) {
+    pub(super) fn renew_all(&mut self, now: Mono, is_periodic: bool, transport: &mut Transport) {
+        for (voter, renewal) in self.holder.renewals(now) {
+            let ticks = self.unanswered.entry(voter.clone()).or_default();
+            *ticks = ticks.saturating_add(is_periodic.into());
+            transport.send(voter, if *ticks > UNANSWERED_TICKS_MAX { Body::Ping } else { Body::Renewal(renewal) }); // I2
+        }
+    }
+
+    fn renew(&self, now: Mono, voter: &RegionName, transport: &mut Transport) {
+        if let Some((_, renewal)) = self.holder.renewals(now).find(|(own, _)| *own == voter) {
             transport.send(voter, Body::Renewal(renewal));
+        }
+    }
+
+    pub(super) fn handle_pong(&mut self, now: Mono, voter: &RegionName, transport: &mut Transport) {
+        if self.unanswered.remove(voter).is_some_and(|ticks| ticks > UNANSWERED_TICKS_MAX) {
+            self.renew(now, voter, transport);
         }
     }
 
@@ -83,8 +102,9 @@ impl Leases {
         transport: &mut Transport,
         env: &mut FailoverEnv<'_>,
     ) {
+        self.unanswered.remove(voter);
         if self.holder.handle_response(env.now.mono, voter, renewed) {
-            return self.renew(env.now.mono, Some(voter), transport);
+            return self.renew(env.now.mono, voter, transport);
         }
         if let Some(sent_at) = self.holder.answered(voter) {
             env.core.failover.round_trips.insert(voter.clone(), env.now.mono.since(sent_at));

@@ -18,6 +18,9 @@ pub(super) type CompleteUntil = Vec<(NamespaceName, u64)>;
 pub(super) enum Body {
     Renewal(Renewal),
     Renewed(Renewed),
+    /// Instead of a renewal, to a voter that has not responded lately.
+    Ping,
+    Pong,
     Election(Election),
     Votes(Votes),
     /// From the primary to a standby.
@@ -70,7 +73,7 @@ impl Transport {
             }
         }
         while let Some(message) = self.incoming.pop_front() {
-            let is_response = matches!(message.body, Body::Renewed(_) | Body::Votes(_));
+            let is_response = matches!(message.body, Body::Renewed(_) | Body::Pong | Body::Votes(_));
             match if is_response { Some(message.shard) } else { core.gateways.first().map(|gateway| gateway.node()) } {
                 Some(to) if to == options.node => return Some(message),
                 Some(to) => out.effect(BrokerEffect::TxnMessages { to, content: encode(&message) }),
