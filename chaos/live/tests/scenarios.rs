@@ -304,6 +304,8 @@ const EXTENDED: &[Scenario] = &[
     timed("geo/auto_failover.py", 70),
     // Clients of five protocols follow a kill, a freeze and a switchover through the shipped HAProxy configuration.
     timed("geo/one_address.py", 60),
+    // Clients of an advertised listener get only its addresses, also across shards, a restart and a switchover.
+    waiting("listeners.py", 30),
     // Topics that differ between regions are reported and block planned moves.
     waiting("geo/diverged_topics.py", 6),
     // The drill with three-node regions, Java and Go clients, transactions, a function and a source.
