@@ -8,6 +8,7 @@
 //! **Out of scope**  Authorization; TLS itself: the caller passes the common name of a verified certificate.
 
 use crate::{AuthError, AuthMethod, BasicUsers, FetchedKeys, InternalKey, OpenIdVerifier, Principal, TokenVerifier};
+use crate::{ScramHash, ScramVerifiers};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 
@@ -90,33 +91,47 @@ impl Authenticator {
         }
     }
 
-    /// Authenticates an HTTP request by its `Authorization` header, or else its client certificate.
-    ///
-    /// # Errors
-    /// [`AuthError`] with the violated rule: respond with 401, or 503 if its class is Retry.
-    pub fn authenticate_http(
+    /// The verifiers for a SCRAM exchange: those of the password file, else those `of_tenant`, else a decoy. So a tenant cannot
+    /// take over a name in the file. `None` if no user can log in with SCRAM.
+    pub fn scram_verifiers(
         &self,
-        authorization: Option<&str>,
-        tls_cn: Option<&str>,
-        peer: &str,
-        wall_ms: u64,
-    ) -> Result<Principal, AuthError> {
-        let Some(header) = authorization else {
-            let method = if tls_cn.is_some() { "tls" } else { "" };
-            return self.authenticate(method, b"", tls_cn, peer, wall_ms);
-        };
-        let (scheme, credentials) = header.trim().split_once(' ').unwrap_or((header, ""));
-        let credentials = credentials.trim();
-        if scheme.eq_ignore_ascii_case("bearer") {
-            return self.authenticate("token", credentials.as_bytes(), tls_cn, peer, wall_ms);
-        }
-        if scheme.eq_ignore_ascii_case("basic") {
-            let data = STANDARD.decode(credentials).map_err(|_| AuthError::BasicMalformed)?;
-            return self.authenticate("basic", &data, tls_cn, peer, wall_ms);
-        }
-        // Do not echo the scheme: a header without one may be a bare token.
-        self.authenticate("of that header", b"", tls_cn, peer, wall_ms)
+        user: &str,
+        hash: ScramHash,
+        of_tenant: Option<ScramVerifiers>,
+    ) -> Option<ScramVerifiers> {
+        let Self::On(Providers { basic, internal, .. }) = self else { return None };
+        let known = basic.as_ref().and_then(|users| users.scram_verifiers(user, hash)).or(of_tenant);
+        known
+            .or_else(|| basic.as_ref()?.scram_decoy(user, hash))
+            .or_else(|| Some(ScramVerifiers::decoy(hash, internal.as_ref()?.derive("scram").as_ref(), user)))
     }
+
+    /// The users of the password file, if passwords are accepted.
+    pub fn password_users(&self) -> Option<&BasicUsers> {
+        let Self::On(providers) = self else { return None };
+        providers.basic.as_ref()
+    }
+}
+
+/// The method and the data of an HTTP request's `Authorization` header, or else of its client certificate.
+///
+/// # Errors
+/// [`AuthError::BasicMalformed`].
+pub fn http_credentials(
+    authorization: Option<&str>,
+    has_certificate: bool,
+) -> Result<(&'static str, Vec<u8>), AuthError> {
+    let Some(header) = authorization else { return Ok((if has_certificate { "tls" } else { "" }, Vec::new())) };
+    let (scheme, credentials) = header.trim().split_once(' ').unwrap_or((header, ""));
+    let credentials = credentials.trim();
+    if scheme.eq_ignore_ascii_case("bearer") {
+        return Ok(("token", credentials.into()));
+    }
+    if scheme.eq_ignore_ascii_case("basic") {
+        return Ok(("basic", STANDARD.decode(credentials).map_err(|_| AuthError::BasicMalformed)?));
+    }
+    // Do not echo the scheme: a header without one may be a bare token.
+    Ok(("of that header", Vec::new()))
 }
 
 impl Providers {

@@ -18,7 +18,7 @@ use crate::crypt::{MD5_ROUNDS, md5_crypt, sha256_crypt, sha512_crypt};
 use crate::hash_budget::HashBudget;
 use crate::jwt::check_role;
 use crate::password_cache::{PasswordCache, PasswordDigest};
-use crate::scram::{ScramHash, ScramUsers, Verifier};
+use crate::scram::{ScramHash, ScramVerifiers, Verifier};
 use crate::{AuthError, AuthMethod, ConfigError, Principal};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -60,6 +60,8 @@ struct PasswordHash {
 #[derive(Clone, Default)]
 pub struct BasicUsers {
     users: BTreeMap<String, PasswordHash>,
+    /// The first verifier of each mechanism, which unknown users seem to have.
+    scram_models: Vec<Verifier>,
     cache: RefCell<PasswordCache>,
     work: RefCell<HashBudget>,
 }
@@ -94,7 +96,8 @@ impl BasicUsers {
                 return Err(refuse("the user is listed twice"));
             }
         }
-        Ok(Self { users, ..Self::default() })
+        let first = |hash| users.values().flat_map(PasswordHash::verifiers).find(|one| one.hash == hash).cloned();
+        Ok(Self { scram_models: ScramHash::ALL.into_iter().filter_map(first).collect(), users, ..Self::default() })
     }
 
     /// A line of the file, with a verifier for each SCRAM mechanism.
@@ -114,10 +117,16 @@ impl BasicUsers {
         Ok(format!("{user}:{}", ScramHash::ALL.into_iter().zip(salts).map(verifier).collect::<Vec<_>>().join(",")))
     }
 
-    /// The users who can log in with SCRAM.
-    pub fn scram_users(&self) -> ScramUsers {
-        let users = self.users.iter().filter(|(_, line)| !line.verifiers().is_empty());
-        ScramUsers(users.map(|(user, line)| (user.clone(), line.verifiers().to_vec())).collect())
+    pub fn contains(&self, user: &str) -> bool {
+        self.users.contains_key(user)
+    }
+
+    pub(crate) fn scram_verifiers(&self, user: &str, hash: ScramHash) -> Option<ScramVerifiers> {
+        ScramVerifiers::of(self.users.get(user)?.verifiers().iter().cloned(), hash)
+    }
+
+    pub(crate) fn scram_decoy(&self, user: &str, hash: ScramHash) -> Option<ScramVerifiers> {
+        self.scram_models.iter().find(|model| model.hash == hash).map(|model| ScramVerifiers::decoy_like(model, user))
     }
 
     /// Checks `user:password`, which came from `peer` (`ip:port`).

@@ -54,6 +54,14 @@ pub enum AuthError {
     NoIssuerKeys { issuer: String },
     #[error("user name or password is wrong: check them against the server's password file")]
     WrongPassword,
+    #[error(
+        "the user is unknown, or its secret or password is wrong: `meridian user rotate` gives a tenant's user a new secret"
+    )]
+    WrongSecret,
+    #[error(
+        "the secret of user {role} has expired or was replaced: use its newest one, or get one with `meridian user rotate`"
+    )]
+    SecretExpired { role: String },
     /// The password was not checked, so this says nothing about it.
     #[error(
         "too many passwords are being tried: the server spends at most a tenth of its time on checking them; try again in a \

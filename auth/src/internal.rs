@@ -30,6 +30,11 @@ impl InternalKey {
         Self(hmac::Key::new(hmac::HMAC_SHA256, secret))
     }
 
+    /// A secret for another purpose, which all nodes share.
+    pub(crate) fn derive(&self, purpose: &str) -> hmac::Tag {
+        hmac::sign(&self.0, purpose.as_bytes())
+    }
+
     /// Signs a token. Times are Unix milliseconds.
     pub fn issue(&self, identity: InternalIdentity, issued_ms: u64, expires_ms: Option<u64>) -> String {
         let sub = identity.role();

@@ -1,6 +1,7 @@
 //! The authenticated identity of a client.
 
-use base::NamespaceName;
+use crate::UserName;
+use base::{NamespaceName, TenantName};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::fmt;
@@ -50,7 +51,7 @@ pub struct FunctionIdentity {
     pub scope: FunctionScope,
 }
 
-/// The holder of a token that the region issued.
+/// The holder of a token or a secret that the region issued.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum InternalIdentity {
@@ -59,6 +60,8 @@ pub enum InternalIdentity {
     Function(FunctionIdentity),
     /// The host of this namespace's MQTT or AMQP service.
     Service(NamespaceName),
+    /// A user that a tenant has created. The token id names its secret.
+    User(UserName),
 }
 
 impl InternalIdentity {
@@ -66,6 +69,7 @@ impl InternalIdentity {
         match self {
             Self::Worker => "meridian:worker".to_owned(),
             Self::Function(function) => format!("function:{}/{}", function.namespace, function.name),
+            Self::User(user) => user.to_string(),
             Self::Service(namespace) => format!("service:{namespace}"),
         }
     }
@@ -100,6 +104,20 @@ impl Principal {
     pub fn new(role: &str, method: AuthMethod) -> Self {
         let (role, other_roles) = (role.to_owned(), BTreeSet::new());
         Self { role, other_roles, expires_at_ms: None, method, token_id: None, issued_at_ms: None, internal: None }
+    }
+
+    pub fn user(&self) -> Option<&UserName> {
+        if let Some(InternalIdentity::User(user)) = self.internal.as_deref() { Some(user) } else { None }
+    }
+
+    /// Whether its roles mean anything in that tenant. A tenant chooses the names of its users, so these count nowhere else.
+    pub fn counts_in(&self, tenant: &TenantName) -> bool {
+        self.user().is_none_or(|user| user.tenant() == tenant)
+    }
+
+    /// Whether it has one of the `roles` that a setting of the server lists.
+    pub fn is_listed_in(&self, roles: &BTreeSet<String>) -> bool {
+        self.user().is_none() && self.roles().any(|role| roles.contains(role))
     }
 
     /// Every role whose permissions count, the primary one first.

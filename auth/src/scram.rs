@@ -1,6 +1,6 @@
 //! SCRAM-SHA-256 and SCRAM-SHA-512 (RFC 5802): stored verifiers, and the server's side of an exchange.
 //!
-//! An exchange does not authenticate. It recovers the client key from the proof, and [`crate::BasicUsers`] accepts that key in
+//! An exchange does not authenticate. It recovers the client key from the proof, and the broker accepts that key in
 //! place of the password. So a SCRAM login is checked and audited like any other, and has credentials for the admin API.
 //!
 //! **Invariants**
@@ -13,7 +13,6 @@ mod tests;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use ring::{digest, hmac, pbkdf2};
-use std::collections::BTreeMap;
 use std::fmt;
 use std::num::NonZeroU32;
 use subtle::ConstantTimeEq;
@@ -21,8 +20,9 @@ use subtle::ConstantTimeEq;
 /// The range that Kafka's clients accept.
 const ITERATIONS_MIN: u32 = 4096;
 const ITERATIONS_MAX: u32 = 16384;
+pub(crate) const SALT_BYTES: usize = 16;
 /// Marks a password that is a Base64-encoded client key.
-const KEY_PREFIX: &str = "scram-client-key:";
+pub(crate) const KEY_PREFIX: &str = "scram-client-key:";
 const MALFORMED: &str = "the SCRAM message is malformed";
 
 /// The hash function of a SCRAM mechanism.
@@ -63,11 +63,11 @@ impl ScramHash {
 }
 
 /// What a server stores of a password for one mechanism.
-#[derive(Clone)]
+#[derive(Clone, PartialEq, Eq)]
 pub(crate) struct Verifier {
-    hash: ScramHash,
+    pub hash: ScramHash,
     pub iterations: u32,
-    salt: Vec<u8>,
+    pub salt: Vec<u8>,
     stored_key: Vec<u8>,
     server_key: Vec<u8>,
 }
@@ -111,39 +111,78 @@ impl Verifier {
     }
 }
 
-/// The SCRAM verifiers of a password file.
-#[derive(Default)]
-pub struct ScramUsers(pub(crate) BTreeMap<String, Vec<Verifier>>);
+/// A user's verifiers for one mechanism: at least one, all with the same salt.
+#[derive(Clone, PartialEq, Eq)]
+pub struct ScramVerifiers(Vec<Verifier>);
 
-impl fmt::Debug for ScramUsers {
+impl fmt::Debug for ScramVerifiers {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "ScramUsers({} users)", self.0.len())
+        write!(f, "ScramVerifiers({})", self.0.len())
     }
 }
 
-impl ScramUsers {
-    fn verifier(&self, hash: ScramHash, user: &str) -> Option<Verifier> {
-        let other = self.0.values().flatten().find(|verifier| verifier.hash == hash)?;
-        // C1
-        let secret = |purpose: &str| hash.hmac(&other.server_key, &format!("{purpose} {user}"));
+impl ScramVerifiers {
+    pub(crate) fn of(all: impl Iterator<Item = Verifier>, hash: ScramHash) -> Option<Self> {
+        Some(Self(all.filter(|verifier| verifier.hash == hash).collect())).filter(|own| !own.0.is_empty())
+    }
+
+    /// For an unknown user; it looks like `model` (C1).
+    pub(crate) fn decoy_like(model: &Verifier, user: &str) -> Self {
+        let secret = |purpose: &str| model.hash.hmac(&model.server_key, &format!("{purpose} {user}"));
         let mut decoy =
-            Verifier { salt: secret("salt"), stored_key: secret("stored"), server_key: secret("server"), ..*other };
-        decoy.salt.truncate(other.salt.len());
-        Some(self.0.get(user).into_iter().flatten().find(|verifier| verifier.hash == hash).cloned().unwrap_or(decoy))
+            Verifier { salt: secret("salt"), stored_key: secret("stored"), server_key: secret("server"), ..*model };
+        decoy.salt.truncate(model.salt.len());
+        Self(vec![decoy])
+    }
+
+    /// The same from a secret `key`, with the default parameters.
+    pub(crate) fn decoy(hash: ScramHash, key: &[u8], user: &str) -> Self {
+        let (salt, stored_key, server_key) = (vec![0; SALT_BYTES], Vec::new(), key.to_vec());
+        Self::decoy_like(&Verifier { hash, iterations: ITERATIONS_MIN, salt, stored_key, server_key }, user)
+    }
+}
+
+/// The client's first message.
+#[derive(Clone)]
+pub struct ScramFirst {
+    /// The user name as the client sent it.
+    pub name: String,
+    /// The two parts of the message.
+    header: String,
+    body: String,
+    nonce: String,
+}
+
+impl ScramFirst {
+    /// # Errors
+    /// The reason, which does not repeat the message.
+    pub fn parse(message: &str) -> Result<Self, &'static str> {
+        let [binding, identity, name, nonce] = message.split(',').take(4).collect::<Vec<_>>()[..] else {
+            return Err(MALFORMED);
+        };
+        let (name, nonce) = name.strip_prefix("n=").zip(nonce.strip_prefix("r=")).ok_or(MALFORMED)?;
+        if !matches!(binding, "n" | "y") || !(identity.is_empty() || identity.strip_prefix("a=") == Some(name)) {
+            return Err("SCRAM supports neither channel binding nor an authorization identity other than the user");
+        }
+        let (name, header) = (name.replace("=2C", ",").replace("=3D", "="), format!("{binding},{identity},"));
+        Ok(Self { name, body: message[header.len()..].to_owned(), header, nonce: nonce.to_owned() })
+    }
+
+    /// `nonce` is unpredictable and has no comma.
+    pub fn challenge(self, verifiers: ScramVerifiers, nonce: &str) -> ScramExchange {
+        let (Verifier { salt, iterations, .. }, nonce) = (&verifiers.0[0], format!("{}{nonce}", self.nonce));
+        let challenge = format!("r={nonce},s={},i={iterations}", STANDARD.encode(salt));
+        ScramExchange { first: self, challenge, verifiers, nonce }
     }
 }
 
 /// An exchange that waits for the client's proof.
 #[derive(Clone)]
 pub struct ScramExchange {
-    /// The user name as the client sent it.
-    pub name: String,
+    pub first: ScramFirst,
     /// The server's first message.
     pub challenge: String,
-    verifier: Verifier,
-    /// The two parts of the client's first message.
-    header: String,
-    client_first: String,
+    verifiers: ScramVerifiers,
     nonce: String,
 }
 
@@ -156,51 +195,29 @@ pub struct ScramProof {
 }
 
 impl ScramExchange {
-    /// Handles the client's first message. `user_of` extracts the user from its name; `nonce` is unpredictable and has no comma.
-    ///
-    /// # Errors
-    /// The reason, which does not repeat the message.
-    pub fn start(
-        users: &ScramUsers,
-        hash: ScramHash,
-        message: &str,
-        nonce: &str,
-        user_of: impl FnOnce(&str) -> &str,
-    ) -> Result<Self, &'static str> {
-        let [binding, identity, name, client_nonce] = message.split(',').take(4).collect::<Vec<_>>()[..] else {
-            return Err(MALFORMED);
-        };
-        let (name, client_nonce) = name.strip_prefix("n=").zip(client_nonce.strip_prefix("r=")).ok_or(MALFORMED)?;
-        if !matches!(binding, "n" | "y") || !(identity.is_empty() || identity.strip_prefix("a=") == Some(name)) {
-            return Err("SCRAM supports neither channel binding nor an authorization identity other than the user");
-        }
-        let name = name.replace("=2C", ",").replace("=3D", "=");
-        let verifier = users.verifier(hash, user_of(&name));
-        let verifier =
-            verifier.ok_or("the server has no users for this SCRAM mechanism: add one with `meridian password`")?;
-        let (header, nonce) = (format!("{binding},{identity},"), format!("{client_nonce}{nonce}"));
-        let challenge = format!("r={nonce},s={},i={}", STANDARD.encode(&verifier.salt), verifier.iterations);
-        Ok(Self { name, challenge, verifier, client_first: message[header.len()..].to_owned(), header, nonce })
-    }
-
     /// Handles the client's final message.
     ///
     /// # Errors
     /// The reason, which does not repeat the message.
     pub fn finish(&self, message: &str) -> Result<ScramProof, &'static str> {
-        let Verifier { hash, stored_key, server_key, .. } = &self.verifier;
+        let (verifiers, hash) = (&self.verifiers.0, self.verifiers.0[0].hash);
         let (signed, proof) = message.rsplit_once(",p=").ok_or(MALFORMED)?;
         let proof = STANDARD.decode(proof).ok().filter(|proof| proof.len() == hash.key_bytes()).ok_or(MALFORMED)?;
-        let rest = signed.strip_prefix(&format!("c={},r=", STANDARD.encode(&self.header))).ok_or(MALFORMED)?;
+        let rest = signed.strip_prefix(&format!("c={},r=", STANDARD.encode(&self.first.header))).ok_or(MALFORMED)?;
         // Older versions of librdkafka repeat their own nonce before the combined one.
         if !rest.split(',').next().is_some_and(|nonce| nonce.ends_with(&self.nonce)) {
             return Err("the SCRAM nonce is not the one of this exchange");
         }
-        let transcript = format!("{},{},{signed}", self.client_first, self.challenge);
-        let key: Vec<u8> = proof.iter().zip(hash.hmac(stored_key, &transcript)).map(|(a, b)| a ^ b).collect();
+        let transcript = format!("{},{},{signed}", self.first.body, self.challenge);
+        let password = |verifier: &Verifier| {
+            let key: Vec<u8> =
+                proof.iter().zip(hash.hmac(&verifier.stored_key, &transcript)).map(|(a, b)| a ^ b).collect();
+            format!("{KEY_PREFIX}{}", STANDARD.encode(key))
+        };
+        let proven = verifiers.iter().find(|one| one.matches_client_key(&password(one))).unwrap_or(&verifiers[0]);
         Ok(ScramProof {
-            password: format!("{KEY_PREFIX}{}", STANDARD.encode(key)),
-            server_final: format!("v={}", STANDARD.encode(hash.hmac(server_key, &transcript))),
+            password: password(proven),
+            server_final: format!("v={}", STANDARD.encode(hash.hmac(&proven.server_key, &transcript))),
         })
     }
 }

@@ -94,7 +94,10 @@ fn a_method_that_is_not_offered_is_unknown_and_the_offered_ones_are_named() {
 #[test]
 fn http_headers_are_read() {
     let on = authenticator(None);
-    let role = |header: Option<&str>, cn| on.authenticate_http(header, cn, PEER, NOW_MS).map(|own| own.role);
+    let role = |header: Option<&str>, cn: Option<&str>| {
+        let (method, data) = auth::http_credentials(header, cn.is_some())?;
+        on.authenticate(method, &data, cn, PEER, NOW_MS).map(|own| own.role)
+    };
     assert_eq!(role(Some(&format!("Bearer {}", token("app"))), None), Ok("app".to_owned()));
     assert_eq!(role(Some(&format!("bearer  {} ", token("app"))), Some("cn")), Ok("app".to_owned()));
     assert_eq!(role(Some("Basic YWxpY2U6YQ=="), None), Ok("alice".to_owned()));

@@ -91,6 +91,9 @@ fn list(contexts: &Contexts, output: OutputArgs) -> Result<(), Failure> {
 /// Makes file paths absolute, so that they work from any directory.
 fn absolute(settings: AuthSettings) -> Result<AuthSettings, Failure> {
     let to_absolute = |file: Option<String>| match file {
+        Some(secret) if secret.starts_with(auth::SECRET_PREFIX) && !Path::new(&secret).exists() => {
+            Ok(Some(format!("token:{secret}")))
+        }
         Some(file) if !file.starts_with("token:") => {
             let path = std::path::absolute(Path::new(file.strip_prefix("file://").unwrap_or(&file)));
             path.map(|path| Some(path.display().to_string()))

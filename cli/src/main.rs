@@ -36,6 +36,7 @@ mod template;
 mod token;
 mod top;
 mod trace;
+mod user;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{CommandFactory, Parser, Subcommand};
@@ -102,6 +103,9 @@ enum Command {
     /// Manage named connection settings: addresses, credentials, TLS trust
     #[command(subcommand)]
     Context(context::ContextCommand),
+    /// Manage a tenant's users, whose secrets work with every protocol
+    #[command(subcommand)]
+    User(user::UserCommand),
     /// Create and inspect authentication tokens and their signing keys
     #[command(subcommand)]
     Token(token::TokenCommand),
@@ -148,6 +152,7 @@ fn main() -> ExitCode {
         Command::Admin(args) => admin::run(args),
         Command::Completions { shell } => admin::completions(Cli::command(), shell),
         Command::Context(command) => context::run(command),
+        Command::User(command) => user::run(&command),
         Command::Token(command) => token::run(command),
         Command::Password(args) => password::run(&args),
         Command::Identity(command) => identity::run(command),

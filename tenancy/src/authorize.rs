@@ -16,6 +16,7 @@
 //!   would otherwise be allowed learn of the suspension.
 //! - I5  a function's token counts as grants to produce and consume in its scope and, despite I3, on its own state topic.
 //! - I6  the host of a service uses, creates and deletes the topics of its namespace, and of system topics only those of services.
+//! - I7  a user that a tenant has created has no permission outside that tenant, whatever grants and settings name its role.
 //!
 //! **Out of scope**  Authentication (`auth`); not-found errors, which are checked only after authorization.
 //!
@@ -87,7 +88,7 @@ fn check_permissions(
     let allowed = |one: &Principal| {
         op.applies_to(on)
             && (is_super_user(super_users, one)
-                || one.roles().any(|role| allows(directory, role, op, on))
+                || (!is_foreign(one, on) && one.roles().any(|role| allows(directory, role, op, on)))
                 || allows_function(directory, one, op, on)
                 || allows_service(one, op, on))
     };
@@ -102,6 +103,11 @@ fn check_permissions(
         denied.who = format!("the proxy's {}, which asks for '{}',", denied.who, original.role);
     }
     Err(denied)
+}
+
+/// I7. Every client must find the transaction coordinators.
+fn is_foreign(principal: &Principal, on: Object<'_>) -> bool {
+    on.tenant().is_some_and(|tenant| !principal.counts_in(tenant)) && !on.topic().is_some_and(TopicName::is_coordinator)
 }
 
 fn allows(directory: &Directory, role: &str, op: Operation, on: Object<'_>) -> bool {
@@ -202,6 +208,15 @@ fn deny(directory: &Directory, principal: Option<&Principal>, op: Operation, on:
         _ if principal.is_none() => ("it is not authenticated".to_owned(), "authenticate first".to_owned()),
         _ if !op.applies_to(on) => {
             ("the operation does not apply to it".to_owned(), "specify the correct object".to_owned())
+        }
+        (needs, ..)
+            if principal
+                .is_some_and(|own| is_foreign(own, on) || (own.user().is_some() && needs == Needs::SuperUser)) =>
+        {
+            (
+                "a tenant's user has permissions only inside that tenant".to_owned(),
+                "use one of its namespaces, or other credentials".to_owned(),
+            )
         }
         (Needs::TenantAdmin, Some(tenant), _) if !is_system(directory, op, on) => (
             format!("it needs to be an admin role of tenant {tenant}"),

@@ -99,6 +99,8 @@ pub enum CallerError {
          it is a proxy, else connect without an original principal"
     )]
     NotAProxy { role: String, original: String },
+    #[error("user {role} was deleted, or the secret of this connection has expired: connect with a valid secret")]
+    SecretEnded { role: String },
     #[error(transparent)]
     Revoked(#[from] RevokedToken),
 }
@@ -118,6 +120,9 @@ pub fn admit(
 ) -> Result<(), CallerError> {
     for principal in std::iter::once(caller.principal).chain(caller.original) {
         directory.revocations().check(principal, wall_ms)?; // I3
+        if !directory.users().is_current(principal, wall_ms) {
+            return Err(CallerError::SecretEnded { role: principal.role.clone() });
+        }
     }
     match rules {
         Authorization::Off => Ok(()),
@@ -128,7 +133,7 @@ pub fn admit(
 fn check_pair(proxies: &BTreeSet<String>, caller: Caller<'_>, interface: Interface) -> Result<(), CallerError> {
     let role = &caller.principal.role;
     let original = caller.original.map(|original| &original.role);
-    match (proxies.contains(role), original) {
+    match (caller.principal.user().is_none() && proxies.contains(role), original) {
         (true, None) => Err(CallerError::NoOriginalPrincipal { proxy: role.clone() }),
         (true, Some(original)) if proxies.contains(original) => {
             Err(CallerError::OriginalIsProxy { proxy: role.clone(), original: original.clone() }) // I1
@@ -160,6 +165,5 @@ impl Authorization {
 }
 
 pub(crate) fn is_super_user(super_users: &BTreeSet<String>, principal: &Principal) -> bool {
-    matches!(principal.internal.as_deref(), Some(InternalIdentity::Worker))
-        || principal.roles().any(|role| super_users.contains(role))
+    matches!(principal.internal.as_deref(), Some(InternalIdentity::Worker)) || principal.is_listed_in(super_users)
 }

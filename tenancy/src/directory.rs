@@ -36,6 +36,7 @@ use crate::revocation::{RevocationTarget, Revocations};
 use crate::tenant::TenantInfo;
 use crate::tombstones::Tombstones;
 use crate::topic_policies::{TopicPolicies, TopicPolicyRecord};
+use crate::users::Users;
 use base::{Domain, NamespaceName, RegionName, TenantName, TopicName};
 pub use protection::TopicDigests;
 pub use records::{PartitionedRecord, TopicRecord};
@@ -60,6 +61,7 @@ pub enum DirectoryChange {
     RevokedTokens(RevocationTarget),
     Primary(NamespaceName),
     Generation(TopicName),
+    User(auth::UserName),
     /// A key that the directory does not track, or whose change needs no notification.
     Unrelated,
     /// The record is unreadable and counts as absent (I2); an unreadable revocation still applies.
@@ -125,6 +127,7 @@ pub struct Directory {
     topics: BTreeMap<NamespaceName, NamespaceTopics>,
     dynamic: BTreeMap<String, String>,
     revocations: Revocations,
+    users: Users,
     primaries: BTreeMap<NamespaceName, PrimaryRecord>,
     tombstones: Tombstones,
     generations: Generations,
@@ -148,6 +151,7 @@ impl Directory {
             topics: BTreeMap::new(),
             dynamic: BTreeMap::new(),
             revocations: Revocations::default(),
+            users: Users::default(),
             primaries: BTreeMap::new(),
             tombstones: Tombstones::default(),
             generations: Generations::default(),
@@ -173,6 +177,10 @@ impl Directory {
             Key::RevokedTokens(tokens) => {
                 self.generation += 1;
                 self.revocations.apply(&tokens, value).map(|()| DirectoryChange::RevokedTokens(tokens))
+            }
+            Key::User(user) => {
+                self.users.set(&user, None); // I2
+                read(value).map(|record| self.users.set(&user, record)).map(|()| DirectoryChange::User(user))
             }
             Key::Primary(name) => self.apply_primary(name, value),
             Key::Generation(topic) => read(value).map(|record| {
@@ -456,6 +464,10 @@ impl Directory {
             topic,
         });
         Some(self.with_protection(namespace, policies))
+    }
+
+    pub fn users(&self) -> &Users {
+        &self.users
     }
 
     /// The revoked tokens.

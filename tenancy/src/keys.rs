@@ -18,6 +18,7 @@
 //! /usage/T/N/NODE                 /ml/T/N/DOMAIN/LOCAL!usage       /accountants/ID
 //! /pages/ml/T/N/DOMAIN/LOCAL/ID   (built by `managed`)             /counters/skipped-ledgers
 //! /generations/T/N/DOMAIN/LOCAL   /ballots/T/N                     /voter
+//! /users/T/NAME
 //! ```
 //!
 //! **Invariants**
@@ -27,6 +28,7 @@
 
 use crate::BundleRange;
 use crate::revocation::RevocationTarget;
+use auth::UserName;
 use base::{Domain, LedgerId, NamespaceName, NodeId, RegionName, TenantName, TopicName};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
@@ -65,6 +67,8 @@ pub const PRIMARIES: &str = "/homes/";
 pub const BALLOTS: &str = "/ballots/";
 /// Written by each node that becomes the region's voter.
 pub const VOTER: &str = "/voter";
+/// The users that tenants have created.
+pub const USERS: &str = "/users/";
 /// Token revocations.
 pub const REVOKED_TOKENS: &str = "/revoked-tokens/";
 /// Tombstones of topics and namespaces deleted here that may still exist in other regions.
@@ -95,10 +99,10 @@ pub const SKIPPED_LEDGERS: &str = "/counters/skipped-ledgers";
 pub const NODE_COUNTER: &str = "/counters/node";
 
 /// Creating a key under these is refused first when the metadata store fills up.
-pub const GROWTH_PREFIXES: [&str; 5] = [TENANTS, NAMESPACES, PARTITIONED, TOPICS, SCHEMAS];
+pub const GROWTH_PREFIXES: [&str; 6] = [TENANTS, USERS, NAMESPACES, PARTITIONED, TOPICS, SCHEMAS];
 
 /// The prefixes that a [`crate::Directory`] must be fed with.
-pub const DIRECTORY_PREFIXES: [&str; 12] = [
+pub const DIRECTORY_PREFIXES: [&str; 13] = [
     TENANTS,
     CLUSTERS,
     NAMESPACES,
@@ -111,6 +115,7 @@ pub const DIRECTORY_PREFIXES: [&str; 12] = [
     PRIMARIES,
     DELETED,
     GENERATIONS,
+    USERS,
 ];
 
 /// A key, read back. Families that only their owners read (`/ml/`) are parsed as far as others need them.
@@ -140,6 +145,7 @@ pub enum Key {
     DeletedNamespace(NamespaceName),
     DeletedTopic(TopicName),
     Generation(TopicName),
+    User(UserName),
 }
 
 impl Key {
@@ -178,6 +184,10 @@ impl Key {
                 Some(topic) => Self::DeletedTopic(topic),
                 None => Self::DeletedNamespace(NamespaceName::parse(rest).ok()?),
             },
+            "users" => {
+                let (tenant, name) = rest.split_once('/')?;
+                Self::User(UserName::new(TenantName::parse(tenant).ok()?, name).ok()?)
+            }
             "ledgers" => Self::Ledger(LedgerId(rest.parse().ok()?)),
             "dynamic-config" => Self::DynamicConfig(decode(rest)?),
             "resource-groups" => Self::ResourceGroup(decode(rest)?),
@@ -227,6 +237,7 @@ impl Key {
             Self::DeletedNamespace(name) => deleted_namespace_key(name),
             Self::DeletedTopic(topic) => deleted_topic_key(topic),
             Self::Generation(topic) => generation_key(topic),
+            Self::User(user) => user_key(user),
         }
     }
 }
@@ -237,6 +248,14 @@ pub fn tenant_keys_key(tenant: &TenantName) -> String {
 
 pub fn tenant_key(tenant: &TenantName) -> String {
     format!("{TENANTS}{tenant}")
+}
+
+pub fn users_prefix(tenant: &TenantName) -> String {
+    format!("{USERS}{tenant}/")
+}
+
+pub fn user_key(user: &UserName) -> String {
+    users_prefix(user.tenant()) + user.name()
 }
 
 pub fn cluster_key(cluster: &RegionName) -> String {

@@ -45,6 +45,7 @@ mod tenant;
 mod tombstones;
 mod topic_policies;
 mod usage;
+mod users;
 mod values;
 
 pub use authorize::{Denied, authorize};
@@ -99,6 +100,8 @@ pub use tenant::{NewNamespaces, TenantInfo, TenantMirror};
 pub use tombstones::{Tombstone, Tombstones};
 pub use topic_policies::{TopicPolicies, TopicPolicyRecord};
 pub use usage::{LimitReached, Resource, TenantLimits, TenantUsage};
+pub use users::record::{SECRETS_MAX, UserRecord, UserSecret};
+pub use users::{USER_TOMBSTONES_MAX, USERS_DEFAULT_MAX, Users};
 pub use values::{
     AutoSubscriptionCreation, AutoTopicCreation, BookieAffinity, DelayedDelivery, EntryFilters,
     InactiveTopicDeleteMode, InactiveTopics, Persistence, PolicyError, SchemaCompatibility, SubType,

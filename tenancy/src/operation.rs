@@ -179,6 +179,8 @@ operations! {
     // Tenants.
     ListNamespaces: "list the namespaces of", Tenant, Needs::TenantAdmin;
     ReadTenant: "read", Tenant, Needs::TenantAdmin;
+    /// Create, list, rotate and delete.
+    ManageUsers: "manage the users of", Tenant, Needs::TenantAdmin;
     /// Create, update, delete. Not for the tenant's own admins: they would set their own quotas.
     WriteTenant: "change", Tenant, Needs::SuperUser;
     ListTenants: "list the tenants of", Broker, Needs::SuperUser;

@@ -38,7 +38,9 @@ pub fn service_permissions(
     let is_system = namespace.tenant().as_str() == "pulsar" && namespace.local() == "system";
     let granted = match caller {
         _ if as_admin.is_ok() => Some(Permissions { is_admin: true, namespace: Access::ALL, ..Permissions::default() }),
-        Some(Caller { principal, original: None }) if !is_system => granted(policies, principal, namespace),
+        Some(Caller { principal, original: None }) if !is_system && principal.counts_in(namespace.tenant()) => {
+            granted(policies, principal, namespace)
+        }
         Some(_) | None => None,
     };
     let creation = policies.auto_topic_creation.as_ref().unwrap_or_else(|| &directory.defaults().auto_topic_creation);
@@ -66,7 +68,8 @@ fn granted(policies: &Policies, principal: &Principal, namespace: &NamespaceName
         .filter(|(_, access)| *access != Access::default())
         .filter(|(topic, _)| topic.namespace() == namespace && topic.is_persistent() && !topic.is_system())
         .collect();
-    let is_user = principal.method != AuthMethod::Anonymous && principal.internal.is_none();
+    let is_user =
+        principal.method != AuthMethod::Anonymous && (principal.internal.is_none() || principal.user().is_some());
     let filters: Vec<FilterRule> = principal
         .roles()
         .chain(is_user.then_some(FilterGrants::ANY_ROLE))

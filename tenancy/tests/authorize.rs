@@ -128,6 +128,7 @@ fn allowed(what: Operation) -> &'static [&'static str] {
         | O::ClearNamespaceBacklog
         | O::ManageRegistry
         | O::ManageServices
+        | O::ManageUsers
         | O::ManageFunctions
         | O::ManagePackages
         | O::ManageSources

@@ -18,6 +18,9 @@ type Claim = (Option<&'static str>, Option<String>);
 /// The method and name that a connection's credentials claim.
 pub(super) fn of_connection(method: &str, data: &[u8], tls_common_name: Option<&str>) -> Claim {
     let method = known_method(method);
+    if let Some(login) = method.and_then(|method| crate::UserLogin::parse(method, data)) {
+        return (method, name(&login.user.to_string()));
+    }
     let name = match method {
         Some("token") => subject_of(data),
         Some("basic") => user_of(data),
@@ -61,5 +64,7 @@ fn user_of(data: &[u8]) -> Option<String> {
 }
 
 fn name(text: &str) -> Option<String> {
-    (check_role(text).is_ok() && text.chars().count() <= NAME_CHARS_MAX).then(|| text.to_owned())
+    // A client can send its secret in place of its name.
+    (check_role(text).is_ok() && !text.contains(crate::SECRET_PREFIX) && text.chars().count() <= NAME_CHARS_MAX)
+        .then(|| text.to_owned())
 }

@@ -14,7 +14,9 @@ fn users(password: &str) -> BasicUsers {
 }
 
 fn start(users: &BasicUsers, message: &str, nonce: &str) -> Result<ScramExchange, &'static str> {
-    ScramExchange::start(&users.scram_users(), ScramHash::Sha256, message, nonce, |name| name)
+    let (first, hash) = (ScramFirst::parse(message)?, ScramHash::Sha256);
+    let verifiers = users.scram_verifiers(&first.name, hash).or_else(|| users.scram_decoy(&first.name, hash));
+    Ok(first.challenge(verifiers.ok_or("no users")?, nonce))
 }
 
 fn accepts(users: &BasicUsers, user: &str, password: &str) -> bool {
@@ -38,7 +40,10 @@ fn a_wrong_password_a_replay_and_the_stored_key_are_refused() {
     let exchange = start(&users, FIRST, "fresh").unwrap();
     assert!(exchange.finish(FINAL).is_err());
     assert!(!accepts(&users, "user", &exchange.finish(&FINAL.replace(NONCE, "fresh")).unwrap().password));
-    assert!(!accepts(&users, "user", &format!("{KEY_PREFIX}{}", STANDARD.encode(exchange.verifier.stored_key))), "C2");
+    assert!(
+        !accepts(&users, "user", &format!("{KEY_PREFIX}{}", STANDARD.encode(&exchange.verifiers.0[0].stored_key))),
+        "C2"
+    );
 }
 
 #[test]

@@ -25,7 +25,7 @@ ADMIN = {"CreateTopic", "DeleteTopic", "UpdateTopic", "UnloadTopic", "TerminateT
          "OffloadTopic", "DeleteSchema", "ReadTopicPolicies", "WriteTopicPolicies", "ReadTopicPermissions",
          "WriteTopicPermissions", "CreateNamespace", "DeleteNamespace", "UnloadNamespace", "ReadNamespacePolicies",
          "WriteNamespacePolicies", "ReadNamespacePermissions", "WriteNamespacePermissions", "ClearNamespaceBacklog",
-         "ListNamespaces", "ReadTenant", "ManageRegistry", "ManageFunctions", "ManagePackages", "ManageServices",
+         "ListNamespaces", "ReadTenant", "ManageRegistry", "ManageFunctions", "ManagePackages", "ManageServices", "ManageUsers",
          "ManageSources", "ManageSinks"}
 FILLED = {"domain": "persistent", "tenant": "acme", "namespace": "orders", "topic": "known", "subscription": "inbox",
           "cluster": "standalone", "role": "somebody", "bundle": "0x00000000_0x40000000", "policy": "retention",

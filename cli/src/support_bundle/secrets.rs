@@ -30,7 +30,8 @@ const NAME_SUFFIXES: [&str; 6] = ["key", "token", "headers", "authorization", "p
 const ATTACHED: [&str; 3] = ["metadata", "properties", "subscriptionproperties"];
 
 /// Each pattern and its replacement.
-const PATTERNS: [(&str, &str); 7] = [
+const PATTERNS: [(&str, &str); 8] = [
+    (r"mrdn_[A-Za-z0-9_=:.%-]+_[0-9a-f]{16,}", REMOVED),
     (r"(?s)-----BEGIN [A-Z ]*PRIVATE KEY-----.*?(-----END [A-Z ]*-----|\z)", REMOVED),
     (r"(?m)(^[A-Za-z0-9+/=]+\r?\n)+-----END [A-Z ]*PRIVATE KEY-----", REMOVED),
     (r"eyJ[A-Za-z0-9_-]{4,}(\.[A-Za-z0-9_=-]*){1,4}", REMOVED),

@@ -75,6 +75,7 @@ fn routing_id(request: &ClientRequest) -> Option<u64> {
         ClientRequest::OrderedNack(request) => Some(request.consumer_id),
         ClientRequest::Seek(request) => Some(request.consumer_id),
         ClientRequest::Authenticate(_)
+        | ClientRequest::GetScramVerifiers { .. }
         | ClientRequest::Pong
         | ClientRequest::GetPartitions { .. }
         | ClientRequest::CreateIfMissing { .. }

@@ -1,7 +1,7 @@
 //! SASL PLAIN, SCRAM and OAUTHBEARER: the credentials for the broker, and the namespace that they select.
 
-use api::request::Credentials;
-use auth::{ScramExchange, ScramHash, ScramUsers};
+use api::request::{ClientRequest, Credentials};
+use auth::{ScramExchange, ScramFirst, ScramHash};
 use base::NamespaceName;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -26,26 +26,26 @@ pub(crate) static MECHANISMS: [(&str, Mechanism); 4] = [
 ];
 
 pub(crate) enum SaslStep {
-    Challenge(String),
+    /// The challenge follows from the broker's response to this request.
+    Scram(Box<ScramFirst>, ClientRequest),
     Done(Box<Login>),
 }
 
 impl Mechanism {
     /// Handles a SASL message of the client. An error never repeats a secret.
-    pub(crate) fn step(&mut self, message: &[u8], users: &ScramUsers, nonce: &[u8]) -> Result<SaslStep, String> {
+    pub(crate) fn step(&self, message: &[u8]) -> Result<SaslStep, String> {
         let text = std::str::from_utf8(message).map_err(|_| "the SASL message is not UTF-8")?;
         let login = match self {
             Self::Plain => Login::plain(text)?,
             Self::OAuthBearer => Login::bearer(text)?,
             Self::Scram(hash) => {
-                let exchange =
-                    ScramExchange::start(users, *hash, text, &STANDARD.encode(nonce), |name| split_name(name).0)?;
-                let challenge = exchange.challenge.clone();
-                *self = Self::ScramFinal(Box::new(exchange));
-                return Ok(SaslStep::Challenge(challenge));
+                let first = ScramFirst::parse(text)?;
+                let request =
+                    ClientRequest::GetScramVerifiers { user: split_name(&first.name).0.to_owned(), hash: *hash };
+                return Ok(SaslStep::Scram(Box::new(first), request));
             }
             Self::ScramFinal(exchange) => {
-                let (proof, (user, namespace)) = (exchange.finish(text)?, split_name(&exchange.name));
+                let (proof, (user, namespace)) = (exchange.finish(text)?, split_name(&exchange.first.name));
                 let login = Login::new(namespace, "basic", &format!("{user}:{}", proof.password))?;
                 Login { server_final: proof.server_final, ..login }
             }
@@ -132,10 +132,8 @@ impl Login {
 mod tests {
     use super::*;
 
-    fn parsed(mut mechanism: Mechanism, message: &str) -> Result<String, String> {
-        let SaslStep::Done(login) = mechanism.step(message.as_bytes(), &ScramUsers::default(), b"")? else {
-            panic!("a challenge")
-        };
+    fn parsed(mechanism: Mechanism, message: &str) -> Result<String, String> {
+        let SaslStep::Done(login) = mechanism.step(message.as_bytes())? else { panic!("a challenge") };
         let Login { namespace, credentials, .. } = *login;
         Ok(format!("{namespace} {} {}", credentials.method, String::from_utf8_lossy(&credentials.data)))
     }

@@ -19,7 +19,9 @@ use crate::scope::Scope;
 use crate::task::{AdminReply, Effect, Output, Reply};
 use api::event::ClientEvent;
 use api::request::ClientRequest;
+use auth::{ScramFirst, ScramVerifiers};
 use base::{Mono, earliest};
+use base64::prelude::{BASE64_STANDARD, Engine};
 use bytes::{Buf, Bytes, BytesMut};
 use kafka_protocol::ResponseError as Code;
 use kafka_protocol::messages::{
@@ -53,7 +55,6 @@ pub struct Connection {
     pub message_bytes_max: u32,
     /// From system entropy, because producer ids come from it.
     pub seed: u64,
-    pub scram_users: Arc<auth::ScramUsers>,
     /// From system entropy.
     pub scram_nonce: [u8; 24],
 }
@@ -73,6 +74,7 @@ enum Phase {
         mechanism: Mechanism,
         is_raw: bool,
     },
+    AwaitingVerifiers(Box<ScramFirst>, LoginReply),
     /// With the last SASL message, for a successful login.
     Authenticating(Scope, LoginReply, String),
     Active(Box<Dispatcher>),
@@ -145,7 +147,14 @@ impl Session {
                 self.out.effects.push(Effect::Consumed(event.bytes()));
                 self.answer_login(reply, Ok(message));
             }
-            (Phase::Authenticating(_, reply, _), ClientEvent::ConnectionError { text, .. }) => {
+            (Phase::AwaitingVerifiers(first, reply), ClientEvent::ScramVerifiers(verifiers)) => {
+                let (first, reply) = (ScramFirst::clone(first), *reply);
+                self.send_challenge(first, verifiers, reply);
+            }
+            (
+                Phase::Authenticating(_, reply, _) | Phase::AwaitingVerifiers(_, reply),
+                ClientEvent::ConnectionError { text, .. },
+            ) => {
                 let reply = *reply;
                 self.answer_login(reply, Err(text));
             }
@@ -260,7 +269,7 @@ impl Session {
         let Some(length) = self.next_length() else { return false };
         let is_for_login = |key| [ApiKey::ApiVersions, ApiKey::SaslHandshake].iter().any(|own| *own as i16 == key);
         match (&self.phase, self.next_key()) {
-            (Phase::Authenticating(..) | Phase::Closed, _) => return false,
+            (Phase::AwaitingVerifiers(..) | Phase::Authenticating(..) | Phase::Closed, _) => return false,
             (Phase::Active(dispatcher), _) if !dispatcher.is_ready() => return false,
             (Phase::Start, None) if length >= size_of::<i16>() => return false,
             (Phase::Start, Some(key)) if !is_for_login(key) => {
@@ -319,12 +328,30 @@ impl Session {
     }
 
     fn handle_sasl(&mut self, message: &[u8], reply: LoginReply) {
-        let Phase::Sasl { mechanism, .. } = &mut self.phase else { return };
-        match mechanism.step(message, &self.connection.scram_users, &self.connection.scram_nonce) {
-            Ok(SaslStep::Challenge(challenge)) => self.answer_login(reply, Ok(challenge)),
+        let Phase::Sasl { mechanism, .. } = &self.phase else { return };
+        match mechanism.step(message) {
+            Ok(SaslStep::Scram(first, request)) => {
+                self.phase = Phase::AwaitingVerifiers(first, reply);
+                self.out.effects.push(Effect::Open);
+                self.out.request(request);
+            }
             Ok(SaslStep::Done(login)) => self.log_in(Ok(*login), reply),
             Err(reason) => self.answer_login(reply, Err(reason)),
         }
+    }
+
+    fn send_challenge(&mut self, first: ScramFirst, verifiers: Option<ScramVerifiers>, reply: LoginReply) {
+        self.out.effects.push(Effect::Consumed(ClientEvent::ScramVerifiers(None).bytes()));
+        let Some(verifiers) = verifiers else {
+            let reason = "the server has no such SCRAM user: log in as ROLE@TENANT/NAMESPACE, with the role that `meridian user \
+                          create` prints, or add a user with `meridian password`";
+            return self.answer_login(reply, Err(reason.to_owned()));
+        };
+        let exchange = Box::new(first.challenge(verifiers, &BASE64_STANDARD.encode(self.connection.scram_nonce)));
+        let challenge = exchange.challenge.clone();
+        self.phase =
+            Phase::Sasl { mechanism: Mechanism::ScramFinal(exchange), is_raw: matches!(reply, LoginReply::Raw) };
+        self.answer_login(reply, Ok(challenge));
     }
 
     fn log_in(&mut self, login: Result<Login, String>, reply: LoginReply) {
@@ -334,8 +361,10 @@ impl Session {
         };
         let Connection { local, peer_host, is_tls, .. } = self.connection.clone();
         let scope = Scope { namespace, authorization: authorization.map(Into::into), local, peer_host, is_tls };
+        if !matches!(self.phase, Phase::Sasl { mechanism: Mechanism::ScramFinal(_), .. }) {
+            self.out.effects.push(Effect::Open);
+        }
         self.phase = Phase::Authenticating(scope, reply, server_final);
-        self.out.effects.push(Effect::Open);
         self.out.request(ClientRequest::Authenticate(Box::new(credentials)));
     }
 

@@ -105,7 +105,11 @@ pub(crate) fn encode(event: ClientEvent, client: ClientProfile, wall_ms: u64, mu
         ClientEvent::Lookup { request_id, outcome } => send(&lookup_response(request_id, outcome)),
         ClientEvent::Txn(response) => send(&crate::transactions::response(*response)),
         // Responses to requests that only API clients make.
-        ClientEvent::Topics(_) | ClientEvent::Connected | ClientEvent::Nodes(_) | ClientEvent::FoundTopic(_) => (),
+        ClientEvent::Topics(_)
+        | ClientEvent::Connected
+        | ClientEvent::ScramVerifiers(_)
+        | ClientEvent::Nodes(_)
+        | ClientEvent::FoundTopic(_) => (),
         ClientEvent::ProducerTxn(_) | ClientEvent::Group(_) | ClientEvent::Service(_) | ClientEvent::Host(_) => (),
         ClientEvent::PublishThrottled(_) | ClientEvent::DispatchThrottled(_) => (),
         ClientEvent::Offsets(_) | ClientEvent::OffsetReceipt { .. } | ClientEvent::Stored(_) => (),

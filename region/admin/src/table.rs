@@ -49,6 +49,7 @@ pub(crate) const GROUPS: &[&[Route]] = &[
     region::BROKERS,
     region::NODES,
     region::REVOKED,
+    region::USERS,
     stats::BROKER_STATS,
     stats::DIAGNOSTICS,
     region::GEO,

@@ -4,10 +4,11 @@ pub(crate) mod encryption;
 pub(crate) mod function_usage;
 pub(crate) mod mirror;
 pub(crate) mod usage;
+pub(crate) mod users;
 
 use crate::handler::call::Call;
 use crate::handler::commands;
-use crate::handler::record::{Edit, decode, edit_record, no_tenant, purge_leftovers, put_json};
+use crate::handler::record::{Edit, decode, edit_record, no_tenant, purge, purge_leftovers, put_json};
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::{ApiError, fields, json, no_content};
 use crate::namespaces;
@@ -38,7 +39,9 @@ pub(crate) fn throttling(_context: &Context<'_>, call: Call) -> Next {
 
 pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
     let tenant = call.tenant()?;
-    let inherits = context.directory().tenant(&tenant).is_none() && context.core.usage.of(&tenant).is_some();
+    // An older version deletes a tenant without its users.
+    let has_leftovers = context.core.usage.of(&tenant).is_some() || has_user_records(context, &tenant);
+    let inherits = context.directory().tenant(&tenant).is_none() && has_leftovers;
     let info: TenantInfo = call.optional("TenantInfo")?.unwrap_or_default();
     add_warnings(&call, &info)?;
     let info = TenantInfo { suspended: info.suspended.filter(|on| *on), ..info.for_clients() };
@@ -46,7 +49,7 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
         check(context, &info)?;
     }
     let key = keys::tenant_key(&tenant);
-    let (own, usage) = (key.clone(), keys::usage_prefix(&tenant));
+    let (own, leftovers) = (key.clone(), vec![keys::usage_prefix(&tenant), keys::users_prefix(&tenant)]);
     let edit = move |context: &Context<'_>, found: Option<&[u8]>| {
         if found.is_some() {
             return Err(ApiError::new(409, format!("Tenant already exists: {tenant}; change it with POST")));
@@ -64,8 +67,8 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
     if !inherits {
         return edit_record(own, edit);
     }
-    // Purge the usage of a deleted tenant of this name. Do it first, because a retry would find the tenant created.
-    purge_leftovers(own.clone(), vec![usage], move |_| edit_record(own, edit))
+    // Purge what a deleted tenant of this name has left. Do it first, because a retry would find the tenant created.
+    purge_leftovers(own.clone(), leftovers, move |_| edit_record(own, edit))
 }
 
 pub(crate) fn update(_context: &Context<'_>, call: Call) -> Next {
@@ -141,7 +144,14 @@ pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
         let reason = format!("The tenant still has active namespaces, such as {first}: delete them first or use force");
         return Err(ApiError::new(409, reason));
     }
-    namespaces::delete_all(context, own, move |_| delete_record(tenant))
+    namespaces::delete_all(context, own, move |context| match has_user_records(context, &tenant) {
+        true => purge(keys::users_prefix(&tenant), move |_| delete_record(tenant)),
+        false => delete_record(tenant),
+    })
+}
+
+fn has_user_records(context: &Context<'_>, tenant: &TenantName) -> bool {
+    context.core.versioned_keys_under(&keys::users_prefix(tenant)).next().is_some()
 }
 
 fn delete_record(tenant: TenantName) -> Next {
@@ -150,7 +160,9 @@ fn delete_record(tenant: TenantName) -> Next {
         found.ok_or_else(no_tenant)?;
         let none = Compare::NoneWithPrefix { prefix: keys::namespaces_prefix(&tenant) };
         let reason = format!("The tenant still has active namespaces: {tenant}");
-        let compare = vec![(none, ApiError::new(409, reason))];
+        let no_users = Compare::NoneWithPrefix { prefix: keys::users_prefix(&tenant) };
+        let added = ApiError::new(409, format!("a user of tenant {tenant} was added meanwhile: try again"));
+        let compare = vec![(none, ApiError::new(409, reason)), (no_users, added)];
         let writes = [key.clone(), keys::tenant_keys_key(&tenant)].map(|key| Write::Delete { key }).into();
         Ok(Edit { compare, writes, response: no_content() })
     })

@@ -40,6 +40,7 @@ mod topic_routes;
 mod topics;
 mod transactions;
 mod usage;
+mod users;
 mod waiting;
 mod workers;
 mod yielding;

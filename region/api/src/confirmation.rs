@@ -61,6 +61,7 @@ impl ClientEvent {
             | Self::Stored(_)
             // About the connection or one of its handles.
             | Self::Connected
+            | Self::ScramVerifiers(_)
             | Self::Ping
             | Self::Pong
             | Self::ConnectionError { .. }

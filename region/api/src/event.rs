@@ -116,6 +116,8 @@ pub enum ClientEvent {
         urls: BrokerUrls,
     },
 
+    /// The response to `GetScramVerifiers`; `None` if no such user can log in with SCRAM.
+    ScramVerifiers(Option<auth::ScramVerifiers>),
     /// The response to `Connect`.
     HandshakeAccepted {
         server_version: String,

@@ -20,7 +20,12 @@ use wire::pulsar::Schema;
 /// A request from a client.
 #[derive(Debug)]
 pub enum ClientRequest {
-    /// Presents credentials; must be the first request.
+    /// For a protocol that runs a SCRAM exchange; the only request that may precede `Authenticate`.
+    GetScramVerifiers {
+        user: String,
+        hash: auth::ScramHash,
+    },
+    /// Presents credentials.
     Authenticate(Box<Credentials>),
     /// Keep-alive response.
     Pong,

@@ -26,6 +26,8 @@ pub struct BrokerContext {
     pub directory: Directory,
     pub schemas: SchemaRegistry,
     pub authenticator: Authenticator,
+    /// `None` if tenants' users are not accepted, which is the default.
+    pub user_logins: Option<crate::logins::UserLogins>,
     pub authorization: Authorization,
     /// Clients keep the address they connected to: no advertised address is configured, and this broker serves all topics.
     pub keep_client_address: bool,
@@ -150,6 +152,7 @@ impl BrokerContext {
             directory,
             schemas: SchemaRegistry::default(),
             authenticator,
+            user_logins: None,
             authorization,
             keep_client_address: false,
             listeners: Default::default(),
@@ -217,7 +220,7 @@ impl BrokerContext {
         self.is_known_by_all_nodes(12)
     }
 
-    fn is_known_by_all_nodes(&self, format: u32) -> bool {
+    pub(crate) fn is_known_by_all_nodes(&self, format: u32) -> bool {
         self.cluster.view().into_iter().flat_map(View::nodes).all(|(_, record, _)| record.newest_format >= Some(format))
     }
 
@@ -330,6 +333,7 @@ impl BrokerContext {
                     | Key::Partitioned(_)
                     | Key::Primary(_)
                     | Key::Generation(_)
+                    | Key::User(_)
                     | Key::RevokedTokens(_),
                 ),
                 Some(version),
@@ -347,9 +351,9 @@ impl BrokerContext {
         self.versions.get(key).copied()
     }
 
-    /// Keys of the records replicated between regions.
+    /// Keys of the records replicated between regions, except those of users, which sort last and are sent in pages.
     pub fn versioned_keys(&self) -> impl Iterator<Item = &String> {
-        self.versions.keys()
+        self.versions.keys().take_while(|key| !key.starts_with(tenancy::keys::USERS))
     }
 
     pub fn versioned_keys_under<'a>(&'a self, prefix: &'a str) -> impl Iterator<Item = &'a String> {

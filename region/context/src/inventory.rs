@@ -20,6 +20,7 @@ pub const ANNOUNCE_INTERVAL: Duration = Duration::from_secs(10);
 const WORKER_SILENCE_MAX: Duration = Duration::from_secs(5);
 /// What the nodes of an older version cannot store.
 const GENERATIONS: &str = "the deletions of a protected namespace";
+const USER_SECRETS: &str = "the secrets of users";
 
 /// The last inventory of each namespace from each other region, with the time of its arrival.
 #[derive(Debug, Default)]
@@ -60,6 +61,7 @@ impl BrokerContext {
         let has_worker = self.worker_seen_at.get().is_some_and(|at| now.mono.since(at) < WORKER_SILENCE_MAX);
         let offers = capabilities(StateKind::Ports, &self.options.ports)
             .chain(capabilities(StateKind::Credentials, self.authenticator.accepted_credentials()))
+            .chain(capabilities(StateKind::Users, self.require_users().is_ok().then_some(USER_SECRETS)))
             .chain(capabilities(StateKind::Disk, (!is_full).then_some("space")))
             .chain(capabilities(StateKind::Workers, has_worker.then_some("a worker")))
             .chain(capabilities(StateKind::Version, self.is_format_11_enabled().then_some(GENERATIONS)));
@@ -102,7 +104,8 @@ impl BrokerContext {
         let has_key = self.keyring.tenant(tenant).map(|_| self.keyring.key_error(tenant, None).is_none());
         let services = [Kind::Mqtt, Kind::Amqp].map(|kind| directory.has_state_topic(kind, name));
         let uses = (services, directory.uses_kafka(name), directory.has_worker_catalog(name));
-        let kinds = [StateKind::Deletions, StateKind::Topics, StateKind::TopicPolicies, StateKind::Schemas];
+        let kinds =
+            [StateKind::Deletions, StateKind::Topics, StateKind::TopicPolicies, StateKind::Schemas, StateKind::Users];
         let parts =
             (records.map(|key| self.version_of(&key)), has_key, uses, kinds.map(|kind| self.digest(kind, name)));
         BuildHasherDefault::<DefaultHasher>::new().hash_one(parts)
@@ -118,9 +121,11 @@ impl BrokerContext {
             "sql" => directory.has_worker_catalog(name),
             _ => true,
         };
+        let has_users = self.user_logins.is_some() && directory.users().count(name.tenant()) > 0;
         let ports: Vec<_> = self.options.ports.iter().filter(is_used).collect();
         capabilities(StateKind::Ports, ports)
             .chain(capabilities(StateKind::Credentials, self.authenticator.accepted_credentials()))
+            .chain(capabilities(StateKind::Users, has_users.then_some(USER_SECRETS)))
             .chain(capabilities(StateKind::Disk, ["space"]))
             .chain(capabilities(StateKind::Workers, directory.has_worker_catalog(name).then_some("a worker")))
             .chain(capabilities(StateKind::Version, directory.is_protected(name).then_some(GENERATIONS)))
@@ -138,6 +143,7 @@ impl BrokerContext {
                 Some(digest_of(&Policies { bundles: Default::default(), ..directory.namespace(name)?.clone() }))
             }
             StateKind::Quotas => Some(digest_of(&directory.tenant(name.tenant())?.quotas())),
+            StateKind::Users => Some(directory.users().digest(name.tenant())),
             // The region's inventory has these.
             StateKind::Revocations => None,
             // Each topic compares these on its links.

@@ -141,7 +141,7 @@ impl Server {
         }
         let view = me.shared.then(|| ViewSync::start(meta.clone(), executors.meta_responses.clone(), pool.handle()));
         let served = (&shards, connections, &listeners.ports[..], view.unwrap_or_default());
-        let context = HandlerContext::new(served, pool.handle(), pages, renderer, &background.hosts, &config)?;
+        let context = HandlerContext::new(served, pool.handle(), pages, renderer, &background.hosts, &config);
         let mut shard_ports = listeners.serve(certificates.ports().as_ref(), &context);
         let ports = shard_ports.remove(0);
         spawn_size_monitors(&config, &shards, &meta, &metrics, pool.handle());

@@ -8,7 +8,6 @@ use crate::listener::{ConnectionFuture, ConnectionHandler, Incoming};
 use crate::node_handle::{NodeGone, NodeHandle};
 use api::client::ConnInfo;
 use api::io::ConnId;
-use auth::ScramUsers;
 use bytes::BufMut;
 use net::transport::SocketReader;
 use node::tasks::InboxItem;
@@ -32,16 +31,14 @@ const TURN: Duration = Duration::from_micros(500);
 pub(crate) struct KafkaHandler {
     shards: Arc<[(ConnContext, ShareSessions)]>,
     last_conn_id: Arc<AtomicU64>,
-    scram_users: Arc<ScramUsers>,
     request_memory: RequestMemoryPool,
 }
 
 impl KafkaHandler {
-    pub(crate) fn new(shards: &[ConnContext], last_conn_id: Arc<AtomicU64>, scram_users: Arc<ScramUsers>) -> Self {
+    pub(crate) fn new(shards: &[ConnContext], last_conn_id: Arc<AtomicU64>) -> Self {
         Self {
             shards: shards.iter().map(|context| (context.clone(), ShareSessions::default())).collect(),
             last_conn_id,
-            scram_users,
             request_memory: RequestMemoryPool::default(),
         }
     }
@@ -54,7 +51,7 @@ impl ConnectionHandler for KafkaHandler {
 }
 
 async fn serve(conn: ConnId, Incoming { stream, from, shard, acceptor, pending }: Incoming, handler: KafkaHandler) {
-    let KafkaHandler { shards, scram_users, request_memory, .. } = handler;
+    let KafkaHandler { shards, request_memory, .. } = handler;
     let (context, share_sessions) = shards[shard].clone();
     let Ok(scram_nonce) = ring::rand::generate(&ring::rand::SystemRandom::new()) else { return };
     let (evicted, Ok(local)) = (pending.evicted(), stream.local_addr()) else { return };
@@ -71,7 +68,6 @@ async fn serve(conn: ConnId, Incoming { stream, from, shard, acceptor, pending }
         message_bytes_max: context.message_bytes_max,
         // The standard library seeds its hashers with system entropy.
         seed: RandomState::new().hash_one(conn),
-        scram_users,
         scram_nonce: scram_nonce.expose(),
     };
     let (clock, info) = (

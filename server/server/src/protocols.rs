@@ -51,7 +51,6 @@ pub(crate) struct HandlerContext {
     pub view: ViewSync,
     pages: Option<Arc<dyn Pages>>,
     renderer: Renderer,
-    scram_users: Arc<auth::ScramUsers>,
     hosts: Arc<Hosts>,
     has_mqtt_port: bool,
     has_authentication: bool,
@@ -65,10 +64,10 @@ impl HandlerContext {
         renderer: Renderer,
         hosts: &Arc<Hosts>,
         config: &ServerConfig,
-    ) -> Result<Self, ConfigError> {
+    ) -> Self {
         let ports =
             ports.iter().enumerate().flat_map(|(shard, ports)| ports.0.iter().map(move |port| (port.1.port(), shard)));
-        Ok(Self {
+        Self {
             shards: shards.clone(),
             connections,
             shard_by_port: ports.collect(),
@@ -77,11 +76,10 @@ impl HandlerContext {
             view,
             pages,
             renderer,
-            scram_users: config.scram_users()?,
             hosts: Arc::clone(hosts),
             has_mqtt_port: config.mqtt_port.or(config.tls.mqtt_port).is_some(),
             has_authentication: config.auth.authentication_enabled,
-        })
+        }
     }
 
     fn service_handler(&self, kind: Kind) -> Arc<ServiceHandler> {
@@ -197,13 +195,7 @@ pub(crate) static KAFKA: Registration = Registration {
     },
     handshake_limits: HandshakeLimits { total_max: 4096, per_address_max: 1024 },
     tls_config: ServerTls::clone,
-    handler: |context| {
-        Arc::new(KafkaHandler::new(
-            &context.connections,
-            Arc::clone(&context.last_conn_id),
-            Arc::clone(&context.scram_users),
-        ))
-    },
+    handler: |context| Arc::new(KafkaHandler::new(&context.connections, Arc::clone(&context.last_conn_id))),
 };
 
 static MQTT: Registration = Registration {

@@ -39,6 +39,7 @@ mod store;
 mod system_topics;
 mod time;
 mod transactions;
+mod users;
 
 pub use create::create;
 pub use maintenance::{BackupList, BackupState, PruneReport, list, prune, verify};

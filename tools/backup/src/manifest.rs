@@ -48,6 +48,8 @@ pub(super) struct Contents {
     pub(super) defaults: BTreeMap<String, String>,
     /// The tenants that the region encrypts at rest.
     pub(super) encrypted: BTreeSet<TenantName>,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) users: BTreeMap<TenantName, Vec<Value>>,
     /// By topic (not by partition), in version order.
     pub(super) schemas: BTreeMap<TopicName, Vec<Schema>>,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -303,6 +305,9 @@ impl Manifest {
         let orphan = settings.namespaces.keys().find(|name| !settings.tenants.contains_key(name.tenant()));
         if let Some(tenant) = foreign.or_else(|| orphan.map(base::NamespaceName::tenant)) {
             return Err(format!("names tenant {tenant}, which is outside its scope"));
+        }
+        if let Some(name) = self.contents.users.keys().find(|name| !settings.tenants.contains_key(name)) {
+            return Err(format!("has the users of {name} without that tenant"));
         }
         if let Some(name) = self.contents.registries.keys().find(|name| !settings.namespaces.contains_key(name)) {
             return Err(format!("has the schema registry of {name} without that namespace"));

@@ -229,6 +229,7 @@ impl Restorer<'_> {
             self.set(claim.held(wanted)).await?;
             with_retry(async || crate::registries::restore(&self.region, &self.contents.registries, false).await)
                 .await?;
+            with_retry(async || crate::users::restore(&self.region, &self.contents.users, false).await).await?;
             let versions = self.versions(schemas::register).await?;
             self.report_renumbering(&versions);
             // Catalogs come last: a function must find its code, its state and its subscriptions.

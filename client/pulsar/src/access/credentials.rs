@@ -121,7 +121,8 @@ fn read_token(source: &str) -> Result<String, String> {
         return Ok(token.to_owned());
     }
     let bare = auth::trim_token(source);
-    let is_token = bare.starts_with("ey") && bare.split('.').count() == 3 && !Path::new(bare).exists();
+    let is_jwt = bare.starts_with("ey") && bare.split('.').count() == 3;
+    let is_token = (is_jwt || bare.starts_with(auth::SECRET_PREFIX)) && !Path::new(bare).exists();
     if is_token || bare != auth::trim_value(source) {
         return Ok(bare.to_owned());
     }
@@ -132,9 +133,10 @@ fn read_token(source: &str) -> Result<String, String> {
     Ok(token_in_table(&text).unwrap_or_else(|| auth::trim_token(&text)).to_owned())
 }
 
-/// The token in the saved output of `meridian admin tenants create --token`.
+/// The token in the saved output of `meridian admin tenants create --token`, or the secret in that of `meridian user`.
 fn token_in_table(text: &str) -> Option<&str> {
-    text.lines().filter_map(|line| line.strip_prefix("token  ")).map(str::trim).find(|token| token.starts_with("ey"))
+    let values = text.lines().filter_map(|line| line.strip_prefix("token  ").or_else(|| line.strip_prefix("secret  ")));
+    values.map(str::trim).find(|token| token.starts_with("ey") || token.starts_with(auth::SECRET_PREFIX))
 }
 
 /// `authParams`: `key:value,key:value`, JSON, or a plain string.

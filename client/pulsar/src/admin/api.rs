@@ -86,6 +86,22 @@ impl Api {
     pub async fn clusters(&self) -> Result<Value, Failure> {
         Ok(strings(&self.get("/admin/v2/clusters").await?).filter(|name| *name != "global").collect())
     }
+
+    /// The users of all pages of a listing. `first` is the response to `query`, a path with a `?`.
+    pub async fn all_users(&self, query: &str, first: Value) -> Result<Vec<Value>, Failure> {
+        let (mut users, mut page) = (Vec::new(), first);
+        loop {
+            users.extend(page["users"].as_array().into_iter().flatten().cloned());
+            match users.last().and_then(|last| last["name"].as_str()).filter(|_| page["hasMore"] == true) {
+                Some(last) => page = self.get(&format!("{query}&after={}", crate::http::encode(last))).await?,
+                None => return Ok(users),
+            }
+        }
+    }
+}
+
+pub fn users_path(tenant: &base::TenantName) -> String {
+    format!("/admin/v2/meridian/users/{}", crate::http::encode(tenant.as_str()))
 }
 
 fn emit_warnings(response: &HttpResponse) {

@@ -20,7 +20,6 @@ fn session() -> Session {
         has_certificate: false,
         message_bytes_max: 1 << 20,
         seed: 1,
-        scram_users: Arc::default(),
         scram_nonce: [0; 24],
     };
     Session::new(NOW, connection)

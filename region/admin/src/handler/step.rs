@@ -135,6 +135,19 @@ impl Step {
         Self::NoRedirect(Box::new(self))
     }
 
+    /// Runs `work` in the thread pool, and continues with its result.
+    pub(crate) fn compute<T: Send + 'static>(
+        namespace: base::NamespaceName,
+        work: impl FnOnce() -> T + Send + 'static,
+        then: impl FnOnce(&Context<'_>, T) -> Next + Send + 'static,
+    ) -> Next {
+        let work: Work = Box::new(move |_| {
+            let result = work();
+            Box::new(move |context, ()| then(context, result))
+        });
+        Ok(Self::Job { namespace, prepare: Box::new(move |_, _| work) })
+    }
+
     /// Sends a metadata request.
     pub(crate) fn meta(
         request: MetaRequest,

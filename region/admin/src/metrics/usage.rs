@@ -32,12 +32,15 @@ const FAMILIES: [(&str, &str); 14] = [
 pub(crate) struct TenantsUsage {
     shown: Vec<(TenantName, Usage)>,
     left_out: usize,
+    users: Vec<(TenantName, usize)>,
 }
 
 impl TenantsUsage {
     pub(crate) fn of(core: &BrokerContext) -> Self {
         let mut all = core.directory.tenants().filter_map(|(tenant, _)| Some((tenant.clone(), core.usage.of(tenant)?)));
-        Self { shown: all.by_ref().take(TENANTS_MAX).collect(), left_out: all.count() }
+        let users = core.directory.users();
+        let users = users.tenants().take(TENANTS_MAX).map(|tenant| (tenant.clone(), users.count(tenant))).collect();
+        Self { shown: all.by_ref().take(TENANTS_MAX).collect(), left_out: all.count(), users }
     }
 
     pub(super) fn add(&self, families: &mut Families, cluster: &Labels) {
@@ -46,6 +49,10 @@ impl TenantsUsage {
             for ((name, help), (_, value)) in FAMILIES.into_iter().zip(usage.fields()) {
                 families.add(name, help, &labels, number(value));
             }
+        }
+        for (tenant, count) in &self.users {
+            let labels = cluster.and("tenant", tenant.as_str());
+            families.add("meridian_tenant_users", "Users that the tenant has created.", &labels, *count as f64);
         }
         let help = "Tenants whose usage has no series on this page.";
         families.add("meridian_metrics_tenants_left_out", help, cluster, self.left_out as f64);

@@ -14,7 +14,7 @@ const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
 
 /// The whole page names every tenant's topics, so only super users and the roles in `metrics_roles` may read it.
 pub(crate) fn authorize(context: &Context<'_>, call: &Call, roles: &BTreeSet<String>) -> Result<(), ApiError> {
-    let is_listed = |identity: &Identity| identity.caller().roles().any(|role| roles.contains(role));
+    let is_listed = |identity: &Identity| identity.original.as_ref().unwrap_or(&identity.principal).is_listed_in(roles);
     let is_node_only = call.pattern == "metrics" && call.flag("nodeOnly");
     if is_node_only || call.identity.as_ref().is_some_and(is_listed) || is_operator(context, call) {
         return Ok(());

@@ -166,7 +166,8 @@ fn charge_tenant(
 fn authenticate(context: &Context<'_>, request: &HttpRequest, keys: KeyFetch) -> Result<Identity, AuthnFailure> {
     let (core, now_ms) = (context.core, context.now.wall_ms);
     let (authorization, certificate) = (request.authorization.as_deref(), request.tls_common_name.as_deref());
-    let principal = core.authenticator.authenticate_http(authorization, certificate, &request.peer, now_ms);
+    let principal = auth::http_credentials(authorization, certificate.is_some())
+        .and_then(|(method, data)| core.authenticate(method, &data, certificate, &request.peer, now_ms));
     let principal = principal.map_err(|error| match (error.class(), error) {
         (_, AuthError::KeysNeeded { issuer }) if keys == KeyFetch::Allowed => AuthnFailure::NeedsKeys(issuer),
         (ErrorClass::Retry { after }, error) => AuthnFailure::Rejected(ApiError::retry_later(after, error.to_string())),

@@ -95,6 +95,15 @@ pub(super) const REVOKED: &[Route] = rows! { "admin/v2/meridian/revoked-tokens";
     Delete "" (Broker WriteBroker) revocations::restore;
 };
 
+pub(super) const USERS: &[Route] = rows! { "admin/v2/meridian/users/:tenant";
+    Get "" (Tenant ManageUsers) tenants::users::list;
+    Post "" (Tenant ManageUsers) tenants::users::restore;
+    Get "/:name" (Tenant ManageUsers) tenants::users::get;
+    Put "/:name" (Tenant ManageUsers) tenants::users::create;
+    Post "/:name/rotate" (Tenant ManageUsers) tenants::users::rotate;
+    Delete "/:name" (Tenant ManageUsers) tenants::users::delete;
+};
+
 pub(super) const GEO: &[Route] = rows! { "admin/v2/meridian/geo";
     Get "/status" (Broker ReadBroker) geo::of_region;
     Get "/status/:tenant" (Tenant ReadTenant) geo::of_tenant;

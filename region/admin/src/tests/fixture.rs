@@ -199,6 +199,7 @@ impl Fixture {
         let rules = Authorization::Enforced { super_users: BTreeSet::from(["super".to_owned()]) };
         let mut core = BrokerContext::new(options, BrokerDefaults::standalone(), Authenticator::On(providers), rules);
         core.proxies.roles.insert("proxy".to_owned());
+        core.user_logins = Some(context::logins::UserLogins::new([7; 32]));
         set(&mut core);
         Self {
             broker: Broker::new(core, Rng::new(7)),
@@ -242,10 +243,18 @@ impl Fixture {
 
     /// Sends POST requests that all arrive before the first metadata response.
     pub(crate) fn post_together(&mut self, posts: impl Iterator<Item = (String, String)>) -> Vec<u16> {
+        self.send_together(Method::Post, posts)
+    }
+
+    pub(crate) fn send_together(
+        &mut self,
+        method: Method,
+        requests: impl Iterator<Item = (String, String)>,
+    ) -> Vec<u16> {
         let mut fx = Effects::new();
-        for (path, body) in posts {
+        for (path, body) in requests {
             self.http_ids += 1;
-            let request = self.request(Method::Post, &path, &body);
+            let request = self.request(method, &path, &body);
             self.api.handle_http(self.now, HttpId(self.http_ids), request, self.broker.core(), &mut fx);
         }
         self.settle(fx);

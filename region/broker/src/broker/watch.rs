@@ -141,6 +141,7 @@ impl Broker {
                 clients.listings.watchers.record_permission_change(now, tenant);
                 storage_quota::apply(tenant, router);
                 maintenance.handle_policy_change(TopicScope::Tenant(tenant.clone()), router);
+                self.policy_sync.users.handle_tenant_change(now.mono, tenant, &self.core);
             }
             DirectoryChange::Namespace(namespace) => {
                 clients.listings.watchers.record_permission_change(now, namespace.tenant());
@@ -180,6 +181,7 @@ impl Broker {
                     router.topics.ledger_ids.discard_block();
                 }
             }
+            DirectoryChange::User(user) => clients.users.handle_change(now.mono, user, router.core, router.out),
             DirectoryChange::Primary(namespace) => self.handle_primary_change(now, namespace),
             DirectoryChange::DynamicConfig(_) | DirectoryChange::ResourceGroup(_) => {
                 maintenance.handle_policy_change(TopicScope::Region, router);

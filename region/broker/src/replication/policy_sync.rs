@@ -1,4 +1,4 @@
-//! Replication of metadata records between regions: policies with their grants, tenant admins, schemas and partition counts.
+//! Replication of metadata records between regions: policies with their grants, tenant admins and users, schemas and partition counts.
 //!
 //! A record written here is sent to every region that its namespace replicates to; all records are sent when a region comes up.
 //! The newer value of each field wins (`tenancy::FieldVersions`), and the larger partition count, so regions converge whatever
@@ -25,6 +25,7 @@ mod merge;
 pub(crate) mod schemas;
 #[cfg(test)]
 mod tests;
+mod users;
 
 use crate::pending_meta::PendingMeta;
 use base::{Mono, NamespaceName, RegionName, RequestId, earliest};
@@ -79,6 +80,7 @@ pub(crate) struct PolicySync {
     /// The regions that have been sent the token revocations since a tenant is mirrored with them.
     mirrored: BTreeSet<RegionName>,
     pub(crate) transfers: schemas::SchemaTransfers,
+    pub(crate) users: users::UserTransfers,
 }
 
 impl Default for PolicySync {
@@ -92,6 +94,7 @@ impl Default for PolicySync {
             retry_at: None,
             mirrored: BTreeSet::new(),
             transfers: Default::default(),
+            users: Default::default(),
         }
     }
 }
@@ -102,7 +105,12 @@ impl PolicySync {
         let Some(parsed) = Key::parse(key) else { return };
         let affected = match &parsed {
             Key::Namespace(namespace) => keys_of(namespace, self.waiting.keys()),
-            Key::Tenant(_) | Key::TopicPolicies(_) | Key::RevokedTokens(_) => Vec::new(),
+            Key::Tenant(tenant) => {
+                let prefix = keys::users_prefix(tenant);
+                let later = self.waiting.range(prefix.clone()..).map(|(key, _)| key);
+                later.take_while(|key| key.starts_with(&prefix)).cloned().collect()
+            }
+            Key::User(_) | Key::TopicPolicies(_) | Key::RevokedTokens(_) => Vec::new(),
             Key::Primary(namespace) => keys_of(namespace, self.waiting.keys()),
             Key::Partitioned(topic) => vec![keys::topic_policies_key(topic)],
             // I4
@@ -143,6 +151,7 @@ impl PolicySync {
         for key in core.versioned_keys().filter_map(|key| Key::parse(key)) {
             send_record(&key, Some(&region), core, out);
         }
+        core.directory.users().tenants().for_each(|tenant| self.users.start(now, tenant, &region, core));
         self.transfers.start(now, schemas::TransferScope::Region(region), core, out);
     }
 
@@ -163,6 +172,8 @@ impl PolicySync {
             StateKind::Revocations => keys::REVOKED_TOKENS.to_owned(),
             StateKind::Policies => return send_record(&Key::Namespace(namespace.clone()), Some(to), core, out),
             StateKind::Quotas => return send_record(&Key::Tenant(namespace.tenant().clone()), Some(to), core, out),
+            StateKind::Users if self.users.is_running(namespace.tenant(), to) => return,
+            StateKind::Users => return self.users.start(now, namespace.tenant(), to, core),
             StateKind::Schemas => {
                 return self.transfers.start(now, schemas::TransferScope::Namespace(namespace.clone()), core, out);
             }
@@ -186,11 +197,12 @@ impl PolicySync {
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        earliest(self.retry_at, self.transfers.next_deadline())
+        earliest(self.retry_at, earliest(self.transfers.next_deadline(), self.users.next_deadline()))
     }
 
     pub(crate) fn on_deadline(&mut self, now: Mono, core: &BrokerContext, out: &mut Outbox) {
         self.transfers.advance(now, core, out);
+        self.users.advance(now, core, out);
         if self.retry_at.take_if(|at| *at <= now).is_some() {
             self.failed.drain(..).rev().for_each(|incoming| self.queued.push_front(incoming));
             self.store_queued(core, out);
@@ -247,6 +259,9 @@ impl PolicySync {
             Key::Primary(namespace) => {
                 !is_shared(namespace, from, core) && !is_deleted(&Key::Namespace(namespace.clone()), core)
             }
+            Key::User(user) => {
+                core.directory.tenant(user.tenant()).is_none_or(|own| !own.allowed_clusters.contains(from))
+            }
             // I8
             Key::Generation(topic) => {
                 !core.directory.is_protected(topic.namespace()) || is_of_later_primary(topic, value, core)
@@ -271,6 +286,7 @@ impl PolicySync {
         let mut writes = vec![Write::Put { key: key.clone(), value: written.into() }];
         match &parsed {
             Key::Partitioned(topic) | Key::TopicPolicies(topic) => compare.extend(core.generation_guard(topic)), // I7
+            Key::User(user) => compare.push(Compare::Exists { key: keys::tenant_key(user.tenant()) }),
             Key::Generation(topic) => {
                 // This region may be about to take over, and then deletes nothing.
                 let primary = keys::primary_key(topic.namespace());

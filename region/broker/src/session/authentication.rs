@@ -108,14 +108,7 @@ impl Authentication {
         let Some(session) = env.sessions.get(&conn) else { return AuthOutcome::Rejected };
         let certificate = session.info.tls_common_name.as_deref();
         let core = &*env.router.core;
-        let identity = ConnIdentity::authenticate(
-            &core.authenticator,
-            credentials,
-            refresh,
-            &session.info,
-            &core.proxies,
-            env.now.wall_ms,
-        );
+        let identity = ConnIdentity::authenticate(core, credentials, refresh, &session.info, env.now.wall_ms);
         match identity {
             Ok(identity) => AuthOutcome::Authenticated(identity),
             Err(AuthError::KeysNeeded { issuer }) => AuthOutcome::KeysWanted { issuer },
@@ -132,7 +125,7 @@ impl Authentication {
     fn check_admission(identity: &ConnIdentity, env: &SessionEnv<'_>) -> Result<(), BrokerError> {
         env.router.core.admit(identity.caller(), Interface::Binary, env.now.wall_ms).map_err(|error| {
             let code = match error {
-                CallerError::Revoked(_) => ErrorCode::Unauthenticated,
+                CallerError::Revoked(_) | CallerError::SecretEnded { .. } => ErrorCode::Unauthenticated,
                 CallerError::NoOriginalPrincipal { .. }
                 | CallerError::OriginalIsProxy { .. }
                 | CallerError::NotAProxy { .. } => ErrorCode::Unauthorized,

@@ -18,6 +18,7 @@ use crate::session::schema::queries::SchemaQueries;
 use crate::session::services::Services;
 use crate::session::table::{Phase, Session, Sessions};
 use crate::session::transactions::TxnRequests;
+use crate::session::users::UserMaintenance;
 use api::client::ConnInfo;
 use api::event::{ClientEvent, ErrorCode};
 use api::hosted::HostRequest;
@@ -40,6 +41,7 @@ pub(crate) struct Clients {
     rechecks: RecheckQueue,
     pub(crate) handles: Handles,
     liveness: Liveness,
+    pub(crate) users: UserMaintenance,
     pub(crate) lookups: Lookups,
     pub(crate) layouts: LayoutSessions,
     pub(crate) listings: Listings,
@@ -56,6 +58,7 @@ impl Clients {
             rechecks: RecheckQueue::default(),
             handles: Handles::new(boot_id),
             liveness: Liveness::default(),
+            users: UserMaintenance::default(),
             lookups: Lookups::new(),
             layouts: LayoutSessions::default(),
             listings: Listings::default(),
@@ -167,6 +170,10 @@ impl Clients {
             (Phase::Handshaking { .. }, ClientRequest::Authenticate(credentials)) => {
                 self.auth.on_authenticate(conn, credentials, env)
             }
+            (Phase::Handshaking { .. }, ClientRequest::GetScramVerifiers { user, hash }) => {
+                let verifiers = env.router.core.scram_verifiers(&user, hash);
+                env.router.out.emit(conn, ClientEvent::ScramVerifiers(verifiers));
+            }
             (Phase::Handshaking { .. }, _) => {
                 let text = "a client must authenticate before any other request";
                 env.reject_connection(conn, ErrorCode::NotAllowed, text);
@@ -247,7 +254,7 @@ impl Clients {
             Request::Connect(_) => {
                 env.reject_connection(conn, ErrorCode::NotAllowed, "a connection may send CONNECT only once")
             }
-            Request::Authenticate(_) => {
+            Request::Authenticate(_) | Request::GetScramVerifiers { .. } => {
                 env.reject_connection(conn, ErrorCode::NotAllowed, "a connection may authenticate only once")
             }
         }
@@ -295,6 +302,9 @@ impl Clients {
 
     /// Called after a batch of metadata changes.
     pub(crate) fn handle_metadata_applied(&mut self, revoked: &RevocationScope, env: &mut SessionEnv<'_>) {
+        if revoked.secrets {
+            self.users.request_check();
+        }
         self.rechecks.recheck_affected(revoked, &self.handles, env);
         self.transactions.retry(env);
         self.release_closing(env.sessions);
@@ -305,7 +315,7 @@ impl Clients {
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         let checks = earliest(self.rechecks.next_deadline(), self.liveness.next_deadline());
-        let checks = earliest(checks, self.services.next_deadline());
+        let checks = earliest(checks, earliest(self.services.next_deadline(), self.users.next_deadline()));
         let lookups = earliest(self.lookups.parked.next_deadline(), self.layouts.next_deadline());
         let queries = earliest(self.listings.next_deadline(), self.schema_queries.next_deadline());
         let queries = earliest(queries, self.transactions.next_deadline());
@@ -325,6 +335,9 @@ impl Clients {
         }
         self.schema_queries.finish_schema_queries(None, env);
         self.transactions.retry(env);
+        if self.users.on_deadline(env.now, env.router.core, env.router.out) {
+            self.rechecks.recheck_affected(&RevocationScope { tokens: true, ..Default::default() }, &self.handles, env);
+        }
         self.rechecks.run_rechecks(&self.handles, env);
         self.liveness.close_unresponsive(&mut self.handles, env);
         self.release_closing(env.sessions);

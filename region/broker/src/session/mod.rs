@@ -45,3 +45,4 @@ mod tests;
 mod tests_matrix;
 mod topic_ids;
 mod transactions;
+mod users;

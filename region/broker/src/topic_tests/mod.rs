@@ -61,4 +61,5 @@ mod txn_acks;
 mod txn_fixture;
 mod txn_isolation;
 mod unload;
+mod users;
 mod whole_transactions;

@@ -17,7 +17,7 @@ use api::request::{
     AccessMode, AckRequest, AckSubscriptionRequest, AckedId, AckedIds, ClientRequest, CreateProducer,
     ListTopicsRequest, OrderedNackRequest, PublishRequest, RedeliverRequest, SeekRequest, SubscribeRequest,
 };
-use auth::{AuthMethod, FunctionIdentity, FunctionScope, InternalIdentity, Principal};
+use auth::{AuthMethod, FunctionIdentity, FunctionScope, InternalIdentity, Principal, UserName};
 use base::{Domain, EntryId, LedgerId, NamespaceName, NodeId, Position, RegionName};
 use bytes::Bytes;
 use service::{Kind, Refusal};
@@ -134,7 +134,7 @@ variants! {
     Durability { 1 Durable, 2 NonDurable, }
     Force { 1 No, 2 Yes, }
     FunctionScope { 1 Tenant, 2 Namespace, }
-    InternalIdentity { 1 Worker, 2 Function(function), 3 Service(namespace), }
+    InternalIdentity { 1 Worker, 2 Function(function), 3 Service(namespace), 4 User(user), }
     KeyOrder { 1 Strict, 2 Relaxed, }
     KeySharedMode { 1 AutoSplit, 2 Sticky(ranges), }
     Redirected { 1 Producer(id), 2 Consumer(id), }
@@ -187,5 +187,6 @@ converted! {
     Position as (u64, i64): |at| (at.ledger.0, at.entry.0),
         |(ledger, entry)| Some(Position { ledger: LedgerId(ledger), entry: EntryId(entry) });
     NamespaceName as String: ToString::to_string, |text| NamespaceName::parse(&text).ok();
+    UserName as String: ToString::to_string, |role| UserName::of_role(&role);
     RegionName as String: ToString::to_string, |text| RegionName::parse(&text).ok();
 }

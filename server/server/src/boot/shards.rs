@@ -14,6 +14,7 @@ use base::{Now, Rng};
 use bookie::{DiskSet, LedgerListing};
 use broker::Broker;
 use context::keyring::Keyring;
+use context::logins::UserLogins;
 use context::{BrokerContext, BrokerOptions};
 use node::{ADMIN_OWNER, Node, Output};
 use std::thread::JoinHandle;
@@ -46,6 +47,9 @@ pub(super) fn brokers(
         let mut core = BrokerContext::new(options.for_shard(index), defaults, authenticator, config.authorization());
         core.proxies = config.auth.proxies.clone();
         core.keyring = keyring;
+        let user_seed =
+            ring::rand::generate(&ring::rand::SystemRandom::new()).ok().filter(|_| config.accepts_user_secrets());
+        core.user_logins = user_seed.map(|seed| UserLogins::new(seed.expose()));
         core.keep_client_address = name_detected && !options.shared;
         Broker::new(core, Rng::new(seed).fork(&format!("broker {index}")))
     };

@@ -182,9 +182,10 @@ impl ServerConfig {
         Ok(Authenticator::On(providers))
     }
 
-    pub(crate) fn scram_users(&self) -> Result<std::sync::Arc<auth::ScramUsers>, ConfigError> {
-        let users = if self.auth.authentication_enabled { self.auth.users()? } else { None };
-        Ok(users.unwrap_or_default().scram_users().into())
+    /// The secret of a tenant's user is both a token and a password (A1).
+    pub(crate) fn accepts_user_secrets(&self) -> bool {
+        let providers = &self.auth.providers;
+        providers.is_empty() || providers.contains(&AuthProvider::Token) || providers.contains(&AuthProvider::Basic)
     }
 
     pub(crate) fn authorization(&self) -> Authorization {

@@ -105,6 +105,7 @@ impl BackupJob<'_> {
                 | StateKind::Topics
                 | StateKind::TopicPolicies
                 | StateKind::Quotas
+                | StateKind::Users
                 // Operators provide these.
                 | StateKind::Ports
                 | StateKind::Credentials

@@ -79,7 +79,7 @@ impl Image {
 
     /// Keeps only the selected parts and their parents.
     pub(super) fn narrow(&mut self, parts: &[Selector]) -> Result<(), Failure> {
-        let Contents { settings, encrypted, registries, schemas, logs, amqp, .. } = &mut self.contents;
+        let Contents { settings, encrypted, users, registries, schemas, logs, amqp, .. } = &mut self.contents;
         let is_present = |part: &&Selector| match part {
             Selector::Tenant(tenant) => settings.tenants.contains_key(tenant),
             Selector::Namespace(namespace) => settings.namespaces.contains_key(namespace),
@@ -92,6 +92,7 @@ impl Image {
         }
         let is_wanted = |topic: &TopicName| parts.iter().any(|part| part.covers(topic));
         settings.tenants.retain(|name, _| parts.iter().any(|part| part.tenant() == name));
+        users.retain(|name, _| parts.iter().any(|part| matches!(part, Selector::Tenant(tenant) if tenant == name)));
         encrypted.retain(|name| settings.tenants.contains_key(name));
         settings.namespaces.retain(|name, _| parts.iter().any(|part| part.overlaps(name)));
         for (name, namespace) in &mut settings.namespaces {
@@ -110,7 +111,7 @@ impl Image {
 
     /// Renames the only tenant.
     pub(super) fn rename(&mut self, tenant: &TenantName) -> Result<(), Failure> {
-        let Contents { settings, encrypted, registries, schemas, logs, amqp, .. } = &mut self.contents;
+        let Contents { settings, encrypted, users, registries, schemas, logs, amqp, .. } = &mut self.contents;
         if settings.tenants.len() != 1 {
             let count = settings.tenants.len();
             return Err(Failure::usage(format!("--into takes one tenant, and these are {count}: add --tenant")));
@@ -119,6 +120,10 @@ impl Image {
             let omitted = leave_out(logs, is_function_topic, "they would use the original tenant's topics");
             self.notes.extend(missing::texts(&omitted));
             self.missing.extend(omitted);
+            let note = |old| {
+                format!("the users of {old} are left out, because their secrets name it: create new ones in {tenant}")
+            };
+            self.notes.extend(std::mem::take(users).into_keys().map(note));
         }
         let namespace = |name: &NamespaceName| NamespaceName::new(tenant.as_str(), name.local());
         let topic = |name: &TopicName| {

@@ -24,7 +24,6 @@ pub(super) fn accept(world: &mut World, accepted: Accepted) -> Box<dyn Driver> {
         has_certificate: false,
         message_bytes_max,
         seed: tasks.rng.below(u64::MAX),
-        scram_users: Arc::default(),
         scram_nonce: [0; 24],
     };
     let memory = tasks.shard(ShardRef { shard: 0, ..shard }).request_memory.clone();

@@ -175,6 +175,10 @@ fn record_of<'a>(key: &Key, core: &'a BrokerContext) -> Option<SharedRecord<'a>>
             // A standby sends its record only if the regions differ.
             (regions(topic.namespace())?, Some(primary.clone()), record.number, serde_json::to_vec(&sent))
         }
+        Key::User(user) => {
+            let regions = &directory.tenant(user.tenant())?.allowed_clusters;
+            (regions, None, 0, serde_json::to_vec(directory.users().get(user).filter(|_| regions.len() > 1)?))
+        }
         Key::RevokedTokens(tokens) => {
             let record = directory.revocations().get(tokens)?;
             let regions = directory.clusters().map(|(name, _)| name).filter(|name| directory.mirrors_with(name));

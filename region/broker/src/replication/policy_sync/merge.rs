@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 use tenancy::keys::Key;
 use tenancy::{
     Generation, PartitionedRecord, PolicyRecord, Revocation, RevocationTarget, TenantInfo, TopicPolicyRecord,
+    USER_TOMBSTONES_MAX, UserRecord,
 };
 
 /// The record to write; `None` when ours stays as it is.
@@ -93,6 +94,7 @@ pub(super) fn merge(from: &RegionName, key: &Key, value: &[u8], core: &BrokerCon
         Key::Generation(topic) if is_shared(topic.namespace(), from, core) => {
             merge_generation(from, topic, value, core)
         }
+        Key::User(user) => merge_user(user, value, core),
         Key::RevokedTokens(tokens) if core.directory.mirrors_with(from) => merge_revocation(tokens, value, core),
         _ => Ok(None),
     }
@@ -118,6 +120,16 @@ fn merge_revocation(tokens: &RevocationTarget, value: &[u8], core: &BrokerContex
     match core.directory.revocations().get(tokens) {
         Some(ours) => changed(ours, &ours.merged(&theirs)),
         None => Ok((!theirs.is_lifted()).then(|| value.to_vec())),
+    }
+}
+
+/// A tombstone that would be deleted at once is not stored, or two regions would pass it back and forth.
+fn merge_user(user: &auth::UserName, value: &[u8], core: &BrokerContext) -> Merged {
+    let (theirs, users): (UserRecord, _) = (serde_json::from_slice(value).map_err(text_of)?, core.directory.users());
+    let oldest = users.oldest_tombstone(user.tenant(), USER_TOMBSTONES_MAX);
+    match users.get(user) {
+        Some(ours) => changed(ours, &ours.merged(&theirs)),
+        None => Ok(theirs.deleted_at.is_none_or(|at| Some((at, user.name())) > oldest).then(|| value.to_vec())),
     }
 }
 

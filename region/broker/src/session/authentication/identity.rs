@@ -11,8 +11,9 @@
 
 use api::client::ConnInfo;
 use api::request::Credentials;
-use auth::{AuditCaller, AuthError, AuthMethod, AuthSession, Authenticator, Principal, RefreshSupport};
-use tenancy::{Caller, ProxyRules};
+use auth::{AuditCaller, AuthError, AuthMethod, AuthSession, Principal, RefreshSupport};
+use context::BrokerContext;
+use tenancy::Caller;
 
 /// The identity of an authenticated connection.
 #[derive(Debug)]
@@ -31,21 +32,20 @@ impl ConnIdentity {
     /// # Errors
     /// [`AuthError`] with the broken rule.
     pub(crate) fn authenticate(
-        authenticator: &Authenticator,
+        core: &BrokerContext,
         credentials: &Credentials,
         refresh: RefreshSupport,
         info: &ConnInfo,
-        proxies: &ProxyRules,
         wall_ms: u64,
     ) -> Result<Self, AuthError> {
         let Credentials { method, data, .. } = credentials;
         let certificate = info.tls_common_name.as_deref();
-        let principal = authenticator.authenticate(method, data, certificate, &info.peer, wall_ms)?;
+        let principal = core.authenticate(method, data, certificate, &info.peer, wall_ms)?;
         let original = credentials.original_principal.as_deref().filter(|role| !role.trim().is_empty());
-        let Some(original) = original.filter(|_| authenticator.is_enabled()) else {
+        let Some(original) = original.filter(|_| core.authenticator.is_enabled()) else {
             return Ok(Self::Direct(AuthSession::new(principal, refresh)));
         };
-        if !proxies.authenticate_original {
+        if !core.proxies.authenticate_original {
             // The original client cannot be challenged when the proxy's credentials expire.
             let proxy = AuthSession::new(principal, RefreshSupport::Unsupported);
             return Ok(Self::Proxied { proxy, original: Principal::new(original, AuthMethod::Anonymous) });
@@ -53,7 +53,7 @@ impl ConnIdentity {
         let method = credentials.original_method.as_deref().unwrap_or_default();
         let data = credentials.original_data.as_deref().unwrap_or_default();
         // The connection's certificate is the proxy's and says nothing about the original client.
-        let original = authenticator.authenticate(method, data.as_bytes(), None, &info.peer, wall_ms)?;
+        let original = core.authenticate(method, data.as_bytes(), None, &info.peer, wall_ms)?;
         Ok(Self::ProxiedVerified { proxy: principal, original: AuthSession::new(original, refresh) })
     }
 
@@ -83,7 +83,7 @@ impl ConnIdentity {
     /// [`AuthError`] with the broken rule, or if the credentials are another role's.
     pub(crate) fn renew(
         &mut self,
-        authenticator: &Authenticator,
+        core: &BrokerContext,
         data: &[u8],
         info: &ConnInfo,
         wall_ms: u64,
@@ -92,7 +92,7 @@ impl ConnIdentity {
         let watched = self.expiring_session();
         // Use the original authentication method, whatever the response names, as in Pulsar.
         let method = watched.principal().method.as_str();
-        watched.refresh(authenticator.authenticate(method, data, certificate, &info.peer, wall_ms)?)
+        watched.refresh(core.authenticate(method, data, certificate, &info.peer, wall_ms)?)
     }
 }
 

@@ -54,7 +54,7 @@ impl Authentication {
     ) {
         let Some(session) = env.sessions.get_mut(&conn) else { return };
         let Phase::Active(identity) = &mut session.phase else { return };
-        let renewed = identity.renew(&env.router.core.authenticator, &response.data, &session.info, env.now.wall_ms);
+        let renewed = identity.renew(env.router.core, &response.data, &session.info, env.now.wall_ms);
         let outcome = match renewed {
             Err(AuthError::KeysNeeded { issuer }) => {
                 return self.fetch_keys(conn, issuer, PendingAuth::AuthResponse(response), env);

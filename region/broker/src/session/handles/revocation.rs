@@ -74,6 +74,8 @@ impl RecheckQueue {
 #[derive(Debug, Default)]
 pub(crate) struct RevocationScope {
     pub tokens: bool,
+    /// Those of users.
+    pub secrets: bool,
     pub tenants: BTreeSet<TenantName>,
 }
 
@@ -83,13 +85,15 @@ pub(crate) struct Permissions {
     /// The admin roles, and whether their tenant is suspended.
     admins: Option<(BTreeSet<String>, bool)>,
     grants: Option<(Grants, SubscriptionAuthMode)>,
+    /// The digest of a user's secrets.
+    secrets: Option<u64>,
 }
 
 impl Permissions {
     /// The permissions that this key's record grants now; empty if no client can lose them.
     pub(crate) fn at(key: &str, core: &BrokerContext, sessions: &Sessions) -> Self {
         let has_grants = key.starts_with(keys::NAMESPACES) && core.authorization != Authorization::Off;
-        if !(has_grants || key.starts_with(keys::TENANTS)) || sessions.is_empty() {
+        if !(has_grants || key.starts_with(keys::TENANTS) || key.starts_with(keys::USERS)) || sessions.is_empty() {
             return Self::default();
         }
         let directory = &core.directory;
@@ -101,9 +105,15 @@ impl Permissions {
                 let policies = directory.namespace(&namespace);
                 (None, policies.map(|policies| (policies.grants.clone(), policies.subscription_auth_mode)))
             }
+            Some(Key::User(user)) => {
+                return Self {
+                    secrets: directory.users().get(&user).map(|record| record.digest(user.name())),
+                    ..Self::default()
+                };
+            }
             _ => (None, None),
         };
-        Self { admins, grants }
+        Self { admins, grants, secrets: None }
     }
 }
 
@@ -115,6 +125,7 @@ impl RevocationScope {
             return;
         }
         match Key::parse(key) {
+            Some(Key::User(_)) => self.secrets = true,
             Some(Key::Tenant(tenant)) => self.tenants.extend([tenant]),
             Some(Key::Namespace(namespace)) => self.tenants.extend([namespace.tenant().clone()]),
             _ => (),
@@ -149,12 +160,9 @@ impl RecheckQueue {
         if !scope.tokens && scope.tenants.is_empty() {
             return;
         }
-        let revocations = env.router.core.directory.revocations();
         let touched = env.sessions.iter().filter(|(_, session)| {
             let Phase::Active(identity) = &session.phase else { return false };
-            let caller = identity.caller();
-            let mut principals = std::iter::once(caller.principal).chain(caller.original);
-            scope.tokens && principals.any(|principal| revocations.check(principal, env.now.wall_ms).is_err())
+            scope.tokens && env.router.core.admit(identity.caller(), Interface::Binary, env.now.wall_ms).is_err()
                 || scope.tenants.iter().any(|tenant| session.tenants.contains(tenant))
         });
         let touched: Vec<ConnId> = touched.map(|(conn, _)| *conn).collect();

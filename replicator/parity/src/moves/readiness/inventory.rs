@@ -106,6 +106,7 @@ impl Inventory {
                 differ(&format!("the quotas or the suspension of tenant {tenant}")),
                 by_hand("tenants update"),
             ),
+            StateKind::Users => (Severity::Outage, differ(&format!("the users of tenant {tenant}")), wait),
             StateKind::Revocations => (Severity::Outage, differ("the revoked tokens"), by_hand("tokens revoke")),
             _ => (Severity::Outage, differ(&format!("the records of kind {}", kind.name())), wait),
         };
@@ -119,6 +120,10 @@ fn lacks(Capability(kind, name): &Capability, from: &RegionName, to: &RegionName
         StateKind::Ports => {
             (format!("region {to} has no {name} port"), format!("start every node of region {to} with --{name}-port"))
         }
+        StateKind::Users => (
+            format!("region {to} does not accept {name}"),
+            format!("upgrade every node of region {to}, and give it the authentication_providers of region {from}"),
+        ),
         StateKind::Credentials => (
             format!("region {to} does not accept {name}, as region {from} does"),
             format!("give every node of region {to} the authentication settings of region {from}"),

@@ -47,6 +47,8 @@ kinds! {
     /// A tenant's quotas and its suspension.
     Quotas "quotas",
     Revocations "revocations",
+    /// The users that a tenant has created.
+    Users "users",
     Ports "ports",
     Credentials "credentials",
     Keys "keys",
@@ -73,6 +75,7 @@ impl StateKind {
             | Self::TopicPolicies
             | Self::Quotas
             | Self::Revocations
+            | Self::Users
             | Self::Other => true,
             Self::Ports
             | Self::Credentials

@@ -1,0 +1,223 @@
+//! The names and secrets of the users that tenants create (ADR 0046).
+//!
+//! A secret is `mrdn_ROLE_RANDOM`. It names its user, so it serves as a token and as a password. Its 192 random bits cannot be
+//! guessed, so one SHA-256 verifies it; the slow hashes exist only because SCRAM prescribes them.
+
+use crate::scram::{KEY_PREFIX, SALT_BYTES, ScramHash, ScramVerifiers, Verifier};
+use base::TenantName;
+use ring::{digest, hmac};
+use serde::{Deserialize, Serialize};
+use std::cell::Cell;
+use std::fmt;
+use subtle::ConstantTimeEq;
+
+/// Every secret begins with this, so that scanners can find leaked ones.
+pub const SECRET_PREFIX: &str = "mrdn_";
+const RANDOM_BYTES: usize = 24;
+const ID_DIGITS: usize = 16;
+const NAME_BYTES_MAX: usize = 64;
+
+/// A user of a tenant. Its text is its role, `TENANT.NAME`.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct UserName {
+    tenant: TenantName,
+    name: String,
+}
+
+impl UserName {
+    /// # Errors
+    /// The rule for names. They have no dot, so no two tenants have the same role.
+    pub fn new(tenant: TenantName, name: &str) -> Result<Self, String> {
+        let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_');
+        if name.is_empty() || name.len() > NAME_BYTES_MAX || !name.bytes().all(is_allowed) {
+            return Err(format!(
+                "the name of a user must have 1 to {NAME_BYTES_MAX} letters, digits, hyphens or underscores; for the role \
+                 {tenant}.NAME, give only NAME"
+            ));
+        }
+        Ok(Self { tenant, name: name.to_owned() })
+    }
+
+    pub fn of_role(role: &str) -> Option<Self> {
+        let (tenant, name) = role.rsplit_once('.')?;
+        Self::new(TenantName::parse(tenant).ok()?, name).ok()
+    }
+
+    pub fn tenant(&self) -> &TenantName {
+        &self.tenant
+    }
+
+    pub fn name(&self) -> &str {
+        &self.name
+    }
+}
+
+impl fmt::Display for UserName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}.{}", self.tenant, self.name)
+    }
+}
+
+/// Credentials in the form of a user's, not yet verified.
+pub struct UserLogin<'a> {
+    pub user: UserName,
+    proof: Proof<'a>,
+}
+
+enum Proof<'a> {
+    SecretDigest(String),
+    ScramKey(&'a str),
+}
+
+impl<'a> UserLogin<'a> {
+    /// `None` for credentials of another kind. The user name beside a secret is ignored, as it is beside a token.
+    pub fn parse(method: &str, data: &'a [u8]) -> Option<Self> {
+        let text = std::str::from_utf8(data).ok()?;
+        match method {
+            "token" => Self::of_secret(text),
+            // A tenant's name can contain colons.
+            "basic" => match text.rfind(KEY_PREFIX).map(|at| text.split_at(at)) {
+                Some((role, key)) => {
+                    Some(Self { user: UserName::of_role(role.strip_suffix(':')?)?, proof: Proof::ScramKey(key) })
+                }
+                None => Self::of_secret(&text[text.find(&format!(":{SECRET_PREFIX}"))? + 1..]),
+            },
+            _ => None,
+        }
+    }
+
+    fn of_secret(text: &str) -> Option<Self> {
+        let secret = crate::trim_token(text);
+        let (role, random) = secret.strip_prefix(SECRET_PREFIX)?.rsplit_once('_')?;
+        let user = UserName::of_role(role).filter(|_| random.len() == 2 * RANDOM_BYTES)?;
+        Some(Self { user, proof: Proof::SecretDigest(sha256(secret)) })
+    }
+
+    /// Such a login can also be that of a user in the password file.
+    pub fn is_scram(&self) -> bool {
+        matches!(self.proof, Proof::ScramKey(_))
+    }
+
+    pub fn matches(&self, hashes: &SecretHashes) -> bool {
+        match &self.proof {
+            Proof::SecretDigest(digest) => digest.as_bytes().ct_eq(hashes.sha256.as_bytes()).into(),
+            Proof::ScramKey(key) => hashes.verifiers().any(|verifier| verifier.matches_client_key(key)),
+        }
+    }
+}
+
+/// All that is stored of a secret.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct SecretHashes {
+    sha256: String,
+    /// One for each mechanism, in the format of RFC 5803.
+    scram: [String; 2],
+}
+
+impl fmt::Debug for SecretHashes {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "SecretHashes({})", self.id())
+    }
+}
+
+impl SecretHashes {
+    /// Names the secret in listings.
+    pub fn id(&self) -> &str {
+        self.sha256.get(..ID_DIGITS).unwrap_or_default()
+    }
+
+    pub fn is_well_formed(&self) -> bool {
+        self.sha256.len() == 2 * digest::SHA256_OUTPUT_LEN
+            && self.sha256.bytes().all(|byte| byte.is_ascii_hexdigit())
+            && self.verifiers().map(|verifier| verifier.text()).eq(self.scram.iter().cloned())
+    }
+
+    fn verifiers(&self) -> impl Iterator<Item = Verifier> {
+        self.scram.iter().filter_map(|text| Verifier::parse(text))
+    }
+
+    /// For an exchange in which the client may prove any of `all`.
+    pub fn scram_verifiers<'a>(all: impl Iterator<Item = &'a Self>, hash: ScramHash) -> Option<ScramVerifiers> {
+        ScramVerifiers::of(all.flat_map(Self::verifiers), hash)
+    }
+}
+
+/// Derives secrets from a seed of system entropy. Each draw replaces the seed, so memory does not reveal earlier secrets.
+pub struct SecretGenerator(Cell<[u8; 32]>);
+
+impl SecretGenerator {
+    pub fn new(seed: [u8; 32]) -> Self {
+        Self(Cell::new(seed))
+    }
+
+    /// A SCRAM challenge has one salt, so a secret takes that of the `previous` one.
+    pub fn generate(&self, user: &UserName, previous: Option<&SecretHashes>) -> NewSecret {
+        let key = hmac::Key::new(hmac::HMAC_SHA256, &self.0.get());
+        let [next, random, salt] = ["next", "secret", "salt"].map(|purpose| hmac::sign(&key, purpose.as_bytes()));
+        self.0.set(std::array::from_fn(|index| next.as_ref()[index]));
+        let previous = previous.and_then(|hashes| hashes.verifiers().next());
+        NewSecret {
+            text: format!("{SECRET_PREFIX}{user}_{}", hex(&random.as_ref()[..RANDOM_BYTES])),
+            salt: previous.map_or_else(|| salt.as_ref()[..SALT_BYTES].to_vec(), |verifier| verifier.salt),
+        }
+    }
+}
+
+pub struct NewSecret {
+    pub text: String,
+    salt: Vec<u8>,
+}
+
+impl NewSecret {
+    /// Takes several milliseconds.
+    pub fn hashes(&self) -> SecretHashes {
+        let scram = ScramHash::ALL.map(|hash| Verifier::new(hash, self.text.as_bytes(), &self.salt).text());
+        SecretHashes { sha256: sha256(&self.text), scram }
+    }
+}
+
+fn sha256(text: &str) -> String {
+    hex(digest::digest(&digest::SHA256, text.as_bytes()).as_ref())
+}
+
+fn hex(bytes: &[u8]) -> String {
+    bytes
+        .iter()
+        .flat_map(|byte| [byte >> 4, byte & 15])
+        .filter_map(|digit| char::from_digit(digit.into(), 16))
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_secret_is_read_as_people_paste_it_and_matches_only_its_own_hashes() {
+        let generator = SecretGenerator::new([1; 32]);
+        for role in ["acme.app", "eu:acme.com.my_app-2"] {
+            let user = UserName::of_role(role).unwrap();
+            let [secret, other] = [(); 2].map(|()| generator.generate(&user, None));
+            let (text, own, other) = (&secret.text, secret.hashes(), other.hashes());
+            assert!(own.is_well_formed());
+            for (method, data) in [
+                ("token", text.clone()),
+                ("token", format!("\u{feff}token:{text}\r\n")),
+                ("basic", format!("{role}:{text}")),
+                ("basic", format!("device-7:token:{text}\n")),
+            ] {
+                let login = UserLogin::parse(method, data.as_bytes()).unwrap();
+                assert!(login.user == user && login.matches(&own) && !login.matches(&other), "{data}");
+            }
+        }
+    }
+
+    #[test]
+    fn other_credentials_are_left_to_their_providers() {
+        for (method, data) in
+            [("token", "eyJa.b.c"), ("basic", "acme.app:pencil"), ("basic", "ann:mrdn_a.b_c"), ("tls", "")]
+        {
+            assert!(UserLogin::parse(method, data.as_bytes()).is_none(), "{data}");
+        }
+    }
+}
