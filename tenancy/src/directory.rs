@@ -23,6 +23,7 @@ mod records;
 mod region;
 pub(crate) mod services;
 pub(crate) mod topic_ids;
+mod topic_quota;
 
 use crate::cluster::ClusterData;
 use crate::defaults::BrokerDefaults;
@@ -84,6 +85,8 @@ struct NamespaceTopics {
     partitioned: BTreeMap<(Domain, Box<str>), PartitionedRecord>,
     policies: BTreeMap<(Domain, Box<str>), Box<TopicPolicyRecord>>,
     digests: TopicDigests,
+    /// The partitions of `partitioned` that have no record.
+    unused_partitions: usize,
 }
 
 impl NamespaceTopics {
@@ -275,7 +278,9 @@ impl Directory {
     ) -> T {
         let topics = self.topics.entry(topic.namespace().clone()).or_default();
         topics.toggle_digests(topic);
+        topics.unused_partitions -= topics.unused_partitions_of(topic);
         let result = change(topics, (topic.domain(), topic.local().into()));
+        topics.unused_partitions += topics.unused_partitions_of(topic);
         topics.toggle_digests(topic);
         topics.reindex(topic);
         if topics.is_empty() {
@@ -375,16 +380,6 @@ impl Directory {
     /// How many topics (partitions one by one) the namespace has in both domains.
     pub fn topic_count(&self, namespace: &NamespaceName) -> usize {
         self.topics.get(namespace).map_or(0, NamespaceTopics::count)
-    }
-
-    /// How many topics the tenant has in all its namespaces.
-    pub fn topic_count_of_tenant(&self, tenant: &TenantName) -> usize {
-        self.topics_in(tenant).map(NamespaceTopics::count).sum()
-    }
-
-    /// How many partitioned topics it has, whether or not their partitions were made.
-    pub fn partitioned_count_of_tenant(&self, tenant: &TenantName) -> usize {
-        self.topics_in(tenant).map(|topics| topics.partitioned.len()).sum()
     }
 
     fn topics_in<'a>(&'a self, tenant: &'a TenantName) -> impl Iterator<Item = &'a NamespaceTopics> {

@@ -133,7 +133,7 @@ fn a_hundred_thousand_topics_are_listed_page_by_page_in_order() {
     directory.apply(&keys::topic_key(&topic("non-persistent://a/b/n")), Some(b"{}"));
     directory.apply(&keys::topic_key(&topic("a/c/other")), Some(b"{}"));
     assert_eq!(directory.topic_count(&namespace("a/b")), 100_001);
-    assert_eq!(directory.topic_count_of_tenant(&tenant("a")), 100_002);
+    assert_eq!(directory.counted_topics_of_tenant(&tenant("a")), 100_002);
     let mut listed: Vec<TopicName> = Vec::new();
     loop {
         let after = listed.last().map(|name| name.local().to_owned());
@@ -223,7 +223,7 @@ proptest! {
                 listed.extend(directory.topics_of(&namespace(&format!("t/n{n}")), domain, None, usize::MAX));
             }
         }
-        prop_assert_eq!(directory.topic_count_of_tenant(&tenant("t")), model.len());
+        prop_assert_eq!(directory.counted_topics_of_tenant(&tenant("t")), model.len());
         prop_assert_eq!(listed, model.into_keys().collect::<Vec<_>>(), "I1");
     }
 }
@@ -242,5 +242,22 @@ fn a_topic_id_changes_only_with_the_creation_of_its_topic() {
         assert_eq!(directory.topic_by_id(&namespace("acme/other"), recreated), None);
         directory.apply(&key, None);
         assert_eq!((directory.topic_info(&name), directory.topic_by_id(name.namespace(), recreated)), (None, None));
+    }
+}
+
+proptest! {
+    #[test]
+    fn a_partition_counts_once_whether_it_is_declared_used_or_both(changes in prop::collection::vec((0..6usize, 0..5u32), 0..40)) {
+        let names = ["a", "a-partition-0", "a-partition-2", "a-partition-02", "a-partition-0-partition-1", "b"];
+        let names = names.map(|name| TopicName::parse(&format!("persistent://t/n/{name}")).unwrap());
+        let mut directory = Directory::new(base::RegionName::parse("east").unwrap(), tenancy::BrokerDefaults::standalone());
+        for (index, change) in changes {
+            let record = format!(r#"{{"partitions":{}}}"#, change.saturating_sub(1));
+            let key = if change < 2 { keys::topic_key } else { keys::partitioned_key };
+            directory.apply(&key(&names[index]), (change != 0 && change != 2).then_some(record.as_bytes()));
+            let declared = names.iter().flat_map(|name| (0..directory.partitions(name).unwrap_or(0)).map(|at| name.with_partition(at)));
+            let all: std::collections::BTreeSet<_> = names.iter().filter(|name| directory.has_topic(name)).cloned().chain(declared).collect();
+            prop_assert_eq!(directory.counted_topics_of_tenant(&tenant("t")), all.len());
+        }
     }
 }

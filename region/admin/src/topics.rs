@@ -79,8 +79,8 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
     })
 }
 
-/// Checks that `more` topics fit the namespace and tenant limits, and that a partition index is in range.
-pub(crate) fn check_limits(context: &Context<'_>, topic: &TopicName, more: usize) -> Result<(), ApiError> {
+/// Reserves room for the topic with `count` partitions in the namespace and tenant limits, and checks that a partition index is in range.
+pub(crate) fn check_limits(context: &Context<'_>, topic: &TopicName, count: usize) -> Result<(), ApiError> {
     if context.core.is_surplus_partition(topic) {
         let reason =
             format!("Can't create topic {topic}: {} has fewer partitions; raise their number", topic.partitioned());
@@ -89,21 +89,9 @@ pub(crate) fn check_limits(context: &Context<'_>, topic: &TopicName, more: usize
     if matches!(tenancy::ServiceTopic::of(topic), Some(tenancy::ServiceTopic::State(_))) {
         return Ok(());
     }
-    let directory = context.directory();
-    let policies = directory.effective_of_namespace(topic.namespace());
-    let limit = policies.and_then(|policies| policies.limits.topics_per_namespace);
-    if let Some(max) = limit.filter(|max| directory.topic_count(topic.namespace()) + more > *max as usize) {
-        return Err(ApiError::bad_value(format!(
-            "Exceed maximum number of topics in namespace {}: its limit maxTopicsPerNamespace is {max}",
-            topic.namespace()
-        )));
-    }
-    let limit = directory.tenant(topic.tenant()).and_then(|tenant| tenant.limits().topics_max);
-    if let Some(max) = limit.filter(|max| directory.topic_count_of_tenant(topic.tenant()) + more > *max as usize) {
-        return Err(ApiError::bad_value(format!(
-            "tenant {} has reached its limit maxTopics of {max}: delete topics or raise it",
-            topic.tenant()
-        )));
+    let more = context.core.check_topic_quota(context.now.mono, topic, count).map_err(ApiError::bad_value)?;
+    if more > 0 {
+        context.core.new_topics.hold_briefly(context.now.mono, topic.tenant(), topic.clone(), more);
     }
     Ok(())
 }
@@ -141,7 +129,6 @@ pub(crate) fn create_partitioned(context: &Context<'_>, call: Call) -> Next {
     let topic = base_name(context, &call)?;
     let record = PartitionedRecord { created_ms: Some(context.now.wall_ms), ..partitions_of(&call)? };
     crate::cluster::settings::check_partitions(context, record.partitions)?;
-    check_limits(context, &topic, record.partitions as usize)?;
     let policies = crate::policies::topic_policies::initial(context, &call, &topic)?;
     let key = keys::partitioned_key(&topic);
     edit_record(key.clone(), move |context, found| {
@@ -157,6 +144,7 @@ pub(crate) fn create_partitioned(context: &Context<'_>, call: Call) -> Next {
         if context.directory().generations().of(&topic).is_pending {
             return Err(ApiError::new(503, format!("the previous topic {topic} is still being deleted: try again")));
         }
+        check_limits(context, &topic, record.partitions as usize)?;
         let mut writes = vec![put_json(key.clone(), &record)?];
         writes.extend(context.core.clear_topic_tombstone(&topic));
         writes.extend(policies.clone());
@@ -205,7 +193,7 @@ fn write_growth(
         if wanted == record.partitions {
             return Ok(Edit { compare: Vec::new(), writes: Vec::new(), response: no_content() });
         }
-        check_limits(context, &topic, (wanted - record.partitions) as usize)?;
+        check_limits(context, &topic, wanted as usize)?;
         record.partitions = wanted;
         Ok(Edit { compare: Vec::new(), writes: vec![put_json(key, &record)?], response: no_content() })
     };

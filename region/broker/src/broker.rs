@@ -440,7 +440,7 @@ impl Broker {
 
     /// Whether this node is creating a topic of the namespace that the directory does not show yet.
     pub fn is_creating_in(&self, namespace: &NamespaceName) -> bool {
-        self.topics.creating.of_namespace(namespace) > 0
+        self.core.new_topics.holds_any(namespace.tenant(), |topic| topic.namespace() == namespace)
     }
 
     /// Stores the under-replication stats of this node's auditor.

@@ -69,7 +69,7 @@ impl QuotaView<'_> {
         for what in [Resource::Topics, Resource::Producers, Resource::Consumers, Resource::Connections] {
             let Some(value) = info.limits().of(what) else { continue };
             let used = match what {
-                Resource::Topics => self.core.directory.topic_count_of_tenant(tenant) as u64,
+                Resource::Topics => self.core.directory.counted_topics_of_tenant(tenant) as u64,
                 Resource::Producers | Resource::Consumers | Resource::Connections => {
                     self.usage.used_by_all(tenant, what).into()
                 }

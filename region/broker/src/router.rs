@@ -124,7 +124,10 @@ impl TopicRouter<'_> {
     /// # Errors
     /// The limit that it would exceed.
     pub(crate) fn check_topic_limits(&self, name: &TopicName, more: usize) -> Result<(), BrokerError> {
-        self.topics.creating.check_limits(&self.core.directory, name, more)
+        self.core
+            .check_topic_quota(self.now.mono, name, more)
+            .map(drop)
+            .map_err(|text| (api::event::ErrorCode::NotAllowed, text))
     }
 
     /// Applies the oldest queued policy change to the next few loaded topics.

@@ -16,7 +16,6 @@ mod cache_usage;
 pub(crate) mod deleting_namespaces;
 pub(crate) mod idle;
 pub(crate) mod ledger_ids;
-pub(crate) mod limits;
 pub(crate) mod links;
 mod mqtt_subscription;
 pub(crate) mod namespace_counters;
@@ -30,7 +29,6 @@ mod usage_flush;
 use crate::topics::cache_usage::CacheUsage;
 use crate::topics::idle::IdleTracker;
 use crate::topics::ledger_ids::LedgerIds;
-use crate::topics::limits::PendingTopics;
 use crate::topics::links::LinkRoutes;
 use crate::topics::namespace_counters::NamespaceCounters;
 use crate::topics::queue_cleanup::AbandonedSubscriptions;
@@ -78,7 +76,6 @@ pub(crate) struct Topics {
     pub(crate) refresh: PolicyRefresh,
     pub(crate) namespace_counters: NamespaceCounters,
     pub(crate) pacer: PagePacer,
-    pub(crate) creating: PendingTopics,
     pub(crate) accountant: Accountant,
     pub(crate) sweep: Sweep,
     pub(crate) retired: RetiredSubscriptions,
@@ -108,7 +105,6 @@ impl Topics {
             abandoned: AbandonedSubscriptions::default(),
             namespace_counters: NamespaceCounters::default(),
             pacer: PagePacer::default(),
-            creating: PendingTopics::default(),
             accountant: Accountant::new(rng.fork("accountant").next_u64()),
             sweep: Sweep::default(),
             timers: Timers::default(),
@@ -186,7 +182,7 @@ impl Topics {
     pub(crate) fn open(&mut self, name: &TopicName, create: CreateTopic, env: &mut TopicEnv<'_>) -> OwnerId {
         let slot = self.new_slot();
         if create != CreateTopic::Never && !env.core.directory.has_topic(name) {
-            self.creating.begin(name);
+            env.core.begin_topic_creation(name, 1);
         }
         if name.is_persistent() {
             let rng = self.rng.fork(&format!("topic {slot:?}"));
@@ -331,7 +327,7 @@ impl Topics {
         if let Some(topic) = self.non_persistent.remove(&slot) {
             self.namespace_counters.end(slot, &topic.metrics(env), env.core);
             self.by_name.remove(&topic.name);
-            self.creating.end(&topic.name);
+            env.core.end_topic_creation(&topic.name);
             self.timers.set(slot, None);
             self.touched.remove(&slot);
             env.limits.detach(slot);
@@ -343,7 +339,7 @@ impl Topics {
             self.namespace_counters.end(slot, &topic.counters(env), env.core);
             self.retired.push(env.now.mono, std::mem::take(&mut topic.path.subs));
             self.by_name.remove(topic.path.log.name());
-            self.creating.end(topic.path.log.name());
+            env.core.end_topic_creation(topic.path.log.name());
             self.timers.set(slot, None);
             self.cache.forget(slot);
             self.touched.remove(&slot);

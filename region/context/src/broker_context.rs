@@ -24,6 +24,7 @@ use tenancy::{
 pub struct BrokerContext {
     pub options: BrokerOptions,
     pub directory: Directory,
+    pub new_topics: crate::reservations::Reservations<base::TopicName>,
     pub schemas: SchemaRegistry,
     pub authenticator: Authenticator,
     /// `None` if tenants' users are not accepted, which is the default.
@@ -150,6 +151,7 @@ impl BrokerContext {
             is_gateway: !options.shared && options.node.shard_index() == 0,
             options,
             directory,
+            new_topics: Default::default(),
             schemas: SchemaRegistry::default(),
             authenticator,
             user_logins: None,

@@ -26,6 +26,7 @@ pub mod schema;
 mod shards;
 pub mod tenant_memory;
 pub mod tombstones;
+mod topic_quota;
 pub mod usage_view;
 pub mod work;
 

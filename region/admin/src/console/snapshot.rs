@@ -111,7 +111,7 @@ impl Collector {
         Step::command(AdminCommand::Throttling { tenants }, move |context, reply| {
             let AdminReply::Throttling(list) = reply else { return Err(unexpected()) };
             for (name, throttling) in list {
-                let topics = context.directory().topic_count_of_tenant(&name);
+                let topics = context.directory().counted_topics_of_tenant(&name);
                 self.tenants.insert(name, Tenant { topics, throttling });
             }
             if is_last { self.publish(context) } else { self.yield_then(Stage::Tenants) }

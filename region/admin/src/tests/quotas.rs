@@ -84,3 +84,22 @@ fn concurrent_requests_per_tenant_are_limited_and_released() {
         assert_eq!(statuses.iter().filter(|status| **status == 429).count(), 5, "TenantLimiter I1");
     }
 }
+
+#[test]
+fn unused_partitions_and_concurrent_creations_count_against_the_topic_quota() {
+    use crate::Method::{Delete, Post, Put};
+    let mut fixture = Fixture::seeded();
+    let path = |name: &str| format!("/admin/v2/persistent/acme/orders/{name}");
+    fixture.ok(Post, "/admin/v2/tenants/acme", r#"{"allowedClusters":["east"],"maxTopics":10}"#);
+    fixture.ok(Put, &path("first/partitions"), "3");
+    let mut statuses =
+        fixture.send_together(Put, (0..4).map(|number| (path(&format!("t{number}/partitions")), "3".to_owned())));
+    statuses.extend(fixture.send_together(Put, (0..2).map(|number| (path(&format!("plain{number}")), String::new()))));
+    statuses.sort_unstable();
+    assert_eq!(statuses, [204, 204, 204, 412, 412, 412]);
+    assert_eq!(fixture.rejected(Post, &path("first/partitions"), "4").0, 412);
+    assert_eq!(fixture.rejected(Put, &path("first/partitions"), "3").0, 409);
+    fixture.ok(Put, &path("first-partition-2"), "");
+    fixture.ok(Delete, &path("first/partitions"), "");
+    fixture.ok(Put, &path("last/partitions"), "3");
+}

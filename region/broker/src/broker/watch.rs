@@ -162,7 +162,7 @@ impl Broker {
             }
             DirectoryChange::Damaged { key, reason } => router.out.effect(damage_alarm(key, reason)),
             DirectoryChange::Partitioned(topic) => {
-                router.topics.creating.end(topic);
+                router.core.end_topic_creation(topic);
                 clients.listings.watchers.record_partitioned(now, topic);
                 clients.layouts.record_partitioned(now.mono, topic, router.core.directory.partitions(topic));
             }
@@ -172,7 +172,7 @@ impl Broker {
                 }
                 clients.listings.watchers.record_topic(now, topic);
                 if !gone {
-                    return router.topics.creating.end(topic);
+                    return router.core.end_topic_creation(topic);
                 }
                 router.deleting_namespaces.record_progress(now.mono, topic.namespace());
                 inactive::handle_topic_gone(topic, router);

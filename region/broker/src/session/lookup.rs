@@ -285,7 +285,7 @@ impl Lookups {
         let mut writes = vec![Write::Put { key, value }];
         writes.extend(env.router.core.clear_topic_tombstone(name));
         let request = MetaRequest::Txn { compare, writes };
-        env.router.topics.creating.begin(name);
+        env.router.core.begin_topic_creation(name, partitions as usize);
         let sent = self.pending.send_for(Some(name.tenant().clone()), request, creation, env.router.out);
         if sent.is_err() {
             return Err(Self::fail_creation(name, "too many topics are being created; try again", env));
@@ -318,7 +318,7 @@ impl Lookups {
         let outcome = match response {
             MetaResponse::Committed { .. } => Ok(partitions),
             MetaResponse::Conflict { index, actual } => {
-                env.router.topics.creating.end(&topic);
+                env.router.core.end_topic_creation(&topic);
                 Ok(match *index {
                     PARTITIONED_ABSENT => actual.as_ref().and_then(stored_partitions).unwrap_or(partitions),
                     NON_PARTITIONED_ABSENT => 0,
@@ -340,7 +340,7 @@ impl Lookups {
     }
 
     fn fail_creation(topic: &TopicName, reason: &str, env: &mut SessionEnv<'_>) -> BrokerError {
-        env.router.topics.creating.end(topic);
+        env.router.core.end_topic_creation(topic);
         (ErrorCode::NotReady, format!("topic {topic} could not be created: {reason}"))
     }
 }

@@ -205,7 +205,7 @@ fn the_coordinators_topic_is_no_topic_for_clients_and_can_be_deleted() {
     call(&mut broker, 1, commit(&[("t", 0)], 5));
     let (topic, directory) = (system_topic(), &broker.broker.core().directory);
     assert!(directory.has_topic(&topic) && topic.is_system());
-    assert_eq!((directory.topic_count(&namespace()), directory.topic_count_of_tenant(topic.tenant())), (1, 1));
+    assert_eq!((directory.topic_count(&namespace()), directory.counted_topics_of_tenant(topic.tenant())), (1, 1));
     broker.connect(2);
     broker.produce(2, CommandProducer { topic: topic.to_string(), ..CommandProducer::default() });
     broker.error_line(2, &["stores the consumer groups"]);

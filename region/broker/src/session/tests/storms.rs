@@ -97,7 +97,7 @@ fn concurrent_topic_creations_do_not_exceed_the_limit() {
     fixture.release_meta();
     let lines = fixture.lines(1);
     assert_eq!((count(&lines, "producer"), count(&lines, "NotAllowed")), (9, 41), "PendingTopics I1");
-    assert_eq!(fixture.broker.core.directory.topic_count_of_tenant(&acme()), 10);
+    assert_eq!(fixture.broker.core.directory.counted_topics_of_tenant(&acme()), 10);
     fixture.put(keys::tenant_key(&acme()), &json!({ "maxTopics": 11 }));
     produce_new(&mut fixture, 60);
     assert_eq!(count(&fixture.lines(1), "producer"), 1, "nothing is counted twice");
@@ -117,12 +117,12 @@ fn metadata_requests_create_no_more_partitioned_topics_than_the_limit() {
         );
     }
     fixture.release_meta();
-    assert_eq!((fixture.broker.core.directory.partitioned_count_of_tenant(&acme()), fixture.lines(1).len()), (9, 50));
+    assert_eq!((fixture.broker.core.directory.counted_topics_of_tenant(&acme()), fixture.lines(1).len()), (10, 50));
     for producer_id in 2..20 {
         let topic = format!("{TOPIC}{}-partition-{}", producer_id / 2 - 1, producer_id % 2);
         fixture.produce(1, CommandProducer { producer_id, topic, ..CommandProducer::default() });
     }
-    assert_eq!(fixture.broker.core.directory.topic_count_of_tenant(&acme()), 10, "nor do their partitions pass it");
+    assert_eq!(fixture.broker.core.directory.counted_topics_of_tenant(&acme()), 10, "nor do their partitions pass it");
 }
 
 #[test]
