@@ -11,6 +11,7 @@ use crate::{AuthError, AuthMethod, BasicUsers, FetchedKeys, InternalKey, OpenIdV
 use crate::{ScramHash, ScramVerifiers};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use std::collections::BTreeSet;
 
 /// The role of every client while authentication is off.
 const ANONYMOUS_ROLE: &str = "anonymous";
@@ -104,6 +105,12 @@ impl Authenticator {
         known
             .or_else(|| basic.as_ref()?.scram_decoy(user, hash))
             .or_else(|| Some(ScramVerifiers::decoy(hash, internal.as_ref()?.derive("scram").as_ref(), user)))
+    }
+
+    /// Returns the users who are no longer in the file. Does nothing unless passwords are accepted.
+    pub fn reload_passwords(&mut self, users: BasicUsers) -> BTreeSet<String> {
+        let Self::On(Providers { basic: Some(own), .. }) = self else { return BTreeSet::new() };
+        own.reload(users)
     }
 
     /// The users of the password file, if passwords are accepted.

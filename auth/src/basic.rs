@@ -9,8 +9,7 @@
 //! - B3  a verified password costs one fast hash from then on; the total work for all other attempts is bounded.
 //!
 //! The password cache and work budget use interior mutability, because HTTP requests hold only a shared reference to the broker.
-//! No lock is needed: only the broker's thread uses an authenticator, which the compiler enforces. The cache is dropped when the
-//! users are reloaded.
+//! No lock is needed: only the broker's thread uses an authenticator, which the compiler enforces.
 //!
 //! **Out of scope**  Reading the file; classic DES hashes, plain SHA-1 and plain text, which are rejected explicitly.
 
@@ -21,7 +20,7 @@ use crate::password_cache::{PasswordCache, PasswordDigest};
 use crate::scram::{ScramHash, ScramVerifiers, Verifier};
 use crate::{AuthError, AuthMethod, ConfigError, Principal};
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use subtle::ConstantTimeEq;
 
 /// Longest accepted password, in bytes.
@@ -117,8 +116,11 @@ impl BasicUsers {
         Ok(format!("{user}:{}", ScramHash::ALL.into_iter().zip(salts).map(verifier).collect::<Vec<_>>().join(",")))
     }
 
-    pub fn contains(&self, user: &str) -> bool {
-        self.users.contains_key(user)
+    /// Returns the removed users. The cache stays, because its digests cover the stored hash.
+    pub(crate) fn reload(&mut self, new: Self) -> BTreeSet<String> {
+        self.scram_models = new.scram_models;
+        let old = std::mem::replace(&mut self.users, new.users);
+        old.into_keys().filter(|user| !self.users.contains_key(user)).collect()
     }
 
     pub(crate) fn scram_verifiers(&self, user: &str, hash: ScramHash) -> Option<ScramVerifiers> {

@@ -23,16 +23,26 @@ struct Claims {
 
 /// The signing key that all nodes of a region share.
 #[derive(Clone, Debug)]
-pub struct InternalKey(hmac::Key);
+pub struct InternalKey {
+    own: hmac::Key,
+    /// Those with which other nodes sign during a rotation.
+    others: Vec<hmac::Key>,
+}
 
 impl InternalKey {
     pub fn new(secret: &[u8]) -> Self {
-        Self(hmac::Key::new(hmac::HMAC_SHA256, secret))
+        Self { own: hmac::Key::new(hmac::HMAC_SHA256, secret), others: Vec::new() }
+    }
+
+    #[must_use]
+    pub fn also_accepting(mut self, secret: &[u8]) -> Self {
+        self.others.push(Self::new(secret).own);
+        self
     }
 
     /// A secret for another purpose, which all nodes share.
     pub(crate) fn derive(&self, purpose: &str) -> hmac::Tag {
-        hmac::sign(&self.0, purpose.as_bytes())
+        hmac::sign(&self.own, purpose.as_bytes())
     }
 
     /// Signs a token. Times are Unix milliseconds.
@@ -41,7 +51,7 @@ impl InternalKey {
         // Names and numbers always serialise.
         let claims = serde_json::to_vec(&Claims { sub, identity, issued_ms, expires_ms }).unwrap_or_default();
         let message = format!("{HEADER}{}", URL_SAFE_NO_PAD.encode(claims));
-        format!("{message}.{}", URL_SAFE_NO_PAD.encode(hmac::sign(&self.0, message.as_bytes())))
+        format!("{message}.{}", URL_SAFE_NO_PAD.encode(hmac::sign(&self.own, message.as_bytes())))
     }
 
     /// `None` for a token of another kind.
@@ -66,7 +76,10 @@ impl InternalKey {
 
     fn signed_claims(&self, token: &str) -> Option<Claims> {
         let (message, signature) = token.rsplit_once('.')?;
-        hmac::verify(&self.0, message.as_bytes(), &URL_SAFE_NO_PAD.decode(signature).ok()?).ok()?;
+        let signature = URL_SAFE_NO_PAD.decode(signature).ok()?;
+        std::iter::once(&self.own)
+            .chain(&self.others)
+            .find(|key| hmac::verify(key, message.as_bytes(), &signature).is_ok())?;
         serde_json::from_slice(&URL_SAFE_NO_PAD.decode(message.strip_prefix(HEADER)?).ok()?).ok()
     }
 }
@@ -96,6 +109,14 @@ mod tests {
         assert_eq!((principal.role.as_str(), principal.issued_at_ms), ("function:acme/orders/f", Some(5)));
         assert_eq!((principal.internal, principal.expires_at_ms), (Some(Box::new(function())), Some(10)));
         assert_eq!(authenticate(&token, 10), Err(AuthError::TokenExpired { at_ms: 10, now_ms: 10 }));
+    }
+
+    #[test]
+    fn nodes_accept_each_others_tokens_during_a_rotation() {
+        let keys = [InternalKey::new(b"old").also_accepting(b"new"), InternalKey::new(b"new").also_accepting(b"old")];
+        for (signer, verifier) in [(&keys[0], &keys[1]), (&keys[1], &keys[0])] {
+            assert!(matches!(verifier.verify(signer.issue(function(), 0, None).as_bytes(), 0), Some(Ok(_))));
+        }
     }
 
     #[test]

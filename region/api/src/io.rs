@@ -174,6 +174,8 @@ pub enum BrokerInput {
         issuer: String,
         fetched: FetchedKeys,
     },
+    /// The password file has changed.
+    Passwords(Box<auth::BasicUsers>),
     /// The response to [`BrokerEffect::Offload`].
     Offload {
         id: RequestId,

@@ -226,6 +226,7 @@ impl Node {
             }
             Input::JobDone(done) => self.send_to_broker(now, BrokerInput::JobDone(done)),
             Input::Keys { issuer, fetched } => self.send_to_broker(now, BrokerInput::Keys { issuer, fetched }),
+            Input::Passwords(users) => self.send_to_broker(now, BrokerInput::Passwords(users)),
             Input::PeerRequest { from, request } => {
                 self.with_bookie(|bookie, fx| bookie.handle_request(now, from, request, fx));
             }

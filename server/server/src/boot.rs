@@ -145,6 +145,12 @@ impl Server {
         let mut shard_ports = listeners.serve(certificates.ports().as_ref(), &context);
         let ports = shard_ports.remove(0);
         spawn_size_monitors(&config, &shards, &meta, &metrics, pool.handle());
+        // A pipe can be read only once.
+        if let Some((path, loaded)) =
+            config.auth.basic_file.clone().filter(|path| path.is_file()).zip(config.auth.basic_users.clone())
+        {
+            task::spawn(pool.handle(), "passwords", crate::passwords::watch(path, loaded, shards.clone()));
+        }
         task::spawn(pool.handle(), "certificates", certificates.watch(clock, metrics));
         let worker = worker.map(|binary| supervisor::command(binary, &config, &urls, me.node));
         let worker = worker.map(|command| Supervisor::start(command, storage.internal_key, clock, pool.handle()));

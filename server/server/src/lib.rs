@@ -38,6 +38,7 @@ mod metrics;
 mod node_handle;
 mod node_identity;
 pub mod notify;
+mod passwords;
 mod postgres;
 pub mod preflight;
 mod protocols;

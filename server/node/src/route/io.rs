@@ -94,6 +94,8 @@ pub enum Input {
         issuer: String,
         fetched: FetchedKeys,
     },
+    /// The password file has changed.
+    Passwords(Box<auth::BasicUsers>),
     /// The response to [`Output::Store`].
     Store {
         id: RequestId,

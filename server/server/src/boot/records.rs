@@ -112,11 +112,13 @@ pub(super) async fn internal_key(meta: &MetaHandle, config: &ServerConfig) -> Op
         get::<[u8; 32]>(meta, keys::TOKEN_SECRET).await
     };
     let warn = |error| tracing::warn!("functions cannot authenticate on this node until it restarts: {error}");
-    let mut secret = stored.await.map_err(warn).ok()??.0.to_vec();
-    if let Some(TokenKey::Hmac(configured)) = config.auth.token_keys.first() {
-        secret.extend(configured.trim_ascii());
-    }
-    Some(InternalKey::new(&secret))
+    let secret = stored.await.map_err(warn).ok()??.0;
+    let mut secrets = config.auth.token_keys.iter().filter_map(|key| match key {
+        TokenKey::Hmac(configured) => Some([&secret[..], configured.trim_ascii()].concat()),
+        TokenKey::Public { .. } => None,
+    });
+    let key = InternalKey::new(&secrets.next().unwrap_or_else(|| secret.to_vec()));
+    Some(secrets.fold(key, |key, other| key.also_accepting(&other)))
 }
 
 /// A number from 1 to 255, derived deterministically from the name.

@@ -50,6 +50,8 @@ pub struct AuthConfig {
     pub issuers: IssuersConfig,
     /// Content of an htpasswd file.
     pub basic_users: Option<String>,
+    /// Its path, unless the setting has the content itself.
+    pub basic_file: Option<PathBuf>,
 }
 
 /// OpenID Connect: the trusted issuers, and how their keys are fetched.

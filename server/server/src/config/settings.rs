@@ -52,6 +52,7 @@ pub(super) struct KeySources {
     secret: Option<String>,
     public: Option<String>,
     public_alg: Option<String>,
+    additional: Vec<String>,
     basic: Option<String>,
 }
 
@@ -285,8 +286,20 @@ impl Settings {
             let pem_or_der = read_key("tokenPublicKey", source)?;
             self.config.auth.token_keys.push(TokenKey::Public { alg, pem_or_der });
         }
+        for source in &keys.additional {
+            let (setting, all) = ("token_additional_keys", &mut self.config.auth.token_keys);
+            let key = match (all.first(), read_key(setting, source)?) {
+                (Some(TokenKey::Hmac(_)), secret) => TokenKey::Hmac(secret),
+                (Some(TokenKey::Public { alg, .. }), pem_or_der) => TokenKey::Public { alg: *alg, pem_or_der },
+                (None, _) => return Err(ConfigError::new(setting, "it needs token_secret_key or token_public_key")),
+            };
+            all.push(key);
+        }
         if let Some(source) = &keys.basic {
-            let users = net::tls::plain_text(&read_key("basicAuthConf", source)?);
+            let read = |path: &str| std::fs::read(self.config.auth.basic_file.insert(path.into()));
+            let content =
+                KeySource::load(source, Path::exists, read).map_err(|rule| ConfigError::new("basicAuthConf", rule))?;
+            let users = net::tls::plain_text(&content);
             let rule = "this is not a text file: create the file with `htpasswd -m`";
             self.config.auth.basic_users = Some(users.ok_or_else(|| ConfigError::new("basicAuthConf", rule))?);
         }

@@ -12,7 +12,7 @@ use crate::session::table::{Phase, Session};
 use api::event::{ClientEvent, ErrorCode};
 use api::io::ConnId;
 use api::request::Credentials;
-use auth::{AuthError, SessionCheck};
+use auth::{AuthError, AuthMethod, BasicUsers, Principal, SessionCheck};
 use tenancy::Interface;
 
 impl Authentication {
@@ -41,6 +41,19 @@ impl Authentication {
                 let caller = audit_caller(Some(identity.caller()));
                 env.reject_auth(conn, caller, ErrorCode::Unauthenticated, text);
             }
+        }
+    }
+
+    /// Applies a changed password file, and closes the connections of the users that it no longer has.
+    pub(crate) fn reload_passwords(users: BasicUsers, env: &mut SessionEnv<'_>) {
+        let removed = env.router.core.authenticator.reload_passwords(users);
+        let is_removed = |one: &Principal| one.method == AuthMethod::Basic && removed.contains(&one.role);
+        let callers = env.sessions.iter().filter_map(|(conn, session)| Some((*conn, session.caller()?)));
+        let ended =
+            callers.filter(|(_, caller)| is_removed(caller.principal) || caller.original.is_some_and(is_removed));
+        for (conn, caller) in Vec::from_iter(ended.map(|(conn, caller)| (conn, audit_caller(Some(caller))))) {
+            let text = "the user of this connection was removed from the password file: connect as another one";
+            env.reject_auth(conn, caller, ErrorCode::Unauthenticated, text);
         }
     }
 

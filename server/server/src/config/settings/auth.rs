@@ -35,12 +35,14 @@ pub(super) const ROWS: &[Setting] = settings! {
     "auth" "authenticate_metrics_endpoint" "authenticateMetricsEndpoint" (flag config.auth.authenticate_metrics)
     /// Roles besides super users that may then [read all metrics](docs/reference/metrics.md#access), if authorization is enabled.
     "auth" "metrics_roles" "metricsRoles" (list config.auth.metrics_roles)
-    /// An htpasswd file: a path or `file:` URL, or its content as a `data:` URL or Base64.
+    /// An htpasswd file: a path or `file:` URL, which is reloaded when it changes, or its content as a `data:` URL or Base64.
     "auth" "basic_auth_conf" "basicAuthConf" (text keys.basic)
     /// Shared secret for HS256, HS384 and HS512, at least 32 bytes: a path, a `file:` or `data:` URL, or Base64.
     "auth" "token_secret_key" "tokenSecretKey" (text keys.secret)
     /// The signer's public key, in the same forms as `token_secret_key`.
     "auth" "token_public_key" "tokenPublicKey" (text keys.public)
+    /// Files with further keys of the same kind whose tokens are accepted, for a [rotation](docs/guides/authentication.md#rotating-the-signing-key).
+    "auth" "token_additional_keys" "" (list keys.additional)
     /// `RS256`, `RS384`, `RS512`, `PS256`, `PS384`, `PS512`, `ES256`, `ES384`, `ES512` or `EdDSA`.
     "auth" "token_public_alg" "tokenPublicAlg" {
         String,
