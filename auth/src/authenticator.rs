@@ -107,7 +107,7 @@ impl Authenticator {
             .or_else(|| Some(ScramVerifiers::decoy(hash, internal.as_ref()?.derive("scram").as_ref(), user)))
     }
 
-    /// Returns the users who are no longer in the file. Does nothing unless passwords are accepted.
+    /// Returns the users whose lines were removed or changed. Does nothing unless passwords are accepted.
     pub fn reload_passwords(&mut self, users: BasicUsers) -> BTreeSet<String> {
         let Self::On(Providers { basic: Some(own), .. }) = self else { return BTreeSet::new() };
         own.reload(users)

@@ -116,11 +116,12 @@ impl BasicUsers {
         Ok(format!("{user}:{}", ScramHash::ALL.into_iter().zip(salts).map(verifier).collect::<Vec<_>>().join(",")))
     }
 
-    /// Returns the removed users. The cache stays, because its digests cover the stored hash.
+    /// Returns the users whose lines were removed or changed. The cache stays, because its digests cover the stored hash.
     pub(crate) fn reload(&mut self, new: Self) -> BTreeSet<String> {
         self.scram_models = new.scram_models;
         let old = std::mem::replace(&mut self.users, new.users);
-        old.into_keys().filter(|user| !self.users.contains_key(user)).collect()
+        let ended = old.into_iter().filter(|(user, line)| self.users.get(user).is_none_or(|new| new.hash != line.hash));
+        ended.map(|(user, _)| user).collect()
     }
 
     pub(crate) fn scram_verifiers(&self, user: &str, hash: ScramHash) -> Option<ScramVerifiers> {

@@ -115,6 +115,11 @@ impl Principal {
         self.user().is_none_or(|user| user.tenant() == tenant)
     }
 
+    /// Names it as the owner of something that belongs to no tenant, where a user must differ from a token with the same role.
+    pub fn owner_name(&self) -> String {
+        self.user().map_or_else(|| self.role.clone(), |user| format!("user:{user}"))
+    }
+
     /// Whether it has one of the `roles` that a setting of the server lists.
     pub fn is_listed_in(&self, roles: &BTreeSet<String>) -> bool {
         self.user().is_none() && self.roles().any(|role| roles.contains(role))

@@ -153,25 +153,31 @@ impl SecretGenerator {
     /// A SCRAM challenge has one salt, so a secret takes that of the `previous` one.
     pub fn generate(&self, user: &UserName, previous: Option<&SecretHashes>) -> NewSecret {
         let key = hmac::Key::new(hmac::HMAC_SHA256, &self.0.get());
-        let [next, random, salt] = ["next", "secret", "salt"].map(|purpose| hmac::sign(&key, purpose.as_bytes()));
+        let [next, random] = ["next", "secret"].map(|purpose| hmac::sign(&key, purpose.as_bytes()));
         self.0.set(std::array::from_fn(|index| next.as_ref()[index]));
-        let previous = previous.and_then(|hashes| hashes.verifiers().next());
-        NewSecret {
-            text: format!("{SECRET_PREFIX}{user}_{}", hex(&random.as_ref()[..RANDOM_BYTES])),
-            salt: previous.map_or_else(|| salt.as_ref()[..SALT_BYTES].to_vec(), |verifier| verifier.salt),
-        }
+        let salts = ScramHash::ALL.map(|hash| {
+            let fresh = || hmac::sign(&key, hash.mechanism().as_bytes()).as_ref()[..SALT_BYTES].to_vec();
+            (
+                hash,
+                previous
+                    .and_then(|hashes| hashes.verifiers().find(|one| one.hash == hash))
+                    .map_or_else(fresh, |one| one.salt),
+            )
+        });
+        NewSecret { text: format!("{SECRET_PREFIX}{user}_{}", hex(&random.as_ref()[..RANDOM_BYTES])), salts }
     }
 }
 
 pub struct NewSecret {
     pub text: String,
-    salt: Vec<u8>,
+    /// They differ, as those of an unknown user do.
+    salts: [(ScramHash, Vec<u8>); 2],
 }
 
 impl NewSecret {
     /// Takes several milliseconds.
     pub fn hashes(&self) -> SecretHashes {
-        let scram = ScramHash::ALL.map(|hash| Verifier::new(hash, self.text.as_bytes(), &self.salt).text());
+        let scram = self.salts.each_ref().map(|(hash, salt)| Verifier::new(*hash, self.text.as_bytes(), salt).text());
         SecretHashes { sha256: sha256(&self.text), scram }
     }
 }
@@ -200,6 +206,8 @@ mod tests {
             let [secret, other] = [(); 2].map(|()| generator.generate(&user, None));
             let (text, own, other) = (&secret.text, secret.hashes(), other.hashes());
             assert!(own.is_well_formed());
+            assert_ne!(secret.salts[0].1, secret.salts[1].1);
+            assert_eq!(generator.generate(&user, Some(&own)).salts, secret.salts);
             for (method, data) in [
                 ("token", text.clone()),
                 ("token", format!("\u{feff}token:{text}\r\n")),

@@ -66,6 +66,12 @@ impl<'a> Caller<'a> {
         &self.original.unwrap_or(self.principal).role
     }
 
+    /// The name under which a limit per role counts it. A tenant's users share one, because it can create any number of them.
+    pub fn account(self) -> String {
+        let user = self.original.unwrap_or(self.principal).user();
+        user.map_or_else(|| self.role().to_owned(), |user| format!("{}.*", user.tenant()))
+    }
+
     /// All roles of the client that [`Self::role`] names.
     pub fn roles(self) -> impl Iterator<Item = &'a str> {
         self.original.unwrap_or(self.principal).roles()

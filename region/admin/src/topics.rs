@@ -65,7 +65,6 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
     if context.directory().partitions(&topic).is_some() {
         return Err(ApiError::new(409, format!("This topic already exists: {topic} is partitioned")));
     }
-    check_limits(context, &topic, 1)?;
     if topic.partition().is_none() && context.directory().has_topic(&topic.with_partition(0)) {
         let text = format!(
             "{topic}-partition-0 is a separate topic: restart clients that used {topic} as a partitioned topic, and read what \
@@ -74,6 +73,7 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
         call.warnings.add("leftover partition", text);
     }
     let op = TopicOp::Create { properties: properties(&call, call.value())? };
+    check_limits(context, &topic, 1)?;
     Step::command(command(topic.clone(), op), move |_, _| {
         Step::reply_when(move |core| core.directory.has_topic(&topic), no_content())
     })

@@ -69,7 +69,10 @@ pub(crate) fn relay_webhook(context: &Context<'_>, call: Call) -> Next {
 
 pub(crate) fn relay_query(context: &Context<'_>, call: Call) -> Next {
     accept(WorkerCall::Relay(RelayedRequest {
-        account: format!("role '{}'", role_of(&call)),
+        account: format!(
+            "role '{}'",
+            call.identity.as_ref().map(|identity| identity.caller().account()).unwrap_or_default()
+        ),
         ..relayed(context, &call)?
     }))
 }

@@ -26,7 +26,6 @@ use crate::replication::listeners::ListenerAnnouncer;
 use crate::replication::policy_sync::PolicySync;
 use crate::replication::switchover::PrimaryState;
 use crate::router::TopicRouter;
-use crate::session::authentication::Authentication;
 use crate::session::clients::Clients;
 use crate::session::env::SessionEnv;
 use crate::session::table::Sessions;
@@ -168,9 +167,7 @@ impl Broker {
                     self.with_failover(now, |failover, env| failover.receive_from_shard(message, env));
                 }
             }
-            BrokerInput::Passwords(users) => {
-                self.with_clients(now, |_, env| Authentication::reload_passwords(*users, env))
-            }
+            BrokerInput::Passwords(users) => self.with_clients(now, |_, env| Clients::reload_passwords(*users, env)),
             BrokerInput::Keys { issuer, fetched } => {
                 self.with_clients(now, |clients, env| clients.handle_keys(&issuer, fetched, env))
             }

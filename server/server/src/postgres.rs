@@ -146,7 +146,7 @@ impl PostgresHandler {
             caller.authorization = Some(client.request_password(&startup).await?);
         }
         let identity: Value = serde_json::from_slice(&self.call(caller.clone()).await?).map_err(Error::unavailable)?;
-        let registered = self.sessions.register(identity["role"].as_str().unwrap_or_default())?;
+        let registered = self.sessions.register(identity["account"].as_str().unwrap_or_default())?;
         Ok((Session::new(startup, registered.key)?, registered))
     }
 

@@ -94,9 +94,10 @@ impl UserRecord {
     /// The user that was created later wins. Two versions of one user keep the secrets of both (U1, U2).
     #[must_use]
     pub fn merged(&self, theirs: &Self) -> Self {
-        let rank = |one: &&Self| (one.created_at, one.deleted_at, one.created_by.clone());
+        let rank = |one: &&Self| (one.created_at, one.deleted_at);
         let mut merged = std::cmp::max_by_key(self, theirs, rank).clone();
         if rank(&self) == rank(&theirs) {
+            merged.created_by.clone_from((&self.created_by).max(&theirs.created_by));
             merged.secrets = [&self.secrets[..], &theirs.secrets].concat();
             merged.secrets.sort_by(|a, b| (b.created_at, &b.hashes).cmp(&(a.created_at, &a.hashes)));
             merged.secrets.dedup_by(|other, kept| {

@@ -31,6 +31,10 @@ fn user_of(context: &Context<'_>, call: &Call) -> Result<UserName, ApiError> {
     UserName::new(call.known_tenant(context)?, call.param("name")).map_err(ApiError::bad_value)
 }
 
+fn creator(call: &Call) -> &str {
+    call.identity.as_ref().map_or("", |identity| identity.caller().role())
+}
+
 fn no_user(user: &UserName) -> ApiError {
     let (tenant, name) = (user.tenant(), user.name());
     ApiError::new(404, format!("tenant {tenant} has no user {name}: see `meridian user list --tenant {tenant}`"))
@@ -110,7 +114,7 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
         let text = "this server enforces no permissions: set authentication_enabled and authorization_enabled";
         call.warnings.add("user without authorization", text.to_owned());
     }
-    let creator = call.identity.as_ref().map_or("", |identity| identity.caller().role()).to_owned();
+    let creator = creator(&call).to_owned();
     add_secret(context, user.clone(), request, move |context, found, secret| {
         if found.as_ref().is_some_and(UserRecord::exists) {
             return Err(ApiError::new(
@@ -196,16 +200,20 @@ pub(crate) fn restore(context: &Context<'_>, call: Call) -> Next {
     }
     let mut compare = vec![Compare::Exists { key: keys::tenant_key(&tenant) }];
     let (mut missing, mut writes) = (Vec::new(), Vec::new());
-    for (name, record) in &records {
-        let user = UserName::new(tenant.clone(), name).map_err(ApiError::bad_value)?;
+    let is_operator = is_operator(context, &call);
+    for (name, mut record) in records {
+        let user = UserName::new(tenant.clone(), &name).map_err(ApiError::bad_value)?;
         if !record.is_well_formed(context.now.wall_ms) {
             return Err(ApiError::bad_value(format!(
                 "the record of user {user} is invalid or from the future: send it as it was listed"
             )));
         }
         if context.directory().users().get(&user).is_none() {
+            if !is_operator {
+                creator(&call).clone_into(&mut record.created_by);
+            }
             compare.push(Compare::Absent { key: keys::user_key(&user) });
-            writes.push(put_json(keys::user_key(&user), record)?);
+            writes.push(put_json(keys::user_key(&user), &record)?);
             missing.push(user);
         }
     }
@@ -215,7 +223,7 @@ pub(crate) fn restore(context: &Context<'_>, call: Call) -> Next {
     }
     context.core.require_users().map_err(ApiError::bad_value)?;
     // A super user's restore sets the tenant's quotas last, and they may be below its use.
-    if !is_operator(context, &call) {
+    if !is_operator {
         reserve(context, &tenant, missing)?;
     }
     let changed = ApiError::new(503, format!("the users of tenant {tenant} have changed meanwhile: try again"));

@@ -6,6 +6,7 @@ use crate::replication::failover::{FAILOVER_KEY, Failover, FailoverEnv};
 use crate::replication::inventories::INVENTORY_KEY;
 use crate::replication::listeners::LISTENERS_KEY;
 use crate::replication::policy_sync::schemas::is_known_version;
+use crate::replication::policy_sync::users::USERS_REQUEST_KEY;
 use crate::replication::switchover::confirm_by_record;
 use crate::replication::{kafka, policy_sync};
 use crate::usage::reports::{USAGE_KEY, UsageReports};
@@ -85,6 +86,9 @@ impl Broker {
                 for (namespace, kind) in self.inventories.receive(now, &from, &value, &mut self.core) {
                     self.policy_sync.resend(now.mono, (&namespace, kind), &from, &self.core, &mut self.out);
                 }
+            }
+            RegionEvent::Frame { from, frame: RegionFrame::Policy { key, value, .. } } if key == USERS_REQUEST_KEY => {
+                self.policy_sync.users.handle_request(now.mono, &from, &value.unwrap_or_default(), &self.core);
             }
             RegionEvent::Frame { from, frame: RegionFrame::Policy { key, value, .. } } => {
                 if let Some(namespace) = confirm_by_record(&key, value.as_deref(), &mut self.core) {

@@ -141,7 +141,7 @@ impl Broker {
                 clients.listings.watchers.record_permission_change(now, tenant);
                 storage_quota::apply(tenant, router);
                 maintenance.handle_policy_change(TopicScope::Tenant(tenant.clone()), router);
-                self.policy_sync.users.handle_tenant_change(now.mono, tenant, &self.core);
+                self.policy_sync.users.handle_tenant_change(now.mono, tenant, &self.core, &mut self.out);
             }
             DirectoryChange::Namespace(namespace) => {
                 clients.listings.watchers.record_permission_change(now, namespace.tenant());

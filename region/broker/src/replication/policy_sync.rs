@@ -25,7 +25,7 @@ mod merge;
 pub(crate) mod schemas;
 #[cfg(test)]
 mod tests;
-mod users;
+pub(crate) mod users;
 
 use crate::pending_meta::PendingMeta;
 use base::{Mono, NamespaceName, RegionName, RequestId, earliest};
@@ -105,12 +105,7 @@ impl PolicySync {
         let Some(parsed) = Key::parse(key) else { return };
         let affected = match &parsed {
             Key::Namespace(namespace) => keys_of(namespace, self.waiting.keys()),
-            Key::Tenant(tenant) => {
-                let prefix = keys::users_prefix(tenant);
-                let later = self.waiting.range(prefix.clone()..).map(|(key, _)| key);
-                later.take_while(|key| key.starts_with(&prefix)).cloned().collect()
-            }
-            Key::User(_) | Key::TopicPolicies(_) | Key::RevokedTokens(_) => Vec::new(),
+            Key::Tenant(_) | Key::User(_) | Key::TopicPolicies(_) | Key::RevokedTokens(_) => Vec::new(),
             Key::Primary(namespace) => keys_of(namespace, self.waiting.keys()),
             Key::Partitioned(topic) => vec![keys::topic_policies_key(topic)],
             // I4
@@ -258,9 +253,6 @@ impl PolicySync {
             }
             Key::Primary(namespace) => {
                 !is_shared(namespace, from, core) && !is_deleted(&Key::Namespace(namespace.clone()), core)
-            }
-            Key::User(user) => {
-                core.directory.tenant(user.tenant()).is_none_or(|own| !own.allowed_clusters.contains(from))
             }
             // I8
             Key::Generation(topic) => {

@@ -300,6 +300,10 @@ impl Clients {
         self.liveness.check_liveness(conn, slot, &mut self.handles, env);
     }
 
+    pub(crate) fn reload_passwords(users: auth::BasicUsers, env: &mut SessionEnv<'_>) {
+        Authentication::reload_passwords(users, env);
+    }
+
     /// Called after a batch of metadata changes.
     pub(crate) fn handle_metadata_applied(&mut self, revoked: &RevocationScope, env: &mut SessionEnv<'_>) {
         if revoked.secrets {

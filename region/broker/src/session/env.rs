@@ -23,9 +23,12 @@ pub(crate) struct SessionEnv<'a> {
 impl SessionEnv<'_> {
     /// The role that owns the transactions of a connection; `None` without authorization.
     pub(crate) fn txn_role(&self, conn: ConnId) -> Option<String> {
-        let caller =
-            self.sessions.get(&conn)?.caller().filter(|_| self.router.core.authorization != Authorization::Off)?;
-        Some(caller.original.unwrap_or(caller.principal).role.to_string())
+        self.checked_caller(conn).map(|caller| caller.original.unwrap_or(caller.principal).owner_name())
+    }
+
+    /// `None` without authorization.
+    pub(crate) fn checked_caller(&self, conn: ConnId) -> Option<tenancy::Caller<'_>> {
+        self.sessions.get(&conn)?.caller().filter(|_| self.router.core.authorization != Authorization::Off)
     }
 
     /// Cancels producers and consumers that closed before they reached their topics.

@@ -64,6 +64,19 @@ fn users_reach_a_region_once_both_allow_each_other_and_a_deletion_wins_over_a_ro
 }
 
 #[test]
+fn a_user_that_arrived_for_an_absent_tenant_is_not_given_to_a_later_one() {
+    let (mut regions, key) = (Regions::new(), keys::user_key(&user(0)));
+    allow_both(&mut regions.brokers[EAST]);
+    regions.brokers[EAST].put(key.clone(), &UserRecord::new(secret(1, 5).1, "boss", None));
+    run(&mut regions, 1);
+    // As the deletion of its tenant does.
+    regions.brokers[EAST].write(meta_api::Write::Delete { key });
+    allow_both(&mut regions.brokers[WEST]);
+    run(&mut regions, 1);
+    assert_eq!(counts(&regions), [0, 0]);
+}
+
+#[test]
 fn the_comparison_of_inventories_repairs_a_lost_user() {
     let mut regions = with_primary(true);
     regions.brokers.iter_mut().for_each(allow_both);

@@ -19,9 +19,17 @@ pub(super) struct Quotas {
     by_role: BTreeMap<String, Usage>,
 }
 
+/// The users of a tenant, which own transactions as `user:TENANT.NAME`, count as one role: it can create any number of them.
+fn account(role: Option<&String>) -> Option<&str> {
+    role.map(|role| {
+        role.rsplit_once('.').filter(|_| role.starts_with("user:")).map_or(role.as_str(), |(tenant, _)| tenant)
+    })
+}
+
 impl Quotas {
     /// Checks that this much more is allowed. Without authorization there is no role, and only the total counts.
     pub(super) fn check(&self, role: Option<&String>, transactions: u64, bytes: u64) -> Result<(), BrokerError> {
+        let role = account(role);
         let own = role.and_then(|role| self.by_role.get(role)).copied().unwrap_or_default();
         for (used, most, role) in [(own, ROLE_MAX, role), (self.total, TOTAL_MAX, None)] {
             let limit = if used.transactions + transactions > most.transactions {
@@ -39,7 +47,9 @@ impl Quotas {
     }
 
     pub(super) fn charge(&mut self, role: Option<&String>, transactions: u64, bytes: u64) {
-        for used in [&mut self.total].into_iter().chain(role.map(|role| self.by_role.entry(role.clone()).or_default()))
+        for used in [&mut self.total]
+            .into_iter()
+            .chain(account(role).map(|role| self.by_role.entry(role.to_owned()).or_default()))
         {
             used.transactions += transactions;
             used.bytes += bytes;
@@ -48,6 +58,7 @@ impl Quotas {
 
     /// Releases one transaction with the bytes of its members.
     pub(super) fn release(&mut self, role: Option<&String>, bytes: u64) {
+        let role = account(role);
         for used in [&mut self.total].into_iter().chain(role.and_then(|role| self.by_role.get_mut(role))) {
             used.transactions -= 1;
             used.bytes -= bytes;
@@ -55,5 +66,19 @@ impl Quotas {
         if let Some(role) = role.filter(|role| self.by_role.get(*role).is_some_and(|used| used.transactions == 0)) {
             self.by_role.remove(role);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_users_of_a_tenant_share_one_limit() {
+        let mut quotas = Quotas::default();
+        quotas.charge(Some(&"user:acme.a".to_owned()), ROLE_MAX.transactions, 0);
+        let has_room =
+            ["user:acme.b", "user:acme.eu.a", "acme.a"].map(|role| quotas.check(Some(&role.to_owned()), 1, 0).is_ok());
+        assert_eq!(has_room, [false, true, true]);
     }
 }

@@ -7,7 +7,6 @@ use crate::tcp::SharedStream;
 use crate::world::World;
 use base::Mono;
 use node::tasks::kafka::{Connection, KafkaTask, Progress};
-use std::sync::Arc;
 
 struct KafkaDriver {
     task: KafkaTask,

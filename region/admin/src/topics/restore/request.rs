@@ -100,6 +100,9 @@ impl Restore {
             format!("the retention of {topic} would delete restored messages within a day: raise it first")
         } else if directory.has_topic(topic) {
             return Ok(());
+        } else if self.is_dry_run && !topic.is_system() && !is_partition {
+            // Reserves nothing.
+            return context.core.check_topic_quota(context.now.mono, topic, 1).map(drop).map_err(ApiError::bad_value);
         } else {
             return crate::topics::check_limits(context, topic, usize::from(!is_partition));
         };

@@ -94,7 +94,7 @@ pub(super) fn merge(from: &RegionName, key: &Key, value: &[u8], core: &BrokerCon
         Key::Generation(topic) if is_shared(topic.namespace(), from, core) => {
             merge_generation(from, topic, value, core)
         }
-        Key::User(user) => merge_user(user, value, core),
+        Key::User(user) if super::users::is_shared(user.tenant(), from, core) => merge_user(user, value, core),
         Key::RevokedTokens(tokens) if core.directory.mirrors_with(from) => merge_revocation(tokens, value, core),
         _ => Ok(None),
     }

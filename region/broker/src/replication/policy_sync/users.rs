@@ -9,6 +9,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 use tenancy::keys::Key;
 
+/// The key of a record that is never stored: it asks for the users of the tenant that is its value. Older versions ignore it.
+pub(crate) const USERS_REQUEST_KEY: &str = "users-request";
 const PAGE_USERS: usize = 100;
 const PAGE_INTERVAL: Duration = Duration::from_millis(20);
 
@@ -25,13 +27,25 @@ pub(crate) struct UserTransfers {
     regions: BTreeMap<TenantName, BTreeSet<RegionName>>,
 }
 
+pub(super) fn is_shared(tenant: &TenantName, with: &RegionName, core: &BrokerContext) -> bool {
+    core.directory.tenant(tenant).is_some_and(|record| record.allowed_clusters.contains(with))
+}
+
 impl UserTransfers {
+    pub(crate) fn handle_request(&mut self, now: Mono, from: &RegionName, value: &[u8], core: &BrokerContext) {
+        if let Ok(tenant) = TenantName::parse(&String::from_utf8_lossy(value)) {
+            self.start(now, &tenant, from, core);
+        }
+    }
+
     /// A running transfer starts again.
     pub(super) fn start(&mut self, now: Mono, tenant: &TenantName, to: &RegionName, core: &BrokerContext) {
-        let is_shared = core.directory.tenant(tenant).is_some_and(|record| record.allowed_clusters.contains(to));
         let has_users = core.directory.users().after(tenant, "").next().is_some();
         let transfer = (tenant.clone(), to.clone());
-        if core.is_gateway && is_shared && has_users && self.positions.insert(transfer.clone(), String::new()).is_none()
+        if core.is_gateway
+            && is_shared(tenant, to, core)
+            && has_users
+            && self.positions.insert(transfer.clone(), String::new()).is_none()
         {
             self.queue.push_back(transfer);
             self.due.get_or_insert(now);
@@ -42,14 +56,30 @@ impl UserTransfers {
         self.positions.contains_key(&(tenant.clone(), to.clone()))
     }
 
-    /// Starts a transfer to each region that the tenant has gained.
-    pub(crate) fn handle_tenant_change(&mut self, now: Mono, tenant: &TenantName, core: &BrokerContext) {
+    /// Exchanges users with each region that the tenant has gained. Those that it sent earlier were dropped, because they may be
+    /// of a deleted tenant of this name.
+    pub(crate) fn handle_tenant_change(
+        &mut self,
+        now: Mono,
+        tenant: &TenantName,
+        core: &BrokerContext,
+        out: &mut Outbox,
+    ) {
         let before = self.regions.remove(tenant).unwrap_or_default();
         let Some(record) = core.directory.tenant(tenant).filter(|record| record.allowed_clusters.len() > 1) else {
             return;
         };
-        for region in record.allowed_clusters.difference(&before).filter(|region| core.is_region_up(region)) {
+        for region in
+            record.allowed_clusters.difference(&before).filter(|region| core.is_gateway && core.is_region_up(region))
+        {
             self.start(now, tenant, region, core);
+            out.send_record(
+                region.clone(),
+                USERS_REQUEST_KEY.to_owned(),
+                0,
+                core.options.region,
+                Some(tenant.to_string().into()),
+            );
         }
         self.regions.insert(tenant.clone(), record.allowed_clusters.clone());
     }

@@ -4,9 +4,11 @@ use crate::session::authentication::Authentication;
 use crate::session::authentication::identity::ConnIdentity;
 use crate::session::env::SessionEnv;
 use crate::session::table::{Phase, Session};
+use api::event::ClientEvent;
 use api::io::ConnId;
 use api::remote::AuthenticatedClient;
 use auth::{AuthMethod, AuthSession, RefreshSupport};
+use tenancy::{CallerError, Interface};
 
 impl Session {
     /// The identity for a session on another node; `None` unless the client is authenticated.
@@ -42,6 +44,13 @@ impl Authentication {
             }
             Some(original) => ConnIdentity::Proxied { proxy: session(principal), original },
         };
+        // This node's view may lack a new secret. If it has ended instead, the client's own node closes the connection.
+        if let Err(CallerError::SecretEnded { .. }) =
+            env.router.core.admit(identity.caller(), Interface::Binary, env.now.wall_ms)
+        {
+            Self::activate_session(conn, identity, env);
+            return env.router.out.emit(conn, ClientEvent::Connected);
+        }
         Self::accept_api_client(conn, identity, env);
     }
 }

@@ -44,7 +44,7 @@ impl Authentication {
         }
     }
 
-    /// Applies a changed password file, and closes the connections of the users that it no longer has.
+    /// Applies a changed password file, and closes the connections of the users whose lines were removed or changed.
     pub(crate) fn reload_passwords(users: BasicUsers, env: &mut SessionEnv<'_>) {
         let removed = env.router.core.authenticator.reload_passwords(users);
         let is_removed = |one: &Principal| one.method == AuthMethod::Basic && removed.contains(&one.role);
@@ -52,7 +52,7 @@ impl Authentication {
         let ended =
             callers.filter(|(_, caller)| is_removed(caller.principal) || caller.original.is_some_and(is_removed));
         for (conn, caller) in Vec::from_iter(ended.map(|(conn, caller)| (conn, audit_caller(Some(caller))))) {
-            let text = "the user of this connection was removed from the password file: connect as another one";
+            let text = "the user of this connection was changed in the password file, or removed from it: log in again";
             env.reject_auth(conn, caller, ErrorCode::Unauthenticated, text);
         }
     }
