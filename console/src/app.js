@@ -3,6 +3,7 @@
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { render } from "preact";
 import { CONSOLE, request, listNodes, server } from "./lib/api.js";
+import { authorization, clearCredentials, isPasswordLogin } from "./lib/credentials.js";
 import { html, withValue } from "./lib/html.js";
 import { localStore, sessionStore } from "./lib/kept.js";
 import { useLoad } from "./lib/load.js";
@@ -23,6 +24,7 @@ import { Tenants } from "./views/tenants.js";
 import { Topic } from "./views/topic.js";
 import { Topics } from "./views/topics.js";
 import { Transactions } from "./views/transactions.js";
+import { NewSecrets } from "./views/users.js";
 
 const BUILD_EVERY_MS = 30_000;
 const THEMES = ["auto", "light", "dark"];
@@ -163,16 +165,18 @@ function App() {
   /** The message on the login form; null while the form is hidden. */
   const [prompt, setPrompt] = useState(/** @type {string | null} */ (null));
   useListener("expired", (/** @type {CustomEvent<string>} */ { detail }) => {
-    const message = sessionStore.get("token") && `Your session has ended: ${detail}. Enter a new token to continue.`;
+    const remedy = isPasswordLogin() ? "Log in again" : "Enter a new token";
+    const message = authorization() && `Your session has ended: ${detail}. ${remedy} to continue.`;
     setPrompt((old) => old ?? message);
   });
   const logOut = () => {
-    sessionStore.set("token", "");
+    clearCredentials();
     setPrompt("");
   };
   return html`
     <div class="banner"><${ServerState} /></div>
-    ${prompt === null ? html`<${Session} logOut=${logOut} />` : html`<${Login} prompt=${prompt} onDone=${() => setPrompt(null)} />`}`;
+    ${prompt === null ? html`<${Session} logOut=${logOut} />` : html`<${Login} prompt=${prompt} onDone=${() => setPrompt(null)} />`}
+    <${NewSecrets} />`;
 }
 
 document.documentElement.dataset.theme = localStore.get("theme");

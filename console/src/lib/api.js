@@ -1,7 +1,7 @@
 // HTTP requests. All go to the page's origin, which forwards those for other nodes.
 /** @import { Gap, Nodes } from "./types.js" */
+import { authorization } from "./credentials.js";
 import { parseExact, stringifyExact } from "./json.js";
-import { sessionStore } from "./kept.js";
 
 export const CONSOLE = "admin/v2/meridian/console";
 const READ_MS_MAX = 20_000;
@@ -30,12 +30,12 @@ export const reasonOf = (error) => (error instanceof Error ? error.message : Str
 /** @param {string} path @param {Options} options */
 async function send(path, { method = "GET", body, timeMs, signal }) {
   const timeout = AbortSignal.timeout(timeMs ?? (method === "GET" ? READ_MS_MAX : CHANGE_MS_MAX));
-  const token = sessionStore.get("token");
+  const login = authorization();
   try {
     // Relative, so that the console works behind a proxy that adds a prefix.
     const response = await fetch(`../${path}`, {
       method,
-      headers: { "Content-Type": "application/json", ...(token && { Authorization: `Bearer ${token}` }) },
+      headers: { "Content-Type": "application/json", ...(login && { Authorization: login }) },
       body: body === undefined ? undefined : stringifyExact(body),
       redirect: "manual",
       cache: "no-store",
@@ -89,13 +89,13 @@ async function checkLogin() {
   if (status === 401) server.dispatchEvent(new CustomEvent("expired", { detail: parse(text)?.reason ?? "" }));
 }
 
-/** @type {{ at: number, token: string, nodes: Promise<Nodes> } | undefined} */
+/** @type {{ at: number, login: string, nodes: Promise<Nodes> } | undefined} */
 let known;
 
 export function listNodes() {
-  const [at, token] = [performance.now(), sessionStore.get("token")];
-  if (!known || at - known.at > NODES_TTL_MS || known.token !== token) {
-    known = { at, token, nodes: request(`${CONSOLE}/nodes`) };
+  const [at, login] = [performance.now(), authorization()];
+  if (!known || at - known.at > NODES_TTL_MS || known.login !== login) {
+    known = { at, login, nodes: request(`${CONSOLE}/nodes`) };
   }
   return known.nodes;
 }

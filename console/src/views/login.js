@@ -1,9 +1,10 @@
-// The login form. The token is stored for this tab only.
+// The login form. The credentials are stored for this tab only.
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { CONSOLE, request, reasonOf } from "../lib/api.js";
+import { clearCredentials, isPasswordLogin, setCredentials } from "../lib/credentials.js";
 import { html, withFields } from "../lib/html.js";
-import { sessionStore } from "../lib/kept.js";
 import { Notice } from "../parts/bits.js";
+import { VERBATIM } from "../parts/dialog.js";
 
 /** Strips quotes, line breaks and a "Bearer" or "token:" prefix from a pasted token. @param {string} text */
 const bare = (text) => text.replace(/[\s"']/g, "").replace(/^(authorization:)?(bearer|token:)/i, "");
@@ -11,27 +12,47 @@ const bare = (text) => text.replace(/[\s"']/g, "").replace(/^(authorization:)?(b
 /** @param {{ prompt: string, onDone: () => void }} props */
 export function Login({ prompt, onDone }) {
   const [error, setError] = useState("");
-  const field = useRef(/** @type {HTMLInputElement | null} */ (null));
-  useLayoutEffect(() => field.current?.focus(), []);
+  const [usesPassword, setUsesPassword] = useState(isPasswordLogin);
+  const form = useRef(/** @type {HTMLFormElement | null} */ (null));
+  useLayoutEffect(() => form.current?.querySelector("input")?.focus(), [usesPassword]);
   const submit = withFields(async (fields) => {
-    const token = bare(String(fields.get("token")));
-    if (!/^[!-~]{1,32768}$/.test(token))
-      return setError("This is not a token: paste the whole token and nothing else.");
-    sessionStore.set("token", token);
+    if (usesPassword) {
+      const user = String(fields.get("user")).trim();
+      if (!user) return setError("Enter a user name.");
+      setCredentials({ user, password: String(fields.get("password")) });
+    } else {
+      const token = bare(String(fields.get("token")));
+      if (!/^[!-~]{1,32768}$/.test(token))
+        return setError("This is not a token: paste the whole token and nothing else.");
+      setCredentials({ token });
+    }
     await request(`${CONSOLE}/nodes`).then(onDone, (error) => {
-      sessionStore.set("token", "");
-      setError(`The token was not accepted: ${reasonOf(error)}`);
+      clearCredentials();
+      setError(`The ${usesPassword ? "login" : "token"} was not accepted: ${reasonOf(error)}`);
     });
   });
+  const toggle = () => {
+    setUsesPassword(!usesPassword);
+    setError("");
+  };
+  const inputs = usesPassword
+    ? html`
+      <label key="user">User name<input name="user" ...${VERBATIM} autocomplete="username" required /></label>
+      <label key="password">Password<input name="password" type="password" autocomplete="current-password" required /></label>`
+    : html`<label key="token">Token<input name="token" type="password" autocomplete="off" required /></label>`;
+  const hint = usesPassword
+    ? "Enter a user of the server's password file, or the role and secret of a tenant's user."
+    : html`Enter the secret of a tenant's user, or a token from <code>meridian token create</code>. You get the permissions of its role.`;
   return html`
     <main class="login">
-      <form class="panel" onSubmit=${submit}>
+      <form ref=${form} class="panel" onSubmit=${submit}>
         <h1 class="brand"><img src="icon.svg" alt="" />Meridian</h1>
         ${(error || prompt) && html`<${Notice} tone=${error ? "bad" : "warn"}>${error || prompt}<//>`}
-        <label>Token<input ref=${field} name="token" type="password" autocomplete="off" required /></label>
+        ${inputs}
         <button class="primary">Log in</button>
-        <p class="dim">You get the permissions of the token's role. An administrator creates tokens with <code>meridian token create</code>.</p>
-        ${!isSecureContext && html`<${Notice} tone="warn">This connection is not encrypted: the token is sent in plaintext.<//>`}
+        <button type="button" class="link" onClick=${toggle}>${usesPassword ? "Use a token" : "Use a user name and password"}</button>
+        <p class="dim">${hint}</p>
+        ${!isSecureContext && html`<${Notice} tone="warn">This connection is not encrypted: the ${usesPassword ? "password" : "token"} is sent in plaintext.<//>`}
       </form>
     </main>`;
 }

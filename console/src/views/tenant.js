@@ -1,4 +1,4 @@
-// One tenant: its namespaces, throttling, usage and quotas.
+// One tenant: its namespaces, users, throttling, usage and quotas.
 /** @import { Quota, Throttle, Throttling, ViewProps } from "../lib/types.js" */
 /** @import { Column } from "../parts/table.js" */
 import { ApiError, request, requestAll } from "../lib/api.js";
@@ -10,6 +10,7 @@ import { Heading, Panel, Totals, LoadStatus, namespaceLink, state } from "../par
 import { Table } from "../parts/table.js";
 import { CreateNamespaceButton } from "./create.js";
 import { loadTenants, quotaGauge, tenantState } from "./tenants.js";
+import { UsersPanel } from "./users.js";
 
 /** @type {Column<{ name: string, topics: number }>[]} */
 const NAMESPACES = [
@@ -147,6 +148,7 @@ export function Tenant({ caller, query }) {
       <${Panel} title="Namespaces"><${Table} columns=${NAMESPACES} rows=${namespaces} empty="No namespaces yet." /><//>
       <${Panel} title="Throttling"><${Table} columns=${THROTTLES} rows=${throttles} empty="Not throttled in the last five minutes." /><//>
       <${UsagePanel} name=${name} record=${record} />
+      <${UsersPanel} tenant=${name} callerRole=${caller.role} after=${query.get("after") ?? ""} />
       <div class="columns">
         <${Panel} title="Quotas"><${Table} columns=${QUOTAS} rows=${row.quotas} empty="No messaging quotas are set." /><//>
         <${Panel} title="Configuration"><dl>${Object.entries(record).map(([key, value]) => html`<dt>${key}</dt><dd>${shown(value)}</dd>`)}</dl><//>
