@@ -127,6 +127,13 @@ identity = "{self.identity}"
         until(f"{method} {path} is answered", answers)
         return found[-1]
 
+    def start(self):
+        """Starts all nodes again. None is ready without a majority."""
+        for node in self.nodes:
+            node.launch()
+        for node in self.nodes:
+            node.ready()
+
     def stop(self):
         for node in self.nodes:
             if node.running():

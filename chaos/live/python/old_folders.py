@@ -4,14 +4,17 @@ import json
 import os
 import sys
 import tarfile
+from unittest.mock import patch
 
 import pulsar
 from cluster import Cluster
 from compaction.compacted_topic import CompactedTopic
-from confluent_kafka import Consumer
+from confluent_kafka import Consumer, Producer
 from kept import ABROAD, COPIED, KAFKA_PORT_VARIABLE, PLANS, Loopback, alone_in, settings_in
 from region import until
+from security.protocol_logins import MECHANISMS, NAMESPACE, USERS, accepts
 from storage.disk_layout import ClusterWithDisks, storage_section
+from tokens import Keys
 
 KEPT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "data-folders")
 # A namespace that has not set this policy shows the region's, as in Pulsar; the manifests of format 1 have null.
@@ -80,6 +83,25 @@ def check_group(what, server, group, state):
     until(f"{what} deletes the groups' topic of format 8", lambda: old not in server.http("GET", "/admin/v2/persistent/public/default"))
 
 
+def check_users(what, region, folder, users):
+    """Restarts the region with authentication. A restore finds nothing missing, because the deletion is remembered."""
+    server = region.nodes[0] if isinstance(region, Cluster) else region
+    listed = server.http("GET", USERS)["users"]
+    assert all(contains(now, then) for now, then in zip(listed, users["listed"], strict=True)), (what, listed)
+    assert server.http("POST", USERS, users["records"]) == {"missing": 0}, what
+    region.stop()
+    key = Keys(folder, "secret").private
+    with patch.dict(os.environ, MERIDIAN_AUTH__AUTHENTICATION_ENABLED="true", MERIDIAN_AUTH__TOKEN_SECRET_KEY=key):
+        region.start()
+    assert not [role for role, secret in users["ended"] if accepts(server, secret)], what
+    for role, secret in users["valid"]:
+        assert accepts(server, secret), (what, role)
+        for mechanism in MECHANISMS:
+            login = {"sasl.mechanism": mechanism, "sasl.username": f"{role}@{NAMESPACE}", "sasl.password": secret}
+            client = Producer({"bootstrap.servers": server.addresses["kafka"], "security.protocol": "SASL_PLAINTEXT", **login})
+            assert client.list_topics(timeout=20).brokers, (what, role, mechanism)
+
+
 def open_alone(folder, archive):
     with tarfile.open(archive) as kept:
         kept.extractall(folder, filter="data")
@@ -102,7 +124,7 @@ def open_three(folder, archive):
 def main():
     out = os.path.abspath(sys.argv[1])
     os.environ[KAFKA_PORT_VARIABLE] = "0"
-    for version in sorted(os.listdir(KEPT)):
+    for version in sys.argv[2:] or sorted(os.listdir(KEPT)):
         for name, start in (("alone", open_alone), ("three", open_three)):
             what = f"{version}/{name}"
             folder = os.path.join(out, f"{version}-{name}")
@@ -114,6 +136,8 @@ def main():
             node = region if name == "alone" else region.nodes[0]
             until(f"{what} answers for its topics", lambda node=node: node.ask("GET", "/admin/v2/persistent/public/default/backlog/stats")[0] == 200)
             check(what, node, held)
+            if "users" in held:
+                check_users(what, region, folder, held["users"])
             region.stop()
             print(what, "opened whole")
 
