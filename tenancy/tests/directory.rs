@@ -247,7 +247,7 @@ fn a_topic_id_changes_only_with_the_creation_of_its_topic() {
 
 proptest! {
     #[test]
-    fn a_partition_counts_once_whether_it_is_declared_used_or_both(changes in prop::collection::vec((0..6usize, 0..5u32), 0..40)) {
+    fn a_partition_counts_once_whether_it_is_declared_used_or_both(changes in proptest::collection::vec((0..6usize, 0..5u32), 0..40)) {
         let names = ["a", "a-partition-0", "a-partition-2", "a-partition-02", "a-partition-0-partition-1", "b"];
         let names = names.map(|name| TopicName::parse(&format!("persistent://t/n/{name}")).unwrap());
         let mut directory = Directory::new(base::RegionName::parse("east").unwrap(), tenancy::BrokerDefaults::standalone());

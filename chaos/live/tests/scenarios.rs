@@ -15,6 +15,8 @@ const MERGE_CHECK: &[Scenario] = &[
     busy("transactions/boundaries.py", 15),
     // The Go client's transactions work on three nodes.
     waiting("transactions/go_client.py", 10),
+    // A tenant's user logs in with every protocol on three nodes, and its connections end with its secret.
+    busy("security/users.py", 25),
     // A node whose metadata lags serves what another node has just acknowledged.
     timed("read_your_writes.py", 4),
     // Functions follow Pulsar's model: inputs, guarantees, retries, state, windows, updates and deletion.
@@ -306,6 +308,12 @@ const EXTENDED: &[Scenario] = &[
     timed("geo/one_address.py", 60),
     // Clients of an advertised listener get only its addresses, also across shards, a restart and a switchover.
     waiting("listeners.py", 30),
+    // Users follow a failover and a restore, and a deleted one does not return.
+    waiting("security/users_in_regions.py", 15),
+    // The password file is reloaded, and the signing key is rotated.
+    waiting("security/key_and_password_changes.py", 25),
+    // The console manages users, and accepts passwords.
+    busy("ui/users.py", 25),
     // Topics that differ between regions are reported and block planned moves.
     waiting("geo/diverged_topics.py", 6),
     // The drill with three-node regions, Java and Go clients, transactions, a function and a source.

@@ -36,6 +36,10 @@ fn role_of(call: &Call) -> &str {
     call.identity.as_ref().map_or("", |identity| identity.caller().role())
 }
 
+fn account_of(call: &Call) -> String {
+    call.identity.as_ref().map(|identity| identity.caller().account()).unwrap_or_default()
+}
+
 fn relayed(context: &Context<'_>, call: &Call) -> Result<RelayedRequest, ApiError> {
     let as_admin = Access::On(Operation::ListNamespaces, Target::Tenant);
     let is_admin = is_operator(context, call) || is_allowed(context, as_admin, call);
@@ -69,10 +73,7 @@ pub(crate) fn relay_webhook(context: &Context<'_>, call: Call) -> Next {
 
 pub(crate) fn relay_query(context: &Context<'_>, call: Call) -> Next {
     accept(WorkerCall::Relay(RelayedRequest {
-        account: format!(
-            "role '{}'",
-            call.identity.as_ref().map(|identity| identity.caller().account()).unwrap_or_default()
-        ),
+        account: format!("role '{}'", account_of(&call)),
         ..relayed(context, &call)?
     }))
 }
@@ -102,7 +103,7 @@ pub(crate) fn relay_table(context: &Context<'_>, call: Call) -> Next {
 
 /// The login check of SQL and Iceberg clients.
 pub(crate) fn role(_context: &Context<'_>, call: Call) -> Next {
-    Ok(Step::Reply(json(&json!({ "role": role_of(&call) }))))
+    Ok(Step::Reply(json(&json!({ "role": role_of(&call), "account": account_of(&call) }))))
 }
 
 fn worker_id(text: &str) -> Result<String, ApiError> {

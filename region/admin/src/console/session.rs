@@ -31,7 +31,6 @@ pub(crate) fn caller(context: &Context<'_>, call: Call) -> Next {
         "region": core.options.region_name,
         "version": env!("CARGO_PKG_VERSION"),
         "role": core.authenticator.is_enabled().then_some(role),
-        "account": caller.filter(|_| core.authenticator.is_enabled()).map(|caller| caller.account()),
         "isOperator": is_operator,
         "tenants": tenants.map(|(name, _)| name).collect::<Vec<_>>(),
         "namespaces": namespaces.map(|(name, _)| name).collect::<Vec<_>>(),

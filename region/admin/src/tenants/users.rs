@@ -112,7 +112,7 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
     let (user, request) = (user_of(context, &call)?, call.optional("user")?.unwrap_or_default());
     if context.core.authorization == Authorization::Off {
         let text = "this server enforces no permissions: set authentication_enabled and authorization_enabled";
-        call.warnings.add("user without authorization", text.to_owned());
+        call.warnings.add("user without authorization", text);
     }
     let creator = creator(&call).to_owned();
     add_secret(context, user.clone(), request, move |context, found, secret| {
