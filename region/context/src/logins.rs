@@ -42,7 +42,13 @@ impl BrokerContext {
     ) -> Result<Principal, AuthError> {
         let by_providers = || self.authenticator.authenticate(method, data, certificate, peer, wall_ms);
         let logins = self.user_logins.as_ref().filter(|_| self.authenticator.is_enabled());
-        let Some((logins, login)) = logins.zip(UserLogin::parse(method, data)) else { return by_providers() };
+        let Some((logins, login)) = logins.zip(UserLogin::parse(method, data)) else {
+            let has_users = logins.is_some() && self.directory.users().tenants().next().is_some();
+            return by_providers().map_err(|error| match error {
+                AuthError::UnknownMethod { .. } if method == "basic" && has_users => AuthError::WrongSecret,
+                other => other,
+            });
+        };
         match self.directory.users().authenticate(&login, wall_ms) {
             Ok((principal, secret)) => {
                 if secret.last_used_at.is_none_or(|at| wall_ms.saturating_sub(at) >= USE_PRECISION_MS) {

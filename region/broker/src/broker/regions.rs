@@ -12,7 +12,8 @@ use crate::replication::{kafka, policy_sync};
 use crate::usage::reports::{USAGE_KEY, UsageReports};
 use api::io::RegionEvent;
 use api::nodes::KAFKA_KEYS;
-use base::{NamespaceName, NodeId, Now, earliest};
+use base::{NamespaceName, NodeId, Now, RegionName, earliest};
+use bytes::Bytes;
 use context::primary::Routing;
 use std::collections::BTreeSet;
 use topic::replication::links::RegionState;
@@ -63,40 +64,8 @@ impl Broker {
             }
             RegionEvent::Routed { region, via } => self.core.record_region_routed(region, via),
             RegionEvent::Unreachable { region, reason } => self.core.record_region_unreachable(region, reason),
-            RegionEvent::Frame { from, frame: RegionFrame::Policy { key, value, version, .. } } if key == USAGE_KEY => {
-                let mut reports = UsageReports::new(&self.core, &mut self.limits, &mut self.sessions.usage);
-                reports.handle_from_region(now, &from, NodeId(version), &value.unwrap_or_default());
-            }
-            RegionEvent::Frame { from, frame: RegionFrame::Policy { key, value, .. } }
-                if key.starts_with(KAFKA_KEYS) =>
-            {
-                self.announcer.handle_record(&from, &key);
-                kafka::receive(from, &key, value.unwrap_or_default(), &mut self.router(now));
-            }
-            RegionEvent::Frame { from, frame: RegionFrame::Policy { key, value, .. } } if key == LISTENERS_KEY => {
-                self.listeners.receive(from, &value.unwrap_or_default(), &mut self.core, &mut self.out);
-            }
-            RegionEvent::Frame { from, frame: RegionFrame::Policy { key, value, .. } } if key == FAILOVER_KEY => {
-                self.with_failover(now, |failover, env| {
-                    failover.receive_from_region(from, &value.unwrap_or_default(), env)
-                });
-            }
-            RegionEvent::Frame { from, frame: RegionFrame::Policy { key, value, .. } } if key == INVENTORY_KEY => {
-                let value = value.unwrap_or_default();
-                for (namespace, kind) in self.inventories.receive(now, &from, &value, &mut self.core) {
-                    self.policy_sync.resend(now.mono, (&namespace, kind), &from, &self.core, &mut self.out);
-                }
-            }
-            RegionEvent::Frame { from, frame: RegionFrame::Policy { key, value, .. } } if key == USERS_REQUEST_KEY => {
-                self.policy_sync.users.handle_request(now.mono, &from, &value.unwrap_or_default(), &self.core);
-            }
-            RegionEvent::Frame { from, frame: RegionFrame::Policy { key, value, .. } } => {
-                if let Some(namespace) = confirm_by_record(&key, value.as_deref(), &mut self.core) {
-                    self.apply_primary(now, &namespace);
-                }
-                if !is_known_version(&from, &key, value.as_deref(), &self.core, &mut self.out) {
-                    self.policy_sync.receive_record(&from, key, value, &self.core, &mut self.out);
-                }
+            RegionEvent::Frame { from, frame: RegionFrame::Policy { key, value, version, .. } } => {
+                self.handle_region_record(now, from, key, version, value);
             }
             RegionEvent::Frame { from, frame: RegionFrame::Open { link, topic, generation } } => {
                 open_link(from, link, None, (&topic, generation), &mut self.router(now));
@@ -106,6 +75,37 @@ impl Broker {
             }
             RegionEvent::Frame { from, frame } => {
                 self.router(now).with_table(|topics, env| topics.handle_link_frame(&from, frame, env));
+            }
+        }
+    }
+
+    /// Some keys name messages to a component, which are never stored.
+    fn handle_region_record(&mut self, now: Now, from: RegionName, key: String, version: u64, value: Option<Bytes>) {
+        let content = value.as_deref().unwrap_or_default();
+        match key.as_str() {
+            USAGE_KEY => {
+                let mut reports = UsageReports::new(&self.core, &mut self.limits, &mut self.sessions.usage);
+                reports.handle_from_region(now, &from, NodeId(version), content);
+            }
+            LISTENERS_KEY => self.listeners.receive(from, content, &mut self.core, &mut self.out),
+            FAILOVER_KEY => self.with_failover(now, |failover, env| failover.receive_from_region(from, content, env)),
+            INVENTORY_KEY => {
+                for (namespace, kind) in self.inventories.receive(now, &from, content, &mut self.core) {
+                    self.policy_sync.resend(now.mono, (&namespace, kind), &from, &self.core, &mut self.out);
+                }
+            }
+            USERS_REQUEST_KEY => self.policy_sync.users.handle_request(now.mono, &from, content, &self.core),
+            _ if key.starts_with(KAFKA_KEYS) => {
+                self.announcer.handle_record(&from, &key);
+                kafka::receive(from, &key, value.unwrap_or_default(), &mut self.router(now));
+            }
+            _ => {
+                if let Some(namespace) = confirm_by_record(&key, value.as_deref(), &mut self.core) {
+                    self.apply_primary(now, &namespace);
+                }
+                if !is_known_version(&from, &key, value.as_deref(), &self.core, &mut self.out) {
+                    self.policy_sync.receive_record(&from, key, value, &self.core, &mut self.out);
+                }
             }
         }
     }
