@@ -287,7 +287,8 @@ impl TopicLookup {
             let text = match &other.region {
                 Some(region) => format!(
                     "region {region} serves {}, and no {port} URL of it is registered here: ask region {region} itself, or \
-                     register one with `clusters update {region}`",
+                     register one with `clusters update {region}`. If both regions advertise one load balancer, try again when \
+                     that has followed",
                     self.subject()
                 ),
                 None => {

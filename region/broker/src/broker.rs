@@ -386,8 +386,8 @@ impl Broker {
             }
             TopicEvent::GroupHold(message) => crate::group_holds::route(*message, &mut self.router(now)),
             TopicEvent::Barrier(request) => self.barriers.request(*request, now.mono, &self.core),
-            TopicEvent::StandbyOverdue { topic, region } => {
-                self.with_failover(now, |failover, env| failover.handle_overdue(&topic, &region, env));
+            TopicEvent::StandbyOverdue { topic, region, blocks_receipts } => {
+                self.with_failover(now, |failover, env| failover.handle_overdue(topic, region, blocks_receipts, env));
             }
             TopicEvent::ReplicaIsNew { topic, region } => {
                 crate::replication::policy_sync::send_topic(&topic, &region, &self.core, &mut self.out);

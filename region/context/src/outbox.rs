@@ -60,7 +60,7 @@ pub enum TopicEvent {
     /// For a transaction's coordinator or one of its topics, on any node.
     Txn(Box<api::txn::TxnMessage>),
     /// A standby blocks the topic's receipts, or exceeds the largest loss of its automatic failover.
-    StandbyOverdue { topic: base::TopicName, region: RegionName },
+    StandbyOverdue { topic: base::TopicName, region: RegionName, blocks_receipts: bool },
     /// See [`Outbox::request_barrier`].
     Barrier(Box<BarrierRequest>),
     /// For a namespace's group coordinator or one of its topics, on any node.

@@ -175,6 +175,7 @@ impl BackupJob<'_> {
                     Omission::of(topic, format!("{topic} trimmed messages before they were copied: {cause}"))
                 }));
                 missing.extend(Box::pin(self.add_logs_without_messages(&mut manifest.contents)).await?);
+                missing.extend(Box::pin(self.fenced_namespaces(&manifest.contents.settings)).await?);
                 manifest.notes.extend(missing::texts(&missing));
                 manifest.notes.extend(Box::pin(self.region_notes(&manifest.contents.settings)).await?);
                 (manifest.missing, manifest.contents.defaults) = (Some(missing), self.region.defaults().await?);

@@ -35,6 +35,11 @@ def publish_ms(region: Any) -> float:
     return 1000 * statistics.median(times)
 
 
+def anonymous_mib(node: Any) -> float:
+    """Resident memory without the pages of files, which the kernel can drop."""
+    return int(Path(f"/proc/{node.process.pid}/status").read_text().split("RssAnon:")[1].split()[0]) / 1024
+
+
 def count_eligible(region: Any) -> int:
     records = region.http("GET", "/admin/v2/meridian/geo/homes?limit=10000")
     return sum(record["auto_failover"]["standbys"].get("west") == {"state": "eligible"} for record in records)
@@ -42,6 +47,7 @@ def count_eligible(region: Any) -> int:
 
 def measure(east: Any, west: Any, witness: Any, count: int) -> dict[str, float]:
     geo(east, "add-witness", "--url", witness.url)
+    unprotected = idle_percent(east)
     geo(east, *PROTECT)
     figures = {"publish, ms, protected": publish_ms(east), "witness, MiB, idle": witness.memory() / 2**20}
     geo(east, *PROTECT, "--auto-failover", "5s")
@@ -51,6 +57,8 @@ def measure(east: Any, west: Any, witness: Any, count: int) -> dict[str, float]:
         list(pool.map(lambda name: east.http("PUT", f"/admin/v2/namespaces/{name}"), names[1:]))
     until("west may be elected in all", lambda: count_eligible(west) == count, 300)
     figures |= {f"idle, % of a core, {one.name}": idle_percent(one) for one in (east, west, witness)}
+    figures["idle, % of a core, east before"] = unprotected
+    figures["witness, anonymous MiB, all namespaces"] = anonymous_mib(witness)
     figures["witness, MiB, all namespaces"] = witness.memory() / 2**20
     east.kill()
     start = time.monotonic()

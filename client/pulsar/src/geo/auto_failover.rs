@@ -42,6 +42,9 @@ pub struct VoterStatus {
     pub is_supported: bool,
     #[serde(default)]
     pub witnesses: BTreeMap<RegionName, RegionConnection>,
+    /// Those of a witness.
+    #[serde(default)]
+    pub regions: BTreeMap<RegionName, RegionConnection>,
     /// The namespaces that this node of their primary does not serve, because it has no lease.
     #[serde(default)]
     pub fenced: Vec<NamespaceName>,
@@ -172,7 +175,8 @@ pub(super) async fn pause_all(
         None => Ok(records),
         Some(namespace) => Err(Failure::refused(format!(
             "the automatic failover of {namespace} is not paused yet: no majority of its voters has confirmed that, so a standby may \
-             still take over\n  what to do: reconnect the voters. If you know that no standby is running, use `meridian geo \
+             still take over\n  what to do: reconnect the voters, which completes the pause; `meridian geo resume-failover` undoes it. \
+             If you know that no standby is running, use `meridian geo \
              pause-failover --namespace {namespace} --force`"
         ))),
     }

@@ -160,6 +160,20 @@ impl Migration {
         }
     }
 
+    /// Checks a target that is the primary already.
+    async fn require_lease(&self, namespace: &NamespaceName) -> Result<(), Failure> {
+        let to = &self.plan.to;
+        let Ok(http) = self.topology.http(to) else { return Ok(()) };
+        let probe = format!("/readyz/primary/{}", super::scope::namespace_path(namespace));
+        if super::regions::send_with_retry(http, "GET", &probe, None).await?.is_success() {
+            return Ok(());
+        }
+        Err(Failure::refused(format!(
+            "region {to} is the primary of {namespace} already, but has no lease and does not serve it\n  what to do: reconnect the \
+             voters. If you know that no other region is running, use `meridian geo pause-failover --namespace {namespace} --force`"
+        )))
+    }
+
     /// Moves one namespace; `None` if it is not replicated to the target.
     async fn drive(
         self: &Arc<Self>,
@@ -171,10 +185,14 @@ impl Migration {
         if !self.is_one && !is_there {
             return Ok(None);
         }
+        let has_auto_failover = super::primary::newest(&regions).running_failover().is_some();
         // V1: starts from the regions' records.
         let mut moving = PrimaryMove::new(self.now(), self.plan.clone(), regions);
         loop {
             if let Some(outcome) = moving.outcome().cloned() {
+                if has_auto_failover && matches!(outcome, MoveOutcome::AlreadyPrimary { .. }) {
+                    self.require_lease(namespace).await?;
+                }
                 let mut warnings = self.warnings(namespace, &outcome).await;
                 warnings.extend(left_behind(moving.warnings()));
                 return Ok(Some(MoveReport { outcome, warnings }));

@@ -83,7 +83,14 @@ pub async fn protect(
     let mut reports = Vec::new();
     for namespace in namespaces {
         let members = regions.topology.namespace_regions(&namespace).await?;
+        let auto = primary::newest(&members).auto_failover;
         for standby in &wanted.standbys {
+            if auto.as_ref().is_some_and(|auto| !auto.is_paused() && !auto.settings.voters.contains(standby)) {
+                let text = format!(
+                    "region {standby} is no voter of {namespace}, so it is never elected: run this with --auto-failover"
+                );
+                crate::notice::Notice::InputWarning(&text).emit();
+            }
             let report = check::check(&regions.topology, namespace.clone(), &members, standby, SETTLE_TIME).await;
             reports.push((standby.clone(), report));
         }

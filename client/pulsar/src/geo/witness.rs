@@ -48,7 +48,7 @@ pub async fn add(
     let regions = Regions::discover(first, overrides).await?;
     let (names, mut records): (Vec<_>, Vec<_>) = (regions.topology.known.keys().cloned().collect(), Vec::new());
     for region in &names {
-        status(&regions, region).await?;
+        require_no_replaced_primary(&regions, region).await?;
         let theirs = replicator_of(regions.http(region)?, region).await?;
         if *region == name || theirs["regionNumber"] == record["regionNumber"] {
             let reason = format!("the witness has the name or the number of region {region}");
@@ -70,7 +70,7 @@ pub async fn add(
         register(&witness, &name, region, Some(theirs)).await?;
         former.push(register(regions.http(region)?, region, &name, Some(&record)).await?);
     }
-    if let Err(failure) = await_connections(&regions, &names, &name).await {
+    if let Err(failure) = await_connections(&regions, &names, (&name, &witness)).await {
         // The former registration may be that of a working voter.
         for (region, record) in names.iter().zip(former) {
             register(regions.http(region)?, region, &name, record.as_ref()).await?;
@@ -109,6 +109,18 @@ pub async fn remove(
 /// `None` if the node does not tell this caller.
 pub async fn voter_status(http: &HttpClient) -> Option<VoterStatus> {
     serde_json::from_value(read(http, &format!("/admin/v2/{VOTERS_PATH}")).await.ok()?).ok()
+}
+
+/// A new witness knows of no election, and would give a lease to a primary that has not heard of its successor.
+async fn require_no_replaced_primary(regions: &Regions, region: &RegionName) -> Result<(), Failure> {
+    for namespace in status(regions, region).await?.fenced {
+        let newest = super::primary::newest(&regions.topology.namespace_regions(&namespace).await?);
+        if let Some(primary) = newest.home.filter(|primary| primary != region) {
+            let reason = format!("region {region} does not know yet that region {primary} has taken over {namespace}");
+            return Err(refuse("everything", reason, "connect the two regions, and run this again"));
+        }
+    }
+    Ok(())
 }
 
 async fn name_of(witness: &HttpClient, location: &str) -> Result<RegionName, Failure> {
@@ -164,12 +176,21 @@ async fn register(
     Ok(former.map(|response| response.json()))
 }
 
-async fn await_connections(regions: &Regions, names: &[RegionName], witness: &RegionName) -> Result<(), Failure> {
+async fn await_connections(
+    regions: &Regions,
+    names: &[RegionName],
+    (witness, http): (&RegionName, &HttpClient),
+) -> Result<(), Failure> {
     let deadline = clock::now() + CONNECT_TIME;
     for region in names {
-        while let Some(link) = Some(status(regions, region).await?.witnesses.remove(witness).unwrap_or_default())
-            .filter(|link| !link.is_up)
-        {
+        loop {
+            let link = status(regions, region).await?.witnesses.remove(witness).unwrap_or_default();
+            // A region may not have noticed yet that a former witness of this name is gone.
+            if link.is_up
+                && voter_status(http).await.is_some_and(|own| own.regions.get(region).is_some_and(|back| back.is_up))
+            {
+                break;
+            }
             if clock::now() >= deadline {
                 return Err(Failure::refused(format!(
                     "witness {witness} is not added: region {region} cannot connect to it at {}: {}\n  what to do: check --trust, \

@@ -5,7 +5,7 @@
 //! **Tests**  `tests/protection.rs`.
 
 use crate::handler::call::Call;
-use crate::handler::record::{Edit, decode_or_default, edit_record, put_json};
+use crate::handler::record::{Edit, decode_or_default, edit_record, put_json, require_lease};
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::{ApiError, json, text};
 use base::{NamespaceName, RegionName};
@@ -163,10 +163,14 @@ pub(crate) fn of_new_namespace(
     else {
         return Ok(None);
     };
+    // Another region may have taken the tenant over.
+    let is_abandoned = |name: &&NamespaceName| name.tenant() == namespace.tenant();
+    context.core.failover.abandoned.iter().filter(is_abandoned).try_for_each(|name| require_lease(context, name))?;
     require_room(context, namespace)?;
     let settings = FailoverSettings { timeout_ms, max_loss_s, voters: voters_of(context, regions.clone()) };
     let started = AutoFailover::start(None, settings, context.now.wall_ms).map_err(|error| {
         ApiError::new(412, format!("namespace {namespace} cannot get the automatic failover of its tenant: {error}"))
     })?;
-    Ok(Some(if is_running { started } else { started.pause(true) }))
+    // It needs a lease from the start, or two regions that are apart could each create and serve it.
+    Ok(if is_running { started.confirmed() } else { Some(started.pause(true)) })
 }

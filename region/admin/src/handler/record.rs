@@ -8,12 +8,12 @@
 use crate::HttpResponse;
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::{ApiError, no_content};
-use base::NamespaceName;
+use base::{NamespaceName, RegionName};
 use meta_api::{Compare, MetaRequest, MetaResponse, Versioned, Write};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::sync::Arc;
-use tenancy::{Policies, PolicyRecord, keys};
+use tenancy::{Policies, PolicyRecord, PrimaryRecord, keys};
 
 /// Maximum attempts under concurrent modification. One writer wins each round, so this many concurrent writers all succeed.
 pub(crate) const TRIES_MAX: u32 = 64;
@@ -190,6 +190,8 @@ pub(crate) fn edit_namespace_with_response(
         let before: PolicyRecord = decode(bytes, &key)?;
         let mut record = before.clone();
         let response = change(context, &mut record)?;
+        let mut removed = before.policies.replication_clusters.difference(&record.policies.replication_clusters);
+        removed.try_for_each(|region| require_removable(context, &namespace, region))?;
         let own = context.directory().cluster_name();
         if let Some(primary) = context.directory().protected_primary(&namespace) {
             record.policies.share_rates(own, (primary != own).then_some(&before.policies));
@@ -197,6 +199,31 @@ pub(crate) fn edit_namespace_with_response(
         let record = record.versioned(&before, own);
         Ok(Edit { compare: Vec::new(), writes: vec![put_json(key.clone(), &record)?], response })
     })
+}
+
+/// Refuses a request in a primary region that may have been replaced.
+pub(crate) fn require_lease(context: &Context<'_>, namespace: &NamespaceName) -> Result<(), ApiError> {
+    match context.core.is_fenced(namespace) {
+        true => Err(ApiError::new(503, context::primary::Routing::Unconfirmed.reason(namespace, true))),
+        false => Ok(()),
+    }
+}
+
+/// A namespace must keep every region that is its primary or may become it: without that region, its primary record is ignored.
+fn require_removable(context: &Context<'_>, namespace: &NamespaceName, region: &RegionName) -> Result<(), ApiError> {
+    let (core, record) = (context.core, context.core.primary_record(namespace));
+    let auto = record.and_then(PrimaryRecord::running_failover).filter(|auto| auto.needs_lease());
+    let is_barred = core.is_barred(namespace, region) && !core.is_fenced(namespace);
+    if is_barred || auto.is_none_or(|auto| !auto.settings.voters.contains(region)) {
+        return Ok(());
+    }
+    Err(ApiError::new(
+        412,
+        format!(
+            "namespace {namespace} is unchanged: region {region} is its primary, or may be elected. Run `meridian geo pause-failover \
+         --namespace {namespace}` before you remove it"
+        ),
+    ))
 }
 
 /// Pulsar's client tests match on these two texts.

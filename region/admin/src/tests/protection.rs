@@ -162,3 +162,18 @@ fn a_later_namespace_that_cannot_get_the_automatic_failover_of_its_tenant_is_ref
     let (status, reason) = fixture.rejected(Put, "/admin/v2/namespaces/acme/later", "");
     assert!(status == 412 && reason.contains("add-witness"), "{reason}");
 }
+
+#[test]
+fn a_later_namespace_needs_a_lease_and_keeps_its_regions_until_it_is_paused() {
+    let (mut fixture, later) = (with_auto_failover(), "/admin/v2/namespaces/acme/later");
+    fixture.ok(Post, MIRROR, r#"{"regions":["east","west"],"primary":"east"}"#);
+    fixture.ok(Put, later, "");
+    fixture.ok(Put, "/admin/v2/persistent/acme/later/t", "");
+    for path in ["/readyz/primary/acme/later", "/topics/persistent/acme/later/t/keys/k"] {
+        assert_eq!(fixture.rejected(crate::Method::Get, path, "").0, 503, "{path}");
+    }
+    let replication = format!("{later}/replication");
+    assert!(fixture.rejected(Post, &replication, r#"["east"]"#).1.contains("pause-failover"));
+    fixture.ok(Post, "/admin/v2/meridian/geo/failover/acme/later", r#"{"do":"pause","force":true}"#);
+    fixture.ok(Post, &replication, r#"["east"]"#);
+}

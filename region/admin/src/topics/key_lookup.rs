@@ -75,6 +75,7 @@ fn find_in_parts(
         {
             return Ok(Step::Reply(redirect));
         }
+        crate::handler::record::require_lease(context, topic.namespace())?;
         let mut latest = latest(replies)?;
         if let Some((index, found)) = &mut latest {
             found.id.partition = parts[*index].partition().map_or(-1, u32::cast_signed);

@@ -188,9 +188,20 @@ impl Failover {
         }
     }
 
-    /// A topic reports that a standby blocks it.
-    pub(crate) fn handle_overdue(&mut self, topic: &TopicName, region: &RegionName, env: &mut FailoverEnv<'_>) {
-        standbys::bar(topic.namespace(), region, format!("it has fallen behind on {topic}"), &mut self.decisions, env);
+    /// A topic reports a standby that is behind.
+    pub(crate) fn handle_overdue(
+        &mut self,
+        topic: TopicName,
+        region: RegionName,
+        blocks_receipts: bool,
+        env: &mut FailoverEnv<'_>,
+    ) {
+        if !blocks_receipts {
+            return standbys::bar(&topic, &region, &mut self.decisions, env);
+        }
+        if self.standbys.suspect(env.now.mono, topic, region) {
+            self.tick_soon(env.now.mono, env.core);
+        }
     }
 
     /// Handles the value of a [`FAILOVER_KEY`] record.
@@ -228,7 +239,10 @@ impl Failover {
             Body::Election(election) => {
                 self.voting.ask(from, shard, |voter, from| Body::Votes(voter.vote(now, from, election)))
             }
-            Body::Renewed(renewed) => self.leases.handle_response(&from, renewed, &mut self.transport, env),
+            Body::Renewed(renewed) => {
+                self.leases.handle_response(&from, renewed, &mut self.transport, env);
+                self.standbys.bar_suspects(&self.leases.holder, &mut self.decisions, env);
+            }
             Body::Ping => self.transport.respond(from, shard, Body::Pong),
             Body::Pong => self.leases.handle_pong(now, &from, &mut self.transport),
             Body::Votes(votes) => {

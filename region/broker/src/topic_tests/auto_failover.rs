@@ -188,10 +188,12 @@ fn a_primary_without_its_lease_sends_no_receipt_for_a_message_that_it_accepted_b
 
 #[test]
 fn a_primary_that_can_send_but_not_receive_is_replaced() {
-    let mut voters = Voters::new(2, None, GeoDurability::Async);
-    voters.drops = Box::new(|_, to, _| to == EAST);
-    voters.run(TIMEOUT + TIMEOUT * 7 / 10);
-    assert_eq!(voters.serving(), [WEST]);
+    for max_loss_s in [None, Some(1), Some(3)] {
+        let mut voters = Voters::new(2, max_loss_s, GeoDurability::Async);
+        voters.drops = Box::new(|_, to, _| to == EAST);
+        voters.publish(TIMEOUT + TIMEOUT * 7 / 10);
+        assert_eq!(voters.serving(), [WEST], "{max_loss_s:?}");
+    }
 }
 
 #[test]

@@ -86,6 +86,23 @@ impl BackupJob<'_> {
         missing
     }
 
+    /// The namespaces that another region may have taken over. Only a super user can read that.
+    pub(super) async fn fenced_namespaces(&self, settings: &Settings) -> Result<Vec<Omission>, Failure> {
+        let replicated = settings
+            .namespaces
+            .iter()
+            .filter(|(_, own)| own.policies.get("replication").is_some_and(|all| strings(all).count() > 1));
+        let names: std::collections::BTreeSet<_> = replicated.map(|(name, _)| name.to_string()).collect();
+        if names.is_empty() {
+            return Ok(Vec::new());
+        }
+        let status = self.region.api.request("GET", "/admin/v2/meridian/geo/failover", None).await?.json();
+        let text = |name| {
+            format!("this region has lost the lease of {name}, and may lack newer messages: back up its new primary")
+        };
+        Ok(strings(&status["fenced"]).filter(|name| names.contains(*name)).map(text).map(Omission::general).collect())
+    }
+
     /// Notes on what the backup lacks of each kind of state, as far as the caller may read it.
     pub(super) async fn region_notes(&self, settings: &Settings) -> Result<Vec<String>, Failure> {
         let mut notes = Vec::new();

@@ -10,7 +10,7 @@ use super::decisions::Decisions;
 use super::transport::{Body, CompleteUntil, Transport};
 use super::{FailoverEnv, TICKS_PER_TIMEOUT};
 use crate::replication::barriers::CatchUp;
-use base::{Mono, NamespaceName, RegionName};
+use base::{Mono, NamespaceName, RegionName, TopicName};
 use lease::{Claim, Holder};
 use parity::{StateKind, format_duration};
 use std::collections::BTreeMap;
@@ -28,6 +28,8 @@ const REASON_BYTES_MAX: usize = 400;
 pub(super) struct Standbys {
     /// When each barred standby may be tried again, so that one that cannot keep up blocks receipts rarely.
     retry_at: BTreeMap<(NamespaceName, RegionName), Mono>,
+    /// The standbys that block the receipts of a topic, and since when that is known.
+    suspects: BTreeMap<(NamespaceName, RegionName), (Mono, TopicName)>,
     /// The last namespace whose standbys were compared.
     compared: Option<NamespaceName>,
     reviewed_since: Option<Mono>,
@@ -35,13 +37,8 @@ pub(super) struct Standbys {
     quiet_ticks: usize,
 }
 
-pub(super) fn bar(
-    namespace: &NamespaceName,
-    region: &RegionName,
-    reason: String,
-    decisions: &mut Decisions,
-    env: &mut FailoverEnv<'_>,
-) {
+pub(super) fn bar(topic: &TopicName, region: &RegionName, decisions: &mut Decisions, env: &mut FailoverEnv<'_>) {
+    let (namespace, reason) = (topic.namespace(), format!("it has fallen behind on {topic}"));
     let is_barred =
         env.core.own_failover(namespace).and_then(|auto| auto.standbys.get(region)).is_some_and(Standby::is_barred);
     if !is_barred {
@@ -82,6 +79,28 @@ fn silence_of(region: &RegionName, claim: &Claim, holder: &Holder, reviewed_sinc
 impl Standbys {
     pub(super) fn handle_change(&mut self) {
         self.quiet_ticks = 0;
+    }
+
+    /// False if the standby is a suspect already.
+    pub(super) fn suspect(&mut self, now: Mono, topic: TopicName, region: RegionName) -> bool {
+        self.suspects.entry((topic.namespace().clone(), region)).or_insert((now, topic)).0 == now
+    }
+
+    /// Bars them once a majority has responded to a later renewal. To a primary that can send but not receive, every standby seems
+    /// behind, and its bars would leave none to elect.
+    pub(super) fn bar_suspects(&mut self, holder: &Holder, decisions: &mut Decisions, env: &mut FailoverEnv<'_>) {
+        self.suspects.retain(|(namespace, region), (since, topic)| {
+            let Some(claim) = holder.claim(namespace).filter(|claim| env.now.mono.since(*since) < claim.timeout())
+            else {
+                return false;
+            };
+            let responses = claim.voters().iter().filter(|voter| holder.answered(voter) >= Some(*since)).count();
+            let hears_majority = 2 * responses > claim.voters().len();
+            if hears_majority {
+                bar(topic, region, decisions, env);
+            }
+            !hears_majority
+        });
     }
 
     /// Called every `tick`.

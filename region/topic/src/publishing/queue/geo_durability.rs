@@ -346,7 +346,7 @@ impl PublishQueue {
 }
 
 fn report_overdue(region: RegionName, log: &TopicLog, env: &mut TopicEnv<'_>) {
-    env.out.notify(TopicEvent::StandbyOverdue { topic: log.name().clone(), region });
+    env.out.notify(TopicEvent::StandbyOverdue { topic: log.name().clone(), region, blocks_receipts: true });
 }
 
 impl Links {
@@ -356,7 +356,8 @@ impl Links {
             self.out.iter().filter(|(region, link)| link.is_catching_up || self.waits_for_operator(region))
         {
             if env.core.own_failover(log.name().namespace()).is_some_and(|auto| auto.is_eligible(region)) {
-                report_overdue(region.clone(), log, env);
+                let (topic, region) = (log.name().clone(), region.clone());
+                env.out.notify(TopicEvent::StandbyOverdue { topic, region, blocks_receipts: false });
             }
         }
     }
