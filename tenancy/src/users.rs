@@ -2,7 +2,7 @@
 //!
 //! **Out of scope**  Secrets and their hashes (`auth`); what a user may do (`authorize`).
 //!
-//! **Tests**  `admin`'s `tests/users.rs`, and `broker`'s `topic_tests/users.rs`.
+//! **Tests**  `region/admin/src/tests/users.rs`, `region/broker/src/topic_tests/users.rs`.
 
 pub(crate) mod record;
 

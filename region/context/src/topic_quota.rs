@@ -1,6 +1,6 @@
 //! The limits on the number of topics per namespace and per tenant, for clients and for the admin API.
 //!
-//! **Tests**  `broker`'s `session/tests/storms.rs`, and `admin`'s `tests/quotas.rs`.
+//! **Tests**  `region/broker/src/session/tests/storms.rs`, `region/admin/src/tests/quotas.rs`.
 
 use crate::BrokerContext;
 use base::{Mono, TopicName};

@@ -1,5 +1,9 @@
 //! Test fixture: a broker and an admin API on in-memory metadata and storage.
 
+mod response;
+
+pub(crate) use response::TestResponse;
+
 use crate::{
     AdminApi, AdminEffect, AdminOptions, HttpBody, HttpId, HttpRequest, HttpResponse, Method, Requester, Scheme,
 };
@@ -59,28 +63,6 @@ pub(crate) struct Fixture {
     pub original: Option<String>,
     /// The host of subsequent requests.
     pub host: Option<String>,
-}
-
-/// A fully rendered response.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct TestResponse {
-    pub status: u16,
-    pub body: String,
-    pub headers: Vec<(String, String)>,
-}
-
-impl TestResponse {
-    pub(crate) fn json(&self) -> Value {
-        serde_json::from_str(&self.body).unwrap()
-    }
-
-    pub(crate) fn warnings(&self) -> Vec<&str> {
-        self.headers.iter().filter(|(name, _)| name == "Warning").map(|(_, value)| value.as_str()).collect()
-    }
-
-    pub(crate) fn reason(&self) -> String {
-        self.json()["reason"].as_str().unwrap().to_owned()
-    }
 }
 
 pub(crate) fn options() -> BrokerOptions {

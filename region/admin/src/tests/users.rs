@@ -53,7 +53,7 @@ fn a_rotation_keeps_earlier_secrets_for_the_overlap_and_prolongs_none() {
     assert_eq!(fixture.rejected(Post, ROTATE, "").0, 409, "a fifth secret would end the first");
     for expected in [[true; 4], [false, true, true, true], [false, false, true, true]] {
         assert_eq!(all.each_ref().map(|one| logs_in(&mut fixture, one)), expected);
-        fixture.advance(Duration::from_secs(6));
+        fixture.now.wall_ms += 6_000;
     }
     let last = secret(&mut fixture, ROTATE, r#"{"overlapSeconds":0}"#);
     assert!(logs_in(&mut fixture, &last) && !all.iter().any(|one| logs_in(&mut fixture, one)));
@@ -146,7 +146,7 @@ fn invalid_requests_and_a_region_with_an_older_node_are_refused() {
     {
         assert_eq!(fixture.rejected(Put, &format!("{USERS}/{name}"), body).0, status, "{name} {body}");
     }
-    let mut fixture = Fixture::of_nodes(3);
+    let mut fixture = Fixture::of_nodes(3).seed();
     let older = membership::NodeRecord { newest_format: Some(12), ..Default::default() };
     fixture.put(tenancy::keys::node_key(base::NodeId(2)), older.encode());
     assert!(fixture.rejected(Put, APP, "").1.contains("upgrade every node"));

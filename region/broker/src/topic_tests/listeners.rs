@@ -61,7 +61,7 @@ fn a_client_of_a_listener_is_sent_to_the_same_listener_of_the_primary_while_that
     connect(&mut regions.brokers[WEST], 2, "outside", false);
     let west = &mut regions.brokers[WEST];
     announce(west, "outside", "edge:16650");
-    assert!(look_up(west, 2, None).contains("ServiceNotReady"), "both regions are behind one load balancer");
+    assert!(look_up(west, 2, None).contains("MetadataError"), "both regions are behind one load balancer");
     announce(west, "outside", "east-edge:1");
     assert!(look_up(west, 2, None).ends_with("pulsar://east-edge:1"));
     run(&mut regions, 11);

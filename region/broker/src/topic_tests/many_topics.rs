@@ -33,8 +33,9 @@ fn bytes_held(topics: usize) -> usize {
     fill(&mut fixture, 0..topics);
     // Topics that are merely opening evict the others from the set that may keep spare capacity.
     fixture.hold_meta = true;
-    for number in topics..topics + UNSHRUNK_MAX {
-        let (topic, producer_id) = (format!("{TOPIC}-{number}"), number as u64 + 1);
+    // They have the same names in every run, because names decide how full the nodes of a map are.
+    for number in 0..UNSHRUNK_MAX {
+        let (topic, producer_id) = (format!("{TOPIC}-opening-{number}"), (topics + number) as u64 + 1);
         fixture.produce(1, CommandProducer { topic, producer_id, ..CommandProducer::default() });
     }
     let broker = fixture.broker;

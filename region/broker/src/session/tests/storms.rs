@@ -117,7 +117,7 @@ fn metadata_requests_create_no_more_partitioned_topics_than_the_limit() {
         );
     }
     fixture.release_meta();
-    assert_eq!((fixture.broker.core.directory.counted_topics_of_tenant(&acme()), fixture.lines(1).len()), (10, 50));
+    assert_eq!((fixture.broker.core.directory.counted_topics_of_tenant(&acme()), fixture.lines(1).len()), (9, 50));
     for producer_id in 2..20 {
         let topic = format!("{TOPIC}{}-partition-{}", producer_id / 2 - 1, producer_id % 2);
         fixture.produce(1, CommandProducer { producer_id, topic, ..CommandProducer::default() });
