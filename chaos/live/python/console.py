@@ -215,7 +215,9 @@ def check_regions(page, world):
     expect(page.get_by_label("Links")).to_contain_text("connected, nothing waits")
     home = "/admin/v2/meridian/geo/homes/acme/shared"
     # A backlog of a subscription that is not replicated would block the switchover.
-    world.east.owner("persistent://acme/shared/stock").http("POST", "/admin/v2/persistent/acme/shared/stock/subscription/shelves/skip_all")
+    world.east.owner("persistent://acme/shared/stock").http(
+        "POST", "/admin/v2/persistent/acme/shared/stock/subscription/shelves/skip_all"
+    )
     press(page, "Switch over acme/shared")
     expect(page.get_by_label("Dry run").get_by_role("listitem").first).to_be_visible()
     shoot(page, "switchover")
