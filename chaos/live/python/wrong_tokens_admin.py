@@ -14,6 +14,7 @@ from tokens import Keys
 OPEN = {"status.html", "livez", "readyz", "admin/v2/brokers/health", "admin/v2/brokers/ready"}
 # Its source authenticates the sender.
 WEBHOOK = "webhooks/:tenant/:namespace/:name"
+PRIMARY_PROBE = "readyz/primary/:tenant/:namespace"
 # What super users alone may do: Pulsar answers 401 to others, not 403.
 SUPER = {"WriteTenant", "ListTenants", "ReadCluster", "WriteCluster", "ReadBroker", "WriteBroker", "RunWorker"}
 ANY_ROLE = {"ListClusters"}
@@ -81,7 +82,7 @@ def check_the_rules_are_complete(rows):
     named = {operation for _, _, operation in rows} - {"open", "any", "metrics"}
     known = SUPER | ANY_ROLE | PRODUCE | CONSUME | ADMIN
     assert named <= known, f"operations that no column knows: {named - known}"
-    assert {pattern for _, pattern, operation in rows if operation == "open"} == OPEN | {WEBHOOK}
+    assert {pattern for _, pattern, operation in rows if operation == "open"} == OPEN | {WEBHOOK, PRIMARY_PROBE}
 
 
 def state_of(region):
@@ -178,6 +179,7 @@ def main():
     assert state_of(region) == before, "a refused request changed something"
     for pattern in OPEN:
         assert door.ask("GET", path_of(pattern))[0] == 200, pattern
+    assert door.ask("GET", path_of(PRIMARY_PROBE))[0] == 503
     check_role(door, rows, "writer", keys.token("writer"))
     check_role(door, rows, "reader", keys.token("reader"))
     # A tenant's admin stays inside of it; the names of others are not in what it lists.
