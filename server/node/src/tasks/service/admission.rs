@@ -286,7 +286,9 @@ impl Admission {
     /// Retries an unavailable service while there is time, and otherwise refuses the client.
     fn fail(&mut self, now: Mono, refusal: Refusal, reason: String) {
         let delay = BACKOFF.record_failure(&mut self.failures);
-        if refusal == Refusal::Unavailable && self.target.is_some() && now + 2 * delay < self.deadline {
+        // A failed login on the host's shard has closed the session, so a retry would get no response.
+        let can_attach = self.target.is_some() && !matches!(self.state, State::Authenticating(_));
+        if refusal == Refusal::Unavailable && can_attach && now + 2 * delay < self.deadline {
             self.state = State::BackingOff { until: now + delay };
         } else {
             self.refuse(refusal, reason);
