@@ -18,7 +18,7 @@
 //! /usage/T/N/NODE                 /ml/T/N/DOMAIN/LOCAL!usage       /accountants/ID
 //! /pages/ml/T/N/DOMAIN/LOCAL/ID   (built by `managed`)             /counters/skipped-ledgers
 //! /generations/T/N/DOMAIN/LOCAL   /ballots/T/N                     /voter
-//! /users/T/NAME
+//! /users/T/NAME                   /default-quotas
 //! ```
 //!
 //! **Invariants**
@@ -89,6 +89,8 @@ pub const USAGE: &str = "/usage/";
 pub const USAGE_MARK: &str = "!usage";
 /// The secret behind the tokens of workers and functions.
 pub const TOKEN_SECRET: &str = "/secrets/internal-tokens";
+/// The quotas that a new tenant gets.
+pub const DEFAULT_QUOTAS: &str = "/default-quotas";
 /// All counters.
 pub const COUNTERS: &str = "/counters/";
 /// The counter of ledger numbers, for `MetaRequest::Reserve`.

@@ -86,6 +86,9 @@ pub struct TenantInfo {
     /// Whether its publish and dispatch rates and its client counts are shared across all its regions.
     #[serde(deserialize_with = "lenient::maybe_flag", skip_serializing_if = "Option::is_none")]
     pub quotas_over_all_regions: Option<bool>,
+    /// Whether an update keeps the quotas that it omits. Set when the tenant gets the region's default quotas.
+    #[serde(deserialize_with = "lenient::maybe_flag", skip_serializing_if = "Option::is_none")]
+    pub keep_quotas: Option<bool>,
     /// While set, no client produces or consumes, and all data is kept.
     #[serde(deserialize_with = "lenient::maybe_flag", skip_serializing_if = "Option::is_none")]
     pub suspended: Option<bool>,

@@ -1,5 +1,6 @@
 //! Tenant endpoints: admin roles, allowed clusters and limits.
 
+pub(crate) mod default_quotas;
 pub(crate) mod encryption;
 pub(crate) mod function_usage;
 pub(crate) mod mirror;
@@ -38,11 +39,14 @@ pub(crate) fn throttling(_context: &Context<'_>, call: Call) -> Next {
 }
 
 pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
+    default_quotas::for_creation(context, call, create_record)
+}
+
+fn create_record(context: &Context<'_>, call: Call, info: TenantInfo) -> Next {
     let tenant = call.tenant()?;
     // An older version deletes a tenant without its users.
     let has_leftovers = context.core.usage.of(&tenant).is_some() || has_user_records(context, &tenant);
     let inherits = context.directory().tenant(&tenant).is_none() && has_leftovers;
-    let info: TenantInfo = call.optional("TenantInfo")?.unwrap_or_default();
     add_warnings(&call, &info)?;
     let info = TenantInfo { suspended: info.suspended.filter(|on| *on), ..info.for_clients() };
     if inherits {
@@ -73,11 +77,12 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
 
 pub(crate) fn update(_context: &Context<'_>, call: Call) -> Next {
     let tenant = call.tenant()?;
-    let info: TenantInfo = call.required("TenantInfo")?;
-    add_warnings(&call, &info)?;
+    add_warnings(&call, &call.required("TenantInfo")?)?;
+    let body = call.json()?;
     let key = keys::tenant_key(&tenant);
     edit_record(key.clone(), move |context, found| {
         let old: TenantInfo = decode(found.ok_or_else(no_tenant)?, &key)?;
+        let info = default_quotas::for_update(body.clone(), &old)?;
         check(context, &info)?;
         // Pulsar's tools omit `suspended`, which must not lift a suspension.
         let suspended = info.suspended.or(old.suspended).filter(|on| *on);

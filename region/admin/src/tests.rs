@@ -5,6 +5,7 @@
 mod audit;
 mod authentication;
 mod console;
+mod default_quotas;
 mod delayed;
 mod fan_out;
 mod fixture;

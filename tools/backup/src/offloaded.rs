@@ -165,7 +165,7 @@ impl Restore<'_> {
         for namespace in namespaces {
             let tenant = encode(namespace.tenant().as_str());
             let info = json!({ "allowedClusters": [self.region.name] });
-            if self.change("PUT", &format!("/admin/v2/tenants/{tenant}"), Some(&info)).await? {
+            if self.change("PUT", &format!("/admin/v2/tenants/{tenant}?skipDefaultQuotas=true"), Some(&info)).await? {
                 notes.push(format!("created tenant {}, without admin roles", namespace.tenant()));
             }
             let path = format!("/admin/v2/namespaces/{tenant}/{}", encode(namespace.local()));

@@ -120,6 +120,10 @@ pub(super) fn tenants() -> Vec<Verb> {
         "suspend" POST "tenants/{tenant}" [] Super "Disconnect a tenant's producers and consumers and reject new ones; its data is kept" => Action::Suspend(true);
         "resume" POST "tenants/{tenant}" [] Super "End a suspension" => Action::Suspend(false);
         "delete" DELETE "tenants/{tenant}" [FORCE] Super "Remove a tenant";
+        "get-default-quotas" GET "meridian/default-quotas" [] Super "The quotas that a new tenant gets" -> "The quotas";
+        "set-default-quotas" POST "meridian/default-quotas" [local("--quota", "quota", Pairs, crate::admin::tenants::QUOTA_HELP).required()] Super
+            "Change the quotas that a new tenant gets; omitted ones are unchanged" "--quota topics=200,stored-bytes=10G" => Action::WriteTenant;
+        "remove-default-quotas" DELETE "meridian/default-quotas" [] Super "Give new tenants no quotas; existing tenants keep theirs";
     }
 }
 

@@ -32,12 +32,18 @@ pub async fn differences(api: &Api, wanted: &Value) -> Result<Vec<String>, Failu
     Ok(plan_steps(api, SOURCE, wanted).await?.iter().map(Step::to_string).collect())
 }
 
-/// Applies those changes.
+/// Applies those changes. A tenant that they create gets no default quotas.
 ///
 /// # Errors
 /// The first rejected change; exit code 69 if its outcome is unknown.
 pub async fn apply(api: &Api, wanted: &Value) -> Result<(), Failure> {
     let mut steps = plan_steps(api, SOURCE, wanted).await?;
+    for request in steps.iter_mut().flat_map(|step| &mut step.requests) {
+        let tenant = request.path.strip_prefix("/admin/v2/tenants/");
+        if request.method == "PUT" && tenant.is_some_and(|name| !name.contains('/')) {
+            request.path += "?skipDefaultQuotas=true";
+        }
+    }
     super::execute(api, &mut steps).await;
     steps.iter().try_for_each(|step| match &step.outcome {
         Outcome::Rejected(reason) => Err(Failure::refused(format!("{}: {reason}", step.description))),

@@ -107,6 +107,7 @@ const TESTED_ELSEWHERE: &[(&str, &str, &str, &str)] = &[
     ("lookupRate", "tenant.lookupRate", include_str!("../../session/tests/quotas.rs"), "lookups_over_the_rate_are_to_be_tried_again"),
     ("connectionRate", "tenant.connectionRate", include_str!("../../session/tests/storms.rs"), "new_connections_over_the_rate_must_retry_and_existing_ones_continue"),
     ("quotasOverAllRegions", "tenant.quotasOverAllRegions", include_str!("../../session/tests/remote_quotas.rs"), "a_global_rate_is_shared_by_two_regions_and_applies_to_each_while_partitioned"),
+    ("keepQuotas", "tenant.keepQuotas", include_str!("../../../../admin/src/tests/default_quotas.rs"), "an_update_keeps_the_quotas_that_it_omits"),
     ("suspended", "tenant.suspended", include_str!("../../session/tests/quotas.rs"), "a_suspended_tenant_loses_its_clients_and_nothing_else"),
     ("shareWeight", "tenant.shareWeight", include_str!("../../session/tests/shares.rs"), "two_floods_get_through_by_their_weights"),
     ("adminRate", "tenant.adminRate", include_str!("../../../../admin/src/tests/quotas.rs"), "requests_over_the_rate_are_refused_but_not_those_of_super_users_or_other_tenants"),

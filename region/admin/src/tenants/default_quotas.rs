@@ -1,0 +1,103 @@
+//! The quotas that a new tenant gets. They are copied into its record, so a later change affects no existing tenant.
+//!
+//! **Tests**  `tests/default_quotas.rs`.
+
+use crate::handler::body::field_mut;
+use crate::handler::call::{Call, read};
+use crate::handler::record::{Edit, decode_or_default, edit_record, get_record, put_json};
+use crate::handler::step::{Context, Next, Step};
+use crate::http::response::{ApiError, fields, json, no_content};
+use crate::policies::rules::warn_of_negatives;
+use meta_api::Write;
+use serde_json::{Map, Value};
+use tenancy::TenantInfo;
+use tenancy::keys::DEFAULT_QUOTAS;
+
+/// Fields of the tenant record.
+type Quotas = Map<String, Value>;
+
+const NOT_QUOTAS: [&str; 3] = ["adminRoles", "allowedClusters", "suspended"];
+
+fn quotas_of(info: &TenantInfo) -> Result<Quotas, ApiError> {
+    let mut quotas = fields(&info.quotas())?;
+    quotas.retain(|name, _| !NOT_QUOTAS.contains(&name.as_str()));
+    Ok(quotas)
+}
+
+fn load(then: impl FnOnce(&Context<'_>, Quotas) -> Next + Send + 'static) -> Next {
+    get_record(DEFAULT_QUOTAS.to_owned(), |context, found| {
+        then(context, decode_or_default(found.as_ref().map(|record| &record.value[..]), DEFAULT_QUOTAS)?)
+    })
+}
+
+pub(crate) fn get(_context: &Context<'_>, _call: Call) -> Next {
+    load(|_, quotas| Ok(Step::Reply(json(&quotas))))
+}
+
+pub(crate) fn set(_context: &Context<'_>, call: Call) -> Next {
+    // A misspelt quota would leave every new tenant without it.
+    let call = Call { is_strict: true, ..call };
+    let info: TenantInfo = call.required("default quotas")?;
+    if !info.admin_roles.is_empty() || !info.allowed_clusters.is_empty() || info.suspended.is_some() {
+        let names = NOT_QUOTAS.join(", ");
+        return Err(ApiError::bad_value(format!("default quotas cannot include {names}: set these on each tenant")));
+    }
+    info.check()?;
+    let quotas = quotas_of(&info)?;
+    quotas.iter().for_each(|(name, rate)| warn_of_negatives(&call, name, rate));
+    edit_record(DEFAULT_QUOTAS.to_owned(), move |_, _| {
+        let writes = vec![put_json(DEFAULT_QUOTAS.to_owned(), &quotas)?];
+        Ok(Edit { compare: Vec::new(), writes, response: no_content() })
+    })
+}
+
+pub(crate) fn remove(_context: &Context<'_>, _call: Call) -> Next {
+    edit_record(DEFAULT_QUOTAS.to_owned(), |_, found| {
+        let writes = found.map(|_| Write::Delete { key: DEFAULT_QUOTAS.to_owned() }).into_iter().collect();
+        Ok(Edit { compare: Vec::new(), writes, response: no_content() })
+    })
+}
+
+/// Continues with the record of a new tenant: the request's body, and the defaults for what it omits.
+pub(super) fn for_creation(
+    context: &Context<'_>,
+    call: Call,
+    then: impl FnOnce(&Context<'_>, Call, TenantInfo) -> Next + Send + 'static,
+) -> Next {
+    let given: TenantInfo = call.optional("TenantInfo")?.unwrap_or_default();
+    if call.flag("skipDefaultQuotas") {
+        return then(context, call, given);
+    }
+    load(move |context, mut defaults| {
+        let mut body = call.json()?;
+        if defaults.is_empty() || body.is_null() {
+            return then(context, call, given);
+        }
+        defaults.entry("keepQuotas").or_insert(Value::Bool(true));
+        for (name, default) in &defaults {
+            // A limit on a rate's messages must not lift the default on its bytes.
+            if let (Some(rate), Value::Object(halves)) = (field_mut(&mut body, name), default) {
+                add_omitted(rate, halves);
+            }
+        }
+        add_omitted(&mut body, &defaults);
+        then(context, call, read(body, "TenantInfo")?)
+    })
+}
+
+/// The record that an update requests. Pulsar's tools know no quotas, so they omit all of them.
+pub(super) fn for_update(mut body: Value, old: &TenantInfo) -> Result<TenantInfo, ApiError> {
+    if old.keep_quotas == Some(true) {
+        add_omitted(&mut body, &quotas_of(old)?);
+    }
+    read(body, "TenantInfo")
+}
+
+/// A field that is null is not omitted: it lifts the quota.
+fn add_omitted(body: &mut Value, from: &Quotas) {
+    for (name, value) in from {
+        if body.is_object() && field_mut(body, name).is_none() {
+            body[name] = value.clone();
+        }
+    }
+}
