@@ -18,7 +18,7 @@
 //! /usage/T/N/NODE                 /ml/T/N/DOMAIN/LOCAL!usage       /accountants/ID
 //! /pages/ml/T/N/DOMAIN/LOCAL/ID   (built by `managed`)             /counters/skipped-ledgers
 //! /generations/T/N/DOMAIN/LOCAL   /ballots/T/N                     /voter
-//! /users/T/NAME                   /default-quotas
+//! /users/T/NAME                   /default-quotas                  /private-metrics
 //! ```
 //!
 //! **Invariants**
@@ -91,6 +91,8 @@ pub const USAGE_MARK: &str = "!usage";
 pub const TOKEN_SECRET: &str = "/secrets/internal-tokens";
 /// The quotas that a new tenant gets.
 pub const DEFAULT_QUOTAS: &str = "/default-quotas";
+/// Absent in a region that an older version founded, whose `/metrics` stays open by default.
+pub const PRIVATE_METRICS: &str = "/private-metrics";
 /// All counters.
 pub const COUNTERS: &str = "/counters/";
 /// The counter of ledger numbers, for `MetaRequest::Reserve`.

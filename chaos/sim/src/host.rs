@@ -250,7 +250,7 @@ impl Host {
         let common = BrokerOptions { shards: setup.shards, ..self.broker_options(region, incarnation, options) };
         self.shard_count = common.shard_count();
         let broker = |shard| self.broker(common.for_shard(shard), options, rng);
-        let admin = || AdminApi::new(AdminOptions { owner: ADMIN_OWNER, metrics_roles: None });
+        let admin = || AdminApi::new(AdminOptions { owner: ADMIN_OWNER, metrics: admin::MetricsAccess::Open });
         let now = self.clocks(at, at);
         let mut outputs: Vec<Vec<Output>> = (0..self.shard_count).map(|_| Vec::new()).collect();
         let mut nodes = vec![Node::new(now, self.node, broker(0), disks, admin(), &listing, &mut outputs[0])];

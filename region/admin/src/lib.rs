@@ -43,5 +43,6 @@ pub use http::worker_call::{RelayedRequest, WorkerCall};
 pub use http::{HttpBody, HttpId, HttpRequest, HttpResponse, Method, Scheme};
 pub use metrics::process::{ProcessUsage, ResourceUsage};
 pub use metrics::{Labels, MetricsPage};
+pub use monitoring::prometheus::MetricsAccess;
 pub use state_machine::peer_requests::Requester;
 pub use state_machine::{AdminApi, AdminEffect, AdminOptions};

@@ -21,6 +21,7 @@ mod text;
 pub(crate) mod usage;
 
 pub use page::MetricsPage;
+pub(crate) use page::TenantSeries;
 pub use text::Labels;
 
 /// Converts a counter to a sample value; exact below 2^53.

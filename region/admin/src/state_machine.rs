@@ -38,7 +38,7 @@ use bytes::Bytes;
 use context::BrokerContext;
 use meta_api::{MetaRequest, MetaResponse};
 use offload::{StoreRequest, StoreResult};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
@@ -99,8 +99,7 @@ pub enum AdminEffect {
 pub struct AdminOptions {
     /// Owner of the metadata requests.
     pub owner: OwnerId,
-    /// If `/metrics` requires authentication: the roles, besides super users, that may read all of it. `None`: open.
-    pub metrics_roles: Option<BTreeSet<String>>,
+    pub metrics: crate::MetricsAccess,
 }
 
 /// The admin REST API.
@@ -189,7 +188,7 @@ impl AdminApi {
         } else {
             let (slot, warnings) =
                 (dispatch::TenantSlot { limiter: &mut self.limiter, id }, self.warnings.begin(id, &request.path));
-            dispatch::dispatch(context, request, self.options.metrics_roles.as_ref(), keys, slot, warnings, &mut audit) // I2
+            dispatch::dispatch(context, request, &self.options.metrics, keys, slot, warnings, &mut audit) // I2
         };
         match audit {
             Some(event) if event.kind == AuditKind::Change => {

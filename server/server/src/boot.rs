@@ -119,7 +119,7 @@ impl Server {
         let options = broker_options(&config, &urls, storage.number, me, offload.as_ref());
         let brokers = shards::brokers(&config, &options, (secrets, storage.internal_key.as_ref()), name_detected, seed);
         let bookie = disk_set(&config, me, log);
-        let mut nodes = shards::nodes(&config, clock.now(), brokers, bookie, &storage.ledgers);
+        let mut nodes = shards::nodes(&config, clock.now(), brokers, bookie, &storage);
         let clusters = feed_snapshot(&mut nodes, clock, &storage.watch);
         geo.set_peers(&config.region, &clusters);
 

@@ -114,13 +114,21 @@ impl ServerMetrics {
         }
     }
 
-    /// All metrics in Prometheus text format.
+    #[cfg(test)]
     pub(crate) fn text(&self) -> String {
+        self.text_of(|_| true)
+    }
+
+    /// The samples whose tenant, or lack of one, passes the filter, in Prometheus text format.
+    pub(crate) fn text_of(&self, filter: impl Fn(Option<&str>) -> bool) -> String {
         shards::export(&self.shards.lock().unwrap_or_else(PoisonError::into_inner), self);
         let mut text = String::new();
         for (name, family) in &*self.families.lock().unwrap_or_else(PoisonError::into_inner) {
-            let _ = writeln!(text, "# HELP {name} {}\n# TYPE {name} {}", family.help, family.kind);
-            for (labels, value) in &family.samples {
+            let mut samples = family.samples.iter().filter(|(labels, _)| filter(tenant_of(labels))).peekable();
+            if samples.peek().is_some() {
+                let _ = writeln!(text, "# HELP {name} {}\n# TYPE {name} {}", family.help, family.kind);
+            }
+            for (labels, value) in samples {
                 let _ = writeln!(text, "{name}{{{labels}}} {value}");
             }
         }
@@ -134,7 +142,10 @@ impl ServerMetrics {
                 unreachable!("the caller resolves these bodies")
             }
             HttpBody::Whole(bytes) => Some(Body::from(bytes)),
-            HttpBody::Metrics(page) => self.scrapes.body(page, self.process.clone(), self.text(), encoding),
+            HttpBody::Metrics(page) => {
+                let own = self.text_of(|tenant| tenant.is_none() || page.shows_tenants());
+                self.scrapes.body(page, self.process.clone(), own, encoding)
+            }
             HttpBody::Report(report) => {
                 let (permit, process) = (Arc::clone(&self.writers).acquire_owned().await.ok()?, self.process.clone());
                 let write = move || {
@@ -145,6 +156,11 @@ impl ServerMetrics {
             }
         }
     }
+}
+
+fn tenant_of(labels: &str) -> Option<&str> {
+    let (_, value) = labels.split_once(",namespace=\"").or_else(|| labels.split_once(",tenant=\""))?;
+    value.split(['/', '"']).next()
 }
 
 #[cfg(test)]

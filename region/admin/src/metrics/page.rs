@@ -27,12 +27,21 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+/// Whether a page has the series of tenants, namespaces and topics.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum TenantSeries {
+    #[default]
+    Shown,
+    NotRequested,
+    /// The caller may not read them.
+    Hidden,
+}
+
 /// The values for one scrape.
 #[derive(Clone, Default)]
 pub struct MetricsPage {
     pub(crate) census: Option<MetricsSnapshot>,
-    /// Without the series of tenants, namespaces and topics.
-    pub(crate) node_only: bool,
+    pub(crate) tenants: TenantSeries,
     pub(crate) groups: Option<super::groups::GroupMetrics>,
     /// Filled in by the I/O layer.
     pub usage: ProcessUsage,
@@ -45,12 +54,20 @@ impl fmt::Debug for MetricsPage {
 }
 
 impl MetricsPage {
+    pub fn shows_tenants(&self) -> bool {
+        self.tenants == TenantSeries::Shown
+    }
+
     /// The text in chunks. The call takes a few microseconds per topic; each chunk is cheap.
     pub fn into_chunks(self) -> impl Iterator<Item = String> + Send {
         let mut families = Families::default();
         if let Some(snapshot) = &self.census {
             let cluster = Labels::default().and("cluster", snapshot.options.region_name.as_str());
-            if !self.node_only {
+            if self.tenants == TenantSeries::Hidden {
+                let help = "The series of tenants and topics are left out: scrape as a role in metrics_roles.";
+                families.add("meridian_metrics_tenants_hidden", help, &cluster, 1.0);
+            }
+            if self.shows_tenants() {
                 add_namespaces(&mut families, &cluster, snapshot);
                 snapshot.tenants.add(&mut families, &cluster);
                 self.groups.iter().for_each(|groups| groups.add(&mut families, &cluster));

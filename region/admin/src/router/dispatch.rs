@@ -9,6 +9,7 @@ use crate::handler::call::{Call, Identity, query, segments};
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::ApiError;
 use crate::http::warnings::Warnings;
+use crate::monitoring::prometheus::{self, MetricsAccess};
 use crate::router::path_names::{AmbiguousName, with_spaces};
 use crate::router::routes::{RouteMatch, find, nearest};
 use crate::router::tenant_limiter::TenantLimiter;
@@ -16,7 +17,6 @@ use crate::router::{audit, key_path, non_persistent};
 use crate::{HttpId, HttpRequest};
 use auth::{AuditEvent, AuthError, AuthMethod, Principal};
 use base::ErrorClass;
-use std::collections::BTreeSet;
 use tenancy::{Interface, Operation};
 
 /// Why authentication did not succeed.
@@ -45,7 +45,7 @@ pub(crate) struct TenantSlot<'a> {
 pub(crate) fn dispatch(
     context: &Context<'_>,
     mut request: HttpRequest,
-    metrics_roles: Option<&BTreeSet<String>>,
+    metrics: &MetricsAccess,
     keys: KeyFetch,
     slot: TenantSlot<'_>,
     warnings: Warnings,
@@ -57,7 +57,7 @@ pub(crate) fn dispatch(
         Ok(RouteMatch::Route(route, params)) => {
             let open = match route.access {
                 Access::Open => true,
-                Access::Metrics => metrics_roles.is_none(),
+                Access::Metrics => skips_authentication(context, metrics, route.pattern, &request),
                 Access::AnyRole | Access::On(..) => false, // I1
             };
             (open, audit::request_line(request.method, Some((route, params))))
@@ -106,11 +106,22 @@ pub(crate) fn dispatch(
         charge_tenant(context, slot, identity, operation, &call)?;
         *audit_event = audit::is_change(request.method, operation).then_some(event);
     }
-    if let (Access::Metrics, Some(roles)) = (route.access, metrics_roles) {
-        crate::monitoring::prometheus::authorize(context, &call, roles)?;
+    if route.access == Access::Metrics && !metrics.allows(context, &call) {
+        return prometheus::restricted(metrics, &call);
     }
     non_persistent::check(route.method, &call)?;
     (route.handler)(context, call)
+}
+
+/// A wrong `Authorization` header is rejected, so that a scraper with an expired token fails visibly.
+fn skips_authentication(context: &Context<'_>, metrics: &MetricsAccess, pattern: &str, request: &HttpRequest) -> bool {
+    match metrics {
+        MetricsAccess::Open => true,
+        MetricsAccess::NodeOpen(_) if pattern == "metrics" && request.authorization.is_none() => {
+            authenticate(context, request, KeyFetch::Done).is_err()
+        }
+        MetricsAccess::NodeOpen(_) | MetricsAccess::Authenticated(_) => false,
+    }
 }
 
 /// A topic that is denied to a SQL or Iceberg client is audited under that client's role, not the worker's.

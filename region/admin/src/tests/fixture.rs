@@ -185,7 +185,7 @@ impl Fixture {
         set(&mut core);
         Self {
             broker: Broker::new(core, Rng::new(7)),
-            api: AdminApi::new(AdminOptions { owner: OWNER, metrics_roles: None }),
+            api: AdminApi::new(AdminOptions { owner: OWNER, metrics: crate::MetricsAccess::Open }),
             meta: MetaState::new(),
             now: Now { mono: Mono(1_000_000_000), wall_ms: 1_700_000_000_000 },
             order: Order::ResponseFirst,
@@ -261,12 +261,8 @@ impl Fixture {
         fixture
     }
 
-    /// Makes `/metrics` require authentication.
-    pub(crate) fn authenticate_metrics(&mut self) {
-        self.api = AdminApi::new(AdminOptions {
-            owner: OWNER,
-            metrics_roles: Some(BTreeSet::from(["prometheus".to_owned()])),
-        });
+    pub(crate) fn restrict_metrics(&mut self, access: fn(BTreeSet<String>) -> crate::MetricsAccess) {
+        self.api = AdminApi::new(AdminOptions { owner: OWNER, metrics: access(["prometheus".to_owned()].into()) });
     }
 
     /// Sets the role of subsequent requests; `None` for no credentials.

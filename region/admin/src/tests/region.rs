@@ -44,9 +44,23 @@ fn metrics_have_one_type_line_per_family_and_the_labels_of_the_dashboards() {
 }
 
 #[test]
+fn by_default_only_the_series_of_the_node_are_open() {
+    let mut fixture = Fixture::seeded();
+    fixture.ok(Put, "/admin/v2/persistent/acme/orders/a", "");
+    fixture.restrict_metrics(crate::MetricsAccess::NodeOpen);
+    for (role, sees_all) in [(None, false), (Some("boss"), false), (Some("super"), true), (Some("prometheus"), true)] {
+        fixture.set_role(role);
+        let page = fixture.ok(Get, "/metrics?NodeOnly=false", "").body;
+        assert!(page.contains("pulsar_version_info"), "{page}");
+        assert_eq!((page.contains("acme"), page.contains("meridian_metrics_tenants_hidden")), (sees_all, !sees_all));
+        assert_eq!(fixture.exec(Get, "/metrics/functions", "").status == 202, sees_all, "{role:?}");
+    }
+}
+
+#[test]
 fn authenticated_metrics_name_tenants_only_to_super_users_and_metrics_roles() {
     let mut fixture = Fixture::seeded();
-    fixture.authenticate_metrics();
+    fixture.restrict_metrics(crate::MetricsAccess::Authenticated);
     fixture.set_role(None);
     assert_eq!(fixture.rejected(Get, "/metrics", "").0, 401);
     assert_eq!(fixture.rejected(Get, "/metrics/", "").0, 401);

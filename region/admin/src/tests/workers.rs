@@ -32,7 +32,7 @@ fn a_relayed_request_needs_its_grant_and_carries_the_callers_scope() {
         assert!(call.contains(&format!(r#"account: "acme", worker: None, role: "{role}", scope: {scope}"#)), "{call}");
     }
     assert_eq!(fixture.rejected(Get, "/admin/v3/packages/function/acme/orders", "").0, 403);
-    fixture.authenticate_metrics();
+    fixture.restrict_metrics(crate::MetricsAccess::Authenticated);
     assert_eq!(fixture.rejected(Get, "/metrics/functions?nodeOnly=true", "").0, 403);
 }
 

@@ -95,6 +95,8 @@ pub(super) async fn region_number(
         replicator_trust: Some(identity.ca_pem().to_owned()),
         ..ClusterData::default()
     };
+    // The region is new. This comes first, so that every node that finds the cluster record also finds this one.
+    put_if_absent(meta, keys::PRIVATE_METRICS.to_owned(), &true).await?;
     put_if_absent(meta, key, &data).await?;
     Ok(number)
 }

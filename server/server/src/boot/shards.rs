@@ -1,6 +1,7 @@
 //! Builds the state machines of each shard, and starts the shards' threads.
 
 use super::options::set_cluster_options;
+use super::storage::Storage;
 use crate::boot_error::{BootError, io_error};
 use crate::config::{ConfigError, ServerConfig};
 use crate::conn::ConnContext;
@@ -8,10 +9,10 @@ use crate::disks::Disks;
 use crate::metrics::ServerMetrics;
 use crate::node_handle::ShardInput;
 use crate::shard::{Executors, Shard, Siblings};
-use admin::{AdminApi, AdminOptions};
+use admin::{AdminApi, AdminOptions, MetricsAccess};
 use auth::{Authenticator, InternalKey};
 use base::{Now, Rng};
-use bookie::{DiskSet, LedgerListing};
+use bookie::DiskSet;
 use broker::Broker;
 use context::keyring::Keyring;
 use context::logins::UserLogins;
@@ -62,17 +63,17 @@ pub(super) fn nodes(
     now: Now,
     brokers: Vec<Broker>,
     bookie: DiskSet,
-    ledgers: &LedgerListing,
+    storage: &Storage,
 ) -> Vec<(Node, Vec<Output>)> {
-    let (auth, mut bookie) = (&config.auth, Some(bookie));
-    if auth.authorization_enabled && !auth.authenticate_metrics {
+    let (ledgers, mut bookie) = (&storage.ledgers, Some(bookie));
+    let options = AdminOptions { owner: ADMIN_OWNER, metrics: config.auth.metrics_access(storage.has_private_metrics) };
+    if config.auth.authentication_enabled && options.metrics == MetricsAccess::Open {
         tracing::warn!(
             "/metrics needs no credentials and names all tenants' topics: set authenticate_metrics_endpoint"
         );
     }
     let build = |broker: Broker| {
-        let metrics_roles = auth.authenticate_metrics.then(|| auth.metrics_roles.clone());
-        let (admin, mut first) = (AdminApi::new(AdminOptions { owner: ADMIN_OWNER, metrics_roles }), Vec::new());
+        let (admin, mut first) = (AdminApi::new(options.clone()), Vec::new());
         let mut node = match bookie.take() {
             Some(bookie) => Node::new(now, broker.core().options.node, broker, bookie, admin, ledgers, &mut first),
             None => Node::new_shard(broker, admin),

@@ -26,6 +26,7 @@ pub(super) struct Storage {
     pub(super) ledgers: LedgerListing,
     pub(super) watch: Watch,
     pub(super) internal_key: Option<InternalKey>,
+    pub(super) has_private_metrics: bool,
 }
 
 /// Creates and locks the data directory, and checks that its contents are consistent.
@@ -97,7 +98,8 @@ pub(super) async fn open_metadata(
     }
     let ledgers = records::list_ledgers(&handle, number).await?;
     let internal_key = records::internal_key(&handle, config).await;
+    let has_private_metrics = records::get::<bool>(&handle, tenancy::keys::PRIVATE_METRICS).await?.is_some();
     let prefixes = Broker::watched_prefixes();
     let watch = handle.watch(&prefixes).await.map_err(|error| BootError::Storage(error.to_string()))?;
-    Ok(Storage { meta, number, ledgers, watch, internal_key })
+    Ok(Storage { meta, number, ledgers, watch, internal_key, has_private_metrics })
 }

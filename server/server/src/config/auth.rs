@@ -10,6 +10,7 @@ use ::auth::{
     Authenticator, BasicUsers, ConfigError as AuthConfigError, OpenIdConfig, OpenIdVerifier, Providers, ROLES_CLAIM,
     TlsAuth, TokenKey, TokenVerifier, TokenVerifierConfig,
 };
+use admin::MetricsAccess;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use tenancy::{Authorization, ProxyRules};
@@ -30,8 +31,8 @@ pub struct AuthConfig {
     pub authorization_enabled: bool,
     /// Whether all roles of a token count, as under Pulsar's `MultiRolesTokenAuthorizationProvider`.
     pub multi_roles: bool,
-    /// Whether `/metrics` requires authentication.
-    pub authenticate_metrics: bool,
+    /// Whether `/metrics` requires authentication. `None`: only for the series of tenants.
+    pub authenticate_metrics: Option<bool>,
     /// The roles that may then read all of it, besides super users.
     pub metrics_roles: BTreeSet<String>,
     /// Empty: every configured provider (A1).
@@ -77,6 +78,15 @@ impl Default for IssuersConfig {
 }
 
 impl AuthConfig {
+    /// `is_private` is false for a region that an older version founded.
+    pub(crate) fn metrics_access(&self, is_private: bool) -> MetricsAccess {
+        match self.authenticate_metrics {
+            Some(true) => MetricsAccess::Authenticated(self.metrics_roles.clone()),
+            None if self.authentication_enabled && is_private => MetricsAccess::NodeOpen(self.metrics_roles.clone()),
+            None | Some(false) => MetricsAccess::Open,
+        }
+    }
+
     /// Whether a provider is enabled (A1, A2). `missing` is the message for a listed provider that is not `configured`.
     fn is_enabled(&self, provider: AuthProvider, configured: bool, missing: &str) -> Result<bool, ConfigError> {
         if self.providers.is_empty() {

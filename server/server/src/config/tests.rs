@@ -150,7 +150,7 @@ fn a_broker_conf_gives_what_is_known_and_lists_the_rest() {
     settings.broker_conf(&path).unwrap();
     let (config, ignored) = settings.finish().unwrap();
     assert_eq!((config.region.as_str(), config.pulsar_port), ("west", Some(6700)));
-    assert!(config.auth.authenticate_metrics);
+    assert_eq!(config.auth.authenticate_metrics, Some(true));
     assert_eq!(config.auth.token_keys.len(), 1);
     assert_eq!(config.auth.super_user_roles.iter().map(String::as_str).collect::<Vec<_>>(), ["admin", "ops"]);
     assert_eq!(ignored, ["zookeeperServers"]);

@@ -1,6 +1,6 @@
 //! `[audit]`: audit log destination and rotation.
 
-use super::value::{flag, number};
+use super::value::{number, optional_flag};
 use super::{Setting, settings};
 use crate::config::AuditTarget;
 
@@ -15,7 +15,3 @@ pub(super) const ROWS: &[Setting] = settings! {
     /// Files kept for changes, and as many for refusals; 1 to 1000.
     "audit" "max_files" "" (number config.audit.files_max)
 };
-
-fn optional_flag(value: &str) -> Result<Option<bool>, String> {
-    flag(value).map(Some)
-}

@@ -1,6 +1,6 @@
 //! `[auth]`: authentication and authorization.
 
-use super::value::{flag, items, list, number, plain_path, text};
+use super::value::{flag, items, list, number, optional_flag, plain_path, text};
 use super::{Setting, settings};
 use crate::config::auth::AuthProvider;
 use crate::config::broker_conf::Property;
@@ -31,9 +31,10 @@ pub(super) const ROWS: &[Setting] = settings! {
     "auth" "proxy_roles" "proxyRoles" (list config.auth.proxies.roles)
     /// Also verify the credentials of the client behind a proxy.
     "auth" "authenticate_original_auth_data" "authenticateOriginalAuthData" (flag config.auth.proxies.authenticate_original)
-    /// With authentication enabled, require credentials for `/metrics`.
-    "auth" "authenticate_metrics_endpoint" "authenticateMetricsEndpoint" (flag config.auth.authenticate_metrics)
-    /// Roles besides super users that may then [read all metrics](docs/reference/metrics.md#access), if authorization is enabled.
+    /// With authentication enabled, `true` requires credentials for `/metrics`, and `false` shows all of it to any client.
+    /// [default: only the series of tenants need credentials]
+    "auth" "authenticate_metrics_endpoint" "authenticateMetricsEndpoint" (optional_flag config.auth.authenticate_metrics)
+    /// Roles besides super users that may [read all metrics](docs/reference/metrics.md#access), if authorization is enabled.
     "auth" "metrics_roles" "metricsRoles" (list config.auth.metrics_roles)
     /// An htpasswd file: a path or `file:` URL, which is reloaded when it changes, or its content as a `data:` URL or Base64.
     "auth" "basic_auth_conf" "basicAuthConf" (text keys.basic)

@@ -46,6 +46,10 @@ pub(super) fn flag(value: &str) -> Result<bool, String> {
     value.to_ascii_lowercase().parse().map_err(|_| format!("'{value}' is neither true nor false"))
 }
 
+pub(super) fn optional_flag(value: &str) -> Result<Option<bool>, String> {
+    flag(value).map(Some)
+}
+
 pub(super) fn text(value: &str) -> Result<Option<String>, String> {
     Ok((!value.is_empty()).then(|| value.to_owned()))
 }
