@@ -92,6 +92,9 @@ pub struct TenantInfo {
     /// While set, no client produces or consumes, and all data is kept.
     #[serde(deserialize_with = "lenient::maybe_flag", skip_serializing_if = "Option::is_none")]
     pub suspended: Option<bool>,
+    /// Unix time of its creation in this region, which tells it from earlier tenants of its name; not for clients.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub created_ms: Option<u64>,
     /// Which administrators were added or removed, and when; not for clients.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub fields: Option<FieldVersions>,
@@ -123,7 +126,7 @@ pub struct NewNamespaces {
 /// The merge mode of each field between the regions of a [`TenantMirror`].
 fn mirror_mode(key: &str) -> MergeMode {
     match key {
-        "adminRoles" | "allowedClusters" | "fields" | "mirror" => MergeMode::Local,
+        "adminRoles" | "allowedClusters" | "createdMs" | "fields" | "mirror" => MergeMode::Local,
         _ => MergeMode::Whole,
     }
 }
@@ -140,6 +143,7 @@ impl TenantInfo {
     /// Versions the changed fields, for a write by `region` that replaces `before`.
     #[must_use]
     pub fn versioned(mut self, before: &Self, region: &RegionName) -> Self {
+        self.created_ms = before.created_ms;
         let mut fields = before.fields.clone().unwrap_or_default();
         let now = FieldVersion(fields.newest().0 + 1, Some(region.clone()));
         let recorded = fields.record_changes(before, &self, &now, merge_mode);
@@ -166,8 +170,8 @@ impl TenantInfo {
     /// This record with the quotas and the suspension of another one.
     #[must_use]
     pub fn with_quotas(&self, other: &Self) -> Self {
-        let Self { admin_roles, allowed_clusters, fields, mirror, .. } = self.clone();
-        Self { admin_roles, allowed_clusters, fields, mirror, ..other.clone() }
+        let Self { admin_roles, allowed_clusters, created_ms, fields, mirror, .. } = self.clone();
+        Self { admin_roles, allowed_clusters, created_ms, fields, mirror, ..other.clone() }
     }
 
     /// Merges the quotas and the suspension of a region that the tenant is mirrored with: the newer value of each wins.
@@ -196,7 +200,7 @@ impl TenantInfo {
     /// The record as clients see it.
     #[must_use]
     pub fn for_clients(&self) -> Self {
-        Self { fields: None, mirror: None, ..self.clone() }
+        Self { created_ms: None, fields: None, mirror: None, ..self.clone() }
     }
 
     /// The regions with which it shares its quotas, this one among them.

@@ -46,6 +46,8 @@ pub(super) async fn perform(
         Action::List(columns) => return services::list(api, &request, columns, form).await,
         Action::DeleteRetained => services::delete_retained(api, &request).await?,
         Action::Usage => return super::usage::print(api, &request, form).await,
+        Action::TenantMetrics => return super::tenant_views::metrics(api, &request, form).await,
+        Action::TenantAudit => return super::tenant_views::audit(&api.send(&request).await?, form),
         Action::Stats => return super::stats::print(api, &request, form).await,
         Action::Nodes if form == OutputFormat::Table => return show::lines(&nodes::table(&api.send(&request).await?)),
         Action::Send | Action::Nodes => api.send(&request).await?,

@@ -21,6 +21,7 @@ mod request;
 mod services;
 pub(crate) mod show;
 mod stats;
+mod tenant_views;
 mod tenants;
 #[cfg(test)]
 mod tests;

@@ -146,6 +146,8 @@ pub(super) enum Action {
     WriteTenant,
     Suspend(bool),
     Usage,
+    TenantMetrics,
+    TenantAudit,
     Nodes,
     ListClusters,
     DeleteCluster,

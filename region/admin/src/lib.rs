@@ -44,5 +44,5 @@ pub use http::{HttpBody, HttpId, HttpRequest, HttpResponse, Method, Scheme};
 pub use metrics::process::{ProcessUsage, ResourceUsage};
 pub use metrics::{Labels, MetricsPage};
 pub use monitoring::prometheus::MetricsAccess;
-pub use state_machine::peer_requests::Requester;
-pub use state_machine::{AdminApi, AdminEffect, AdminOptions};
+pub use state_machine::effect::{AdminEffect, Requester};
+pub use state_machine::{AdminApi, AdminOptions};

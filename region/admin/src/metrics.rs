@@ -15,6 +15,7 @@ mod page;
 pub(crate) mod process;
 
 pub(crate) mod snapshot;
+pub(crate) mod tenant;
 #[cfg(test)]
 mod tests;
 mod text;

@@ -5,4 +5,6 @@ pub(crate) mod collect;
 pub(crate) mod diagnostics;
 mod groups;
 pub(crate) mod prometheus;
+mod tenant_audit;
+pub(crate) mod tenant_views;
 pub(crate) mod top_topics;

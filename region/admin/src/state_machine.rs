@@ -14,6 +14,7 @@
 //! **Tests**  `tests/`: every endpoint through a broker and a metadata model.
 
 mod commands;
+pub(crate) mod effect;
 mod jobs;
 pub(crate) mod peer_requests;
 mod task;
@@ -27,17 +28,19 @@ use crate::metrics::console::Snapshot;
 use crate::router::audit;
 use crate::router::dispatch::{self, KeyFetch};
 use crate::router::tenant_limiter::TenantLimiter;
-use crate::state_machine::peer_requests::{PeerRequests, Requester};
+use crate::state_machine::peer_requests::PeerRequests;
 use crate::{HttpId, HttpRequest, HttpResponse, Scheme};
 use api::admin_command::{AdminCommand, AdminReply};
 use api::io::AdminId;
 use api::job::{Job, JobDone};
+use api::tenant_view::ReadJob;
 use auth::{AuditEvent, AuditKind};
 use base::{Effects, Mono, NodeId, Now, OwnerId, RequestId, earliest};
 use bytes::Bytes;
 use context::BrokerContext;
-use meta_api::{MetaRequest, MetaResponse};
-use offload::{StoreRequest, StoreResult};
+use effect::{AdminEffect, Requester};
+use meta_api::MetaResponse;
+use offload::StoreResult;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
@@ -55,45 +58,6 @@ const TASK_TIME_MAX: Duration = Duration::from_secs(30);
 /// Maximum total bytes of peer responses for one request.
 const GATHERED_BYTES_MAX: usize = 64 << 20;
 
-/// An effect of the admin API.
-#[derive(Debug)]
-pub enum AdminEffect {
-    Reply {
-        id: HttpId,
-        response: HttpResponse,
-    },
-    Meta {
-        id: RequestId,
-        request: MetaRequest,
-    },
-    Store {
-        id: RequestId,
-        request: StoreRequest,
-    },
-    Broker {
-        id: AdminId,
-        command: AdminCommand,
-    },
-    /// A request to another node of the region; the response echoes `id`.
-    PeerRequest {
-        to: NodeId,
-        id: u64,
-        content: Bytes,
-    },
-    PeerResponse {
-        to: Requester,
-        content: Bytes,
-    },
-    /// For the thread pool; the result goes to [`AdminApi::handle_job`].
-    Job(Job),
-    /// For the audit log.
-    Audit(Box<AuditEvent>),
-    /// For the server log.
-    Warn {
-        text: String,
-    },
-}
-
 /// Settings of the API.
 #[derive(Clone, Debug)]
 pub struct AdminOptions {
@@ -110,6 +74,8 @@ pub struct AdminApi {
     in_flight: BTreeMap<u64, (u64, usize)>,
     last_number: u64,
     peers: PeerRequests,
+    /// Tenant views that other nodes have requested. They run as tasks, under ids that count down.
+    peer_views: BTreeMap<HttpId, Requester>,
     limiter: TenantLimiter,
     snapshot: Option<Arc<Snapshot>>,
     /// Scheme, path and query of requests that may still be redirected; empty in a single-node region.
@@ -135,6 +101,7 @@ impl AdminApi {
             in_flight: BTreeMap::new(),
             last_number: 0,
             peers: PeerRequests::default(),
+            peer_views: BTreeMap::new(),
             limiter: TenantLimiter::new(),
             snapshot: None,
             targets: BTreeMap::new(),
@@ -293,6 +260,12 @@ impl AdminApi {
         fx: &mut Effects<AdminEffect>,
     ) {
         let number = self.next_number();
+        if let Ok(request) = serde_json::from_slice(content) {
+            let id = HttpId(u64::MAX - number);
+            self.peer_views.insert(id, requester);
+            let next = crate::monitoring::tenant_views::for_peer(request, self.peer_views.len());
+            return self.advance(&Context { now, core }, number, id, next, fx);
+        }
         self.peers.handle_request(now, number, requester, content, core).into_iter().for_each(|effect| fx.push(effect));
     }
 
@@ -376,6 +349,9 @@ impl AdminApi {
 
     /// Sends the response and, for a change, its audit event.
     fn reply(&mut self, id: HttpId, mut response: HttpResponse, fx: &mut Effects<AdminEffect>) {
+        if let Some(to) = self.peer_views.remove(&id) {
+            return fx.push(AdminEffect::PeerResponse { to, content: Bytes::copy_from_slice(response.body.whole()) });
+        }
         self.targets.remove(&id);
         self.limiter.release(id);
         let audit = self.changes.remove(&id).and_then(|event| audit::with_outcome(event, &response));
@@ -387,12 +363,8 @@ impl AdminApi {
 
     /// Runs a request until it responds or has to wait.
     fn advance(&mut self, context: &Context<'_>, number: u64, http: HttpId, next: Next, fx: &mut Effects<AdminEffect>) {
-        let step = match next {
-            Ok(step) => step,
-            Err(error) => Step::Reply(error.into()),
-        };
         let now = context.now.mono;
-        match step {
+        match next.unwrap_or_else(|error| Step::Reply(error.into())) {
             Step::Reply(response) => self.reply(http, response, fx),
             Step::NoRedirect(step) => {
                 self.targets.remove(&http);
@@ -424,6 +396,11 @@ impl AdminApi {
                 self.tasks.insert(number, Task { http, deadline: now + TASK_TIME_MAX, state: State::Job });
                 self.jobs.push(number, namespace, prepare);
                 self.start_jobs(context, fx);
+            }
+            Step::Read(work) => {
+                let owner = self.options.owner;
+                self.tasks.insert(number, Task { http, deadline: now + TASK_TIME_MAX, state: State::Job });
+                fx.push(AdminEffect::Read(ReadJob::new(move |data| Job::new(owner, number, move || work(&*data)))));
             }
             Step::Yield { .. } if !self.may_yield(http) => {
                 let error = ApiError::new(503, "too many large requests are in progress: try again in a moment");

@@ -48,7 +48,8 @@ fn create_record(context: &Context<'_>, call: Call, info: TenantInfo) -> Next {
     let has_leftovers = context.core.usage.of(&tenant).is_some() || has_user_records(context, &tenant);
     let inherits = context.directory().tenant(&tenant).is_none() && has_leftovers;
     add_warnings(&call, &info)?;
-    let info = TenantInfo { suspended: info.suspended.filter(|on| *on), ..info.for_clients() };
+    let created_ms = Some(context.now.wall_ms);
+    let info = TenantInfo { suspended: info.suspended.filter(|on| *on), created_ms, ..info.for_clients() };
     if inherits {
         check(context, &info)?;
     }

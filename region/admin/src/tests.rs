@@ -36,6 +36,7 @@ mod services;
 mod settings;
 mod stats;
 mod sweeps;
+mod tenant_views;
 mod topic_recreation;
 mod topic_routes;
 mod topics;

@@ -95,6 +95,16 @@ pub enum AdminCommand {
     TopicMetrics {
         after: Option<OwnerId>,
     },
+    /// Like `TopicMetrics`, for one tenant.
+    TenantMetrics {
+        tenant: TenantName,
+        after: Option<OwnerId>,
+    },
+    /// For the admin API of another node, never for a broker.
+    TenantView {
+        node: base::NodeId,
+        request: crate::tenant_view::ViewRequest,
+    },
     /// Replication lag of the next page of loaded topics.
     Lags {
         after: Option<OwnerId>,
@@ -258,6 +268,7 @@ pub enum AdminReply {
     Stats(Box<TopicStats>),
     Internal(Box<InternalStats>),
     Names(Vec<String>),
+    TenantView(String),
     Shape(Box<LogLayout>),
     Analysis(Box<BacklogAnalysis>),
     Offload(Box<crate::log_command::OffloadStatus>),

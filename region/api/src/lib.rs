@@ -31,6 +31,7 @@ pub mod request;
 pub mod share_group;
 pub mod spans;
 pub mod stats;
+pub mod tenant_view;
 pub mod throttling;
 pub mod top;
 pub mod topic_configs;

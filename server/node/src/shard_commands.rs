@@ -83,7 +83,7 @@ impl ShardCommands {
             let (_, from, CommandMessage { delivery, .. }) = self.inbox.pop_front()?;
             let Delivery::Reply(id, mut reply) = delivery else { return Some(delivery) };
             if let AdminReply::TopicMetrics { list, last } = &mut reply {
-                list.iter_mut().for_each(|topic| self.namespaces.apply(from, topic));
+                list.iter_mut().for_each(|topic| self.namespaces.apply(from, topic, &core.directory));
                 if last.is_none() {
                     self.namespaces.forget_deleted(&core.directory);
                 }
@@ -130,13 +130,16 @@ fn target(command: &mut AdminCommand, core: &BrokerContext) -> Option<NodeId> {
         }
         AdminCommand::LoadedTopics { after }
         | AdminCommand::TopicMetrics { after }
+        | AdminCommand::TenantMetrics { after, .. }
         | AdminCommand::Lags { after }
         | AdminCommand::CheckBacklogs { after } => {
             let (slot, shard) = untag(after.map_or(0, |cursor| cursor.0));
             *after = (slot > 0).then_some(OwnerId(slot));
             return Some(me.shard(shard));
         }
-        AdminCommand::FetchKeys { .. } | AdminCommand::RegisterSchema { .. } => return Some(me),
+        AdminCommand::FetchKeys { .. } | AdminCommand::RegisterSchema { .. } | AdminCommand::TenantView { .. } => {
+            return Some(me);
+        }
         AdminCommand::UnloadNamespace { .. }
         | AdminCommand::BeginNamespaceDeletion { .. }
         | AdminCommand::CheckHealth

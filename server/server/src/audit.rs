@@ -1,7 +1,7 @@
 //! The audit log: failed authentications, denied requests and changes.
 //!
 //! [`AuditLog`] receives events from the node thread. A dedicated thread aggregates floods into one line per second (`aggregate`)
-//! and writes JSON lines to rotating files (`rotation`): `changes.jsonl` and `refusals.jsonl`.
+//! and writes JSON lines to rotating files (`rotation`): `changes.jsonl` and `refusals.jsonl`. Each tenant gets a copy of its own (`tenants`).
 //!
 //! **Invariants**
 //! - I1  submitting an event never waits for the disk.
@@ -12,6 +12,7 @@
 
 mod aggregate;
 mod rotation;
+mod tenants;
 #[cfg(test)]
 mod tests;
 
@@ -20,8 +21,10 @@ use crate::config::{AuditTarget, ServerConfig};
 use crate::metrics::ServerMetrics;
 use aggregate::{Aggregator, AuditRecord};
 use api::stats::iso_time;
+use api::tenant_view::{AuditFile, TenantData, TenantId};
 use auth::{AuditEvent, AuditKind};
-use base::Now;
+use base::{Now, TenantName, earliest};
+use meta_api::{MetaEvent, Versioned};
 use rotation::{RotatingFile, create_dir};
 use std::io;
 use std::io::{ErrorKind, Write};
@@ -29,6 +32,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, TrySendError, sync_channel};
 use std::thread::JoinHandle;
+use tenants::{TenantFiles, TenantWriter};
 
 /// Capacity of the queue to the writer thread.
 const QUEUE_MAX: usize = 8192;
@@ -41,7 +45,8 @@ const DROPPED: &str = "meridian_audit_dropped_total";
 
 #[derive(Debug)]
 enum QueueItem {
-    Event { wall_ms: u64, event: Box<AuditEvent> },
+    Event { wall_ms: u64, event: Box<AuditEvent>, tenant: Option<TenantId> },
+    Wake,
     Shutdown,
 }
 
@@ -53,6 +58,7 @@ struct Shared {
     /// Time of the last warning about a full queue; 0 for never.
     warned_ms: AtomicU64,
     metrics: ServerMetrics,
+    tenants: Arc<TenantFiles>,
 }
 
 /// A cheap handle for submitting events. Drops them if the audit log is disabled.
@@ -84,29 +90,56 @@ impl AuditLog {
             return Ok((Self(None), AuditThread(None)));
         }
         let [changes, denials] = open_sinks(config)?;
-        let (log, queued) = Self::queue(clock, metrics);
+        let (log, queued) = Self::queue(clock, metrics, TenantFiles::new(config.data.join("tenant-audit")));
         let Some(queue) = &log.0 else { return Ok((log, AuditThread(None))) };
-        let writer = Writer { aggregator: Aggregator::default(), changes, denials, shared: Arc::clone(&queue.shared) };
+        let tenants = TenantWriter::new(Arc::clone(&queue.shared.tenants));
+        let writer =
+            Writer { tenants, aggregator: Aggregator::default(), changes, denials, shared: Arc::clone(&queue.shared) };
         let thread = std::thread::Builder::new().name("meridian-audit".to_owned());
         let thread = thread.spawn(move || writer.run(clock, &queued))?;
         let end = AuditThread(Some((queue.entries.clone(), thread)));
         Ok((log, end))
     }
 
-    fn queue(clock: Clock, metrics: &ServerMetrics) -> (Self, Receiver<QueueItem>) {
+    fn queue(clock: Clock, metrics: &ServerMetrics, tenants: TenantFiles) -> (Self, Receiver<QueueItem>) {
         let (entries, queued) = sync_channel(QUEUE_MAX);
         let shared = Shared {
             queued_denials: AtomicUsize::new(0),
             dropped: AtomicU64::new(0),
             warned_ms: AtomicU64::new(0),
             metrics: metrics.clone(),
+            tenants: Arc::new(tenants),
         };
         shared.record_dropped(0);
         (Self(Some(Queue { entries, clock, shared: Arc::new(shared) })), queued)
     }
 
+    /// Learns the tenants at startup, and deletes the files of all others.
+    pub(crate) fn load_tenants(&self, snapshot: &[(String, Versioned)]) {
+        let Some(queue) = &self.0 else { return };
+        for (key, record) in snapshot {
+            queue.shared.tenants.apply(key, Some(&record.value[..]));
+        }
+        queue.request_sweep();
+    }
+
+    /// Follows the creation and deletion of tenants.
+    pub(crate) fn follow_tenants(&self, events: &[MetaEvent]) {
+        let Some(queue) = &self.0 else { return };
+        for event in events {
+            if queue.shared.tenants.apply(&event.key, event.value.as_deref()) {
+                queue.request_sweep();
+            }
+        }
+    }
+
     /// Queues an event without blocking (I1).
     pub(crate) fn write(&self, event: Box<AuditEvent>) {
+        self.write_for(self.0.as_ref().and_then(|_| tenants::tenant_of(&event)), event);
+    }
+
+    /// Like [`Self::write`], for an event whose object does not name its tenant.
+    pub(crate) fn write_for(&self, tenant: Option<TenantName>, event: Box<AuditEvent>) {
         let Some(Queue { entries, clock, shared }) = &self.0 else { return };
         let (denied, wall_ms) = (event.kind != AuditKind::Change, clock.now().wall_ms);
         if denied && shared.queued_denials.fetch_add(1, Ordering::Relaxed) >= DENIALS_MAX {
@@ -114,7 +147,7 @@ impl AuditLog {
             shared.warn_queue_full(wall_ms);
             return shared.record_dropped(1);
         }
-        let entry = QueueItem::Event { wall_ms, event };
+        let entry = QueueItem::Event { wall_ms, event, tenant: tenant.and_then(|name| shared.tenants.id_of(name)) };
         let Err(TrySendError::Full(entry) | TrySendError::Disconnected(entry)) = entries.try_send(entry) else {
             return;
         };
@@ -124,11 +157,33 @@ impl AuditLog {
                 shared.queued_denials.fetch_sub(1, Ordering::Relaxed);
                 shared.record_dropped(1);
             }
-            QueueItem::Event { wall_ms, event } => {
+            QueueItem::Event { wall_ms, event, .. } => {
                 write_to_server_log(&AuditRecord { wall_ms, event, repeated: None }.line())
             } // I3
-            QueueItem::Shutdown => (),
+            QueueItem::Wake | QueueItem::Shutdown => (),
         }
+    }
+}
+
+impl Queue {
+    fn request_sweep(&self) {
+        self.shared.tenants.request_sweep();
+        // If the queue is full, the thread is awake.
+        let _ = self.entries.try_send(QueueItem::Wake);
+    }
+}
+
+/// What the admin API reads for a tenant.
+pub(crate) struct TenantReader(pub AuditLog, pub ServerMetrics);
+
+impl TenantData for TenantReader {
+    fn metrics(&self, tenant: &TenantName) -> String {
+        self.1.text_of(|owner| owner == Some(tenant.as_str()))
+    }
+
+    fn audit(&self, tenant: &TenantId, file: AuditFile) -> Result<String, String> {
+        let AuditLog(Some(queue)) = &self.0 else { return Err("its audit log is off: set [audit] enabled".to_owned()) };
+        queue.shared.tenants.open(tenant, file).read().map_err(|error| format!("its audit log cannot be read: {error}"))
     }
 }
 
@@ -231,6 +286,7 @@ impl Sink {
 
 /// State of the writer thread.
 struct Writer {
+    tenants: TenantWriter,
     aggregator: Aggregator,
     changes: Sink,
     denials: Sink,
@@ -242,16 +298,22 @@ impl Writer {
         loop {
             let now = clock.now();
             self.on_deadline(now);
-            let next = match self.aggregator.next_deadline() {
+            self.tenants.poll(now);
+            let next = match earliest(self.aggregator.next_deadline(), self.tenants.next_deadline()) {
                 Some(at) => queued.recv_timeout(at.since(now.mono)),
                 None => queued.recv().map_err(|_| RecvTimeoutError::Disconnected),
             };
             match next {
-                Ok(QueueItem::Event { wall_ms, event }) => self.handle_event(clock.now(), wall_ms, event),
-                Err(RecvTimeoutError::Timeout) => (),
+                Ok(QueueItem::Event { wall_ms, event, tenant }) => {
+                    let now = clock.now();
+                    tenant.iter().for_each(|tenant| self.tenants.push(now, tenant, wall_ms, event.clone()));
+                    self.handle_event(now, wall_ms, event);
+                }
+                Ok(QueueItem::Wake) | Err(RecvTimeoutError::Timeout) => (),
                 Ok(QueueItem::Shutdown) | Err(RecvTimeoutError::Disconnected) => break,
             }
         }
+        self.tenants.flush(clock.now(), Aggregator::finish);
         let rest = self.aggregator.finish();
         rest.iter().for_each(|record| self.write(record));
     }

@@ -61,6 +61,7 @@ pub(crate) struct Executors {
     pub shards: ShardSet,
     pub issuers: Issuers,
     pub audit: AuditLog,
+    pub tenant_data: Arc<dyn api::tenant_view::TenantData>,
     pub spans: Option<Arc<crate::spans::SpanQueue>>,
     pub store: StoreHandle,
     pub hosts: Arc<crate::services::Hosts>,
@@ -248,6 +249,10 @@ impl Shard {
         self.handle_bookie_responses();
         let now = self.switch_step(Some(Step::of(&input, self.node.broker())));
         let input = match input {
+            ShardInput::Node(Input::MetaEvents(events)) if self.id.shard_index() == 0 => {
+                self.executors.audit.follow_tenants(&events);
+                Input::MetaEvents(events)
+            }
             ShardInput::Node(input) => input,
             ShardInput::Region(input, _permit) => return self.node.handle(now, input, &mut self.outputs),
             ShardInput::Peer(input, _permit) => return self.node.handle(now, input, &mut self.outputs),
@@ -376,6 +381,7 @@ impl Shard {
             }
             Output::Store { id, request } => self.executors.store.submit(id, request, self.handle()),
             Output::Job(job) => self.handle().run_job(job, &self.executors.pool),
+            Output::Read(job) => self.execute_one(Output::Job(job.bind(Arc::clone(&self.executors.tenant_data)))),
             Output::FetchKeys { issuer } => self.executors.issuers.refresh(&issuer),
             Output::Alarm { text } => tracing::warn!("{text}"),
             Output::Log(record) => crate::debug_log::write(&record),

@@ -41,7 +41,7 @@ def write():
 
 
 def is_omitted(name):
-    return Path(name).name in ("server.log", "audit", "audit.log")
+    return Path(name).name in ("server.log", "audit", "tenant-audit", "audit.log")
 
 
 def check():

@@ -218,6 +218,7 @@ impl World {
                 let at = self.now + self.rng.disk.below(JOB_TIME);
                 self.feed_at(at, by, Input::JobDone(job.run()));
             }
+            Output::Read(job) => self.feed_at(self.now, by, Input::JobDone(job.bind(std::sync::Arc::new(())).run())),
             Output::Store { id, request } => objects::send(self, by, id, request),
             // No issuer is configured here.
             Output::FetchKeys { issuer } => {

@@ -9,6 +9,11 @@ const URL: Field = key("--url", "serviceUrl", Text, "Its admin API");
 const URL_TLS: Field = key("--url-secure", "serviceUrlTls", Text, "Its admin API over TLS");
 const BROKER: Field = key("--broker-url", "brokerServiceUrl", Text, "Where its clients connect");
 const BROKER_TLS: Field = key("--broker-url-secure", "brokerServiceUrlTls", Text, "Where its clients connect over TLS");
+const AUDIT: &[Field] = &[
+    query("--kind", "kind", Choice("changes refusals"), "Only these events"),
+    query("--limit", "limit", Number, "How many events, at most 1000; by default 100"),
+    query("--before", "before", Text, "Only events older than the one with this ID"),
+];
 const OF_PULSAR: &str = "For brokers of Apache Pulsar; Meridian regions use --replicator-trust";
 const CLUSTER: &[Field] = &[
     URL,
@@ -116,6 +121,9 @@ pub(super) fn tenants() -> Vec<Verb> {
         "usage" GET "tenants/{tenant}/usage|meridian/usage" [local("--csv", "csv", ON, "As CSV, one row for each namespace")] Admin
             "What a tenant has used in this region; without one all tenants, for super users" "--csv"
             -> "Messages and bytes in, out, replicated, sent and stored" => Action::Usage;
+        "metrics" GET "tenants/{tenant}/metrics" [] Admin "A tenant's Prometheus metrics, from all nodes" -> "Prometheus text format" => Action::TenantMetrics;
+        "audit" GET "tenants/{tenant}/audit" AUDIT Admin "A tenant's audit log, from all nodes" "--kind refusals"
+            -> "One line per event, newest first" => Action::TenantAudit;
         "update" POST "tenants/{tenant}" tenant Super "Change a tenant; omitted settings are unchanged" "--admin-roles boss,ops" => Action::WriteTenant;
         "suspend" POST "tenants/{tenant}" [] Super "Disconnect a tenant's producers and consumers and reject new ones; its data is kept" => Action::Suspend(true);
         "resume" POST "tenants/{tenant}" [] Super "End a suspension" => Action::Suspend(false);

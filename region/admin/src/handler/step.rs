@@ -10,6 +10,7 @@ use crate::metrics::console::Snapshot;
 use crate::registry::Registry;
 use crate::{HttpBody, HttpRequest, HttpResponse, Scheme};
 use api::admin_command::{AdminCommand, AdminReply};
+use api::tenant_view::TenantData;
 use base::{Mono, Now};
 use context::BrokerContext;
 use meta_api::{MetaRequest, MetaResponse};
@@ -52,6 +53,9 @@ pub(crate) type Prepare = Box<dyn FnOnce(&Context<'_>, &Registry) -> Work + Send
 /// Runs in the thread pool with the schema registry of its namespace, and returns the continuation.
 pub(crate) type Work = Box<dyn FnOnce(&mut Registry) -> Then<()> + Send>;
 
+/// Runs in the thread pool, and returns the continuation.
+pub(crate) type ReadWork = Box<dyn FnOnce(&dyn TenantData) -> Then<()> + Send>;
+
 /// A predicate on the metadata view.
 pub(crate) type Until = Box<dyn Fn(&BrokerContext) -> bool + Send>;
 
@@ -93,6 +97,8 @@ pub(crate) enum Step {
         namespace: base::NamespaceName,
         prepare: Prepare,
     },
+    /// Work on the data that the I/O layer holds of a tenant.
+    Read(ReadWork),
     /// Sends the commands to the owners that are known now, once. Those without a reply after `time` count as failed.
     BestEffort {
         commands: Vec<AdminCommand>,
@@ -146,6 +152,17 @@ impl Step {
             Box::new(move |context, ()| then(context, result))
         });
         Ok(Self::Job { namespace, prepare: Box::new(move |_, _| work) })
+    }
+
+    /// Like [`Self::compute`], with the data of the I/O layer. The caller bounds how many run.
+    pub(crate) fn read<T: Send + 'static>(
+        work: impl FnOnce(&dyn TenantData) -> T + Send + 'static,
+        then: impl FnOnce(&Context<'_>, T) -> Next + Send + 'static,
+    ) -> Next {
+        Ok(Self::Read(Box::new(move |data| {
+            let result = work(data);
+            Box::new(move |context, ()| then(context, result))
+        })))
     }
 
     /// Sends a metadata request.

@@ -68,7 +68,7 @@ impl MetricsPage {
                 families.add("meridian_metrics_tenants_hidden", help, &cluster, 1.0);
             }
             if self.shows_tenants() {
-                add_namespaces(&mut families, &cluster, snapshot);
+                add_namespaces(&mut families, &cluster, &snapshot.batches, snapshot.options.metrics);
                 snapshot.tenants.add(&mut families, &cluster);
                 self.groups.iter().for_each(|groups| groups.add(&mut families, &cluster));
             }
@@ -80,12 +80,18 @@ impl MetricsPage {
 
 type Namespaces<'a> = BTreeMap<&'a NamespaceName, Vec<&'a TopicMetrics>>;
 
-fn add_namespaces(families: &mut Families, cluster: &Labels, snapshot: &MetricsSnapshot) {
-    let (namespaces, mut tables) = (snapshot.by_namespace(), Tables::new());
-    let tenants = grouped(snapshot.topics().flat_map(|topic| {
+pub(super) fn add_namespaces(
+    families: &mut Families,
+    cluster: &Labels,
+    batches: &[Vec<TopicMetrics>],
+    options: MetricsOptions,
+) {
+    let all = || batches.iter().flatten();
+    let (namespaces, mut tables) = (grouped(all().map(|topic| (topic.name.namespace(), topic))), Tables::new());
+    let tenants = grouped(all().flat_map(|topic| {
         topic.replication.iter().map(|(region, link)| ((topic.name.tenant().as_str(), region.as_str()), link))
     }));
-    let folded = choose_folded(&namespaces, tenants.len() * LAG.len(), snapshot.options.metrics);
+    let folded = choose_folded(&namespaces, tenants.len() * LAG.len(), options);
     for ((tenant, region), links) in tenants {
         tables.lags.add(&cluster.and("tenant", tenant).and("remote_cluster", region), links);
     }

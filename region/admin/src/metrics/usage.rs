@@ -43,6 +43,11 @@ impl TenantsUsage {
         Self { shown: all.by_ref().take(TENANTS_MAX).collect(), left_out: all.count(), users }
     }
 
+    pub(crate) fn of_tenant(core: &BrokerContext, tenant: &TenantName) -> Self {
+        let shown = vec![(tenant.clone(), core.usage.of(tenant).unwrap_or_default())];
+        Self { shown, users: vec![(tenant.clone(), core.directory.users().count(tenant))], ..Self::default() }
+    }
+
     pub(super) fn add(&self, families: &mut Families, cluster: &Labels) {
         for (tenant, usage) in &self.shown {
             let labels = cluster.and("tenant", tenant.as_str());

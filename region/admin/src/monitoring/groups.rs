@@ -8,21 +8,28 @@ use crate::metrics::groups::GroupMetrics;
 use api::admin_command::AdminReply;
 use api::group::coordinator_topic;
 use api::group_admin::{KafkaOp, KafkaReply, Selection};
-use base::TopicName;
+use base::{TenantName, TopicName};
 use membership::Owner;
 use std::time::Duration;
 
 /// The state of groups that one page covers, in equal shares for the namespaces. It bounds both the series and the work.
 const STATE_BYTES_MAX: usize = 2 << 20;
+const TENANT_STATE_BYTES_MAX: usize = 256 << 10;
 /// For each of four steps, so that a failed node does not time out the scrapes of the others.
 const STEP_TIME_MAX: Duration = Duration::from_secs(1);
 
 /// Continues with `None` if this node has no coordinator.
-pub(super) fn collect(context: &Context<'_>, then: impl FnOnce(Option<GroupMetrics>) -> Next + Send + 'static) -> Next {
-    let all = context.directory().namespaces().filter_map(|(namespace, _)| coordinator_topic(namespace));
+pub(super) fn collect(
+    context: &Context<'_>,
+    tenant: Option<&TenantName>,
+    then: impl FnOnce(Option<GroupMetrics>) -> Next + Send + 'static,
+) -> Next {
+    let all = context.directory().namespaces().filter(|(name, _)| tenant.is_none_or(|own| name.tenant() == own));
+    let all = all.filter_map(|(namespace, _)| coordinator_topic(namespace));
     let own: Vec<TopicName> =
         all.filter(|topic| context.directory().has_topic(topic) && !is_remote(context, topic)).collect();
-    let Some(share) = STATE_BYTES_MAX.checked_div(own.len()) else { return then(None) };
+    let bytes_max = if tenant.is_some() { TENANT_STATE_BYTES_MAX } else { STATE_BYTES_MAX };
+    let Some(share) = bytes_max.checked_div(own.len()) else { return then(None) };
     let commands = own.iter().map(|topic| kafka_command(topic.clone(), KafkaOp::Inspect(Selection::Within(share))));
     best_effort(context.core, commands.collect(), STEP_TIME_MAX, |context, replies| {
         let (mut survey, mut left_out, mut unavailable) = (Survey::default(), 0, 0);

@@ -10,7 +10,7 @@ use crate::monitoring::collect;
 use crate::{HttpBody, HttpResponse, ProcessUsage};
 use std::collections::BTreeSet;
 
-const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
+pub(super) const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
 
 /// Who may read `/metrics`. The sets are the roles that may read the series of all tenants, besides super users.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -45,7 +45,7 @@ pub(crate) fn page(context: &Context<'_>, call: Call) -> Next {
     if call.flag("nodeOnly") {
         render(TenantSeries::NotRequested, None)
     } else {
-        super::groups::collect(context, |groups| render(TenantSeries::Shown, groups))
+        super::groups::collect(context, None, |groups| render(TenantSeries::Shown, groups))
     }
 }
 

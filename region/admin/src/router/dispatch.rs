@@ -165,6 +165,9 @@ fn charge_tenant(
     operation: Operation,
     call: &Call,
 ) -> Result<(), ApiError> {
+    if crate::monitoring::tenant_views::PATTERNS.contains(&call.pattern) {
+        return slot.limiter.acquire_view(context, slot.id, call.tenant()?);
+    }
     let is_exempt = matches!(operation, Operation::ReadTenant | Operation::WriteTenant)
         || context.core.authorization.is_super_user(Some(identity.caller()));
     let (Ok(tenant), false) = (call.tenant(), is_exempt) else { return Ok(()) };

@@ -68,7 +68,10 @@ impl Jobs {
 
     /// Returns the continuation of the job's task.
     pub(super) fn finish(&mut self, done: JobDone) -> Option<Then<()>> {
-        let namespace = self.running.remove(&done.ctx)?;
+        let Some(namespace) = self.running.remove(&done.ctx) else {
+            // A `Step::Read` is not queued here.
+            return done.output.downcast::<Then<()>>().ok().map(|then| *then);
+        };
         let (then, registry) = *done.output.downcast::<(Then<()>, Registry)>().ok()?;
         self.registries.put(done.ctx, namespace, registry);
         Some(then)

@@ -16,7 +16,7 @@
 //! **Out of scope**  Authorization: the node that took the HTTP request has checked it, and only nodes can use peer connections
 //! (`peer`). Choosing the destination (`forwarding`).
 
-use crate::AdminEffect;
+use super::effect::{AdminEffect, Requester};
 use crate::handler::forwarding::TOO_LARGE;
 use api::admin_command::{AdminCommand, AdminFailure, AdminReply, FailureKind, TopicOp};
 use api::io::AdminId;
@@ -39,15 +39,6 @@ pub(crate) const RESPONSE_BYTES_MAX: usize = 4 << 20;
 
 /// The same for the value of a key: a message of the default maximum size, in Base64, within a peer frame.
 const VALUE_BYTES_MAX: usize = 8 << 20;
-
-/// The sender of a peer request, and the request's id.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Requester {
-    pub node: NodeId,
-    /// Incarnation of the requesting node.
-    pub incarnation: u64,
-    pub id: u64,
-}
 
 /// An operation on a topic, or a request for the service of a state topic, forwarded to the topic's owner.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -103,7 +94,7 @@ pub(crate) struct PeerRequests {
 impl PeerRequests {
     // ── Outgoing
 
-    /// Forwards a command to a node. Only commands with a topic can be forwarded.
+    /// Forwards a command to a node. Only tenant views and commands with a topic can be forwarded.
     pub(crate) fn send(
         &mut self,
         now: Now,
@@ -116,6 +107,7 @@ impl PeerRequests {
         let encoded = match command {
             AdminCommand::Topic { topic, op } => serde_json::to_vec(&PeerRequest { revision, topic, op }),
             AdminCommand::Service { topic, request: op } => serde_json::to_vec(&PeerRequest { revision, topic, op }),
+            AdminCommand::TenantView { request, .. } => serde_json::to_vec(&request),
             _ => unreachable!("forwarding: only topics have owners"),
         };
         self.outgoing.insert(number, Outgoing { node: to, deadline: now.mono + OUTGOING_TIME_MAX });

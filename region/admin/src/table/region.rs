@@ -3,7 +3,7 @@
 use crate::cluster::placement::{affinity, bookies, domains, isolation, quotas};
 use crate::cluster::{broker_ops, brokers, clusters, nodes, probes, revocations};
 use crate::geo::{failover, primaries, readiness, switchover};
-use crate::monitoring::prometheus;
+use crate::monitoring::{prometheus, tenant_views};
 use crate::table::Route;
 use crate::{geo, tenants};
 
@@ -31,6 +31,8 @@ pub(super) const REGION: &[Route] = rows! { "admin/v2";
     Get "/tenants/:tenant" (Tenant ReadTenant) tenants::get;
     Get "/tenants/:tenant/throttling" (Tenant ReadTenant) tenants::throttling;
     Get "/tenants/:tenant/usage" (Tenant ReadTenant) crate::tenants::usage::of_tenant;
+    Get "/tenants/:tenant/metrics" (Tenant ReadTenant) tenant_views::metrics;
+    Get "/tenants/:tenant/audit" (Tenant ReadTenant) tenant_views::audit;
     Get "/meridian/usage" (Broker ListTenants) crate::tenants::usage::of_all;
     Get "/meridian/default-quotas" (Broker ReadBroker) tenants::default_quotas::get;
     Post "/meridian/default-quotas" (Broker WriteBroker) tenants::default_quotas::set;

@@ -37,7 +37,11 @@ pub(crate) fn mirror_tenant(_context: &Context<'_>, call: Call) -> Next {
         }
         let old: TenantInfo = match (found, &body.tenant) {
             (Some(bytes), _) => decode(bytes, &key)?,
-            (None, Some(primary)) => TenantInfo { admin_roles: primary.admin_roles.clone(), ..TenantInfo::default() },
+            (None, Some(primary)) => TenantInfo {
+                admin_roles: primary.admin_roles.clone(),
+                created_ms: Some(context.now.wall_ms),
+                ..TenantInfo::default()
+            },
             (None, None) => return Err(no_tenant()),
         };
         let mut record = body.tenant.as_ref().map_or_else(|| old.clone(), |primary| old.with_quotas(primary));

@@ -438,6 +438,7 @@ impl Fixture {
             AdminEffect::PeerRequest { .. } | AdminEffect::PeerResponse { .. } => self.out.push(effect),
             AdminEffect::Audit(event) => self.audited.push(*event),
             AdminEffect::Job(job) => self.api.handle_job(self.now, job.run(), self.broker.core(), fx),
+            AdminEffect::Read(job) => self.execute(AdminEffect::Job(job.bind(std::sync::Arc::new(()))), fx),
             AdminEffect::Warn { text } => self.logged.push(text),
             AdminEffect::Store { id, request } => {
                 self.api.handle_store(self.now, id, self.storage.objects.execute(&request), self.broker.core(), fx);

@@ -65,10 +65,9 @@ impl Broker {
                 let reply = self.router(now).with_table(|topics, env| topics.stats_page(after, env));
                 reply::reply(&mut self.out, id, reply);
             }
-            AdminCommand::TopicMetrics { after } => {
-                let reply = self.router(now).with_table(|topics, env| topics.metrics_page(after, env));
-                reply::reply(&mut self.out, id, reply);
-            }
+            AdminCommand::TopicMetrics { after } => self.reply_with_metrics(now, id, None, after),
+            AdminCommand::TenantMetrics { tenant, after } => self.reply_with_metrics(now, id, Some(&tenant), after),
+            AdminCommand::TenantView { .. } => unreachable!("the admin API forwards it"),
             AdminCommand::Lags { after } => reply::reply(&mut self.out, id, self.topics.lags(after, now, &self.core)),
             AdminCommand::Survey { from, scope } => {
                 let loader = &mut self.maintenance.loader;
@@ -87,6 +86,11 @@ impl Broker {
                 self.reply_to_admin(id, AdminReply::IsCreatingTopics(self.is_creating_in(&namespace)));
             }
         }
+    }
+
+    fn reply_with_metrics(&mut self, now: Now, id: AdminId, tenant: Option<&base::TenantName>, after: Option<OwnerId>) {
+        let reply = self.router(now).with_table(|topics, env| topics.metrics_page(tenant, after, env));
+        self.reply_to_admin(id, reply);
     }
 
     fn reply_to_admin(&mut self, id: AdminId, reply: AdminReply) {

@@ -9,7 +9,7 @@
 use crate::topics::Topics;
 use api::admin_command::AdminReply;
 use api::stats::TopicMetrics;
-use base::{Mono, OwnerId};
+use base::{Domain, Mono, OwnerId, TenantName, TopicName};
 use std::ops::Bound;
 use topic::TopicEnv;
 
@@ -21,6 +21,8 @@ const WEIGHT_MAX: usize = 300;
 const MICROS_PER_WEIGHT: u128 = 4;
 /// The minimum page weight grows by one per this many loaded topics.
 const TOPICS_PER_WEIGHT: usize = 500;
+/// Up to this many topics of a tenant are found by name, so that its pages cost the same however many topics other tenants have.
+const TENANT_TOPICS_MAX: usize = 2_000;
 
 /// Chooses page weights. A message waits for one page at each of its steps, so pages are small on an idle node. They grow on a
 /// busy node, whose steps are long anyway, and with the topic count, so that the last page is not late.
@@ -50,8 +52,16 @@ impl Topics {
     }
 
     /// The metrics of the page that starts after `after`.
-    pub(crate) fn metrics_page(&mut self, after: Option<OwnerId>, env: &TopicEnv<'_>) -> AdminReply {
-        let (slots, last) = self.slots_after(after, env.now.mono);
+    pub(crate) fn metrics_page(
+        &mut self,
+        tenant: Option<&TenantName>,
+        after: Option<OwnerId>,
+        env: &TopicEnv<'_>,
+    ) -> AdminReply {
+        let (slots, last) = match tenant {
+            Some(tenant) => self.slots_of(tenant, after, env),
+            None => self.slots_after(after, env.now.mono),
+        };
         let mut list = Vec::with_capacity(slots.len());
         for slot in slots {
             let stored = self.by_slot.get(&slot);
@@ -65,31 +75,60 @@ impl Topics {
         AdminReply::TopicMetrics { list, last }
     }
 
-    /// The topics of a page, and its last topic if more follow.
-    fn slots_after(&mut self, after: Option<OwnerId>, now: Mono) -> (Vec<OwnerId>, Option<OwnerId>) {
+    /// Like [`Self::slots_after`], for one tenant. A page may be empty.
+    fn slots_of(&mut self, tenant: &TenantName, after: Option<OwnerId>, env: &TopicEnv<'_>) -> Page {
+        let Some((first, _)) = env.core.directory.namespaces_of(tenant).next() else { return (Vec::new(), None) };
+        let own = [Domain::Persistent, Domain::NonPersistent].into_iter().flat_map(|domain| {
+            let from = self.by_name.range(TopicName::min_in(domain, first.clone())..);
+            from.take_while(move |(name, _)| name.domain() == domain && name.tenant() == tenant)
+        });
+        let mut own: Vec<OwnerId> = own.map(|(_, slot)| *slot).take(TENANT_TOPICS_MAX + 1).collect();
+        if own.len() > TENANT_TOPICS_MAX {
+            let (mut slots, last) = self.slots_after(after, env.now.mono);
+            slots.retain(|slot| {
+                self.by_slot.get(slot).is_some_and(|topic| topic.path.log.name().tenant() == tenant)
+                    || self.non_persistent.get(slot).is_some_and(|topic| topic.name.tenant() == tenant)
+            });
+            return (slots, last);
+        }
+        own.retain(|slot| Some(*slot) > after);
+        own.sort_unstable();
+        page(own.into_iter().flat_map(|slot| self.weighted((Bound::Included(slot), Bound::Included(slot)))), WEIGHT_MAX)
+    }
+
+    fn slots_after(&mut self, after: Option<OwnerId>, now: Mono) -> Page {
         let weight_max = self.pacer.weight(now, after, self.by_name.len());
-        let from = after.map_or(Bound::Unbounded, Bound::Excluded); // I2
-        let (mut slots, mut weight) = (Vec::new(), 0);
-        let stored = self.by_slot.range((from, Bound::Unbounded)).map(|(slot, topic)| {
+        page(self.weighted((after.map_or(Bound::Unbounded, Bound::Excluded), Bound::Unbounded)), weight_max) // I2
+    }
+
+    fn weighted(&self, slots: (Bound<OwnerId>, Bound<OwnerId>)) -> impl Iterator<Item = WeightedSlot> {
+        let stored = self.by_slot.range(slots).map(|(slot, topic)| {
             (
                 *slot,
                 topic.path.publishing.producers.len() + topic.path.subs.by_id.len() + topic.path.subs.index.consumers(),
             )
         });
-        let non_persistent = self.non_persistent.range((from, Bound::Unbounded)).map(|(slot, topic)| {
+        let non_persistent = self.non_persistent.range(slots).map(|(slot, topic)| {
             let consumers: usize = topic.subs.values().map(|sub| 1 + sub.consumers.len()).sum();
             (*slot, topic.producers.len() + consumers)
         });
-        let mut rest = merged(stored, non_persistent);
-        while weight < weight_max
-            && let Some((slot, more)) = rest.next()
-        {
-            weight += 1 + more;
-            slots.push(slot); // I1
-        }
-        let last = if rest.next().is_some() { slots.last().copied() } else { None };
-        (slots, last)
+        merged(stored, non_persistent)
     }
+}
+
+/// The topics of a page, and its last topic if more follow.
+type Page = (Vec<OwnerId>, Option<OwnerId>);
+
+fn page(mut rest: impl Iterator<Item = WeightedSlot>, weight_max: usize) -> Page {
+    let (mut slots, mut weight) = (Vec::new(), 0);
+    while weight < weight_max
+        && let Some((slot, more)) = rest.next()
+    {
+        weight += 1 + more;
+        slots.push(slot); // I1
+    }
+    let last = if rest.next().is_some() { slots.last().copied() } else { None };
+    (slots, last)
 }
 
 type WeightedSlot = (OwnerId, usize);

@@ -22,6 +22,7 @@ impl Node {
             AdminEffect::Reply { id, response } => out.push(Output::Http { id, response }),
             AdminEffect::Audit(event) => out.push(Output::Audit(event)),
             AdminEffect::Job(job) => out.push(Output::Job(job)),
+            AdminEffect::Read(job) => out.push(Output::Read(job)),
             AdminEffect::Warn { text } => out.push(Output::Alarm { text }),
             AdminEffect::Meta { id, request } => out.push(Output::Meta { id, request }),
             AdminEffect::Store { id, request } => out.push(Output::Store { id, request }),

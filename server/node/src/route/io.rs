@@ -169,6 +169,7 @@ pub enum Output {
     },
     /// Run this off the node's thread.
     Job(api::job::Job),
+    Read(api::tenant_view::ReadJob),
     /// An alarm for the operator.
     Alarm {
         text: String,

@@ -9,19 +9,26 @@ use tenancy::Directory;
 
 /// Each namespace's counters on the node, and those that each shard last reported. The totals never decrease when bundles move.
 #[derive(Debug, Default)]
-pub(super) struct NamespaceTotals(BTreeMap<NamespaceName, (Counters, BTreeMap<NodeId, Counters>)>);
+pub(super) struct NamespaceTotals(BTreeMap<NamespaceKey, (Counters, BTreeMap<NodeId, Counters>)>);
+
+/// With the creation time of its tenant, so that a later tenant of that name starts at zero.
+type NamespaceKey = (NamespaceName, Option<u64>);
+
+fn key_of(namespace: &NamespaceName, directory: &Directory) -> NamespaceKey {
+    (namespace.clone(), directory.tenant(namespace.tenant()).and_then(|tenant| tenant.created_ms))
+}
 
 impl NamespaceTotals {
     /// Replaces a shard's counters for the topic's namespace with those of the node.
-    pub(super) fn apply(&mut self, shard: NodeId, topic: &mut TopicMetrics) {
-        let (total, reported) = self.0.entry(topic.name.namespace().clone()).or_default();
+    pub(super) fn apply(&mut self, shard: NodeId, topic: &mut TopicMetrics, directory: &Directory) {
+        let (total, reported) = self.0.entry(key_of(topic.name.namespace(), directory)).or_default();
         let before = reported.insert(shard, topic.namespace_counters).unwrap_or_default();
         total.add_growth(&before, &topic.namespace_counters);
         topic.namespace_counters = *total;
     }
 
     pub(super) fn forget_deleted(&mut self, directory: &Directory) {
-        self.0.retain(|namespace, _| directory.namespace(namespace).is_some());
+        self.0.retain(|key, _| directory.namespace(&key.0).is_some() && *key == key_of(&key.0, directory));
     }
 }
 

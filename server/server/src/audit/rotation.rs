@@ -20,6 +20,7 @@ use std::path::{Path, PathBuf};
 pub(super) struct RotatingFile {
     dir: PathBuf,
     name: &'static str,
+    extension: &'static str,
     file_bytes_max: u64,
     files_max: u32,
     current: Option<OpenFile<File>>,
@@ -35,7 +36,24 @@ struct OpenFile<W> {
 
 impl RotatingFile {
     pub(super) fn new(dir: &Path, name: &'static str, (file_bytes_max, files_max): (u64, u32)) -> Self {
-        Self { dir: dir.to_owned(), name, file_bytes_max, files_max, current: None }
+        Self { dir: dir.to_owned(), name, extension: "jsonl", file_bytes_max, files_max, current: None }
+    }
+
+    pub(super) fn with_extension(self, extension: &'static str) -> Self {
+        Self { extension, ..self }
+    }
+
+    /// The lines of all files. The newest file comes first, so a concurrent rotation repeats lines instead of hiding them.
+    pub(super) fn read(&self) -> io::Result<String> {
+        let mut all = String::new();
+        for number in 0..self.files_max {
+            match std::fs::read(self.path(number)) {
+                Ok(bytes) => all.extend([String::from_utf8_lossy(&bytes).trim_end(), "\n"]),
+                Err(error) if error.kind() == ErrorKind::NotFound => (),
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(all)
     }
 
     /// Appends one line, which must end with a newline.
@@ -44,22 +62,27 @@ impl RotatingFile {
     /// When the line was not written completely; later appends may still succeed.
     pub(super) fn append(&mut self, line: &str) -> io::Result<()> {
         let more = line.len() as u64;
-        if self.current.as_ref().is_some_and(|own| own.bytes > 0 && own.bytes + more > self.file_bytes_max) {
+        let bytes = self.current()?.bytes;
+        if bytes > 0 && bytes + more > self.file_bytes_max {
             self.current = None;
             self.rotate()?;
         }
-        if self.current.is_none() {
-            create_dir(&self.dir)?;
-            self.current = Some(OpenFile::open(&self.path(0))?);
-        }
-        self.current.as_mut().map_or(Ok(()), |current| current.append(line))
+        self.current()?.append(line)
+    }
+
+    fn current(&mut self) -> io::Result<&mut OpenFile<File>> {
+        let file = match self.current.take() {
+            Some(file) => file,
+            None => create_dir(&self.dir).and_then(|()| OpenFile::open(&self.path(0)))?,
+        };
+        Ok(self.current.insert(file))
     }
 
     /// `0` is the current file.
     fn path(&self, number: u32) -> PathBuf {
         self.dir.join(match number {
-            0 => format!("{}.jsonl", self.name),
-            number => format!("{}.{number}.jsonl", self.name),
+            0 => format!("{}.{}", self.name, self.extension),
+            number => format!("{}.{number}.{}", self.name, self.extension),
         })
     }
 

@@ -88,7 +88,7 @@ fn a_directory_that_cannot_be_created_is_named() {
 #[test]
 fn a_full_queue_drops_refusals_first_and_counts_them() {
     let metrics = ServerMetrics::new(&region());
-    let (log, queued) = AuditLog::queue(Clock::start(), &metrics);
+    let (log, queued) = AuditLog::queue(Clock::start(), &metrics, Default::default());
     (0..DENIALS_MAX + 10).for_each(|_| log.write(auth_failure("10.0.0.7:1")));
     assert_eq!(dropped(&metrics), "10");
     let room = QUEUE_MAX - DENIALS_MAX;
@@ -113,11 +113,17 @@ fn disk(room: &Arc<Mutex<usize>>) -> impl FnMut(&str) -> io::Result<()> + Send +
 #[test]
 fn a_full_disk_blocks_nothing_and_writing_resumes_when_space_is_freed() {
     let metrics = ServerMetrics::new(&region());
-    let (log, _queued) = AuditLog::queue(Clock::start(), &metrics);
+    let (log, _queued) = AuditLog::queue(Clock::start(), &metrics, Default::default());
     let shared = Arc::clone(&log.0.as_ref().unwrap().shared);
     let room = Arc::new(Mutex::new(0));
     let (changes, denials) = (Sink::new("changes", disk(&room)), Sink::new("refusals", disk(&room)));
-    let mut writer = Writer { aggregator: Aggregator::default(), changes, denials, shared: Arc::clone(&shared) };
+    let mut writer = Writer {
+        tenants: Default::default(),
+        aggregator: Aggregator::default(),
+        changes,
+        denials,
+        shared: Arc::clone(&shared),
+    };
     let at = |ms: u64| Now { mono: Mono(ms * 1_000_000), wall_ms: ms };
     let take = |writer: &mut Writer, ms: u64, event: Box<AuditEvent>| {
         shared.queued_denials.fetch_add(1, std::sync::atomic::Ordering::Relaxed);

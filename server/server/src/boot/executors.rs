@@ -1,7 +1,7 @@
 //! Starts what executes the shards' effects: the audit log, the trace exporter, the object store, hosts and key fetching.
 
 use super::storage::Storage;
-use crate::audit::{AuditLog, AuditThread};
+use crate::audit::{AuditLog, AuditThread, TenantReader};
 use crate::boot_error::{BootError, io_error};
 use crate::clock::Clock;
 use crate::cluster::startup::{ClusterStartup, LocalNode};
@@ -54,6 +54,8 @@ pub(super) fn start(
     let metrics = ServerMetrics::new(&config.region).with_process(clock, config.network_gbps);
     let started = AuditLog::start(config, clock, &metrics);
     let (audit, thread) = started.map_err(io_error("start the audit log: set [audit] folder, or enabled = false"))?;
+    audit.load_tenants(&storage.watch.items);
+    let tenant_data = Arc::new(TenantReader(audit.clone(), metrics.clone()));
     let (spans, last_spans) = spans::start(config, me.node, &metrics, &pool);
     let (store, _store) = tiered::start(offload, &config.region, me.peer_id(), (&meta, &metrics, &pool))?;
     let hub = Hub::new(config.worker.is_enabled(), clock.now().wall_ms);
@@ -65,7 +67,20 @@ pub(super) fn start(
     let peers = cluster.map(|cluster| (Arc::clone(&cluster.endpoint), cluster.active.clone()));
     let renderer = Renderer { metrics, store: store.clone(), workers };
     let background = Background { audit: thread, last_spans, hosts: Arc::clone(&hosts), _store };
-    let executors =
-        Executors { clock, meta, meta_responses, geo, pool, shards, issuers, audit, spans, store, hosts, peers };
+    let executors = Executors {
+        clock,
+        meta,
+        meta_responses,
+        geo,
+        pool,
+        shards,
+        issuers,
+        audit,
+        tenant_data,
+        spans,
+        store,
+        hosts,
+        peers,
+    };
     Ok((executors, renderer, background))
 }

@@ -85,7 +85,9 @@ impl HostDriver {
         let mut stopped = None;
         for report in self.task.advance(now) {
             match report {
-                HostReport::Audit(event) => self.context.audit.write(event),
+                HostReport::Audit(event) => {
+                    self.context.audit.write_for(Some(self.task.service().namespace.tenant().clone()), event)
+                }
                 HostReport::Warning(text) => tracing::warn!("{}: {text}", self.task.service()),
                 HostReport::Stopped(reason) => stopped = Some(reason),
             }

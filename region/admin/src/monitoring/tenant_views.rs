@@ -1,0 +1,124 @@
+//! The metrics and the audit log that a tenant reads for itself. Each node renders its part as text of bounded size, and the node
+//! that has the request merges the parts. Both happen in the thread pool.
+//!
+//! **Tests**  `tests/tenant_views.rs`, `chaos/live/python/security/tenant_views.py`.
+
+use super::{groups, prometheus, tenant_audit};
+use crate::HttpResponse;
+use crate::handler::call::Call;
+use crate::handler::commands::{self, unexpected};
+use crate::handler::record::no_tenant;
+use crate::handler::step::{Context, Next, Step, Then};
+use crate::http::response::{json, text};
+use crate::metrics::tenant::{self, NodeMetrics};
+use crate::metrics::usage::TenantsUsage;
+use api::admin_command::{AdminCommand, AdminFailure, AdminReply, FailureKind};
+use api::tenant_view::{TenantId, View, ViewRequest};
+use base::{NodeId, OwnerId, TenantName};
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+pub(crate) const PATTERNS: [&str; 2] = ["admin/v2/tenants/:tenant/metrics", "admin/v2/tenants/:tenant/audit"];
+/// Views in progress for clients, and as many for other nodes.
+pub(crate) const VIEWS_MAX: usize = 128;
+/// More than a node waits for Kafka's coordinators, and half of Prometheus's default timeout.
+const PEER_TIME_MAX: Duration = Duration::from_secs(5);
+
+/// A node's text, or why it is missing.
+type Part = Result<String, String>;
+
+pub(crate) fn metrics(context: &Context<'_>, call: Call) -> Next {
+    let name = call.tenant()?;
+    let (usage, region) = (TenantsUsage::of_tenant(context.core, &name), context.core.options.region_name.clone());
+    gather(context, name, View::Metrics, move |parts| HttpResponse {
+        content_type: prometheus::CONTENT_TYPE,
+        ..text(tenant::merge(&region, &usage, &parts))
+    })
+}
+
+pub(crate) fn audit(context: &Context<'_>, call: Call) -> Next {
+    let (name, query) = (call.tenant()?, tenant_audit::query_of(&call)?);
+    let others = tenant_audit::OtherTenants::of(context.directory(), &name);
+    gather(context, name, View::Audit(query), move |parts| json(&tenant_audit::merge(&parts, query.limit, &others)))
+}
+
+fn gather(
+    context: &Context<'_>,
+    name: TenantName,
+    view: View,
+    merge: impl FnOnce(BTreeMap<NodeId, Part>) -> HttpResponse + Send + 'static,
+) -> Next {
+    let (core, me) = (context.core, context.core.options.node.node());
+    let tenant = TenantId { created_ms: context.directory().tenant(&name).ok_or_else(no_tenant)?.created_ms, name };
+    let request = ViewRequest { revision: core.known_revision(), tenant, view };
+    let (mut parts, mut peers) = (BTreeMap::new(), Vec::new());
+    if let Some(members) = core.cluster.view() {
+        parts.extend(members.nodes().map(|(node, ..)| (node, Err("it is down".to_owned()))));
+        peers.extend(members.live_nodes().filter(|node| *node != me));
+    }
+    let commands =
+        peers.iter().map(|node| AdminCommand::TenantView { node: *node, request: request.clone() }).collect();
+    let then: Then<Vec<AdminReply>> = Box::new(move |context, replies| {
+        parts.extend(peers.into_iter().zip(replies.into_iter().map(|reply| match reply {
+            AdminReply::TenantView(part) => Ok(part),
+            AdminReply::Failed(AdminFailure { kind: FailureKind::Precondition, reason }) => Err(reason),
+            _ => Err("it did not respond, or runs an older version".to_owned()),
+        })));
+        let finish: Then<Part> = Box::new(move |_, own| {
+            parts.insert(me, own);
+            Step::read(move |_| merge(parts), |_, response| Ok(Step::Reply(response)))
+        });
+        own_part(context, request, finish)
+    });
+    Ok(Step::BestEffort { commands, time: PEER_TIME_MAX, then })
+}
+
+/// The body of the response is an encoded [`AdminReply`].
+pub(crate) fn for_peer(request: ViewRequest, in_progress: usize) -> Next {
+    let encode = |part: Part| {
+        let failed = |reason| AdminReply::Failed(AdminFailure::new(FailureKind::Precondition, reason));
+        json(&part.map_or_else(failed, AdminReply::TenantView))
+    };
+    if in_progress > VIEWS_MAX {
+        return Ok(Step::Reply(encode(Err("it is busy: try again".to_owned()))));
+    }
+    let respond: Then<Part> =
+        Box::new(move |_, part| Step::read(move |_| encode(part), |_, response| Ok(Step::Reply(response))));
+    Step::at_revision(request.revision, move |context| own_part(context, request, respond))
+}
+
+fn own_part(context: &Context<'_>, ViewRequest { tenant, view, .. }: ViewRequest, then: Then<Part>) -> Next {
+    // This node's metadata may lag, or the tenant was replaced after the request was authorized.
+    context
+        .directory()
+        .tenant(&tenant.name)
+        .filter(|info| info.created_ms == tenant.created_ms)
+        .ok_or_else(no_tenant)?;
+    let options = &context.core.options;
+    if let View::Audit(query) = view {
+        let node = options.node.node();
+        return Step::read(move |data| tenant_audit::select(data, &tenant, query, node), then);
+    }
+    let (region, options, name) = (options.region_name.clone(), options.metrics, tenant.name.clone());
+    groups::collect(context, Some(&tenant.name), move |groups| {
+        commands::throttling(name.clone(), move |_, throttling| {
+            add_topics(
+                NodeMetrics { region, options, tenant: name, groups, throttling, batches: Vec::new() },
+                None,
+                then,
+            )
+        })
+    })
+}
+
+fn add_topics(mut metrics: NodeMetrics, after: Option<OwnerId>, then: Then<Part>) -> Next {
+    Step::command(AdminCommand::TenantMetrics { tenant: metrics.tenant.clone(), after }, move |_, reply| {
+        let AdminReply::TopicMetrics { list, last } = reply else { return Err(unexpected()) };
+        metrics.batches.push(list);
+        match last {
+            // Not `Yield`, whose few slots the operator's scrapes need.
+            Some(_) => Step::queue(move |_| add_topics(metrics, last, then)),
+            None => Step::read(move |data| metrics.render(&data.metrics(&metrics.tenant)), then),
+        }
+    })
+}
