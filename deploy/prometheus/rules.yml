@@ -23,6 +23,13 @@ groups:
           severity: critical
         annotations:
           summary: 'Prometheus knows no node'
+      - alert: MeridianTenantsHidden
+        expr: meridian_metrics_tenants_hidden > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Prometheus may not read the series of tenants on {{ $labels.instance }}'
       - alert: MeridianVolumeFilling
         expr: meridian_volume_free_bytes / meridian_volume_size_bytes < 0.15
         for: 10m

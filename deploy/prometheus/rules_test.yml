@@ -70,6 +70,18 @@ tests:
           - exp_labels: {severity: critical, instance: a}
             exp_annotations: {summary: the data volume of a has less than 512 MiB free}
 
+  - name: a scraper without credentials
+    interval: 1m
+    input_series:
+      - {series: 'meridian_metrics_tenants_hidden{instance="a"}', values: 1x10}
+    alert_rule_test:
+      - {alertname: MeridianTenantsHidden, eval_time: 4m}
+      - alertname: MeridianTenantsHidden
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations: {summary: Prometheus may not read the series of tenants on a}
+
   - name: a disk that fails
     interval: 1m
     input_series:

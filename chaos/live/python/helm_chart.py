@@ -207,7 +207,10 @@ def check_worker() -> None:
         (OPEN, f"http://{host}:8080", set()),
         (GUARDED, f"https://{host}:8443", {"east-token-admin", "east-tls-broker"}),
     ):
-        objects = render(values | {"meridian": values["meridian"] | {"worker": settings}})
+        broker = values.get("broker", {}) | {"podMonitor": {"tokenSecret": "scraper"}}
+        objects = render(values | {"meridian": values["meridian"] | {"worker": settings}, "broker": broker})
+        for endpoint in one(objects, "PodMonitor")["spec"]["podMetricsEndpoints"]:
+            assert endpoint["authorization"] == {"credentials": {"name": "scraper", "key": "TOKEN"}}, endpoint
         pod = one(objects, "Deployment")["spec"]["template"]
         selector = one(objects, "StatefulSet")["spec"]["selector"]["matchLabels"]
         assert not selector.items() <= pod["metadata"]["labels"].items(), "the nodes' Services must not select workers"

@@ -17,6 +17,8 @@ const MERGE_CHECK: &[Scenario] = &[
     waiting("transactions/go_client.py", 10),
     // A tenant's user logs in with every protocol on three nodes, and its connections end with its secret.
     busy("security/users.py", 25),
+    // A tenant gets default quotas, and reads its own metrics and audit log from three nodes.
+    busy("security/tenant_views.py", 15),
     // A node whose metadata lags serves what another node has just acknowledged.
     timed("read_your_writes.py", 4),
     // Functions follow Pulsar's model: inputs, guarantees, retries, state, windows, updates and deletion.

@@ -197,6 +197,8 @@ broker:
     interval: 30s
     scrapeTimeout: 30s
     metricRelabelings: []
+    # With authentication: a Secret whose key TOKEN holds the token of a role in meridian.config.auth.metrics_roles.
+    tokenSecret: ""
   affinity:
     anti_affinity: true
     anti_affinity_topology_key: kubernetes.io/hostname

@@ -11,6 +11,10 @@ spec:
   podMetricsEndpoints:
     - port: http
       path: /metrics
+      {{- with .Values.broker.podMonitor.tokenSecret }}
+      authorization:
+        credentials: {name: {{ quote . }}, key: TOKEN}
+      {{- end }}
       interval: {{ .Values.broker.podMonitor.interval }}
       scrapeTimeout: {{ .Values.broker.podMonitor.scrapeTimeout }}
       # The label `namespace` of a series is Pulsar's.
@@ -28,6 +32,10 @@ spec:
     {{- if (.Values.meridian.worker).enabled }}
     - port: http
       path: /metrics/functions
+      {{- with .Values.broker.podMonitor.tokenSecret }}
+      authorization:
+        credentials: {name: {{ quote . }}, key: TOKEN}
+      {{- end }}
       interval: {{ .Values.broker.podMonitor.interval }}
       scrapeTimeout: {{ .Values.broker.podMonitor.scrapeTimeout }}
       honorLabels: true

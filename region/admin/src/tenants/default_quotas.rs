@@ -2,13 +2,15 @@
 //!
 //! **Tests**  `tests/default_quotas.rs`.
 
-use crate::handler::body::field_mut;
-use crate::handler::call::{Call, read};
+use crate::handler::body::{Reader, UnknownFields, field_mut};
+use crate::handler::call::Call;
 use crate::handler::record::{Edit, decode_or_default, edit_record, get_record, put_json};
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::{ApiError, fields, json, no_content};
+use crate::http::warnings::Warnings;
 use crate::policies::rules::warn_of_negatives;
 use meta_api::Write;
+use serde::Deserialize;
 use serde_json::{Map, Value};
 use tenancy::TenantInfo;
 use tenancy::keys::DEFAULT_QUOTAS;
@@ -81,7 +83,7 @@ pub(super) fn for_creation(
             }
         }
         add_omitted(&mut body, &defaults);
-        then(context, call, read(body, "TenantInfo")?)
+        then(context, call, read(body)?)
     })
 }
 
@@ -90,7 +92,13 @@ pub(super) fn for_update(mut body: Value, old: &TenantInfo) -> Result<TenantInfo
     if old.keep_quotas == Some(true) {
         add_omitted(&mut body, &quotas_of(old)?);
     }
-    read(body, "TenantInfo")
+    read(body)
+}
+
+/// The request's own fields have already been checked, and their warnings added.
+fn read(body: Value) -> Result<TenantInfo, ApiError> {
+    TenantInfo::deserialize(Reader(body, UnknownFields::Reported(&Warnings::default())))
+        .map_err(|error| ApiError::new(400, format!("the body is not a valid TenantInfo: {error}")))
 }
 
 /// A field that is null is not omitted: it lifts the quota.

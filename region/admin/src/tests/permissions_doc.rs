@@ -59,7 +59,7 @@ fn routes() -> String {
         let needs = match route.access {
             Access::Open => "nothing".to_owned(),
             Access::Metrics => {
-                "a super user or one of `metrics_roles`, unless it is [open](metrics.md#access)".to_owned()
+                "nothing; for [tenants' series](metrics.md#access) a super user or one of `metrics_roles`".to_owned()
             }
             Access::AnyRole => "any role".to_owned(),
             Access::On(operation, _) => format!("{operation:?}"),

@@ -30,6 +30,10 @@ pub(super) fn tenant_of(event: &AuditEvent) -> Option<TenantName> {
     if let Some(name) = event.object.strip_prefix("tenant ") {
         return TenantName::parse(name).ok();
     }
+    // The object of a revocation is free text.
+    if event.object.starts_with("token") {
+        return None;
+    }
     // From the end: the name of a subscription or a group can imitate a topic's, but a topic's local name has no slash.
     let topic = event.object.rsplit_once("://").filter(|(_, name)| name.matches('/').count() == 2);
     match topic.and_then(|(_, name)| TopicName::parse(name).ok()) {
@@ -194,7 +198,7 @@ mod tests {
         ] {
             assert_eq!(tenant_of(&event(AuditKind::Right, object)).unwrap().as_str(), "acme", "{object}");
         }
-        assert_eq!(tenant_of(&event(AuditKind::Change, "cluster acme")), None);
+        assert_eq!(tenant_of(&event(AuditKind::Change, "tokens of namespace acme/n")), None);
     }
 
     #[test]
