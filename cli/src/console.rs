@@ -28,7 +28,7 @@ use net::tls::ClientTlsOptions;
 use parity::{MoveKind, MovePlan};
 use serde::Deserialize;
 use serde_json::{Value, json};
-use server::{PageRequest, Pages, ServerConfig};
+use server::{ConsoleLogin, LoginError, PageRequest, Pages, ServerConfig};
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -48,6 +48,7 @@ pub(crate) struct Console {
     data: PathBuf,
     /// TLS trust settings, without credentials.
     anonymous: Caller,
+    login: Option<ConsoleLogin>,
 }
 
 /// The error is a response that ends the request early.
@@ -78,10 +79,11 @@ impl Pages for Console {
 }
 
 impl Console {
-    pub(crate) fn of(config: &ServerConfig) -> Self {
+    pub(crate) fn of(config: &ServerConfig) -> Result<Self, Failure> {
+        let login = ConsoleLogin::of(config).map_err(|error| Failure::config(error.to_string()))?;
         let own = || config.generated_certificate_dir().map(|dir| dir.join("ca.pem"));
         let options = ClientTlsOptions { trust: config.tls.server_trust.clone().or_else(own), ..Default::default() };
-        Self { data: config.data.clone(), anonymous: Caller::new(Credentials::Anonymous, options) }
+        Ok(Self { data: config.data.clone(), anonymous: Caller::new(Credentials::Anonymous, options), login })
     }
 
     async fn route(&self, request: &PageRequest) -> HandlerResult {
@@ -99,10 +101,18 @@ impl Console {
             ("GET", "api/build", _) => Ok(reply(StatusCode::OK, &json!(files::build()))),
             ("GET", "api/health", _) => self.health(request).await,
             ("POST", "api/switchover", _) => self.switch_over(request).await,
+            ("GET", "api/openid", _) => Ok(reply(StatusCode::OK, &json!({ "isEnabled": self.login.is_some() }))),
+            ("GET", "api/openid/authorization", _) => Ok(login_step(self.login()?.authorization().await)),
+            ("POST", "api/openid/token", _) => Ok(login_step(self.login()?.exchange(&body_of(request)?).await)),
             ("GET", name, _) => files::serve(name, header_value(request, "if-none-match"))
                 .ok_or_else(|| reject(StatusCode::NOT_FOUND, "the console has no such file: it begins at /ui/")),
             _ => Err(reject(StatusCode::METHOD_NOT_ALLOWED, "the console's files are read with GET")),
         }
+    }
+
+    fn login(&self) -> HandlerResult<&ConsoleLogin> {
+        let reason = "single sign-on is off on this node: set [auth] openid_console_client_id";
+        self.login.as_ref().ok_or_else(|| reject(StatusCode::NOT_FOUND, reason))
     }
 
     /// This node's health from the admin API, plus its disk usage.
@@ -181,6 +191,14 @@ async fn read(request: &PageRequest, what: &str) -> HandlerResult<Value> {
     let body = to_bytes(response.into_body(), RESPONSE_BYTES_MAX).await.unwrap_or_default();
     serde_json::from_slice(&body)
         .map_err(|_| reject(StatusCode::INTERNAL_SERVER_ERROR, "this node's response is not JSON"))
+}
+
+fn login_step(outcome: Result<Value, LoginError>) -> Response {
+    match outcome {
+        Ok(body) => reply(StatusCode::OK, &body),
+        Err(error @ LoginError::Refused(_)) => *reject(StatusCode::BAD_REQUEST, &error.to_string()),
+        Err(error @ LoginError::Unavailable(_)) => *reject(StatusCode::BAD_GATEWAY, &error.to_string()),
+    }
 }
 
 fn header_value<'a>(request: &'a PageRequest, name: &str) -> Option<&'a str> {

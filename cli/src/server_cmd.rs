@@ -189,7 +189,7 @@ fn serve(
         .map_err(|error| Failure::io("cannot start the watchdog: set [node] watchdog_ms = 0 to do without", error))?;
     let own = config.generated_certificate_dir().map(|dir| dir.join("ca.pem"));
     let (has_console, host) = (!config.is_witness, client_host(&config));
-    let console = has_console.then(|| Arc::new(Console::of(&config)) as _);
+    let console = has_console.then(|| Console::of(&config)).transpose()?.map(|console| Arc::new(console) as _);
     let server = Server::start_with(config, console).map_err(|error| Failure::with_code(error.exit_code(), error))?;
     let mut lines = own.map_or_else(Vec::new, |trust| tls_instructions(&trust, &host, &server.ports));
     lines.push(server.ready_line());

@@ -7,6 +7,7 @@ import { authorization, clearCredentials, isPasswordLogin } from "./lib/credenti
 import { html, withValue } from "./lib/html.js";
 import { localStore, sessionStore } from "./lib/kept.js";
 import { useLoad } from "./lib/load.js";
+import { isSignOnResponse } from "./lib/openid.js";
 import { figures } from "./lib/region.js";
 import { link, useRoute } from "./lib/route.js";
 import { Notice, LoadStatus } from "./parts/bits.js";
@@ -163,9 +164,9 @@ function Session({ logOut }) {
 
 function App() {
   /** The message on the login form; null while the form is hidden. */
-  const [prompt, setPrompt] = useState(/** @type {string | null} */ (null));
+  const [prompt, setPrompt] = useState(/** @type {string | null} */ (isSignOnResponse() ? "" : null));
   useListener("expired", (/** @type {CustomEvent<string>} */ { detail }) => {
-    const remedy = isPasswordLogin() ? "Log in again" : "Enter a new token";
+    const remedy = isPasswordLogin() || sessionStore.get("usesSignOn") ? "Log in again" : "Enter a new token";
     const message = authorization() && `Your session has ended: ${detail}. ${remedy} to continue.`;
     setPrompt((old) => old ?? message);
   });

@@ -316,6 +316,8 @@ const EXTENDED: &[Scenario] = &[
     waiting("security/key_and_password_changes.py", 25),
     // The console manages users, and accepts passwords.
     busy("ui/users.py", 25),
+    // The console logs in with OpenID Connect, and renews its token.
+    busy("ui/single_sign_on.py", 25),
     // Topics that differ between regions are reported and block planned moves.
     waiting("geo/diverged_topics.py", 6),
     // The drill with three-node regions, Java and Go clients, transactions, a function and a source.

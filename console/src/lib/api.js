@@ -1,9 +1,12 @@
 // HTTP requests. All go to the page's origin, which forwards those for other nodes.
 /** @import { Gap, Nodes } from "./types.js" */
-import { authorization } from "./credentials.js";
+import { authorization, setCredentials } from "./credentials.js";
 import { parseExact, stringifyExact } from "./json.js";
+import { sessionStore } from "./kept.js";
 
 export const CONSOLE = "admin/v2/meridian/console";
+export const OPENID = "ui/api/openid";
+const RENEW_RETRY_MS = 5_000;
 const READ_MS_MAX = 20_000;
 const CHANGE_MS_MAX = 60_000;
 /** Limits how long one unresponsive node delays the stats of the others. */
@@ -25,10 +28,27 @@ export class ApiError extends Error {
 /** @param {unknown} error */
 export const reasonOf = (error) => (error instanceof Error ? error.message : String(error));
 
-/** With `isExact`, large integers in the response are bigints. @typedef {{ method?: string, body?: unknown, timeMs?: number, isExact?: boolean, signal?: AbortSignal }} Options */
+/** With `isExact`, large integers in the response are bigints. @typedef {{ method?: string, body?: unknown, timeMs?: number, isExact?: boolean, isText?: boolean, signal?: AbortSignal }} Options */
+
+/** Shared by concurrent requests, because a refresh token may be valid only once. @type {Promise<void> | undefined} */
+let renewal;
+
+/** If this fails, the token is used until it expires. */
+async function renewToken() {
+  const old = sessionStore.get("refreshToken");
+  const body = { grant_type: "refresh_token", refresh_token: old };
+  const outcome = await request(`${OPENID}/token`, { method: "POST", body }).catch((error) => error);
+  renewal = undefined;
+  // The user may have logged out meanwhile.
+  if (sessionStore.get("refreshToken") !== old) return;
+  if (outcome?.token) setCredentials({ token: outcome.token, refreshToken: outcome.refreshToken ?? old });
+  else sessionStore.set("renewAt", outcome?.status === 400 ? "" : String(Date.now() + RENEW_RETRY_MS));
+}
 
 /** @param {string} path @param {Options} options */
 async function send(path, { method = "GET", body, timeMs, signal }) {
+  const isDue = Date.now() >= Number(sessionStore.get("renewAt") || Infinity);
+  if (isDue && !path.startsWith(OPENID)) await (renewal ??= renewToken());
   const timeout = AbortSignal.timeout(timeMs ?? (method === "GET" ? READ_MS_MAX : CHANGE_MS_MAX));
   const login = authorization();
   try {
@@ -65,6 +85,8 @@ function parse(text, isExact) {
  */
 export async function request(path, options = {}) {
   const { status, isRedirect, text } = await send(path, options);
+  // A renewal must not wait for a request that waits for it.
+  if (isRedirect && path.startsWith(OPENID)) throw new ApiError(503, "The login was redirected: reload the page.");
   if (isRedirect) {
     const { here, nodes } = await listNodes();
     const other = nodes.find((node) => node.isUp && node.id !== here);
@@ -75,8 +97,8 @@ export async function request(path, options = {}) {
   // A gateway error without a reason comes from a proxy that cannot reach the server.
   const isOffline = status >= 502 && !body?.reason;
   server.dispatchEvent(new Event(isOffline ? "offline" : "online"));
-  if (status < 300) return body;
-  if (status === 401) await checkLogin();
+  if (status < 300) return options.isText ? text : body;
+  if (status === 401 && !path.startsWith(OPENID)) await checkLogin();
   if (path.startsWith("ui/api/nodes/") && body?.reason?.startsWith("no such path")) {
     throw new ApiError(status, "The node runs an older version: upgrade it.");
   }

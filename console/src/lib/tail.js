@@ -3,8 +3,8 @@
 /** @import { MessageRow } from "./scan.js" */
 /** @import { Received } from "./frames.js" */
 import { ApiError, request, reasonOf } from "./api.js";
+import { openWebSocket } from "./credentials.js";
 import { UNKNOWN_VERSION, parseFrame, rowOf } from "./frames.js";
-import { sessionStore } from "./kept.js";
 import { Lag } from "./lag.js";
 import { topicPath } from "./names.js";
 import { readEntries, schemasOf } from "./scan.js";
@@ -71,9 +71,7 @@ export class Tail {
       location.href,
     );
     url.protocol = url.protocol.replace("http", "ws");
-    // Browsers cannot set headers on a WebSocket.
-    if (sessionStore.get("token")) url.searchParams.set("token", sessionStore.get("token"));
-    const socket = (this.#socket = new WebSocket(url));
+    const socket = (this.#socket = openWebSocket(url));
     socket.onopen = () => ([this.isConnected, this.error] = [true, ""]);
     socket.onmessage = ({ data }) => this.#receive(data);
     socket.onclose = ({ reason }) => this.#onClose(reason);

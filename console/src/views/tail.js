@@ -2,7 +2,6 @@
 /** @import { TabProps } from "../lib/types.js" */
 /** @import { MessageRow } from "../lib/scan.js" */
 import { useEffect, useMemo, useState } from "preact/hooks";
-import { canOpenWebSocket } from "../lib/credentials.js";
 import { count, counted } from "../lib/format.js";
 import { UNKNOWN_VERSION } from "../lib/frames.js";
 import { html, withValue } from "../lib/html.js";
@@ -26,15 +25,7 @@ const containing = (search) => (row) =>
   !search || [row.text, row.message?.key].some((text) => text?.toLowerCase().includes(search.toLowerCase()));
 
 /** @param {TabProps} props */
-export function LiveTail(props) {
-  if (canOpenWebSocket()) return html`<${RunningTail} ...${props} />`;
-  return html`<${Notice} tone="warn">
-    The live tail does not work with a password login, because its WebSocket needs a token. Log out and log in with a token or the secret of a tenant's user, or read the newest messages in the Messages tab.
-  <//>`;
-}
-
-/** @param {TabProps} props */
-function RunningTail({ topic, parts }) {
+export function LiveTail({ topic, parts }) {
   const tail = useMemo(() => new Tail(topic), [topic]);
   const [, redraw] = useState("");
   const [search, setSearch] = useState("");

@@ -6,8 +6,9 @@ import { ago, count, counted, size, span } from "../lib/format.js";
 import { html } from "../lib/html.js";
 import { SLOW_POLL_MS, useLoad } from "../lib/load.js";
 import { link } from "../lib/route.js";
-import { Heading, Panel, Totals, LoadStatus, namespaceLink, state } from "../parts/bits.js";
+import { Heading, Panel, Tabs, Totals, LoadStatus, namespaceLink, state } from "../parts/bits.js";
 import { Table } from "../parts/table.js";
+import { AuditPanel, MetricsPanel } from "./audit.js";
 import { CreateNamespaceButton } from "./create.js";
 import { loadTenants, quotaGauge, tenantState } from "./tenants.js";
 import { UsersPanel } from "./users.js";
@@ -130,17 +131,25 @@ function shown(value) {
     : String(value);
 }
 
+const TABS = [
+  { tab: "", title: "Summary" },
+  { tab: "metrics", title: "Metrics", Tab: MetricsPanel },
+  { tab: "audit", title: "Audit log", Tab: AuditPanel },
+];
+
 /** @param {ViewProps} props */
 export function Tenant({ caller, query }) {
   const name = query.get("name") ?? "";
-  const tenant = useLoad(() => load(name), [name], SLOW_POLL_MS);
+  const { tab, Tab } = TABS.find((one) => one.tab === query.get("tab")) ?? TABS[0];
+  const tenant = useLoad(async () => (Tab ? undefined : load(name)), [name, tab], SLOW_POLL_MS);
   const { record, namespaces, throttles, row } = tenant.data ?? {};
   return html`
     <${Heading} title=${name} about=${row && tenantState(row)}>
       <a class="button" href=${link("topics", { search: `${name}/` })}>View topics</a>
       <${CreateNamespaceButton} caller=${caller} scope=${name} />
     <//>
-    <${LoadStatus} of=${tenant} />
+    <${Tabs} label="Tenant sections" view="tenant" name=${name} tabs=${TABS} shown=${tab} />
+    ${Tab ? html`<${Tab} path="admin/v2/tenants/${encodeURIComponent(name)}" />` : html`<${LoadStatus} of=${tenant} />`}
     ${
       row &&
       html`

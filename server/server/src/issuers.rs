@@ -37,7 +37,7 @@ const RETRY: Backoff = Backoff::from_millis(5_000, 300_000);
 
 /// The HTTP client for issuers.
 pub(crate) struct IssuerClient {
-    http: Client,
+    pub(crate) http: Client,
 }
 
 impl IssuerClient {
@@ -80,7 +80,7 @@ impl IssuerClient {
     }
 
     /// Fetches a document without following redirects (F2).
-    async fn get(&self, url: &str, accept: &str) -> Result<Bytes, IssuerError> {
+    pub(crate) async fn get(&self, url: &str, accept: &str) -> Result<Bytes, IssuerError> {
         let failed = |cause: String| IssuerError::Unreachable(format!("{url}: {cause}"));
         let request = Request::get(url).header(ACCEPT, accept).body(Bytes::new());
         let request = request.map_err(|_| failed("invalid URL".to_owned()))?;

@@ -17,6 +17,7 @@ mod clock_sync;
 mod cluster;
 pub mod config;
 mod conn;
+mod console_login;
 mod data_dir;
 mod debug_log;
 mod disks;
@@ -61,6 +62,7 @@ mod write_buffer;
 pub use boot::Server;
 pub use boot_error::BootError;
 pub use config::ServerConfig;
+pub use console_login::{ConsoleLogin, Grant, LoginError};
 pub use http::pages::{PageRequest, Pages};
 pub use listener::Ports;
 

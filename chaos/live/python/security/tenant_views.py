@@ -54,11 +54,11 @@ class SharedCluster(ThreeNodes):
 def defaults_survive_an_update_and_spare_a_restore(cluster):
     node, backup = cluster.nodes[1], f"{cluster.folder}/backup"
     cluster.create("old")
-    must(node, "backup", "create", "--tenant", "old", "--to", backup)
+    must(node, "backup", "--tenant", "old", "--to", backup)
     cluster.http("DELETE", f"{TENANTS}/old")
     must(node, "admin", "tenants", "set-default-quotas", "--quota", "topics=1")
     must(node, "admin", "tenants", "set-default-quotas", "--quota", "stored-bytes=1G")
-    must(node, "backup", "restore", "--from", backup)
+    must(node, "restore", "--from", backup)
     assert set(cluster.http("GET", f"{TENANTS}/old")) == {"adminRoles", "allowedClusters"}
 
     cluster.create("shop")

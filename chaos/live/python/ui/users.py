@@ -1,45 +1,19 @@
 """The console's Users panel, and logins with a password or a user's secret. Screenshots go to FOLDER/screenshots."""
 
 import re
-import sys
 from pathlib import Path
 
 from browser import chromium, program
 from playwright.sync_api import Locator, Page, expect
 from region import Region, run
 from tokens import Keys
+from ui.steps import FOLDER, go, press, screenshot, submit
 
-FOLDER = sys.argv[1]
 USERS = "/admin/v2/meridian/users/acme"
 TENANT, TAIL = "tenant?name=acme", "topic?name=acme/shop/orders&tab=tail"
 USER, PASSWORD = "zoë", "pä:ss 密码'"
 MARKUP = "<img src=x onerror=alert(1)>"
 APPS = [f"app-{index:02}" for index in range(21)]
-
-
-def screenshot(page: Page, name: str) -> None:
-    """Light on a desktop and dark on a phone, where the page must not scroll sideways."""
-    page.screenshot(path=f"{FOLDER}/screenshots/{name}.png", full_page=True)
-    page.set_viewport_size({"width": 390, "height": 800})
-    page.emulate_media(color_scheme="dark")
-    page.screenshot(path=f"{FOLDER}/screenshots/{name}-phone.png", full_page=True)
-    assert page.evaluate("document.documentElement.scrollWidth") <= 390, name
-    page.set_viewport_size({"width": 1280, "height": 800})
-    page.emulate_media(color_scheme="light")
-
-
-def go(page: Page, region: Region, view: str) -> None:
-    page.goto(f"http://127.0.0.1:{region.ports['http']}/ui/#/{view}")
-
-
-def press(page: Page, name: str) -> None:
-    page.get_by_role("button", name=name, exact=True).click()
-
-
-def submit(page: Page, verb: str, fields: dict[str, str]) -> None:
-    for label, value in fields.items():
-        page.locator("form").get_by_label(label).fill(value)
-    press(page, verb)
 
 
 def panel(page: Page) -> Locator:
@@ -60,6 +34,8 @@ def take_secret(page: Page) -> str:
 
 
 def check_password_login(page: Page, region: Region) -> None:
+    urls = []
+    page.on("websocket", lambda socket: urls.append(socket.url))
     go(page, region, TAIL)
     press(page, "Use a user name and password")
     with page.expect_response(lambda response: "authorization" in response.request.headers) as rejected:
@@ -70,7 +46,10 @@ def check_password_login(page: Page, region: Region) -> None:
     submit(page, "Log in", {"Password": PASSWORD})
     expect(page.get_by_role("button", name=f"Log out {USER}")).to_be_visible()
     page.reload()
-    expect(page.locator("main")).to_contain_text(re.compile("does not work with a password login.*log in with a token"))
+    expect(page.get_by_text("Live", exact=True)).to_be_visible()
+    assert urls and all(url.endswith("receiverQueueSize=100") for url in urls), "the URL must not have the password"
+    region.http("POST", "/topics/persistent/acme/shop/orders", "for a password")
+    expect(page.locator("tbody")).to_contain_text("for a password")
 
 
 def check_create_and_rotate(page: Page, region: Region) -> str:

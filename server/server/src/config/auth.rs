@@ -67,13 +67,31 @@ pub struct IssuersConfig {
     pub connect_ms: u64,
     /// Response timeout.
     pub read_ms: u64,
+    pub console: ConsoleClient,
+}
+
+/// The console's registration with an issuer.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ConsoleClient {
+    pub id: Option<String>,
+    pub secret_file: Option<PathBuf>,
+    pub issuer: Option<String>,
+    /// In addition to `openid`.
+    pub scopes: BTreeSet<String>,
 }
 
 impl Default for IssuersConfig {
     /// Pulsar's defaults: no issuer.
     fn default() -> Self {
         let rules = OpenIdConfig::new(BTreeSet::new(), BTreeSet::new());
-        Self { rules, trust: None, refresh_s: 18 * 3600, connect_ms: 10_000, read_ms: 10_000 }
+        Self {
+            rules,
+            trust: None,
+            refresh_s: 18 * 3600,
+            connect_ms: 10_000,
+            read_ms: 10_000,
+            console: ConsoleClient::default(),
+        }
     }
 }
 

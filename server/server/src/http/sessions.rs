@@ -286,7 +286,7 @@ pub(super) fn read_head(peer: &ConnState, conn: ConnId, request: &Request) -> ht
         origin: text(header::ORIGIN.as_str()),
         host: request.uri().authority().map(|host| host.to_string()).or_else(|| text(header::HOST.as_str())),
         fetch_site: text("sec-fetch-site"),
-        authorization: text(header::AUTHORIZATION.as_str()),
+        authorization: websocket::authorization(request.headers()).or_else(|| text(header::AUTHORIZATION.as_str())),
         original_principal: text(ORIGINAL_PRINCIPAL),
         content_type: text(header::CONTENT_TYPE.as_str()),
         event_headers: event_headers.collect(),

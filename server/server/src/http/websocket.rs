@@ -3,7 +3,10 @@
 use super::client::{Client, InMessage, OutMessage};
 use crate::node_handle::NodeGone;
 use axum::extract::ws::{CloseFrame, Message, WebSocket, WebSocketUpgrade};
+use axum::http::{HeaderMap, header};
 use axum::response::Response;
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use bytes::Bytes;
 use futures_util::stream::{SplitSink, SplitStream};
 use futures_util::{SinkExt, StreamExt};
@@ -16,6 +19,18 @@ const MESSAGES_AHEAD: usize = 1;
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The longest reason that fits in a close frame.
 const REASON_BYTES_MAX: usize = 123;
+/// Offered beside the credentials, because the server must select a subprotocol and should not echo them.
+const SUBPROTOCOL: &str = "meridian";
+const AUTHORIZATION_PREFIX: &str = "meridian.authorization.";
+
+/// The `Authorization` of a browser, which can set only the subprotocols of a WebSocket.
+pub(super) fn authorization(headers: &HeaderMap) -> Option<String> {
+    let offered = headers.get_all(header::SEC_WEBSOCKET_PROTOCOL).iter().filter_map(|value| value.to_str().ok());
+    let encoded =
+        offered.flat_map(|list| list.split(',')).find_map(|name| name.trim().strip_prefix(AUTHORIZATION_PREFIX))?;
+    String::from_utf8(URL_SAFE_NO_PAD.decode(encoded).ok()?).ok()
+}
+
 pub(super) async fn serve(
     client: &mut Client,
     upgrade: WebSocketUpgrade,
@@ -23,7 +38,7 @@ pub(super) async fn serve(
     reply: oneshot::Sender<Response>,
 ) -> Result<(), NodeGone> {
     let (socket_tx, socket) = oneshot::channel();
-    let response = upgrade.on_upgrade(|socket| async {
+    let response = upgrade.protocols([SUBPROTOCOL]).on_upgrade(|socket| async {
         let _ = socket_tx.send(socket); // The receiver waits until the socket arrives.
     });
     if reply.send(response).is_err() {

@@ -84,6 +84,14 @@ pub(super) const ROWS: &[Setting] = settings! {
     "auth" "openid_http_connection_timeout_millis" "openIDHttpConnectionTimeoutMillis" (positive config.auth.issuers.connect_ms)
     /// Timeout for an issuer's response.
     "auth" "openid_http_read_timeout_millis" "openIDHttpReadTimeoutMillis" (positive config.auth.issuers.read_ms)
+    /// Client ID with which the [console](docs/guides/console.md#single-sign-on) offers single sign-on.
+    "auth" "openid_console_client_id" "" (text config.auth.issuers.console.id)
+    /// File with that client's secret, if the issuer requires one.
+    "auth" "openid_console_client_secret_file" "" (plain_path config.auth.issuers.console.secret_file)
+    /// The issuer of that client. [default: the only one in `openid_allowed_token_issuers`]
+    "auth" "openid_console_issuer" "" (text config.auth.issuers.console.issuer)
+    /// Scopes that the console requests in addition to `openid`.
+    "auth" "openid_console_scopes" "" (list config.auth.issuers.console.scopes)
     /// No other value is accepted. List a Kubernetes issuer in `openid_allowed_token_issuers` instead.
     "auth" "openid_fallback_discovery_mode" "openIDFallbackDiscoveryMode" { String, |_, v| fallback(v), |_| "DISABLED".to_owned() }
 };
