@@ -27,12 +27,11 @@ pub(super) fn tenant_of(event: &AuditEvent) -> Option<TenantName> {
         let role = event.caller.claimed.as_ref().or(event.caller.role.as_ref())?;
         return UserName::of_role(role).map(|user| user.tenant().clone());
     }
-    if let Some(name) = event.object.strip_prefix("tenant ") {
-        return TenantName::parse(name).ok();
-    }
-    // The object of a revocation is free text.
-    if event.object.starts_with("token") {
-        return None;
+    match event.object.split_once(' ')? {
+        ("tenant" | "namespace", rest) => return TenantName::parse(rest.split([' ', '/']).next()?).ok(),
+        // The object of a revocation is free text.
+        ("token" | "tokens", _) => return None,
+        _ => (),
     }
     // From the end: the name of a subscription or a group can imitate a topic's, but a topic's local name has no slash.
     let topic = event.object.rsplit_once("://").filter(|(_, name)| name.matches('/').count() == 2);
@@ -191,7 +190,7 @@ mod tests {
     fn no_name_moves_an_event_to_another_tenant() {
         for object in [
             "tenant acme",
-            "namespace acme/n",
+            "namespace acme/n (create an ACL on persistent://globex/n/t)",
             "topic non-persistent://acme/n/tenant globex",
             "subscription s of topic persistent://globex/n/t of topic persistent://acme/n/t",
             "group persistent://globex/n of namespace acme/n",
