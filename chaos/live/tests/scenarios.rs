@@ -318,6 +318,8 @@ const EXTENDED: &[Scenario] = &[
     busy("ui/users.py", 25),
     // The console logs in with OpenID Connect, and renews its token.
     busy("ui/single_sign_on.py", 25),
+    // A tenant's admin manages ACLs and quotas of roles in the console, and reads its metrics and audit log.
+    busy("ui/self_service.py", 20),
     // Topics that differ between regions are reported and block planned moves.
     waiting("geo/diverged_topics.py", 6),
     // The drill with three-node regions, Java and Go clients, transactions, a function and a source.

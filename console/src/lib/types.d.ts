@@ -88,6 +88,13 @@ export interface Throttle {
   remedy: string;
 }
 
+export interface MemoryUse {
+  usedBytes: number;
+  limitBytes: number | null;
+  restricted: boolean;
+  kinds: Record<string, number>;
+}
+
 export interface Throttling {
   suspended: boolean;
   heldBytes: number;

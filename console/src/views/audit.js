@@ -68,7 +68,11 @@ export function AuditPanel({ path }) {
 
 /** A row is a line, its name, its labels and its value. @type {Column<string[]>[]} */
 const SERIES = [
-  { title: "Series", kind: "wide", cell: (row) => html`<strong>${row[1]}</strong><p class="dim"><bdi>${row[2]}</bdi></p>` },
+  {
+    title: "Series",
+    kind: "wide",
+    cell: (row) => html`<strong>${row[1]}</strong><p class="dim"><bdi>${row[2]}</bdi></p>`,
+  },
   { title: "Value", kind: "number", cell: (row) => rate(Number(row[3])) },
 ];
 

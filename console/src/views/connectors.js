@@ -12,7 +12,7 @@ import { Heading, LoadStatus, Tabs, Tile, state, topicLink } from "../parts/bits
 import { Confirm, useDialog } from "../parts/dialog.js";
 import { TITLES, functionLink, lagText, statusOf } from "../parts/graph.js";
 import { Table } from "../parts/table.js";
-import { Control, Lines, Named, PLACEMENT, Settings } from "./function.js";
+import { Control, Lines, Named, PLACEMENT, Settings, ownedBy, ownerNotice } from "./function.js";
 import { problem } from "./functions.js";
 
 /** Pulsar names the fields of a status differently for sources and sinks. @typedef {{ instanceId: number, status: any }} Instance */
@@ -122,11 +122,12 @@ function Details({ kind, namespace, name, query }) {
   const tabs = TABS.filter((one) => kind === "source" || one.Tab !== Positions);
   const shown = tabs.find((one) => one.tab === query.get("tab")) ?? tabs[0];
   return html`
-    <${Heading} title=${name} about=${html`${TITLES[kind]} in <a href=${list}>${namespace}</a>`}>
+    <${Heading} title=${name} about=${html`${TITLES[kind]} in <a href=${list}>${namespace}</a>${ownedBy(status.data)}`}>
       ${CONTROLS.map((one) => html`<button disabled=${!status.data} onClick=${() => open(Control, { path, name, ...one })}>${one.verb}…</button>`)}
       <button disabled=${!status.data} onClick=${() => open(Delete, { kind, path, name, list })}>Delete…</button>
     <//>
     <${LoadStatus} of=${status} />
+    ${ownerNotice(status.data)}
     ${
       status.data &&
       html`

@@ -161,6 +161,12 @@ function Totals({ instances }) {
     </div>`;
 }
 
+/** @param {{ owner?: string | null }} [status] of a function or a connector */
+export const ownedBy = (status) => status?.owner && html`, owned by <bdi>${status.owner}</bdi>`;
+
+/** @param {{ ownerError?: string | null }} [status] */
+export const ownerNotice = (status) => status?.ownerError && html`<${Notice} tone="bad">${status.ownerError}<//>`;
+
 /** @param {Omit<TabProps, "instances">} props */
 function Details({ namespace, name, query }) {
   const status = useLoad(() => request(functionsPath(namespace, name, "status")), [], FAST_POLL_MS);
@@ -169,11 +175,12 @@ function Details({ namespace, name, query }) {
   const instances = status.data?.instances;
   const shown = TABS.find((one) => one.tab === query.get("tab")) ?? TABS[0];
   return html`
-    <${Heading} title=${name} about=${html`Function in <a href=${listLink(namespace)}>${namespace}</a>`}>
+    <${Heading} title=${name} about=${html`Function in <a href=${listLink(namespace)}>${namespace}</a>${ownedBy(status.data)}`}>
       ${CONTROLS.map((one) => html`<button disabled=${!instances} onClick=${() => open(Control, { path, name, ...one })}>${one.verb}…</button>`)}
       <button disabled=${!instances} onClick=${() => open(Delete, { namespace, name })}>Delete…</button>
     <//>
     <${LoadStatus} of=${status} />
+    ${ownerNotice(status.data)}
     ${
       instances &&
       html`

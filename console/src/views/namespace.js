@@ -9,6 +9,7 @@ import * as region from "../lib/region.js";
 import { link } from "../lib/route.js";
 import { totalSum } from "../lib/sums.js";
 import { Heading, Notice, Tabs, Totals, LoadStatus, primaryRegion } from "../parts/bits.js";
+import { Acls } from "./acls.js";
 import { Amqp } from "./amqp.js";
 import { Backlogs } from "./backlogs.js";
 import { Connectors } from "./connectors.js";
@@ -73,6 +74,7 @@ const TABS = [
   { tab: "connectors", title: "Connectors", Tab: Connectors },
   { tab: "policies", title: "Policies", Tab: NamespacePolicies, adminOnly: true },
   { tab: "permissions", title: "Permissions", Tab: NamespacePermissions, adminOnly: true },
+  { tab: "acls", title: "ACLs", Tab: Acls, adminOnly: true },
 ];
 
 /** @param {ViewProps} props */

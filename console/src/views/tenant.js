@@ -1,15 +1,16 @@
 // One tenant: its namespaces, users, throttling, usage and quotas.
-/** @import { Quota, Throttle, Throttling, ViewProps } from "../lib/types.js" */
+/** @import { MemoryUse, Quota, Throttle, Throttling, ViewProps } from "../lib/types.js" */
 /** @import { Column } from "../parts/table.js" */
 import { ApiError, request, requestAll } from "../lib/api.js";
 import { ago, count, counted, size, span } from "../lib/format.js";
 import { html } from "../lib/html.js";
 import { SLOW_POLL_MS, useLoad } from "../lib/load.js";
 import { link } from "../lib/route.js";
-import { Heading, Panel, Tabs, Totals, LoadStatus, namespaceLink, state } from "../parts/bits.js";
+import { Heading, Panel, Tabs, Totals, LoadStatus, gauge, namespaceLink, state } from "../parts/bits.js";
 import { Table } from "../parts/table.js";
 import { AuditPanel, MetricsPanel } from "./audit.js";
 import { CreateNamespaceButton } from "./create.js";
+import { RoleQuotasPanel } from "./role-quotas.js";
 import { loadTenants, quotaGauge, tenantState } from "./tenants.js";
 import { UsersPanel } from "./users.js";
 
@@ -39,13 +40,33 @@ const THROTTLES = [
   { title: "Longest wait", kind: "number extra", cell: (row) => span(row.longestWaitMs) },
 ];
 
+/** @type {Column<MemoryUse & { node: number }>[]} */
+const MEMORY = [
+  { title: "Node", cell: (row) => html`${row.node} ${row.restricted && state("bad", "Restricted")}` },
+  {
+    title: "Used",
+    kind: "half",
+    cell: ({ usedBytes: used, limitBytes: limit }) =>
+      limit ? gauge(used, limit, `${size(used)} of ${size(limit)}`) : size(used),
+  },
+  {
+    title: "By kind",
+    kind: "half extra",
+    cell: (row) =>
+      Object.entries(row.kinds)
+        .flatMap(([kind, bytes]) => (bytes ? [`${kind} ${size(bytes)}`] : []))
+        .join(", "),
+  },
+];
+
 /** @typedef {Record<string, number> & { namespace: string, deleted: boolean }} Usage */
 
 /** @param {string} title @param {string} meter @param {string} [kind] @returns {Column<Usage>} */
 const metered = (title, meter, kind = "") => ({
   title,
   kind: `number ${kind}`,
-  cell: (row) => html`<span class="dim extra">${count(row[`msg${meter}`])} · </span>${size(row[`bytes${meter}`])}`,
+  cell: (row) =>
+    html`<span class="dim extra">${count(row[`msg${meter}`] ?? 0)} · </span>${size(row[`bytes${meter}`] ?? 0)}`,
 });
 
 /** @type {Column<Usage>[]} */
@@ -56,11 +77,14 @@ const USAGE = [
     cell: (row) => html`${row.namespace} ${row.deleted && html`<span class="tag">deleted</span>`}`,
   },
   metered("Published", "In"),
-  metered("Delivered", "Out", "extra"),
+  metered("Consumed", "Out", "extra"),
+  metered("Delivered", "Delivered", "extra"),
   metered("From other regions", "ReplicatedIn", "extra"),
   metered("To other regions", "ReplicatedOut", "extra"),
   { title: "Storage", kind: "number", cell: (row) => size(row.storedBytes) },
   { title: "Offloaded", kind: "number extra", cell: (row) => size(row.offloadedBytes ?? 0) },
+  { title: "Tables", kind: "number extra", cell: (row) => size(row.tableBytes ?? 0) },
+  { title: "CPU time", kind: "number extra", cell: (row) => span((row.cpuMicros ?? 0) / 1_000) },
 ];
 
 /** @type {Column<Usage>[]} */
@@ -118,7 +142,9 @@ async function load(name) {
     /** @type {Throttling} */ (one).throttles.map((throttle) => ({ ...throttle, node })),
   );
   const namespaces = names.map((/** @type {string} */ name) => ({ name, topics: byNamespace[name] ?? 0 }));
-  return { record, namespaces, throttles, gaps, row: rows.at(0) };
+  const memory = [...byNode].flatMap(([node, one]) => (one.memory ? [{ ...one.memory, node }] : []));
+  const { roleQuotas, ...settings } = record;
+  return { record: settings, roleQuotas, memory, namespaces, throttles, gaps, row: rows.at(0) };
 }
 
 /** @param {unknown} value @returns {string} */
@@ -142,7 +168,7 @@ export function Tenant({ caller, query }) {
   const name = query.get("name") ?? "";
   const { tab, Tab } = TABS.find((one) => one.tab === query.get("tab")) ?? TABS[0];
   const tenant = useLoad(async () => (Tab ? undefined : load(name)), [name, tab], SLOW_POLL_MS);
-  const { record, namespaces, throttles, row } = tenant.data ?? {};
+  const { record, roleQuotas, memory, namespaces, throttles, row } = tenant.data ?? {};
   return html`
     <${Heading} title=${name} about=${row && tenantState(row)}>
       <a class="button" href=${link("topics", { search: `${name}/` })}>View topics</a>
@@ -157,7 +183,9 @@ export function Tenant({ caller, query }) {
       <${Panel} title="Namespaces"><${Table} columns=${NAMESPACES} rows=${namespaces} empty="No namespaces yet." /><//>
       <${Panel} title="Throttling"><${Table} columns=${THROTTLES} rows=${throttles} empty="Not throttled in the last five minutes." /><//>
       <${UsagePanel} name=${name} record=${record} />
+      <${Panel} title="Memory"><${Table} columns=${MEMORY} rows=${memory} empty="No node reports it." /><//>
       <${UsersPanel} tenant=${name} callerRole=${caller.role} after=${query.get("after") ?? ""} />
+      <${RoleQuotasPanel} tenant=${name} quotas=${roleQuotas} reload=${tenant.reload} />
       <div class="columns">
         <${Panel} title="Quotas"><${Table} columns=${QUOTAS} rows=${row.quotas} empty="No messaging quotas are set." /><//>
         <${Panel} title="Configuration"><dl>${Object.entries(record).map(([key, value]) => html`<dt>${key}</dt><dd>${shown(value)}</dd>`)}</dl><//>
