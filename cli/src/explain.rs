@@ -103,6 +103,7 @@ fn render(tenant: &str, nodes: &[Value]) -> Vec<String> {
         if let Some(bytes @ 1..) = node["heldBytes"].as_u64() {
             own.push(format!("  {} from its producers is queued by a rate limit", format_bytes(bytes)));
         }
+        own.extend(memory(&node["memory"]));
         own.extend(items(&node["quotas"]).map(quota));
         if let Some(error) = node["error"].as_str() {
             lines.push(format!("\n{} could not be queried: {error}", text(&node["url"])));
@@ -112,6 +113,16 @@ fn render(tenant: &str, nodes: &[Value]) -> Vec<String> {
         }
     }
     lines
+}
+
+/// `None` below 1 MiB.
+fn memory(report: &Value) -> Option<String> {
+    let used = report["usedBytes"].as_u64().filter(|bytes| *bytes >= 1 << 20).map(format_bytes)?;
+    let size = |bytes: &Value| bytes.as_u64().filter(|bytes| *bytes > 0).map(format_bytes);
+    let kinds =
+        report["kinds"].as_object()?.iter().filter_map(|(kind, bytes)| Some(format!("{kind} {}", size(bytes)?)));
+    let limit = size(&report["limitBytes"])?;
+    Some(format!("  {used} of its {limit} of memory is in use: {}", kinds.collect::<Vec<_>>().join(", ")))
 }
 
 fn throttle(one: &Value) -> [String; 3] {

@@ -6,6 +6,7 @@
 //!
 //! **Out of scope**  Authentication (`auth`), storing metadata (`meta`), acting on the decisions (`broker`, `admin`).
 
+pub mod accounts;
 pub mod keys;
 pub mod service;
 

@@ -46,6 +46,9 @@ pub struct TenantInfo {
     /// Storage quota for all its topics in this region, counting one replica.
     #[serde(deserialize_with = "lenient::maybe_number", skip_serializing_if = "Option::is_none")]
     pub max_stored_bytes: Option<u64>,
+    /// Memory of its state and clients on each node; a share of the node's limit if unset ([`crate::accounts`]).
+    #[serde(deserialize_with = "lenient::maybe_number", skip_serializing_if = "Option::is_none")]
+    pub max_memory_bytes: Option<u64>,
     /// CPU of all its function instances, in thousandths of a core. Workers enforce this and the next.
     #[serde(deserialize_with = "lenient::maybe_number", skip_serializing_if = "Option::is_none")]
     pub max_function_cpu_millis: Option<u64>,

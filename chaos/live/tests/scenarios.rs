@@ -302,6 +302,8 @@ const EXTENDED: &[Scenario] = &[
     busy("diagnosing.py", 18),
     // At its memory limit a node refuses new clients, serves the connected ones, and recovers.
     busy("memory_limit.py", 12),
+    // The state of every protocol counts against its tenant's memory and storage.
+    busy("services/tenant_state.py", 20),
     // What lags while a link is cut is shown and regions are proven equal or not.
     waiting("watched_regions.py", 9),
     // With a witness, a standby takes over after a cut, a kill and a freeze, unless it is barred or the failover is paused.

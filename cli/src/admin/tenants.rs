@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 
 pub(super) const QUOTA_HELP: &str = "Limits, or `none` to lift one. Per second: publish-messages, publish-bytes, dispatch-messages, dispatch-bytes, \
      replication-messages, replication-bytes, producer-messages, producer-bytes, lookups, connects, admin-requests. \
-     Maximums: burst (seconds), topics, producers, consumers, connections, stored-bytes, message-size, \
+     Maximums: burst (seconds), topics, producers, consumers, connections, stored-bytes, memory, message-size, \
      subscriptions-per-topic, unacked, users, function-cpu (cores), function-memory, sql-memory, sql-time, sql-queries. \
      Share among tenants: weight. Shared with the other regions: regions=all";
 
@@ -37,6 +37,7 @@ const QUOTAS: &[(&str, &str, Option<&str>, Kind)] = &[
     ("consumers", "maxConsumers", None, Kind::Number),
     ("connections", "maxConnections", None, Kind::Number),
     ("stored-bytes", "maxStoredBytes", None, Kind::Bytes),
+    ("memory", "maxMemoryBytes", None, Kind::Bytes),
     ("message-size", "maxMessageSize", None, Kind::Bytes),
     ("subscriptions-per-topic", "maxSubscriptionsPerTopic", None, Kind::Number),
     ("unacked", "maxUnackedMessagesPerSubscription", None, Kind::Number),

@@ -189,14 +189,16 @@ fn metadata(facts: &Facts) -> Option<Finding> {
 fn memory(facts: &Facts) -> Vec<Finding> {
     let by_node = |name| samples(facts, name).map(|(id, _, bytes)| (id, bytes >> 20)).collect::<BTreeMap<u64, u64>>();
     let (resident, limits) = (by_node("meridian_memory_resident_bytes"), by_node("meridian_memory_limit_bytes"));
-    let remedy = "raise --memory-limit, add nodes, or set quotas for topics and connections";
+    let remedy = "raise --memory-limit, add nodes, or set quotas for memory, topics and connections";
     let nodes = samples(facts, "meridian_memory_pressure").filter_map(|(id, _, pressure)| {
         let (used, limit) = (*resident.get(&id)?, *limits.get(&id)?);
         let cause = format!("node {id} uses {used} of {limit} MiB");
         let finding = match pressure {
             0 => Level::Ok.of("memory", cause),
             1 => Warning.of("memory", format!("{cause}: its caches and buffers are reduced")).remedy(remedy),
-            _ => Problem.of("memory", format!("{cause}: it refuses new connections")).remedy(remedy),
+            _ => Problem
+                .of("memory", format!("{cause}: it restricts its largest tenants and new connections"))
+                .remedy(remedy),
         };
         Some((limit.saturating_sub(used), finding))
     });

@@ -1,10 +1,18 @@
 //! Counts the memory that each connection holds, and all connections of a namespace. Each version of AMQP has its own limits.
 
+use service::{Account, Growth};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
+/// What a connection may hold while its tenant is out of memory.
+const CONNECTION_BYTES_MIN: usize = 256 << 10;
+const OUT_OF_MEMORY: &str =
+    "the tenant has no memory for more partial messages and transactions; see `meridian explain throttle`";
+
 pub(crate) trait Limits: Clone {
     type Error;
+
+    fn error(text: &str) -> Self::Error;
 
     /// Whether a connection and its namespace may grow to these numbers of bytes.
     fn check(&self, connection: usize, namespace: usize) -> Result<(), Self::Error>;
@@ -15,12 +23,17 @@ pub(crate) trait Limits: Clone {
 pub(crate) struct Budget<L> {
     namespace: Arc<AtomicUsize>,
     connection: Arc<AtomicUsize>,
+    account: Account,
     limits: L,
 }
 
 impl<L: Limits> Budget<L> {
-    pub(crate) fn for_connection(&self, limits: L) -> Self {
-        Self { namespace: Arc::clone(&self.namespace), connection: Arc::default(), limits }
+    pub(crate) fn for_connection(&self, limits: L, account: Account) -> Self {
+        Self { namespace: Arc::clone(&self.namespace), connection: Arc::default(), account, limits }
+    }
+
+    pub(crate) fn namespace_bytes(&self) -> usize {
+        self.namespace.load(Relaxed)
     }
 
     pub(crate) fn connection_bytes(&self) -> usize {
@@ -47,9 +60,12 @@ impl<L: Limits> Reservation<L> {
 
     pub(crate) fn resize(&mut self, bytes: usize) -> Result<(), L::Error> {
         if bytes > self.bytes {
-            let Budget { namespace, connection, limits } = &self.budget;
+            let Budget { namespace, connection, account, limits } = &self.budget;
             let more = bytes - self.bytes;
             limits.check(connection.load(Relaxed) + more, namespace.load(Relaxed) + more)?;
+            if connection.load(Relaxed) + more > CONNECTION_BYTES_MIN && !account.allows(Growth::Traffic) {
+                return Err(L::error(OUT_OF_MEMORY));
+            }
         }
         self.set(bytes);
         Ok(())

@@ -108,6 +108,10 @@ impl Service for Server {
         crate::queues::merge_definitions(lost, current);
     }
 
+    fn memory_bytes(&self) -> usize {
+        self.host.memory_bytes() + self.v091.memory_bytes() + self.v1.memory_bytes()
+    }
+
     fn metrics(&self) -> Vec<Metric> {
         self.host.metrics()
     }

@@ -8,7 +8,7 @@
 use crate::io::Effect;
 use bytes::Bytes;
 use service::{ClientId, ClientInfo, Event};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 const DATA_BYTES_MAX: usize = 16 << 10;
 /// A client's publishes without a receipt, and those of all clients.
@@ -48,6 +48,10 @@ pub(crate) struct Connections {
     all: BTreeMap<ClientId, Client>,
     scheduled: VecDeque<ClientId>,
     with_output: Vec<ClientId>,
+    /// Clients whose data waits for a rate.
+    pub throttled: BTreeSet<ClientId>,
+    /// The tenant has no memory for more traffic, so the limits of each client are those of a full host.
+    pub is_short_of_memory: bool,
     unwritten: usize,
     publishing: usize,
     detached: usize,
@@ -118,9 +122,11 @@ impl Connections {
             if client.detached > 0 && client.is_full && client.is_paused {
                 client.input.retain(|event| !matches!(**event, Event::Data(..))); // I3
             }
-            let max = if self.publishing > ALL_PUBLISH_BYTES_MAX { 0 } else { PUBLISH_BYTES_MAX }; // I2
+            let max =
+                if self.publishing > ALL_PUBLISH_BYTES_MAX || self.is_short_of_memory { 0 } else { PUBLISH_BYTES_MAX }; // I2
             let event = match client.input.front_mut().map(Box::as_mut) {
                 Some(Event::Data(..)) if client.is_paused || client.publishing > max => continue,
+                Some(Event::Data(..)) if self.throttled.contains(&id) => continue,
                 Some(Event::Data(_, data)) if data.len() > DATA_BYTES_MAX => {
                     Event::Data(id, data.split_to(DATA_BYTES_MAX))
                 }
@@ -142,6 +148,14 @@ impl Connections {
 
     pub(crate) fn set_paused(&mut self, id: ClientId, is_paused: bool) {
         self.change(id, |client| client.is_paused = is_paused);
+    }
+
+    pub(crate) fn end_throttling(&mut self) {
+        std::mem::take(&mut self.throttled).into_iter().for_each(|id| self.change(id, |_| ()));
+    }
+
+    pub(crate) fn memory_bytes(&self) -> usize {
+        self.unwritten + self.publishing + self.detached
     }
 
     pub(crate) fn has_unread_input(&self, id: ClientId) -> bool {
@@ -176,7 +190,8 @@ impl Connections {
         client.unwritten += bytes.len();
         self.unwritten += bytes.len();
         client.is_full |= client.unwritten >= WRITABLE_BYTES
-            || (client.unwritten > WRITABLE_BYTES_MIN && self.unwritten >= ALL_WRITABLE_BYTES);
+            || (client.unwritten > WRITABLE_BYTES_MIN
+                && (self.unwritten >= ALL_WRITABLE_BYTES || self.is_short_of_memory));
     }
 
     /// Returns whether the client has become writable.

@@ -106,6 +106,7 @@ impl Context {
             region: String::new(),
             replication: Default::default(),
             metadata: Default::default(),
+            account: Default::default(),
             message_bytes_max: 1,
             seed: 1,
         };

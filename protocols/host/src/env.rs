@@ -9,7 +9,7 @@ use crate::writer::Publish;
 use api::hosted::HostRequest;
 use api::io::ConnId;
 use api::request::Credentials;
-use base::{NamespaceName, Now, Position, Rng};
+use base::{Mono, NamespaceName, Now, Position, Rng};
 use service::{
     Action, AdminResponse, Blocker, Change, ClientId, Clients, ConsumerId, ConsumerSpec, Env, Error, ErrorKind, Event,
     Message, MessageId, Metadata, State, Ticket, Topics, Version,
@@ -35,6 +35,15 @@ pub(crate) struct Deliveries {
     pub bytes: u64,
 }
 
+/// Messages that have bypassed the log, and are yet to be charged.
+#[derive(Default)]
+pub(crate) struct Unlogged {
+    pub messages: u32,
+    pub bytes: u64,
+    /// A publish or dispatch rate is used up until then.
+    pub throttled_until: Mono,
+}
+
 pub(crate) struct HostEnv {
     pub cx: Context,
     pub clients: Connections,
@@ -43,6 +52,7 @@ pub(crate) struct HostEnv {
     pub rng: Rng,
     pub deferred: DeferredAdmin,
     pub uncharged: Deliveries,
+    pub unlogged: Unlogged,
 }
 
 impl Env for HostEnv {
@@ -56,6 +66,10 @@ impl Env for HostEnv {
 
     fn region(&self) -> &str {
         &self.cx.config.region
+    }
+
+    fn account(&self) -> &service::Account {
+        &self.cx.config.account
     }
 
     fn is_replicated(&self) -> bool {
@@ -129,6 +143,16 @@ impl Clients for HostEnv {
             object: object.to_owned(),
             reason: reason.to_owned(),
         });
+    }
+
+    fn charge_unlogged(&mut self, sender: ClientId, bytes: u64) {
+        self.charge_deliveries(1, bytes);
+        self.unlogged.messages += 1;
+        self.unlogged.bytes += bytes;
+        self.unlogged.throttled_until = self.unlogged.throttled_until.max(self.cx.throttled_until);
+        if self.cx.now.mono < self.unlogged.throttled_until {
+            self.clients.throttled.insert(sender);
+        }
     }
 
     fn charge_deliveries(&mut self, messages: u64, bytes: u64) {

@@ -7,7 +7,7 @@ mod tests;
 
 use crate::clients::Connections;
 use crate::context::{Context, Reply};
-use crate::env::{DeferredAdmin, Deliveries, HostEnv};
+use crate::env::{DeferredAdmin, Deliveries, HostEnv, Unlogged};
 use crate::io::{Effect, HostConfig, Input, LOCAL};
 use crate::ownership::OwnershipGate;
 use crate::state::StateLog;
@@ -16,7 +16,10 @@ use api::event::ClientEvent;
 use api::hosted::{HostEvent, HostRequest, ServiceInput};
 use api::request::ClientRequest;
 use base::{Mono, Now, Rng, earliest};
-use service::{AdminRequest, AdminResponse, ClientId, Event, Metric, Service, StopReason, Version};
+use service::{
+    AdminRequest, AdminResponse, Charge, ClientId, Event, Growth, Kind, MemoryKind, Metric, Service, StopReason,
+    Version,
+};
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
@@ -25,6 +28,8 @@ const TURN_COST_MAX: usize = 1 << 20;
 const EVENT_COST: usize = 512;
 /// A client's bytes may be many small packets.
 const DATA_COST_FACTOR: usize = 4;
+/// Roughly the memory of an idle host and its task.
+const HOST_BYTES: usize = 256 << 10;
 const DRAIN_TIMEOUT: Duration = Duration::from_millis(250);
 const STOP_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -44,6 +49,7 @@ enum Phase {
 pub struct Host {
     service: Box<dyn Service>,
     env: HostEnv,
+    memory: Charge,
     phase: Phase,
     /// The process is stopping, and still owns the service.
     is_shutting_down: bool,
@@ -58,8 +64,13 @@ impl Host {
     pub fn new(now: Now, config: HostConfig, service: Box<dyn Service>) -> Self {
         let (rng, cx, mut topics) = (Rng::new(config.seed), Context::new(now, config), TopicTasks::default());
         let state = StateLog::new(&mut topics, &cx);
+        let kind = match cx.config.kind {
+            Kind::Mqtt => MemoryKind::Mqtt,
+            Kind::Amqp => MemoryKind::Amqp,
+        };
         Self {
             service,
+            memory: cx.config.account.charge(kind, HOST_BYTES),
             env: HostEnv {
                 cx,
                 clients: Connections::default(),
@@ -68,6 +79,7 @@ impl Host {
                 rng,
                 deferred: DeferredAdmin::default(),
                 uncharged: Deliveries::default(),
+                unlogged: Unlogged::default(),
             },
             phase: Phase::Loading,
             is_shutting_down: false,
@@ -126,6 +138,7 @@ impl Host {
             Input::Node(HostEvent::Metadata(metadata)) => cx.config.metadata = metadata,
             Input::Node(HostEvent::OwnershipConfirmed) => self.unconfirmed.confirm(),
             Input::Node(HostEvent::Throttled(time)) => cx.throttled_until = now.mono + time,
+            Input::Node(HostEvent::PublishThrottled(time)) => self.env.unlogged.throttled_until = now.mono + time,
         }
     }
 
@@ -173,6 +186,7 @@ impl Host {
             self.serve_admin();
             self.service.advance(&mut self.env);
         }
+        self.charge_tenant();
         let HostEnv { cx, clients, topics, state, uncharged, .. } = &mut self.env;
         let is_still_owner = self.is_shutting_down && topics.state_error.is_none();
         cx.is_stopping = !is_still_owner && !matches!(self.phase, Phase::Loading | Phase::Running);
@@ -202,6 +216,20 @@ impl Host {
         std::mem::take(&mut self.env.cx.effects)
     }
 
+    fn charge_tenant(&mut self) {
+        let HostEnv { cx, clients, state, unlogged, .. } = &mut self.env;
+        self.memory.set(HOST_BYTES + self.service.memory_bytes() + state.table.memory_bytes() + clients.memory_bytes());
+        self.memory.set_stored(state.table.row_bytes());
+        clients.is_short_of_memory = !cx.config.account.allows(Growth::Traffic);
+        let (messages, bytes) = (std::mem::take(&mut unlogged.messages), std::mem::take(&mut unlogged.bytes));
+        if messages > 0 {
+            cx.request_node(HostRequest::ChargePublishes { messages, bytes });
+        }
+        if unlogged.throttled_until <= cx.now.mono {
+            clients.end_throttling();
+        }
+    }
+
     pub fn next_deadline(&self) -> Option<Mono> {
         let now = Some(self.env.cx.now.mono);
         let own = match self.phase {
@@ -213,7 +241,8 @@ impl Host {
             Phase::Draining(_, deadline) | Phase::Failed(_, deadline) | Phase::Stopping(_, deadline) => Some(deadline),
             Phase::Loading => None,
         };
-        earliest(own, self.env.topics.next_deadline())
+        let throttled = self.env.clients.throttled.first().map(|_| self.env.unlogged.throttled_until);
+        earliest(earliest(own, throttled), self.env.topics.next_deadline())
     }
 
     pub fn metrics(&self) -> Vec<Metric> {

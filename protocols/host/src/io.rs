@@ -18,6 +18,7 @@ pub struct HostConfig {
     pub region: String,
     pub replication: NamespaceRegions,
     pub metadata: Metadata,
+    pub account: service::Account,
     pub message_bytes_max: u32,
     /// From system entropy.
     pub seed: u64,

@@ -160,7 +160,9 @@ fn failure(group: &str, outcome: &Result<GroupReply, GroupError>) -> Error {
         Err(GroupError::UnreleasedInstance) => {
             (kind, "has a member with this group.instance.id; close it, or wait until its session ends")
         }
-        Err(GroupError::Full) => (kind, "or its namespace is full; use fewer members, topics or partitions"),
+        Err(GroupError::Full) => {
+            (kind, "or its namespace is full, or its tenant at a quota; use fewer members, topics or partitions")
+        }
         Err(GroupError::TopicUnauthorized) => (kind, "subscribes to a topic that the role may not consume"),
         Err(GroupError::GroupUnauthorized) => (kind, "needs the permission to consume"),
         Err(GroupError::UnknownMember | GroupError::FencedEpoch) => {

@@ -73,7 +73,8 @@ pub(crate) fn of_share_group(error: GroupError) -> Error {
         GroupError::NotFound => "no share group has this name; a consumer group may have it",
         GroupError::NotEmpty => "the share group has members; stop them first",
         GroupError::Full => {
-            "a share group has at most 1,000 members and 1,000 topics, a member 10,000 partitions, and a namespace 8 MiB of them"
+            "a share group has at most 1,000 members and 1,000 topics, a member 10,000 partitions, and a namespace 8 MiB of them, \
+             within the quotas of its tenant"
         }
         GroupError::GroupUnauthorized => "the role needs consume on the namespace, or a place in the group's role list",
         GroupError::TopicUnauthorized => "the role needs consume on every topic of the share group",

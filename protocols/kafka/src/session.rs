@@ -355,10 +355,11 @@ impl Session {
     }
 
     fn log_in(&mut self, login: Result<Login, String>, reply: LoginReply) {
-        let Login { namespace, credentials, authorization, server_final } = match login {
+        let Login { namespace, mut credentials, authorization, server_final } = match login {
             Ok(login) => login,
             Err(reason) => return self.answer_login(reply, Err(reason)),
         };
+        credentials.namespace = Some(namespace.clone());
         let Connection { local, peer_host, is_tls, .. } = self.connection.clone();
         let scope = Scope { namespace, authorization: authorization.map(Into::into), local, peer_host, is_tls };
         if !matches!(self.phase, Phase::Sasl { mechanism: Mechanism::ScramFinal(_), .. }) {

@@ -1,16 +1,17 @@
 //! CONNECT: creates, resumes or takes over a session.
 
 use crate::connections::{After, Connection, Response};
-use crate::failure::{Code, Failure};
+use crate::failure::{Code, Failure, check_growth};
 use crate::limits::{
     ALIASES_MAX, Budget, DECODED_BYTES_PER_STEP, NAMESPACE_SESSION_BYTES_MAX, RECEIVE_MAX, SESSION_STEPS,
+    WILL_BYTES_MIN,
 };
 use crate::namespace::Namespace;
 use crate::rows::Table;
 use crate::sessions::{Record, Session};
 use crate::{decode, disconnect, input, log, mapping};
 use mqtt_proto::v5;
-use service::{Action, ClientId, ClientInfo, Env, Message};
+use service::{Action, ClientId, ClientInfo, Env, Growth, Message};
 
 pub(crate) fn on_attached(ns: &mut Namespace, client: ClientId, info: ClientInfo, env: &mut dyn Env) {
     match decode::connect(&info.hello) {
@@ -119,6 +120,10 @@ fn check_session(
             format!("{object} has a session of another role: use another id, or have an admin delete the session");
         env.audit_denied(client, Action::Consume, &object, &text);
         return Err(Code::NotAuthorized.because(text));
+    }
+    let becomes_persistent = record.expiry_s > 0 && old.is_none_or(|old| old.expiry_s == 0);
+    if becomes_persistent || will.is_some_and(|will| will.size() > WILL_BYTES_MIN) {
+        check_growth(Growth::Durable, env)?;
     }
     // Known clients get a margin, so that new ones cannot lock them out.
     let limit = NAMESPACE_SESSION_BYTES_MAX + old.map_or(0, |_| NAMESPACE_SESSION_BYTES_MAX / 4);

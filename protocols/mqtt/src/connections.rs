@@ -5,13 +5,13 @@ use crate::barrier::Waiter;
 use crate::checkpoints::Checkpoints;
 use crate::encode::{self, Encoder};
 use crate::failure::Failure;
-use crate::limits::{ALIASES_MAX, NAMESPACE_BUFFER_BYTES_MAX, RECEIVE_MAX};
+use crate::limits::{ALIASES_MAX, NAMESPACE_BUFFER_BYTES_MAX, NAMESPACE_BUFFER_BYTES_MIN, RECEIVE_MAX};
 use crate::log::Log;
 use base::timers::Timers;
 use base::{FixedMap, Mono};
 use bytes::{Bytes, BytesMut};
 use mqtt_proto::{TopicName, v5};
-use service::{ClientId, ClientInfo, Env, Ticket};
+use service::{ClientId, ClientInfo, Env, Growth, Ticket};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// A connection with more waiting responses is not read.
@@ -270,8 +270,11 @@ impl Connections {
         }
     }
 
-    /// The connection with the most memory, if the namespace is over its limit.
-    pub(crate) fn over_limit(&self) -> Option<ClientId> {
-        self.by_pages.last().filter(|_| self.buffer_bytes() > NAMESPACE_BUFFER_BYTES_MAX).map(|(_, client)| *client)
+    /// The connection with the most memory, if the namespace or its tenant is over its limit.
+    pub(crate) fn over_limit(&self, env: &dyn Env) -> Option<ClientId> {
+        let bytes = self.buffer_bytes();
+        let is_over = bytes > NAMESPACE_BUFFER_BYTES_MAX
+            || (bytes > NAMESPACE_BUFFER_BYTES_MIN && env.check_growth(Growth::Traffic).is_err());
+        self.by_pages.last().filter(|_| is_over).map(|(_, client)| *client)
     }
 }

@@ -15,7 +15,7 @@ pub(crate) fn time_of(name: &[u8], env: &dyn Env) -> Option<u64> {
 #[derive(Default)]
 pub(crate) struct Deletions {
     by_time: BTreeSet<(u64, Vec<u8>)>,
-    bytes: usize,
+    pub(crate) bytes: usize,
 }
 
 impl Deletions {

@@ -1,5 +1,7 @@
 //! MQTT 5's reason codes for errors, each with an explanation.
 
+use service::{Env, Growth};
+
 const TEXT_CHARS_MAX: usize = 512;
 
 /// A control character or a noncharacter. Clients such as mosquitto's disconnect when they receive one, so one such message
@@ -51,4 +53,9 @@ impl Code {
     pub(crate) fn unless(self, holds: bool, rule: &str) -> Result<(), Failure> {
         if holds { Ok(()) } else { Err(self.because(rule)) }
     }
+}
+
+/// Asks the tenant's account.
+pub(crate) fn check_growth(growth: Growth, env: &dyn Env) -> Result<(), Failure> {
+    env.check_growth(growth).map_err(|error| Code::QuotaExceeded.because(error.text))
 }

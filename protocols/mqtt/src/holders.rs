@@ -2,7 +2,9 @@
 //!
 //! Connected and offline holders have separate limits, so that neither kind displaces the messages of the other.
 
-use crate::limits::{NAMESPACE_CONNECTED_QUEUE_BYTES_MAX, NAMESPACE_OFFLINE_QUEUE_BYTES_MAX};
+use crate::limits::{
+    NAMESPACE_CONNECTED_QUEUE_BYTES_MAX, NAMESPACE_OFFLINE_QUEUE_BYTES_MAX, NAMESPACE_QUEUE_BYTES_MIN,
+};
 use base::FixedMap;
 use std::collections::BTreeSet;
 
@@ -92,6 +94,11 @@ pub(crate) struct Holders {
 impl Holders {
     pub(crate) fn bytes(&self) -> usize {
         self.pools.connected.bytes + self.pools.offline.bytes
+    }
+
+    /// Whether further messages need the consent of the tenant's account.
+    pub(crate) fn has_backlog(&self) -> bool {
+        self.bytes() > NAMESPACE_QUEUE_BYTES_MIN
     }
 
     pub(crate) fn offline_bytes(&self) -> usize {

@@ -65,7 +65,7 @@ pub(crate) fn process(ns: &mut Namespace, client: ClientId, budget: &mut Budget,
         ns.connections.wake(client);
     }
     ns.connections.measure(client);
-    while let Some(largest) = ns.connections.over_limit() {
+    while let Some(largest) = ns.connections.over_limit(env) {
         let text =
             "the namespace is at its limit of partial packets, and this connection has the most: send smaller ones";
         disconnect::close(ns, largest, Some(&Code::QuotaExceeded.because(text)), env);

@@ -35,6 +35,12 @@ pub(crate) const NAMESPACE_BUFFER_BYTES_MAX: usize = 256 << 20;
 /// QoS 2 publishes that wait for PUBREL or PUBCOMP.
 pub(crate) const NAMESPACE_RECEIPTS_MAX: usize = 1_000_000;
 
+/// What a tenant at its limit may still have: in a clean session, in a will, and in a namespace's queues and partial packets.
+pub(crate) const SESSION_SUBSCRIPTION_BYTES_MIN: usize = 8 << 10;
+pub(crate) const WILL_BYTES_MIN: usize = 8 << 10;
+pub(crate) const NAMESPACE_QUEUE_BYTES_MIN: usize = 256 << 10;
+pub(crate) const NAMESPACE_BUFFER_BYTES_MIN: usize = 2 * CONTROL_BYTES_MAX;
+
 const STEPS_PER_SLICE: usize = 8192;
 const COPIED_BYTES_PER_STEP: usize = 1024;
 /// For text that is hashed or compared several times.

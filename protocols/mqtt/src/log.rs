@@ -4,13 +4,17 @@ use crate::bookmarks::{Bookmarks, Search};
 use crate::queues::Queues;
 use base::{Mono, earliest};
 use serde::{Deserialize, Serialize};
-use service::{ClientId, ConsumerId, ConsumerSpec, Env, Error, Message, MessageId, Mode, Received, Start, Ticket};
+use service::{
+    ClientId, ConsumerId, ConsumerSpec, Env, Error, Growth, Message, MessageId, Mode, Received, Start, Ticket,
+};
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 /// Also the name of the subscription.
 pub(crate) const TOPIC: &str = service::MQTT_TOPIC;
 const INBOX_BYTES_MAX: usize = 16 << 20;
+/// For a tenant that is out of memory.
+const INBOX_BYTES_MIN: usize = 256 << 10;
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// The state and the subscription are replicated separately. This lets a checkpoint reach a standby region before the
 /// acknowledgement of its messages.
@@ -64,7 +68,7 @@ pub(crate) struct Log {
     /// How often the consumer was paused or lost.
     pub(crate) interruptions: u64,
     inbox: VecDeque<Received>,
-    inbox_bytes: usize,
+    pub(crate) inbox_bytes: usize,
     pub(crate) received: u64,
     pub(crate) positions: Positions,
     /// What was routed before this consumer started, for partitions that it has not read beyond that.
@@ -165,6 +169,10 @@ impl Log {
         !received.is_own && Some(received.publish_time_ms) < self.moved_at_ms
     }
 
+    pub(crate) fn peek(&self) -> Option<&Received> {
+        self.inbox.front()
+    }
+
     pub(crate) fn unrouted(&self) -> usize {
         self.inbox.len()
     }
@@ -244,6 +252,8 @@ impl Log {
             self.consumer.into_iter().for_each(|consumer| env.ack_through(consumer, id));
         }
         let has_room = self.inbox_bytes < if self.is_reading { INBOX_BYTES_MAX } else { INBOX_BYTES_MAX / 2 };
+        let has_room = has_room
+            && (self.inbox_bytes < INBOX_BYTES_MIN || self.is_searching() || env.account().allows(Growth::Traffic));
         if let Some(consumer) = self.consumer.filter(|_| self.is_subscribed && has_room != self.is_reading) {
             self.is_reading = has_room;
             self.interruptions += u64::from(!has_room);

@@ -14,6 +14,8 @@ use std::time::Duration;
 
 /// An expiry can be further away than a deadline can express.
 const EXPIRY_WAIT_MAX: Duration = Duration::from_secs(3600);
+/// Memory that another namespace frees causes no event.
+const MEMORY_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 #[derive(Default)]
 pub(crate) struct Machine {
@@ -106,6 +108,7 @@ impl Machine {
             || publish::can_complete(ns);
         let deadlines = [
             has_work.then_some(now),
+            self.router.awaits_memory.then(|| now + MEMORY_POLL_INTERVAL),
             ns.connections.holds.next(),
             ns.connections.keep_alives.next(),
             ns.sessions.timers.next().filter(|_| ns.log.is_subscribed),
@@ -222,6 +225,10 @@ impl Service for Machine {
 
     fn merge_state(&self, lost: &Table, current: &mut Table) {
         merge::merge(lost, current);
+    }
+
+    fn memory_bytes(&self) -> usize {
+        self.ns.memory_bytes()
     }
 
     fn metrics(&self) -> Vec<Metric> {

@@ -111,6 +111,10 @@ pub(crate) fn client_hash(client_id: &str) -> u64 {
     client_id.bytes().fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3))
 }
 
+pub(crate) fn is_retained(message: &Message) -> bool {
+    message.property(RETAIN) == Some("true")
+}
+
 /// A retained message outlives its session, so No Local needs the client id.
 pub(crate) fn set_publisher(message: &mut Message, client_id: &str) {
     if message.property(RETAIN).is_some() {
@@ -151,7 +155,7 @@ impl Publication {
         Some(Self {
             expires_at_ms: ttl_ms.map(|ttl| received.publish_time_ms.saturating_add(ttl)),
             qos: message.property(QOS).and_then(|qos| qos.parse().ok()).filter(|qos| *qos <= 2).unwrap_or(1),
-            retain: message.property(RETAIN) == Some("true"),
+            retain: is_retained(&message),
             topic,
             properties: properties.into(),
             payload: message.payload,

@@ -55,6 +55,10 @@ impl Default for NameIndex {
 }
 
 impl NameIndex {
+    pub(crate) fn bytes(&self) -> usize {
+        NAMESPACE_INDEX_BYTES_MAX - self.free_bytes
+    }
+
     /// Requires that the name is not in it.
     pub(crate) fn insert(&mut self, name: &str) {
         let shared = Arc::<str>::from(name);

@@ -13,6 +13,10 @@ use crate::sessions::{Session, Sessions};
 use crate::subscriptions::Subscriptions;
 use crate::wills::Wills;
 
+/// Roughly the memory of a shared group, and what a queued message takes beyond its size in a queue.
+const GROUP_BYTES: usize = 512;
+const ENTRY_BYTES: usize = 128;
+
 /// Totals since the service started.
 #[derive(Default)]
 pub(crate) struct Counters {
@@ -65,6 +69,13 @@ impl Namespace {
         for holder in session.shared.keys().chain([&id]) {
             self.queues.holders.count_subscriber(*holder, is_connected);
         }
+    }
+
+    /// Without the rows, which hold the wills and the retained messages.
+    pub(crate) fn memory_bytes(&self) -> usize {
+        let sessions = self.sessions.bytes() + self.subscriptions.bytes() + self.groups.len() * GROUP_BYTES;
+        let queues = self.queues.holders.bytes() + self.queues.len() * ENTRY_BYTES + self.receipts.memory_bytes();
+        sessions + queues + self.retained.memory_bytes() + self.connections.buffer_bytes() + self.log.inbox_bytes
     }
 
     pub(crate) fn session_bytes(&self) -> usize {

@@ -3,14 +3,14 @@
 use crate::congestion::BURST_BYTES;
 use crate::connections::{After, Hold, Input, Response};
 use crate::encode::{PUBACK, PUBCOMP, PUBREC};
-use crate::failure::{Code, Failure};
+use crate::failure::{Code, Failure, check_growth};
 use crate::limits::{ALIASES_MAX, Budget, NAMESPACE_RECEIPTS_MAX, RECEIVE_MAX};
 use crate::log::Sender;
 use crate::namespace::Namespace;
 use crate::receipts::{Origin, Release};
-use crate::{disconnect, mapping};
+use crate::{disconnect, mapping, retained};
 use mqtt_proto::{Pid, TopicName, v5};
-use service::{Action, ClientId, Env, Error, ErrorKind, Ticket};
+use service::{Action, ClientId, Env, Error, ErrorKind, Growth, Ticket};
 use std::time::Duration;
 
 /// For every publisher, while routing is behind the log.
@@ -35,6 +35,12 @@ pub(crate) fn on_publish(
     let is_repeated = qos == 2 && ns.receipts.contains(Origin { session: id, packet_id }, &message);
 
     let admitted = connection.identity.authorize(Action::Produce, &name, client, env).and_then(|()| {
+        if packet.retain && retained::grows(&name, &message.payload, env) {
+            check_growth(Growth::Durable, env)?;
+        }
+        if ns.queues.holders.has_backlog() || (qos == 2 && !ns.receipts.is_guaranteed(id)) {
+            check_growth(Growth::Traffic, env)?;
+        }
         let can_retain = !packet.retain || ns.retained.has_room(&name, &message.payload, env);
         Code::QuotaExceeded.unless(can_retain, "the namespace is at its limit of retained messages: delete some")?;
         let has_room = qos < 2 || ns.receipts.has_room(id);

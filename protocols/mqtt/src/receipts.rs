@@ -52,7 +52,15 @@ impl Receipts {
     }
 
     pub(crate) fn has_room(&self, session: u64) -> bool {
-        self.receipts.len() < NAMESPACE_RECEIPTS_MAX || self.of(session).nth(GUARANTEED).is_none()
+        self.receipts.len() < NAMESPACE_RECEIPTS_MAX || self.is_guaranteed(session)
+    }
+
+    pub(crate) fn is_guaranteed(&self, session: u64) -> bool {
+        self.of(session).nth(GUARANTEED).is_none()
+    }
+
+    pub(crate) fn memory_bytes(&self) -> usize {
+        (self.receipts.len() + self.releases.len()) * 2 * size_of::<Release>()
     }
 
     pub(crate) fn contains(&self, origin: Origin, message: &Message) -> bool {

@@ -65,6 +65,11 @@ fn key(name: &str) -> Vec<u8> {
     Table::Retained.named(name.as_bytes())
 }
 
+/// Whether retaining this payload needs more space.
+pub(crate) fn grows(name: &str, payload: &[u8], env: &dyn Env) -> bool {
+    !payload.is_empty() && env.get(&key(name)).is_none_or(|old| old.len() < payload.len())
+}
+
 fn name_of(key: &[u8]) -> &str {
     str::from_utf8(&key[1..]).unwrap_or_default()
 }
@@ -107,9 +112,12 @@ impl Retained {
 
     /// Over the limit, a message may still replace one that is not smaller.
     pub(crate) fn has_room(&self, name: &str, payload: &[u8], env: &dyn Env) -> bool {
-        payload.is_empty()
-            || self.bytes + payload.len() <= NAMESPACE_RETAINED_BYTES_MAX
-            || env.get(&key(name)).is_some_and(|old| old.len() >= payload.len())
+        self.bytes + payload.len() <= NAMESPACE_RETAINED_BYTES_MAX || !grows(name, payload, env)
+    }
+
+    /// Without the rows.
+    pub(crate) fn memory_bytes(&self) -> usize {
+        self.index.bytes() + self.deletions.bytes + self.by_expiry.len() * 2 * OVERHEAD_BYTES
     }
 
     /// Counts a row of the stored state.

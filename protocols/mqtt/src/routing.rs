@@ -6,12 +6,12 @@ use crate::mapping::{self, Publication};
 use crate::namespace::Namespace;
 use crate::queues::{Entry, Options};
 use crate::receipts::Origin;
-use crate::retained::Provenance;
+use crate::retained::{self, Provenance};
 use crate::subscriptions::Subscription;
 use crate::trie::Search;
 use base::Mono;
 use bytes::Bytes;
-use service::{Env, Received};
+use service::{Env, Growth, Received};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -36,6 +36,8 @@ pub(crate) struct Router {
     search: Search,
     /// By holder.
     targets: BTreeMap<u64, Target>,
+    /// The next message stays in the log until the tenant has memory for it.
+    pub(crate) awaits_memory: bool,
 }
 
 impl Router {
@@ -51,11 +53,13 @@ impl Router {
     pub(crate) fn has_work(&self, ns: &Namespace, now: Mono) -> bool {
         let waits_for_state =
             ns.checkpoints.is_writing || ns.checkpoints.is_stalled(now) || ns.receipts.needs_checkpoint();
-        self.stage.is_some() || (ns.log.unrouted() > 0 && !waits_for_state && !ns.log.is_searching())
+        self.stage.is_some()
+            || (ns.log.unrouted() > 0 && !waits_for_state && !self.awaits_memory && !ns.log.is_searching())
     }
 
     pub(crate) fn advance(&mut self, ns: &mut Namespace, budget: &mut Budget, env: &mut dyn Env) {
         let now = env.now().mono;
+        self.awaits_memory = false;
         // A slice that continues a message ends with it, so that a checkpoint can start.
         let end = if self.stage.is_some() { Some(self.routed(ns) + 1) } else { ns.barrier.position() };
         while budget.remains() && self.has_work(ns, now) && end.is_none_or(|end| self.routed(ns) < end) {
@@ -86,6 +90,10 @@ impl Router {
         if let Some(client) = ns.barrier.preceding(&ns.log) {
             input::end_hold(ns, client);
             input::process(ns, client, budget, env);
+            return None;
+        }
+        self.awaits_memory = lacks_memory(ns, env);
+        if self.awaits_memory {
             return None;
         }
         let received = ns.log.take(ns.queues.next_id())?;
@@ -146,6 +154,17 @@ impl Router {
         publication.payload = Bytes::copy_from_slice(&publication.payload);
         Some(Stage::Queueing { body: ns.queues.add_body(publication, None) })
     }
+}
+
+/// A retained message of this service's own clients has been admitted already.
+fn lacks_memory(ns: &Namespace, env: &dyn Env) -> bool {
+    let adds_retained = |Received { is_own, message, .. }: &Received| {
+        !is_own
+            && mapping::is_retained(message)
+            && retained::grows(message.key.as_deref().unwrap_or_default(), &message.payload, env)
+    };
+    (ns.queues.holders.has_backlog() || ns.log.peek().is_some_and(adds_retained))
+        && env.check_growth(Growth::Traffic).is_err()
 }
 
 /// Returns false for a further copy of a QoS 2 message.

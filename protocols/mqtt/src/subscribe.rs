@@ -2,13 +2,16 @@
 
 use crate::connections::{FilterRequest, Response};
 use crate::encode::{SUBACK, UNSUBACK};
-use crate::failure::{Code, Failure};
-use crate::limits::{Budget, NAMESPACE_SUBSCRIPTION_BYTES_MAX, SESSION_GROUPS_MAX, SESSION_SUBSCRIPTION_BYTES_MAX};
+use crate::failure::{Code, Failure, check_growth};
+use crate::limits::{
+    Budget, NAMESPACE_SUBSCRIPTION_BYTES_MAX, SESSION_GROUPS_MAX, SESSION_SUBSCRIPTION_BYTES_MAX,
+    SESSION_SUBSCRIPTION_BYTES_MIN,
+};
 use crate::namespace::Namespace;
 use crate::subscriptions::{self, Subscription};
 use crate::{rows, scans, topic};
 use mqtt_proto::v5::{self, Packet, RetainHandling};
-use service::{Action, ClientId, Env};
+use service::{Action, ClientId, Env, Growth};
 use std::sync::Arc;
 
 const NO_SUBSCRIPTION_EXISTED: u8 = 0x11;
@@ -87,6 +90,13 @@ fn admit(
     if ns.subscriptions.get(id, &subscription.name).is_some() {
         return Ok(());
     }
+    // A clean session subscribes again whenever its client reconnects.
+    let growth = match session.subscription_bytes + subscription.bytes_max() {
+        _ if session.is_persistent() => Growth::Durable,
+        ..=SESSION_SUBSCRIPTION_BYTES_MIN => Growth::Client,
+        _ => Growth::Memory,
+    };
+    check_growth(growth, env)?;
     let session_has_room = session.subscription_bytes < SESSION_SUBSCRIPTION_BYTES_MAX
         && (subscription.group.is_none() || session.shared.len() < SESSION_GROUPS_MAX);
     Code::QuotaExceeded.unless(session_has_room, "the session is at its limit of subscriptions: use wildcards")?;

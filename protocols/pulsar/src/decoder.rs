@@ -66,6 +66,7 @@ fn credentials(command: &CommandConnect) -> Credentials {
         original_principal: command.original_principal.clone(),
         original_method: command.original_auth_method.clone(),
         original_data: command.original_auth_data.clone(),
+        namespace: None,
     }
 }
 

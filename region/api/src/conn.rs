@@ -37,6 +37,8 @@ pub struct Credentials {
     /// The original principal's authentication method.
     pub original_method: Option<String>,
     pub original_data: Option<String>,
+    /// The only namespace that the connection uses. It counts for that tenant from its login.
+    pub namespace: Option<base::NamespaceName>,
 }
 
 impl fmt::Debug for Credentials {

@@ -270,7 +270,7 @@ pub enum GroupError {
     StaleEpoch,
     IllegalGeneration,
     RebalanceInProgress,
-    /// The group has its maximum of members, or the namespace its maximum of state.
+    /// The group has its maximum of members, or the namespace or the tenant its maximum of state.
     Full,
     MetadataTooLarge,
     NotEmpty,

@@ -88,6 +88,11 @@ pub enum HostRequest {
         messages: u64,
         bytes: u64,
     },
+    /// For messages that bypass the log.
+    ChargePublishes {
+        messages: u32,
+        bytes: u64,
+    },
     AdminResponse(u64, AdminResponse),
     /// Gets [`HostEvent::OwnershipConfirmed`], unless the host must stop.
     ConfirmOwnership,
@@ -105,6 +110,8 @@ pub enum HostEvent {
     Metadata(Metadata),
     /// A dispatch quota is used up for this long.
     Throttled(Duration),
+    /// The same for a publish quota.
+    PublishThrottled(Duration),
     /// The host must end and close its session, for this reason.
     Stop(StopReason),
     /// No other node had taken over the service when the host sent its request.
@@ -130,4 +137,5 @@ pub struct HostSpec {
     pub service: ServiceId,
     pub regions: NamespaceRegions,
     pub metadata: Metadata,
+    pub account: service::Account,
 }

@@ -47,6 +47,11 @@ pub enum ClientInput {
         conn: ConnId,
         requests: Vec<ClientRequest>,
     },
+    /// The connection holds up to this much of a request that has arrived in part. See [`BufferReporter`].
+    Buffered {
+        conn: ConnId,
+        bytes: usize,
+    },
     /// The peer sent an invalid frame; it is sent the reason and the connection is closed.
     Malformed {
         conn: ConnId,
@@ -65,6 +70,19 @@ pub enum ClientInput {
         conn: ConnId,
         bytes: u64,
     },
+}
+
+/// Reports a connection's read buffer in powers of two, and only if it is large.
+#[derive(Debug, Default)]
+pub struct BufferReporter(usize);
+
+impl BufferReporter {
+    const UNREPORTED_BYTES_MAX: usize = 512 << 10;
+
+    pub fn update(&mut self, conn: ConnId, buffered: usize) -> Option<ClientInput> {
+        let bytes = if buffered > Self::UNREPORTED_BYTES_MAX { buffered.next_power_of_two() } else { 0 };
+        (std::mem::replace(&mut self.0, bytes) != bytes).then_some(ClientInput::Buffered { conn, bytes })
+    }
 }
 
 /// An effect on a client connection, executed by the I/O layer.

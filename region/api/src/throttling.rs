@@ -1,6 +1,7 @@
 //! A tenant's quota usage and recent throttles on one node.
 
 use serde::Serialize;
+use std::collections::BTreeMap;
 
 /// Usage from which a tenant is near a quota, in percent.
 const NEAR_PERCENT: u128 = 80;
@@ -18,8 +19,21 @@ pub struct Throttling {
     pub cached_bytes: u64,
     /// Bytes dispatched and not yet written to its consumers' sockets.
     pub unsent_bytes: u64,
+    pub memory: MemoryUse,
     pub quotas: Vec<Quota>,
     pub throttles: Vec<ThrottleInfo>,
+}
+
+/// The estimated memory of a tenant's state and clients, on all shards of the node.
+#[derive(Clone, Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct MemoryUse {
+    pub used_bytes: u64,
+    /// Its quota, or its default share.
+    pub limit_bytes: Option<u64>,
+    /// The node is at its memory limit, and the tenant is among the largest.
+    pub restricted: bool,
+    pub kinds: BTreeMap<&'static str, u64>,
 }
 
 /// One limit of the tenant's record, and how much of it is used.

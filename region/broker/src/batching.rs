@@ -41,6 +41,7 @@ impl Broker {
             }
             ClientInput::Requests { conn, requests } => self.handle_requests(now, conn, requests),
             ClientInput::Frames { conn, frames } => self.handle_frames(now, conn, frames),
+            ClientInput::Buffered { conn, bytes } => self.with_clients(now, |_, env| env.charge_buffer(conn, bytes)),
             ClientInput::Malformed { conn, reason } => {
                 self.with_clients(now, |_, env| env.reject_malformed(conn, &reason))
             }

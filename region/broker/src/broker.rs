@@ -96,8 +96,8 @@ impl Broker {
         limits.pools.is_sharded = options.shard_count() > 1;
         Self {
             out: Outbox::with_listeners(core.refresh_listeners()),
+            sessions: Sessions::new(core.accounts.clone()),
             core,
-            sessions: Sessions::default(),
             clients: Clients::new(rng.fork("boot").next_u64() >> 32),
             ingress: Ingress::new(pending),
             limits,

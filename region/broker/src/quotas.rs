@@ -6,11 +6,11 @@
 //! **Tests**  `session/tests/quotas.rs`.
 
 use crate::resource_usage::ResourceUsage;
-use api::throttling::{Quota, ThrottleInfo};
+use api::throttling::{MemoryUse, Quota, ThrottleInfo};
 use base::{Now, TenantName};
 use context::BrokerContext;
 use context::limits::Limits;
-use context::limits::throttle_history::{EVENT_ENDS_AFTER, LimitScope, ThrottleEvent, ThrottleReason};
+use context::limits::throttle_history::{EVENT_ENDS_AFTER, LimitScope, RETENTION, ThrottleEvent, ThrottleReason};
 use context::outbox::Outbox;
 use std::collections::btree_map::Entry;
 use std::time::Duration;
@@ -49,7 +49,44 @@ pub(crate) fn warn(now: Now, core: &BrokerContext, limits: &mut Limits, usage: &
 impl QuotaView<'_> {
     /// The limits that recently delayed or rejected the tenant's clients (I1).
     pub(crate) fn throttles(&self, now: Now, tenant: &TenantName, info: &TenantInfo) -> Vec<ThrottleInfo> {
-        self.limits.throttles.of(tenant).iter().filter_map(|event| self.throttle(now, event, info)).collect()
+        let mut all: Vec<_> =
+            self.limits.throttles.of(tenant).iter().filter_map(|event| self.throttle(now, event, info)).collect();
+        // The shards share the account, and their reports are added up.
+        if self.core.options.node.shard_index() == 0 {
+            self.add_refusals(now, tenant, &mut all);
+        }
+        all
+    }
+
+    fn add_refusals(&self, now: Now, tenant: &TenantName, all: &mut Vec<ThrottleInfo>) {
+        let account = self.core.accounts.of(tenant);
+        for (limit, refusals) in account.refusals().into_iter().filter(|(_, own)| now.mono < own.last + RETENTION) {
+            let active = now.mono < refusals.last + EVENT_ENDS_AFTER;
+            match all.iter_mut().find(|known| known.limit == limit.name()) {
+                Some(known) => (known.active, known.times) = (known.active || active, known.times + refusals.count),
+                None => all.push(ThrottleInfo {
+                    limit: limit.name(),
+                    owner: format!("tenant {tenant}"),
+                    value: format_limits([(account.value_of(limit), "bytes")]),
+                    active,
+                    since: now.wall_ms.saturating_sub(now.mono.since(refusals.since).as_millis() as u64),
+                    times: refusals.count,
+                    longest_wait_ms: 0,
+                    remedy: limit.remedy(tenant.as_str()),
+                }),
+            }
+        }
+    }
+
+    pub(crate) fn memory(&self, tenant: &TenantName) -> MemoryUse {
+        let account = self.core.accounts.of(tenant);
+        let kinds = account.used_by_kind().collect();
+        MemoryUse {
+            used_bytes: account.used(),
+            limit_bytes: account.memory_limit(),
+            restricted: account.is_restricted(),
+            kinds,
+        }
     }
 
     pub(crate) fn quotas(&self, tenant: &TenantName, info: &TenantInfo) -> Vec<Quota> {
@@ -76,6 +113,9 @@ impl QuotaView<'_> {
             };
             quotas.push(Quota::new(what.setting(), what.as_str(), value.into(), used));
         }
+        let account = self.core.accounts.of(tenant);
+        let memory = account.memory_limit().map(|value| Quota::new("maxMemoryBytes", "bytes", value, account.used()));
+        quotas.extend(memory.filter(|quota| quota.near || info.max_memory_bytes.is_some()));
         quotas
     }
 

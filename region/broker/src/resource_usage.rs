@@ -4,12 +4,21 @@ use api::event::{BrokerError, ErrorCode};
 use base::{TenantName, TopicName};
 use context::remote_counts::RemoteCounts;
 use std::collections::{BTreeMap, BTreeSet};
+use tenancy::accounts::{Accounts, Charge, MemoryKind};
 use tenancy::{Directory, FunctionTopic, LimitReached, Resource, ServiceTopic, TenantUsage};
+
+/// Roughly the memory of a producer or consumer.
+const HANDLE_BYTES: usize = 2 << 10;
+
+fn handle_bytes(usage: &TenantUsage) -> usize {
+    (usage.used(Resource::Producers) as usize + usage.used(Resource::Consumers) as usize) * HANDLE_BYTES
+}
 
 /// Counters of every tenant that has something open.
 #[derive(Debug, Default)]
 pub(crate) struct ResourceUsage {
-    tenants: BTreeMap<TenantName, TenantUsage>,
+    tenants: BTreeMap<TenantName, (TenantUsage, Charge)>,
+    pub(crate) accounts: Accounts,
     pub(crate) remote: RemoteCounts,
     /// When each near-quota warning may be repeated, by tenant, limit name and unit.
     pub(crate) warned: BTreeMap<(TenantName, &'static str, &'static str), base::Mono>,
@@ -26,8 +35,10 @@ impl ResourceUsage {
         let tenant = topic.tenant();
         let limits =
             directory.tenant(tenant).filter(|_| !is_exempt).map(tenancy::TenantInfo::limits).unwrap_or_default();
-        let usage = self.tenants.entry(tenant.clone()).or_insert_with(|| TenantUsage::new(tenant.clone()));
+        let new = || (TenantUsage::new(tenant.clone()), self.accounts.of(tenant).charge(MemoryKind::Clients, 0));
+        let (usage, memory) = self.tenants.entry(tenant.clone()).or_insert_with(new);
         usage.try_take(resource, &limits, self.remote.elsewhere(tenant, resource))?;
+        memory.set(handle_bytes(usage));
         self.remote.track(tenant, directory);
         Ok(())
     }
@@ -56,7 +67,7 @@ impl ResourceUsage {
     }
 
     pub(crate) fn used(&self, tenant: &TenantName, resource: Resource) -> u32 {
-        self.tenants.get(tenant).map_or(0, |usage| usage.used(resource))
+        self.tenants.get(tenant).map_or(0, |(usage, _)| usage.used(resource))
     }
 
     /// The total over this node and the nodes that share the limit.
@@ -71,8 +82,9 @@ impl ResourceUsage {
 
     pub(crate) fn release(&mut self, tenant: &TenantName, resource: Resource) {
         self.remote.record_released(tenant);
-        if let Some(usage) = self.tenants.get_mut(tenant) {
+        if let Some((usage, memory)) = self.tenants.get_mut(tenant) {
             usage.release(resource);
+            memory.set(handle_bytes(usage));
             if usage.is_idle() {
                 self.tenants.remove(tenant);
             }

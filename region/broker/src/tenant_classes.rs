@@ -47,6 +47,7 @@ impl Broker {
             unsent_bytes: class.map_or(0, |class| self.out.unsent_of(class)),
             suspended: info.is_suspended(),
             held_bytes: self.clients.handles.producers.throttled.bytes_of(tenant),
+            memory: view.memory(tenant),
             quotas: view.quotas(tenant, info),
             throttles: view.throttles(now, tenant, info),
         })

@@ -246,6 +246,7 @@ impl Topics {
         if let Some(topic) = self.non_persistent.get_mut(&slot) {
             self.largest_touched.offer(topic.subs.len() + topic.producers.len(), &topic.name);
             topic.settle(env);
+            topic.charge_memory();
             self.accountant.add(env.now.mono, topic.name.namespace(), std::mem::take(&mut topic.usage));
             self.timers.set(slot, topic.next_deadline());
             if topic.is_gone() {
@@ -266,6 +267,7 @@ impl Topics {
                 self.touched.insert(slot);
             }
         }
+        topic.charge_memory();
         topic.backlog.track_backlog(&topic.path.log, &topic.path.subs, env);
         self.abandoned.observe(topic, env.now.mono);
         if self.idle.observe(topic, env) {

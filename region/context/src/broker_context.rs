@@ -64,6 +64,8 @@ pub struct BrokerContext {
     pub is_gateway: bool,
     /// Tenant usage, as far as this node knows.
     pub usage: crate::usage_view::UsageView,
+    /// Shared by all shards of the process.
+    pub accounts: tenancy::accounts::Accounts,
     /// Regions registered as clusters with a number.
     pub(crate) region_numbers: BTreeMap<RegionName, RegionId>,
     /// The inverse of `region_numbers`.
@@ -161,6 +163,7 @@ impl BrokerContext {
             proxies: ProxyRules::default(),
             keyring: Keyring::default(),
             usage: Default::default(),
+            accounts: Default::default(),
             region_numbers: BTreeMap::new(),
             region_names: BTreeMap::new(),
             regions_up: FixedSet::default(),

@@ -4,6 +4,7 @@
 
 use crate::BrokerContext;
 use base::{Mono, TopicName};
+use tenancy::accounts::Growth;
 
 impl BrokerContext {
     /// Checks that `name` may have `count` partitions, or 1 for a topic without any. The topics that this shard is creating count.
@@ -14,6 +15,11 @@ impl BrokerContext {
     pub fn check_topic_quota(&self, now: Mono, name: &TopicName, count: usize) -> Result<usize, String> {
         let (directory, namespace, tenant) = (&self.directory, name.namespace(), name.tenant());
         let more = count.saturating_sub(directory.counted_as(name));
+        if more > 0 {
+            self.check_growth(now, name, Growth::Memory)?;
+        } else if name.partition().is_some() && !directory.has_topic(name) {
+            self.check_growth(now, name, Growth::Traffic)?;
+        }
         let of_namespace = directory.effective_of_namespace(namespace).and_then(|own| own.limits.topics_per_namespace);
         let of_tenant = directory.tenant(tenant).and_then(|record| record.max_topics);
         if more <= self.new_topics.amount(now, tenant, name) || of_namespace.or(of_tenant).is_none() {

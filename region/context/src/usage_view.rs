@@ -2,9 +2,10 @@
 
 use crate::BrokerContext;
 use api::usage::Usage;
-use base::{LedgerId, NamespaceName, NodeId, TenantName};
+use base::{LedgerId, Mono, NamespaceName, NodeId, TenantName, TopicName};
 use meta_api::MetaEvent;
 use std::collections::{BTreeMap, BTreeSet};
+use tenancy::accounts::{AccountQuotas, Growth};
 use tenancy::keys;
 
 /// A view of the records under `/usage/`.
@@ -60,6 +61,23 @@ impl UsageView {
 }
 
 impl BrokerContext {
+    /// Passes the tenant's quotas and stored bytes to its account.
+    pub fn configure_account(&self, tenant: &TenantName) {
+        let (stored_bytes_max, stored_bytes) = self.storage_quota(tenant).unwrap_or_default();
+        let memory = self.directory.tenant(tenant).map(|info| info.max_memory_bytes.unwrap_or(0));
+        let quotas = memory.map(|memory_bytes_max| AccountQuotas { memory_bytes_max, stored_bytes_max, stored_bytes });
+        self.accounts.of(tenant).configure(quotas);
+    }
+
+    /// Asks the account of a topic's tenant. Those of services and functions are exempt, because a tenant needs them to delete its state.
+    ///
+    /// # Errors
+    /// The text for the client.
+    pub fn check_growth(&self, now: Mono, topic: &TopicName, growth: Growth) -> Result<(), String> {
+        let is_exempt = tenancy::ServiceTopic::is_state(topic) || tenancy::FunctionTopic::of(topic).is_some();
+        if is_exempt { Ok(()) } else { self.accounts.of(topic.tenant()).check(growth, now) }
+    }
+
     /// The tenant's limit, and the bytes that it stores in logs and schemas.
     pub fn storage_quota(&self, tenant: &TenantName) -> Option<(u64, u64)> {
         let most = self.directory.tenant(tenant)?.max_stored_bytes.filter(|most| *most > 0)?;

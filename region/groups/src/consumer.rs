@@ -26,6 +26,7 @@ use base::Mono;
 use member::{Consumer, names_bytes, settings_bytes, updated_settings};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
+use tenancy::accounts::{Account, Growth};
 use topics::{PARTITION_BYTES, TopicChanges, Topics};
 
 /// A part of a group that is stored on its own.
@@ -44,6 +45,8 @@ pub(crate) struct Env<'a> {
     pub now: Mono,
     /// Bytes by which the namespace's state may grow.
     pub room: usize,
+    pub account: Account,
+    pub growth: Growth,
 }
 
 impl Env<'_> {
@@ -87,7 +90,9 @@ impl ConsumerGroup {
     }
 
     fn check_room(&self, growth: usize, env: &Env<'_>) -> Result<(), GroupError> {
-        let fits = growth == 0 || growth <= env.room.min(MEMBERSHIP_BYTES_MAX.saturating_sub(self.bytes()));
+        let fits = growth == 0
+            || (growth <= env.room.min(MEMBERSHIP_BYTES_MAX.saturating_sub(self.bytes()))
+                && env.account.check(env.growth, env.now).is_ok());
         if fits { Ok(()) } else { Err(GroupError::Full) }
     }
 

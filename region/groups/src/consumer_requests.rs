@@ -14,7 +14,14 @@ pub(crate) fn handle(
     ids: &mut MemberIds,
     step: &mut Step,
 ) -> Outcome {
-    let env = Env { group: name, catalog, now: step.now.mono, room: step.room };
+    let env = Env {
+        group: name,
+        catalog,
+        now: step.now.mono,
+        room: step.room,
+        account: step.account.clone(),
+        growth: step.growth,
+    };
     let reply = match (op, &mut group.consumer) {
         (ConsumerOp::Describe, Some(own)) => GroupReply::ConsumerGroup(report::describe(own, &env)?),
         (ConsumerOp::Refresh(found), Some(own)) => own.refresh(found, &env).map(|()| GroupReply::Done)?,

@@ -36,6 +36,7 @@ use base::{Mono, Now};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use table::{Change, CorruptEntry, Table, Version};
+use tenancy::accounts::{Account, Charge, Growth, MemoryKind};
 
 /// Deadlines handled in one step: at most so many groups, and no further one after groups of this size.
 const DUE_AT_ONCE_MAX: usize = 256;
@@ -44,6 +45,8 @@ const DUE_BYTES_MAX: usize = 1 << 20;
 const CLEANUP_INTERVAL: Duration = Duration::from_secs(3_600);
 /// The memory of an item of a reply, besides its texts.
 const ITEM_BYTES: usize = 64;
+/// The memory of a group, besides its rows and members.
+const GROUP_BYTES: usize = 1 << 10;
 
 /// A group, and what the coordinator tracks of it.
 #[derive(Debug)]
@@ -57,6 +60,7 @@ struct Slot {
     retention: Duration,
     /// Its part of the namespace's bytes.
     charged: usize,
+    member_bytes: usize,
     due: Option<Mono>,
     next_cleanup: Mono,
 }
@@ -64,7 +68,17 @@ struct Slot {
 impl Slot {
     fn new(group: Group, version: Version, row_bytes: usize) -> Box<Self> {
         let (retention, next_cleanup) = (OFFSETS_RETENTION, Mono(0));
-        Box::new(Self { group, version, row_bytes, offset_bytes: 0, retention, charged: 0, due: None, next_cleanup })
+        Box::new(Self {
+            group,
+            version,
+            row_bytes,
+            offset_bytes: 0,
+            retention,
+            charged: 0,
+            member_bytes: 0,
+            due: None,
+            next_cleanup,
+        })
     }
 
     fn extend_retention(&mut self, retention_ms: u64) {
@@ -99,6 +113,10 @@ pub struct Coordinator {
     /// A transaction has stored offsets since replication last looked.
     has_txn_commits: bool,
     bytes: usize,
+    member_bytes: usize,
+    memory: Charge,
+    /// Members count as clients, so that a tenant at its limit can consume.
+    member_memory: Charge,
     timers: BTreeSet<(Mono, String)>,
     ids: MemberIds,
     share: ShareGroups,
@@ -129,6 +147,9 @@ impl Coordinator {
             table,
             groups: BTreeMap::new(),
             bytes: 0,
+            member_bytes: 0,
+            memory: Account::default().charge(MemoryKind::Groups, 0),
+            member_memory: Account::default().charge(MemoryKind::Clients, 0),
             timers: BTreeSet::new(),
             ids: MemberIds { epoch, issued: 0 },
             opened,
@@ -139,6 +160,20 @@ impl Coordinator {
         };
         stored.into_iter().for_each(|(name, slot)| coordinator.keep(name, slot, now));
         Ok(coordinator)
+    }
+
+    /// Sets the account of the namespace's tenant.
+    pub fn set_account(&mut self, account: &Account) {
+        self.memory = account.charge(MemoryKind::Groups, 0);
+        self.member_memory = account.charge(MemoryKind::Clients, 0);
+        self.charge_memory();
+    }
+
+    /// Reports the size of the groups to the account.
+    pub fn charge_memory(&mut self) {
+        self.memory.set(self.table.memory_bytes() + (self.groups.len() + self.share.groups.len()) * GROUP_BYTES);
+        self.memory.set_stored(self.table.row_bytes());
+        self.member_memory.set(self.member_bytes + self.share.bytes);
     }
 
     /// The table, whose entries the host appends and confirms.
@@ -236,7 +271,12 @@ impl Coordinator {
     }
 
     fn handle_share(&mut self, to: Requester, name: &str, op: ShareOp, catalog: &dyn Catalog, now: Now) {
+        self.share.is_frozen = !self.memory.account().allows(membership(self.share.contains(name)));
         let outcome = self.share.handle(name, op, &mut self.table, catalog, now.mono);
+        if self.share.is_frozen && outcome == Err(GroupError::Full) {
+            // Records the refusal.
+            _ = self.memory.account().check(membership(self.share.contains(name)), now.mono);
+        }
         let bytes = self.share.traffic(name, &outcome);
         self.defer(self.share.written.unwrap_or(self.opened), vec![(to, outcome)], bytes);
     }
@@ -322,10 +362,12 @@ impl Coordinator {
         let found = self.groups.remove(name);
         let has_room = found.is_some() || self.groups.len() < GROUPS_MAX;
         let room = if has_room { NAMESPACE_BYTES_MAX.saturating_sub(self.bytes) } else { 0 };
+        let (account, growth) = (self.memory.account().clone(), membership(found.is_some()));
         let slot = found.unwrap_or_else(|| Slot::new(Group::default(), self.opened, 0));
         self.bytes -= slot.charged;
+        self.member_bytes -= slot.member_bytes;
         slot.due.map(|due| self.timers.remove(&(due, name.to_owned())));
-        (slot, Step { now, room, responses: Vec::new(), must_store: false })
+        (slot, Step { now, room, account, growth, responses: Vec::new(), must_store: false })
     }
 
     fn finish(&mut self, name: String, mut slot: Box<Slot>, step: Step) {
@@ -354,7 +396,9 @@ impl Coordinator {
             return;
         }
         // The row keeps the size of the last completed generation, also after members have left.
-        slot.charged = slot.group.bytes().max(slot.row_bytes) + slot.offset_bytes;
+        slot.member_bytes = slot.group.bytes();
+        self.member_bytes += slot.member_bytes;
+        slot.charged = slot.member_bytes.max(slot.row_bytes) + slot.offset_bytes;
         self.bytes += slot.charged;
         slot.due = slot.time_left(now).map(|left| now.mono + left).or_else(|| slot.group.next_deadline());
         self.timers.extend(slot.due.map(|due| (due, name.clone())));
@@ -407,6 +451,11 @@ impl Coordinator {
         responses.extend(for_log.chain(for_members).map(|to| (to, Err(GroupError::NotCoordinator))));
         responses
     }
+}
+
+/// What a new member adds.
+fn membership(group_exists: bool) -> Growth {
+    if group_exists { Growth::Client } else { Growth::Durable }
 }
 
 fn read_groups(table: &mut Table, version: Version, now: Now) -> Option<BTreeMap<String, Box<Slot>>> {

@@ -18,6 +18,7 @@ use api::group::{GroupError, GroupReply, GroupState, Join, Joined, Member};
 use base::{Mono, Now};
 use bytes::Bytes;
 use std::collections::BTreeMap;
+use tenancy::accounts::{Account, Growth};
 
 /// The context and the results of one request or deadline.
 #[derive(Debug)]
@@ -25,6 +26,9 @@ pub(crate) struct Step {
     pub now: Now,
     /// Bytes by which the namespace's state may grow.
     pub room: usize,
+    pub account: Account,
+    /// What a new member of this group adds.
+    pub growth: Growth,
     pub responses: Vec<(Requester, Outcome)>,
     /// The group must be stored before the responses are sent.
     pub must_store: bool,
@@ -79,7 +83,8 @@ impl Group {
 
     fn check_room(&self, before: usize, after: usize, step: &Step) -> Result<(), GroupError> {
         let growth = after.saturating_sub(before);
-        let fits = growth <= step.room.min(MEMBERSHIP_BYTES_MAX.saturating_sub(self.bytes()));
+        let fits = growth <= step.room.min(MEMBERSHIP_BYTES_MAX.saturating_sub(self.bytes()))
+            && (growth == 0 || step.account.check(step.growth, step.now.mono).is_ok());
         if fits { Ok(()) } else { Err(GroupError::Full) }
     }
 

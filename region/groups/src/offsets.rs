@@ -12,6 +12,7 @@ use api::leader_epoch;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use table::{Change, Table};
+use tenancy::accounts::Growth;
 
 /// The memory of a row besides its key and value.
 const ROW_OVERHEAD_BYTES: usize = 64;
@@ -19,6 +20,9 @@ const ROW_OVERHEAD_BYTES: usize = 64;
 pub(crate) fn row_bytes(key: &[u8], value: &[u8]) -> usize {
     ROW_OVERHEAD_BYTES + key.len() + value.len()
 }
+
+/// An existing offset may grow to this size whatever its tenant's quotas.
+const USUAL_VALUE_BYTES: usize = 256;
 
 /// Encoded offsets, by key.
 pub(crate) type Rows = BTreeMap<Vec<u8>, Vec<u8>>;
@@ -79,7 +83,8 @@ impl Offsets<'_> {
             let after_old = old_ms.map_or(0, |old_ms| old_ms.saturating_add(1));
             let value = OffsetRow { committed, incarnation, committed_ms: step.now.wall_ms.max(after_old) }.encode();
             let bytes = total + row_bytes(&key, &value) - old.map_or(0, |old| row_bytes(&key, old));
-            if bytes > bytes_max {
+            let grows = old.is_none_or(|old| value.len() > old.len().max(USUAL_VALUE_BYTES));
+            if bytes > bytes_max || (grows && step.account.check(Growth::Durable, step.now.mono).is_err()) {
                 return Err(GroupError::Full);
             }
             total = bytes;

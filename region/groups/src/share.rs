@@ -37,7 +37,9 @@ pub(crate) struct ShareGroups {
     pub groups: BTreeMap<String, ShareGroup>,
     /// When each member's session ends, with its group and id.
     sessions: BTreeSet<(Mono, String, String)>,
-    bytes: usize,
+    pub bytes: usize,
+    /// The tenant's account allows the current request no growth.
+    pub is_frozen: bool,
     /// The newest write, which responses wait for (I1).
     pub written: Option<Version>,
 }
@@ -197,7 +199,7 @@ impl ShareGroups {
         let new: Vec<_> = existing.filter(|topic| known.is_none_or(|known| !known.contains(*topic))).collect();
         let growth = names_bytes(known.is_none().then_some(name)) + names_bytes(&new);
         let is_full = known.map_or(self.groups.len() >= GROUPS_MAX, |known| known.len() + new.len() > TOPICS_MAX);
-        if is_full || self.bytes + growth + reserved > BYTES_MAX {
+        if is_full || self.bytes + growth + reserved > BYTES_MAX || (self.is_frozen && growth + reserved > 0) {
             return Err(GroupError::Full); // I2
         }
         if growth > 0 {

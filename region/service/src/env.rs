@@ -10,6 +10,7 @@ use base::{Mono, NamespaceName, Now, Position};
 use bytes::Bytes;
 use std::sync::Arc;
 use table::{Change, Table, Version};
+use tenancy::accounts::{Account, Growth};
 use tenancy::service::{Action, Metadata, Permissions};
 
 /// One protocol's state for one namespace. It shares a thread with other tenants, so no call may take more than milliseconds:
@@ -27,6 +28,9 @@ pub trait Service: Send {
 
     /// Called every second.
     fn metrics(&self) -> Vec<Metric>;
+
+    /// Its estimated memory without the rows of its [`State`]. The host charges both to the tenant after each `advance`.
+    fn memory_bytes(&self) -> usize;
 
     /// Adds to the `current` state what it lacks of a `lost` primary's, before `Started`. The two have no common history: the
     /// lost one arrived only after a failover. This call may take long.
@@ -114,6 +118,11 @@ pub trait Env: Clients + Topics + State {
     fn now(&self) -> Now;
     fn namespace(&self) -> &NamespaceName;
     fn region(&self) -> &str;
+    fn account(&self) -> &Account;
+    /// Asks the tenant's account.
+    fn check_growth(&self, growth: Growth) -> Result<(), Error> {
+        self.account().check(growth, self.now().mono).map_err(|text| Error { kind: ErrorKind::QuotaExceeded, text })
+    }
     /// Whether the namespace has several regions.
     fn is_replicated(&self) -> bool;
     /// Without a primary region, each region of the namespace runs its own service.
@@ -157,6 +166,9 @@ pub trait Clients {
 
     /// Writes a denial to the audit log.
     fn audit_denied(&mut self, client: ClientId, action: Action, object: &str, reason: &str);
+
+    /// Bills a message that bypasses the log as published and delivered. While a rate is used up, the sender's input waits.
+    fn charge_unlogged(&mut self, sender: ClientId, bytes: u64);
 
     /// Bills deliveries beyond the first of each message read, and counts them against the dispatch quotas.
     fn charge_deliveries(&mut self, messages: u64, bytes: u64);

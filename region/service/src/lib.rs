@@ -21,4 +21,5 @@ pub use handshake::{HANDSHAKE_BYTES_MAX, Handshake, Login, Refusal, Step};
 pub use inspect::{AdminRequest, AdminResponse, Metric, MetricKind};
 pub use message::{Message, MessageId, Received, Stamp, property};
 pub use table::{Change, Table, Version};
+pub use tenancy::accounts::{Account, AccountQuotas, Charge, Growth, MemoryKind};
 pub use tenancy::service::{Access, Action, FilterRule, Kind, MQTT_TOPIC, Metadata, Permissions, queue_names};

@@ -23,6 +23,7 @@ pub struct MemoryEnv {
     pub has_primary: bool,
     pub primary_term: u64,
     pub metadata: Metadata,
+    pub account: crate::Account,
     pub clients: BTreeMap<ClientId, TestClient>,
     pub topics: MemoryTopics,
     /// The objects of [`crate::Clients::audit_denied`].
@@ -55,6 +56,7 @@ impl TestHost {
             has_primary: false,
             primary_term: 0,
             metadata: Metadata::default(),
+            account: crate::Account::default(),
             clients: BTreeMap::new(),
             topics: MemoryTopics::default(),
             denied: Vec::new(),
@@ -179,6 +181,10 @@ impl TestHost {
 }
 
 impl Env for MemoryEnv {
+    fn account(&self) -> &crate::Account {
+        &self.account
+    }
+
     fn now(&self) -> Now {
         self.now
     }

@@ -27,7 +27,8 @@ pub struct Clients {
     pub takeovers: PendingTakeovers,
 }
 
-/// A tenant at its quota must be able to delete functions, and to consume through a service. The worker refuses uploads instead.
+/// A tenant at its quota must be able to delete functions, and to consume through a service. The worker refuses uploads instead,
+/// and a service asks the tenant's account before it adds state.
 fn is_held_to_storage_quota(log: &TopicLog) -> bool {
     use tenancy::FunctionTopic;
     !matches!(FunctionTopic::of(log.name()), Some(FunctionTopic::Catalog | FunctionTopic::Code))

@@ -140,7 +140,7 @@ impl CoordinatorHost {
                 let Some(table) = load.advance(&mut path.log, env).transpose() else { return };
                 let opened = table.and_then(|table| {
                     let mut coordinator = Box::new(Coordinator::open(*id, env.core.options.region, table, env.now)?);
-                    let producers = Producers::open(&mut coordinator)?;
+                    let producers = Producers::open(&mut coordinator, env.core.accounts.clone())?;
                     Ok(State::Running { coordinator, producers, writer: TableWriter::default() })
                 });
                 let state = opened.unwrap_or_else(|error| corrupt(*id, error, env));

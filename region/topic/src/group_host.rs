@@ -170,6 +170,7 @@ impl GroupHost {
         txns.take_ended(coordinator).into_iter().for_each(|(txn, outcome)| path.log.participant().end(txn, outcome));
         regions::exchange(replication, coordinator, path.log.name(), None, env);
         writer.append(coordinator.table_mut(), path, env);
+        coordinator.charge_memory();
         for (to, outcome) in coordinator.take_responses() {
             let is_fenced = env.core.is_fenced(path.log.name().namespace());
             respond(to, if is_fenced { Err(GroupError::NotCoordinator) } else { outcome }, env.out);
@@ -219,6 +220,7 @@ impl GroupHost {
     fn finish_loading(&mut self, opened: Result<Coordinator, CorruptEntry>, path: &DataPath, env: &mut TopicEnv<'_>) {
         let state = match opened {
             Ok(mut coordinator) => {
+                coordinator.set_account(&env.core.accounts.of(path.log.name().tenant()));
                 regions::apply_term(&mut coordinator, path.log.name().namespace(), env);
                 State::Running {
                     replication: GroupReplication::new(env.core.options.region, &mut coordinator),

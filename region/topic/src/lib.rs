@@ -53,6 +53,10 @@ pub use subscriptions::Subscriptions;
 /// Maximum calls that wait for a topic to open.
 pub const WAITERS_MAX: usize = 10_000;
 
+/// Roughly the memory of an idle topic, and of each of its subscriptions.
+const TOPIC_BYTES: usize = 6 << 10;
+const SUBSCRIPTION_BYTES: usize = 2 << 10;
+
 /// The broker state available to a topic while it handles one input.
 pub struct TopicEnv<'a> {
     pub now: Now,

@@ -40,6 +40,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use subscription::NonPersistentSubscription;
+use tenancy::accounts::{Charge, MemoryKind};
 
 /// Idle time after which a topic is deleted, unless a policy overrides it.
 const IDLE_MAX: Duration = Duration::from_secs(60);
@@ -82,6 +83,7 @@ pub struct NonPersistentTopic {
     producer_drops: FixedMap<ProducerKey, DropCounters>,
     links: links::RemoteDrops,
     backpressure: backpressure::WaitBudget,
+    memory: Charge,
 }
 
 impl NonPersistentTopic {
@@ -106,10 +108,16 @@ impl NonPersistentTopic {
             producer_drops: FixedMap::default(),
             links: links::RemoteDrops::default(),
             backpressure: backpressure::WaitBudget::new(env.now.mono),
+            memory: env.core.accounts.of(name.tenant()).charge(MemoryKind::Topics, crate::TOPIC_BYTES),
             name,
         };
         topic.open_record(env);
         topic
+    }
+
+    /// Reports the topic's size to its tenant's account.
+    pub fn charge_memory(&mut self) {
+        self.memory.set(crate::TOPIC_BYTES + self.subs.len() * crate::SUBSCRIPTION_BYTES);
     }
 
     pub(crate) fn is_ready(&self) -> bool {

@@ -32,6 +32,9 @@ use crate::data_path::DataPath;
 use crate::persistent::open::SubscriptionLoad;
 use crate::stats::requests::StatsRequests;
 
+/// Roughly the memory of one producer's sequence numbers.
+const SEQUENCE_BYTES: usize = 384;
+
 /// One loaded topic. Calls wait in `clients` until it is ready (I1), and `end` drops the effects of its log (I2).
 pub struct Topic {
     pub path: DataPath,
@@ -46,6 +49,7 @@ pub struct Topic {
     offset_sync: crate::offset_sync::OffsetSync,
     mirror: crate::mirror::Mirror,
     pub account: Box<Account>,
+    memory: tenancy::accounts::Charge,
     pub(crate) checkpointing: Checkpointing,
     pub backlog: BacklogGuard,
     pub clients: Clients,
@@ -55,4 +59,14 @@ pub struct Topic {
     loading: Option<Box<SubscriptionLoad>>,
     /// Whether the topic is among those that may keep spare buffer capacity (`Topics` I4).
     pub has_spare_capacity: bool,
+}
+
+impl Topic {
+    /// Reports the topic's size to its tenant's account.
+    pub fn charge_memory(&mut self) {
+        let (subs, state) = (&self.path.subs, self.path.log.state());
+        let subscriptions = (subs.by_id.len() + subs.creating.len()) * crate::SUBSCRIPTION_BYTES;
+        let sequences = (state.dedup.producer_count() + state.idempotence.producer_count()) * SEQUENCE_BYTES;
+        self.memory.set(crate::TOPIC_BYTES + subscriptions + sequences);
+    }
 }

@@ -117,7 +117,8 @@ impl Server {
 
         let clock_sync = pool.block_on(ClockSync::start(startup.as_ref()));
         let options = broker_options(&config, &urls, storage.number, me, offload.as_ref());
-        let brokers = shards::brokers(&config, &options, (secrets, storage.internal_key.as_ref()), name_detected, seed);
+        let (brokers, accounts) =
+            shards::brokers(&config, &options, (secrets, storage.internal_key.as_ref()), name_detected, seed);
         let bookie = disk_set(&config, me, log);
         let mut nodes = shards::nodes(&config, clock.now(), brokers, bookie, &storage);
         let clusters = feed_snapshot(&mut nodes, clock, &storage.watch);
@@ -144,7 +145,7 @@ impl Server {
         let context = HandlerContext::new(served, pool.handle(), pages, renderer, &background.hosts, &config);
         let mut shard_ports = listeners.serve(certificates.ports().as_ref(), &context);
         let ports = shard_ports.remove(0);
-        spawn_size_monitors(&config, &shards, &meta, &metrics, pool.handle());
+        spawn_size_monitors(&config, &shards, accounts, &meta, &metrics, pool.handle());
         // A pipe can be read only once.
         if let Some((path, loaded)) =
             config.auth.basic_file.clone().filter(|path| path.is_file()).zip(config.auth.basic_users.clone())
@@ -207,11 +208,12 @@ fn complete_config(config: &mut ServerConfig, pool: &Runtime) -> Result<bool, Co
 fn spawn_size_monitors(
     config: &ServerConfig,
     shards: &ShardSet,
+    accounts: tenancy::accounts::Accounts,
     meta: &MetaHandle,
     metrics: &ServerMetrics,
     pool: &Handle,
 ) {
-    task::spawn(pool, "memory", memory::watch(config.resources(), shards.clone(), metrics.clone()));
+    task::spawn(pool, "memory", memory::watch(config.resources(), shards.clone(), accounts, metrics.clone()));
     task::spawn(pool, "metadata-size", metadata::watch(meta.clone(), metrics.clone()));
     volume::spawn(config, metrics, pool);
 }

@@ -1,4 +1,5 @@
-//! Applies the memory limit: samples the resident size, and lowers the shards' budgets when it nears the limit.
+//! Applies the memory limit: samples the resident size, and lowers the shards' budgets when it nears the limit. At the limit,
+//! the largest tenants are restricted.
 //!
 //! **Invariants**
 //! - I1  each level of pressure ends below the size at which it starts, so that it does not flap.
@@ -8,27 +9,33 @@ use crate::config::machine::proc_bytes;
 use crate::config::{CACHE_BYTES_MIN, Resources};
 use crate::metrics::ServerMetrics;
 use crate::shard_set::ShardSet;
+use base::TenantName;
 use broker::MemoryBudgets;
 use context::ingress::PENDING_BYTES_CONN_MAX;
 use node::Input;
 use std::path::Path;
 use std::time::Duration;
+use tenancy::accounts::{Account, Accounts};
 
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(200);
+const SAMPLES_PER_EXPORT: u64 = 5;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Pressure {
     Normal = 0,
     High = 1,
     Exhausted = 2,
+    /// Memory that no account covers keeps growing. The metric shows this as `Exhausted`.
+    Overrun = 3,
 }
 
 impl Pressure {
     /// The level when the process uses `percent` of the limit (I1).
     fn next(self, percent: u64) -> Self {
         match (self, percent) {
-            (_, 100..) | (Self::Exhausted, 95..) => Self::Exhausted,
-            (_, 85..) | (Self::High | Self::Exhausted, 75..) => Self::High,
+            (_, 110..) | (Self::Overrun, 108..) => Self::Overrun,
+            (_, 100..) | (Self::Exhausted | Self::Overrun, 95..) => Self::Exhausted,
+            (_, 85..) | (Self::High | Self::Exhausted | Self::Overrun, 75..) => Self::High,
             _ => Self::Normal,
         }
     }
@@ -38,7 +45,7 @@ impl Pressure {
         let divisor = match self {
             Self::Normal => 1,
             Self::High => 4,
-            Self::Exhausted => 32,
+            Self::Exhausted | Self::Overrun => 32,
         };
         let share = |bytes: u64| bytes / resources.shards as u64 / divisor;
         MemoryBudgets {
@@ -47,7 +54,8 @@ impl Pressure {
             throttle_queue_bytes: share(resources.throttle_queue_bytes),
             dispatch_buffer_bytes: share(resources.dispatch_buffer_bytes),
             key_index_bytes: share(resources.key_index_bytes),
-            is_exhausted: self == Self::Exhausted,
+            is_exhausted: self >= Self::Exhausted,
+            is_overrun: self == Self::Overrun,
         }
     }
 
@@ -55,18 +63,24 @@ impl Pressure {
         let state = match self {
             Self::Normal => return tracing::info!(resident_mib, limit_mib, "memory use is back to normal"),
             Self::High => "near the limit: caches and buffers are reduced",
-            Self::Exhausted => "at the limit: new connections are refused",
+            Self::Exhausted => "at the limit: the largest tenants cannot grow",
+            Self::Overrun => "above the limit: new connections are refused",
         };
         tracing::warn!(resident_mib, limit_mib, "memory use is {state}; raise --memory-limit, or add nodes");
     }
 }
 
 /// Reports the effective settings. The returned task keeps the budgets of `shards` current until they exit.
-pub(crate) fn watch(resources: Resources, shards: ShardSet, metrics: ServerMetrics) -> impl Future<Output = ()> {
+pub(crate) fn watch(
+    resources: Resources,
+    shards: ShardSet,
+    accounts: Accounts,
+    metrics: ServerMetrics,
+) -> impl Future<Output = ()> {
     report(&resources, &metrics);
     async move {
         let (limit, mut pressure, mut applied) = (resources.memory_limit_bytes, Pressure::Normal, None);
-        loop {
+        for sample in 0_u64.. {
             // The read fails while file descriptors are exhausted; the last level then stays.
             if let Some(resident) = proc_bytes(Path::new("/proc/self/status"), "VmRSS:") {
                 let next = pressure.next(resident * 100 / limit.max(1));
@@ -75,14 +89,37 @@ pub(crate) fn watch(resources: Resources, shards: ShardSet, metrics: ServerMetri
                 }
                 metrics.gauge("meridian_memory_resident_bytes", "Resident size of the process.", &[], resident as f64);
             }
+            let tenants = accounts.review(pressure >= Pressure::Exhausted);
+            if sample.is_multiple_of(SAMPLES_PER_EXPORT) {
+                export(&tenants, &metrics);
+            }
             if applied.replace(pressure) != Some(pressure) {
                 let Ok(()) = shards.broadcast(pressure.budgets(&resources), Input::Memory).await else { return };
                 let help = "0: normal; 1: near the memory limit; 2: at the limit.";
-                metrics.gauge("meridian_memory_pressure", help, &[], f64::from(pressure as u8));
+                metrics.gauge(
+                    "meridian_memory_pressure",
+                    help,
+                    &[],
+                    f64::from(pressure.min(Pressure::Exhausted) as u8),
+                );
             }
             tokio::time::sleep(SAMPLE_INTERVAL).await;
         }
     }
+}
+
+fn export(tenants: &[(TenantName, Account)], metrics: &ServerMetrics) {
+    let all = || tenants.iter().map(|(name, account)| (("tenant", name.as_str()), account));
+    let used =
+        all().flat_map(|(tenant, own)| own.used_by_kind().map(move |(kind, bytes)| ([tenant, ("kind", kind)], bytes)));
+    let help = "Estimated memory of a tenant's state and clients.";
+    metrics.replace("meridian_tenant_memory_bytes", help, used.filter(|(_, bytes)| *bytes > 0));
+    let limits = all().filter_map(|(tenant, own)| Some(([tenant], own.memory_limit()?)));
+    metrics.replace("meridian_tenant_memory_limit_bytes", "A tenant's memory quota, or its default share.", limits);
+    let refusals = all().flat_map(|(tenant, own)| {
+        own.refusals().into_iter().map(move |(limit, refusals)| ([tenant, ("limit", limit.name())], refusals.total))
+    });
+    metrics.replace("meridian_tenant_state_refusals_total", "Refusals of new state or clients.", refusals);
 }
 
 fn report(resources: &Resources, metrics: &ServerMetrics) {
@@ -100,15 +137,18 @@ fn report(resources: &Resources, metrics: &ServerMetrics) {
 
 #[cfg(test)]
 mod tests {
-    use super::Pressure::{Exhausted, High, Normal};
+    use super::Pressure::{Exhausted, High, Normal, Overrun};
 
     #[test]
     fn pressure_ends_below_the_size_at_which_it_starts() {
         let mut pressure = Normal;
-        let levels = [84, 85, 75, 99, 100, 95, 94, 74, 300, 10].map(|percent| {
+        let levels = [84, 85, 75, 99, 100, 95, 94, 74, 300, 108, 107, 10].map(|percent| {
             pressure = pressure.next(percent);
             pressure
         });
-        assert_eq!(levels, [Normal, High, High, High, Exhausted, Exhausted, High, Normal, Exhausted, Normal]);
+        assert_eq!(
+            levels,
+            [Normal, High, High, High, Exhausted, Exhausted, High, Normal, Overrun, Overrun, Exhausted, Normal]
+        );
     }
 }

@@ -99,6 +99,24 @@ impl ServerMetrics {
         }
     }
 
+    /// Replaces all samples of a metric at once. The first ones are kept (I1).
+    pub(crate) fn replace<'a, const N: usize>(
+        &self,
+        name: &'static str,
+        help: &'static str,
+        samples: impl Iterator<Item = ([(&'static str, &'a str); N], u64)>,
+    ) {
+        let kind = if name.ends_with("_total") { "counter" } else { "gauge" };
+        let samples = samples.take(LABELS_MAX).map(|(labels, value)| (self.format_labels(&labels), value as f64));
+        let family = Family { kind, help, samples: samples.collect() };
+        let mut families = self.families.lock().unwrap_or_else(PoisonError::into_inner);
+        if family.samples.is_empty() {
+            families.remove(name)
+        } else {
+            families.insert(name, family)
+        };
+    }
+
     fn format_labels(&self, labels: Labels<'_>) -> String {
         let cluster = admin::Labels::default().and("cluster", &self.cluster);
         labels.iter().fold(cluster, |all, (key, text)| all.and(key, text)).into_text()

@@ -379,6 +379,8 @@ impl Appender {
 
 /// The sizes and ages at which a ledger is closed under [`crate::ManagedOptions::rolls_early`].
 const EARLY_ROLLOVERS: [(u64, Duration); 2] = [(16 << 20, Duration::ZERO), (1 << 20, Duration::from_secs(10))];
+/// The size under [`crate::ManagedOptions::has_small_ledgers`].
+const SMALL_LEDGER_BYTES: u64 = 512 << 10;
 
 impl CurrentLedger {
     fn has_newest_key(&self, cx: &Context) -> bool {
@@ -387,6 +389,9 @@ impl CurrentLedger {
 
     fn is_full(&self, now: Now, cx: &Context, store: &RecordStore) -> bool {
         let (options, age) = (&cx.options, now.mono.since(self.opened));
+        if options.has_small_ledgers && self.bytes >= SMALL_LEDGER_BYTES {
+            return true;
+        }
         if options.rolls_early && EARLY_ROLLOVERS.iter().any(|(bytes, after)| self.bytes >= *bytes && age >= *after) {
             return true;
         }

@@ -113,6 +113,11 @@ impl Context {
         self.set_options(|options| options.rolls_early = is_on);
     }
 
+    /// Sets [`ManagedOptions::has_small_ledgers`].
+    pub fn set_small_ledgers(&mut self, is_on: bool) {
+        self.set_options(|options| options.has_small_ledgers = is_on);
+    }
+
     /// Sets [`ManagedOptions::has_dense_holes`].
     pub fn allow_dense_holes(&mut self) {
         self.set_options(|options| options.has_dense_holes = true);

@@ -89,6 +89,8 @@ pub struct ManagedOptions {
     pub ledger_age_min: Duration,
     /// Keeps ledgers small regardless of the limits above, because only a closed ledger can be offloaded to free a disk.
     pub rolls_early: bool,
+    /// Keeps them smaller still, so that a table's last snapshot holds on to little obsolete data.
+    pub has_small_ledgers: bool,
     /// Raises `ledger_age_max` for a log that keeps its entries for long, so that a slow log needs few ledgers.
     pub scales_ledger_age: bool,
     /// See [`Self::set_segments`].
@@ -154,6 +156,7 @@ impl ManagedOptions {
             ledger_age_max: Duration::from_secs(4 * 3600),
             ledger_age_min: Duration::ZERO,
             rolls_early: false,
+            has_small_ledgers: false,
             scales_ledger_age: true,
             segments: None,
             inline_growth_max: 2048,

@@ -27,6 +27,9 @@ pub const ENTRY_BYTES: usize = 256 << 10;
 /// A snapshot starts when the log has grown, or the rows have shrunk, by this much and by the size of the rows.
 pub const SNAPSHOT_BYTES_MIN: u64 = 1 << 20;
 
+/// The memory of a row besides its key and value.
+const ROW_OVERHEAD_BYTES: usize = 80;
+
 /// The number of an entry among those that this instance has produced, from 1.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Version(u64);
@@ -95,6 +98,15 @@ impl Table {
             self.apply(Change::decode(&mut entry)?);
         }
         Ok(())
+    }
+
+    /// The size of all keys and values.
+    pub fn row_bytes(&self) -> u64 {
+        self.row_bytes
+    }
+
+    pub fn memory_bytes(&self) -> usize {
+        self.row_bytes as usize + self.rows.len() * ROW_OVERHEAD_BYTES
     }
 
     /// The value of a key, including writes that are not durable yet.

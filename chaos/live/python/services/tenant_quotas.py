@@ -109,6 +109,9 @@ def will_size(server):
 def a_full_tenant_can_be_drained(server):
     tenant, session = Tenant(server, "full"), {"client_id": "away", "clean": False, "SessionExpiryInterval": 600}
     tenant.mqtt(subscribe=True, **session).close()
+    long_filter = "long/" * 20 + "x" * 200
+    with tenant.mqtt(**session) as device:
+        device.subscribe(long_filter)
     device = tenant.mqtt()
     device.publish("t", b"kept")
     tenant.amqp().basic_publish("", "q", b"kept")
@@ -117,9 +120,10 @@ def a_full_tenant_can_be_drained(server):
     server.stop()
     server.start()
     device, channel = tenant.mqtt(**session), tenant.amqp()
-    assert not device.subscribe("long/" * 20 + "x" * 200).is_failure
-    channel.queue_bind("q", "amq.direct", "new")
+    assert not device.subscribe(long_filter, qos=2).is_failure
+    assert device.subscribe("new") == "Quota exceeded"
     assert (device.take(1)[0].payload, amqp_take(channel, "q", 1)[0][2]) == (b"kept", b"kept")
+    channel.queue_delete("q")
 
 
 def namespace_deletion(server):

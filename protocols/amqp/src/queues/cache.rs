@@ -1,8 +1,9 @@
 //! The messages that all queues have in memory. The oldest make room for new ones, and are read again when needed.
 
 use crate::queues::delivery_counts::DeliveryCounts;
-use crate::queues::limits::CACHE_BYTES_MAX;
+use crate::queues::limits::{CACHE_BYTES_MAX, CACHE_BYTES_MIN};
 use crate::queues::message::Message;
+use service::{Account, Growth};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -16,10 +17,24 @@ pub(crate) struct Cache {
     pub bytes: usize,
     /// The entries of all windows, with or without their messages.
     pub window_entries: usize,
+    /// The tenant has no memory for more traffic, so only a queue with an empty window reads.
+    pub is_short_of_memory: bool,
     pub delivery_counts: DeliveryCounts,
 }
 
 impl Cache {
+    /// Shrinks the cache by a step if the tenant is near its memory limit. The newest message stays, whatever its size.
+    pub(crate) fn fit(&mut self, account: &Account) {
+        self.is_short_of_memory = !account.allows(Growth::Traffic);
+        let target = self.bytes.saturating_sub(CACHE_BYTES_MIN).max(CACHE_BYTES_MIN);
+        while self.bytes > target
+            && !account.allows(Growth::Cache)
+            && let Some(oldest) = self.messages.first_entry().filter(|oldest| *oldest.key() != self.last)
+        {
+            self.bytes -= oldest.remove().1;
+        }
+    }
+
     pub(crate) fn insert(&mut self, message: Message, size: usize) -> Slot {
         self.bytes += size;
         while self.bytes > CACHE_BYTES_MAX

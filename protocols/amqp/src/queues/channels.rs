@@ -4,8 +4,8 @@ use crate::queues::api::{ChannelId, ConsumeSpec, ConsumerHandle, Delivery, Notic
 use crate::queues::error::{Result, check_limit};
 use crate::queues::filter;
 use crate::queues::limits::{
-    CONSUMERS_MAX, CONSUMERS_PER_CLIENT_MAX, PENDING_BYTES_PER_SOURCE_MAX, SELECTOR_BYTES_MAX, TURN_WORK,
-    UNSETTLED_MAX, UNSETTLED_PER_CLIENT_MAX, UNSETTLED_PER_CLIENT_MIN,
+    CONSUMERS_MAX, CONSUMERS_PER_CLIENT_MAX, CONSUMERS_PER_CLIENT_MIN, PENDING_BYTES_PER_SOURCE_MAX,
+    SELECTOR_BYTES_MAX, TURN_WORK, UNSETTLED_MAX, UNSETTLED_PER_CLIENT_MAX, UNSETTLED_PER_CLIENT_MIN,
 };
 use crate::queues::window::{Cursor, Entry};
 use base::timers::Timers;
@@ -136,6 +136,8 @@ pub(crate) struct Channels {
     timeouts: Timers<ChannelId>,
     pub unsettled: usize,
     pub deliveries: u64,
+    /// The tenant has no memory for more traffic.
+    pub is_short_of_memory: bool,
     selector_bytes: usize,
     last_serial: u64,
     turn: u64,
@@ -229,6 +231,9 @@ impl Channels {
         let own = self.clients.get(&channel.client).map_or(0, |client| client.consumers);
         let selector_bytes = self.selector_bytes + spec.selector.as_ref().map_or(0, String::len);
         let rule = filter::parse(spec.selector.as_deref())?.map(Box::new);
+        if self.is_short_of_memory {
+            check_limit(own, CONSUMERS_PER_CLIENT_MIN, "consumers per connection of a tenant that is out of memory")?;
+        }
         check_limit(own, CONSUMERS_PER_CLIENT_MAX, "consumers per connection")?;
         check_limit(self.consumers.len(), CONSUMERS_MAX, "consumers per virtual host")?;
         check_limit(selector_bytes, SELECTOR_BYTES_MAX, "bytes of consumers' selectors per virtual host")?;
@@ -272,7 +277,8 @@ impl Channels {
 
     /// The client's unsettled deliveries, and their limit.
     pub(crate) fn unsettled_of(&self, client: ClientId) -> (usize, usize) {
-        let limit = if self.unsettled < UNSETTLED_MAX { UNSETTLED_PER_CLIENT_MAX } else { UNSETTLED_PER_CLIENT_MIN };
+        let has_room = self.unsettled < UNSETTLED_MAX && !self.is_short_of_memory;
+        let limit = if has_room { UNSETTLED_PER_CLIENT_MAX } else { UNSETTLED_PER_CLIENT_MIN };
         (self.clients.get(&client).map_or(0, |client| client.unsettled), limit)
     }
 

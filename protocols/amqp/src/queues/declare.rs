@@ -9,7 +9,7 @@ use crate::queues::limits::{EXCHANGES_MAX, EXCLUSIVE_QUEUES_PER_CLIENT_MAX, QUEU
 use crate::queues::parts::Parts;
 use crate::queues::queue::Queue;
 use crate::queues::{filter, lifecycle, names, regions, store};
-use service::{Action, ClientId, Env};
+use service::{Action, ClientId, Env, Growth};
 
 fn check_not_default(exchange: &str) -> Result<()> {
     if exchange.is_empty() {
@@ -36,6 +36,7 @@ pub(crate) fn exchange(parts: &mut Parts, client: ClientId, spec: ExchangeSpec, 
     } else if !access.has_namespace(Action::Consume) {
         access.check_namespace(Action::Produce, name, env)?;
     }
+    env.check_growth(Growth::Durable)?;
     check_limit(parts.exchanges.by_name.len(), EXCHANGES_MAX, "exchanges per virtual host")?;
     settings.warnings(&spec).into_iter().for_each(|text| parts.warnings.log(text, env));
     parts.store.put(store::EXCHANGE, name, &settings);
@@ -80,7 +81,7 @@ fn check_binding(parts: &Parts, client: ClientId, spec: &BindingSpec, env: &mut 
 
 pub(crate) fn bind(parts: &mut Parts, client: ClientId, spec: BindingSpec, env: &mut dyn Env) -> Result<()> {
     let survives_restart = check_binding(parts, client, &spec, env)?;
-    parts.exchanges.bind(Binding::new(spec), survives_restart, &mut parts.store)
+    parts.exchanges.bind(Binding::new(spec), survives_restart, &mut parts.store, env)
 }
 
 pub(crate) fn unbind(parts: &mut Parts, client: ClientId, spec: BindingSpec, env: &mut dyn Env) -> Result<()> {
@@ -122,6 +123,7 @@ pub(crate) fn queue(parts: &mut Parts, client: ClientId, spec: &QueueSpec, env: 
         }
     }
     access.check_dead_letters(&definition.name, &definition.settings, env)?;
+    env.check_growth(Growth::state(definition.survives_restart()))?;
     definition.settings.warnings(spec).into_iter().for_each(|text| parts.warnings.log(text, env));
     create(parts, client, definition, env)
 }
@@ -201,6 +203,7 @@ pub(crate) fn subscription(
     if let Some(same) = existing.filter(|own| own.definition.subscription == definition.subscription) {
         return Ok(same.id);
     }
+    env.check_growth(Growth::state(definition.survives_restart()))?;
     check_limit(selector_bytes, SELECTOR_BYTES_MAX, "bytes of subscriptions' selectors per virtual host")?;
     if let Some(other) = existing {
         if !other.rotation.consumers.is_empty() {

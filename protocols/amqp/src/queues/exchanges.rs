@@ -8,6 +8,7 @@ use crate::queues::store::{self, Store};
 use crate::queues::trie::{self, Trie};
 use crate::queues::{names, typed_text};
 use serde::{Deserialize, Serialize};
+use service::{Env, Growth};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -67,7 +68,7 @@ pub(crate) struct Exchanges {
     /// With the number that is the key of its row, and whether it has one.
     pub bindings: BTreeMap<u64, (Arc<Binding>, bool)>,
     by_destination: BTreeMap<Destination, BTreeMap<Arc<Binding>, u64>>,
-    bytes: usize,
+    pub bytes: usize,
     /// A stack, and the bytes of bindings that may still leave it in this turn.
     removals: Vec<Removal>,
     allowance: usize,
@@ -114,7 +115,13 @@ impl Exchanges {
         self.by_destination.get(destination).into_iter().flat_map(BTreeMap::keys)
     }
 
-    pub(crate) fn bind(&mut self, binding: Binding, survives_restart: bool, store: &mut Store) -> Result<()> {
+    pub(crate) fn bind(
+        &mut self,
+        binding: Binding,
+        survives_restart: bool,
+        store: &mut Store,
+        env: &dyn Env,
+    ) -> Result<()> {
         let (name, source) = (&binding.source, &self.get(&binding.source)?.settings);
         if self.by_destination.get(&binding.destination).is_some_and(|own| own.contains_key(&binding)) {
             return Ok(());
@@ -125,6 +132,7 @@ impl Exchanges {
         if binding.key.len() > NAME_BYTES_MAX || binding.argument_bytes() > BINDING_ARGUMENT_BYTES_MAX {
             return invalid(format!("a binding to '{name}' may have a key of 255 bytes and arguments of 16 KiB"));
         }
+        env.check_growth(Growth::state(survives_restart))?;
         check_limit(self.bindings.len(), BINDINGS_MAX, "bindings per virtual host")?;
         check_limit(self.bytes, BINDING_BYTES_MAX, "bytes of bindings per virtual host")?;
         let number = self.bindings.last_key_value().map_or(0, |(last, _)| last + 1);

@@ -62,6 +62,8 @@ impl VirtualHost {
         let parts = &mut self.parts;
         parts.schedule.start_turn(env.now().mono);
         parts.channels.start_turn();
+        parts.cache.fit(env.account());
+        parts.channels.is_short_of_memory = parts.cache.is_short_of_memory;
         parts.exchanges.tear_down(TEARDOWN_BYTES_PER_TURN, &mut parts.store);
         parts.store.commit(env);
         lifecycle::load(parts, env);
@@ -246,6 +248,10 @@ impl VirtualHost {
     /// Every route but `/connections`.
     pub(crate) fn handle_admin(&mut self, request: &AdminRequest, env: &mut dyn Env) -> AdminResponse {
         admin::handle(&mut self.parts, request, env)
+    }
+
+    pub(crate) fn memory_bytes(&self) -> usize {
+        self.parts.memory_bytes()
     }
 
     /// Includes the numbers of connections and channels.

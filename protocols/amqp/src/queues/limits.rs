@@ -15,6 +15,8 @@ pub(crate) const BINDING_ARGUMENT_BYTES_MAX: usize = 16 << 10;
 pub(crate) const TOMBSTONES_MAX: usize = 100_000;
 pub(crate) const CONSUMERS_MAX: usize = 200_000;
 pub(crate) const CONSUMERS_PER_CLIENT_MAX: usize = 20_000;
+/// For a tenant that is out of memory.
+pub(crate) const CONSUMERS_PER_CLIENT_MIN: usize = 100;
 /// The text of all selectors of consumers, and again of subscriptions.
 pub(crate) const SELECTOR_BYTES_MAX: usize = 1 << 20;
 pub(crate) const REQUESTS_PER_QUEUE_MAX: usize = 20_000;
@@ -23,6 +25,8 @@ pub(crate) const ROUTING_STEPS_MAX: usize = 500_000;
 
 /// Message bodies in memory.
 pub(crate) const CACHE_BYTES_MAX: usize = if cfg!(test) { 256 << 10 } else { 128 << 20 };
+/// For a tenant that is near its memory limit: room for several reloads.
+pub(crate) const CACHE_BYTES_MIN: usize = CACHE_BYTES_MAX / 32;
 pub(crate) const READ_AHEAD_MESSAGES: usize = if cfg!(test) { 20 } else { 2_000 };
 pub(crate) const READ_AHEAD_BYTES: u64 = 2 << 20;
 /// Beyond this many entries in all windows, no queue reads further than its read-ahead.

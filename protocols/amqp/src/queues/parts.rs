@@ -13,6 +13,11 @@ use crate::queues::store::Store;
 use crate::queues::warnings::Warnings;
 use std::collections::VecDeque;
 
+/// Roughly the memory of a queue with its reader and writer, of an exchange or consumer, and of a message without its body.
+const QUEUE_BYTES: usize = 8 << 10;
+const OBJECT_BYTES: usize = 768;
+const ENTRY_BYTES: usize = 384;
+
 #[derive(Default)]
 pub(crate) struct Parts {
     pub store: Store,
@@ -32,6 +37,13 @@ pub(crate) struct Parts {
 impl Parts {
     pub(crate) fn is_ready(&self) -> bool {
         self.store.is_loaded() && !self.exchanges.is_tearing_down()
+    }
+
+    pub(crate) fn memory_bytes(&self) -> usize {
+        let Self { exchanges, queues, channels, cache, outbox, cleanup, .. } = self;
+        let queues = (queues.by_name.len() + cleanup.count()) * QUEUE_BYTES;
+        let objects = (exchanges.by_name.len() + channels.consumers.len()) * OBJECT_BYTES + exchanges.bytes;
+        queues + objects + (cache.window_entries + channels.unsettled) * ENTRY_BYTES + cache.bytes + outbox.bytes
     }
 
     /// Makes the channel's next `FlushAcks` cover the queue.

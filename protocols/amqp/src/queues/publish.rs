@@ -120,6 +120,7 @@ pub(crate) fn publish(
         return Ok(Published::Routed);
     }
     if let Some(requester) = requester {
+        env.charge_unlogged(client, message.size() as u64);
         let (message, publish_time_ms) =
             (Arc::new(mapping::decode(encode_routed(&mut message.clone()))), env.now().wall_ms);
         let delivery =

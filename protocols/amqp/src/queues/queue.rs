@@ -303,8 +303,8 @@ impl Queue {
         let shift = u32::from(!self.is_reading);
         let is_short = ready < READ_AHEAD_MESSAGES >> shift && self.window.bytes < READ_AHEAD_BYTES >> shift;
         let is_indexing = self.needs_index() && cache.window_entries < INDEXED_ENTRIES_MAX;
-        let has_room =
-            dead < DEAD_LETTERS_MAX >> shift && (ready + dead == 0 || cache.window_entries < WINDOW_ENTRIES_MAX);
+        let may_grow = cache.window_entries < WINDOW_ENTRIES_MAX && !cache.is_short_of_memory;
+        let has_room = dead < DEAD_LETTERS_MAX >> shift && (ready + dead == 0 || may_grow);
         let wants_more = (is_short || is_indexing) && self.barrier.pause_at().is_none_or(|at| env.now().mono < at);
         let is_purging = self.barrier.is_purging || self.purge.is_resuming;
         let is_reading =

@@ -28,10 +28,16 @@ impl Connections {
         };
         host.attach(id, info.permissions);
         let peer = Peer { id, address: info.peer, is_tls: info.is_tls, role: info.role, hello };
-        let budget = self.budget.for_connection(MemoryLimits { message_bytes_max: env.message_bytes_max() });
+        let budget = self
+            .budget
+            .for_connection(MemoryLimits { message_bytes_max: env.message_bytes_max() }, env.account().clone());
         let connection = Connection::open(budget, &mut Context { host, env, peer: &peer, buffer: &mut self.buffer });
         self.deadlines.set(id, connection.deadline());
         self.by_id.insert(id, Box::new((peer, connection)));
+    }
+
+    pub(crate) fn memory_bytes(&self) -> usize {
+        self.budget.namespace_bytes()
     }
 
     /// Applies an event to a connection, if it exists.

@@ -16,6 +16,10 @@ pub(crate) struct MemoryLimits {
 impl Limits for MemoryLimits {
     type Error = Exception;
 
+    fn error(text: &str) -> Exception {
+        Code::RESOURCE_ERROR.because(text)
+    }
+
     fn check(&self, connection: usize, namespace: usize) -> Result {
         let (scope, limit) = if connection.saturating_sub(self.message_bytes_max) > CONNECTION_BYTES_MAX {
             ("connection", CONNECTION_BYTES_MAX)
@@ -38,7 +42,7 @@ mod tests {
     #[test]
     fn a_full_namespace_still_serves_small_connections() {
         let namespace = Budget::default();
-        let connect = || namespace.for_connection(MemoryLimits::default()).reserve(0).unwrap();
+        let connect = || namespace.for_connection(MemoryLimits::default(), Default::default()).reserve(0).unwrap();
         let mut large: Vec<_> = (0..NAMESPACE_BYTES_MAX / CONNECTION_BYTES_MAX).map(|_| connect()).collect();
         large.iter_mut().for_each(|each| each.resize(CONNECTION_BYTES_MAX).unwrap());
         let mut small = connect();

@@ -52,11 +52,15 @@ impl Connections {
         container.connections += 1;
         write_open(&mut output);
         env.write(client, &output);
-        let connection =
-            Connection::new(client, &info, &open, self.budget.for_connection(MemoryLimits), env.now().mono);
+        let budget = self.budget.for_connection(MemoryLimits, env.account().clone());
+        let connection = Connection::new(client, &info, &open, budget, env.now().mono);
         self.timers.insert((connection.deadline, client));
         self.by_client.insert(client, Box::new(connection));
         vhost.attach(client, info.permissions);
+    }
+
+    pub(crate) fn memory_bytes(&self) -> usize {
+        self.budget.namespace_bytes()
     }
 
     /// A client stays after its socket has closed, until its last frames have taken effect. It needs its notices until then.

@@ -13,6 +13,10 @@ pub(crate) struct MemoryLimits;
 impl Limits for MemoryLimits {
     type Error = Error;
 
+    fn error(text: &str) -> Error {
+        Error::limit(text)
+    }
+
     fn check(&self, connection: usize, namespace: usize) -> Result {
         // The last eighth is kept for connections that use little, so that a few cannot lock the others out.
         let is_large = connection > CONNECTION_BYTES_MAX / 16;

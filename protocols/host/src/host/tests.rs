@@ -24,6 +24,10 @@ impl Service for IdleService {
         Err((404, String::new()))
     }
 
+    fn memory_bytes(&self) -> usize {
+        0
+    }
+
     fn metrics(&self) -> Vec<Metric> {
         Vec::new()
     }

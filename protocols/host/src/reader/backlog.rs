@@ -142,6 +142,7 @@ mod tests {
                 region,
                 replication,
                 metadata,
+                account: Default::default(),
                 message_bytes_max: 1,
                 seed: 1,
             };

@@ -8,6 +8,7 @@ mod limits;
 mod messages;
 mod permissions;
 mod properties;
+mod quotas;
 mod regions;
 mod restores;
 mod retained;

@@ -137,6 +137,7 @@ impl Broker {
             }
             DirectoryChange::Tenant(tenant) => {
                 router.limits.classes.update(tenant, &router.core.directory);
+                crate::usage::unload_if_suspended(tenant, router);
                 sessions.usage.remote.track(tenant, &router.core.directory);
                 clients.listings.watchers.record_permission_change(now, tenant);
                 storage_quota::apply(tenant, router);

@@ -81,7 +81,10 @@ impl Authentication {
     /// Like `on_connect`, for an API client.
     pub(crate) fn on_authenticate(&mut self, conn: ConnId, credentials: Box<Credentials>, env: &mut SessionEnv<'_>) {
         match Self::authenticate(conn, &credentials, RefreshSupport::Unsupported, env) {
-            AuthOutcome::Authenticated(identity) => Self::accept_api_client(conn, identity, env),
+            AuthOutcome::Authenticated(identity) => {
+                Self::accept_api_client(conn, identity, env);
+                credentials.namespace.iter().for_each(|namespace| env.count_login(conn, namespace));
+            }
             AuthOutcome::KeysWanted { issuer } => {
                 self.fetch_keys(conn, issuer, PendingAuth::Authenticate(credentials), env)
             }

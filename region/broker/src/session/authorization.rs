@@ -76,6 +76,7 @@ impl SessionEnv<'_> {
         if class != SchedulingClass::UNASSIGNED && std::mem::replace(&mut session.class, class) != class {
             self.router.out.set_class(conn, class);
             self.router.ingress.set_class(conn, class);
+            self.sessions.charge_to(conn, tenant);
         }
     }
 

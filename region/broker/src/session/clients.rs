@@ -32,7 +32,7 @@ use context::outbox::Protocol;
 use meta_api::MetaResponse;
 use tenancy::Resource;
 
-/// Connections that are accepted even at the memory limit, so that a node whose topics fill it stays reachable.
+/// Connections that may be without a tenant at the memory limit. The tenants' accounts limit the others.
 pub(crate) const CONNECTIONS_RESERVED: usize = 100;
 
 /// The components that serve clients.
@@ -77,11 +77,16 @@ impl Clients {
         let options = &env.router.core.options;
         let (max, over) = (options.connections_max, env.sessions.polled().len() as u64 >= options.connections_max);
         env.sessions.insert(env.now, conn, Session::new(env.now, info, options));
+        let limited = if env.router.ingress.is_memory_overrun {
+            env.sessions.polled().len()
+        } else {
+            env.sessions.without_tenant()
+        };
         if over {
             let text =
                 format!("this broker has reached its limit of {max} connections; close some or connect to another");
             env.reject_connection(conn, ErrorCode::TooMany, &text);
-        } else if env.router.ingress.is_memory_exhausted && env.sessions.polled().len() > CONNECTIONS_RESERVED {
+        } else if env.router.ingress.is_memory_exhausted && limited > CONNECTIONS_RESERVED {
             let text = "this broker is at its memory limit; retry later, or raise its --memory-limit";
             env.reject_connection(conn, ErrorCode::TooMany, text);
         }

@@ -3,12 +3,13 @@
 use crate::ownership::check::OwnershipCheck;
 use crate::registrar::Registrar;
 use crate::router::TopicRouter;
-use crate::session::table::{Phase, Sessions};
+use crate::session::table::{Phase, Session, Sessions};
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::io::{BrokerEffect, ClientEffect, ConnId};
 use base::{Now, TopicName};
 use std::collections::BTreeMap;
 use tenancy::Authorization;
+use tenancy::accounts::Growth;
 use topic::call::ClientHandle;
 use topic::log::replay::CreateTopic;
 
@@ -41,6 +42,22 @@ impl SessionEnv<'_> {
         self.reject_connection(conn, ErrorCode::Failed, &format!("malformed frame: {reason}"));
     }
 
+    /// Charges a partly received request, and closes its connection if the tenant has no memory for it.
+    pub(crate) fn charge_buffer(&mut self, conn: ConnId, bytes: usize) {
+        let Some(session) = self.sessions.get_mut(&conn) else { return };
+        let idle_bytes = session.idle_bytes();
+        let Some(memory) = &mut session.memory else { return };
+        // Only the tenant's other memory decides, so that one message of any size can arrive.
+        memory.set(idle_bytes);
+        if bytes > 0
+            && !memory.account().allows(Growth::Traffic)
+            && let Err(text) = memory.account().check(Growth::Client, self.now.mono)
+        {
+            return self.reject_connection(conn, ErrorCode::TooMany, &text);
+        }
+        memory.set(idle_bytes + bytes);
+    }
+
     /// Sends an unsolicited error and closes the connection.
     pub(crate) fn reject_connection(&mut self, conn: ConnId, code: ErrorCode, text: &str) {
         self.router.out.emit(conn, ClientEvent::ConnectionError { code, text: text.to_owned() });
@@ -65,6 +82,16 @@ impl SessionEnv<'_> {
         name: &Result<TopicName, BrokerError>,
     ) -> Result<(), BrokerError> {
         let name = name.as_ref().ok().filter(|_| !self.is_super_user(conn) && !self.sessions.is_host(conn));
+        // A connection that only looks topics up meets no other limit on clients.
+        if let Some(name) = name
+            && let Some(Session { memory: Some(memory), tenants, .. }) = self.sessions.get(&conn)
+            && tenants.is_empty()
+            && tenancy::FunctionTopic::of(name).is_none()
+            && let Err(text) = memory.account().check(Growth::Client, self.now.mono)
+        {
+            self.reject_connection(conn, ErrorCode::TooMany, &text);
+            return Err((ErrorCode::NotReady, text));
+        }
         name.map_or(Ok(()), |name| self.router.limits.take_lookup(self.now, name, &self.router.core.directory))
     }
 

@@ -16,6 +16,7 @@ use context::outbox::Outbox;
 use context::scheduling::SchedulingClass;
 use std::collections::BTreeMap;
 use std::time::Duration;
+use tenancy::accounts::Growth;
 
 const INTERVAL: Duration = Duration::from_millis(10);
 const WAIT_MAX: Duration = Duration::from_secs(1);
@@ -74,11 +75,34 @@ impl SessionEnv<'_> {
         errors.waiting.insert((self.now.mono + wait, errors.count), (conn, event));
     }
 
+    /// Counts a connection for the tenant of the namespace that its login names, or closes it. A role without access to the
+    /// namespace cannot use up that tenant's limits.
+    pub(crate) fn count_login(&mut self, conn: ConnId, namespace: &base::NamespaceName) {
+        let Some(topic) = api::group::coordinator_topic(namespace).filter(|_| self.sessions.is_active(conn)) else {
+            return;
+        };
+        let permitted = self.check_permission(conn, tenancy::Operation::Lookup, tenancy::Object::Topic(&topic));
+        if permitted.is_err() || self.is_super_user(conn) || self.require_namespace(&topic).is_err() {
+            return;
+        }
+        self.set_class(conn, topic.tenant());
+        let taken = self.take_connection(conn, &topic);
+        if let Err((code, text)) =
+            taken.and_then(|()| self.sessions.admit_connection(conn, &self.router.core.directory, &topic))
+        {
+            self.reject_connection(conn, code, &text);
+        }
+    }
+
     /// Counts a connection that begins to produce or consume for a tenant.
     ///
     /// # Errors
-    /// The tenant's rate of new connections is used up.
+    /// The tenant's rate of new connections is used up, or it has no memory for another client.
     pub(crate) fn take_connection(&mut self, conn: ConnId, name: &TopicName) -> Result<(), BrokerError> {
+        if !self.sessions.is_host(conn) && tenancy::FunctionTopic::of(name).is_none() {
+            let account = self.router.core.accounts.of(name.tenant());
+            account.check(Growth::Client, self.now.mono).map_err(|text| (api::event::ErrorCode::NotReady, text))?;
+        }
         let is_counted = self.sessions.get(&conn).is_none_or(|session| session.tenants.contains(name.tenant()));
         if is_counted || self.sessions.is_host(conn) {
             return Ok(());

@@ -15,7 +15,12 @@ use base::{Mono, Now, TenantName, TopicName, earliest};
 use context::BrokerOptions;
 use context::scheduling::SchedulingClass;
 use std::collections::{BTreeMap, BTreeSet};
+use tenancy::accounts::{Accounts, Charge, MemoryKind};
 use tenancy::{Caller, Directory, Resource};
+
+/// Roughly the memory of an idle connection.
+const CONNECTION_BYTES: usize = 8 << 10;
+const TLS_CONNECTION_BYTES: usize = 48 << 10;
 
 /// The state of a connection.
 #[derive(Debug)]
@@ -34,6 +39,8 @@ pub(crate) struct Session {
     /// Tenants that count this connection.
     pub tenants: BTreeSet<TenantName>,
     pub class: SchedulingClass,
+    /// In the account of its class's tenant.
+    pub memory: Option<Charge>,
     pub last_received: Mono,
     pub pong_deadline: Option<Mono>,
     pub next_auth_check: Mono,
@@ -50,12 +57,17 @@ impl Session {
             client_version: String::new(),
             tenants: BTreeSet::new(),
             class: SchedulingClass::UNASSIGNED,
+            memory: None,
             last_received: now.mono,
             pong_deadline: None,
             next_auth_check: now.mono + options.auth_check,
             since_ms: now.wall_ms,
             pending_auth: None,
         }
+    }
+
+    pub(crate) fn idle_bytes(&self) -> usize {
+        if self.info.tls { TLS_CONNECTION_BYTES } else { CONNECTION_BYTES }
     }
 
     /// Any input counts as the response to a ping.
@@ -83,6 +95,8 @@ pub(crate) struct Sessions {
     by_conn: BTreeMap<ConnId, Session>,
     /// The sessions that are checked every second, and count for `connections_max`: all but those of services.
     polled: BTreeSet<ConnId>,
+    /// The number of sessions that are charged to a tenant.
+    charged: usize,
     /// The protocol of connections that send frames.
     pub(crate) protocol: Option<&'static dyn WireProtocol>,
     /// Each tenant's open producers, consumers and connections.
@@ -96,6 +110,23 @@ pub(crate) struct Sessions {
 }
 
 impl Sessions {
+    pub(crate) fn new(accounts: Accounts) -> Self {
+        let mut sessions = Self::default();
+        sessions.usage.accounts = accounts;
+        sessions
+    }
+
+    /// Moves a connection's memory to this tenant's account.
+    pub(crate) fn charge_to(&mut self, conn: ConnId, tenant: &TenantName) {
+        let Some(session) = self.by_conn.get_mut(&conn) else { return };
+        let charge = self.usage.accounts.of(tenant).charge(MemoryKind::Clients, session.idle_bytes());
+        self.charged += usize::from(session.memory.replace(charge).is_none());
+    }
+
+    pub(crate) fn without_tenant(&self) -> usize {
+        self.by_conn.len().saturating_sub(self.charged)
+    }
+
     pub(crate) fn is_active(&self, conn: ConnId) -> bool {
         self.get(&conn).is_some_and(|session| matches!(session.phase, Phase::Active(_)))
     }
@@ -152,7 +183,7 @@ impl Sessions {
 
     pub(crate) fn remove(&mut self, conn: &ConnId) -> Option<Session> {
         self.polled.remove(conn);
-        self.by_conn.remove(conn)
+        self.by_conn.remove(conn).inspect(|session| self.charged -= usize::from(session.memory.is_some()))
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {

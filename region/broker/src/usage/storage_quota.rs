@@ -1,4 +1,4 @@
-//! Per-tenant storage quota in a region. At the limit, producers are closed and rejected; nothing else changes.
+//! Per-tenant storage quota in a region. At the limit, producers are closed and rejected, and the tenant's account refuses new state.
 //!
 //! **Tests**  `topic_tests/storage_quota.rs`.
 
@@ -12,6 +12,7 @@ const CONSUMED_AGE_WHEN_FULL: Duration = Duration::from_secs(1);
 
 /// Called when the tenant's limit or usage changed.
 pub(crate) fn apply(tenant: &TenantName, router: &mut TopicRouter<'_>) {
+    router.core.configure_account(tenant);
     let is_full = router.core.check_storage_quota(tenant).is_err();
     let full = &mut router.core.usage.full_tenants;
     let changed = if is_full { full.insert(tenant.clone()) } else { full.remove(tenant) };

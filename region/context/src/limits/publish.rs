@@ -34,6 +34,24 @@ pub struct PublishCharge<'a> {
 }
 
 impl Limits {
+    /// Charges a service's messages that bypass the log to the rates above its state topic. Returns until when they are used up.
+    pub fn charge_unlogged(
+        &mut self,
+        now: Now,
+        slot: OwnerId,
+        topic: &TopicName,
+        messages: u32,
+        bytes: u64,
+    ) -> Option<Mono> {
+        let (id, _) = *self.topics.get(&slot)?;
+        let of_path = self.publish.reserve(now.mono, id, messages, bytes);
+        let pass_at = of_path.max(self.pools.reserve_publish(now.mono, slot, messages, bytes));
+        let wait = self.publish.waits_for(now.mono, id).map(|(until, level)| (until, level.into()));
+        let (until, scope) = wait.max(self.pools.publish_wait(now.mono, slot)).filter(|_| pass_at > now.mono)?;
+        self.throttles.record(now, topic, ThrottleReason::Publish(scope), until);
+        Some(until)
+    }
+
     /// # Errors
     /// When the message may proceed; earlier than reported before if a rate was raised meanwhile.
     pub fn charge_publish(&mut self, now: Now, publish: PublishCharge<'_>, charge: Charge) -> Result<(), Throttle> {

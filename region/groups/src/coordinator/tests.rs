@@ -15,6 +15,7 @@ use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use table::Table;
+use tenancy::accounts::{Account, AccountQuotas};
 
 const SESSION: Duration = Duration::from_secs(10);
 const REBALANCE: Duration = Duration::from_secs(25);
@@ -477,4 +478,19 @@ fn limits_refuse_growth() {
         f.send(GroupOp::FetchOffsets { partitions: None, member: None });
     }
     assert_eq!(f.call(GroupOp::FetchOffsets { partitions: None, member: None }), Err(Unavailable));
+}
+
+#[test]
+fn a_tenant_at_its_quota_rejoins_commits_and_deletes_but_adds_nothing() {
+    let (mut f, account) = (Fixture::new(), Account::default());
+    f.call(commit(&Member::default(), -1, &["t"], 5)).unwrap();
+    f.coordinator.set_account(&account);
+    account.configure(Some(AccountQuotas { memory_bytes_max: 1_000, ..AccountQuotas::default() }));
+    let members = f.form(vec![dynamic()]);
+    assert_eq!(f.call(commit(&members[0], 1, &["t", "new"], 1 << 40)), each(&[Ok(()), Err(Full)]));
+    f.advance(SESSION);
+    assert_eq!(f.call(GroupOp::Delete), Ok(GroupReply::Done));
+    assert_eq!(f.call(GroupOp::Join(dynamic())), Err(Full));
+    f.coordinator.charge_memory();
+    assert_eq!(f.form(vec![dynamic()]).len(), 1);
 }

@@ -63,6 +63,10 @@ impl Clients for MemoryEnv {
         self.denied.push(object.to_owned());
     }
 
+    fn charge_unlogged(&mut self, _: ClientId, _: u64) {
+        self.charged_messages += 1;
+    }
+
     fn charge_deliveries(&mut self, messages: u64, _: u64) {
         self.charged_messages += messages;
     }

@@ -90,7 +90,7 @@ impl Clients {
         let may_create = !spec.consumer.metadata.contains_key(ONLY_EXISTING);
         if !spec.consumer.is_backup
             && let Err((code, text)) =
-                path.subs.check_new_subscription(&spec.name, spec.durability, may_create, &path.log)
+                path.subs.check_new_subscription(&spec.name, spec.durability, may_create, &path.log, env)
         {
             return reject_consumer(&spec.consumer, code, &text, env.out);
         }

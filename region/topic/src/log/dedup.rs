@@ -121,6 +121,10 @@ pub struct Dedup {
 }
 
 impl Dedup {
+    pub(crate) fn producer_count(&self) -> usize {
+        self.producers.len()
+    }
+
     /// Checks a message and, if it is new, records it as in flight.
     pub fn push(&mut self, sequence: Sequence<'_>) -> DedupResult {
         let Some(state) = self.touch(sequence) else { return DedupResult::New };

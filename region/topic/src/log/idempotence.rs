@@ -86,6 +86,10 @@ fn unknown_term() -> u64 {
 }
 
 impl Idempotence {
+    pub(crate) fn producer_count(&self) -> usize {
+        self.stored.len()
+    }
+
     /// Whether a batch is new.
     ///
     /// # Errors

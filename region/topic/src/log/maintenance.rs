@@ -40,6 +40,7 @@ impl TopicLog {
     /// See [`managed::Context::set_consumed_age`]. Applies at once.
     pub fn set_consumed_age(&mut self, now: Now, age: Duration) {
         self.ledger.context_mut().set_consumed_age(age);
+        self.is_offload_stale = true; // The size of a table's ledgers follows the storage quota too.
         self.trim_now(now);
     }
 

@@ -28,6 +28,7 @@ use managed::{Cursor, CursorId, SetName};
 use meta_api::MetaResponse;
 use storage_index::compacted::CompactedLog;
 use subscription::SubscriptionOptions;
+use tenancy::accounts::MemoryKind;
 
 /// The subscriptions built from the log's cursors so far. Kept separate until the topic is ready, so that no request finds them.
 #[derive(Debug)]
@@ -42,6 +43,7 @@ impl Topic {
     /// Starts opening a topic.
     pub fn open(slot: OwnerId, name: TopicName, create: CreateTopic, rng: Rng, env: &mut TopicEnv<'_>) -> Self {
         Self {
+            memory: env.core.accounts.of(name.tenant()).charge(MemoryKind::Topics, crate::TOPIC_BYTES),
             path: DataPath::new(TopicLog::open(slot, name, create, rng, env)),
             compaction: Compaction::default(),
             transactions: Default::default(),

@@ -25,6 +25,7 @@ use managed::{CursorId, CursorKind};
 use std::collections::BTreeMap;
 use subscription::env::SubId;
 use subscription::{FreedAcks, Subscription};
+use tenancy::accounts::Growth;
 
 /// Subscriptions that are being created, by id and by name.
 #[derive(Debug, Default)]
@@ -132,6 +133,7 @@ impl Subscriptions {
             return Err(format!("subscription {name} cannot be created: automatic creation is off in this namespace"));
         }
         if !self.has_subscription(&name) {
+            env.core.check_growth(env.now.mono, log.name(), Growth::Memory)?;
             self.create_subscription(name, StartAt::Earliest, BTreeMap::new(), CreationWaiter::Internal, log, env);
         }
         Ok(())
@@ -143,6 +145,7 @@ impl Subscriptions {
         durability: Durability,
         may_create: bool,
         log: &TopicLog,
+        env: &TopicEnv<'_>,
     ) -> Result<(), BrokerError> {
         if name.as_str() == COMPACTION_CURSOR {
             return Err((
@@ -150,7 +153,7 @@ impl Subscriptions {
                 format!("{COMPACTION_CURSOR} belongs to the topic's compaction; use another name"),
             ));
         }
-        self.check_subscription_limit(log)?;
+        self.check_subscription_limit(durability, log, env)?;
         if durability == Durability::Durable && !(may_create && log.settings().policies.auto_subscription_creation) {
             let rule = if may_create { "automatic creation is off" } else { "this client joins only one that exists" };
             let text =
@@ -160,7 +163,18 @@ impl Subscriptions {
         Ok(())
     }
 
-    fn check_subscription_limit(&self, log: &TopicLog) -> Result<(), BrokerError> {
+    fn check_subscription_limit(
+        &self,
+        durability: Durability,
+        log: &TopicLog,
+        env: &TopicEnv<'_>,
+    ) -> Result<(), BrokerError> {
+        // A reader ends with its consumer, and a topic that was admitted must be readable.
+        if durability == Durability::Durable && self.by_id.len() + self.creating.len() > 0 {
+            env.core
+                .check_growth(env.now.mono, log.name(), Growth::Memory)
+                .map_err(|text| (ErrorCode::NotAllowed, text))?;
+        }
         let limit = log.settings().policies.limits.subscriptions_per_topic;
         let count = self.by_id.len() + self.creating.len();
         if self.is_at_limit(limit, count) {
@@ -239,7 +253,7 @@ impl Subscriptions {
             let reason = format!("subscription {name} exists already on topic {}", log.name());
             return fail(env.out, id, FailureKind::AlreadyExists, reason);
         }
-        if let Err((_, text)) = self.check_subscription_limit(log) {
+        if let Err((_, text)) = self.check_subscription_limit(Durability::Durable, log, env) {
             return CreationWaiter::Admin(id).reject(ErrorCode::TooMany, &text, env.out);
         }
         self.create_subscription(name, start, properties, CreationWaiter::Admin(id), log, env);

@@ -5,11 +5,12 @@
 use api::event::{BrokerError, ErrorCode};
 use api::producer_txn::ProducerEpoch;
 use api::txn::Outcome;
-use base::NamespaceName;
+use base::{Mono, NamespaceName};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use table::{Change, CorruptEntry, Table, Version};
+use tenancy::accounts::{Accounts, Charge, Growth, MemoryKind};
 
 const IDS: &str = "i";
 pub(super) const NAMESPACE_IDS_MAX: usize = if cfg!(test) { 8 } else { 5_000 };
@@ -17,6 +18,9 @@ const IDS_MAX: usize = if cfg!(test) { 12 } else { 50_000 };
 /// Kafka's default: seven days.
 pub(super) const EXPIRY_MS: u64 = 7 * 24 * 3_600_000;
 const EXPIRED_AT_ONCE_MAX: usize = 16;
+/// Roughly the size of a row without its id, and how many times larger its memory is.
+const ROW_BYTES: usize = 200;
+const MEMORY_FACTOR: usize = 4;
 
 /// The last request that changed an id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -56,7 +60,9 @@ pub(super) type Key = (NamespaceName, Arc<str>);
 
 #[derive(Debug, Default)]
 pub(super) struct IdStore {
+    accounts: Accounts,
     rows: BTreeMap<Key, IdRow>,
+    charges: BTreeMap<Key, Charge>,
     /// Least recently used first.
     by_age: BTreeSet<(u64, Key)>,
     by_namespace: BTreeMap<NamespaceName, BTreeSet<(u64, Arc<str>)>>,
@@ -73,8 +79,8 @@ fn decode_key(key: &[u8]) -> Option<Key> {
 }
 
 impl IdStore {
-    pub(super) fn open(table: &Table) -> Result<Self, CorruptEntry> {
-        let mut store = Self::default();
+    pub(super) fn open(table: &Table, accounts: Accounts) -> Result<Self, CorruptEntry> {
+        let mut store = Self { accounts, ..Self::default() };
         for (key, value) in table.rows(IDS.as_bytes()) {
             store
                 .insert(decode_key(key).ok_or(CorruptEntry)?, serde_json::from_slice(value).map_err(|_| CorruptEntry)?);
@@ -106,6 +112,12 @@ impl IdStore {
     }
 
     fn insert(&mut self, key: Key, row: IdRow) {
+        self.charges.entry(key.clone()).or_insert_with(|| {
+            let bytes = ROW_BYTES + key.1.len();
+            let mut charge = self.accounts.of(key.0.tenant()).charge(MemoryKind::Transactions, MEMORY_FACTOR * bytes);
+            charge.set_stored(bytes as u64);
+            charge
+        });
         self.by_namespace.entry(key.0.clone()).or_default().insert((row.used_ms, Arc::clone(&key.1)));
         self.by_age.insert((row.used_ms, key.clone()));
         self.rows.insert(key, row);
@@ -122,6 +134,7 @@ impl IdStore {
 
     fn remove(&mut self, key: &Key, table: &mut Table) {
         self.take(key);
+        self.charges.remove(key);
         table.write(&[Change::Remove(&encode_key(key))]);
     }
 
@@ -132,6 +145,11 @@ impl IdStore {
         for (_, key) in expired.cloned().collect::<Vec<_>>() {
             self.remove(&key, table);
         }
+    }
+
+    /// Asks the tenant's account for a new id.
+    pub(super) fn check_quota(&self, namespace: &NamespaceName, now: Mono) -> Result<(), BrokerError> {
+        self.accounts.of(namespace.tenant()).check(Growth::Durable, now).map_err(|text| (ErrorCode::NotAllowed, text))
     }
 
     /// Makes room for a new id. A full store takes it from the largest namespace, so no tenant evicts a smaller one's ids.

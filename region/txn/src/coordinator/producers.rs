@@ -21,6 +21,7 @@ use api::producer_txn::{ProducerCall, ProducerEpoch, ProducerOp, ProducerOutcome
 use api::txn::{COORDINATORS, Outcome};
 use base::Now;
 use table::{Change, CorruptEntry};
+use tenancy::accounts::Accounts;
 
 /// After this epoch a producer gets a new id, as in Kafka.
 const EPOCH_MAX: u16 = if cfg!(test) { 20 } else { 32_766 };
@@ -34,8 +35,8 @@ pub struct Producers {
 impl Producers {
     /// # Errors
     /// A row cannot be read.
-    pub fn open(coordinator: &mut Coordinator) -> Result<Self, CorruptEntry> {
-        let ids = IdStore::open(&coordinator.table)?;
+    pub fn open(coordinator: &mut Coordinator, accounts: Accounts) -> Result<Self, CorruptEntry> {
+        let ids = IdStore::open(&coordinator.table, accounts)?;
         ids.rows().for_each(|row| apply_decision(row, coordinator)); // I2
         Ok(Self { ids })
     }
@@ -152,6 +153,7 @@ impl Request<'_> {
         let old = self.ids.get(&self.key).map(|_| self.row()).transpose()?;
         match (&old, by) {
             (None, _) => {
+                self.ids.check_quota(&self.key.0, self.now.mono)?;
                 let Coordinator { unfinished, table, .. } = &mut *self.coordinator;
                 self.ids.make_room(&self.key.0, |row| !unfinished.contains_key(&row.txn), table)?;
             }

@@ -11,9 +11,10 @@ pub use share_sessions::ShareSessions;
 
 use super::calls::ShardCall;
 use super::inbox::{Inbox, InboxItem, LOCAL};
+use crate::route::Input;
 use admin::{HttpRequest, Scheme};
 use api::client::ConnInfo;
-use api::io::ConnId;
+use api::io::{BufferReporter, ConnId};
 use api::request::ClientRequest;
 use base::{Mono, earliest};
 use bytes::{Bytes, BytesMut};
@@ -53,6 +54,7 @@ pub struct KafkaTask {
     session: Session,
     inbox: Arc<Inbox>,
     memory: RequestMemory,
+    reporter: BufferReporter,
     share: ShareEndpoint,
     /// The deadline and id of each timer of the session.
     timers: BTreeSet<(Mono, u64)>,
@@ -84,6 +86,7 @@ impl KafkaTask {
             info,
             session: Session::new(now, connection),
             memory: RequestMemory::new(memory),
+            reporter: BufferReporter::default(),
             share: ShareEndpoint::new(shares, Arc::clone(&inbox)),
             inbox,
             timers: BTreeSet::new(),
@@ -192,6 +195,8 @@ impl KafkaTask {
     fn reason_to_close(&mut self, now: Mono) -> Option<&'static str> {
         let Some(drain) = &mut self.drain else {
             let (buffer, _) = self.session.input();
+            let report = self.reporter.update(self.conn, buffer.len());
+            self.calls.extend(report.map(|input| ShardCall::Input(Input::Client(input))));
             return self.memory.resize(now, buffer.len()).err();
         };
         drain.linger_until.take_if(|until| *until <= now);

@@ -20,6 +20,7 @@ use context::{BrokerContext, BrokerOptions};
 use node::{ADMIN_OWNER, Node, Output};
 use std::thread::JoinHandle;
 use tenancy::BrokerDefaults;
+use tenancy::accounts::Accounts;
 use tokio::runtime::Builder;
 use tokio::sync::mpsc;
 
@@ -39,7 +40,8 @@ pub(super) fn brokers(
     (secrets, internal_key): (Secrets, Option<&InternalKey>),
     name_detected: bool,
     seed: u64,
-) -> Vec<Broker> {
+) -> (Vec<Broker>, Accounts) {
+    let accounts = Accounts::new(config.resources().memory_limit_bytes);
     let build = |(index, (mut authenticator, keyring))| {
         if let Authenticator::On(providers) = &mut authenticator {
             providers.internal = internal_key.cloned();
@@ -48,13 +50,14 @@ pub(super) fn brokers(
         let mut core = BrokerContext::new(options.for_shard(index), defaults, authenticator, config.authorization());
         core.proxies = config.auth.proxies.clone();
         core.keyring = keyring;
+        core.accounts = accounts.clone();
         let user_seed =
             ring::rand::generate(&ring::rand::SystemRandom::new()).ok().filter(|_| config.accepts_user_secrets());
         core.user_logins = user_seed.map(|seed| UserLogins::new(seed.expose()));
         core.keep_client_address = name_detected && !options.shared;
         Broker::new(core, Rng::new(seed).fork(&format!("broker {index}")))
     };
-    secrets.into_iter().enumerate().map(build).collect()
+    (secrets.into_iter().enumerate().map(build).collect(), accounts)
 }
 
 /// Returns each shard with its initial effects. Shard 0 gets the bookie.

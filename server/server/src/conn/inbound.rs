@@ -12,7 +12,7 @@ use crate::acceptor::is_tls;
 use crate::load::Load;
 use crate::node_handle::{NodeHandle, ShardInput};
 use crate::write_buffer::WriteBuffer;
-use api::io::ClientInput;
+use api::io::{BufferReporter, ClientInput};
 use base::TrafficMeter;
 use bytes::{Bytes, BytesMut};
 use net::transport::{Socket, SocketReader};
@@ -77,6 +77,7 @@ pub(super) struct Inbound {
     /// The peer is authenticated and may send large frames.
     authenticated: bool,
     buffer: BytesMut,
+    reporter: BufferReporter,
     read_size: usize,
     flow: TrafficMeter,
     failed: bool,
@@ -100,6 +101,7 @@ impl Inbound {
             splitter: FrameSplitter::new(FrameLimits::HANDSHAKE),
             authenticated: false,
             buffer: BytesMut::new(),
+            reporter: BufferReporter::default(),
             read_size: READ_BYTES_MIN,
             flow: TrafficMeter::default(),
             failed: false,
@@ -265,6 +267,11 @@ impl Inbound {
                 return if sent.is_ok() { ForwardOutcome::ProtocolError } else { ForwardOutcome::NodeGone };
             }
             if !more {
+                if let Some(report) = self.reporter.update(conn, self.buffer.len())
+                    && self.node.send(ShardInput::Node(Input::Client(report))).await.is_err()
+                {
+                    return ForwardOutcome::NodeGone;
+                }
                 return ForwardOutcome::Continue;
             }
         }

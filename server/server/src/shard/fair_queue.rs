@@ -41,6 +41,7 @@ fn conn_of(input: &ShardInput) -> Option<ConnId> {
         | ShardInput::Node(Input::Client(
             ClientInput::Frames { conn, .. }
             | ClientInput::Requests { conn, .. }
+            | ClientInput::Buffered { conn, .. }
             | ClientInput::Malformed { conn, .. }
             | ClientInput::Written { conn, .. },
         )) => Some(*conn),

@@ -38,6 +38,10 @@ impl Service for Adapter {
         VHOST.with_borrow_mut(|vhost| vhost.handle_admin(request, env))
     }
 
+    fn memory_bytes(&self) -> usize {
+        0
+    }
+
     fn metrics(&self) -> Vec<Metric> {
         VHOST.with_borrow(VirtualHost::metrics)
     }

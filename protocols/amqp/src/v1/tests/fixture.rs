@@ -48,6 +48,10 @@ impl Service for TestService {
         Ok(self.connections.ids(None).filter_map(|client| self.connections.describe(client)).collect())
     }
 
+    fn memory_bytes(&self) -> usize {
+        0
+    }
+
     fn metrics(&self) -> Vec<Metric> {
         self.vhost.metrics()
     }

@@ -90,6 +90,7 @@ const TESTED_ELSEWHERE: &[(&str, &str, &str, &str)] = &[
     ("allowedClusters", "tenant.allowedClusters", include_str!("../../../../admin/src/tests/settings.rs"), "a_tenant_has_namespaces_in_its_allowed_clusters_only"),
     ("replicateSubscriptionState", "namespace.replicate_subscription_state topic.replicateSubscriptionState",
         include_str!("../../topic_tests/replicated.rs"), "policies_and_admin_requests_control_subscription_replication"),
+    ("maxMemoryBytes", "tenant.maxMemoryBytes", include_str!("../../session/tests/memory.rs"), "a_tenant_at_its_memory_quota_creates_nothing_and_still_consumes"),
     ("maxStoredBytes", "tenant.maxStoredBytes", include_str!("../../topic_tests/storage_quota.rs"), "producers_are_refused_until_consumers_have_made_room"),
     ("offloadThreshold", "namespace.offload_threshold namespace.offload_threshold_in_seconds namespace.offload_deletion_lag_ms",
         include_str!("../../topic_tests/offload_policies.rs"), "thresholds_and_the_lag_apply_without_a_client"),

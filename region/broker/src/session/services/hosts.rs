@@ -24,6 +24,7 @@ use membership::Owner;
 use service::{AdminRequest, Kind, Metadata, Refusal, StopReason};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
+use tenancy::accounts::Growth;
 use tenancy::{DirectoryChange, ServiceTopic, TenantInfo};
 use topic::call::reply;
 
@@ -115,6 +116,10 @@ impl Hosts {
         match self.by_service.get(service) {
             Some(conn) if self.by_conn.get(conn).is_some_and(|host| host.accepts_clients(env)) => Ok(*conn),
             None if self.restarts.get(service).is_none_or(|(at, _)| *at <= env.now.mono) => {
+                if !self.state_topics.contains_key(service) {
+                    let checked = env.router.core.accounts.of(topic.tenant()).check(Growth::Memory, env.now.mono);
+                    checked.map_err(|text| NotHosted::Refused(Refusal::QuotaExceeded, text))?;
+                }
                 Ok(self.start(service.clone(), topic.clone(), env))
             }
             _ => Err(NotHosted::Refused(Refusal::Unavailable, format!("{service} is restarting; try again"))),
@@ -127,8 +132,13 @@ impl Hosts {
         open_session(conn, &service, env);
         let regions = regions_of(&service.namespace, env.router.core);
         let metadata = metadata_of(service.kind, &topic, env.router.core);
-        let spec =
-            Box::new(HostSpec { service: service.clone(), regions: regions.clone(), metadata: metadata.clone() });
+        let account = env.router.core.accounts.of(topic.tenant());
+        let spec = Box::new(HostSpec {
+            service: service.clone(),
+            regions: regions.clone(),
+            metadata: metadata.clone(),
+            account,
+        });
         env.router.out.effect(BrokerEffect::Client(ClientEffect::StartHost { conn, spec }));
         let backoff = self.restarts.remove(&service).map_or(BACKOFF_MIN, |(_, last)| BACKOFF_MAX.min(last * 2));
         let (since, (clients, admin_requests)) = (env.now.mono, Default::default());
@@ -200,6 +210,15 @@ impl Hosts {
             HostRequest::AdminResponse(id, response) => {
                 host.admin_requests.remove(&AdminId(id));
                 reply::reply(env.router.out, AdminId(id), AdminReply::Service(response));
+            }
+            HostRequest::ChargePublishes { messages, bytes } => {
+                let mut usage = Usage::default();
+                usage[Meter::In] = Amount(messages.into(), bytes);
+                env.router.topics.accountant.add(env.now.mono, &host.service.namespace, usage);
+                let Some(slot) = host.slot else { return };
+                if let Some(until) = env.router.limits.charge_unlogged(env.now, slot, &host.topic, messages, bytes) {
+                    emit(conn, HostEvent::PublishThrottled(until.since(env.now.mono)), env);
+                }
             }
             HostRequest::ChargeDeliveries { messages, bytes } => {
                 let mut usage = Usage::default();

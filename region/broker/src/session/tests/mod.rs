@@ -11,6 +11,7 @@ mod handshake;
 mod issuer_keys;
 mod listing;
 mod lookup;
+mod memory;
 mod multi_roles;
 mod produce;
 mod proxies;

@@ -78,6 +78,7 @@ fn at_the_memory_limit_producers_are_slowed_and_new_connections_are_refused() {
         dispatch_buffer_bytes: 1,
         key_index_bytes: 1,
         is_exhausted: true,
+        is_overrun: false,
     };
     budgets.apply(&mut fixture.broker);
     let held = exhaust(&mut fixture);
@@ -86,7 +87,8 @@ fn at_the_memory_limit_producers_are_slowed_and_new_connections_are_refused() {
     assert_eq!(fixture.lines(1), [format!("receipt 1:{held} at {held}")]);
     assert!(!fixture.paused.contains(&1));
 
-    let refused = CONNECTIONS_RESERVED as u64 + 1;
+    // The first two connections belong to a tenant.
+    let refused = CONNECTIONS_RESERVED as u64 + 3;
     (3..=refused).for_each(|conn| fixture.open(conn));
     assert_eq!(fixture.error_line(refused, &["memory limit"]), "error - TooManyRequests");
     MemoryBudgets { is_exhausted: false, ..budgets }.apply(&mut fixture.broker);

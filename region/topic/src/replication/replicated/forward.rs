@@ -191,7 +191,7 @@ fn create_as_requested(
     if env.core.directory.tenant(tenant).is_some_and(tenancy::TenantInfo::is_suspended) {
         return CreateStatus::Refused(format!("tenant {tenant} is suspended in its primary region"));
     }
-    match subs.check_new_subscription(&name, Durability::Durable, true, log) {
+    match subs.check_new_subscription(&name, Durability::Durable, true, log, env) {
         Ok(()) => (),
         Err((ErrorCode::SubscriptionNotFound, text)) => return CreateStatus::NotFound(text),
         Err((_, text)) => return CreateStatus::Refused(text),

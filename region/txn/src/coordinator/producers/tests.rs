@@ -48,7 +48,7 @@ fn open(log: &[Bytes], now: Now) -> (Coordinator, Producers) {
     log.iter().for_each(|entry| table.replay(entry).unwrap());
     let mut coordinator = Coordinator::open(2, RegionId(7), table, now).unwrap();
     coordinator.handle_durable(now, |_| false);
-    let producers = Producers::open(&mut coordinator).unwrap();
+    let producers = Producers::open(&mut coordinator, Default::default()).unwrap();
     (coordinator, producers)
 }
 

@@ -73,13 +73,14 @@ impl<S> HostTask<S> {
         options: Arc<HostOptions>,
         seed: u64,
     ) -> Self {
-        let HostSpec { service, regions, metadata } = spec;
+        let HostSpec { service, regions, metadata, account } = spec;
         let config = HostConfig {
             kind: service.kind,
             namespace: service.namespace.clone(),
             region: options.region.clone(),
             replication: regions,
             metadata,
+            account,
             message_bytes_max: options.message_bytes_max,
             seed,
         };
