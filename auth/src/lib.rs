@@ -52,7 +52,7 @@ pub use jwt::{TOKEN_BYTES_MAX, token_parts};
 pub use key::{PublicAlg, SECRET_BYTES_MIN, SigningKey, TokenKey, secret_from_entropy};
 pub use openid::{FetchedKeys, ISSUERS_MAX, OpenIdConfig, OpenIdVerifier};
 pub use principal::{AuthMethod, FunctionIdentity, FunctionScope, InternalIdentity, Principal, ROLES_CLAIM, ROLES_MAX};
-pub use scram::{ScramExchange, ScramFirst, ScramHash, ScramProof, ScramVerifiers};
+pub use scram::{ScramExchange, ScramFirst, ScramHash, ScramProof, ScramVerifiers, scram_verifier};
 pub use session::{AuthSession, RefreshSupport, SessionCheck};
 pub use sign::{TokenClaims, create_token};
 pub use source::{KeySource, key_to_data_url};

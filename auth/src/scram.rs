@@ -18,9 +18,11 @@ use std::num::NonZeroU32;
 use subtle::ConstantTimeEq;
 
 /// The range that Kafka's clients accept.
-const ITERATIONS_MIN: u32 = 4096;
+pub(crate) const ITERATIONS_MIN: u32 = 4096;
 const ITERATIONS_MAX: u32 = 16384;
 pub(crate) const SALT_BYTES: usize = 16;
+/// librdkafka generates 64.
+const SALT_BYTES_MAX: usize = 128;
 /// Marks a password that is a Base64-encoded client key.
 pub(crate) const KEY_PREFIX: &str = "scram-client-key:";
 const MALFORMED: &str = "the SCRAM message is malformed";
@@ -33,7 +35,7 @@ pub enum ScramHash {
 }
 
 impl ScramHash {
-    pub(crate) const ALL: [Self; 2] = [Self::Sha256, Self::Sha512];
+    pub const ALL: [Self; 2] = [Self::Sha256, Self::Sha512];
 
     pub const fn mechanism(self) -> &'static str {
         match self {
@@ -77,11 +79,15 @@ impl Verifier {
         Self::derive(hash, password, salt, ITERATIONS_MIN)
     }
 
-    fn derive(hash: ScramHash, password: &[u8], salt: &[u8], iterations: u32) -> Self {
+    pub(crate) fn derive(hash: ScramHash, password: &[u8], salt: &[u8], iterations: u32) -> Self {
         let (mut salted, count) = (vec![0; hash.key_bytes()], NonZeroU32::new(iterations).unwrap_or(NonZeroU32::MIN));
         pbkdf2::derive(hash.algorithms().1, count, salt, password, &mut salted);
-        let stored_key = hash.digest(&hash.hmac(&salted, "Client Key")); // C2
-        Self { hash, iterations, salt: salt.to_vec(), stored_key, server_key: hash.hmac(&salted, "Server Key") }
+        Self::of_salted(hash, &salted, salt, iterations)
+    }
+
+    fn of_salted(hash: ScramHash, salted: &[u8], salt: &[u8], iterations: u32) -> Self {
+        let stored_key = hash.digest(&hash.hmac(salted, "Client Key")); // C2
+        Self { hash, iterations, salt: salt.to_vec(), stored_key, server_key: hash.hmac(salted, "Server Key") }
     }
 
     /// Reads the format of RFC 5803: `MECHANISM$ITERATIONS:SALT$STORED_KEY:SERVER_KEY`.
@@ -92,7 +98,7 @@ impl Verifier {
         let hash = ScramHash::ALL.into_iter().find(|hash| hash.mechanism() == name)?;
         let iterations = iterations.parse().ok().filter(|count| (ITERATIONS_MIN..=ITERATIONS_MAX).contains(count))?;
         let key = |text| STANDARD.decode(text).ok().filter(|key| key.len() == hash.key_bytes());
-        let salt = STANDARD.decode(salt).ok().filter(|salt| (1..=hash.key_bytes()).contains(&salt.len()))?;
+        let salt = STANDARD.decode(salt).ok().filter(|salt| (1..=SALT_BYTES_MAX).contains(&salt.len()))?;
         Some(Self { hash, iterations, salt, stored_key: key(stored)?, server_key: key(server)? })
     }
 
@@ -111,7 +117,21 @@ impl Verifier {
     }
 }
 
-/// A user's verifiers for one mechanism: at least one, all with the same salt.
+/// The verifier of a password that a client has hashed itself, in the format of RFC 5803.
+///
+/// # Errors
+/// The rule for the parameters.
+pub fn scram_verifier(hash: ScramHash, salted_password: &[u8], salt: &[u8], iterations: u32) -> Result<String, String> {
+    let fits = salted_password.len() == hash.key_bytes() && salt.len() <= SALT_BYTES_MAX;
+    let text = fits.then(|| Verifier::of_salted(hash, salted_password, salt, iterations).text());
+    text.filter(|text| Verifier::parse(text).is_some()).ok_or_else(|| {
+        let parameters =
+            format!("{ITERATIONS_MIN} to {ITERATIONS_MAX} iterations, a salt of 1 to {SALT_BYTES_MAX} bytes");
+        format!("{} needs {parameters}, and a salted password of {} bytes", hash.mechanism(), hash.key_bytes())
+    })
+}
+
+/// A user's verifiers for one mechanism: at least one. A challenge has the salt of the first.
 #[derive(Clone, PartialEq, Eq)]
 pub struct ScramVerifiers(Vec<Verifier>);
 

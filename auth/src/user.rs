@@ -3,11 +3,12 @@
 //! A secret is `mrdn_ROLE_RANDOM`. It names its user, so it serves as a token and as a password. Its 192 random bits cannot be
 //! guessed, so one SHA-256 verifies it; the slow hashes exist only because SCRAM prescribes them.
 
-use crate::scram::{KEY_PREFIX, SALT_BYTES, ScramHash, ScramVerifiers, Verifier};
+use crate::scram::{ITERATIONS_MIN, KEY_PREFIX, SALT_BYTES, ScramHash, ScramVerifiers, Verifier};
 use base::TenantName;
 use ring::{digest, hmac};
 use serde::{Deserialize, Serialize};
 use std::cell::Cell;
+use std::collections::BTreeMap;
 use std::fmt;
 use subtle::ConstantTimeEq;
 
@@ -110,8 +111,8 @@ impl<'a> UserLogin<'a> {
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct SecretHashes {
     sha256: String,
-    /// One for each mechanism, in the format of RFC 5803.
-    scram: [String; 2],
+    /// At most one for each mechanism, in the format of RFC 5803.
+    scram: Vec<String>,
 }
 
 impl fmt::Debug for SecretHashes {
@@ -129,7 +130,42 @@ impl SecretHashes {
     pub fn is_well_formed(&self) -> bool {
         self.sha256.len() == 2 * digest::SHA256_OUTPUT_LEN
             && self.sha256.bytes().all(|byte| byte.is_ascii_hexdigit())
+            && (1..=ScramHash::ALL.len()).contains(&self.scram.len())
             && self.verifiers().map(|verifier| verifier.text()).eq(self.scram.iter().cloned())
+    }
+
+    /// Each SCRAM mechanism that it has, with its iterations.
+    pub fn mechanisms(&self) -> impl Iterator<Item = (&'static str, u32)> {
+        self.verifiers().map(|verifier| (verifier.hash.mechanism(), verifier.iterations))
+    }
+
+    /// The credentials after a client has set or removed the verifiers of some mechanisms; `None` if none is left. They work only
+    /// with SCRAM, because a chosen password is too weak for a fast hash. `serial` makes their id differ from earlier ones.
+    ///
+    /// # Errors
+    /// The change that is invalid.
+    pub fn with_scram(
+        before: Option<&Self>,
+        changes: &BTreeMap<String, Option<String>>,
+        serial: u64,
+    ) -> Result<Option<Self>, String> {
+        let mut all: BTreeMap<&str, String> =
+            before.into_iter().flat_map(Self::verifiers).map(|one| (one.hash.mechanism(), one.text())).collect();
+        for (mechanism, text) in changes {
+            match text.as_deref().map(Verifier::parse) {
+                Some(Some(new)) if new.hash.mechanism() == mechanism => _ = all.insert(mechanism, new.text()),
+                Some(_) => {
+                    return Err(format!("the value of {mechanism:.40} is no verifier of that mechanism: see RFC 5803"));
+                }
+                None => {
+                    _ = all
+                        .remove(mechanism.as_str())
+                        .ok_or_else(|| format!("there is no {mechanism:.40} credential to delete"))?
+                }
+            }
+        }
+        let scram: Vec<_> = all.into_values().collect();
+        Ok((!scram.is_empty()).then(|| Self { sha256: sha256(&format!("{serial} {}", scram.concat())), scram }))
     }
 
     fn verifiers(&self) -> impl Iterator<Item = Verifier> {
@@ -157,12 +193,8 @@ impl SecretGenerator {
         self.0.set(std::array::from_fn(|index| next.as_ref()[index]));
         let salts = ScramHash::ALL.map(|hash| {
             let fresh = || hmac::sign(&key, hash.mechanism().as_bytes()).as_ref()[..SALT_BYTES].to_vec();
-            (
-                hash,
-                previous
-                    .and_then(|hashes| hashes.verifiers().find(|one| one.hash == hash))
-                    .map_or_else(fresh, |one| one.salt),
-            )
+            let previous = previous.and_then(|hashes| hashes.verifiers().find(|one| one.hash == hash));
+            previous.map_or_else(|| (hash, fresh(), ITERATIONS_MIN), |one| (hash, one.salt, one.iterations))
         });
         NewSecret { text: format!("{SECRET_PREFIX}{user}_{}", hex(&random.as_ref()[..RANDOM_BYTES])), salts }
     }
@@ -170,14 +202,18 @@ impl SecretGenerator {
 
 pub struct NewSecret {
     pub text: String,
-    /// They differ, as those of an unknown user do.
-    salts: [(ScramHash, Vec<u8>); 2],
+    /// With their iterations. They differ, as those of an unknown user do.
+    salts: [(ScramHash, Vec<u8>, u32); 2],
 }
 
 impl NewSecret {
     /// Takes several milliseconds.
     pub fn hashes(&self) -> SecretHashes {
-        let scram = self.salts.each_ref().map(|(hash, salt)| Verifier::new(*hash, self.text.as_bytes(), salt).text());
+        let scram = self
+            .salts
+            .iter()
+            .map(|(hash, salt, count)| Verifier::derive(*hash, self.text.as_bytes(), salt, *count).text())
+            .collect();
         SecretHashes { sha256: sha256(&self.text), scram }
     }
 }

@@ -6,6 +6,7 @@
 //! **Out of scope**  The server itself (`server` and the crates below it); the libraries behind the commands (`client`,
 //! `backup`, `bench`, `playground`).
 
+mod acl;
 mod admin;
 mod backup_cmd;
 mod console;
@@ -106,6 +107,9 @@ enum Command {
     /// Manage a tenant's users, whose secrets work with every protocol
     #[command(subcommand)]
     User(user::UserCommand),
+    /// Allow and deny single operations, by name or prefix
+    #[command(subcommand)]
+    Acl(acl::AclCommand),
     /// Create and inspect authentication tokens and their signing keys
     #[command(subcommand)]
     Token(token::TokenCommand),
@@ -152,6 +156,7 @@ fn main() -> ExitCode {
         Command::Admin(args) => admin::run(args),
         Command::Completions { shell } => admin::completions(Cli::command(), shell),
         Command::Context(command) => context::run(command),
+        Command::Acl(command) => acl::run(&command),
         Command::User(command) => user::run(&command),
         Command::Token(command) => token::run(command),
         Command::Password(args) => password::run(&args),

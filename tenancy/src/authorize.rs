@@ -4,7 +4,7 @@
 //! [`Denied`] with the caller, the operation, the missing grant and the remedy. The rules are Pulsar's: super users may do
 //! anything; a tenant's admin roles may do anything in the tenant; produce and consume come from grants on the namespace or the
 //! topic; a subscription's role list narrows consume. A proxy and its original principal must both be allowed. A token with
-//! several roles may do what any single one of them may do.
+//! several roles may do what any single one of them may do. ACLs allow single operations beside the grants.
 //!
 //! **Invariants**
 //! - I1  default deny: anything that no rule allows is denied, including an operation on the wrong kind of object.
@@ -17,39 +17,26 @@
 //! - I5  a function's token counts as grants to produce and consume in its scope and, despite I3, on its own state topic.
 //! - I6  the host of a service uses, creates and deletes the topics of its namespace, and of system topics only those of services.
 //! - I7  a user that a tenant has created has no permission outside that tenant, whatever grants and settings name its role.
+//! - I8  an ACL that denies overrides all grants and ACLs of all roles of the caller. Only admins and super users are exempt.
 //!
 //! **Out of scope**  Authentication (`auth`); not-found errors, which are checked only after authorization.
 //!
 //! **Tests**  `tests/authorize.rs`: the whole matrix of operations × principals.
 
+use crate::acl::{CallerAcls, Verdict};
+use crate::acl_needs::acl_needs;
 use crate::caller::{Authorization, Caller, is_super_user};
+use crate::denial::Denied;
 use crate::directory::Directory;
 use crate::directory::functions::{FunctionTopic, is_table_subscription};
 use crate::directory::services::ServiceTopic;
 use crate::operation::{Needs, Object, Operation};
+use crate::policies::Policies;
 use crate::tenant::TenantInfo;
 use crate::values::SubscriptionAuthMode;
-use auth::{Access, Action, FunctionScope, InternalIdentity, Principal, ROLES_MAX};
-use base::{NamespaceName, TenantName, TopicName};
-
-/// An authorization denial.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{who} may not {verb} {object}: {missing}; {remedy}")]
-pub struct Denied {
-    who: String,
-    verb: &'static str,
-    object: String,
-    missing: String,
-    remedy: String,
-}
-
-impl Denied {
-    /// For an action that needs the same permission as the denied operation.
-    #[must_use]
-    pub fn with_verb(self, verb: &'static str) -> Self {
-        Self { verb, ..self }
-    }
-}
+use auth::{Access, Action, FunctionScope, Grants, InternalIdentity, Principal, ROLES_MAX};
+use base::{NamespaceName, SubscriptionName, TenantName, TopicName};
+use std::collections::BTreeSet;
 
 /// Authorizes an operation on `on` for the authenticated role and, behind a proxy, the original principal.
 ///
@@ -85,13 +72,7 @@ fn check_permissions(
 ) -> Result<(), Denied> {
     let Authorization::Enforced { super_users } = rules else { return Ok(()) };
     let Some(Caller { principal, original }) = caller else { return Err(deny(directory, None, op, on)) };
-    let allowed = |one: &Principal| {
-        op.applies_to(on)
-            && (is_super_user(super_users, one)
-                || (!is_foreign(one, on) && one.roles().any(|role| allows(directory, role, op, on)))
-                || allows_function(directory, one, op, on)
-                || allows_service(one, op, on))
-    };
+    let allowed = |one| allows_principal(directory, super_users, one, op, on);
     if let Some(original) = original.filter(|original| !allowed(original)) {
         return Err(deny(directory, Some(original), op, on));
     }
@@ -110,17 +91,62 @@ fn is_foreign(principal: &Principal, on: Object<'_>) -> bool {
     on.tenant().is_some_and(|tenant| !principal.counts_in(tenant)) && !on.topic().is_some_and(TopicName::is_coordinator)
 }
 
-fn allows(directory: &Directory, role: &str, op: Operation, on: Object<'_>) -> bool {
+/// Like [`authorize`], but ignores a suspension and builds no message.
+pub fn is_permitted(
+    directory: &Directory,
+    caller: Option<Caller<'_>>,
+    rules: &Authorization,
+    op: Operation,
+    on: Object<'_>,
+) -> bool {
+    let Authorization::Enforced { super_users } = rules else { return true };
+    caller.is_some_and(|Caller { principal, original }| {
+        original.into_iter().chain([principal]).all(|one| allows_principal(directory, super_users, one, op, on))
+    })
+}
+
+fn allows_principal(
+    directory: &Directory,
+    super_users: &BTreeSet<String>,
+    principal: &Principal,
+    op: Operation,
+    on: Object<'_>,
+) -> bool {
+    if !op.applies_to(on) {
+        return false;
+    }
+    if is_super_user(super_users, principal) || allows_service(principal, op, on) {
+        return true;
+    }
     if is_system(directory, op, on) {
         // I3. Every client must find the transaction coordinators.
-        return op == Operation::Lookup && on.topic().is_some_and(TopicName::is_coordinator);
+        let finds_coordinator = op == Operation::Lookup && on.topic().is_some_and(TopicName::is_coordinator);
+        return finds_coordinator || allows_function(directory, principal, op, on);
     }
-    match op.needs() {
-        Needs::SuperUser => false,
-        Needs::Authenticated => true,
-        Needs::TenantAdmin => administers(directory, role, on),
-        Needs::Any(actions) => administers(directory, role, on) || is_granted(directory, role, op, actions, on),
+    let actions = match op.needs() {
+        _ if is_foreign(principal, on) => return false,
+        Needs::SuperUser => return false,
+        Needs::Authenticated => return true,
+        _ if principal.roles().any(|role| administers(directory, role, on)) => return true,
+        Needs::TenantAdmin => &[][..],
+        Needs::Any(actions) => actions,
+    };
+    let acls = acls_of(directory, principal, on);
+    let verdict = acl_needs(op, on).map(|need| need.verdict(&acls)).min();
+    if verdict == Some(Verdict::Denied) {
+        return false; // I8
     }
+    let allows_role = |policies: &Policies, role: &str| {
+        (verdict == Some(Verdict::Allowed) || is_granted(&policies.grants, role, op, actions, on))
+            && on.subscription().is_none_or(|subscription| is_open_to(policies, role, subscription))
+    };
+    let policies = on.namespace().and_then(|namespace| directory.namespace(namespace));
+    policies.is_some_and(|policies| principal.roles().any(|role| allows_role(policies, role)))
+        || allows_function(directory, principal, op, on)
+}
+
+fn acls_of(directory: &Directory, principal: &Principal, on: Object<'_>) -> CallerAcls {
+    on.namespace().map(|namespace| directory.acls_of(namespace, principal)).unwrap_or_default()
 }
 
 /// I5.
@@ -149,20 +175,32 @@ fn allows_function(directory: &Directory, principal: &Principal, op: Operation, 
 /// I6.
 fn allows_service(principal: &Principal, op: Operation, on: Object<'_>) -> bool {
     use Operation::{
-        Consume, CreateSubscription, CreateTopic, DeleteTopic, Lookup, Peek, Produce, ReadStats, Unsubscribe,
+        AutoCreateTopic, Consume, CreateSubscription, CreateTopic, DeleteTopic, Lookup, Peek, Produce, ReadStats,
+        Unsubscribe,
     };
     let Some(InternalIdentity::Service(namespace)) = principal.internal.as_deref() else { return false };
     let is_own =
         |topic: &TopicName| topic.namespace() == namespace && (!topic.is_system() || ServiceTopic::of(topic).is_some());
     matches!(
         op,
-        Lookup | Produce | Consume | Peek | ReadStats | CreateTopic | DeleteTopic | CreateSubscription | Unsubscribe
+        Lookup
+            | Produce
+            | Consume
+            | Peek
+            | ReadStats
+            | AutoCreateTopic
+            | CreateTopic
+            | DeleteTopic
+            | CreateSubscription
+            | Unsubscribe
     ) && on.topic().is_some_and(is_own)
 }
 
 fn is_system(directory: &Directory, op: Operation, on: Object<'_>) -> bool {
-    let is_for_groups =
-        |topic: &TopicName| topic.is_group_coordinator() && matches!(op, Operation::Lookup | Operation::Consume);
+    let is_for_groups = |topic: &TopicName| {
+        topic.is_group_coordinator()
+            && matches!(op, Operation::Lookup | Operation::Consume | Operation::DescribeGroup | Operation::DeleteGroup)
+    };
     let system = |namespace: &NamespaceName| namespace.tenant().as_str() == "pulsar" && namespace.local() == "system";
     on.topic().is_some_and(|topic| topic.is_system() && !is_for_groups(topic))
         || on.namespace().is_some_and(system)
@@ -174,10 +212,8 @@ fn administers(directory: &Directory, role: &str, on: Object<'_>) -> bool {
     on.tenant().and_then(|tenant| directory.tenant(tenant)).is_some_and(|info| info.admin_roles.contains(role))
 }
 
-fn is_granted(directory: &Directory, role: &str, op: Operation, actions: &[Action], on: Object<'_>) -> bool {
-    let Some(policies) = on.namespace().and_then(|namespace| directory.namespace(namespace)) else { return false };
-    let grants = &policies.grants;
-    let granted = actions.iter().any(|action| match on.topic() {
+fn is_granted(grants: &Grants, role: &str, op: Operation, actions: &[Action], on: Object<'_>) -> bool {
+    actions.iter().any(|action| match on.topic() {
         // A member can disrupt its group on all topics, so a role with single topics must be in the group's role list.
         Some(topic) if topic.is_group_coordinator() => match on.subscription() {
             Some(group) if !grants.subscription_roles().contains_key(group.as_str()) => {
@@ -186,18 +222,51 @@ fn is_granted(directory: &Directory, role: &str, op: Operation, actions: &[Actio
             Some(_) | None => grants.allows_some_topic(role, *action),
         },
         Some(topic) => grants.allows_topic(role, *action, topic),
-        None if op == Operation::ReadRegistry => grants.allows_some_topic(role, *action),
+        None if op == Operation::ReadRegistry || matches!(on, Object::TransactionalId(..)) => {
+            grants.allows_some_topic(role, *action)
+        }
         None => grants.allows_namespace(role, *action),
-    });
-    granted
-        && on.subscription().is_none_or(|subscription| {
-            let listed = grants.subscription_access(role, subscription) == Access::Open;
-            let prefixed = match policies.subscription_auth_mode {
-                SubscriptionAuthMode::None => true,
-                SubscriptionAuthMode::Prefix => subscription.as_str().starts_with(role),
-            };
-            listed && prefixed
-        })
+    })
+}
+
+fn is_open_to(policies: &Policies, role: &str, subscription: &SubscriptionName) -> bool {
+    policies.grants.subscription_access(role, subscription) == Access::Open
+        && (policies.subscription_auth_mode == SubscriptionAuthMode::None || subscription.as_str().starts_with(role))
+}
+
+/// Only for a role that the namespace has admitted, so that others learn nothing of it (I2).
+fn missing_acl_text(
+    directory: &Directory,
+    principal: &Principal,
+    op: Operation,
+    on: Object<'_>,
+) -> Option<(String, String)> {
+    let (namespace, acls) =
+        (on.namespace().filter(|_| !is_system(directory, op, on))?, acls_of(directory, principal, on));
+    let need = acl_needs(op, on).min_by_key(|need| need.verdict(&acls))?;
+    let grants = &directory.namespace(namespace)?.grants;
+    let has_grant =
+        |role: &str| [Action::Produce, Action::Consume].iter().any(|action| grants.allows_some_topic(role, *action));
+    match need.verdict(&acls) {
+        Verdict::Denied
+            if acls.allows_anything()
+                || principal.roles().any(has_grant)
+                || allows_function(directory, principal, op, on) =>
+        {
+            Some((
+                format!("it needs {need}, which an ACL denies"),
+                format!("an admin of the tenant finds that with `meridian acl list --namespace {namespace} --deny`"),
+            ))
+        }
+        Verdict::NoMatch if acls.allows_anything() => Some((
+            format!("it needs an ACL that allows {need}"),
+            format!(
+                "an admin of the tenant adds it with `meridian acl create --namespace {namespace} --role {}`",
+                principal.role
+            ),
+        )),
+        _ => None,
+    }
 }
 
 /// Builds a denial from the request alone (I2).
@@ -218,6 +287,7 @@ fn deny(directory: &Directory, principal: Option<&Principal>, op: Operation, on:
                 "use one of its namespaces, or other credentials".to_owned(),
             )
         }
+        _ if let Some(text) = principal.and_then(|own| missing_acl_text(directory, own, op, on)) => text,
         (Needs::TenantAdmin, Some(tenant), _) if !is_system(directory, op, on) => (
             format!("it needs to be an admin role of tenant {tenant}"),
             format!("a super user adds it with `meridian admin tenants update {tenant} --admin-roles {role}`"),
@@ -259,20 +329,5 @@ fn missing_grant_text(actions: &[Action], namespace: &NamespaceName, role: &str,
             (format!("it needs the permission {needed} on the namespace"), remedy)
         }
         None => (format!("it needs {needed} on the topic or the namespace"), remedy),
-    }
-}
-
-/// Accessors for audit records.
-impl Denied {
-    pub fn who(&self) -> &str {
-        &self.who
-    }
-
-    pub fn verb(&self) -> &'static str {
-        self.verb
-    }
-
-    pub fn object(&self) -> &str {
-        &self.object
     }
 }

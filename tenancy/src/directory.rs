@@ -12,6 +12,8 @@
 //!
 //! **Out of scope**  Reading or writing the store; authorization (`authorize`).
 
+mod acls;
+mod change;
 pub(crate) mod functions;
 mod groups;
 pub(crate) mod kafka;
@@ -25,6 +27,7 @@ pub(crate) mod services;
 pub(crate) mod topic_ids;
 mod topic_quota;
 
+use crate::acl::Acls;
 use crate::cluster::ClusterData;
 use crate::defaults::BrokerDefaults;
 use crate::effective::{EffectivePolicies, PolicySources};
@@ -33,12 +36,13 @@ use crate::keys::Key;
 use crate::policies::{Policies, PolicyRecord};
 use crate::primary::PrimaryRecord;
 use crate::resource_group::ResourceGroup;
-use crate::revocation::{RevocationTarget, Revocations};
+use crate::revocation::Revocations;
 use crate::tenant::TenantInfo;
 use crate::tombstones::Tombstones;
 use crate::topic_policies::{TopicPolicies, TopicPolicyRecord};
 use crate::users::Users;
 use base::{Domain, NamespaceName, RegionName, TenantName, TopicName};
+pub use change::DirectoryChange;
 pub use protection::TopicDigests;
 pub use records::{PartitionedRecord, TopicRecord};
 use serde::de::DeserializeOwned;
@@ -47,30 +51,6 @@ use std::ops::Bound;
 
 /// How many deleted partitioned topics are remembered.
 const DELETED_PARTITIONED_MAX: usize = 1000;
-
-/// The object that an applied change affected.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum DirectoryChange {
-    Tenant(TenantName),
-    Cluster(RegionName),
-    Namespace(NamespaceName),
-    Partitioned(TopicName),
-    Topic(TopicName),
-    TopicPolicies(TopicName),
-    DynamicConfig(String),
-    ResourceGroup(String),
-    RevokedTokens(RevocationTarget),
-    Primary(NamespaceName),
-    Generation(TopicName),
-    User(auth::UserName),
-    /// A key that the directory does not track, or whose change needs no notification.
-    Unrelated,
-    /// The record is unreadable and counts as absent (I2); an unreadable revocation still applies.
-    Damaged {
-        key: String,
-        reason: String,
-    },
-}
 
 /// What a namespace holds besides its policies. Each topic has its [`Directory::incarnation`].
 #[derive(Debug, Default)]
@@ -131,6 +111,7 @@ pub struct Directory {
     dynamic: BTreeMap<String, String>,
     revocations: Revocations,
     users: Users,
+    acls: Acls,
     primaries: BTreeMap<NamespaceName, PrimaryRecord>,
     tombstones: Tombstones,
     generations: Generations,
@@ -155,6 +136,7 @@ impl Directory {
             dynamic: BTreeMap::new(),
             revocations: Revocations::default(),
             users: Users::default(),
+            acls: Acls::default(),
             primaries: BTreeMap::new(),
             tombstones: Tombstones::default(),
             generations: Generations::default(),
@@ -185,6 +167,7 @@ impl Directory {
                 self.users.set(&user, None); // I2
                 read(value).map(|record| self.users.set(&user, record)).map(|()| DirectoryChange::User(user))
             }
+            Key::Acl(namespace, acl) => self.apply_acl(namespace, &acl, value),
             Key::Primary(name) => self.apply_primary(name, value),
             Key::Generation(topic) => read(value).map(|record| {
                 self.generations.set(&topic, record);

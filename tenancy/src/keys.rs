@@ -19,6 +19,7 @@
 //! /pages/ml/T/N/DOMAIN/LOCAL/ID   (built by `managed`)             /counters/skipped-ledgers
 //! /generations/T/N/DOMAIN/LOCAL   /ballots/T/N                     /voter
 //! /users/T/NAME                   /default-quotas                  /private-metrics
+//! /acls/T/N/EFFECT/ROLE/RESOURCE/PATTERN/OPERATION/NAME
 //! ```
 //!
 //! **Invariants**
@@ -27,6 +28,7 @@
 //! **Out of scope**  The values, and their readers and writers.
 
 use crate::BundleRange;
+use crate::acl::Acl;
 use crate::revocation::RevocationTarget;
 use auth::UserName;
 use base::{Domain, LedgerId, NamespaceName, NodeId, RegionName, TenantName, TopicName};
@@ -69,6 +71,7 @@ pub const BALLOTS: &str = "/ballots/";
 pub const VOTER: &str = "/voter";
 /// The users that tenants have created.
 pub const USERS: &str = "/users/";
+pub const ACLS: &str = "/acls/";
 /// Token revocations.
 pub const REVOKED_TOKENS: &str = "/revoked-tokens/";
 /// Tombstones of topics and namespaces deleted here that may still exist in other regions.
@@ -103,10 +106,10 @@ pub const SKIPPED_LEDGERS: &str = "/counters/skipped-ledgers";
 pub const NODE_COUNTER: &str = "/counters/node";
 
 /// Creating a key under these is refused first when the metadata store fills up.
-pub const GROWTH_PREFIXES: [&str; 6] = [TENANTS, USERS, NAMESPACES, PARTITIONED, TOPICS, SCHEMAS];
+pub const GROWTH_PREFIXES: [&str; 7] = [TENANTS, USERS, ACLS, NAMESPACES, PARTITIONED, TOPICS, SCHEMAS];
 
 /// The prefixes that a [`crate::Directory`] must be fed with.
-pub const DIRECTORY_PREFIXES: [&str; 13] = [
+pub const DIRECTORY_PREFIXES: [&str; 14] = [
     TENANTS,
     CLUSTERS,
     NAMESPACES,
@@ -120,6 +123,7 @@ pub const DIRECTORY_PREFIXES: [&str; 13] = [
     DELETED,
     GENERATIONS,
     USERS,
+    ACLS,
 ];
 
 /// A key, read back. Families that only their owners read (`/ml/`) are parsed as far as others need them.
@@ -150,6 +154,7 @@ pub enum Key {
     DeletedTopic(TopicName),
     Generation(TopicName),
     User(UserName),
+    Acl(NamespaceName, Acl),
 }
 
 impl Key {
@@ -192,6 +197,7 @@ impl Key {
                 let (tenant, name) = rest.split_once('/')?;
                 Self::User(UserName::new(TenantName::parse(tenant).ok()?, name).ok()?)
             }
+            "acls" => read_acl(rest)?,
             "ledgers" => Self::Ledger(LedgerId(rest.parse().ok()?)),
             "dynamic-config" => Self::DynamicConfig(decode(rest)?),
             "resource-groups" => Self::ResourceGroup(decode(rest)?),
@@ -242,6 +248,7 @@ impl Key {
             Self::DeletedTopic(topic) => deleted_topic_key(topic),
             Self::Generation(topic) => generation_key(topic),
             Self::User(user) => user_key(user),
+            Self::Acl(namespace, acl) => acl_key(namespace, acl),
         }
     }
 }
@@ -260,6 +267,26 @@ pub fn users_prefix(tenant: &TenantName) -> String {
 
 pub fn user_key(user: &UserName) -> String {
     users_prefix(user.tenant()) + user.name()
+}
+
+pub fn acls_prefix(namespace: &NamespaceName) -> String {
+    format!("{ACLS}{namespace}/")
+}
+
+pub fn acl_key(namespace: &NamespaceName, acl: &Acl) -> String {
+    let (role, name) = (encode(&acl.role), encode(&acl.name));
+    let (resource, pattern, operation) = (acl.resource.name(), acl.pattern.name(), acl.operation.name());
+    format!("{ACLS}{namespace}/{}/{role}/{resource}/{pattern}/{operation}/{name}", acl.effect.name())
+}
+
+fn read_acl(text: &str) -> Option<Key> {
+    let [tenant, local, effect, role, resource, pattern, operation, name] = Vec::from_iter(text.split('/'))[..] else {
+        return None;
+    };
+    let (resource, pattern, operation) = (resource.parse().ok()?, pattern.parse().ok()?, operation.parse().ok()?);
+    let acl =
+        Acl { role: decode(role)?, resource, name: decode(name)?, pattern, operation, effect: effect.parse().ok()? };
+    Some(Key::Acl(NamespaceName::new(tenant, local).ok()?, acl))
 }
 
 pub fn cluster_key(cluster: &RegionName) -> String {

@@ -7,9 +7,11 @@
 //! **Out of scope**  Authentication (`auth`), storing metadata (`meta`), acting on the decisions (`broker`, `admin`).
 
 pub mod accounts;
+pub mod acl;
 pub mod keys;
 pub mod service;
 
+mod acl_needs;
 mod authorize;
 mod auto_failover;
 mod backlog;
@@ -17,6 +19,7 @@ mod bundle;
 mod caller;
 mod cluster;
 mod defaults;
+mod denial;
 mod digest;
 mod directory;
 mod effective;
@@ -49,7 +52,7 @@ mod usage;
 mod users;
 mod values;
 
-pub use authorize::{Denied, authorize};
+pub use authorize::{authorize, is_permitted};
 pub use auto_failover::{
     AutoFailover, AutoFailoverError, AutoFailoverState, ElectionResult, FailoverSettings, Standby,
 };
@@ -60,6 +63,7 @@ pub use bundle::{BUNDLES_DEFAULT, BUNDLES_MAX, BundleRange, Bundles, SplitError,
 pub use caller::{Authorization, Caller, CallerError, Interface, OwnedCaller, ProxyRules, admit};
 pub use cluster::ClusterData;
 pub use defaults::{Balancing, BrokerDefaults, Rollover};
+pub use denial::Denied;
 pub use digest::digest_of;
 pub use directory::functions::{FunctionTopic, RESTORING_FUNCTIONS, is_table_subscription};
 pub use directory::kafka::{KAFKA_RETENTION_MINUTES, KAFKA_TOPIC};

@@ -17,6 +17,9 @@ pub enum Object<'a> {
     Namespace(&'a NamespaceName),
     Topic(&'a TopicName),
     Subscription(&'a TopicName, &'a SubscriptionName),
+    /// An exclusive subscription that stores nothing, so ACLs on groups do not apply to it.
+    Reader(&'a TopicName, &'a SubscriptionName),
+    TransactionalId(&'a NamespaceName, &'a str),
 }
 
 impl<'a> Object<'a> {
@@ -24,30 +27,35 @@ impl<'a> Object<'a> {
         match self {
             Self::Broker | Self::Cluster(_) => None,
             Self::Tenant(tenant) => Some(tenant),
-            Self::Namespace(namespace) => Some(namespace.tenant()),
-            Self::Topic(topic) | Self::Subscription(topic, _) => Some(topic.tenant()),
+            Self::Namespace(namespace) | Self::TransactionalId(namespace, _) => Some(namespace.tenant()),
+            Self::Topic(topic) | Self::Subscription(topic, _) | Self::Reader(topic, _) => Some(topic.tenant()),
         }
     }
 
     pub fn namespace(self) -> Option<&'a NamespaceName> {
         match self {
             Self::Broker | Self::Cluster(_) | Self::Tenant(_) => None,
-            Self::Namespace(namespace) => Some(namespace),
-            Self::Topic(topic) | Self::Subscription(topic, _) => Some(topic.namespace()),
+            Self::Namespace(namespace) | Self::TransactionalId(namespace, _) => Some(namespace),
+            Self::Topic(topic) | Self::Subscription(topic, _) | Self::Reader(topic, _) => Some(topic.namespace()),
         }
     }
 
     pub fn topic(self) -> Option<&'a TopicName> {
         match self {
-            Self::Broker | Self::Cluster(_) | Self::Tenant(_) | Self::Namespace(_) => None,
-            Self::Topic(topic) | Self::Subscription(topic, _) => Some(topic),
+            Self::Broker | Self::Cluster(_) | Self::Tenant(_) | Self::Namespace(_) | Self::TransactionalId(..) => None,
+            Self::Topic(topic) | Self::Subscription(topic, _) | Self::Reader(topic, _) => Some(topic),
         }
     }
 
     pub fn subscription(self) -> Option<&'a SubscriptionName> {
         match self {
-            Self::Subscription(_, subscription) => Some(subscription),
-            Self::Broker | Self::Cluster(_) | Self::Tenant(_) | Self::Namespace(_) | Self::Topic(_) => None,
+            Self::Subscription(_, subscription) | Self::Reader(_, subscription) => Some(subscription),
+            Self::Broker
+            | Self::Cluster(_)
+            | Self::Tenant(_)
+            | Self::Namespace(_)
+            | Self::Topic(_)
+            | Self::TransactionalId(..) => None,
         }
     }
 }
@@ -60,7 +68,10 @@ impl fmt::Display for Object<'_> {
             Self::Tenant(tenant) => write!(f, "tenant {tenant}"),
             Self::Namespace(namespace) => write!(f, "namespace {namespace}"),
             Self::Topic(topic) => write!(f, "topic {topic}"),
-            Self::Subscription(topic, subscription) => write!(f, "subscription {subscription} of topic {topic}"),
+            Self::TransactionalId(namespace, id) => write!(f, "transactional id '{id}' of namespace {namespace}"),
+            Self::Subscription(topic, subscription) | Self::Reader(topic, subscription) => {
+                write!(f, "subscription {subscription} of topic {topic}")
+            }
         }
     }
 }
@@ -75,6 +86,7 @@ enum ObjectKind {
     Topic,
     /// Always named, because the subscription's own role list must be checked.
     Subscription,
+    TransactionalId,
 }
 
 /// The permission required of callers other than super users.
@@ -127,6 +139,16 @@ operations! {
     PutSchema: "register a schema on", Topic, PRODUCE;
     /// The topics of a namespace, on the wire and over HTTP; also pattern subscriptions.
     ListTopics: "list the topics of", Namespace, EITHER;
+    /// A listing that leaves out the topics which the caller may not look up.
+    ListVisibleTopics: "list the topics of", Namespace, EITHER;
+    /// On first use, where the namespace allows that.
+    AutoCreateTopic: "create", Topic, EITHER;
+    /// The members and offsets of a Kafka group.
+    DescribeGroup: "describe", Subscription, CONSUME;
+    DeleteGroup: "delete", Subscription, CONSUME;
+    /// For these two, a grant on any topic of the namespace is enough.
+    UseTransactionalId: "use", TransactionalId, PRODUCE;
+    DescribeTransactionalId: "describe", TransactionalId, PRODUCE;
     // One topic, over HTTP.
     ReadStats: "read the statistics of", Topic, EITHER;
     ListSubscriptions: "list the subscriptions of", Topic, CONSUME;
@@ -161,6 +183,10 @@ operations! {
     WriteNamespacePolicies: "change the policies of", Namespace, Needs::TenantAdmin;
     ReadNamespacePermissions: "read the permissions of", Namespace, Needs::TenantAdmin;
     WriteNamespacePermissions: "change the permissions of", Namespace, Needs::TenantAdmin;
+    /// A role that configures topics needs the retention that they inherit.
+    ReadNamespaceRetention: "read the policies of", Namespace, Needs::TenantAdmin;
+    ReadAcls: "read the ACLs of", Namespace, Needs::TenantAdmin;
+    WriteAcls: "change the ACLs of", Namespace, Needs::TenantAdmin;
     /// Clear the backlog of, or unsubscribe, a subscription on all topics of the namespace.
     ClearNamespaceBacklog: "clear the backlog of", Namespace, Needs::TenantAdmin;
     /// Schemas by id, and subjects that belong to no topic. A grant on any topic of the namespace is enough.
@@ -213,7 +239,8 @@ impl Operation {
             Object::Tenant(_) => ObjectKind::Tenant,
             Object::Namespace(_) => ObjectKind::Namespace,
             Object::Topic(_) => ObjectKind::Topic,
-            Object::Subscription(..) => ObjectKind::Subscription,
+            Object::Subscription(..) | Object::Reader(..) => ObjectKind::Subscription,
+            Object::TransactionalId(..) => ObjectKind::TransactionalId,
         };
         self.rule().1 == kind
     }

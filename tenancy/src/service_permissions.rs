@@ -6,7 +6,8 @@
 //!
 //! **Tests**  `tests/services.rs`.
 
-use crate::authorize::authorize;
+use crate::acl::{AclOperation, CallerAcls, Resource};
+use crate::authorize::is_permitted;
 use crate::caller::{Authorization, Caller};
 use crate::directory::Directory;
 use crate::filter_grants::FilterGrants;
@@ -34,12 +35,12 @@ pub fn service_permissions(
         return Permissions::default(); // I2
     };
     let as_admin =
-        authorize(directory, caller, rules, Operation::WriteNamespacePermissions, Object::Namespace(namespace));
+        is_permitted(directory, caller, rules, Operation::WriteNamespacePermissions, Object::Namespace(namespace));
     let is_system = namespace.tenant().as_str() == "pulsar" && namespace.local() == "system";
     let granted = match caller {
-        _ if as_admin.is_ok() => Some(Permissions { is_admin: true, namespace: Access::ALL, ..Permissions::default() }),
+        _ if as_admin => Some(Permissions { is_admin: true, namespace: Access::ALL, ..Permissions::default() }),
         Some(Caller { principal, original: None }) if !is_system && principal.counts_in(namespace.tenant()) => {
-            granted(policies, principal, namespace)
+            granted(policies, directory.acls_of(namespace, principal), principal, namespace)
         }
         Some(_) | None => None,
     };
@@ -56,7 +57,12 @@ fn access<'a>(actions: impl IntoIterator<Item = &'a Action>) -> Access {
     })
 }
 
-fn granted(policies: &Policies, principal: &Principal, namespace: &NamespaceName) -> Option<Permissions> {
+fn granted(
+    policies: &Policies,
+    acls: CallerAcls,
+    principal: &Principal,
+    namespace: &NamespaceName,
+) -> Option<Permissions> {
     let grants = &policies.grants;
     let of_roles = |roles: &BTreeMap<String, BTreeSet<Action>>| {
         access(principal.roles().filter_map(|role| roles.get(role)).flatten())
@@ -77,7 +83,10 @@ fn granted(policies: &Policies, principal: &Principal, namespace: &NamespaceName
         .map(|(filter, actions)| FilterRule { filter: filter.to_owned(), access: access(actions) })
         .filter(|rule| rule.access != Access::default())
         .collect();
-    if on_namespace == Access::default() && topics.is_empty() && filters.is_empty() {
+    let has_grant = on_namespace != Access::default() || !topics.is_empty() || !filters.is_empty();
+    let verdict =
+        acls.on_some(Resource::Topic, AclOperation::Read).max(acls.on_some(Resource::Topic, AclOperation::Write));
+    if !verdict.or_granted(has_grant) {
         return None;
     }
     // The same role must have the topic and the subscription, so only a role with all the topics opens a subscription (I1).
@@ -100,6 +109,7 @@ fn granted(policies: &Policies, principal: &Principal, namespace: &NamespaceName
             true => roles.iter().map(|role| (*role).to_owned()).collect(),
         },
         filters,
+        acls,
         ..Permissions::default()
     })
 }

@@ -43,6 +43,9 @@ pub struct TenantInfo {
     /// The users that its admins may create; [`crate::USERS_DEFAULT_MAX`] if unset.
     #[serde(deserialize_with = "lenient::maybe_number", skip_serializing_if = "Option::is_none")]
     pub max_users: Option<u32>,
+    /// In all of its namespaces; [`crate::acl::ACLS_DEFAULT_MAX`] if unset.
+    #[serde(deserialize_with = "lenient::maybe_number", skip_serializing_if = "Option::is_none")]
+    pub max_acls: Option<u32>,
     /// Storage quota for all its topics in this region, counting one replica.
     #[serde(deserialize_with = "lenient::maybe_number", skip_serializing_if = "Option::is_none")]
     pub max_stored_bytes: Option<u64>,

@@ -91,12 +91,14 @@ fn allowed(what: Operation) -> &'static [&'static str] {
     const EITHER: &[&str] = &["super", "boss", "producer", "topic-producer", "consumer", "topic-consumer"];
     use Operation as O;
     match what {
-        O::Produce | O::PutSchema => PRODUCERS,
-        O::Lookup | O::GetSchema | O::ReadStats | O::ReadRegistry => EITHER,
+        O::Produce | O::PutSchema | O::UseTransactionalId | O::DescribeTransactionalId => PRODUCERS,
+        O::Lookup | O::GetSchema | O::AutoCreateTopic | O::ReadStats | O::ReadRegistry => EITHER,
         O::WriteRegistry => &["super", "boss", "producer"],
-        O::ListTopics => &["super", "boss", "producer", "consumer"],
+        O::ListTopics | O::ListVisibleTopics => &["super", "boss", "producer", "consumer"],
         O::Consume
         | O::Unsubscribe
+        | O::DescribeGroup
+        | O::DeleteGroup
         | O::Seek
         | O::ListSubscriptions
         | O::CreateSubscription
@@ -126,6 +128,9 @@ fn allowed(what: Operation) -> &'static [&'static str] {
         | O::ReadNamespacePermissions
         | O::WriteNamespacePermissions
         | O::ClearNamespaceBacklog
+        | O::ReadNamespaceRetention
+        | O::ReadAcls
+        | O::WriteAcls
         | O::ManageRegistry
         | O::ManageServices
         | O::ManageUsers
@@ -147,7 +152,7 @@ fn allowed(what: Operation) -> &'static [&'static str] {
 }
 
 /// The object of each kind in `acme`, as far as the operation applies to it.
-fn objects<'a>(topic: &'a TopicName, subscription: &'a SubscriptionName, cluster: &'a RegionName) -> [Object<'a>; 6] {
+fn objects<'a>(topic: &'a TopicName, subscription: &'a SubscriptionName, cluster: &'a RegionName) -> [Object<'a>; 7] {
     [
         Object::Broker,
         Object::Cluster(cluster),
@@ -155,6 +160,7 @@ fn objects<'a>(topic: &'a TopicName, subscription: &'a SubscriptionName, cluster
         Object::Namespace(topic.namespace()),
         Object::Topic(topic),
         Object::Subscription(topic, subscription),
+        Object::TransactionalId(topic.namespace(), "id"),
     ]
 }
 

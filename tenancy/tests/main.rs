@@ -1,5 +1,6 @@
 //! The crate's integration tests, linked as one binary.
 
+mod acls;
 mod authorize;
 mod auto_failover;
 mod backlog;

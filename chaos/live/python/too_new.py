@@ -40,7 +40,7 @@ def check_folder(node):
     node.stop()
     written = (data / "format.json").read_text()
     mark = json.loads(written)
-    newest = 13
+    newest = 14
     assert mark == {"format": 3, "version": own}, f"{mark}: the mark stays at 3 until data_format is raised"
     (data / "format.json").write_text(json.dumps({"format": newest + 1, "version": "9.1.0"}))
     before = contents(data)

@@ -18,16 +18,16 @@ PRIMARY_PROBE = "readyz/primary/:tenant/:namespace"
 # What super users alone may do: Pulsar answers 401 to others, not 403.
 SUPER = {"WriteTenant", "ListTenants", "ReadCluster", "WriteCluster", "ReadBroker", "WriteBroker", "RunWorker"}
 ANY_ROLE = {"ListClusters"}
-PRODUCE = {"Lookup", "GetSchema", "PutSchema", "ListTopics", "ReadStats", "ReadRegistry"}
+PRODUCE = {"Lookup", "GetSchema", "PutSchema", "ListTopics", "ReadStats", "ReadRegistry", "ListVisibleTopics"}
 CONSUME = {"Lookup", "GetSchema", "ListTopics", "ReadStats", "ListSubscriptions", "CreateSubscription", "Unsubscribe", "Peek",
-           "ReadMessages", "SkipMessages", "ExpireMessages", "ResetCursor", "ReadRegistry", "Consume"}
+           "ReadMessages", "SkipMessages", "ExpireMessages", "ResetCursor", "ReadRegistry", "Consume", "ListVisibleTopics", "DescribeGroup", "DeleteGroup"}
 # What a tenant's own admins may do beside that.
 ADMIN = {"CreateTopic", "DeleteTopic", "UpdateTopic", "UnloadTopic", "TerminateTopic", "TruncateTopic", "CompactTopic",
          "OffloadTopic", "DeleteSchema", "ReadTopicPolicies", "WriteTopicPolicies", "ReadTopicPermissions",
          "WriteTopicPermissions", "CreateNamespace", "DeleteNamespace", "UnloadNamespace", "ReadNamespacePolicies",
          "WriteNamespacePolicies", "ReadNamespacePermissions", "WriteNamespacePermissions", "ClearNamespaceBacklog",
          "ListNamespaces", "ReadTenant", "ManageRegistry", "ManageFunctions", "ManagePackages", "ManageServices", "ManageUsers",
-         "ManageSources", "ManageSinks"}
+         "ManageSources", "ManageSinks", "ReadAcls", "WriteAcls"}
 FILLED = {"domain": "persistent", "tenant": "acme", "namespace": "orders", "topic": "known", "subscription": "inbox",
           "cluster": "standalone", "role": "somebody", "bundle": "0x00000000_0x40000000", "policy": "retention",
           "name": "x", "value": "1", "key": "k", "broker": "b"}

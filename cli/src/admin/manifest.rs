@@ -17,7 +17,24 @@ pub(super) async fn export(api: &Api, request: &Request, form: OutputFormat) -> 
     }
     strings(&request.local["tenants"]).for_each(|name| scope[name] = Value::Null);
     let manifest = manifest::export(api, if is_all { &Value::Null } else { &scope }).await?;
+    warn_of_acls(api, &manifest).await?;
     show::print(&manifest, if form == OutputFormat::Table { OutputFormat::Yaml } else { form })
+}
+
+/// A region that is set up from the manifest would have the grants without the denials.
+async fn warn_of_acls(api: &Api, manifest: &Value) -> Result<(), Failure> {
+    for (tenant, own) in entries(&manifest["tenants"]) {
+        for namespace in entries(&own["namespaces"]).filter_map(|(name, _)| base::NamespaceName::new(tenant, name).ok())
+        {
+            if api.find(&format!("{}?limit=1", client::admin::acls::path(&namespace))).await?["next"].is_string() {
+                let command = format!("meridian acl list --namespace {namespace} -o json");
+                term::error_line(&format!(
+                    "warning: the ACLs of {namespace} are not in the manifest: save them with `{command}`"
+                ));
+            }
+        }
+    }
+    Ok(())
 }
 
 pub(super) async fn apply(api: &Api, request: &Request, form: OutputFormat) -> Result<(), Failure> {

@@ -46,6 +46,7 @@ const QUOTAS: &[(&str, &str, Option<&str>, Kind)] = &[
     ("sql-memory", "maxSqlMemoryBytes", None, Kind::Bytes),
     ("sql-time", "maxSqlSeconds", None, Kind::Seconds),
     ("users", "maxUsers", None, Kind::Number),
+    ("acls", "maxAcls", None, Kind::Number),
     ("sql-queries", "maxSqlQueries", None, Kind::Number),
     ("weight", "shareWeight", None, Kind::Number),
     ("regions", "quotasOverAllRegions", None, Kind::Choice("all=true own=false")),

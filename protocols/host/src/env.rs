@@ -136,6 +136,10 @@ impl Clients for HostEnv {
         self.cx.request_node(HostRequest::RenewCredentials(ConnId(client.0), credentials));
     }
 
+    fn audit_change(&mut self, client: ClientId, operation: &'static str, object: &str) {
+        self.cx.effects.push(Effect::AuditChange { client, operation, object: object.to_owned() });
+    }
+
     fn audit_denied(&mut self, client: ClientId, action: Action, object: &str, reason: &str) {
         self.cx.effects.push(Effect::AuditDenied {
             client,

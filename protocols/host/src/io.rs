@@ -64,6 +64,11 @@ pub enum Effect {
         object: String,
         reason: String,
     },
+    AuditChange {
+        client: ClientId,
+        operation: &'static str,
+        object: String,
+    },
     /// For the server's log.
     Warn(String),
     /// Opens a remote session with this new index.

@@ -101,6 +101,11 @@ pub(crate) static APIS: &[Api] = &[
     api(ApiKey::AlterPartitionReassignments, 0..=0, &[Fixed(4), by_partition![Fixed(4), INTS]]),
     api(ApiKey::ListPartitionReassignments, 0..=0, &[Fixed(4), TOPIC_INDEXES]),
     api(ApiKey::OffsetDelete, 0..=0, &[Text, by_partition![Fixed(4)]]),
+    api(ApiKey::DescribeUserScramCredentials, 0..=0, &[Array(&Struct(&[Text]))]),
+    api(ApiKey::AlterUserScramCredentials, 0..=0, &[
+        Array(&Struct(&[Text, Fixed(1)])),
+        Array(&Struct(&[Text, Fixed(5), Data, Data])),
+    ]),
     api(ApiKey::DescribeCluster, 0..=2, &[Fixed(1), Since(1, &Fixed(1)), Since(2, &Fixed(1))]),
     api(ApiKey::ConsumerGroupHeartbeat, 0..=1, &[
         Text, Text, Fixed(4), Text, Text, Fixed(4), TEXTS, Since(1, &Text), Text, Array(&Struct(&[Fixed(16), INTS])),

@@ -12,7 +12,7 @@ use crate::scope::Scope;
 use crate::share::{self, ShareSession};
 use crate::task::{Effect, Output, Reply, Task, Tasks};
 use crate::transactions::{self, listing};
-use crate::{acls, apis, commits, configs, epochs, groups, metadata, offsets, records, topics};
+use crate::{acls, apis, commits, configs, epochs, groups, metadata, offsets, records, scram_users, topics};
 use api::event::ClientEvent;
 use base::{Mono, Rng};
 use kafka_protocol::ResponseError as Code;
@@ -220,9 +220,12 @@ fn task_for(request: &Request, scope: &Scope) -> Result<Task<Response>, String> 
         ApiKey::DescribeTransactions => encoded(header, listing::describe(scope, request.decode()?)),
         ApiKey::ListTransactions => encoded(header, listing::list(scope, request.decode()?)),
 
-        ApiKey::DescribeAcls => Task::Done(header.respond(&acls::describe())),
-        ApiKey::CreateAcls => Task::Done(header.respond(&acls::create(&request.decode()?))),
-        ApiKey::DeleteAcls => Task::Done(header.respond(&acls::delete(&request.decode()?))),
+        ApiKey::DescribeAcls => encoded(header, acls::describe(scope, request.decode()?)),
+        ApiKey::CreateAcls => encoded(header, acls::create(scope, request.decode()?)),
+        ApiKey::DeleteAcls => encoded(header, acls::delete(scope, request.decode()?)),
+        ApiKey::DescribeUserScramCredentials => encoded(header, scram_users::describe(scope, request.decode()?)),
+        ApiKey::AlterUserScramCredentials => encoded(header, scram_users::alter(scope, request.decode()?)),
+
         ApiKey::ShareGroupHeartbeat => {
             encoded(header, share::members::heartbeat(scope, request.decode()?, &request.client_id))
         }

@@ -41,6 +41,7 @@ mod produce;
 mod records;
 mod replicas;
 mod scope;
+mod scram_users;
 mod session;
 mod share;
 mod task;

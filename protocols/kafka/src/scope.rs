@@ -158,6 +158,29 @@ impl Scope {
         )
     }
 
+    /// Like [`Self::admin_at`], for what Kafka regards as part of the cluster. One request of a client can need many, so it waits
+    /// for the tenant's rate instead of failing.
+    pub(crate) fn cluster_admin(&self, method: AdminMethod, target: String, body: Value) -> Fallible<Value> {
+        self.clone().cluster_admin_with(RETRIES_MAX, method, target, body)
+    }
+
+    fn cluster_admin_with(self, retries: u32, method: AdminMethod, target: String, body: Value) -> Fallible<Value> {
+        self.admin_at(method, &target, &body, Code::InvalidRequest).then(move |outcome| {
+            let Err(Error { kind, text }) = outcome else { return Task::Done(outcome) };
+            let kind = match kind {
+                Code::RequestTimedOut if retries > 0 => {
+                    return Task::call(Call::Sleep(RETRY_DELAY), drop)
+                        .then(move |()| self.cluster_admin_with(retries - 1, method, target, body));
+                }
+                Code::TopicAuthorizationFailed => Code::ClusterAuthorizationFailed,
+                Code::UnknownTopicOrPartition => Code::ResourceNotFound,
+                _ if text.contains("has reached its limit") => Code::PolicyViolation,
+                other => other,
+            };
+            Task::Done(Err(Error { kind, text }))
+        })
+    }
+
     /// Like [`Self::admin`], for any path.
     pub(crate) fn admin_at(&self, method: AdminMethod, target: &str, body: &Value, invalid: Code) -> Fallible<Value> {
         let (path, query) = target.split_once('?').unwrap_or((target, ""));

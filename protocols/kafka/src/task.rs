@@ -91,6 +91,22 @@ impl<T: Send + 'static> Task<T> {
         }
     }
 
+    /// Runs each task after the one before it has finished, and appends their results to `done`.
+    pub(crate) fn in_order(mut tasks: std::vec::IntoIter<Self>, mut done: Vec<T>) -> Task<Vec<T>> {
+        loop {
+            match tasks.next() {
+                None => return Task::Done(done),
+                Some(Self::Done(value)) => done.push(value),
+                Some(waiting) => {
+                    return waiting.then(|value| {
+                        done.push(value);
+                        Self::in_order(tasks, done)
+                    });
+                }
+            }
+        }
+    }
+
     pub(crate) fn map<U: Send + 'static>(self, map: impl FnOnce(T) -> U + Send + 'static) -> Task<U> {
         self.then(|value| Task::Done(map(value)))
     }

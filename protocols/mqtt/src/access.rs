@@ -18,7 +18,9 @@ impl Identity {
     /// `subject` is a topic name, or a filter that one rule must cover entirely.
     pub(crate) fn allows(&self, action: Action, subject: &str) -> bool {
         let mut rules = self.permissions.filters.iter().filter(|rule| rule.access.allows(action));
-        self.permissions.allows(action, log::TOPIC) || rules.any(|rule| self.rule_covers(&rule.filter, subject))
+        self.permissions.allows(action, log::TOPIC)
+            || (!self.permissions.denies(action, log::TOPIC)
+                && rules.any(|rule| self.rule_covers(&rule.filter, subject)))
     }
 
     /// Like `allows`, but audits a denial.
@@ -36,7 +38,10 @@ impl Identity {
             Action::Produce => ("publish", "produce"),
             Action::Consume => ("subscribe", "consume"),
         };
-        let remedy = format!("grant it {permission} on a filter that covers this, or on the topic {}", log::TOPIC);
+        let remedy = match self.permissions.denies(action, log::TOPIC) {
+            true => format!("an ACL denies it the topic {}; see `meridian acl list`", log::TOPIC),
+            false => format!("grant it {permission} on a filter that covers this, or on the topic {}", log::TOPIC),
+        };
         let failure =
             Code::NotAuthorized.because(format!("role '{}' may not {verb} to '{subject:.200}': {remedy}", self.role));
         env.audit_denied(client, action, &format!("{subject:.200}"), &failure.text);

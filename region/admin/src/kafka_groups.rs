@@ -53,7 +53,7 @@ fn log_of(context: &Context<'_>, namespace: &NamespaceName, topic: &str, partiti
     }
 }
 
-fn check_consume(context: &Context<'_>, call: &Call, topic: &TopicName, group: &str) -> Result<(), ApiError> {
+fn check_group(context: &Context<'_>, call: &Call, topic: &TopicName, group: &str) -> Result<(), ApiError> {
     // Operators also see the groups of a suspended tenant.
     if is_operator(context, call) {
         return Ok(());
@@ -61,7 +61,8 @@ fn check_consume(context: &Context<'_>, call: &Call, topic: &TopicName, group: &
     let (core, caller) = (context.core, call.identity.as_ref().map(Identity::caller));
     let group = SubscriptionName::parse(group)?;
     let on = Object::Subscription(topic, &group);
-    authorize(&core.directory, caller, &core.authorization, Operation::Consume, on)
+    let operation = if call.pattern.ends_with("/offsets") { Operation::Consume } else { Operation::DescribeGroup };
+    authorize(&core.directory, caller, &core.authorization, operation, on)
         .map_err(|denied| ApiError::new(403, denied.to_string()))
 }
 
@@ -112,7 +113,7 @@ pub(crate) fn list(context: &Context<'_>, call: Call) -> Next {
     inspect(context, call, selection, |context, call, GroupPage { groups, left_out }| {
         let next = groups.last().filter(|_| left_out > 0).map(|last| last.name.clone());
         let (coordinator, mut survey) = (call.group_coordinator()?, Survey::default());
-        let is_allowed = |topic: &TopicName, group: &str| check_consume(context, &call, topic, group).is_ok();
+        let is_allowed = |topic: &TopicName, group: &str| check_group(context, &call, topic, group).is_ok();
         for group in groups.into_iter().filter(|group| is_allowed(&coordinator, &group.name)) {
             survey.add(context, coordinator.namespace(), group, is_allowed);
         }
@@ -127,9 +128,8 @@ pub(crate) fn list(context: &Context<'_>, call: Call) -> Next {
 pub(crate) fn describe(context: &Context<'_>, call: Call) -> Next {
     with_group(context, call, |context, call, group| {
         let (group, mut survey) = (group.ok_or_else(|| not_found(&call))?, Survey::default());
-        survey.add(context, &call.namespace()?, group, |topic, group| {
-            check_consume(context, &call, topic, group).is_ok()
-        });
+        survey
+            .add(context, &call.namespace()?, group, |topic, group| check_group(context, &call, topic, group).is_ok());
         survey.run(context, Detail::Transactions, PARTITIONS_TIME_MAX, |mut groups| {
             let (_, group) = groups.pop().ok_or_else(unexpected)?;
             Step::report(move |_| serde_json::to_vec(&group))
@@ -143,7 +143,7 @@ pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
         require_empty(&group)?;
         let (is_share, mut unsubscribes) = (group.shared_topics.is_some(), Vec::new());
         for (log, _) in lag::partitions(context, &namespace, &group) {
-            check_consume(context, &call, &log, &group.name)?;
+            check_group(context, &call, &log, &group.name)?;
             if is_share && context.directory().has_topic(&log) {
                 unsubscribes.push(command(log, TopicOp::DeleteSubscription { name: call.group()?, force: Force::No }));
             }

@@ -61,6 +61,7 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
             keys::topic_policies_prefix(&namespace),
             keys::schemas_prefix(&namespace),
             keys::generations_prefix(&namespace),
+            keys::acls_prefix(&namespace),
         ],
     );
     let edit = move |context: &Context<'_>, found: Option<&[u8]>| {
@@ -230,6 +231,7 @@ fn delete_record(
             keys::schemas_prefix(&namespace),
             keys::deleted_topics_prefix(&namespace),
             keys::generations_prefix(&namespace),
+            keys::acls_prefix(&namespace),
             keys::owners_prefix(&namespace),
         ];
         purge_leftovers(keys::namespace_key(&namespace), prefixes, then)

@@ -1,5 +1,6 @@
 //! Endpoints for namespace and topic policies, permissions and resource groups, and the validation of their values.
 
+pub(crate) mod acls;
 pub(crate) mod all_policies;
 pub(crate) mod applied;
 pub(crate) mod backlog_quota;

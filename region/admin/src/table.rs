@@ -58,6 +58,7 @@ pub(crate) const GROUPS: &[&[Route]] = &[
     topic::LOOKUP,
     schema_registry::SCHEMA_REGISTRY,
     topic::SCHEMAS,
+    namespace::ACLS,
     namespace::BATCHES,
     namespace::NAMESPACES,
     namespace::NAMESPACE_OPS,

@@ -26,6 +26,7 @@ pub(crate) mod unsupported;
 
 use crate::HttpResponse;
 use crate::geo::protection::require_deletable;
+use crate::handler::access::may_auto_create;
 use crate::handler::call::{Call, integer};
 use crate::handler::commands::{check_all, command, query_each};
 use crate::handler::record::{
@@ -247,7 +248,9 @@ pub(crate) fn partitions(context: &Context<'_>, call: Call) -> Next {
         return Ok(Step::Reply(json(&metadata(&nothing))));
     }
     require_namespace(context, topic.namespace())?;
-    match auto_create::rule(context, &topic).filter(|_| call.flag("checkAllowAutoCreation")) {
+    match auto_create::rule(context, &topic)
+        .filter(|_| call.flag("checkAllowAutoCreation") && may_auto_create(context, &call))
+    {
         Some(Kind::Partitioned(count)) => {
             auto_create::create_partitioned(topic, count, |_, response| Ok(Step::Reply(response)))
         }

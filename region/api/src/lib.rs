@@ -38,3 +38,5 @@ pub mod topic_configs;
 pub mod topic_id;
 pub mod txn;
 pub mod usage;
+
+pub use tenancy::acl;

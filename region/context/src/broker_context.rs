@@ -25,6 +25,8 @@ pub struct BrokerContext {
     pub options: BrokerOptions,
     pub directory: Directory,
     pub new_topics: crate::reservations::Reservations<base::TopicName>,
+    /// By their keys.
+    pub new_acls: crate::reservations::Reservations<String>,
     pub schemas: SchemaRegistry,
     pub authenticator: Authenticator,
     /// `None` if tenants' users are not accepted, which is the default.
@@ -154,6 +156,7 @@ impl BrokerContext {
             options,
             directory,
             new_topics: Default::default(),
+            new_acls: Default::default(),
             schemas: SchemaRegistry::default(),
             authenticator,
             user_logins: None,
@@ -339,6 +342,7 @@ impl BrokerContext {
                     | Key::Primary(_)
                     | Key::Generation(_)
                     | Key::User(_)
+                    | Key::Acl(..)
                     | Key::RevokedTokens(_),
                 ),
                 Some(version),
@@ -356,9 +360,13 @@ impl BrokerContext {
         self.versions.get(key).copied()
     }
 
-    /// Keys of the records replicated between regions, except those of users, which sort last and are sent in pages.
+    /// Keys of the records replicated between regions, except ACLs and users, which sort first and last and are sent in pages.
     pub fn versioned_keys(&self) -> impl Iterator<Item = &String> {
-        self.versions.keys().take_while(|key| !key.starts_with(tenancy::keys::USERS))
+        self.versioned_keys_in(format!("{}{}", tenancy::keys::ACLS, char::MAX)..tenancy::keys::USERS.to_owned())
+    }
+
+    pub fn versioned_keys_in(&self, range: std::ops::Range<String>) -> impl DoubleEndedIterator<Item = &String> {
+        self.versions.range(range).map(|(key, _)| key)
     }
 
     pub fn versioned_keys_under<'a>(&'a self, prefix: &'a str) -> impl Iterator<Item = &'a String> {

@@ -20,6 +20,7 @@ pub const ANNOUNCE_INTERVAL: Duration = Duration::from_secs(10);
 const WORKER_SILENCE_MAX: Duration = Duration::from_secs(5);
 /// What the nodes of an older version cannot store.
 const GENERATIONS: &str = "the deletions of a protected namespace";
+const ACLS: &str = "ACLs";
 const USER_SECRETS: &str = "the secrets of users";
 
 /// The last inventory of each namespace from each other region, with the time of its arrival.
@@ -62,6 +63,7 @@ impl BrokerContext {
         let offers = capabilities(StateKind::Ports, &self.options.ports)
             .chain(capabilities(StateKind::Credentials, self.authenticator.accepted_credentials()))
             .chain(capabilities(StateKind::Users, self.require_users().is_ok().then_some(USER_SECRETS)))
+            .chain(capabilities(StateKind::Acls, self.enforces_acls().then_some(ACLS)))
             .chain(capabilities(StateKind::Disk, (!is_full).then_some("space")))
             .chain(capabilities(StateKind::Workers, has_worker.then_some("a worker")))
             .chain(capabilities(StateKind::Version, self.is_format_11_enabled().then_some(GENERATIONS)));
@@ -104,11 +106,21 @@ impl BrokerContext {
         let has_key = self.keyring.tenant(tenant).map(|_| self.keyring.key_error(tenant, None).is_none());
         let services = [Kind::Mqtt, Kind::Amqp].map(|kind| directory.has_state_topic(kind, name));
         let uses = (services, directory.uses_kafka(name), directory.has_worker_catalog(name));
-        let kinds =
-            [StateKind::Deletions, StateKind::Topics, StateKind::TopicPolicies, StateKind::Schemas, StateKind::Users];
+        let kinds = [
+            StateKind::Deletions,
+            StateKind::Topics,
+            StateKind::TopicPolicies,
+            StateKind::Schemas,
+            StateKind::Users,
+            StateKind::Acls,
+        ];
         let parts =
             (records.map(|key| self.version_of(&key)), has_key, uses, kinds.map(|kind| self.digest(kind, name)));
         BuildHasherDefault::<DefaultHasher>::new().hash_one(parts)
+    }
+
+    fn enforces_acls(&self) -> bool {
+        self.knows_acls() && self.authorization != tenancy::Authorization::Off
     }
 
     /// What the namespace's clients use of [`Self::region_inventory`].
@@ -126,6 +138,10 @@ impl BrokerContext {
         capabilities(StateKind::Ports, ports)
             .chain(capabilities(StateKind::Credentials, self.authenticator.accepted_credentials()))
             .chain(capabilities(StateKind::Users, has_users.then_some(USER_SECRETS)))
+            .chain(capabilities(
+                StateKind::Acls,
+                (self.enforces_acls() && directory.acls().digest(name) != 0).then_some(ACLS),
+            ))
             .chain(capabilities(StateKind::Disk, ["space"]))
             .chain(capabilities(StateKind::Workers, directory.has_worker_catalog(name).then_some("a worker")))
             .chain(capabilities(StateKind::Version, directory.is_protected(name).then_some(GENERATIONS)))
@@ -144,6 +160,7 @@ impl BrokerContext {
             }
             StateKind::Quotas => Some(digest_of(&directory.tenant(name.tenant())?.quotas())),
             StateKind::Users => Some(directory.users().digest(name.tenant())),
+            StateKind::Acls => Some(directory.acls().digest(name)),
             // The region's inventory has these.
             StateKind::Revocations => None,
             // Each topic compares these on its links.

@@ -77,6 +77,11 @@ impl BrokerContext {
             .then(|| self.authenticator.scram_verifiers(role, hash, SecretHashes::scram_verifiers(hashes, hash)))?
     }
 
+    /// Whether all nodes know ACLs, and SCRAM credentials that clients have chosen.
+    pub fn knows_acls(&self) -> bool {
+        self.is_known_by_all_nodes(14)
+    }
+
     /// # Errors
     /// Why this region cannot have tenants' users.
     pub fn require_users(&self) -> Result<&UserLogins, &'static str> {

@@ -170,6 +170,9 @@ pub trait Clients {
     /// Bills a message that bypasses the log as published and delivered. While a rate is used up, the sender's input waits.
     fn charge_unlogged(&mut self, sender: ClientId, bytes: u64);
 
+    /// Writes a client's destructive request to the audit log, under its role.
+    fn audit_change(&mut self, client: ClientId, operation: &'static str, object: &str);
+
     /// Bills deliveries beyond the first of each message read, and counts them against the dispatch quotas.
     fn charge_deliveries(&mut self, messages: u64, bytes: u64);
 }

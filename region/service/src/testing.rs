@@ -28,6 +28,8 @@ pub struct MemoryEnv {
     pub topics: MemoryTopics,
     /// The objects of [`crate::Clients::audit_denied`].
     pub denied: Vec<String>,
+    /// The operations and objects of [`crate::Clients::audit_change`].
+    pub audited: Vec<String>,
     pub warnings: Vec<String>,
     /// The deferred admin responses, by ticket.
     pub admin_responses: Vec<Option<AdminResponse>>,
@@ -60,6 +62,7 @@ impl TestHost {
             clients: BTreeMap::new(),
             topics: MemoryTopics::default(),
             denied: Vec::new(),
+            audited: Vec::new(),
             warnings: Vec::new(),
             admin_responses: Vec::new(),
             charged_messages: 0,

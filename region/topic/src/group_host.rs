@@ -62,7 +62,7 @@ impl GroupHost {
                 regions::apply_term(coordinator, &namespace, env);
                 let caller = call.caller.as_ref().map(OwnedCaller::as_caller);
                 env.out.work.add(1 + op.items() as u64);
-                let catalog = Namespace { name: &namespace, caller, core: env.core };
+                let catalog = Namespace { name: &namespace, caller: caller.zip(Some(permission(&op))), core: env.core };
                 match (isolation, &op) {
                     (Isolation::InTransaction(producer), _) => {
                         let owner = caller.filter(|_| env.core.authorization != Authorization::Off);
@@ -261,19 +261,18 @@ impl GroupHost {
 /// A namespace as one caller sees it.
 struct Namespace<'a> {
     name: &'a NamespaceName,
-    caller: Option<Caller<'a>>,
+    /// With the permission that its request needs for each topic.
+    caller: Option<(Caller<'a>, Operation)>,
     core: &'a BrokerContext,
 }
 
 impl Namespace<'_> {
     fn may_subscribe(&self, topic: &TopicName, group: &str) -> bool {
         // The admin API authorizes its own requests, and a session admits a client without a role only if none is needed.
-        if self.caller.is_none() {
-            return true;
-        }
+        let Some((caller, operation)) = self.caller else { return true };
         SubscriptionName::parse(group).is_ok_and(|group| {
             let (core, on) = (self.core, Object::Subscription(topic, &group));
-            tenancy::authorize(&core.directory, self.caller, &core.authorization, Operation::Consume, on).is_ok()
+            tenancy::authorize(&core.directory, Some(caller), &core.authorization, operation, on).is_ok()
         })
     }
 }
@@ -325,6 +324,30 @@ impl Catalog for Namespace<'_> {
 
     fn may_use(&self, group: &str) -> bool {
         coordinator_topic(self.name).is_some_and(|topic| self.may_subscribe(&topic, group))
+    }
+}
+
+/// The permission that a request needs, on its group and on each of its topics.
+pub fn permission(op: &GroupOp) -> Operation {
+    use api::group::consumer::ConsumerOp;
+    use api::share_group::ShareOp;
+    match op {
+        GroupOp::FetchOffsets { .. }
+        | GroupOp::Inspect(_)
+        | GroupOp::Describe
+        | GroupOp::List
+        | GroupOp::Consumer(ConsumerOp::Describe)
+        | GroupOp::Share(ShareOp::Configs | ShareOp::Describe) => Operation::DescribeGroup,
+        GroupOp::DeleteOffsets(_) | GroupOp::Delete | GroupOp::Share(ShareOp::RemoveTopics(_) | ShareOp::Delete) => {
+            Operation::DeleteGroup
+        }
+        GroupOp::Join(_)
+        | GroupOp::Sync { .. }
+        | GroupOp::Heartbeat { .. }
+        | GroupOp::Leave(_)
+        | GroupOp::Commit { .. }
+        | GroupOp::Consumer(ConsumerOp::Heartbeat(_) | ConsumerOp::Refresh(_))
+        | GroupOp::Share(ShareOp::Heartbeat(_) | ShareOp::AddTopics(_)) => Operation::Consume,
     }
 }
 

@@ -1,5 +1,6 @@
 //! The permissions of a service's client.
 
+use crate::acl::{AclOperation, CallerAcls, Resource, Verdict};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -7,6 +8,15 @@ use std::collections::BTreeMap;
 pub enum Action {
     Produce,
     Consume,
+}
+
+impl Action {
+    fn acl_operation(self) -> AclOperation {
+        match self {
+            Self::Produce => AclOperation::Write,
+            Self::Consume => AclOperation::Read,
+        }
+    }
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -33,8 +43,8 @@ pub struct FilterRule {
     pub access: Access,
 }
 
-/// What a client may do in the namespace. All grants add up.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+/// What a client may do in the namespace. All grants add up, and an ACL that denies overrides them.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Permissions {
     /// It may do everything: it is a super user or an admin of the tenant, or authorization is off.
     pub is_admin: bool,
@@ -48,17 +58,62 @@ pub struct Permissions {
     /// Unless empty, its subscriptions must start with one of these.
     pub subscription_prefixes: Vec<String>,
     pub filters: Vec<FilterRule>,
+    pub acls: CallerAcls,
 }
 
 impl Permissions {
-    pub fn allows(&self, action: Action, topic: &str) -> bool {
+    fn is_granted(&self, action: Action, topic: &str) -> bool {
         self.is_admin || self.namespace.allows(action) || self.topics.get(topic).is_some_and(|own| own.allows(action))
+    }
+
+    pub fn allows(&self, action: Action, topic: &str) -> bool {
+        self.acls.on(Resource::Topic, topic, action.acl_operation()).or_granted(self.is_granted(action, topic))
+    }
+
+    pub fn denies(&self, action: Action, topic: &str) -> bool {
+        self.acls.on(Resource::Topic, topic, action.acl_operation()) == Verdict::Denied
+    }
+
+    pub fn allows_all_topics(&self, action: Action) -> bool {
+        self.acls
+            .on_all(Resource::Topic, action.acl_operation())
+            .or_granted(self.is_admin || self.namespace.allows(action))
+    }
+
+    pub fn allows_creation(&self, topic: &str) -> bool {
+        let is_used = self.is_granted(Action::Produce, topic) || self.is_granted(Action::Consume, topic);
+        self.acls
+            .on(Resource::Topic, topic, AclOperation::Create)
+            .or_granted(self.is_admin || (self.may_create_topics && is_used))
+    }
+
+    /// A queue is a subscription, and its topic may go with it.
+    pub fn allows_deletion(&self, topic: &str, subscription: &str, is_queue: bool) -> bool {
+        let on_topic = if is_queue { AclOperation::Delete } else { AclOperation::Describe };
+        self.on_both((topic, on_topic), (subscription, AclOperation::Delete))
     }
 
     pub fn allows_subscription(&self, topic: &str, name: &str) -> bool {
         let prefixes = &self.subscription_prefixes;
         let is_open = !self.denied_subscriptions.iter().any(|denied| denied == name)
             && (prefixes.is_empty() || prefixes.iter().any(|prefix| name.starts_with(prefix)));
-        self.is_admin || (is_open && self.allows(Action::Consume, topic))
+        self.is_admin || (is_open && self.on_both((topic, AclOperation::Read), (name, AclOperation::Read)))
+    }
+
+    fn on_both(&self, (topic, on_topic): (&str, AclOperation), (group, on_group): (&str, AclOperation)) -> bool {
+        let verdict =
+            self.acls.on(Resource::Topic, topic, on_topic).min(self.acls.on(Resource::Group, group, on_group));
+        verdict.or_granted(self.is_granted(Action::Consume, topic))
+    }
+
+    /// What is left for a service other than MQTT.
+    #[must_use]
+    pub fn without_filters(self) -> Self {
+        let has_topics = self.namespace != Access::default()
+            || !self.topics.is_empty()
+            || [AclOperation::Read, AclOperation::Write]
+                .iter()
+                .any(|one| self.acls.on_some(Resource::Topic, *one) == Verdict::Allowed);
+        if has_topics { Self { filters: Vec::new(), ..self } } else { Self::default() }
     }
 }

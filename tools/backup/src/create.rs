@@ -279,6 +279,7 @@ impl BackupJob<'_> {
             log.subscriptions.retain(|name, _| !tenancy::is_table_subscription(name.as_str()));
         }
         contents.users = Box::pin(crate::users::read(&self.region, contents.settings.tenants.keys())).await?;
+        contents.acls = Box::pin(crate::acls::read(&self.region, contents.settings.namespaces.keys())).await?;
         contents.registries = crate::registries::read(&self.region, contents.settings.namespaces.keys()).await?;
         contents.schemas = self.schemas(&contents, &file).await?;
         for tenant in contents.settings.tenants.keys() {

@@ -11,6 +11,7 @@
 //!
 //! **Tests**  unit tests beside the pure parts; `chaos/live/python/backup_restore.py` and the scenarios beside it.
 
+mod acls;
 mod catalog;
 mod compacted;
 mod create;

@@ -19,6 +19,8 @@ const MAGIC: &str = "meridian-backup";
 const FORMAT: u32 = 1;
 /// The format of a manifest with sparse segments or aborted entries, which earlier versions must not read.
 const FORMAT_SPARSE: u32 = 2;
+/// The format of a manifest with ACLs that deny: an earlier version would restore the grants without them.
+const FORMAT_DENIALS: u32 = 3;
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -50,6 +52,8 @@ pub(super) struct Contents {
     pub(super) encrypted: BTreeSet<TenantName>,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) users: BTreeMap<TenantName, Vec<Value>>,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) acls: BTreeMap<base::NamespaceName, Vec<tenancy::acl::Acl>>,
     /// By topic (not by partition), in version order.
     pub(super) schemas: BTreeMap<TopicName, Vec<Schema>>,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -227,8 +231,8 @@ pub(super) fn unseal<T: DeserializeOwned>(magic: &str, file: &[u8]) -> Result<T,
         [first, format, checksum, ..] if first == magic => (format, checksum),
         _ => return Err("has no manifest header".to_owned()),
     };
-    if ![FORMAT, FORMAT_SPARSE].iter().any(|known| format == known.to_string()) {
-        return Err(format!("has format {format:.10}, and this binary reads up to {FORMAT_SPARSE}: use a newer one"));
+    if ![FORMAT, FORMAT_SPARSE, FORMAT_DENIALS].iter().any(|known| format == known.to_string()) {
+        return Err(format!("has format {format:.10}, and this binary reads up to {FORMAT_DENIALS}: use a newer one"));
     }
     if checksum != format!("{:08x}", crc32c::crc32c(json)) {
         return Err("is damaged: its checksum is wrong".to_owned());
@@ -287,6 +291,9 @@ impl Manifest {
     }
 
     pub(super) fn encode(&self) -> Vec<u8> {
+        if self.contents.acls.values().flatten().any(|acl| acl.effect == tenancy::acl::Effect::Deny) {
+            return seal_as(MAGIC, FORMAT_DENIALS, self);
+        }
         let is_sparse = self.contents.pieces().any(|(_, segment)| segment.is_sparse() || segment.aborted > 0);
         seal_as(MAGIC, if is_sparse { FORMAT_SPARSE } else { FORMAT }, self)
     }
@@ -308,6 +315,9 @@ impl Manifest {
         }
         if let Some(name) = self.contents.users.keys().find(|name| !settings.tenants.contains_key(name)) {
             return Err(format!("has the users of {name} without that tenant"));
+        }
+        if let Some(name) = self.contents.acls.keys().find(|name| !settings.namespaces.contains_key(name)) {
+            return Err(format!("has the ACLs of {name} without that namespace"));
         }
         if let Some(name) = self.contents.registries.keys().find(|name| !settings.namespaces.contains_key(name)) {
             return Err(format!("has the schema registry of {name} without that namespace"));
@@ -413,7 +423,7 @@ mod tests {
             changed[at] ^= 4;
             assert!(Manifest::decode(&changed).is_err() && Manifest::decode(&file[..at]).is_err(), "{at}");
         }
-        assert!(Manifest::decode(b"meridian-backup 3 0\n{}").unwrap_err().contains("use a newer one"));
+        assert!(Manifest::decode(b"meridian-backup 4 0\n{}").unwrap_err().contains("use a newer one"));
     }
 
     #[test]

@@ -227,6 +227,7 @@ impl Restorer<'_> {
             self.set(claim.marked(wanted, Stage::Filling)).await?;
             keys::create(&self.region, claim, &self.contents.encrypted).await?;
             self.set(claim.held(wanted)).await?;
+            with_retry(async || crate::acls::restore(&self.region, &self.contents.acls, false).await).await?;
             with_retry(async || crate::registries::restore(&self.region, &self.contents.registries, false).await)
                 .await?;
             with_retry(async || crate::users::restore(&self.region, &self.contents.users, false).await).await?;

@@ -1,5 +1,5 @@
-"""Compares a server that has one user with one that has many: login time, publish latency, memory, and the time from a
-deletion until its connections are closed. Writes `users.json` into DIRECTORY."""
+"""Compares a server that has one user and ACL with one that has many of both: login time, publish latency, memory,
+and the time from a deletion until its connections are closed. Writes `users.json` into DIRECTORY."""
 
 import argparse
 import hashlib
@@ -27,15 +27,21 @@ def secret_of(number: int) -> str:
     return f"mrdn_acme.u{number}_{number:048x}"
 
 
+def acl_of(number: int) -> dict[str, str]:
+    """The publishing user has a tenth of all."""
+    role = f"acme.u{number if number % 10 else 0}"
+    return {"role": role, "resource": "topic", "name": f"t{number}-", "pattern": "prefixed", "operation": "write"}
+
+
 class Server:
     def __init__(self, directory: str, name: str, keys: Any, count: int, stack: ExitStack) -> None:
         self.count = count
         self.region = region = Region(directory, name, "--config", keys.config(f"{directory}/auth.toml"))
         stack.callback(region.kill)
         region.token = keys.token("admin")
-        region.http("PUT", "/admin/v2/tenants/acme", {"allowedClusters": [name], "maxUsers": count + 1})
+        region.http("PUT", "/admin/v2/tenants/acme", {"allowedClusters": [name], "maxUsers": count + 1, "maxAcls": count})
         region.http("PUT", f"/admin/v2/namespaces/{NAMESPACE}")
-        region.http("POST", f"/admin/v2/namespaces/{NAMESPACE}/permissions/acme.u0", ["produce"])
+        region.http("PUT", f"/admin/v2/persistent/{NAMESPACE}/t0-latency")
         self.load()
         self.loaded_bytes = region.memory()
         region.stop()
@@ -43,7 +49,7 @@ class Server:
         assert region.http("GET", f"{USERS}?limit=1")["total"] == count
         self.restarted_bytes = region.memory()
         client = stack.enter_context(closing(region.client(authentication=pulsar.AuthenticationToken(secret_of(0)))))
-        self.producer = client.create_producer(f"persistent://{NAMESPACE}/latency")
+        self.producer = client.create_producer(f"persistent://{NAMESPACE}/t0-latency")
 
     def load(self) -> None:
         """Each user has its own secret, but the SCRAM verifiers of a template, which are slow to compute."""
@@ -58,10 +64,19 @@ class Server:
         for first in range(0, self.count, RESTORE_BATCH):
             numbers = range(first, min(first + RESTORE_BATCH, self.count))
             self.region.http("POST", USERS, {f"u{number}": record(number) for number in numbers})
+            self.region.http("POST", f"/admin/v2/meridian/acls/{NAMESPACE}", {"create": [acl_of(number) for number in numbers]})
 
     def publish_seconds(self) -> float:
         start = time.perf_counter()
         self.producer.send(bytes(100))
+        return time.perf_counter() - start
+
+    def http_publish_seconds(self) -> float:
+        """Each request is authenticated and authorized."""
+        start = time.perf_counter()
+        body = {"messages": [{"payload": "x"}]}
+        status, _ = self.region.ask("POST", f"/topics/persistent/{NAMESPACE}/t0-latency", body, token=secret_of(0))
+        assert status == 200, status
         return time.perf_counter() - start
 
     def login_seconds(self) -> float:
@@ -108,12 +123,13 @@ def main() -> None:
         keys = Keys(data, "secret")
         one, many = servers = [Server(data, name, keys, count, stack) for name, count in (("one", 1), ("many", options.users))]
         figures = compare("publish", Server.publish_seconds, servers, options.samples)
+        figures |= compare("HTTP publish", Server.http_publish_seconds, servers, options.samples)
         figures |= compare("login", Server.login_seconds, servers, options.samples)
         # The larger server is now storing the last use of those users.
         figures |= compare("publish after the logins", Server.publish_seconds, servers, options.samples)
         figures |= compare(f"closing {CONNECTIONS} connections", Server.closing_seconds, servers, options.deletions)
-    figures["resident bytes per user, after loading"] = (many.loaded_bytes - one.loaded_bytes) // (many.count - 1)
-    figures["resident bytes per user, after a restart"] = (many.restarted_bytes - one.restarted_bytes) // (many.count - 1)
+    figures["resident bytes per user and ACL, after loading"] = (many.loaded_bytes - one.loaded_bytes) // (many.count - 1)
+    figures["resident bytes per user and ACL, after a restart"] = (many.restarted_bytes - one.restarted_bytes) // (many.count - 1)
     report(options.directory / "users.json", figures, {name: "≤ 5,000" for name in figures if name.startswith("closing")})
 
 

@@ -2,6 +2,7 @@
 //!
 //! `value`, `schema` and `yaml` parse what users write, in flags and in files. `functions` and `pipeline` deploy functions.
 
+pub mod acls;
 pub mod api;
 pub mod functions;
 pub mod manifest;

@@ -48,6 +48,15 @@ impl<'a> Access<'a> {
         self.permissions.is_admin || self.permissions.may_create_topics
     }
 
+    /// Whether a new queue may move its rejected messages to the shared dead-letter queue.
+    pub(crate) fn may_keep_rejected(&self) -> bool {
+        !self.permissions.denies(Action::Produce, names::DEAD_LETTER_QUEUE)
+    }
+
+    pub(crate) fn may_create(&self, topic: &str) -> bool {
+        self.permissions.allows_creation(topic)
+    }
+
     /// A queue that is not exclusive to another connection.
     pub(crate) fn queue(&self, name: &str) -> Result<&'a Queue> {
         let queue = self.queues.named(name).ok_or_else(|| not_found("queue", name))?;
@@ -99,10 +108,29 @@ impl<'a> Access<'a> {
 
     pub(crate) fn check_create(&self, queue: &QueueDefinition, env: &mut dyn Env) -> Result<()> {
         self.check_declare(queue, env)?;
-        if self.may_create_topics() {
+        if self.may_create(&queue.location.topic) {
             return Ok(());
         }
-        self.deny(Action::Produce, &queue.name, "an admin to declare the queue, or automatic topic creation", env)
+        self.deny(
+            Action::Produce,
+            &queue.name,
+            "an admin to declare the queue, or automatic topic creation, or an ACL that allows create",
+            env,
+        )
+    }
+
+    /// An exclusive queue ends with its connection anyway.
+    pub(crate) fn check_delete(&self, queue: &QueueDefinition, env: &mut dyn Env) -> Result<()> {
+        let (topic, subscription) = (&queue.location.topic, &queue.location.subscription);
+        if queue.is_exclusive || self.permissions.allows_deletion(topic, subscription, queue.subscription.is_none()) {
+            return Ok(());
+        }
+        self.deny(
+            Action::Consume,
+            topic,
+            &format!("ACLs that allow delete on group '{subscription}' and, for a queue, on that topic"),
+            env,
+        )
     }
 
     /// Dead letters are routed without a client, so the declaring one must be able to publish wherever they may go.
@@ -119,14 +147,19 @@ impl<'a> Access<'a> {
     }
 
     pub(crate) fn has_namespace(&self, action: Action) -> bool {
-        self.permissions.is_admin || self.permissions.namespace.allows(action)
+        self.permissions.allows_all_topics(action)
     }
 
     pub(crate) fn check_namespace(&self, action: Action, exchange: &str, env: &mut dyn Env) -> Result<()> {
         if self.has_namespace(action) {
             return Ok(());
         }
-        self.deny(action, exchange, &format!("the {} permission on the whole namespace", verb(action)), env)
+        self.deny(
+            action,
+            exchange,
+            &format!("the {} permission on the whole namespace, and no ACL that denies it", verb(action)),
+            env,
+        )
     }
 
     /// For changes that redirect the messages of other clients.

@@ -57,6 +57,9 @@ pub(crate) fn delete_exchange(
     if if_unused && parts.exchanges.get(name).is_ok_and(|exchange| !exchange.by_key.is_empty()) {
         return invalid(format!("exchange '{name}' is in use; remove its bindings first"));
     }
+    if parts.exchanges.get(name).is_ok() {
+        env.audit_change(client, "DeleteExchange", name);
+    }
     parts.exchanges.delete(name, &mut parts.store);
     Ok(())
 }
@@ -112,7 +115,9 @@ pub(crate) fn queue(parts: &mut Parts, client: ClientId, spec: &QueueSpec, env: 
         may_create_topic: true,
         owns_topic: is_generated,
         may_dead_letter_anywhere: access.has_namespace(Action::Produce),
-        keeps_rejected: spec.mode == Declare::IfMissing && spec.name != names::DEAD_LETTER_QUEUE,
+        keeps_rejected: spec.mode == Declare::IfMissing
+            && spec.name != names::DEAD_LETTER_QUEUE
+            && access.may_keep_rejected(),
         ..QueueDefinition::default()
     };
     if !(is_generated && spec.is_exclusive) {
@@ -181,6 +186,7 @@ pub(crate) fn subscription(
     if is_temporary {
         access.queue(&spec.topic)?;
     }
+    let may_create_topic = access.may_create(&location.topic) && !is_temporary;
     let definition = QueueDefinition {
         name: names::subscription_queue(&spec.name),
         location,
@@ -189,10 +195,13 @@ pub(crate) fn subscription(
             is_auto_delete: !spec.is_durable,
             ..QueueSettings::default()
         },
-        keeps_rejected: spec.is_durable && spec.topic != names::DEAD_LETTER_QUEUE && access.may_create_topics(),
+        keeps_rejected: spec.is_durable
+            && spec.topic != names::DEAD_LETTER_QUEUE
+            && access.may_create_topics()
+            && access.may_keep_rejected(),
         subscription: Some(spec),
         is_exclusive,
-        may_create_topic: access.may_create_topics() && !is_temporary,
+        may_create_topic,
         // The last subscription of a temporary topic deletes it.
         owns_topic: is_temporary,
         ..QueueDefinition::default()
@@ -211,6 +220,8 @@ pub(crate) fn subscription(
                 format!("'{}' is in use with another topic, selector or mode; close its consumers first", other.name());
             return Err(ErrorKind::ResourceLocked.because(text));
         }
+        access.check_delete(&other.definition, env)?;
+        env.audit_change(client, "DeleteQueue", other.name());
         lifecycle::delete(parts, other.id, "and replaced", env);
     }
     create(parts, client, definition, env)

@@ -197,6 +197,7 @@ fn execute(parts: &mut Parts, id: QueueId, operation: &Operation, is_idle: bool,
         Operation::Purge(_) if !parts.store.is_durable(queue.version) => return Ok(Verdict::Wait),
         Operation::Purge(caller) => {
             let messages = std::mem::take(&mut queue.barrier.purged);
+            env.audit_change(caller.channel.client, "PurgeQueue", queue.name());
             if queue.barrier.unread > 0 {
                 let remedy =
                     "check the object store, the tenant's quotas, and the topic's dispatch rate and open transactions";
@@ -237,6 +238,9 @@ fn delete(
     }
     if if_empty && (messages > 0 || queue.barrier.unfinished_publishes > 0) {
         return invalid(format!("queue '{name}' is not empty; consume its messages, or delete it without if-empty"));
+    }
+    if !queue.definition.is_exclusive {
+        env.audit_change(caller.channel.client, "DeleteQueue", name);
     }
     lifecycle::delete(parts, id, "by a client", env);
     parts.store.commit_for(Waiter::Reply(caller, Reply::Removed { messages }), env);

@@ -92,7 +92,9 @@ fn apply(parts: &mut Parts, caller: Caller, request: Request, env: &mut dyn Env)
             Ok(Next::State(Reply::Removed { messages: 0 }))
         }
         Request::DeleteQueue { name, if_unused, if_empty } => {
-            on_queue(&name, Operation::Delete { caller, if_unused, if_empty })
+            let queue = access.consumable_queue(&name, env)?;
+            access.check_delete(&queue.definition, env)?;
+            Ok(Next::Queue(queue.id, Operation::Delete { caller, if_unused, if_empty }))
         }
         Request::Purge { queue } => on_queue(&queue, Operation::Purge(caller)),
         Request::Get { queue, is_auto_ack } => on_queue(&queue, Operation::Get { caller, is_auto_ack }),
@@ -106,7 +108,7 @@ fn apply(parts: &mut Parts, caller: Caller, request: Request, env: &mut dyn Env)
         }
         Request::OpenTopic { name } => {
             publish::check_target(parts, client, Target::Topic(&name), env)?;
-            let creates = access.may_create_topics() && parts.queues.routable(&name).is_none();
+            let creates = access.may_create(&names::topic(&name, env)) && parts.queues.routable(&name).is_none();
             Ok(Next::Topics(creates.then(|| env.create_topic(&names::topic(&name, env))).into_iter().collect()))
         }
         Request::FlushAcks => {

@@ -24,7 +24,8 @@ pub(crate) fn caller(context: &Context<'_>, call: Call) -> Next {
     });
     let namespaces = directory.namespaces().filter(|(name, record)| {
         let is_granted = |action| roles().any(|role| record.policies.grants.allows_namespace(role, action));
-        let has_grant = is_granted(Action::Produce) || is_granted(Action::Consume);
+        let has_grant =
+            is_granted(Action::Produce) || is_granted(Action::Consume) || directory.acls().digest(name) != 0;
         !is_operator && has_grant && may(Operation::ListTopics, Object::Namespace(name))
     });
     Ok(Step::Reply(json(&object!({

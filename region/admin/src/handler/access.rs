@@ -13,6 +13,10 @@ pub(crate) fn is_operator(context: &Context<'_>, call: &Call) -> bool {
     is_allowed(context, Access::On(Operation::WriteBroker, Target::Broker), call)
 }
 
+pub(crate) fn may_auto_create(context: &Context<'_>, call: &Call) -> bool {
+    is_allowed(context, Access::On(Operation::AutoCreateTopic, Target::Topic), call)
+}
+
 pub(crate) fn is_allowed(context: &Context<'_>, access: Access, call: &Call) -> bool {
     let (Some(identity), Access::On(operation, target)) = (&call.identity, access) else { return false };
     matches!(check(context, identity, operation, target, call), Ok((_, Ok(()))))
@@ -36,8 +40,9 @@ pub(crate) fn check(
     };
     let decide = |object: Object<'_>| {
         let core = context.core;
-        let outcome = authorize(&core.directory, Some(identity.caller()), &core.authorization, operation, object);
-        (object.to_string(), outcome.map_err(|denied| denied_error(operation, &denied)))
+        let outcome =
+            authorize(&core.directory, Some(identity.caller()), &core.authorization, for_acls(operation, call), object);
+        (object.to_string(), outcome.map_err(|denied| denied_error(operation, &denied.with_verb(operation.verb()))))
     };
     // I1
     Ok(match target {
@@ -54,6 +59,22 @@ pub(crate) fn check(
         Target::Subscription => decide(Object::Subscription(&call.topic()?, &call.subscription()?)),
         Target::Group => decide(Object::Subscription(&call.group_coordinator()?, &call.group()?)),
     })
+}
+
+/// An operation that needs the same grants as that of the route, and the ACLs that suit the request.
+fn for_acls(operation: Operation, call: &Call) -> Operation {
+    let is_policy = |name| call.params.get("policy").is_some_and(|own| own.eq_ignore_ascii_case(name));
+    match operation {
+        // Kafka's topic configs are stored there.
+        Operation::UpdateTopic if call.pattern.ends_with("/properties") => Operation::WriteTopicPolicies,
+        Operation::ReadNamespacePolicies if is_policy("retention") => Operation::ReadNamespaceRetention,
+        Operation::Peek if call.pattern.ends_with("/offset") => Operation::DescribeGroup,
+        // Only for admins: these reach regions without the ACLs, and the subscriptions of other roles.
+        Operation::WriteTopicPolicies if is_policy("replication") || call.pattern.contains("/all_subscription/") => {
+            Operation::WriteTopicPermissions
+        }
+        other => other,
+    }
 }
 
 /// Pulsar returns 401 if a super user is required and 403 if a grant is missing.

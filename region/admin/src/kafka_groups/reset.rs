@@ -1,6 +1,6 @@
 //! Sets the committed offsets of a group without members. As in Kafka's tool, an offset outside the log becomes its nearest end.
 
-use super::{check_consume, kafka_command, log_of, not_found, partition_count, require_empty, with_group};
+use super::{check_group, kafka_command, log_of, not_found, partition_count, require_empty, with_group};
 use crate::handler::call::Call;
 use crate::handler::commands::failure_of;
 use crate::handler::step::{Context, Next, Step};
@@ -46,7 +46,7 @@ pub(crate) fn reset(context: &Context<'_>, call: Call) -> Next {
                 ApiError::new(404, format!("partition {partition} of topic {topic:.256} does not exist in {namespace}"))
             };
             let log = log_of(context, &namespace, topic, *partition).ok_or_else(missing)?;
-            check_consume(context, &call, &log, &name)?;
+            check_group(context, &call, &log, &name)?;
             Ok(kafka_command(log, KafkaOp::Offsets { time_ms: reset.to_time }))
         };
         let commands = offsets.iter().map(ask).collect::<Result<_, ApiError>>()?;

@@ -33,6 +33,7 @@ pub(crate) struct TenantsUsage {
     shown: Vec<(TenantName, Usage)>,
     left_out: usize,
     users: Vec<(TenantName, usize)>,
+    acls: Vec<(TenantName, usize)>,
 }
 
 impl TenantsUsage {
@@ -40,7 +41,9 @@ impl TenantsUsage {
         let mut all = core.directory.tenants().filter_map(|(tenant, _)| Some((tenant.clone(), core.usage.of(tenant)?)));
         let users = core.directory.users();
         let users = users.tenants().take(TENANTS_MAX).map(|tenant| (tenant.clone(), users.count(tenant))).collect();
-        Self { shown: all.by_ref().take(TENANTS_MAX).collect(), left_out: all.count(), users }
+        let acls =
+            core.directory.acls().counts().take(TENANTS_MAX).map(|(tenant, count)| (tenant.clone(), count)).collect();
+        Self { shown: all.by_ref().take(TENANTS_MAX).collect(), left_out: all.count(), users, acls }
     }
 
     pub(crate) fn of_tenant(core: &BrokerContext, tenant: &TenantName) -> Self {
@@ -58,6 +61,10 @@ impl TenantsUsage {
         for (tenant, count) in &self.users {
             let labels = cluster.and("tenant", tenant.as_str());
             families.add("meridian_tenant_users", "Users that the tenant has created.", &labels, *count as f64);
+        }
+        for (tenant, count) in &self.acls {
+            let labels = cluster.and("tenant", tenant.as_str());
+            families.add("meridian_tenant_acls", "ACLs in the tenant's namespaces.", &labels, *count as f64);
         }
         let help = "Tenants whose usage has no series on this page.";
         families.add("meridian_metrics_tenants_left_out", help, cluster, self.left_out as f64);

@@ -3,7 +3,8 @@
 //! Authentication and authorization failures are logged at once. A change is logged with the status of its response.
 //!
 //! **Invariants**
-//! - D1  an event contains nothing from a request's body, query or headers, and no value that its path sets.
+//! - D1  an event contains nothing from a request's body, query or headers, and no value that its path sets. Valid ACLs are
+//!   an exception, because they name only roles and objects.
 //!
 //! **Out of scope**  Authorization (`dispatch`); the log format (`auth::AuditEvent`).
 

@@ -100,10 +100,13 @@ pub(crate) fn dispatch(
     if let (Some(identity), Access::On(operation, target)) = (&call.identity, route.access) {
         let (object, outcome) = check(context, identity, operation, target, &call)?;
         let object = crate::cluster::revocations::audit_object(&call).unwrap_or(object);
-        let event = audit::change(request.peer, identity, line, (operation, object));
+        let mut event = audit::change(request.peer, identity, line, (operation, object));
         outcome.inspect_err(|error| *audit_event = Some(audit::denied(event.clone(), error)))?;
         audit_relayed_denial(context, &call, &event, audit_event)?;
         charge_tenant(context, slot, identity, operation, &call)?;
+        if operation == Operation::WriteAcls {
+            event.request += &crate::policies::acls::audit_text(&call);
+        }
         *audit_event = audit::is_change(request.method, operation).then_some(event);
     }
     if route.access == Access::Metrics && !metrics.allows(context, &call) {

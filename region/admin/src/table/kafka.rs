@@ -5,8 +5,8 @@ use crate::table::Route;
 
 pub(super) const KAFKA: &[Route] = rows! { "admin/v2/kafka/:tenant/:namespace";
     Get "/groups" (Namespace ListTopics) kafka_groups::list;
-    Get "/groups/:group" (Group Consume) kafka_groups::describe;
-    Delete "/groups/:group" (Group Consume) kafka_groups::delete;
+    Get "/groups/:group" (Group DescribeGroup) kafka_groups::describe;
+    Delete "/groups/:group" (Group DeleteGroup) kafka_groups::delete;
     Post "/groups/:group/offsets" (Group Consume) reset::reset;
     Put "/topics/:topic/offsets" (Topic UpdateTopic) kafka_groups::import_bounds;
     Get "/topics/:topic/offsets/:offset" (Topic ReadMessages) kafka_groups::locate;

@@ -2,9 +2,14 @@
 
 use crate::namespaces;
 use crate::namespaces::{bundles, operations, properties};
-use crate::policies::{all_policies, backlog_quota, namespace_policies, permissions, topic_policies};
+use crate::policies::{acls, all_policies, backlog_quota, namespace_policies, permissions, topic_policies};
 use crate::table::Route;
 use crate::topics::list;
+
+pub(super) const ACLS: &[Route] = rows! { "admin/v2/meridian/acls/:tenant/:namespace";
+    Get "" (Namespace ReadAcls) acls::list;
+    Post "" (Namespace WriteAcls) acls::change;
+};
 
 pub(super) const BATCHES: &[Route] = rows! { "admin/v2/namespaces";
     Post "/grantPermissionsOnTopics" (Batch WriteNamespacePermissions) permissions::grant_topics;
@@ -16,7 +21,7 @@ pub(super) const NAMESPACES: &[Route] = rows! { "admin/v2/namespaces/:tenant";
     Get "/:namespace" (Namespace ReadNamespacePolicies) namespaces::get;
     Put "/:namespace" (Namespace CreateNamespace) namespaces::create;
     Delete "/:namespace" (Namespace DeleteNamespace) namespaces::delete;
-    Get "/:namespace/topics" (Namespace ListTopics) list::of_namespace;
+    Get "/:namespace/topics" (Namespace ListVisibleTopics) list::of_namespace;
     Get "/:namespace/bundles" (Namespace ReadNamespacePolicies) namespaces::bundles;
     Get "/:namespace/permissions" (Namespace ReadNamespacePermissions) permissions::of_namespace;
     Get "/:namespace/permissions/subscription" (Namespace ReadNamespacePermissions) permissions::of_subscriptions;

@@ -106,6 +106,7 @@ pub(super) const USERS: &[Route] = rows! { "admin/v2/meridian/users/:tenant";
     Get "/:name" (Tenant ManageUsers) tenants::users::get;
     Put "/:name" (Tenant ManageUsers) tenants::users::create;
     Post "/:name/rotate" (Tenant ManageUsers) tenants::users::rotate;
+    Post "/:name/scram" (Tenant ManageUsers) tenants::users::set_scram;
     Delete "/:name" (Tenant ManageUsers) tenants::users::delete;
 };
 

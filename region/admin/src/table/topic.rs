@@ -36,9 +36,9 @@ pub(super) const SCHEMAS: &[Route] = rows! { "admin/v2/schemas/:tenant/:namespac
 };
 
 pub(super) const TOPICS: &[Route] = rows! { "admin/v2/:domain/:tenant/:namespace";
-    Get "" (Namespace ListTopics) list::of_domain;
-    Get "/partitioned" (Namespace ListTopics) list::partitioned;
-    Get "/:bundle" (Namespace ListTopics) list::of_bundle;
+    Get "" (Namespace ListVisibleTopics) list::of_domain;
+    Get "/partitioned" (Namespace ListVisibleTopics) list::partitioned;
+    Get "/:bundle" (Namespace ListVisibleTopics) list::of_bundle;
     Put "/:topic" (Topic CreateTopic) topics::create;
     Delete "/:topic" (Topic DeleteTopic) topics::delete;
     Get "/:topic/partitions" (Topic Lookup) topics::partitions;

@@ -7,7 +7,7 @@ use crate::handler::call::Call;
 use crate::handler::record::{Edit, edit_record, no_tenant, put_json, transact};
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::{ApiError, json, no_content};
-use auth::UserName;
+use auth::{SecretHashes, UserName};
 use base::{NamespaceName, TenantName};
 use meta_api::Compare;
 use serde::Deserialize;
@@ -59,6 +59,7 @@ fn describe(tenant: &TenantName, name: &str, record: &UserRecord, now_ms: u64) -
             "expiresAt": secret.expires_at,
             "lastUsedAt": secret.last_used_at,
             "isValid": secret.is_valid(now_ms),
+            "scramIterations": BTreeMap::from_iter(secret.hashes.mechanisms()),
         })
     });
     object!({
@@ -76,15 +77,12 @@ pub(crate) fn list(context: &Context<'_>, call: Call) -> Next {
     let (tenant, limit, now_ms) = (call.known_tenant(context)?, call.limit(PAGE_MAX, PAGE_MAX)?, context.now.wall_ms);
     let users = context.directory().users();
     let mut later = users.after(&tenant, call.query_param("after").unwrap_or_default()).filter(|(_, one)| one.exists());
-    let page: Vec<_> = later.by_ref().take(limit).map(|(name, record)| (name.to_owned(), record.clone())).collect();
-    let (has_more, total, wants_records) = (later.next().is_some(), users.count(&tenant), call.flag("records"));
-    Step::report(move |_| {
-        let shown = page.iter().map(|(name, record)| match wants_records {
-            true => object!({ "name": name, "record": record }),
-            false => describe(&tenant, name, record, now_ms),
-        });
-        serde_json::to_vec(&object!({ "users": shown.collect::<Vec<_>>(), "hasMore": has_more, "total": total }))
-    })
+    let wants_records = call.flag("records");
+    let page = Vec::from_iter(later.by_ref().take(limit).map(|(name, record)| match wants_records {
+        true => object!({ "name": name, "record": record }),
+        false => describe(&tenant, name, record, now_ms),
+    }));
+    Ok(Step::Reply(json(&object!({ "users": page, "hasMore": later.next().is_some(), "total": users.count(&tenant) }))))
 }
 
 pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
@@ -176,6 +174,49 @@ fn add_secret(
             })
         },
     )
+}
+
+/// Sets or removes a verifier for each mechanism in the body. As in Kafka, the first creates the user, and the last deletes it.
+pub(crate) fn set_scram(context: &Context<'_>, call: Call) -> Next {
+    let (user, creator) = (user_of(context, &call)?, creator(&call).to_owned());
+    let changes: BTreeMap<String, Option<String>> =
+        crate::handler::call::read(call.json()?, "map of mechanisms to verifiers")?;
+    if changes.is_empty() {
+        return Err(ApiError::bad_value("the body names no mechanism: give SCRAM-SHA-256 or SCRAM-SHA-512"));
+    }
+    if !context.core.knows_acls() {
+        return Err(ApiError::bad_value(
+            "a node of this region has an older version, which cannot read such a user: upgrade every node",
+        ));
+    }
+    edit_record(keys::user_key(&user), move |context, found| {
+        let (found, now_ms) = (read(found), context.now.wall_ms);
+        let newest = found.as_ref().and_then(|record| record.secrets.first());
+        let serial = now_ms.max(newest.map_or(0, |secret| secret.created_at + 1));
+        let hashes = SecretHashes::with_scram(newest.map(|secret| &secret.hashes), &changes, serial);
+        let status = if changes.values().all(Option::is_none) { 404 } else { 412 };
+        let hashes = hashes.map_err(|reason| ApiError::new(status, format!("user {user} is unchanged: {reason}")))?;
+        // The other mechanism's verifier is kept, and must not outlive its secret.
+        let keeps_one = newest.filter(|secret| secret.hashes.mechanisms().any(|(name, _)| !changes.contains_key(name)));
+        let expires_at = keeps_one.and_then(|secret| secret.expires_at);
+        if expires_at.is_some_and(|at| at <= now_ms) && changes.values().any(Option::is_some) {
+            return Err(ApiError::bad_value(format!(
+                "the secret of user {user} has expired: set both mechanisms, or delete the user first"
+            )));
+        }
+        let secret = hashes.map(|hashes| UserSecret { created_at: now_ms, expires_at, last_used_at: None, hashes });
+        let record = match (secret, found) {
+            (None, found) => found.map(|record| record.deleted(now_ms)),
+            (Some(secret), Some(record)) if record.exists() => record.rotated(secret, 0),
+            (Some(secret), tombstone) => {
+                reserve(context, user.tenant(), vec![user.clone()])?;
+                Some(UserRecord::new(secret, &creator, tombstone.as_ref()))
+            }
+        };
+        let compare = vec![(Compare::Exists { key: keys::tenant_key(user.tenant()) }, no_tenant())];
+        let writes = vec![put_json(keys::user_key(&user), &record.ok_or_else(|| no_user(&user))?)?];
+        Ok(Edit { compare, writes, response: no_content() })
+    })
 }
 
 pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {

@@ -59,7 +59,14 @@ fn may(role: &str, access: Access) -> bool {
     };
     let produce = matches!(
         operation,
-        O::Produce | O::PutSchema | O::ReadRegistry | O::Lookup | O::GetSchema | O::ListTopics | O::ReadStats
+        O::Produce
+            | O::PutSchema
+            | O::ReadRegistry
+            | O::Lookup
+            | O::GetSchema
+            | O::ListTopics
+            | O::ListVisibleTopics
+            | O::ReadStats
     );
     let consume = matches!(
         operation,
@@ -67,10 +74,13 @@ fn may(role: &str, access: Access) -> bool {
             | O::GetSchema
             | O::ReadRegistry
             | O::ListTopics
+            | O::ListVisibleTopics
             | O::ReadStats
             | O::ListSubscriptions
             | O::CreateSubscription
             | O::Consume
+            | O::DeleteGroup
+            | O::DescribeGroup
             | O::Unsubscribe
             | O::Seek
             | O::Peek

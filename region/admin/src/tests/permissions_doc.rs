@@ -34,6 +34,7 @@ fn operations() -> String {
         ("namespace", Object::Namespace(topic.namespace())),
         ("topic", Object::Topic(&topic)),
         ("subscription", Object::Subscription(&topic, &subscription)),
+        ("transactional id", Object::TransactionalId(topic.namespace(), "id")),
     ];
     let mut text = String::from("| operation | of a |");
     ROLES.iter().for_each(|(_, title)| write!(text, " {title} |").unwrap());

@@ -40,10 +40,11 @@ pub(crate) fn rule(context: &Context<'_>, topic: &TopicName) -> Option<Kind> {
 pub(crate) fn create(
     context: &Context<'_>,
     topic: TopicName,
+    is_permitted: bool,
     then: impl FnOnce(&Context<'_>) -> Next + Send + 'static,
 ) -> Next {
     require_namespace(context, topic.namespace())?;
-    catch_up(context, topic.clone(), move |context| match rule(context, &topic) {
+    catch_up(context, topic.clone(), move |context| match rule(context, &topic).filter(|_| is_permitted) {
         _ if exists(context, &topic) => then(context),
         Some(Kind::Partitioned(count)) => create_partitioned(topic.clone(), count, move |_, _| {
             Step::wait(move |core| core.directory.partitions(&topic).is_some(), then)

@@ -2,6 +2,7 @@
 //! is listed exactly once.
 
 use crate::HttpResponse;
+use crate::handler::access::{Access, Target, is_allowed};
 use crate::handler::call::Call;
 use crate::handler::record::policies;
 use crate::handler::step::{Context, Next, Step};
@@ -10,7 +11,7 @@ use base::{Domain, NamespaceName, TopicName};
 use bytes::Bytes;
 use std::collections::BTreeSet;
 use std::ops::Range;
-use tenancy::{BundleRange, Directory, topic_hash};
+use tenancy::{BundleRange, Object, Operation, OwnedCaller, is_permitted, topic_hash};
 
 /// Names handled per step, and per batch before yielding.
 const STEP_NAMES: usize = 100;
@@ -69,7 +70,10 @@ fn with_partitions(domains: &[Domain]) -> Vec<Source> {
 fn list(context: &Context<'_>, call: &Call, sources: Vec<Source>, bundle: Option<BundleRange>) -> Next {
     let namespace = call.known_namespace(context)?;
     let with_system = call.flag("includeSystemTopic");
-    Listing { namespace, bundle, with_system, sources, names: BTreeSet::new(), text: vec![b'['] }.advance(context)
+    let sees_all = is_allowed(context, Access::On(Operation::ListTopics, Target::Namespace), call);
+    let viewer = call.identity.as_ref().filter(|_| !sees_all).map(|identity| identity.caller().into());
+    Listing { namespace, bundle, viewer, with_system, sources, names: BTreeSet::new(), text: vec![b'['] }
+        .advance(context)
 }
 
 /// Names still to collect. A directory source resumes after the given topic.
@@ -84,6 +88,8 @@ struct Listing {
     namespace: NamespaceName,
     bundle: Option<BundleRange>,
     with_system: bool,
+    /// Set if ACLs hide some topics from the caller.
+    viewer: Option<OwnedCaller>,
     sources: Vec<Source>,
     /// Collected but not serialized yet.
     names: BTreeSet<TopicName>,
@@ -95,7 +101,7 @@ impl Listing {
         let mut handled = 0;
         while handled < BATCH_NAMES {
             handled += 1 + match self.sources.pop() {
-                Some(source) => self.gather(source, context.directory()),
+                Some(source) => self.gather(source, context),
                 None if self.names.is_empty() => {
                     self.text.push(b']');
                     return Ok(Step::Reply(HttpResponse { body: Bytes::from(self.text).into(), ..unset() }));
@@ -107,7 +113,8 @@ impl Listing {
     }
 
     /// Takes the next names from a source and requeues its remainder. Returns the number taken.
-    fn gather(&mut self, source: Source, directory: &Directory) -> usize {
+    fn gather(&mut self, source: Source, context: &Context<'_>) -> usize {
+        let (directory, rules) = (context.directory(), &context.core.authorization);
         let partitioned = |domain, after: Option<TopicName>| {
             directory.partitioned_of(&self.namespace, domain, after.as_ref().map(TopicName::local), STEP_NAMES)
         };
@@ -134,6 +141,11 @@ impl Listing {
         let count = names.len();
         names.retain(|name| self.with_system || !name.is_system());
         names.retain(|name| self.bundle.is_none_or(|bundle| bundle.contains(topic_hash(name))));
+        if let Some(viewer) = &self.viewer {
+            names.retain(|name| {
+                is_permitted(directory, Some(viewer.as_caller()), rules, Operation::Lookup, Object::Topic(name))
+            });
+        }
         self.names.extend(names);
         count
     }

@@ -1,5 +1,6 @@
 //! Subscription endpoints: list, create, seek, delete. On a partitioned topic most apply to every partition.
 
+use crate::handler::access::may_auto_create;
 use crate::handler::call::{Call, integer, read};
 use crate::handler::commands::{check_all, command, failure_of, for_each, unexpected};
 use crate::handler::step::{Context, Next, Step};
@@ -44,7 +45,9 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
         mark_replicated(&mut properties);
     }
     let op = TopicOp::CreateSubscription { name: call.subscription()?, start: start_at(&body)?, properties };
-    crate::topics::auto_create::create(context, call.topic()?, move |context| create_on(&parts(context, &call)?, &op))
+    crate::topics::auto_create::create(context, call.topic()?, may_auto_create(context, &call), move |context| {
+        create_on(&parts(context, &call)?, &op)
+    })
 }
 
 fn create_on(parts: &[TopicName], op: &TopicOp) -> Next {

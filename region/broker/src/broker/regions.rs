@@ -5,8 +5,8 @@ use crate::replication::accept::open_link;
 use crate::replication::failover::{FAILOVER_KEY, Failover, FailoverEnv};
 use crate::replication::inventories::INVENTORY_KEY;
 use crate::replication::listeners::LISTENERS_KEY;
+use crate::replication::policy_sync::paged::RECORDS_REQUEST_KEY;
 use crate::replication::policy_sync::schemas::is_known_version;
-use crate::replication::policy_sync::users::USERS_REQUEST_KEY;
 use crate::replication::switchover::confirm_by_record;
 use crate::replication::{kafka, policy_sync};
 use crate::usage::reports::{USAGE_KEY, UsageReports};
@@ -94,7 +94,7 @@ impl Broker {
                     self.policy_sync.resend(now.mono, (&namespace, kind), &from, &self.core, &mut self.out);
                 }
             }
-            USERS_REQUEST_KEY => self.policy_sync.users.handle_request(now.mono, &from, content, &self.core),
+            RECORDS_REQUEST_KEY => self.policy_sync.paged.handle_request(now.mono, &from, content, &self.core),
             _ if key.starts_with(KAFKA_KEYS) => {
                 self.announcer.handle_record(&from, &key);
                 kafka::receive(from, &key, value.unwrap_or_default(), &mut self.router(now));

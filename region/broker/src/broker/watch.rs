@@ -79,10 +79,7 @@ impl Broker {
             }
             if let DirectoryChange::Namespace(namespace) = change {
                 if clusters != clusters_at(&event.key, &self.core) {
-                    policy_sync::send_primary(&namespace, &self.core, &mut self.out);
-                    let scope = TransferScope::Namespace(namespace.clone());
-                    let transfers = &mut self.policy_sync.transfers;
-                    transfers.start(now.mono, scope, &self.core, &mut self.out);
+                    self.policy_sync.handle_regions_change(now.mono, &namespace, &self.core, &mut self.out);
                     self.inventories.announce_soon(now.mono);
                 }
                 if before.is_some() && before != bundles_at(&event.key, &self.core) {
@@ -142,7 +139,8 @@ impl Broker {
                 clients.listings.watchers.record_permission_change(now, tenant);
                 storage_quota::apply(tenant, router);
                 maintenance.handle_policy_change(TopicScope::Tenant(tenant.clone()), router);
-                self.policy_sync.users.handle_tenant_change(now.mono, tenant, &self.core, &mut self.out);
+                self.policy_sync.acl_tombstones.handle_change(now.mono, tenant, &self.core);
+                self.policy_sync.paged.handle_tenant_change(now.mono, tenant, &self.core, &mut self.out);
             }
             DirectoryChange::Namespace(namespace) => {
                 clients.listings.watchers.record_permission_change(now, namespace.tenant());
@@ -183,6 +181,10 @@ impl Broker {
                 }
             }
             DirectoryChange::User(user) => clients.users.handle_change(now.mono, user, router.core, router.out),
+            DirectoryChange::Acls(namespace) => {
+                clients.listings.watchers.record_permission_change(now, namespace.tenant());
+                self.policy_sync.acl_tombstones.handle_change(now.mono, namespace.tenant(), &self.core);
+            }
             DirectoryChange::Primary(namespace) => self.handle_primary_change(now, namespace),
             DirectoryChange::DynamicConfig(_) | DirectoryChange::ResourceGroup(_) => {
                 maintenance.handle_policy_change(TopicScope::Region, router);

@@ -1,4 +1,4 @@
-//! Replication of metadata records between regions: policies with their grants, tenant admins and users, schemas and partition counts.
+//! Replication of metadata records between regions: policies, grants, ACLs, tenant admins and users, schemas and partition counts.
 //!
 //! A record written here is sent to every region that its namespace replicates to; all records are sent when a region comes up.
 //! The newer value of each field wins (`tenancy::FieldVersions`), and the larger partition count, so regions converge whatever
@@ -20,12 +20,13 @@
 //!
 //! **Tests**  `policy_sync/tests.rs`; `chaos/live` (two regions see each other's records).
 
+mod acl_tombstones;
 mod export;
 mod merge;
+pub(crate) mod paged;
 pub(crate) mod schemas;
 #[cfg(test)]
 mod tests;
-pub(crate) mod users;
 
 use crate::pending_meta::PendingMeta;
 use base::{Mono, NamespaceName, RegionName, RequestId, earliest};
@@ -39,6 +40,7 @@ pub(crate) use export::{
 };
 use merge::{Arrival, is_deleted, is_of_later_primary, is_shared, merge};
 use meta_api::{Compare, MetaRequest, MetaResponse, Write};
+use paged::RecordSet;
 use parity::StateKind;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -80,7 +82,8 @@ pub(crate) struct PolicySync {
     /// The regions that have been sent the token revocations since a tenant is mirrored with them.
     mirrored: BTreeSet<RegionName>,
     pub(crate) transfers: schemas::SchemaTransfers,
-    pub(crate) users: users::UserTransfers,
+    pub(crate) paged: paged::PagedTransfers,
+    pub(crate) acl_tombstones: acl_tombstones::AclTombstones,
 }
 
 impl Default for PolicySync {
@@ -94,7 +97,8 @@ impl Default for PolicySync {
             retry_at: None,
             mirrored: BTreeSet::new(),
             transfers: Default::default(),
-            users: Default::default(),
+            paged: Default::default(),
+            acl_tombstones: Default::default(),
         }
     }
 }
@@ -106,6 +110,10 @@ impl PolicySync {
         let affected = match &parsed {
             Key::Namespace(namespace) => keys_of(namespace, self.waiting.keys()),
             Key::Tenant(_) | Key::User(_) | Key::TopicPolicies(_) | Key::RevokedTokens(_) => Vec::new(),
+            Key::Acl(namespace, _) => {
+                core.new_acls.release(namespace.tenant(), &key.to_owned());
+                Vec::new()
+            }
             Key::Primary(namespace) => keys_of(namespace, self.waiting.keys()),
             Key::Partitioned(topic) => vec![keys::topic_policies_key(topic)],
             // I4
@@ -141,12 +149,31 @@ impl PolicySync {
         }
     }
 
+    /// Called when a namespace's replication list has changed.
+    pub(crate) fn handle_regions_change(
+        &mut self,
+        now: Mono,
+        namespace: &NamespaceName,
+        core: &BrokerContext,
+        out: &mut Outbox,
+    ) {
+        send_primary(namespace, core, out);
+        self.transfers.start(now, schemas::TransferScope::Namespace(namespace.clone()), core, out);
+        for region in core.directory.namespace(namespace).into_iter().flat_map(|own| &own.replication_clusters) {
+            self.paged.exchange(now, RecordSet::Acls(namespace), region, core, out);
+        }
+    }
+
     /// Sends all records and schemas that are replicated to the region.
     pub(crate) fn send_all(&mut self, now: Mono, region: RegionName, core: &BrokerContext, out: &mut Outbox) {
         for key in core.versioned_keys().filter_map(|key| Key::parse(key)) {
             send_record(&key, Some(&region), core, out);
         }
-        core.directory.users().tenants().for_each(|tenant| self.users.start(now, tenant, &region, core));
+        core.directory
+            .users()
+            .tenants()
+            .for_each(|tenant| self.paged.start(now, RecordSet::Users(tenant), &region, core));
+        core.directory.acls().namespaces().for_each(|name| self.paged.start(now, RecordSet::Acls(name), &region, core));
         self.transfers.start(now, schemas::TransferScope::Region(region), core, out);
     }
 
@@ -167,8 +194,8 @@ impl PolicySync {
             StateKind::Revocations => keys::REVOKED_TOKENS.to_owned(),
             StateKind::Policies => return send_record(&Key::Namespace(namespace.clone()), Some(to), core, out),
             StateKind::Quotas => return send_record(&Key::Tenant(namespace.tenant().clone()), Some(to), core, out),
-            StateKind::Users if self.users.is_running(namespace.tenant(), to) => return,
-            StateKind::Users => return self.users.start(now, namespace.tenant(), to, core),
+            StateKind::Acls => return self.paged.ensure_started(now, RecordSet::Acls(namespace), to, core),
+            StateKind::Users => return self.paged.ensure_started(now, RecordSet::Users(namespace.tenant()), to, core),
             StateKind::Schemas => {
                 return self.transfers.start(now, schemas::TransferScope::Namespace(namespace.clone()), core, out);
             }
@@ -192,12 +219,16 @@ impl PolicySync {
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        earliest(self.retry_at, earliest(self.transfers.next_deadline(), self.users.next_deadline()))
+        earliest(
+            earliest(self.retry_at, self.acl_tombstones.next_deadline()),
+            earliest(self.transfers.next_deadline(), self.paged.next_deadline()),
+        )
     }
 
     pub(crate) fn on_deadline(&mut self, now: Mono, core: &BrokerContext, out: &mut Outbox) {
         self.transfers.advance(now, core, out);
-        self.users.advance(now, core, out);
+        self.paged.advance(now, core, out);
+        self.acl_tombstones.advance(now, core, out);
         if self.retry_at.take_if(|at| *at <= now).is_some() {
             self.failed.drain(..).rev().for_each(|incoming| self.queued.push_front(incoming));
             self.store_queued(core, out);
@@ -278,6 +309,7 @@ impl PolicySync {
         let mut writes = vec![Write::Put { key: key.clone(), value: written.into() }];
         match &parsed {
             Key::Partitioned(topic) | Key::TopicPolicies(topic) => compare.extend(core.generation_guard(topic)), // I7
+            Key::Acl(namespace, _) => compare.push(Compare::Exists { key: keys::namespace_key(namespace) }),
             Key::User(user) => compare.push(Compare::Exists { key: keys::tenant_key(user.tenant()) }),
             Key::Generation(topic) => {
                 // This region may be about to take over, and then deletes nothing.

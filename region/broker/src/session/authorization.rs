@@ -27,6 +27,16 @@ impl SessionEnv<'_> {
         tenancy::authorize(&self.router.core.directory, caller, &self.router.core.authorization, operation, object)
     }
 
+    /// Ignores a suspension, and writes no audit event.
+    pub(crate) fn is_permitted(&self, conn: ConnId, operation: Operation, object: Object<'_>) -> bool {
+        let (core, caller) = (&self.router.core, self.sessions.get(&conn).and_then(Session::caller));
+        tenancy::is_permitted(&core.directory, caller, &core.authorization, operation, object)
+    }
+
+    pub(crate) fn may_auto_create(&self, conn: ConnId, topic: &TopicName) -> bool {
+        self.is_permitted(conn, Operation::AutoCreateTopic, Object::Topic(topic))
+    }
+
     /// False where authorization is off.
     pub(crate) fn is_super_user(&self, conn: ConnId) -> bool {
         self.router.core.authorization.is_super_user(self.sessions.get(&conn).and_then(|session| session.caller()))
@@ -107,7 +117,7 @@ impl SessionEnv<'_> {
         Ok(name)
     }
 
-    /// Like [`Self::authorize_topic`], for a subscription. A bad subscription name has code 16, as in Pulsar.
+    /// Like [`Self::authorize_topic`], for consuming from a subscription. A bad subscription name has code 16, as in Pulsar.
     ///
     /// # Errors
     /// The same, and `ProducerBusy` (sic) for a bad subscription name.
@@ -116,12 +126,12 @@ impl SessionEnv<'_> {
         conn: ConnId,
         topic: &str,
         subscription: &str,
-        operation: Operation,
+        is_reader: bool,
     ) -> Result<(TopicName, SubscriptionName), BrokerError> {
         let name = parse_topic(topic)?;
         let subscription =
             SubscriptionName::parse(subscription).map_err(|error| (ErrorCode::ProducerBusy, error.to_string()))?;
-        self.authorize(conn, operation, Object::Subscription(&name, &subscription))?;
+        self.authorize(conn, Operation::Consume, consumed(&name, &subscription, is_reader))?;
         if name.is_coordinator() {
             return Err((ErrorCode::NotAllowed, api::txn::reserved_for_coordinator(&name)));
         }
@@ -134,6 +144,11 @@ impl SessionEnv<'_> {
         self.set_class(conn, name.tenant());
         Ok((name, subscription))
     }
+}
+
+/// On a non-persistent topic, a reader can join any subscription.
+pub(super) fn consumed<'a>(topic: &'a TopicName, name: &'a SubscriptionName, is_reader: bool) -> Object<'a> {
+    if is_reader && topic.is_persistent() { Object::Reader(topic, name) } else { Object::Subscription(topic, name) }
 }
 
 pub(crate) fn parse_topic(text: &str) -> Result<TopicName, BrokerError> {

@@ -18,7 +18,7 @@ use std::collections::BTreeMap;
 use tenancy::{Object, Operation, OwnedCaller};
 use topic::call::TopicCall;
 use topic::call::group::{GroupCall, respond};
-use topic::group_host::{log_of, share_configs};
+use topic::group_host::{log_of, permission, share_configs};
 use topic::log::replay::CreateTopic;
 use wire::stored::EntryFormat;
 
@@ -46,7 +46,7 @@ fn admit(conn: ConnId, request: &GroupRequest, env: &mut SessionEnv<'_>) -> Resu
         env.authorize(conn, Operation::Lookup, Object::Topic(&topic))
     } else {
         let group = SubscriptionName::parse(&request.group).map_err(|_| GroupError::InvalidGroupId)?;
-        env.authorize(conn, Operation::Consume, Object::Subscription(&topic, &group))
+        env.authorize(conn, permission(&request.op), Object::Subscription(&topic, &group))
             .map(|()| audit_topics(conn, request, &group, env))
     };
     authorized.map_err(|_| GroupError::GroupUnauthorized)?;
@@ -74,8 +74,9 @@ fn audit_topics(conn: ConnId, request: &GroupRequest, group: &SubscriptionName, 
     };
     named.dedup_by_key(|partition| &partition.topic);
     let logs = named.into_iter().take(ITEMS_MAX).filter_map(|one| log_of(&request.namespace, one, env.router.core));
-    let mut checks = logs.map(|log| env.check_permission(conn, Operation::Consume, Object::Subscription(&log, group)));
+    let operation = permission(&request.op);
+    let mut checks = logs.map(|log| env.check_permission(conn, operation, Object::Subscription(&log, group)));
     if let Some(denied) = checks.find_map(Result::err) {
-        env.audit_denied(conn, Operation::Consume, &denied);
+        env.audit_denied(conn, operation, &denied);
     }
 }

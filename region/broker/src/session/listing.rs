@@ -16,11 +16,10 @@ use crate::session::listing::watchers::Watchers;
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::io::ConnId;
 use api::request::{ListNamespaceRequest, ListTopicsRequest, WatchTopicsRequest};
-use base::{Domain, Mono, NamespaceName, earliest};
-use context::work::WorkMeter;
+use base::{Domain, Mono, NamespaceName, TopicName, earliest};
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use tenancy::{Directory, Object, Operation};
+use tenancy::{Object, Operation};
 
 /// Encoding overhead of one name in a command.
 const NAME_START_BYTES: usize = 4;
@@ -81,15 +80,19 @@ impl NameCollector {
     }
 
     /// Collects names until the budget is spent; returns true when done or over `bytes_max`.
-    fn advance(&mut self, directory: &Directory, work: &mut WorkMeter, bytes_max: usize) -> bool {
-        while !work.is_spent() {
+    fn advance(&mut self, conn: ConnId, env: &mut SessionEnv<'_>, bytes_max: usize) -> bool {
+        let sees_all = env.is_permitted(conn, Operation::ListTopics, Object::Namespace(self.scan.namespace()));
+        while !env.router.out.work.is_spent() {
             let wanted = |name: &str| {
                 let local = name.rsplit('/').next().filter(|_| self.is_pattern_local);
                 self.pattern.as_ref().is_none_or(|pattern| pattern.matches(local.unwrap_or(name)))
+                    && (sees_all
+                        || TopicName::parse(name)
+                            .is_ok_and(|topic| env.is_permitted(conn, Operation::Lookup, Object::Topic(&topic))))
             };
-            let batch = self.scan.next_batch(directory, wanted);
+            let batch = self.scan.next_batch(&env.router.core.directory, wanted);
             let Some((names, units)) = batch.filter(|_| self.bytes <= bytes_max) else { return true };
-            work.add(units);
+            env.router.out.work.add(units * if sees_all { 1 } else { 2 });
             for name in names {
                 let bytes = name.len() + NAME_START_BYTES;
                 self.bytes += if self.names.insert(name) { bytes } else { 0 };
@@ -103,17 +106,17 @@ impl NameCollector {
 fn match_topics(
     request: &ListTopicsRequest,
     found: &mut Option<Box<NameCollector>>,
-    directory: &Directory,
-    work: &mut WorkMeter,
+    conn: ConnId,
+    env: &mut SessionEnv<'_>,
 ) -> Result<Option<Vec<String>>, BrokerError> {
     let ListTopicsRequest { namespace, domain, pattern } = request;
-    if directory.namespace(namespace).is_none() {
+    if env.router.core.directory.namespace(namespace).is_none() {
         return Err((ErrorCode::TopicNotFound, format!("namespace {namespace} does not exist; create it first")));
     }
     let found = match found {
         Some(found) => found,
         None => {
-            work.add(PATTERN_UNITS);
+            env.router.out.work.add(PATTERN_UNITS);
             let pattern = TopicPattern::parse(pattern).map_err(|error| match error {
                 PatternError::Invalid(reason) => {
                     (ErrorCode::InvalidName, format!("the topic pattern is not a regular expression: {reason}"))
@@ -126,7 +129,7 @@ fn match_topics(
             found.insert(Box::new(NameCollector::new(namespace, &[*domain], Some(pattern))))
         }
     };
-    if !found.advance(directory, work, MATCHED_BYTES_MAX) {
+    if !found.advance(conn, env, MATCHED_BYTES_MAX) {
         return Ok(None);
     }
     if found.bytes > MATCHED_BYTES_MAX {
@@ -135,7 +138,7 @@ fn match_topics(
             format!("too many topics of namespace {namespace} match; use a narrower pattern"),
         ));
     }
-    work.add(found.names.len() as u64);
+    env.router.out.work.add(found.names.len() as u64);
     Ok(Some(found.names.iter().map(ToString::to_string).collect()))
 }
 
@@ -176,7 +179,14 @@ impl Listings {
         bytes: usize,
         env: &mut SessionEnv<'_>,
     ) -> Result<(), BrokerError> {
-        env.authorize(job.conn, Operation::ListTopics, Object::Namespace(&job.namespace))?;
+        // Watchers share their lists, so these are not filtered. A client that is refused one polls instead.
+        let (object, is_watch) = (Object::Namespace(&job.namespace), matches!(job.kind, JobKind::Watch { .. }));
+        let is_filtered = !is_watch && env.is_permitted(job.conn, Operation::ListVisibleTopics, object);
+        env.authorize(
+            job.conn,
+            if is_filtered { Operation::ListVisibleTopics } else { Operation::ListTopics },
+            object,
+        )?;
         let namespace = job.namespace.clone();
         let class = env.router.limits.classes.register(namespace.tenant(), &env.router.core.directory);
         if !self.queue.push(env.now.mono, class, job, bytes) {
@@ -195,15 +205,14 @@ impl Listings {
             let (request_id, outcome) = match kind {
                 JobKind::List(..) | JobKind::Match(..) if !env.router.out.is_open(*conn) => continue,
                 JobKind::Match(request, found) => {
-                    match match_topics(request, found, &env.router.core.directory, &mut env.router.out.work).transpose()
-                    {
+                    match match_topics(request, found, *conn, env).transpose() {
                         Some(outcome) => env.router.out.emit(*conn, ClientEvent::Topics(outcome)),
                         None => self.queue.put_back(env.now.mono, turn),
                     }
                     continue;
                 }
                 JobKind::List(request, found) => {
-                    (request.request_id, Self::list_topics(namespace, request, found, env))
+                    (request.request_id, Self::list_topics(*conn, namespace, request, found, env))
                 }
                 JobKind::Watch { request, is_closed } => {
                     (request.request_id, self.watch_topics(*conn, namespace, request, *is_closed, env))
@@ -219,6 +228,7 @@ impl Listings {
 
     /// `None`: continues in a later step.
     fn list_topics(
+        conn: ConnId,
         namespace: &NamespaceName,
         request: &ListNamespaceRequest,
         found: &mut Option<Box<NameCollector>>,
@@ -234,7 +244,7 @@ impl Listings {
         // A client's list may have grown through a watcher; it can be confirmed as unchanged even if it is too long to send.
         let sendable = env.router.core.options.message_bytes_max;
         let bytes_max = sendable as usize * if request.known_hash.is_some() { 2 } else { 1 };
-        if !found.advance(&env.router.core.directory, &mut env.router.out.work, bytes_max) {
+        if !found.advance(conn, env, bytes_max) {
             return Ok(None);
         }
         env.router.out.work.add(found.names.len() as u64);

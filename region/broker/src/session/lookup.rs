@@ -178,8 +178,10 @@ impl Lookups {
     /// Responds with the `stored` count, or else from this node's view.
     fn respond(&mut self, query: PartitionsQuery, stored: Option<u32>, env: &mut SessionEnv<'_>) {
         let PartitionsQuery { conn, request_id, topic, create } = query;
-        let found =
-            stored.map_or_else(|| Self::partitions_of(&topic, create, env), |count| Ok(Partitions::Known(count)));
+        let found = stored.map_or_else(
+            || Self::partitions_of(&topic, create && env.may_auto_create(conn, &topic), env),
+            |count| Ok(Partitions::Known(count)),
+        );
         let outcome = match found {
             Ok(Partitions::Known(partitions)) => Ok(partitions),
             Ok(Partitions::ToCreate(topic, partitions)) => {
@@ -207,6 +209,7 @@ impl Lookups {
                 Partitions::ToCreate(_, count) => count,
                 Partitions::Known(_) => env.router.check_topic_limits(&name, 1).map(|()| 1)?,
             };
+            env.authorize(conn, Operation::AutoCreateTopic, tenancy::Object::Topic(&name))?;
             self.create_partitioned(conn, Requester::Kafka { request_id }, &name, count, env).map(|()| None)
         });
         if let Some(outcome) = started.transpose() {

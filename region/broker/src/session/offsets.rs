@@ -7,7 +7,7 @@ use api::io::ConnId;
 use api::offsets::{KAFKA_TOPIC, OffsetQuery, OffsetsRequest};
 use base::{SubscriptionName, TopicName};
 use context::primary::Routing;
-use tenancy::Operation;
+use tenancy::{Object, Operation};
 use topic::call::TopicCall;
 use topic::call::offsets::OffsetsCall;
 use topic::log::replay::CreateTopic;
@@ -22,14 +22,23 @@ pub(crate) fn handle(conn: ConnId, request: OffsetsRequest, env: &mut SessionEnv
         OffsetQuery::DeleteBefore(_) => env.authorize_topic(conn, &topic, Operation::TruncateTopic),
         OffsetQuery::Offset(_) | OffsetQuery::Time(_) | OffsetQuery::LargestTime => {
             let reader = reader_name(conn, env);
-            let name = env.authorize_subscription(conn, &topic, &reader, Operation::Consume).map(|(name, _)| name);
+            let name = match TopicName::parse(&topic).ok().zip(SubscriptionName::parse(&reader).ok()) {
+                // As in Kafka, an ACL that allows describe is enough.
+                Some((name, reader))
+                    if !name.is_system()
+                        && env.is_permitted(conn, Operation::DescribeGroup, Object::Reader(&name, &reader)) =>
+                {
+                    env.authorize_topic(conn, &topic, Operation::Lookup)
+                }
+                _ => env.authorize_subscription(conn, &topic, &reader, true).map(|(name, _)| name),
+            };
             if let Err(error) = env.take_lookup(conn, &name) {
                 return env.reject_paced(conn, call.response(Err(error)));
             }
             name
         }
     };
-    match name.and_then(|name| Ok((creation_rule(&name, create, env)?, name))) {
+    match name.and_then(|name| Ok((creation_rule(&name, create && env.may_auto_create(conn, &name), env)?, name))) {
         Ok((create, name)) => env.router.call(&name, create, TopicCall::Offsets(call)),
         Err(error) => call.respond(Err(error), env.router.out),
     }
@@ -41,7 +50,6 @@ fn reader_name(conn: ConnId, env: &SessionEnv<'_>) -> String {
     own.filter(|name| SubscriptionName::parse(name).is_ok()).unwrap_or_else(|| "reader".to_owned())
 }
 
-/// Every role that may look a topic up may produce or consume, so it may create the topic too.
 fn creation_rule(name: &TopicName, create: bool, env: &SessionEnv<'_>) -> Result<CreateTopic, BrokerError> {
     if name.is_coordinator() || name.is_group_coordinator() || !name.is_persistent() {
         return Err((

@@ -14,6 +14,7 @@ use base::{SubscriptionName, TopicName, TxnId};
 use context::outbox::TopicEvent;
 use context::primary::Routing;
 use std::collections::BTreeMap;
+use tenancy::acl::{AclOperation, Resource};
 use tenancy::{Object, Operation};
 use topic::call::TopicCall;
 use topic::group_host::log_of;
@@ -45,7 +46,7 @@ fn pass_on(
     };
     let (groups, topic) =
         api::group::coordinator_topic(&namespace).zip(coordinator_topic(coordinator)).ok_or_else(invalid)?;
-    let is_privileged = authorize(conn, &groups, env)?;
+    let is_privileged = authorize(conn, &groups, &transactional_id, &op, env)?;
     check_available(&groups, &op, env)?;
     let is_forwarded = matches!(op, ProducerOp::Add { is_implicit: true, .. });
     let op = match op {
@@ -77,25 +78,37 @@ fn pass_on(
     Ok(None)
 }
 
-/// The caller must be able to produce to some topic of the namespace. Returns whether it can produce to all.
-fn authorize(conn: ConnId, groups: &TopicName, env: &mut SessionEnv<'_>) -> Result<bool, BrokerError> {
-    env.authorize(conn, Operation::Lookup, Object::Topic(groups))?;
-    env.set_class(conn, groups.tenant());
+/// Returns whether the caller may use ids that other roles have used first. For a listing, that must hold for all ids.
+fn authorize(
+    conn: ConnId,
+    groups: &TopicName,
+    id: &str,
+    op: &ProducerOp<Addition>,
+    env: &mut SessionEnv<'_>,
+) -> Result<bool, BrokerError> {
     let namespace = groups.namespace();
+    let object = Object::TransactionalId(namespace, id);
+    match op {
+        ProducerOp::List { .. } => env.authorize(conn, Operation::Lookup, Object::Topic(groups)),
+        ProducerOp::Describe => env.authorize(conn, Operation::DescribeTransactionalId, object),
+        _ => env.authorize(conn, Operation::UseTransactionalId, object),
+    }?;
+    env.set_class(conn, groups.tenant());
     let caller = env.sessions.get(&conn).and_then(Session::caller);
-    let roles = || caller.into_iter().flat_map(|caller| caller.original.unwrap_or(caller.principal).roles());
-    let directory = &env.router.core.directory;
-    let grants = directory.namespace(namespace).map(|policies| &policies.grants);
-    let has_all = |role| {
-        directory.tenant(namespace.tenant()).is_some_and(|tenant| tenant.admin_roles.contains(role))
-            || grants.is_some_and(|grants| grants.allows_namespace(role, Action::Produce))
+    let Some(caller) = caller.filter(|_| env.txn_role(conn).is_some() && !env.is_super_user(conn)) else {
+        return Ok(true);
     };
-    let is_privileged = env.txn_role(conn).is_none() || env.is_super_user(conn) || roles().any(has_all);
-    if is_privileged || roles().any(|role| grants.is_some_and(|grants| grants.allows_some_topic(role, Action::Produce)))
-    {
-        return Ok(is_privileged);
-    }
-    Err((ErrorCode::Unauthorized, format!("transactions need the permission to produce to a topic of {namespace}")))
+    let directory = &env.router.core.directory;
+    let acls = directory.acls_of(namespace, caller.original.unwrap_or(caller.principal));
+    let verdict = match op {
+        ProducerOp::List { .. } => acls.on_all(Resource::TransactionalId, AclOperation::Describe),
+        ProducerOp::Describe => acls.on(Resource::TransactionalId, id, AclOperation::Describe),
+        _ => acls.on(Resource::TransactionalId, id, AclOperation::Write),
+    };
+    let is_admin = |role| directory.tenant(namespace.tenant()).is_some_and(|tenant| tenant.admin_roles.contains(role));
+    let has_all =
+        |role| directory.namespace(namespace).is_some_and(|own| own.grants.allows_namespace(role, Action::Produce));
+    Ok(caller.roles().any(is_admin) || verdict.or_granted(caller.roles().any(has_all)))
 }
 
 fn check_available(groups: &TopicName, op: &ProducerOp<Addition>, env: &SessionEnv<'_>) -> Result<(), BrokerError> {

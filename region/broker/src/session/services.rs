@@ -20,7 +20,7 @@ use auth::{AuditEvent, AuthMethod};
 use base::{Mono, NamespaceName, TopicName};
 use bytes::Bytes;
 use hosts::{Hosts, NotHosted};
-use service::{ClientInfo, Permissions, Refusal};
+use service::{ClientInfo, Kind, Permissions, Refusal};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use takeovers::{SessionKey, Takeovers};
@@ -35,6 +35,7 @@ const EXPIRY_GRACE_MS: u64 = 1000;
 
 struct Client {
     host: ConnId,
+    kind: Kind,
     permissions: Arc<Permissions>,
     is_forwarded: bool,
     session_key: Option<SessionKey>,
@@ -91,7 +92,7 @@ impl Services {
     ) -> Result<ServiceEvent, NotHosted> {
         let gone = || NotHosted::Refused(Refusal::Unavailable, "the connection is closed".to_owned());
         let topic = ServiceTopic::state(service.kind, &service.namespace).ok_or_else(gone)?;
-        let permissions = self.permissions(conn, &service.namespace, env);
+        let permissions = self.permissions(conn, service.kind, &service.namespace, env);
         if *permissions == Permissions::default() {
             let (refusal, reason) = deny(conn, &service.namespace, env);
             return Err(NotHosted::Refused(refusal, reason)); // I1
@@ -116,7 +117,15 @@ impl Services {
         let session_key = client_id.and_then(|id| takeovers::session_key(host, &info.role, &id));
         self.count_connection(conn, session_key.as_ref(), &topic, env)
             .map_err(|(_, reason)| NotHosted::Refused(Refusal::QuotaExceeded, reason))?;
-        let client = Client { host, permissions, is_forwarded, session_key, expires_at_ms: None, is_expired: false };
+        let client = Client {
+            host,
+            kind: service.kind,
+            permissions,
+            is_forwarded,
+            session_key,
+            expires_at_ms: None,
+            is_expired: false,
+        };
         self.clients.insert(conn, client);
         self.set_expiry(conn, expires_at_ms);
         self.hosts.add_client(host, conn);
@@ -192,9 +201,16 @@ impl Services {
         self.set_expiry(conn, Some(env.now.wall_ms + EXPIRY_GRACE_MS));
     }
 
-    fn permissions(&mut self, conn: ConnId, namespace: &NamespaceName, env: &SessionEnv<'_>) -> Arc<Permissions> {
+    fn permissions(
+        &mut self,
+        conn: ConnId,
+        kind: Kind,
+        namespace: &NamespaceName,
+        env: &SessionEnv<'_>,
+    ) -> Arc<Permissions> {
         let (core, caller) = (&*env.router.core, env.sessions.get(&conn).and_then(Session::caller));
         let permissions = tenancy::service_permissions(&core.directory, caller, &core.authorization, namespace);
+        let permissions = if kind == Kind::Mqtt { permissions } else { permissions.without_filters() };
         if *self.recent != permissions {
             self.recent = Arc::new(permissions);
         }
@@ -242,7 +258,8 @@ impl Services {
     }
 
     fn recheck(&mut self, conn: ConnId, namespace: &NamespaceName, env: &mut SessionEnv<'_>) {
-        let permissions = self.permissions(conn, namespace, env);
+        let Some(kind) = self.clients.get(&conn).map(|client| client.kind) else { return };
+        let permissions = self.permissions(conn, kind, namespace, env);
         let Some(client) = self.clients.get_mut(&conn).filter(|client| client.permissions != permissions) else {
             return;
         };
@@ -261,7 +278,7 @@ impl Services {
 
 /// See [`ClientInfo::message_bytes_max`].
 fn message_bytes_max(service: &ServiceId, env: &SessionEnv<'_>) -> Option<u32> {
-    if service.kind != service::Kind::Mqtt {
+    if service.kind != Kind::Mqtt {
         return None;
     }
     let topic = TopicName::new(base::Domain::Persistent, service.namespace.clone(), service::MQTT_TOPIC).ok()?;
@@ -279,7 +296,9 @@ fn deny(conn: ConnId, namespace: &NamespaceName, env: &mut SessionEnv<'_>) -> (R
         Ok(()) if env.router.core.directory.namespace(namespace).is_none() => {
             return (Refusal::UnknownNamespace, hosts::missing(namespace));
         }
-        Ok(()) => format!("a function's token gives no access to namespace {namespace} here; grant its role one"),
+        Ok(()) => format!(
+            "the role may neither produce nor consume in namespace {namespace} (a function's token gives no access here): grant it one, and check its ACLs"
+        ),
     };
     if let Some(session) = env.sessions.get(&conn) {
         let object = Object::Namespace(namespace).to_string();

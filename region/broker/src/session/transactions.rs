@@ -112,6 +112,6 @@ fn check_member(
         }
         return Ok(Member { topic, subscription: None });
     };
-    let (topic, subscription) = env.authorize_subscription(conn, topic, subscription, Operation::Consume)?;
+    let (topic, subscription) = env.authorize_subscription(conn, topic, subscription, false)?;
     Ok(Member { topic, subscription: Some(subscription) })
 }

@@ -1,6 +1,7 @@
 //! Topic tests through a whole broker, from the view of clients, the admin API and other regions.
 
 mod accounts;
+mod acls;
 mod admin;
 mod auto_failover;
 mod backfill;

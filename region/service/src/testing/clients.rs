@@ -59,6 +59,10 @@ impl Clients for MemoryEnv {
         self.events.push_back(Event::CredentialsRenewed(client));
     }
 
+    fn audit_change(&mut self, _: ClientId, operation: &'static str, object: &str) {
+        self.audited.push(format!("{operation} {object}"));
+    }
+
     fn audit_denied(&mut self, _: ClientId, _: Action, object: &str, _: &str) {
         self.denied.push(object.to_owned());
     }

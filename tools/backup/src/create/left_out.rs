@@ -122,7 +122,7 @@ impl BackupJob<'_> {
                 | StateKind::Topics
                 | StateKind::TopicPolicies
                 | StateKind::Quotas
-                | StateKind::Users
+                | StateKind::Users | StateKind::Acls
                 // Operators provide these.
                 | StateKind::Ports
                 | StateKind::Credentials

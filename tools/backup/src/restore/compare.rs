@@ -65,6 +65,7 @@ pub(super) async fn all(
             differences.push(format!("tenant {tenant} is not encrypted at rest"));
         }
     }
+    differences.extend(crate::acls::restore(region, &contents.acls, true).await?);
     differences.extend(crate::users::restore(region, &contents.users, true).await?);
     differences.extend(crate::registries::restore(region, &contents.registries, true).await?);
     let versions = restoring.versions(schemas::find).await?;

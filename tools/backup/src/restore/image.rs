@@ -79,7 +79,7 @@ impl Image {
 
     /// Keeps only the selected parts and their parents.
     pub(super) fn narrow(&mut self, parts: &[Selector]) -> Result<(), Failure> {
-        let Contents { settings, encrypted, users, registries, schemas, logs, amqp, .. } = &mut self.contents;
+        let Contents { settings, encrypted, users, acls, registries, schemas, logs, amqp, .. } = &mut self.contents;
         let is_present = |part: &&Selector| match part {
             Selector::Tenant(tenant) => settings.tenants.contains_key(tenant),
             Selector::Namespace(namespace) => settings.namespaces.contains_key(namespace),
@@ -99,6 +99,7 @@ impl Image {
             namespace.topic_permissions.retain(|key, _| topic_of(name, key).is_some_and(|topic| is_wanted(&topic)));
         }
         settings.topics.retain(|name, _| is_wanted(name));
+        acls.retain(|name, _| settings.namespaces.contains_key(name));
         registries.retain(|name, _| settings.namespaces.contains_key(name));
         schemas.retain(|name, _| is_wanted(name));
         logs.retain(|name, _| is_wanted(name));
@@ -111,7 +112,7 @@ impl Image {
 
     /// Renames the only tenant.
     pub(super) fn rename(&mut self, tenant: &TenantName) -> Result<(), Failure> {
-        let Contents { settings, encrypted, users, registries, schemas, logs, amqp, .. } = &mut self.contents;
+        let Contents { settings, encrypted, users, acls, registries, schemas, logs, amqp, .. } = &mut self.contents;
         if settings.tenants.len() != 1 {
             let count = settings.tenants.len();
             return Err(Failure::usage(format!("--into takes one tenant, and these are {count}: add --tenant")));
@@ -133,6 +134,7 @@ impl Image {
         rekey(&mut settings.tenants, |_| Ok(tenant.clone()))?;
         rekey(&mut settings.namespaces, namespace)?;
         rekey(&mut settings.topics, topic)?;
+        rekey(acls, namespace)?;
         rekey(registries, namespace)?;
         rekey(amqp, namespace)?;
         rekey(schemas, topic)?;

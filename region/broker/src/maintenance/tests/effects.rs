@@ -112,6 +112,7 @@ const TESTED_ELSEWHERE: &[(&str, &str, &str, &str)] = &[
     ("suspended", "tenant.suspended", include_str!("../../session/tests/quotas.rs"), "a_suspended_tenant_loses_its_clients_and_nothing_else"),
     ("shareWeight", "tenant.shareWeight", include_str!("../../session/tests/shares.rs"), "two_floods_get_through_by_their_weights"),
     ("adminRate", "tenant.adminRate", include_str!("../../../../admin/src/tests/quotas.rs"), "requests_over_the_rate_are_refused_but_not_those_of_super_users_or_other_tenants"),
+    ("maxAcls", "tenant.maxAcls", include_str!("../../../../admin/src/tests/acls.rs"), "concurrent_creations_stay_within_the_quota"),
     ("maxUsers", "tenant.maxUsers", include_str!("../../../../admin/src/tests/users.rs"), "concurrent_creations_stay_within_the_quota"),
     ("bundles", "namespace.bundles", include_str!("../../ownership/tests.rs"), "a_split_survives_a_policy_change_but_not_the_loss_of_the_bundle"),
 ];

@@ -179,6 +179,7 @@ fn record_of<'a>(key: &Key, core: &'a BrokerContext) -> Option<SharedRecord<'a>>
             let regions = &directory.tenant(user.tenant())?.allowed_clusters;
             (regions, None, 0, serde_json::to_vec(directory.users().get(user).filter(|_| regions.len() > 1)?))
         }
+        Key::Acl(name, acl) => (regions(name)?, None, 0, serde_json::to_vec(&directory.acls().get(name, acl)?)),
         Key::RevokedTokens(tokens) => {
             let record = directory.revocations().get(tokens)?;
             let regions = directory.clusters().map(|(name, _)| name).filter(|name| directory.mirrors_with(name));

@@ -9,6 +9,7 @@ use context::{BrokerContext, primary};
 use parity::Divergence;
 use serde::Serialize;
 use std::collections::BTreeMap;
+use tenancy::acl::{Acl, AclRecord};
 use tenancy::keys::Key;
 use tenancy::{
     Generation, PartitionedRecord, PolicyRecord, Revocation, RevocationTarget, TenantInfo, TopicPolicyRecord,
@@ -94,7 +95,10 @@ pub(super) fn merge(from: &RegionName, key: &Key, value: &[u8], core: &BrokerCon
         Key::Generation(topic) if is_shared(topic.namespace(), from, core) => {
             merge_generation(from, topic, value, core)
         }
-        Key::User(user) if super::users::is_shared(user.tenant(), from, core) => merge_user(user, value, core),
+        Key::Acl(namespace, acl) if is_shared(namespace, from, core) => merge_acl(namespace, acl, value, core),
+        Key::User(user) if super::paged::RecordSet::Users(user.tenant()).is_shared(from, core) => {
+            merge_user(user, value, core)
+        }
         Key::RevokedTokens(tokens) if core.directory.mirrors_with(from) => merge_revocation(tokens, value, core),
         _ => Ok(None),
     }
@@ -131,6 +135,16 @@ fn merge_user(user: &auth::UserName, value: &[u8], core: &BrokerContext) -> Merg
         Some(ours) => changed(ours, &ours.merged(&theirs)),
         None => Ok(theirs.deleted_at.is_none_or(|at| Some((at, user.name())) > oldest).then(|| value.to_vec())),
     }
+}
+
+/// Treats old tombstones as [`merge_user`] does.
+fn merge_acl(namespace: &NamespaceName, acl: &Acl, value: &[u8], core: &BrokerContext) -> Merged {
+    let (theirs, acls): (AclRecord, _) = (serde_json::from_slice(value).map_err(text_of)?, core.directory.acls());
+    let mut kept = acls.tombstones(namespace.tenant());
+    let is_too_old = kept.len() >= core.directory.acl_tombstones_max(namespace.tenant())
+        && kept.next().is_some_and(|(at, ..)| theirs.changed_at <= *at);
+    let is_newer = acls.get(namespace, acl).map_or(!(theirs.is_deleted && is_too_old), |ours| theirs > ours);
+    Ok(is_newer.then(|| value.to_vec()))
 }
 
 fn text_of(error: impl ToString) -> String {

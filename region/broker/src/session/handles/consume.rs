@@ -35,9 +35,14 @@ pub(crate) struct ConsumerHandle {
     pub subscription: SubscriptionName,
     /// It reads for a super user's backup, and does not count for the tenant.
     pub is_backup: bool,
+    is_reader: bool,
 }
 
 impl ConsumerHandle {
+    pub(super) fn object(&self) -> Object<'_> {
+        crate::session::authorization::consumed(&self.topic, &self.subscription, self.is_reader)
+    }
+
     /// Stops counting the consumer for its tenant.
     pub(super) fn release(&self, usage: &mut ResourceUsage) {
         if !self.is_backup {
@@ -157,11 +162,14 @@ impl Consumers {
         open: usize,
         env: &mut SessionEnv<'_>,
     ) -> Result<(), BrokerError> {
-        let backup = Self::backup_reader(conn, &request, env);
+        let is_reader = request.durability == Durability::NonDurable && request.sub_type == SubType::Exclusive;
+        let backup = Self::backup_reader(conn, &request, env).filter(|_| is_reader);
+        // It must not change a durable subscription of the same name.
+        request.replicated &= !is_reader;
         let is_backup = backup.is_some();
         let (name, subscription) = match backup {
             Some(names) => names,
-            None => env.authorize_subscription(conn, &request.topic, &request.subscription, Operation::Consume)?,
+            None => env.authorize_subscription(conn, &request.topic, &request.subscription, is_reader)?,
         };
         if env.router.bundles.needs_check(env.router.core, &name, check) {
             let held = HeldRequest::Subscribe(Box::new(request));
@@ -188,7 +196,7 @@ impl Consumers {
         request.read_compacted |= request.sub_type == SubType::Exclusive
             && name.is_persistent()
             && request.metadata.contains_key(api::request::WITH_COMPACTED);
-        let create = env.creation_rule(&name, request.create_topic, check)?;
+        let create = env.creation_rule(&name, request.create_topic && env.may_auto_create(conn, &name), check)?;
         let schema = request.schema.take().filter(|schema| schema.r#type != schema::Type::AutoConsume as i32);
         let spec = Self::subscribe_spec(conn, request, &name, subscription, is_backup, env)?;
         if !is_backup {
@@ -205,7 +213,7 @@ impl Consumers {
             Some(schema) => env.with_schema(conn, &name, schema, SchemaWait::Call { create, call }),
             None => env.router.call(&name, create, call),
         }
-        self.register_consumer(key, name, subscription, is_backup, env);
+        self.register_consumer(key, name, subscription, is_backup, is_reader, env);
         Ok(())
     }
 
@@ -216,8 +224,7 @@ impl Consumers {
         request: &SubscribeRequest,
         env: &SessionEnv<'_>,
     ) -> Option<(TopicName, SubscriptionName)> {
-        let is_reader = request.durability == Durability::NonDurable && request.sub_type == SubType::Exclusive;
-        if !is_reader || !request.metadata.contains_key(BACKUP_READER) {
+        if !request.metadata.contains_key(BACKUP_READER) {
             return None;
         }
         if env.router.core.authorization != Authorization::Off && !env.is_super_user(conn) {
@@ -306,12 +313,13 @@ impl Consumers {
         topic: TopicName,
         subscription: SubscriptionName,
         is_backup: bool,
+        is_reader: bool,
         env: &SessionEnv<'_>,
     ) {
         let slot = env.router.topics.by_name.get(&topic).copied().unwrap_or(context::owners::NO_REPLY);
         let own = self.by_conn.entry(key.conn).or_default();
         own.redirected.remove(&key.consumer_id);
-        own.open.insert(key.consumer_id, ConsumerHandle { slot, topic, subscription, is_backup });
+        own.open.insert(key.consumer_id, ConsumerHandle { slot, topic, subscription, is_backup, is_reader });
     }
 
     /// Runs `act` on the topic of a consumer; `None` when the connection has no such consumer.
@@ -364,7 +372,7 @@ impl Consumers {
     /// Acknowledges messages without a consumer.
     pub(crate) fn ack_subscription(conn: ConnId, request: AckSubscriptionRequest, env: &mut SessionEnv<'_>) {
         let AckSubscriptionRequest { request_id, topic, subscription, ids } = request;
-        let permitted = env.authorize_subscription(conn, &topic, &subscription, Operation::Consume);
+        let permitted = env.authorize_subscription(conn, &topic, &subscription, false);
         let created = permitted.and_then(|(name, subscription)| {
             Ok((env.creation_rule(&name, false, OwnershipCheck::NotDone)?, name, subscription))
         });
@@ -457,7 +465,7 @@ impl Consumers {
             return Err((ErrorCode::Invalid, format!("Consumer not found: id {consumer_id}")));
         };
 
-        env.authorize(conn, operation, Object::Subscription(&handle.topic, &handle.subscription))
+        env.authorize(conn, operation, handle.object())
     }
 
     pub(crate) fn seek(&self, conn: ConnId, request: SeekRequest, env: &mut SessionEnv<'_>) {

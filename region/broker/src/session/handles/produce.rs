@@ -141,8 +141,7 @@ impl Producers {
             env.authorize(conn, Operation::UpdateTopic, Object::Topic(&name))?;
         }
         if let Some(subscription) = &request.initial_subscription {
-            let (_, subscription) =
-                env.authorize_subscription(conn, &request.topic, subscription, Operation::Consume)?;
+            let (_, subscription) = env.authorize_subscription(conn, &request.topic, subscription, false)?;
             env.authorize(conn, Operation::CreateSubscription, Object::Subscription(&name, &subscription))?;
         }
 
@@ -156,7 +155,11 @@ impl Producers {
             return Ok(());
         }
         // A host creates topics explicitly, so that a retry does not bring a deleted one back.
-        let create = env.creation_rule(&name, !is_host && !request.metadata.contains_key(ONLY_EXISTING), check)?;
+        let create = env.creation_rule(
+            &name,
+            !is_host && !request.metadata.contains_key(ONLY_EXISTING) && env.may_auto_create(conn, &name),
+            check,
+        )?;
         let schema = request.schema.take();
         env.require_schema(&name, schema.as_ref())?;
         let spec = self.producer_spec(conn, request, env)?;

@@ -121,6 +121,8 @@ impl RevocationScope {
     /// Records what a change revoked, given the permissions before it.
     pub(crate) fn record(&mut self, key: &str, before: &Permissions, core: &BrokerContext, sessions: &Sessions) {
         self.tokens |= key.starts_with(keys::REVOKED_TOKENS);
+        let of_acl = key.strip_prefix(keys::ACLS).and_then(|rest| TenantName::parse(rest.split_once('/')?.0).ok());
+        self.tenants.extend(of_acl);
         if *before == Permissions::default() || *before == Permissions::at(key, core, sessions) {
             return;
         }
@@ -220,8 +222,7 @@ impl RecheckQueue {
         let consumers =
             handles.consumers.of(conn).filter(|(_, own)| !own.is_backup).filter_map(|(consumer_id, own)| {
                 let operation = Operation::Consume;
-                let denied =
-                    env.check_permission(conn, operation, Object::Subscription(&own.topic, &own.subscription)).err()?;
+                let denied = env.check_permission(conn, operation, own.object()).err()?;
                 let handle =
                     HandleKey::Consumer(ConsumerKey { conn, consumer_id: *consumer_id }, own.subscription.clone());
                 Some(DeniedHandle { slot: own.slot, handle, operation, denied })

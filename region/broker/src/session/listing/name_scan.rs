@@ -35,6 +35,10 @@ impl NameScan {
         Self { namespace: namespace.clone(), sources: sources.collect() }
     }
 
+    pub(super) fn namespace(&self) -> &NamespaceName {
+        &self.namespace
+    }
+
     /// The next names that are wanted, and the work units spent on them; `None` at the end. `wanted` must give the same answer for
     /// all partitions of a topic.
     pub(super) fn next_batch(

@@ -126,7 +126,7 @@ impl LayoutSessions {
             return Ok(());
         }
         env.require_namespace(topic)?;
-        match Lookups::partitions_of(topic, create, env) {
+        match Lookups::partitions_of(topic, create && env.may_auto_create(conn, topic), env) {
             Ok(Partitions::Known(partitions)) => self.send_layout(key, topic, partitions, env),
             Ok(Partitions::ToCreate(_, partitions)) => {
                 self.set_stage(key, LayoutStage::Creating);

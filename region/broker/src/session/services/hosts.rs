@@ -268,7 +268,9 @@ impl Hosts {
                 None => return,
             },
             DirectoryChange::Tenant(tenant) => self.begin_rechecks(|own| own.tenant() == tenant),
-            DirectoryChange::Namespace(namespace) => self.begin_rechecks(|own| own == namespace),
+            DirectoryChange::Namespace(namespace) | DirectoryChange::Acls(namespace) => {
+                self.begin_rechecks(|own| own == namespace)
+            }
             DirectoryChange::DynamicConfig(_) => self.begin_rechecks(|_| true),
             DirectoryChange::Primary(namespace) => {
                 // Other regions lack the state until the primary's host has run.

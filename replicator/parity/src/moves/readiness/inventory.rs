@@ -107,6 +107,7 @@ impl Inventory {
                 by_hand("tenants update"),
             ),
             StateKind::Users => (Severity::Outage, differ(&format!("the users of tenant {tenant}")), wait),
+            StateKind::Acls => (Severity::Outage, differ("the ACLs"), wait),
             StateKind::Revocations => (Severity::Outage, differ("the revoked tokens"), by_hand("tokens revoke")),
             _ => (Severity::Outage, differ(&format!("the records of kind {}", kind.name())), wait),
         };
@@ -123,6 +124,10 @@ fn lacks(Capability(kind, name): &Capability, from: &RegionName, to: &RegionName
         StateKind::Users => (
             format!("region {to} does not accept {name}"),
             format!("upgrade every node of region {to}, and give it the authentication_providers of region {from}"),
+        ),
+        StateKind::Acls => (
+            format!("region {to} does not enforce {name}"),
+            format!("upgrade every node of region {to}, and set authorization_enabled"),
         ),
         StateKind::Credentials => (
             format!("region {to} does not accept {name}, as region {from} does"),

@@ -49,6 +49,7 @@ kinds! {
     Revocations "revocations",
     /// The users that a tenant has created.
     Users "users",
+    Acls "acls",
     Ports "ports",
     Credentials "credentials",
     Keys "keys",
@@ -76,6 +77,7 @@ impl StateKind {
             | Self::Quotas
             | Self::Revocations
             | Self::Users
+            | Self::Acls
             | Self::Other => true,
             Self::Ports
             | Self::Credentials

@@ -214,6 +214,9 @@ impl<S> HostTask<S> {
             Effect::AuditDenied { client, action, object, reason } => {
                 return Some(HostReport::Audit(Box::new(self.clients.denial(client, action, &object, &reason))));
             }
+            Effect::AuditChange { client, operation, object } => {
+                return Some(HostReport::Audit(Box::new(self.clients.change(client, operation, &object))));
+            }
             Effect::Warn(text) => return Some(HostReport::Warning(text)),
             Effect::Stopped(reason) => return Some(HostReport::Stopped(reason)),
         }

@@ -128,6 +128,11 @@ impl<S> HostClients<S> {
         Some(Input::Node(HostEvent::Client(ConnId(id.0), ServiceInput::Written(written))))
     }
 
+    pub(super) fn change(&self, id: ClientId, operation: &str, object: &str) -> AuditEvent {
+        let (kind, result, operation) = (auth::AuditKind::Change, auth::AuditResult::Allowed, operation.to_owned());
+        AuditEvent { kind, result, operation, code: String::new(), ..self.denial(id, Action::Consume, object, "") }
+    }
+
     pub(super) fn denial(&self, id: ClientId, action: Action, object: &str, reason: &str) -> AuditEvent {
         let client = self.by_id.get(&id);
         let caller = AuditCaller { role: client.map(|client| client.role.to_string()), ..AuditCaller::default() };

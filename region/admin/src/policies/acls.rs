@@ -1,0 +1,203 @@
+//! Endpoints for the ACLs of a namespace (ADR 0047). A Meridian extension, which Kafka's ACL requests use too.
+//!
+//! **Tests**  `tests/acls.rs`.
+
+use crate::handler::access::is_operator;
+use crate::handler::call::{Call, read};
+use crate::handler::record::{TRIES_MAX, get_record, meta_error, put_json, require_namespace};
+use crate::handler::step::{Context, Next, Step};
+use crate::http::response::{ApiError, json};
+use base::NamespaceName;
+use meta_api::{Compare, MetaRequest, MetaResponse};
+use serde::{Deserialize, Serialize};
+use serde_json::json as object;
+use std::collections::{BTreeMap, BTreeSet};
+use tenancy::Authorization;
+use tenancy::acl::{Acl, AclFilter, AclRecord, CHANGES_MAX, Effect, ROLE_ACLS_MAX};
+use tenancy::keys::{self, Key};
+
+const PAGE_MAX: usize = 2_000;
+/// The records that one request reads, so a page can be empty and still have a next one.
+const SCAN_MAX: usize = 20_000;
+/// The ACLs that an audit event names.
+const AUDITED_MAX: usize = 8;
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Page<'a> {
+    acls: Vec<&'a Acl>,
+    next: Option<String>,
+    is_enforced: bool,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+struct Changes {
+    create: BTreeSet<Acl>,
+    delete: BTreeSet<Acl>,
+}
+
+impl Changes {
+    fn read(call: &Call) -> Result<Self, ApiError> {
+        let changes: Self = call.required("change of ACLs")?;
+        if changes.create.len() + changes.delete.len() > CHANGES_MAX {
+            return Err(ApiError::bad_value(format!("a request changes at most {CHANGES_MAX} ACLs: send several")));
+        }
+        changes.iter().try_for_each(|(acl, _)| acl.check()).map_err(ApiError::bad_value)?;
+        if let Some(acl) = changes.create.intersection(&changes.delete).next() {
+            return Err(ApiError::bad_value(format!("the request creates and deletes the ACL \"{acl}\": choose one")));
+        }
+        Ok(changes)
+    }
+
+    /// Each ACL, and whether it is deleted.
+    fn iter(&self) -> impl Iterator<Item = (&Acl, bool)> {
+        self.create.iter().map(|acl| (acl, false)).chain(self.delete.iter().map(|acl| (acl, true)))
+    }
+}
+
+pub(crate) fn audit_text(call: &Call) -> String {
+    let Ok(changes) = Changes::read(call) else { return String::new() };
+    let named = changes
+        .iter()
+        .take(AUDITED_MAX)
+        .map(|(acl, is_deleted)| format!("; {} {acl}", if is_deleted { "delete" } else { "create" }));
+    format!(" ({} to create, {} to delete{})", changes.create.len(), changes.delete.len(), String::from_iter(named))
+}
+
+pub(crate) fn list(context: &Context<'_>, call: Call) -> Next {
+    let (namespace, limit) = (call.known_namespace(context)?, call.limit(PAGE_MAX, PAGE_MAX)?);
+    let filter: AclFilter = read(object!(call.query), "filter of ACLs")?;
+    let after = match call.query_param("after").map(Key::parse) {
+        None => None,
+        Some(Some(Key::Acl(_, acl))) => Some(acl),
+        Some(_) => return Err(ApiError::bad_value("after is invalid: pass the `next` of the previous page")),
+    };
+    let (mut page, mut next) = (Vec::new(), None);
+    for (index, (acl, record)) in
+        context.directory().acls().after(&namespace, filter.role.as_deref(), after).enumerate()
+    {
+        page.extend((!record.is_deleted && filter.matches(acl)).then_some(acl));
+        if page.len() >= limit || index >= SCAN_MAX {
+            next = Some(keys::acl_key(&namespace, acl));
+            break;
+        }
+    }
+    let is_enforced = context.core.authorization != Authorization::Off;
+    Ok(Step::Reply(json(&Page { acls: page, next, is_enforced })))
+}
+
+/// All changes take effect together. With `restore=true`, an ACL that was deleted here stays deleted.
+pub(crate) fn change(context: &Context<'_>, call: Call) -> Next {
+    let (namespace, mut changes) = (call.known_namespace(context)?, Changes::read(&call)?);
+    if !context.core.knows_acls() {
+        return Err(ApiError::bad_value(
+            "a node of this region has an older version, which ignores ACLs: upgrade every node",
+        ));
+    }
+    if call.flag("restore") {
+        changes.create.retain(|acl| context.directory().acls().get(&namespace, acl).is_none());
+    }
+    for acl in &changes.create {
+        match reason_without_effect(context, &namespace, acl) {
+            Some(reason) if call.flag("restore") => call.warnings.add("ACL without effect", reason),
+            Some(reason) => return Err(ApiError::bad_value(reason)),
+            None => (),
+        }
+    }
+    if call.flag("dryRun") || changes.iter().next().is_none() {
+        return Ok(Step::Reply(counts(context, &namespace, &changes)));
+    }
+    // A super user's restore sets the tenant's quotas last, and they may be below its use.
+    if !(call.flag("restore") && is_operator(context, &call)) {
+        reserve(context, &namespace, &changes)?;
+    }
+    commit(context, namespace, changes, 1)
+}
+
+fn exists(context: &Context<'_>, namespace: &NamespaceName, acl: &Acl) -> bool {
+    context.directory().acls().get(namespace, acl).is_some_and(|record| !record.is_deleted)
+}
+
+fn counts(context: &Context<'_>, namespace: &NamespaceName, changes: &Changes) -> crate::HttpResponse {
+    let existing = |acls: &BTreeSet<Acl>| acls.iter().filter(|acl| exists(context, namespace, acl)).count();
+    json(
+        &object!({ "created": changes.create.len() - existing(&changes.create), "deleted": existing(&changes.delete) }),
+    )
+}
+
+fn reason_without_effect(context: &Context<'_>, namespace: &NamespaceName, acl: &Acl) -> Option<String> {
+    let Authorization::Enforced { super_users } = &context.core.authorization else {
+        return Some("this server enforces no ACLs: set authentication_enabled and authorization_enabled".to_owned());
+    };
+    let is_exempt = super_users.contains(&acl.role)
+        || context.directory().tenant(namespace.tenant())?.admin_roles.contains(&acl.role);
+    (is_exempt && acl.effect == Effect::Deny).then(|| {
+        format!("the ACL \"{acl}\" has no effect, because that role administers the tenant: give the application another role")
+    })
+}
+
+/// Counts the new ACLs against the quota from now on, so that concurrent requests cannot exceed it.
+fn reserve(context: &Context<'_>, namespace: &NamespaceName, changes: &Changes) -> Result<(), ApiError> {
+    let (directory, tenant, now) = (context.directory(), namespace.tenant(), context.now.mono);
+    let (acls, pending, max) = (directory.acls(), &context.core.new_acls, directory.acls_max(tenant));
+    if acls.tombstones(tenant).len() > 2 * directory.acl_tombstones_max(tenant) {
+        return Err(ApiError::new(
+            429,
+            format!("tenant {tenant} deletes ACLs faster than they are cleared: try again later"),
+        ));
+    }
+    let (mut new, mut of_role) = (Vec::new(), BTreeMap::new());
+    for acl in changes.create.iter().filter(|acl| !exists(context, namespace, acl)) {
+        let count = of_role.entry(&acl.role).or_insert_with(|| acls.count_of_role(namespace, &acl.role));
+        *count += 1;
+        if *count > ROLE_ACLS_MAX {
+            let role = &acl.role;
+            return Err(ApiError::bad_value(format!(
+                "role '{role}' has reached its limit of {ROLE_ACLS_MAX} ACLs in {namespace}: use prefixes"
+            )));
+        }
+        new.extend(Some(keys::acl_key(namespace, acl)).filter(|key| pending.amount(now, tenant, key) == 0));
+    }
+    let freed = changes.delete.iter().filter(|acl| exists(context, namespace, acl)).count();
+    if !new.is_empty() && acls.count(tenant) + pending.sum(now, tenant, |_| true) + new.len() > max + freed {
+        return Err(ApiError::bad_value(format!(
+            "tenant {tenant} has reached its limit maxAcls of {max}: use prefixes, or a super user raises it with `meridian \
+             admin tenants update {tenant} --quota acls=N`"
+        )));
+    }
+    new.into_iter().for_each(|key| pending.hold_briefly(now, tenant, key, 1));
+    Ok(())
+}
+
+/// Also writes what seems unchanged, because this node or region may not have seen the last change yet.
+fn commit(context: &Context<'_>, namespace: NamespaceName, changes: Changes, tries: u32) -> Next {
+    require_namespace(context, &namespace)?;
+    let (mut compare, mut writes) = (Vec::new(), Vec::new());
+    for (acl, is_deleted) in changes.iter() {
+        let (key, before) = (keys::acl_key(&namespace, acl), context.directory().acls().get(&namespace, acl));
+        let changed_at = context.now.wall_ms.max(before.map_or(0, |record| record.changed_at.saturating_add(1)));
+        compare.push(Compare::unchanged(key.clone(), context.core.version_of(&key)));
+        writes.push(put_json(key, &AclRecord { changed_at, is_deleted })?);
+    }
+    compare.push(Compare::Exists { key: keys::namespace_key(&namespace) });
+    let reply = counts(context, &namespace, &changes);
+    Step::meta(MetaRequest::Txn { compare, writes }, move |_, response| match response {
+        MetaResponse::Committed { revision } => Step::at_revision(revision, |_| Ok(Step::Reply(reply))),
+        MetaResponse::Conflict { index, .. } => {
+            let changed = changes
+                .iter()
+                .nth(index as usize)
+                .filter(|_| tries < TRIES_MAX)
+                .map(|(acl, _)| keys::acl_key(&namespace, acl));
+            let key = changed
+                .ok_or_else(|| ApiError::new(503, format!("namespace {namespace} has changed meanwhile: try again")))?;
+            get_record(key, move |_, found| {
+                Step::at_revision(found.map_or(0, |found| found.version), move |context| {
+                    commit(context, namespace, changes, tries + 1)
+                })
+            })
+        }
+        other => Err(meta_error("the ACLs", other)),
+    })
+}

@@ -1,0 +1,75 @@
+//! Tests of the endpoints for ACLs, and of the admin API under ACLs.
+
+use super::fixture::Fixture;
+use crate::Method::{Delete, Get, Post, Put};
+use serde_json::{Value, json};
+
+const ACLS: &str = "/admin/v2/meridian/acls/acme/orders";
+const TOPICS: &str = "/admin/v2/persistent/acme/orders";
+
+fn acl(operation: &str, prefix: &str) -> Value {
+    json!({ "role": "app", "resource": "topic", "name": prefix, "pattern": "prefixed", "operation": operation, "effect": "allow" })
+}
+
+fn body(verb: &str, acls: &[Value]) -> String {
+    json!({ verb: acls }).to_string()
+}
+
+#[test]
+fn a_role_creates_and_lists_only_the_topics_of_its_prefix() {
+    let mut fixture = Fixture::seeded();
+    fixture.ok(Put, &format!("{TOPICS}/other"), "");
+    fixture.ok(Post, ACLS, &body("create", &[acl("create", "app-")]));
+    assert!(format!("{:?}", fixture.audited).contains("create allow 'app' create on topic prefix 'app-'"));
+    fixture.set_role(Some("app"));
+    fixture.ok(Put, &format!("{TOPICS}/app-1"), "");
+    assert_eq!(fixture.get(TOPICS), json!(["persistent://acme/orders/app-1"]));
+    for (method, path) in [(Put, format!("{TOPICS}/new")), (Delete, format!("{TOPICS}/app-1")), (Get, ACLS.to_owned())]
+    {
+        assert_eq!(fixture.rejected(method, &path, "").0, 403, "{path}");
+    }
+}
+
+#[test]
+fn an_acl_that_would_not_do_what_it_says_is_refused_with_its_whole_request() {
+    let mut fixture = Fixture::seeded();
+    for (key, value, reason) in [
+        ("name", "app-*", "leave it out"),
+        ("name", "persistent://acme/orders/t", "without its tenant"),
+        ("name", "t-partition-0", "partitions"),
+        ("role", "User:app", "without `User:`"),
+        ("role", "boss", "has no effect"),
+        ("operation", "produce", "use all, read, write"),
+        ("host", "10.0.0.1", "unknown field"),
+    ] {
+        let mut denial = acl("read", "t");
+        (denial["effect"], denial[key]) = (json!("deny"), json!(value));
+        let (_, text) = fixture.rejected(Post, ACLS, &body("create", &[acl("all", "t"), denial]));
+        assert!(text.contains(reason), "{text}");
+    }
+    assert_eq!(fixture.get(ACLS)["acls"], json!([]));
+}
+
+#[test]
+fn concurrent_creations_stay_within_the_quota() {
+    let mut fixture = Fixture::seeded();
+    fixture.ok(Post, "/admin/v2/tenants/acme", r#"{"allowedClusters":["east"],"maxAcls":2}"#);
+    let requests = ["a", "a", "b", "c"].map(|prefix| (ACLS.to_owned(), body("create", &[acl("read", prefix)])));
+    let mut statuses = fixture.send_together(Post, requests.into_iter());
+    statuses.sort_unstable();
+    assert_eq!(statuses, [200, 200, 200, 412]);
+    let next = fixture.get(&format!("{ACLS}?limit=1"))["next"].as_str().unwrap().to_owned();
+    for query in [format!("after={next}"), "role=app&covers=book".to_owned()] {
+        assert_eq!(fixture.get(&format!("{ACLS}?{query}"))["acls"], json!([acl("read", "b")]));
+    }
+}
+
+#[test]
+fn a_restore_undoes_no_deletion_and_a_recreated_namespace_has_no_acls() {
+    let (mut fixture, both) = (Fixture::seeded(), [acl("read", "a"), acl("read", "b")]);
+    fixture.ok(Post, ACLS, &body("delete", &both[..1]));
+    assert_eq!(fixture.ok(Post, &format!("{ACLS}?restore=true"), &body("create", &both)).json()["created"], 1);
+    fixture.ok(Delete, "/admin/v2/namespaces/acme/orders?force=true", "");
+    fixture.ok(Put, "/admin/v2/namespaces/acme/orders", "");
+    assert_eq!(fixture.broker.core().directory.acls().namespaces().count(), 0);
+}

@@ -1,0 +1,20 @@
+//! Access control lists (ADR 0047): rules that allow or deny a role one operation on a name or a prefix in a namespace.
+//!
+//! **Out of scope**  The ACL that each request needs (`acl_needs`), and how ACLs combine with grants (`authorize`).
+//!
+//! **Tests**  `tests/acls.rs`.
+
+mod index;
+mod rule;
+mod store;
+
+pub use index::{CallerAcls, Verdict};
+pub use rule::{Acl, AclFilter, AclOperation, Effect, Pattern, Resource, WILDCARD};
+pub use store::{AclRecord, Acls};
+
+/// In all namespaces of a tenant without the quota `maxAcls`.
+pub const ACLS_DEFAULT_MAX: u32 = 10_000;
+/// In one namespace. A change copies a role's index while MQTT or AMQP clients hold it.
+pub const ROLE_ACLS_MAX: usize = 10_000;
+/// The ACLs that one request of the admin API creates and deletes.
+pub const CHANGES_MAX: usize = 500;

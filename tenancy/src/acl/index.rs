@@ -1,0 +1,159 @@
+//! ACLs by role, resource and name. A decision reads only the caller's own, in logarithmic time.
+
+use super::rule::{Acl, AclOperation, Effect, Pattern, Resource, WILDCARD, without_partition};
+use std::collections::BTreeMap;
+use std::ops::Bound;
+use std::sync::Arc;
+
+/// What ACLs say about a request. The least of several applies to a request that needs them all.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Verdict {
+    Denied,
+    NoMatch,
+    Allowed,
+}
+
+impl Verdict {
+    /// A denial overrides a grant.
+    pub fn or_granted(self, is_granted: bool) -> bool {
+        self == Self::Allowed || (self == Self::NoMatch && is_granted)
+    }
+}
+
+/// A bit for each operation that is allowed, and one for each that is denied.
+type Bits = u32;
+
+const ALLOW_BITS: Bits = 0xffff;
+
+fn bit(effect: Effect, operation: AclOperation) -> Bits {
+    1 << (operation as u32 + if effect == Effect::Deny { 16 } else { 0 })
+}
+
+fn verdict(bits: Bits, operation: AclOperation) -> Verdict {
+    let has = |effect, operation| bits & (bit(effect, operation) | bit(effect, AclOperation::All)) != 0;
+    let is_implied = match operation {
+        AclOperation::DescribeConfigs => has(Effect::Allow, AclOperation::AlterConfigs),
+        AclOperation::Describe => {
+            let implying = [AclOperation::Read, AclOperation::Write, AclOperation::Delete, AclOperation::Alter];
+            implying.into_iter().any(|other| has(Effect::Allow, other))
+        }
+        _ => false,
+    };
+    match (has(Effect::Deny, operation), is_implied || has(Effect::Allow, operation)) {
+        (true, _) => Verdict::Denied,
+        (false, true) => Verdict::Allowed,
+        (false, false) => Verdict::NoMatch,
+    }
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+struct ResourceAcls {
+    /// The number of ACLs with each bit.
+    counts: BTreeMap<Bits, usize>,
+    literals: BTreeMap<Box<str>, Bits>,
+    prefixes: BTreeMap<Box<str>, Bits>,
+}
+
+impl ResourceAcls {
+    fn of_literal(&self, name: &str) -> Bits {
+        self.literals.get(name).copied().unwrap_or(0)
+    }
+
+    fn of_name(&self, name: &str) -> Bits {
+        let (mut bits, mut end) = (self.of_literal(name) | self.of_literal(WILDCARD), Bound::Included(name));
+        while let Some((prefix, own)) = self.prefixes.range::<str, _>((Bound::Unbounded, end)).next_back() {
+            let shared = prefix.bytes().zip(name.bytes()).take_while(|(a, b)| a == b).count();
+            end = if shared == prefix.len() {
+                bits |= own;
+                Bound::Excluded(&**prefix)
+            } else {
+                // No longer prefix of the name sorts before this one.
+                Bound::Included(&name[..name.floor_char_boundary(shared)])
+            };
+        }
+        bits
+    }
+
+    fn of_any_name(&self) -> Bits {
+        self.counts.keys().sum()
+    }
+}
+
+/// The ACLs of one role in one namespace.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct RoleAcls([ResourceAcls; Resource::ALL.len()]);
+
+impl RoleAcls {
+    /// Adds the ACL, or removes it if it is there.
+    pub(super) fn toggle(&mut self, acl: &Acl) {
+        let (own, bit) = (&mut self.0[acl.resource as usize], bit(acl.effect, acl.operation));
+        let names = if acl.pattern == Pattern::Literal { &mut own.literals } else { &mut own.prefixes };
+        let bits = names.remove(acl.name.as_str()).unwrap_or(0) ^ bit;
+        names.extend((bits != 0).then(|| (Box::from(acl.name.as_str()), bits)));
+        let before = own.counts.remove(&bit).unwrap_or(0);
+        let count = if bits & bit == 0 { before - 1 } else { before + 1 };
+        own.counts.extend((count > 0).then_some((bit, count)));
+    }
+
+    pub(super) fn count(&self) -> usize {
+        self.0.iter().flat_map(|own| own.counts.values()).sum()
+    }
+}
+
+/// The ACLs that apply to one caller in one namespace, each set with the bits that count.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct CallerAcls(Vec<(Arc<RoleAcls>, Bits)>);
+
+impl CallerAcls {
+    /// Its denials always count.
+    pub(super) fn add(&mut self, role: Option<&Arc<RoleAcls>>, may_allow: bool) {
+        self.0.extend(role.map(|role| (Arc::clone(role), if may_allow { Bits::MAX } else { !ALLOW_BITS })));
+    }
+
+    fn bits(&self, resource: Resource, read: impl Fn(&ResourceAcls) -> Bits) -> Bits {
+        self.0.iter().fold(0, |all, (role, counted)| all | (read(&role.0[resource as usize]) & counted))
+    }
+
+    fn decide(&self, resource: Resource, operation: AclOperation, mut bits: Bits) -> Verdict {
+        if resource == Resource::Topic {
+            if self.on(Resource::Namespace, "", AclOperation::Create) == Verdict::Allowed {
+                bits |= bit(Effect::Allow, AclOperation::Create);
+            }
+            // Every request for a topic begins with its lookup.
+            if bits & ALLOW_BITS != 0 {
+                bits |= bit(Effect::Allow, AclOperation::Describe);
+            }
+        }
+        verdict(bits, operation)
+    }
+
+    pub fn on(&self, resource: Resource, name: &str, operation: AclOperation) -> Verdict {
+        if self.0.is_empty() {
+            return Verdict::NoMatch;
+        }
+        let name = if resource == Resource::Topic { without_partition(name) } else { name };
+        self.decide(resource, operation, self.bits(resource, |own| own.of_name(name)))
+    }
+
+    /// Allowed by a wildcard, and denied by an ACL on any name.
+    pub fn on_all(&self, resource: Resource, operation: AclOperation) -> Verdict {
+        self.decide(
+            resource,
+            operation,
+            self.bits(resource, |own| own.of_literal(WILDCARD) | (own.of_any_name() & !ALLOW_BITS)),
+        )
+    }
+
+    /// Allowed by an ACL on any name, and denied by a wildcard.
+    pub fn on_some(&self, resource: Resource, operation: AclOperation) -> Verdict {
+        self.decide(
+            resource,
+            operation,
+            self.bits(resource, |own| own.of_literal(WILDCARD) | (own.of_any_name() & ALLOW_BITS)),
+        )
+    }
+
+    pub fn allows_anything(&self) -> bool {
+        Resource::ALL.iter().any(|resource| self.bits(*resource, ResourceAcls::of_any_name) & ALLOW_BITS != 0)
+    }
+}

@@ -1,0 +1,218 @@
+//! One ACL, and filters that select ACLs.
+
+use serde::{Deserialize, Serialize};
+use std::fmt;
+use std::str::FromStr;
+
+/// As a role or a literal name, it matches all others.
+pub const WILDCARD: &str = "*";
+const ROLE_BYTES_MAX: usize = 256;
+const NAME_BYTES_MAX: usize = 512;
+
+/// An enum whose names are read in any letter case, with or without separators. The order is that of Kafka's codes.
+macro_rules! named {
+    ($(#[$doc:meta])* $name:ident $what:literal { $($(#[$attribute:meta])* $variant:ident $text:literal,)* }) => {
+        $(#[$doc])*
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+        #[serde(try_from = "String")]
+        pub enum $name {
+            $($(#[$attribute])* #[serde(rename = $text)] $variant,)*
+        }
+
+        impl $name {
+            pub const ALL: &'static [Self] = &[$(Self::$variant),*];
+
+            pub fn name(self) -> &'static str {
+                match self {
+                    $(Self::$variant => $text,)*
+                }
+            }
+        }
+
+        impl FromStr for $name {
+            type Err = String;
+
+            fn from_str(text: &str) -> Result<Self, String> {
+                let found = Self::ALL.iter().find(|one| letters(one.name()).eq(letters(text)));
+                found.copied().ok_or_else(|| format!("'{text:.40}' is no {} of an ACL: use {}", $what, [$($text),*].join(", ")))
+            }
+        }
+
+        impl TryFrom<String> for $name {
+            type Error = String;
+
+            fn try_from(text: String) -> Result<Self, String> {
+                text.parse()
+            }
+        }
+    };
+}
+
+fn letters(text: &str) -> impl Iterator<Item = u8> {
+    text.bytes().filter(|byte| !matches!(byte, b'-' | b'_' | b' ')).map(|byte| byte.to_ascii_lowercase())
+}
+
+named! {
+    Resource "resource" {
+        Topic "topic",
+        /// A Kafka group, or the subscriptions of that name.
+        Group "group",
+        /// Kafka's cluster.
+        Namespace "namespace",
+        TransactionalId "transactional-id",
+    }
+}
+
+named! {
+    #[derive(Default)]
+    Pattern "pattern" {
+        #[default]
+        Literal "literal",
+        Prefixed "prefixed",
+    }
+}
+
+named! {
+    AclOperation "operation" {
+        All "all",
+        Read "read",
+        Write "write",
+        Create "create",
+        Delete "delete",
+        Alter "alter",
+        Describe "describe",
+        /// No request needs it.
+        ClusterAction "cluster-action",
+        DescribeConfigs "describe-configs",
+        AlterConfigs "alter-configs",
+        /// No request needs it, as in Kafka since 2.8.
+        IdempotentWrite "idempotent-write",
+    }
+}
+
+named! {
+    #[derive(Default)]
+    Effect "effect" {
+        Deny "deny",
+        #[default]
+        Allow "allow",
+    }
+}
+
+/// Unknown keys are rejected, so that a misspelled one cannot turn a denial into a permission.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Acl {
+    pub role: String,
+    pub resource: Resource,
+    /// Empty for the namespace.
+    #[serde(default)]
+    pub name: String,
+    #[serde(default)]
+    pub pattern: Pattern,
+    pub operation: AclOperation,
+    #[serde(default)]
+    pub effect: Effect,
+}
+
+impl Acl {
+    /// Sorts before all other ACLs of the role.
+    pub(super) fn first_of(role: &str) -> Self {
+        let (resource, pattern, operation) = (Resource::Topic, Pattern::Literal, AclOperation::All);
+        Self { role: role.to_owned(), resource, name: String::new(), pattern, operation, effect: Effect::Deny }
+    }
+
+    /// # Errors
+    /// It exceeds a limit, or would not match what its author means.
+    pub fn check(&self) -> Result<(), String> {
+        let Self { role, resource, name, pattern, .. } = self;
+        let is_valid = |text: &str, max| {
+            (1..=max).contains(&text.len()) && !text.contains(char::is_control) && text.trim() == text
+        };
+        let text_rule =
+            |what, max| format!("its {what} must have 1 to {max} bytes, without control characters or outer spaces");
+        let rule = match (resource, pattern) {
+            _ if !is_valid(role, ROLE_BYTES_MAX) => text_rule("role", ROLE_BYTES_MAX),
+            _ if role.starts_with("User:") => "give the role without `User:`".to_owned(),
+            _ if role != WILDCARD && role.contains('*') => {
+                "roles have no patterns: give one role, or `*` for all".to_owned()
+            }
+            (Resource::Namespace, Pattern::Literal) if name.is_empty() => return Ok(()),
+            (Resource::Namespace, _) => "an ACL on the namespace has neither a name nor a prefix".to_owned(),
+            _ if !is_valid(name, NAME_BYTES_MAX) => text_rule("name", NAME_BYTES_MAX),
+            _ if name.contains('*') && (name != WILDCARD || *pattern == Pattern::Prefixed) => {
+                "`*` matches only as the whole literal name: for a prefix, leave it out and use the pattern `prefixed`"
+                    .to_owned()
+            }
+            (Resource::Topic, _) if name.contains('/') => {
+                "give the topic's name without its tenant and namespace".to_owned()
+            }
+            (Resource::Topic, _) if without_partition(name) != name => {
+                "name the topic, not one of its partitions".to_owned()
+            }
+            _ => return Ok(()),
+        };
+        Err(format!("the ACL \"{:.300}\" is invalid: {rule}", self.to_string()))
+    }
+
+    pub fn covers(&self, name: &str) -> bool {
+        match self.pattern {
+            Pattern::Literal => self.name == name || self.name == WILDCARD,
+            Pattern::Prefixed => name.starts_with(&self.name),
+        }
+    }
+}
+
+/// The name under which ACLs know a topic or its partition.
+pub(super) fn without_partition(topic: &str) -> &str {
+    let is_index = |text: &str| text.parse::<u32>().is_ok_and(|index| index.to_string() == text);
+    topic.rsplit_once("-partition-").filter(|(_, index)| is_index(index)).map_or(topic, |(name, _)| name)
+}
+
+impl fmt::Display for Acl {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} '{}' {} on {}", self.effect.name(), self.role, self.operation.name(), self.resource.name())?;
+        match self.pattern {
+            _ if self.name.is_empty() => Ok(()),
+            Pattern::Literal => write!(f, " '{}'", self.name),
+            Pattern::Prefixed => write!(f, " prefix '{}'", self.name),
+        }
+    }
+}
+
+/// Selects the ACLs that have all of the given values.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AclFilter {
+    pub role: Option<String>,
+    pub resource: Option<Resource>,
+    pub name: Option<String>,
+    pub pattern: Option<Pattern>,
+    pub operation: Option<AclOperation>,
+    pub effect: Option<Effect>,
+    /// A name to which the ACL applies: literally, by its prefix or as a wildcard.
+    pub covers: Option<String>,
+}
+
+impl AclFilter {
+    pub fn matches(&self, acl: &Acl) -> bool {
+        self.role.as_ref().is_none_or(|role| *role == acl.role)
+            && self.resource.is_none_or(|resource| resource == acl.resource)
+            && self.name.as_ref().is_none_or(|name| *name == acl.name)
+            && self.pattern.is_none_or(|pattern| pattern == acl.pattern)
+            && self.operation.is_none_or(|operation| operation == acl.operation)
+            && self.effect.is_none_or(|effect| effect == acl.effect)
+            && self.covers.as_ref().is_none_or(|name| acl.covers(name))
+    }
+
+    /// As the query of a listing. Each parameter ends with `&`.
+    pub fn query(&self) -> String {
+        let fields = serde_json::to_value(self).unwrap_or_default();
+        let parameters = fields.as_object().into_iter().flatten().filter_map(|(key, value)| {
+            Some(format!(
+                "{key}={}&",
+                percent_encoding::utf8_percent_encode(value.as_str()?, percent_encoding::NON_ALPHANUMERIC)
+            ))
+        });
+        parameters.collect()
+    }
+}
