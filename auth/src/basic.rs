@@ -116,6 +116,10 @@ impl BasicUsers {
         Ok(format!("{user}:{}", ScramHash::ALL.into_iter().zip(salts).map(verifier).collect::<Vec<_>>().join(",")))
     }
 
+    pub fn contains(&self, user: &str) -> bool {
+        self.users.contains_key(user)
+    }
+
     /// Returns the users whose lines were removed or changed. The cache stays, because its digests cover the stored hash.
     pub(crate) fn reload(&mut self, new: Self) -> BTreeSet<String> {
         self.scram_models = new.scram_models;

@@ -92,7 +92,13 @@ mod tests {
 
     fn function() -> InternalIdentity {
         let (namespace, scope) = (NamespaceName::parse("acme/orders").unwrap(), FunctionScope::Namespace);
-        InternalIdentity::Function(FunctionIdentity { namespace, name: "f".to_owned(), id: "0".repeat(16), scope })
+        InternalIdentity::Function(FunctionIdentity {
+            namespace,
+            name: "f".to_owned(),
+            id: "0".repeat(16),
+            scope,
+            owner_roles: vec!["ann".to_owned()],
+        })
     }
 
     /// On a server whose only provider is TLS.

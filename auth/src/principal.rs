@@ -49,6 +49,9 @@ pub struct FunctionIdentity {
     /// Names its state topic.
     pub id: String,
     pub scope: FunctionScope,
+    /// The roles of the caller that last deployed it, the primary one first. Empty if it has no owner.
+    #[serde(default)]
+    pub owner_roles: Vec<String>,
 }
 
 /// The holder of a token or a secret that the region issued.

@@ -279,6 +279,13 @@ groups:
           severity: warning
         annotations:
           summary: 'instance {{ $labels.instance_id }} of {{ $labels.fqfn }} is not running'
+      - alert: MeridianFunctionOwnerDenied
+        expr: max by (cluster, fqfn) (meridian_function_owner_denied) == 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'the owner of {{ $labels.fqfn }} has lost its permission'
       - alert: MeridianFunctionFailing
         expr: sum by (cluster, fqfn) (rate(pulsar_function_user_exceptions_total[5m]) + rate(pulsar_function_system_exceptions_total[5m])) > 0
         for: 10m

@@ -474,6 +474,18 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, cluster: east, fqfn: a/b/f}
             exp_annotations: {summary: messages keep failing in a/b/f}
+  - name: a function whose owner is denied
+    interval: 1m
+    input_series:
+      - {series: 'meridian_function_owner_denied{cluster="east", fqfn="a/b/f"}', values: 0 1x5}
+      - {series: 'meridian_function_owner_denied{cluster="east", fqfn="a/b/allowed"}', values: 0x6}
+    alert_rule_test:
+      - {alertname: MeridianFunctionOwnerDenied, eval_time: 1m}
+      - alertname: MeridianFunctionOwnerDenied
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: east, fqfn: a/b/f}
+            exp_annotations: {summary: the owner of a/b/f has lost its permission}
   - name: connectors and tables that fail, but not those that restart
     interval: 1m
     input_series:

@@ -20,6 +20,7 @@
 //! /generations/T/N/DOMAIN/LOCAL   /ballots/T/N                     /voter
 //! /users/T/NAME                   /default-quotas                  /private-metrics
 //! /acls/T/N/EFFECT/ROLE/RESOURCE/PATTERN/OPERATION/NAME
+//! /table-files/live/T/N/ID         /table-files/deleted/T/N/ID
 //! ```
 //!
 //! **Invariants**
@@ -90,6 +91,12 @@ pub const MASTER_KEY: &str = "/encryption/master";
 pub const USAGE: &str = "/usage/";
 /// Suffix of a topic's usage mark, which makes it sort right after the key of the topic's log.
 pub const USAGE_MARK: &str = "!usage";
+/// Where the files of each table are, and their size.
+pub const TABLE_FILES: &str = "/table-files/live/";
+/// The same for deleted namespaces, until a worker has deleted the files.
+pub const DELETED_TABLE_FILES: &str = "/table-files/deleted/";
+/// Stands for the files of tables in a [`usage_key`].
+pub const TABLES_NODE: NodeId = NodeId(u64::MAX);
 /// The secret behind the tokens of workers and functions.
 pub const TOKEN_SECRET: &str = "/secrets/internal-tokens";
 /// The quotas that a new tenant gets.
@@ -106,7 +113,7 @@ pub const SKIPPED_LEDGERS: &str = "/counters/skipped-ledgers";
 pub const NODE_COUNTER: &str = "/counters/node";
 
 /// Creating a key under these is refused first when the metadata store fills up.
-pub const GROWTH_PREFIXES: [&str; 7] = [TENANTS, USERS, ACLS, NAMESPACES, PARTITIONED, TOPICS, SCHEMAS];
+pub const GROWTH_PREFIXES: [&str; 8] = [TENANTS, USERS, ACLS, NAMESPACES, PARTITIONED, TOPICS, SCHEMAS, TABLE_FILES];
 
 /// The prefixes that a [`crate::Directory`] must be fed with.
 pub const DIRECTORY_PREFIXES: [&str; 14] = [

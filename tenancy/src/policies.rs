@@ -191,9 +191,16 @@ pub struct PolicyRecord {
     /// The region that wrote this version.
     pub writer: Option<RegionName>,
     pub local: LocalPolicies,
+    /// A metadata revision of this region from before its creation; 0 if unknown. Older state belongs to a deleted namespace.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub created_after: u64,
     /// When each policy was changed; `None`: all with this version.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub fields: Option<FieldVersions>,
+}
+
+fn is_zero(number: &u64) -> bool {
+    *number == 0
 }
 
 /// The merge mode of each namespace policy. A cluster list is one value: otherwise two regions that each remove the other would
@@ -274,6 +281,7 @@ impl PolicyRecord {
             version,
             writer,
             local: self.local.clone(),
+            created_after: self.created_after,
             fields: (!is_one).then_some(fields),
         })
     }

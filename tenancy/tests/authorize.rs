@@ -424,7 +424,13 @@ fn a_function_produces_and_consumes_in_its_scope_and_its_role_name_alone_does_no
     let internal = |identity| Principal { internal: Some(Box::new(identity)), ..named.clone() };
     let [narrow, wide] = [FunctionScope::Namespace, FunctionScope::Tenant].map(|scope| {
         let (namespace, name) = (NamespaceName::parse("acme/orders").unwrap(), "f".to_owned());
-        internal(InternalIdentity::Function(FunctionIdentity { namespace, name, id: "0".repeat(16), scope }))
+        internal(InternalIdentity::Function(FunctionIdentity {
+            namespace,
+            name,
+            id: "0".repeat(16),
+            scope,
+            owner_roles: Vec::new(),
+        }))
     });
     let worker = internal(InternalIdentity::Worker);
     let may = |what, on: Object<'_>| {

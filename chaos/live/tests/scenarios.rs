@@ -35,6 +35,8 @@ const MERGE_CHECK: &[Scenario] = &[
     busy("tables/contents.py", 15),
     // psql, psycopg, JDBC and Grafana's statements work, under permissions and limits.
     busy("sql/clients.py", 12),
+    // Users' secrets open SQL and Iceberg, and an idle SQL connection ends with its credentials.
+    waiting("tables/logins.py", 7),
     // In SQL, a late message from another region does not replace a newer value.
     waiting("sql/regions.py", 4),
     // paho uses the features of MQTT 3.1, 3.1.1 and 5.
@@ -186,6 +188,10 @@ const EXTENDED: &[Scenario] = &[
     waiting("connectors/files.py", 20),
     // Tables follow permissions, a failover with late messages, and a restore.
     waiting("tables/regions.py", 20),
+    // Tables count in the storage quota. They and transactional ids are deleted with their tenant, and nothing else is.
+    waiting("tables/tenants.py", 45),
+    // A sink stops when its owner loses its permission, also after a restart, a restore and a failover.
+    waiting("connectors/owners.py", 30),
     // A table in S3 stays exact while workers are killed within commits, and while its bucket is gone.
     busy("tables/faults.py", 20),
     // SQL reads a table and the log after it exactly once, on three nodes, and prunes both.

@@ -11,7 +11,7 @@ use serde_json::Value;
 const COUNTERS: &str =
     "msgIn bytesIn msgOut bytesOut bytesReplicatedIn bytesReplicatedOut bytesEgress storedBytes offloadedBytes";
 /// Shown only if they are not zero.
-const FUNCTION_COUNTERS: [&str; 3] = ["functionInvocations", "functionCpuMs", "functionMemoryMibSeconds"];
+const FUNCTION_COUNTERS: [&str; 4] = ["functionInvocations", "functionCpuMs", "functionMemoryMibSeconds", "tableBytes"];
 
 pub(super) async fn print(api: &Api, request: &Request, form: OutputFormat) -> Result<(), Failure> {
     if request.is("csv") {

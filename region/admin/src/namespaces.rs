@@ -19,6 +19,7 @@ use crate::http::response::{ApiError, fields, json, no_content, without_nulls};
 use crate::namespaces::sweep::Sweep;
 use crate::policies::namespace_policies::check_durability;
 use crate::policies::replication::{check_clusters, check_replication};
+use crate::workers::table_files;
 use api::admin_command::{AdminCommand, AdminReply, Force, TopicOp};
 use base::{Domain, Mono, NamespaceName, RegionName};
 use membership::View;
@@ -84,7 +85,8 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
         check_durability(context, &policies)?;
         let deleted = directory.tombstones().namespace(&namespace);
         let above = deleted.and_then(|deleted| deleted.version).unwrap_or_default();
-        let record = PolicyRecord::created(policies, local, above);
+        let record =
+            PolicyRecord { created_after: context.core.revision(), ..PolicyRecord::created(policies, local, above) };
         let tenant = Compare::Exists { key: keys::tenant_key(namespace.tenant()) };
         let compare = vec![(tenant, crate::handler::record::no_tenant())];
         let mut writes = vec![put_json(key.clone(), &record)?];
@@ -123,11 +125,11 @@ pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
         return Err(not_empty(&namespace));
     }
     if own.is_empty() {
-        return delete_record(context, namespace, |_| Ok(Step::Reply(no_content())));
+        return delete_empty(namespace, |_| Ok(Step::Reply(no_content())));
     }
     Step::command(AdminCommand::BeginNamespaceDeletion { namespace: namespace.clone() }, move |_, _| {
-        query_each(own, &TopicOp::Delete { force: Force::Yes }, move |context, _| {
-            delete_record(context, namespace, |_| Ok(Step::Reply(no_content())))
+        query_each(own, &TopicOp::Delete { force: Force::Yes }, move |_, _| {
+            delete_empty(namespace, |_| Ok(Step::Reply(no_content())))
         })
     })
 }
@@ -207,8 +209,12 @@ fn delete_with_topics(
 ) -> Next {
     let sweep = Sweep::of(namespace.clone(), &[Domain::Persistent, Domain::NonPersistent], BundleRange::FULL);
     sweep.each(context, TopicOp::Delete { force: Force::Yes }, move |_| {
-        purge(keys::partitioned_prefix(&namespace), move |context| delete_record(context, namespace, then))
+        purge(keys::partitioned_prefix(&namespace), move |_| delete_empty(namespace, then))
     })
+}
+
+fn delete_empty(namespace: NamespaceName, then: impl FnOnce(&Context<'_>) -> Next + Send + 'static) -> Next {
+    table_files::mark_deleted(namespace.clone(), 0, Box::new(move |context| delete_record(context, namespace, then)))
 }
 
 /// Deletes the record (I1), then its topics' leftover keys. Other regions keep their records and do not restore this one.
@@ -221,6 +227,7 @@ fn delete_record(
         Compare::Exists { key: keys::namespace_key(&namespace) },
         Compare::NoneWithPrefix { prefix: keys::topics_prefix(&namespace) },
         Compare::NoneWithPrefix { prefix: keys::partitioned_prefix(&namespace) },
+        Compare::NoneWithPrefix { prefix: table_files::live_prefix(&namespace) },
     ];
     let mut writes = context.core.tombstone_namespace(context.now, &namespace);
     let gone = [keys::namespace_key(&namespace), keys::primary_key(&namespace)];

@@ -4,10 +4,12 @@
 //!
 //! **Tests**  `tests/workers.rs`.
 
+pub(crate) mod owners;
 pub(crate) mod readable;
+pub(crate) mod table_files;
 
 use crate::handler::access::{Access, Target, is_allowed, is_operator};
-use crate::handler::call::Call;
+use crate::handler::call::{Call, read};
 use crate::handler::commands::command;
 use crate::handler::record::require_namespace;
 use crate::handler::step::{Context, Next, Step};
@@ -19,6 +21,7 @@ use auth::{Authenticator, FunctionIdentity, FunctionScope, InternalIdentity};
 use base::NamespaceName;
 use context::BrokerContext;
 use context::primary::Routing;
+use owners::{Deployment, Kind, Owner};
 use serde::Deserialize;
 use serde_json::json;
 use std::collections::BTreeMap;
@@ -42,7 +45,8 @@ fn account_of(call: &Call) -> String {
 
 fn relayed(context: &Context<'_>, call: &Call) -> Result<RelayedRequest, ApiError> {
     let as_admin = Access::On(Operation::ListNamespaces, Target::Tenant);
-    let is_admin = is_operator(context, call) || is_allowed(context, as_admin, call);
+    let is_operator = is_operator(context, call);
+    let is_admin = is_operator || is_allowed(context, as_admin, call);
     let scheme = if call.scheme == Scheme::Https { "https" } else { "http" };
     Ok(RelayedRequest {
         account: call.params.get("tenant").map_or(call.pattern, String::as_str).to_owned(),
@@ -50,6 +54,8 @@ fn relayed(context: &Context<'_>, call: &Call) -> Result<RelayedRequest, ApiErro
         role: role_of(call).to_owned(),
         scope: if is_admin { FunctionScope::Tenant } else { FunctionScope::Namespace },
         caller: call.identity.as_ref().map(readable::encode_caller).unwrap_or_default(),
+        owner: json!(call.params.get("namespace").and_then(|_| Owner::of(context, call))),
+        is_operator,
         path: None,
         origin: call.host.as_ref().map(|host| format!("{scheme}://{host}")).unwrap_or_default(),
     })
@@ -141,6 +147,7 @@ pub(crate) fn view(context: &Context<'_>, call: Call) -> Next {
         let Some((policies, tenant)) = directory.namespace(name).zip(directory.tenant(name.tenant())) else { continue };
         namespaces.push(json!({
             "name": name,
+            "catalog": FunctionTopic::catalog(name).and_then(|topic| directory.incarnation(&topic)),
             "clusters": policies.replication_clusters,
             "primary": core.primary_record(name).and_then(|record| record.home.as_ref()),
             "term": core.primary_record(name).map_or(0, |record| record.term),
@@ -154,6 +161,7 @@ pub(crate) fn view(context: &Context<'_>, call: Call) -> Next {
             }
             if core.check_storage_quota(name.tenant()).is_err() {
                 view["storageFull"] = true.into();
+                view["tablesFull"] = (Some(core.table_bytes(name.tenant())) >= tenant.max_stored_bytes).into();
             }
             view
         });
@@ -200,17 +208,31 @@ struct TokenRequest {
     function: String,
     id: String,
     scope: FunctionScope,
+    owner: Option<Owner>,
+    /// Without it the owner is not checked, for the cleanup after a deletion.
+    kind: Option<Kind>,
+    /// The incarnation of the catalog that has the function.
+    catalog: Option<u64>,
 }
 
 pub(crate) fn token(context: &Context<'_>, call: Call) -> Next {
-    let TokenRequest { function, id, scope } = call.required("token request")?;
+    let TokenRequest { function, id, scope, owner, kind, catalog } = read(call.json()?, "token request")?;
     let (namespace, name) = function.rsplit_once('/').unwrap_or_default();
     if name.is_empty() || name.contains(char::is_control) || !FunctionTopic::is_id(&id) {
         return Err(ApiError::bad_value(
             "a token needs function as TENANT/NAMESPACE/NAME, and an id of 16 hexadecimal digits",
         ));
     }
-    let function = FunctionIdentity { namespace: NamespaceName::parse(namespace)?, name: name.to_owned(), id, scope };
+    let namespace = NamespaceName::parse(namespace)?;
+    if let Some(incarnation) = catalog {
+        table_files::require_catalog(context, &namespace, incarnation)?;
+    }
+    let owner_roles = owner.as_ref().map(Owner::roles).unwrap_or_default();
+    if let Some((owner, kind)) = owner.zip(kind) {
+        let deployment = Deployment { namespace: namespace.clone(), kind, scope, owner };
+        deployment.check(context).map_err(|denial| ApiError::new(403, denial.reason))?;
+    }
+    let function = FunctionIdentity { namespace, name: name.to_owned(), id, scope, owner_roles };
     let (now_ms, expires_ms) = (context.now.wall_ms, context.now.wall_ms + TOKEN_LIFETIME_MS);
     let token = match &context.core.authenticator {
         Authenticator::Off => None,

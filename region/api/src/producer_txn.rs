@@ -107,6 +107,9 @@ pub struct ReplyTo {
 pub struct ProducerCall {
     pub reply_to: ReplyTo,
     pub namespace: NamespaceName,
+    /// A metadata revision at which the namespace existed. Older versions send none.
+    #[serde(default)]
+    pub revision: Option<u64>,
     pub transactional_id: String,
     /// `None` where authorization is off.
     pub role: Option<String>,

@@ -187,11 +187,22 @@ impl TopicRouter<'_> {
     pub(crate) fn remove_namespace(&mut self, namespace: &NamespaceName) {
         self.deleting_namespaces.end(namespace);
         self.settings.forget(namespace);
+        self.limits.throttles.remove_namespace(namespace);
         self.with_topics(
             |name| name.namespace() == namespace && !name.is_persistent(),
             |topic, env| topic.begin_close(env),
         );
         self.unload_namespace(namespace);
+    }
+
+    /// Has the coordinators of this shard remove the transactional ids that a deleted namespace of this name has left.
+    pub(crate) fn remove_deleted_ids(&mut self, namespace: &NamespaceName) {
+        let revision = self.core.deleted_up_to(namespace);
+        for name in (0..api::txn::COORDINATORS as u64).filter_map(api::txn::coordinator_topic) {
+            if let Some(slot) = self.topics.by_name.get(&name).copied().filter(|_| revision > 0) {
+                self.with_persistent(slot, |topic, _| topic.coordinator.mark_deleted(namespace, revision));
+            }
+        }
     }
 
     /// Runs `act` on the health check, then executes its log's effects.

@@ -123,6 +123,15 @@ impl BrokerContext {
         writes
     }
 
+    /// A namespace of this name that existed at a metadata revision up to the result has been deleted; 0 if none is known. A view
+    /// that lags, or a damaged record, only lowers the result.
+    pub fn deleted_up_to(&self, namespace: &NamespaceName) -> u64 {
+        match self.version_of(&keys::namespace_key(namespace)) {
+            Some(_) => self.directory.namespace_record(namespace).map_or(0, |record| record.created_after),
+            None => self.revision(),
+        }
+    }
+
     /// The tombstone writes for a namespace deletion.
     pub fn tombstone_namespace(&self, now: Now, namespace: &NamespaceName) -> Vec<Write> {
         let own = self.directory.cluster_name();

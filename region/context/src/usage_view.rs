@@ -97,6 +97,12 @@ impl BrokerContext {
 }
 
 impl BrokerContext {
+    /// The part of the tenant's stored bytes that is in the files of tables.
+    pub fn table_bytes(&self, tenant: &TenantName) -> u64 {
+        let namespaces = self.directory.namespaces_of(tenant);
+        namespaces.filter_map(|(name, _)| Some(self.usage.record(name, keys::TABLES_NODE)?.1.stored_bytes())).sum()
+    }
+
     /// Whether a log may have a backlog that must stay visible. A log that never had a cursor has none, and loading it would trim
     /// entries that a first subscriber could still read.
     pub fn keeps_loaded(&self, entries: u64, cursor_ledger: Option<LedgerId>) -> bool {

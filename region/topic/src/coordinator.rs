@@ -62,6 +62,13 @@ impl CoordinatorHost {
         }
     }
 
+    /// As [`Producers::mark_deleted`]. A coordinator that is loading checks all namespaces afterwards.
+    pub fn mark_deleted(&mut self, namespace: &base::NamespaceName, revision: u64) {
+        if let Some(State::Running { producers, .. }) = self.0.as_deref_mut() {
+            producers.mark_deleted(namespace, revision);
+        }
+    }
+
     pub(crate) fn open(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
         let loading = |id| {
             Box::new(State::Loading {
@@ -104,7 +111,8 @@ impl CoordinatorHost {
 
     /// Exchanges entries with the log, and executes the coordinator's effects.
     pub(crate) fn settle(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
-        let Some(State::Running { coordinator, writer, .. }) = self.0.as_deref_mut() else { return };
+        let Some(State::Running { coordinator, writer, producers }) = self.0.as_deref_mut() else { return };
+        producers.remove_deleted(coordinator);
         writer.confirm(coordinator.table_mut(), &mut path.log, env);
         coordinator.handle_durable(env.now, |namespace| env.core.records_commits(namespace));
         writer.append(coordinator.table_mut(), path, env);
@@ -140,7 +148,9 @@ impl CoordinatorHost {
                 let Some(table) = load.advance(&mut path.log, env).transpose() else { return };
                 let opened = table.and_then(|table| {
                     let mut coordinator = Box::new(Coordinator::open(*id, env.core.options.region, table, env.now)?);
-                    let producers = Producers::open(&mut coordinator, env.core.accounts.clone())?;
+                    let mut producers = Producers::open(&mut coordinator, env.core.accounts.clone())?;
+                    producers
+                        .check_namespaces(env.core.known_revision(), |namespace| env.core.deleted_up_to(namespace));
                     Ok(State::Running { coordinator, producers, writer: TableWriter::default() })
                 });
                 let state = opened.unwrap_or_else(|error| corrupt(*id, error, env));

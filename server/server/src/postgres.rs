@@ -29,6 +29,7 @@ const LOGIN_TIMEOUT: Duration = Duration::from_secs(30);
 /// A client that does not read holds the memory of its result.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(300);
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
+const LOGIN_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 const KEEPALIVE_IDLE: Duration = Duration::from_secs(60);
 
 pub(crate) struct PostgresHandler {
@@ -96,7 +97,10 @@ impl PostgresHandler {
         let outcome = match timeout(LOGIN_TIMEOUT, self.log_in(&mut client, &mut caller, header, lacks_tls)).await {
             Ok(Ok((session, registered))) => {
                 drop(pending);
-                self.run(&mut client, &caller, session, registered).await
+                tokio::select! {
+                    outcome = self.run(&mut client, &caller, session, registered) => outcome,
+                    error = Box::pin(self.login_ended(&caller)), if self.needs_password => Err(error.into()),
+                }
             }
             Ok(Err(end)) => Err(end),
             Err(_) => return,
@@ -148,6 +152,17 @@ impl PostgresHandler {
         let identity: Value = serde_json::from_slice(&self.call(caller.clone()).await?).map_err(Error::unavailable)?;
         let registered = self.sessions.register(identity["account"].as_str().unwrap_or_default())?;
         Ok((Session::new(startup, registered.key)?, registered))
+    }
+
+    /// Returns once the credentials are refused. A node that is merely busy ends no session.
+    async fn login_ended(&self, caller: &HttpRequest) -> Error {
+        loop {
+            tokio::time::sleep(LOGIN_CHECK_INTERVAL).await;
+            match self.call(caller.clone()).await {
+                Err(error) if error.sql_state == sql_state::INVALID_PASSWORD => return error,
+                Ok(_) | Err(_) => (),
+            }
+        }
     }
 
     async fn run(

@@ -4,7 +4,7 @@ use super::Directory;
 use crate::effective::{EffectiveLimits, EffectivePolicies};
 use crate::rates::Rate;
 use crate::retention::Retention;
-use base::{NamespaceName, TopicName};
+use base::{Domain, NamespaceName, TopicName};
 
 pub(super) const CATALOG: &str = "__transaction_functions";
 pub(super) const CODE: &str = "__transaction_functions_code";
@@ -32,6 +32,10 @@ impl<'a> FunctionTopic<'a> {
             CODE => Some(Self::Code),
             local => local.strip_prefix(STATE_PREFIX).filter(|id| Self::is_id(id)).map(Self::State),
         }
+    }
+
+    pub fn catalog(namespace: &NamespaceName) -> Option<TopicName> {
+        TopicName::new(Domain::Persistent, namespace.clone(), CATALOG).ok()
     }
 
     /// Whether the text has the form of a function's ID.

@@ -50,6 +50,12 @@ pub struct FunctionRecord {
     #[serde(default)]
     pub term: u64,
     pub scope: Scope,
+    /// The caller that last deployed it, as the region describes it. `None` without authentication, and from older versions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub owner: Option<Value>,
+    /// Set once the owner's credentials are revoked: why it does not run until it is updated.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub revoked: Option<String>,
     /// Pulsar's FunctionConfig, SourceConfig or SinkConfig, normalized.
     pub config: Value,
     /// An empty file for a connector.
@@ -75,6 +81,8 @@ pub struct DeletedRecord {
     pub id: String,
     pub name: FunctionName,
     pub scope: Scope,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub owner: Option<Value>,
     /// Increases within a catalog.
     pub deleted_ms: u64,
     pub subscription: String,
@@ -91,6 +99,10 @@ pub struct Function {
 }
 
 impl Function {
+    pub fn owner_role(&self) -> Option<&str> {
+        self.record.owner.as_ref()?["role"].as_str()
+    }
+
     pub fn is_stopped(&self) -> bool {
         self.record.stopped.len() == self.spec.parallelism as usize
     }

@@ -4,6 +4,7 @@
 //! and the lock on the state keep that safe.
 
 use crate::catalog::Function;
+use crate::name::FunctionName;
 use crate::spec::{Runtime, Spec};
 use base::NamespaceName;
 use serde::Deserialize;
@@ -26,6 +27,8 @@ pub struct RegionView {
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 pub struct NamespaceView {
     pub name: NamespaceName,
+    /// The incarnation of its catalog topic; older servers send none.
+    pub catalog: Option<u64>,
     pub clusters: Vec<String>,
     pub primary: Option<String>,
     pub moving: bool,
@@ -43,6 +46,30 @@ pub struct TenantView {
     pub message_bytes: Option<u64>,
     #[serde(default)]
     pub storage_full: bool,
+    /// The files of its tables alone fill its storage quota.
+    #[serde(default)]
+    pub tables_full: bool,
+}
+
+/// Why the region does not accept the owner of a function.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+pub struct Denial {
+    pub reason: String,
+    pub revoked: bool,
+}
+
+/// By function and version, so that none applies after an update.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct Denials(pub BTreeMap<(FunctionName, u64), Denial>);
+
+impl Denials {
+    pub fn get(&self, function: &Function) -> Option<&Denial> {
+        self.0.get(&(function.name.clone(), function.record.version))
+    }
+
+    pub fn reason(&self, function: &Function) -> Option<String> {
+        function.record.revoked.clone().or_else(|| Some(self.get(function)?.reason.clone()))
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
@@ -115,6 +142,7 @@ impl Reservation {
 pub fn place(
     view: &RegionView,
     workers: &[WorkerView],
+    denials: &Denials,
     mut functions: Vec<Arc<Function>>,
 ) -> Vec<(Arc<Function>, Vec<Assignment>)> {
     functions.sort_by(|a, b| (a.record.created_ms, &a.name).cmp(&(b.record.created_ms, &b.name)));
@@ -122,7 +150,7 @@ pub fn place(
     let mut reserved = BTreeMap::new();
     let assign = |function: Arc<Function>| {
         let namespace = namespaces.get(&function.name.namespace)?;
-        let ranked = admit(view, namespace, &function, &mut reserved).and_then(|()| rank(workers, &function));
+        let ranked = admit(view, namespace, denials, &function, &mut reserved).and_then(|()| rank(workers, &function));
         let of_instance = |index: u32| match &ranked {
             _ if function.record.stopped.contains(&index) => Assignment::Stopped,
             Ok(ranked) => Assignment::Worker(ranked[index as usize % ranked.len()].id.clone()),
@@ -137,6 +165,7 @@ pub fn place(
 fn admit(
     view: &RegionView,
     namespace: &NamespaceView,
+    denials: &Denials,
     function: &Function,
     reserved: &mut BTreeMap<String, Reservation>,
 ) -> Result<(), Assignment> {
@@ -149,6 +178,9 @@ fn admit(
     let quotas = view.tenants.get(tenant).copied().unwrap_or_default();
     if quotas.suspended {
         return Err(Assignment::Blocked(format!("tenant {tenant} is suspended")));
+    }
+    if let Some(reason) = denials.reason(function) {
+        return Err(Assignment::Blocked(reason));
     }
     let total = reserved.entry(tenant.to_owned()).or_default();
     let wanted = total.with(&function.spec, function.record.stopped.len());
@@ -178,7 +210,6 @@ pub fn stable_hash(text: &str) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::name::FunctionName;
     use serde_json::{from_value, json};
 
     fn function(number: u64) -> Arc<Function> {
@@ -190,12 +221,22 @@ mod tests {
     }
 
     fn assigned(region: &str, primary: Option<&str>, cores: u64, workers: &[&str]) -> Vec<Assignment> {
+        assigned_with(&Denials::default(), region, primary, cores, workers)
+    }
+
+    fn assigned_with(
+        denials: &Denials,
+        region: &str,
+        primary: Option<&str>,
+        cores: u64,
+        workers: &[&str],
+    ) -> Vec<Assignment> {
         let view = json!({"region": region, "tracing": false, "nodes": [],
             "namespaces": [{"name": "a/b", "clusters": ["west", "east"], "primary": primary, "moving": false}],
             "tenants": {"a": {"cpuMillis": cores * 1000, "suspended": false}}});
         let workers: Vec<_> =
             workers.iter().map(|id| WorkerView { id: (*id).into(), runtimes: vec!["WASM".into()] }).collect();
-        let placed = place(&from_value(view).unwrap(), &workers, (0..300).rev().map(function).collect());
+        let placed = place(&from_value(view).unwrap(), &workers, denials, (0..300).rev().map(function).collect());
         placed.into_iter().flat_map(|(_, instances)| instances).collect()
     }
 
@@ -213,6 +254,14 @@ mod tests {
         assert_eq!(assigned("west", None, 1, &["w"])[0], Assignment::Region("east".into()));
         assert_eq!(assigned("east", Some("west"), 1, &["w"])[0], Assignment::Region("west".into()));
         assert_eq!(assigned("west", Some("west"), 1, &["w"])[0], Assignment::Worker("w".into()));
+    }
+
+    #[test]
+    fn a_denial_blocks_only_the_checked_version_and_frees_its_quota() {
+        let denial = Denial { reason: "denied".into(), revoked: false };
+        let denials = Denials([0, 1].map(|number| ((function(number).name.clone(), number), denial.clone())).into());
+        let placed = assigned_with(&denials, "east", None, 1, &["w"]);
+        assert_eq!(placed[..2], [Assignment::Blocked("denied".into()), Assignment::Worker("w".into())]);
     }
 
     #[test]

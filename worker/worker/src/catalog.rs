@@ -14,7 +14,7 @@ use functions::spec::Spec;
 use functions::state::{Change, SharedRows};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio::sync::watch;
@@ -33,11 +33,11 @@ impl Catalogs {
     pub(crate) fn all(&self, region: &Region) -> Vec<Arc<Catalog>> {
         let mut catalogs = lock(&self.0);
         let view = region.view();
-        let names: BTreeSet<_> = view.namespaces.iter().map(|namespace| &namespace.name).collect();
-        catalogs.retain(|name, _| names.contains(name));
-        for name in names {
+        let current: BTreeMap<_, _> = view.namespaces.iter().map(|one| (&one.name, one.catalog)).collect();
+        catalogs.retain(|name, (old, _)| current.get(name).is_some_and(|new| new.is_none() || *new == old.incarnation));
+        for (name, incarnation) in current {
             catalogs.entry(name.clone()).or_insert_with(|| {
-                let catalog = Arc::new(Catalog::new(name.clone(), region));
+                let catalog = Arc::new(Catalog::new(name.clone(), incarnation, region));
                 (Arc::clone(&catalog), Task::spawn(catalog.follow(region.changes.clone())))
             });
         }
@@ -85,6 +85,8 @@ type Parsed = BTreeMap<String, (Bytes, Option<Arc<Function>>)>;
 
 pub(crate) struct Catalog {
     pub namespace: NamespaceName,
+    /// Differs in a later namespace of the same name.
+    pub incarnation: Option<u64>,
     /// With the worker's own permissions.
     pub client: Client,
     follower: tokio::sync::Mutex<Option<Arc<Follower>>>,
@@ -95,10 +97,10 @@ pub(crate) struct Catalog {
 }
 
 impl Catalog {
-    fn new(namespace: NamespaceName, region: &Region) -> Self {
+    fn new(namespace: NamespaceName, incarnation: Option<u64>, region: &Region) -> Self {
         let client = Client::for_worker(region.config.service.clone(), region.config.caller.clone());
         let (follower, rows, parsed, local_writers) = Default::default();
-        Self { namespace, client, follower, rows, parsed, local_writers }
+        Self { namespace, incarnation, client, follower, rows, parsed, local_writers }
     }
 
     async fn follow(self: Arc<Self>, changes: watch::Sender<()>) {

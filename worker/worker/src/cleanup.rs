@@ -2,7 +2,7 @@
 
 use crate::catalog::{Catalog, check_primary, put};
 use crate::error::ApiError;
-use crate::region::{Region, unless_missing};
+use crate::region::{Access, Region, unless_missing};
 use crate::worker::Worker;
 use base::TopicName;
 use client::clock::wall_ms;
@@ -47,6 +47,7 @@ async fn maintain(worker: Arc<Worker>, catalog: Arc<Catalog>) {
     let mut done = 0;
     loop {
         let mut result = Box::pin(send_to_new_regions(&worker.region, &catalog)).await;
+        result = result.and(Box::pin(crate::owners::store_revocations(&worker, &catalog)).await);
         let latest = last_deletion_ms(&catalog);
         if latest > done {
             let up_to = latest.min(wall_ms() - DELETION_AGE_MIN_MS);
@@ -77,7 +78,8 @@ pub(crate) async fn finish_deletions(region: &Region, catalog: &Catalog, up_to_m
     let keys: Vec<_> =
         catalog.rows().lock().under(DELETED).map(|(key, _)| key.to_owned()).filter(|key| keys.contains(key)).collect();
     for deleted in keys.iter().filter_map(|key| catalog.record::<DeletedRecord>(key)) {
-        let login = region.log_in(&deleted.name, &deleted.id, deleted.scope).await?;
+        let access = Access { scope: deleted.scope, owner: deleted.owner.as_ref(), kind: None };
+        let login = region.log_in(&deleted.name, &deleted.id, access).await?;
         let mut sharing = catalog.functions();
         sharing.retain(|function| function.spec.subscription == deleted.subscription);
         for topic in deleted.topics.iter().filter_map(|topic| TopicName::parse(topic).ok()) {

@@ -13,6 +13,7 @@ mod environment;
 mod error;
 mod follower;
 mod instance;
+mod owners;
 mod project;
 mod region;
 mod relay;
@@ -113,6 +114,7 @@ async fn serve(settings: Settings) -> Result<(), Failure> {
     let background = [
         Task::spawn(relay::run(Arc::clone(&worker))),
         Task::spawn(tables::run(Arc::clone(&worker))),
+        Task::spawn(owners::run(Arc::clone(&worker))),
         Task::spawn(cleanup::run(Arc::clone(&worker))),
     ];
     let mut scheduler = scheduler::Scheduler::new(Arc::clone(&worker));

@@ -8,7 +8,7 @@ use client::exit::Failure;
 use client::http::{HttpClient, HttpResponse, encode};
 use client::pulsar::{Client, Publisher};
 use client::task::lock;
-use functions::catalog::Scope;
+use functions::catalog::{Function, Scope};
 use functions::message::Schema;
 use functions::name::{FunctionName, SystemTopic};
 use functions::placement::{NamespaceView, RegionView, TenantView, WorkerView};
@@ -33,6 +33,21 @@ pub(crate) struct Region {
     /// With the time at which it was requested.
     view: Mutex<(Arc<RegionView>, Option<Instant>)>,
     workers_by_node: Mutex<BTreeMap<String, (Instant, Vec<WorkerView>)>>,
+}
+
+/// What a function's token allows.
+#[derive(Clone, Copy)]
+pub(crate) struct Access<'a> {
+    pub scope: Scope,
+    pub owner: Option<&'a Value>,
+    /// The owner must be allowed to manage this kind. `None` for the cleanup after a deletion.
+    pub kind: Option<&'static str>,
+}
+
+impl<'a> Access<'a> {
+    pub(crate) fn of(Function { record, spec, .. }: &'a Function) -> Self {
+        Self { scope: record.scope, owner: record.owner.as_ref(), kind: Some(spec.runtime.kind()) }
+    }
 }
 
 /// Clients with the permissions of one function.
@@ -166,8 +181,16 @@ impl Region {
         self.call("PUT", &format!("/admin/v2/worker/topics/{topic}"), None).await.map(drop)
     }
 
-    pub(crate) async fn log_in(&self, name: &FunctionName, id: &str, scope: Scope) -> Result<Login, ApiError> {
-        let request = json!({"function": name.to_string(), "id": id, "scope": scope});
+    pub(crate) async fn log_in(&self, name: &FunctionName, id: &str, access: Access<'_>) -> Result<Login, ApiError> {
+        let gone = || ApiError::unavailable(format!("namespace {} is being restored or deleted", name.namespace));
+        let request = json!({
+            "function": name.to_string(),
+            "id": id,
+            "scope": access.scope,
+            "owner": access.owner,
+            "kind": access.kind,
+            "catalog": self.namespace(&name.namespace).ok_or_else(gone)?.catalog,
+        });
         let token = self.call("POST", "/admin/v2/worker/token", Some(&request)).await?.json()["token"]
             .as_str()
             .map(str::to_owned);

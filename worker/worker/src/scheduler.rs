@@ -68,8 +68,8 @@ impl Scheduler {
         let (view, here) = (worker.region.view(), Assignment::Worker(worker.identity.id.clone()));
         let namespaces: BTreeMap<_, _> = view.namespaces.iter().map(|namespace| (&namespace.name, namespace)).collect();
         let mut wanted = BTreeMap::new();
-        for (function, assignments) in place(&view, &worker.region.workers(), worker.catalogs.functions(&worker.region))
-        {
+        let functions = worker.catalogs.functions(&worker.region);
+        for (function, assignments) in place(&view, &worker.region.workers(), &worker.denials(), functions) {
             let own = (0..).zip(assignments).filter(|(_, assignment)| *assignment == here);
             wanted.extend(own.map(|(index, _)| ((function.name.clone(), index), Arc::clone(&function))));
         }

@@ -113,6 +113,15 @@ impl Settings {
             .map_err(|reason| format!("--tables is invalid: {reason}"))
     }
 
+    /// This worker may reach the same bucket at another endpoint.
+    pub(crate) fn reachable(&self, location: &lake::tables::Location) -> lake::tables::Location {
+        let mut location = location.clone();
+        if let Some(own) = self.warehouse().ok().filter(|own| own.url == location.warehouse.url) {
+            location.warehouse = own;
+        }
+        location
+    }
+
     pub(crate) fn check_cache_is_private(&self, data: &Path) -> Result<(), String> {
         let mut granted = self.allow_dir.iter().filter_map(|(_, path)| path.canonicalize().ok());
         granted.find(|path| data.starts_with(path) || path.starts_with(data)).map_or(Ok(()), |path| {

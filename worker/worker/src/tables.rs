@@ -1,7 +1,9 @@
 //! Runs the Iceberg tables of topics (ADR 0033). `scheduler` starts a `session` for each `record` that is placed on this worker.
 
 mod context;
+mod files;
 pub(crate) mod lifecycle;
+mod meter;
 pub(crate) mod record;
 mod scheduler;
 mod session;

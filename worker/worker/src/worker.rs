@@ -9,17 +9,19 @@ use crate::stats::Registry;
 use crate::table_reports::TableReports;
 use crate::usage::UsageLog;
 use client::exit::Failure;
-use functions::placement::{WorkerView, stable_hash};
+use functions::placement::{Denials, WorkerView, stable_hash};
 use functions::spec::Runtime;
 use std::fs::{DirBuilder, File};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::Path;
+use std::sync::{Arc, Mutex};
 
 pub(crate) struct Worker {
     pub identity: WorkerView,
     pub settings: Settings,
     pub region: Region,
     pub catalogs: Catalogs,
+    pub denials: Mutex<Arc<Denials>>,
     pub code: CodeCache,
     pub processes: Option<runtimes::process::Runtime>,
     pub slots: TenantSlots,
@@ -70,6 +72,7 @@ impl Worker {
             },
             region,
             catalogs: Catalogs::default(),
+            denials: Mutex::default(),
             code: CodeCache::new(data.join("code")).map_err(Failure::config)?,
             processes: settings
                 .process_functions
@@ -84,6 +87,10 @@ impl Worker {
             settings,
             _directory_lock: lock,
         })
+    }
+
+    pub(crate) fn denials(&self) -> Arc<Denials> {
+        Arc::clone(&client::task::lock(&self.denials))
     }
 }
 

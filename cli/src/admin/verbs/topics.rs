@@ -66,9 +66,9 @@ fn table() -> Vec<Verb> {
         key("--partition-by", "partitionBy", Choice("none hour day month"), "The time span of a table partition"),
         key("--commit-interval", "commitIntervalMs", Millis, "How often new rows are committed"),
         key("--snapshot-retention", "snapshotRetentionSeconds", Seconds, "How long old snapshots are kept"),
-        key("--allow-unencrypted", "allowUnencrypted", ON, "Even if the tenant's messages are encrypted at rest"),
+        key("--allow-unencrypted", "allowUnencrypted", ON, "Even if the tenant is encrypted at rest; for super users"),
     ];
-    let purge = query("--purge", "purge", ON, "Also delete the table's files");
+    let purge = query("--purge", "purge", ON, "Also delete the table's files; without a table, those of earlier ones");
     let send = Action::Worker(WorkerAction::Send);
     verbs! {
         "enable-table" PUT "{topic}/table" settings Admin "Keep the topic as an Iceberg table, or change its settings"

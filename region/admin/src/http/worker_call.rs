@@ -31,6 +31,10 @@ pub struct RelayedRequest {
     pub scope: FunctionScope,
     /// The caller's principals, which the worker passes back to have topics authorized.
     pub caller: String,
+    /// The caller as the owner of what it deploys; null without authentication, and outside a namespace.
+    pub owner: serde_json::Value,
+    /// The caller is a super user, or authorization is off.
+    pub is_operator: bool,
     /// Replaces a path that has several decodings.
     pub path: Option<String>,
     /// The scheme and host by which the client addressed this node.

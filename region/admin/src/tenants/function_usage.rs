@@ -26,14 +26,18 @@ pub(super) struct FunctionUsage {
     cpu_ms: u64,
     #[serde(rename = "functionMemoryMibSeconds")]
     memory_mib_seconds: u64,
+    /// Only in the record of `workers::table_files`.
+    #[serde(rename = "tableBytes", skip_serializing)]
+    table_bytes: u64,
 }
 
 impl FunctionUsage {
-    pub(super) fn fields(self) -> [(&'static str, u64); 3] {
+    pub(super) fn fields(self) -> [(&'static str, u64); 4] {
         [
             ("functionInvocations", self.invocations),
             ("functionCpuMs", self.cpu_ms),
             ("functionMemoryMibSeconds", self.memory_mib_seconds),
+            ("tableBytes", self.table_bytes),
         ]
     }
 
@@ -43,6 +47,7 @@ impl FunctionUsage {
         self.invocations = sum(self.invocations, more.invocations);
         self.cpu_ms = sum(self.cpu_ms, more.cpu_ms);
         self.memory_mib_seconds = sum(self.memory_mib_seconds, more.memory_mib_seconds);
+        self.table_bytes = sum(self.table_bytes, more.table_bytes);
     }
 }
 
@@ -71,7 +76,7 @@ pub(crate) fn add(_context: &Context<'_>, call: Call) -> Next {
     }
     let mut amounts: BTreeMap<String, FunctionUsage> = BTreeMap::new();
     for Row { namespace, invocations, cpu_ms, memory_mib_seconds } in rows {
-        let amount = FunctionUsage { invocations, cpu_ms, memory_mib_seconds };
+        let amount = FunctionUsage { invocations, cpu_ms, memory_mib_seconds, table_bytes: 0 };
         amounts.entry(keys::function_usage_key(&namespace)).or_default().include(amount);
     }
     if amounts.is_empty() {

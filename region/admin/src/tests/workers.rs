@@ -44,9 +44,10 @@ fn the_view_has_the_namespaces_with_a_complete_catalog() {
     let topics = [CATALOG, CATALOG, "acme/orders/other", "acme/missing/__transaction_functions"];
     assert_eq!(topics.map(|topic| create(&mut fixture, topic)), [204, 204, 412, 404]);
     let view = fixture.get(VIEW);
+    let catalog = fixture.broker.core().directory.incarnation(&TopicName::parse(CATALOG).unwrap()).unwrap();
     assert_eq!(
         view["namespaces"],
-        json!([{ "name": "acme/orders", "clusters": ["east"], "primary": null, "term": 0, "moving": false }])
+        json!([{ "name": "acme/orders", "catalog": catalog, "clusters": ["east"], "primary": null, "term": 0, "moving": false }])
     );
     assert_eq!(view["tenants"], json!({ "acme": { "cpuMillis": 500, "memoryBytes": null, "suspended": false } }));
     fixture.ok(Put, "/admin/v2/namespaces/acme/orders/property/meridian.restore.functions/true", "");
@@ -104,7 +105,7 @@ fn concurrent_usage_reports_are_all_added() {
         [&usage["functionInvocations"], &usage["functionCpuMs"], &usage["functionMemoryMibSeconds"]],
         [9, 90, 900]
     );
-    assert!(fixture.ok(Get, "/admin/v2/tenants/acme/usage?format=csv", "").body.ends_with(",6,60,600\r\n"));
+    assert!(fixture.ok(Get, "/admin/v2/tenants/acme/usage?format=csv", "").body.ends_with(",6,60,600,0\r\n"));
 }
 
 fn readable(fixture: &mut Fixture, caller: &Value, mut query: Value) -> (u16, Value) {

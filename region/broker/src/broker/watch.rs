@@ -150,6 +150,7 @@ impl Broker {
                         |topic, env| topic.path.log.handle_bookies_changed(env),
                     );
                 }
+                router.remove_deleted_ids(namespace);
                 if gone {
                     return router.remove_namespace(namespace);
                 }

@@ -67,7 +67,9 @@ fn pass_on(
         ProducerOp::List { coordinator } => ProducerOp::List { coordinator },
     };
     let reply_to = ReplyTo { node: env.router.core.options.node, conn: conn.0, request_id };
-    let call = ProducerCall { reply_to, namespace, transactional_id, role: env.txn_role(conn), is_privileged, op };
+    let revision = Some(env.router.core.revision());
+    let call =
+        ProducerCall { reply_to, namespace, revision, transactional_id, role: env.txn_role(conn), is_privileged, op };
     let (txn, signal) = (TxnId { coordinator, sequence: 0 }, Signal::Request(Box::new(call)));
     let message = Box::new(TxnMessage { txn, topic: topic.clone(), signal });
     if is_forwarded {

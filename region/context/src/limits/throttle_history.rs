@@ -116,6 +116,12 @@ impl ThrottleHistory {
         self.0.get(tenant).map_or(&[], Vec::as_slice)
     }
 
+    pub fn remove_namespace(&mut self, namespace: &base::NamespaceName) {
+        if let Some(events) = self.0.get_mut(namespace.tenant()) {
+            events.retain(|event| event.topic.namespace() != namespace);
+        }
+    }
+
     pub fn expire(&mut self, now: Mono) {
         self.0.retain(|_, events| {
             events.retain(|event| now < event.until + RETENTION);

@@ -40,6 +40,9 @@ pub(super) struct IdRow {
     pub txn: u64,
     /// Unix milliseconds.
     pub used_ms: u64,
+    /// A metadata revision at which its namespace existed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub revision: Option<u64>,
     /// The connection of this node that began the transaction explicitly.
     #[serde(skip)]
     pub begun_on: Option<u64>,
@@ -96,6 +99,15 @@ impl IdStore {
         self.rows.values()
     }
 
+    /// Completes the rows of older versions.
+    pub(super) fn set_missing_revisions(&mut self, revision: u64) {
+        self.rows.values_mut().for_each(|row| _ = row.revision.get_or_insert(revision));
+    }
+
+    pub(super) fn namespaces(&self) -> impl Iterator<Item = &NamespaceName> {
+        self.by_namespace.keys()
+    }
+
     pub(super) fn of_namespace<'a>(
         &'a self,
         namespace: &'a NamespaceName,
@@ -132,7 +144,7 @@ impl IdStore {
         }
     }
 
-    fn remove(&mut self, key: &Key, table: &mut Table) {
+    pub(super) fn remove(&mut self, key: &Key, table: &mut Table) {
         self.take(key);
         self.charges.remove(key);
         table.write(&[Change::Remove(&encode_key(key))]);

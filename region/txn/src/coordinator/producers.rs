@@ -8,6 +8,7 @@
 //! - I3  after a time-out or an operator's abort, the epoch can only abort. Otherwise it would commit the rest of its work alone.
 //! - I4  an `End` without a new epoch is refused on a connection that is older than the one that began the transaction. It may
 //!   be a delayed request for the previous transaction, which the client has repeated on the newer connection.
+//! - I5  the ids of a deleted namespace are removed, and their transactions aborted, before a later one of its name is served.
 //!
 //! **Tests**  `producers/tests.rs`.
 
@@ -19,17 +20,21 @@ use super::{Call, Coordinator, Effect, Member, Requester, check_timeout, rows};
 use api::event::{BrokerError, ErrorCode};
 use api::producer_txn::{ProducerCall, ProducerEpoch, ProducerOp, ProducerOutcome, ProducerReply, TransactionalIdInfo};
 use api::txn::{COORDINATORS, Outcome};
-use base::Now;
+use base::{NamespaceName, Now};
+use std::collections::BTreeMap;
 use table::{Change, CorruptEntry};
 use tenancy::accounts::Accounts;
 
 /// After this epoch a producer gets a new id, as in Kafka.
 const EPOCH_MAX: u16 = if cfg!(test) { 20 } else { 32_766 };
+const REMOVED_AT_ONCE_MAX: usize = if cfg!(test) { 2 } else { 256 };
 
 /// The transactional ids of one coordinator.
 #[derive(Debug)]
 pub struct Producers {
     ids: IdStore,
+    /// Ids of deleted namespaces that are still to be removed. No list is empty.
+    deleted: BTreeMap<NamespaceName, Vec<Key>>,
 }
 
 impl Producers {
@@ -38,13 +43,49 @@ impl Producers {
     pub fn open(coordinator: &mut Coordinator, accounts: Accounts) -> Result<Self, CorruptEntry> {
         let ids = IdStore::open(&coordinator.table, accounts)?;
         ids.rows().for_each(|row| apply_decision(row, coordinator)); // I2
-        Ok(Self { ids })
+        Ok(Self { ids, deleted: BTreeMap::new() })
+    }
+
+    /// Finds the namespaces that were deleted while the coordinator was not loaded. `revision` is the newest known one.
+    pub fn check_namespaces(&mut self, revision: u64, deleted_up_to: impl Fn(&NamespaceName) -> u64) {
+        self.ids.set_missing_revisions(revision);
+        for namespace in self.ids.namespaces().cloned().collect::<Vec<_>>() {
+            self.mark_deleted(&namespace, deleted_up_to(&namespace));
+        }
+    }
+
+    /// Marks the namespace's ids from metadata revisions up to this one for [`Self::remove_deleted`].
+    pub fn mark_deleted(&mut self, namespace: &NamespaceName, revision: u64) {
+        let is_old = |row: &IdRow| row.revision.is_some_and(|own| (1..=revision).contains(&own));
+        let keys: Vec<_> =
+            self.ids.of_namespace(namespace).filter(|(_, row)| is_old(row)).map(|(key, _)| key.clone()).collect();
+        if !keys.is_empty() {
+            self.deleted.insert(namespace.clone(), keys);
+        }
+    }
+
+    /// Removes a few marked ids. Call it again when that is durable.
+    pub fn remove_deleted(&mut self, coordinator: &mut Coordinator) {
+        let Some((namespace, mut keys)) = self.deleted.pop_first() else { return };
+        self.remove(&keys.split_off(keys.len().saturating_sub(REMOVED_AT_ONCE_MAX)), coordinator);
+        if !keys.is_empty() {
+            self.deleted.insert(namespace, keys);
+        }
+    }
+
+    fn remove(&mut self, keys: &[Key], coordinator: &mut Coordinator) {
+        for key in keys {
+            if let Some(row) = self.ids.get(key).filter(|row| row.phase == Phase::Begun) {
+                abort(row, coordinator);
+            }
+            self.ids.remove(key, &mut coordinator.table);
+        }
     }
 
     /// Aborts a namespace's open transactions, as an operator would (I3).
-    pub fn abort_open(&self, namespace: &base::NamespaceName, coordinator: &mut Coordinator) {
+    pub fn abort_open(&self, namespace: &NamespaceName, coordinator: &mut Coordinator) {
         for (_, row) in self.ids.of_namespace(namespace).filter(|(_, row)| row.phase == Phase::Begun) {
-            apply_decision(&IdRow { phase: Phase::Initialized { by: None }, ..row.clone() }, coordinator);
+            abort(row, coordinator);
         }
     }
 
@@ -52,6 +93,9 @@ impl Producers {
     pub fn handle(&mut self, call: &ProducerCall, coordinator: &mut Coordinator, now: Now) -> Option<ProducerOutcome> {
         if let Err(error) = coordinator.check_backlog() {
             return Some(Err(error));
+        }
+        if let Some(keys) = self.deleted.remove(&call.namespace) {
+            self.remove(&keys, coordinator); // I5
         }
         self.ids.expire(now.wall_ms, |row| !coordinator.unfinished.contains_key(&row.txn), &mut coordinator.table);
         let key = (call.namespace.clone(), call.transactional_id.as_str().into());
@@ -76,6 +120,10 @@ impl Producers {
         }
         None
     }
+}
+
+fn abort(row: &IdRow, coordinator: &mut Coordinator) {
+    apply_decision(&IdRow { phase: Phase::Initialized { by: None }, ..row.clone() }, coordinator);
 }
 
 fn apply_decision(row: &IdRow, coordinator: &mut Coordinator) {
@@ -167,7 +215,8 @@ impl Request<'_> {
         }
         let producer = self.next_epoch(old.as_ref().map(|old| old.producer));
         let (owner, phase, txn) = (self.call.role.clone(), Phase::Initialized { by }, old.map_or(0, |old| old.txn));
-        self.conclude(IdRow { producer, owner, timeout_ms, phase, txn, used_ms: 0, begun_on: None })
+        let revision = self.call.revision;
+        self.conclude(IdRow { producer, owner, timeout_ms, phase, txn, used_ms: 0, revision, begun_on: None })
     }
 
     fn add(&mut self, producer: ProducerEpoch, members: Vec<Member>, is_implicit: bool) -> Result<(), BrokerError> {

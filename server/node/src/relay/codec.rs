@@ -72,9 +72,9 @@ fn take_items<T, C: FromIterator<T>>(input: &mut &[u8], take: fn(&mut &[u8]) -> 
     std::iter::from_fn(|| (!items.is_empty()).then(|| take(&mut items))).collect()
 }
 
-/// Implements [`Field`] for structs, from their fields in wire order.
+/// Implements [`Field`] for structs, from their fields in wire order. A field after `+` has its default if it is missing.
 macro_rules! records {
-    ($($type:ty { $($field:ident),* $(; $local:ident)? })*) => {$(
+    ($($type:ty { $($field:ident),* $(+ $added:ident)? $(; $local:ident)? })*) => {$(
         impl $crate::relay::codec::Field for $type {
             fn encode(&self, out: &mut Vec<u8>) -> CodecResult<()> {
                 // An optional field after the semicolon cannot be relayed.
@@ -83,13 +83,18 @@ macro_rules! records {
                 })?
                 $crate::relay::codec::put_prefixed(out, |out| {
                     $(self.$field.encode(out)?;)*
+                    $(self.$added.encode(out)?;)?
                     Ok(())
                 })
             }
 
             fn decode(input: &mut &[u8]) -> CodecResult<Self> {
                 let fields = &mut $crate::relay::codec::take_prefixed(input)?;
-                Ok(Self { $($field: Field::decode(fields)?,)* $($local: None)? })
+                Ok(Self {
+                    $($field: Field::decode(fields)?,)*
+                    $($added: if fields.is_empty() { Default::default() } else { Field::decode(fields)? },)?
+                    $($local: None)?
+                })
             }
         }
     )*};

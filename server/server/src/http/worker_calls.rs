@@ -138,6 +138,8 @@ fn head_of(id: u64, relayed: &RelayedRequest, request: &Request, passes_header: 
         "role": relayed.role,
         "scope": relayed.scope,
         "caller": relayed.caller,
+        "owner": relayed.owner,
+        "isOperator": relayed.is_operator,
     })
 }
 
@@ -174,7 +176,17 @@ mod tests {
     fn relayed() -> WorkerCall {
         let [account, role, caller, origin] = ["acme", "boss", "[]", "http://node"].map(str::to_owned);
         let scope = auth::FunctionScope::Tenant;
-        WorkerCall::Relay(RelayedRequest { account, worker: None, role, scope, caller, path: None, origin })
+        WorkerCall::Relay(RelayedRequest {
+            account,
+            worker: None,
+            role,
+            scope,
+            caller,
+            owner: Value::Null,
+            is_operator: false,
+            path: None,
+            origin,
+        })
     }
 
     fn post(name: &str, value: &str, body: &'static str) -> Request {
@@ -190,7 +202,7 @@ mod tests {
             let head = STANDARD.decode(&polled.headers()["x-meridian-request"]).unwrap();
             let expected = json!({
                 "id": 1, "method": "POST", "path": "/a%2Fb", "query": "x=1", "contentType": "a/b", "role": "boss", "scope": "tenant",
-                "headers": {}, "origin": "http://node", "caller": "[]",
+                "headers": {}, "origin": "http://node", "caller": "[]", "owner": null, "isOperator": false,
             });
             assert_eq!(serde_json::from_slice::<Value>(&head).unwrap(), expected);
             assert_eq!(to_bytes(polled.into_body(), 10).await.unwrap(), "code");

@@ -13,11 +13,12 @@ pub struct Maintenance {
 }
 
 impl Maintenance {
-    /// Sweeps if that is due, and does one merge, which holds a permit of `merges`. Returns whether more may be due.
-    pub async fn step(&mut self, merges: &Semaphore, now_ms: impl Fn() -> i64) -> Result<bool> {
+    /// Sweeps if that is due, and with `merges` does one merge, which holds a permit. Returns whether more may be due.
+    pub async fn step(&mut self, merges: Option<&Semaphore>, now_ms: impl Fn() -> i64) -> Result<bool> {
         if now_ms() >= self.sweep_at_ms {
             self.sweep_at_ms = Box::pin(sweep::sweep(&self.table, now_ms())).await?;
         }
+        let Some(merges) = merges else { return Ok(false) };
         if merge::plan(&*self.table.lock().await, now_ms())?.is_none() {
             return Ok(false);
         }
@@ -38,6 +39,10 @@ impl Maintenance {
     /// Whether the table must be opened again after an error. Otherwise its writer can go on.
     pub async fn is_stale(&self) -> bool {
         self.table.lock().await.is_stale
+    }
+
+    pub fn next_sweep_ms(&self) -> i64 {
+        self.sweep_at_ms
     }
 
     pub async fn totals(&self) -> Totals {

@@ -8,7 +8,7 @@ use client::task::lock;
 use futures_util::future::try_join_all;
 use object::{Bucket, Driver, RetryPolicy, Service, ServiceOptions};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -18,6 +18,10 @@ pub const ERRORS_SUFFIX: &str = "__errors";
 /// Starts the names of our files. Those of other programs are never deleted.
 pub(crate) const OWN_PREFIX: &str = "meridian-";
 pub(crate) const PARALLEL_REQUESTS: usize = 8;
+/// Names the region that has last taken the table over.
+const WRITER: &str = "regions/writer";
+/// With a region's name: that region has deleted the table's namespace.
+const RELEASED: &str = "released/";
 const RETRY_TIME: Duration = Duration::from_secs(5);
 
 /// Tables share connections and temporary credentials.
@@ -111,10 +115,61 @@ impl Location {
 
     /// Deletes all files of the table and of its error table.
     pub async fn purge(&self) -> Result<()> {
-        for store in [Store::open(self)?, Store::open(&self.errors())?] {
+        // The releases come last, so that an interrupted purge is repeated.
+        for store in [Store::open(&self.errors())?, Store::open(self)?] {
             store.delete(&store.list("").await?).await?;
+            if let Some(root) = self.warehouse.directory() {
+                // Only empty directories and unfinished files are left.
+                drop(tokio::fs::remove_dir_all(format!("{root}/{}", store.location.path)).await);
+            }
         }
         Ok(())
+    }
+
+    /// The size of all files of the table and of its error table.
+    pub async fn bytes(&self) -> Result<u64> {
+        let mut bytes = 0;
+        for store in [Store::open(self)?, Store::open(&self.errors())?] {
+            bytes += store.objects("").await?.iter().map(|object| object.bytes).sum::<u64>();
+        }
+        Ok(bytes)
+    }
+
+    /// `None` if no region has taken the table over.
+    pub async fn writer(&self) -> Result<Option<String>> {
+        Ok(Store::open(self)?.get(WRITER, None).await?.map(|name| String::from_utf8_lossy(&name).into_owned()))
+    }
+
+    /// A region that was cut off does not know its successor, and learns of it here.
+    pub async fn set_writer(&self, region: &str) -> Result<()> {
+        self.hold(region).await?;
+        Store::open(self)?.put(WRITER, region.to_owned().into()).await
+    }
+
+    /// Withdraws an earlier release.
+    pub async fn hold(&self, region: &str) -> Result<()> {
+        Store::open(self)?.delete(&[format!("{RELEASED}{region}")]).await
+    }
+
+    /// Gives up a region's share of the files. Returns those of the `holders` and the last writer that have not done so, and
+    /// purges the table if there are none.
+    pub async fn release(&self, region: &str, mut holders: BTreeSet<String>) -> Result<BTreeSet<String>> {
+        let store = Store::open(self)?;
+        holders.extend(self.writer().await?);
+        holders.remove(region);
+        if !holders.is_empty() {
+            if store.list("").await?.is_empty() {
+                return Ok(BTreeSet::new());
+            }
+            // Of two regions that write and then list, at least one sees the other.
+            store.put(&format!("{RELEASED}{region}"), region.to_owned().into()).await?;
+            let released = store.list(RELEASED).await?;
+            holders.retain(|holder| !released.contains(&format!("{RELEASED}{holder}")));
+        }
+        if holders.is_empty() {
+            Box::pin(self.purge()).await?;
+        }
+        Ok(holders)
     }
 }
 
@@ -194,8 +249,12 @@ impl Store {
     }
 
     pub(crate) async fn list(&self, prefix: &str) -> Result<Vec<String>> {
-        let objects = self.outcome("list", Box::pin(self.bucket.list(&self.key(prefix)?)).await)?;
+        let objects = self.objects(prefix).await?;
         Ok(objects.iter().filter_map(|object| object.key.strip_prefix(&self.prefix)).map(str::to_owned).collect())
+    }
+
+    async fn objects(&self, prefix: &str) -> Result<Vec<object::Object>> {
+        self.outcome("list", Box::pin(self.bucket.list(&self.key(prefix)?)).await)
     }
 
     fn key(&self, name: &str) -> Result<String> {

@@ -62,7 +62,7 @@ async fn write(writer: &mut Writer, messages: &[Received]) -> Result<()> {
 }
 
 async fn maintain(maintenance: &mut Maintenance, hours_later: i64) -> Result<()> {
-    while maintenance.step(&Semaphore::new(1), || now() + hours_later * HOUR_MS).await? {}
+    while maintenance.step(Some(&Semaphore::new(1)), || now() + hours_later * HOUR_MS).await? {}
     Ok(())
 }
 
@@ -252,4 +252,27 @@ fn fields_with_similar_names_never_share_a_column() {
     assert_eq!(bind(&["a_2", "a"], DataType::Utf8), [16, 15]);
     assert_eq!(bind(&["a_3"], DataType::Boolean), [17]);
     assert_eq!(bind(&["a"], DataType::Boolean), [18]);
+}
+
+#[tokio::test]
+async fn shared_files_stay_until_every_region_and_the_last_writer_have_released_them() {
+    let fixture = Fixture::new(Mode::Append).await;
+    let (location, (mut writer, mut maintenance)) = (&fixture.location, fixture.open().await);
+    write(&mut writer, &[message(0, 0, b"row")]).await.unwrap();
+    let release = async |region| {
+        Vec::from_iter(location.release(region, ["east", "west"].map(str::to_owned).into()).await.unwrap())
+    };
+    assert_eq!(release("east").await, ["west"]);
+    location.hold("east").await.unwrap();
+    assert_eq!(release("west").await, ["east"]);
+    location.set_writer("north").await.unwrap();
+    for hours in [2, 4] {
+        maintain(&mut maintenance, hours).await.unwrap();
+    }
+    assert_eq!(release("east").await, ["north"]);
+    assert_eq!(offsets(location).await, [0]);
+    for region in ["north", "east"] {
+        assert!(release(region).await.is_empty());
+        assert_eq!(location.bytes().await, Ok(0));
+    }
 }

@@ -7,7 +7,7 @@ use crate::catalog::{check_primary, put};
 use crate::code::{CodeFile, identify};
 use crate::error::ApiError;
 use crate::instance::create_subscriptions;
-use crate::region::random_id;
+use crate::region::{Access, random_id};
 use crate::worker::Worker;
 use bytes::Bytes;
 use client::clock::wall_ms;
@@ -34,7 +34,7 @@ pub(super) async fn deploy(worker: &Worker, request: &Request, name: &FunctionNa
     };
     if request.flag("dryRun") {
         let sha256 = content.map(|content| identify(&content).sha256).or_else(|| request.parameter("sha256"));
-        return Ok(Response { warnings, ..Response::json(&changes(old, &config, sha256)) });
+        return Ok(Response { warnings, ..Response::json(&changes(worker, request, old, &config, sha256)) });
     }
     check_primary(&worker.region, &name.namespace)?;
     // The file stays in the cache until the function refers to it.
@@ -128,12 +128,22 @@ pub(super) fn abandoned_subscriptions(old: &Spec, new: &Spec) -> Vec<String> {
     .collect()
 }
 
-pub(super) fn changes(old: Option<&Function>, config: &Value, sha256: Option<String>) -> Value {
+pub(super) fn changes(
+    worker: &Worker,
+    request: &Request,
+    old: Option<&Function>,
+    config: &Value,
+    sha256: Option<String>,
+) -> Value {
     let mut changes = spec::differences(old.map_or(&Value::Null, |old| &old.record.config), config);
     let before = old.map(|old| &old.record.code.sha256);
     changes.extend(
         sha256.filter(|new| before != Some(new)).map(|new| json!({"field": "code", "from": before, "to": new})),
     );
+    // So that applying an unchanged pipeline takes it over.
+    if let Some(old) = old.filter(|old| worker.denials().reason(old).is_some()) {
+        changes.push(json!({"field": "owner", "from": old.owner_role(), "to": request.role}));
+    }
     json!({"exists": old.is_some(), "changes": changes})
 }
 
@@ -165,9 +175,11 @@ pub(super) fn new_record(
     code: Code,
     old: Option<&Function>,
 ) -> FunctionRecord {
-    let (now_ms, scope) = (wall_ms(), request.scope);
+    let (now_ms, scope, owner, revoked) = (wall_ms(), request.scope, request.owner.clone(), None);
     match old.map(|old| old.record.clone()) {
-        Some(old) => FunctionRecord { version: now_ms.max(old.version + 1), scope, config, code, ..old },
+        Some(old) => {
+            FunctionRecord { version: now_ms.max(old.version + 1), scope, owner, revoked, config, code, ..old }
+        }
         None => {
             let (region, (stopped, restarts)) = (worker.region.view().region.clone(), Default::default());
             FunctionRecord {
@@ -177,6 +189,8 @@ pub(super) fn new_record(
                 region,
                 term: worker.region.namespace(&name.namespace).map_or(0, |view| view.term),
                 scope,
+                owner,
+                revoked,
                 config,
                 code,
                 guarantee: None,
@@ -207,7 +221,7 @@ pub(super) async fn store(
     }
     lock.check_room()?;
     lifecycle::check_quota(worker, &new, new.record.stopped.len())?;
-    let client = region.log_in(name, &new.record.id, new.record.scope).await?.client;
+    let client = region.log_in(name, &new.record.id, Access::of(&new)).await?.client;
     for topic in new.spec.destinations() {
         // A topic that the function may not use is reported now, and not only in its status.
         client.partitions(topic).await?;

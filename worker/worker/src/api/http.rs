@@ -26,6 +26,10 @@ pub(crate) struct Request {
     /// Identifies the caller to `/admin/v2/worker/readable`.
     #[serde(default)]
     pub caller: String,
+    /// The caller as the owner of what it deploys.
+    pub owner: Option<serde_json::Value>,
+    /// Older servers do not say.
+    pub is_operator: Option<bool>,
     /// By lower-case name; only on some routes.
     #[serde(default)]
     pub headers: std::collections::BTreeMap<String, String>,

@@ -55,7 +55,11 @@ pub(super) async fn control(
     lock.write(vec![put(format!("{FUNCTIONS}{}", name.local), &record)]).await?;
     drop(lock);
     wait_for_old_instances(worker, catalog, name).await;
-    Ok(Response::done())
+    let denial = worker.denials().reason(&function).filter(|_| action != "stop");
+    Ok(Response {
+        warnings: Vec::from_iter(denial.map(|reason| format!("it does not run: {reason}"))),
+        ..Response::done()
+    })
 }
 
 pub(super) async fn delete(worker: &Worker, catalog: &Catalog, name: &FunctionName) -> Reply {
@@ -75,7 +79,8 @@ pub(super) async fn delete(worker: &Worker, catalog: &Catalog, name: &FunctionNa
     }
     let deleted_ms = client::clock::wall_ms().max(last_deletion_ms(catalog) + 1);
     let (id, subscription, topics) = (record.id.clone(), spec.subscription.clone(), topics.into_iter().collect());
-    let deleted = DeletedRecord { id, name: name.clone(), scope: record.scope, deleted_ms, subscription, topics };
+    let (scope, owner) = (record.scope, record.owner.clone());
+    let deleted = DeletedRecord { id, name: name.clone(), scope, owner, deleted_ms, subscription, topics };
     let mut changes = vec![(format!("{FUNCTIONS}{}", name.local), None), put(deletion_key(deleted_ms), &deleted)];
     changes.extend(expired_deletions(catalog).into_iter().map(|key| (key, None)));
     lock.write(changes).await?;

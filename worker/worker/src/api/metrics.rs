@@ -49,17 +49,22 @@ const CONNECTOR_METRICS: [Metric; 7] = [
     ("meridian_connector_cpu_seconds_total", "CPU time.", |r| r.cpu_ns as f64 / 1e9),
     ("meridian_connector_memory_bytes", "Memory of positions and buffered messages.", |r| r.memory_bytes as f64),
 ];
+const OWNER_DENIED: &str = "meridian_function_owner_denied";
 /// Of all tenants together.
 const USER_SERIES_MAX: usize = 50_000;
 
 pub(super) async fn render(worker: &Worker) -> Reply {
     let cluster = format!("cluster=\"{}\"", worker.region.view().region);
     let [mut instances, mut sources, mut sinks] = [const { Vec::new() }; 3];
-    for Observed { function, assignments, reports } in observe(worker, "").await {
+    let mut owners = String::new();
+    for Observed { function, assignments, reports, denial } in observe(worker, "").await {
         // None of these names can have a quote or a backslash.
         let (fqfn, namespace, name) = (&function.name, &function.name.namespace, &function.name.local);
         let mut labels =
             format!(r#"{cluster},tenant="{}",namespace="{namespace}",name="{name}",fqfn="{fqfn}""#, namespace.tenant());
+        if !function.is_stopped() {
+            owners += &format!("{OWNER_DENIED}{{{labels}}} {}\n", u8::from(denial.is_some()));
+        }
         let Spec { runtime, builtin, .. } = &function.spec;
         if runtime.is_connector() {
             labels += &format!(r#",kind="{}",type="{builtin}""#, runtime.kind());
@@ -78,6 +83,8 @@ pub(super) async fn render(worker: &Worker) -> Reply {
     let head = |name: &str, kind: &str, help: &str| format!("# HELP {name} {help}\n# TYPE {name} {kind}\n");
     let mut text = head("meridian_workers", "gauge", "Live workers.");
     text += &format!("meridian_workers{{{cluster}}} {}\n", worker.region.workers().len());
+    text += &head(OWNER_DENIED, "gauge", "Whether the owner of a function or connector has lost its permission.");
+    text += &owners;
     let mut add = |metrics: &[Metric], kind: &str, instances: &[(String, Report)]| {
         for (name, help, value) in metrics {
             let name = name.replace("KIND", kind);

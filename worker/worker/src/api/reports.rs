@@ -23,10 +23,12 @@ pub(super) struct Observed {
     pub function: Arc<Function>,
     pub assignments: Vec<Assignment>,
     pub reports: Vec<Report>,
+    /// Why this region does not accept its owner.
+    pub denial: Option<String>,
 }
 
 pub(super) fn placement(worker: &Worker) -> Vec<(Arc<Function>, Vec<Assignment>)> {
-    place(&worker.region.view(), &worker.region.workers(), worker.catalogs.functions(&worker.region))
+    place(&worker.region.view(), &worker.region.workers(), &worker.denials(), worker.catalogs.functions(&worker.region))
 }
 
 /// The `own` reports, and those that the other workers return on `route`. Workers that do not respond are left out.
@@ -72,7 +74,7 @@ pub(super) async fn observe(worker: &Worker, selector: &str) -> Vec<Observed> {
             reports.remove(&key(&absent)).unwrap_or(absent)
         };
         let reports = (0..).zip(&assignments).map(report_of).collect();
-        Observed { function, assignments, reports }
+        Observed { denial: worker.denials().reason(&function), function, assignments, reports }
     };
     placed.into_iter().map(observe).collect()
 }

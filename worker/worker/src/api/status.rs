@@ -23,7 +23,7 @@ pub(super) async fn list(worker: &Worker, request: &Request, namespace: &Namespa
 }
 
 pub(super) async fn of_connector(worker: &Worker, name: &FunctionName, instance: Option<u32>) -> Reply {
-    let Observed { function, reports, .. } =
+    let Observed { function, reports, denial, .. } =
         observe(worker, &name.to_string()).await.pop().ok_or_else(|| no_function(name))?;
     let render = |report| connector_status(function.spec.runtime, report);
     if let Some(one) = reports.iter().find(|report| Some(report.instance) == instance) {
@@ -34,22 +34,29 @@ pub(super) async fn of_connector(worker: &Worker, name: &FunctionName, instance:
     Ok(Response::json(&json!({
         "numInstances": reports.len(),
         "numRunning": running(&reports),
+        "owner": function.owner_role(),
+        "ownerError": denial,
         "guarantee": function.record.guarantee,
         "instances": instances,
     })))
 }
 
 pub(super) async fn of_function(worker: &Worker, name: &FunctionName, instance: Option<u32>, view: &str) -> Reply {
-    let mut reports = observe(worker, &name.to_string()).await.pop().ok_or_else(|| no_function(name))?.reports;
+    let Observed { function, mut reports, denial, .. } =
+        observe(worker, &name.to_string()).await.pop().ok_or_else(|| no_function(name))?;
     reports.retain(|report| instance.is_none_or(|wanted| wanted == report.instance));
     let each = |field: &str, render: fn(&Report) -> Value| -> Value {
         reports.iter().map(|report| json!({"instanceId": report.instance, field: render(report)})).collect()
     };
     Ok(Response::json(&match (view, instance.and_then(|_| reports.first())) {
         ("status", Some(one)) => status(one),
-        ("status", None) => {
-            json!({"numInstances": reports.len(), "numRunning": running(&reports), "instances": each("status", status)})
-        }
+        ("status", None) => json!({
+            "numInstances": reports.len(),
+            "numRunning": running(&reports),
+            "owner": function.owner_role(),
+            "ownerError": denial,
+            "instances": each("status", status),
+        }),
         ("stats", Some(one)) => instance_stats(one),
         ("stats", None) => with(stats(&reports), "instances", each("metrics", instance_stats)),
         _ => logs(&reports),
@@ -178,6 +185,7 @@ fn details(Observed { function, reports, .. }: &Observed) -> Value {
     };
     let mut details = json!({
         "name": function.name.local,
+        "owner": function.owner_role(),
         "pipeline": spec.pipeline,
         "runtime": spec.runtime.as_str(),
         "inputs": sources(false),

@@ -37,7 +37,8 @@ pub(super) async fn handle(worker: &Worker, request: &Request, namespace: Namesp
     let name = TopicName::new(Domain::Persistent, namespace, local).map_err(ApiError::invalid)?;
     if let "PUT" | "POST" = request.method.as_str() {
         let changes: Option<Map<_, _>> = if request.body.trim_ascii().is_empty() { None } else { request.json()? };
-        let table = Box::pin(lifecycle::enable(worker, &name, Some(&changes.unwrap_or_default()))).await?;
+        let is_operator = request.is_operator != Some(false);
+        let table = Box::pin(lifecycle::enable(worker, &name, Some(&changes.unwrap_or_default()), is_operator)).await?;
         let is_replicated = worker.region.namespace(name.namespace()).is_some_and(|view| view.clusters.len() > 1);
         let directory =
             table.record.location.warehouse.directory().filter(|_| is_replicated || worker.region.workers().len() > 1);
@@ -58,14 +59,16 @@ pub(super) async fn handle(worker: &Worker, request: &Request, namespace: Namesp
         "DELETE" => {
             let purge = request.parameter("purge").map_or(Ok(false), |text| text.to_lowercase().parse());
             let purge = purge.map_err(|_| ApiError::invalid("purge must be true or false"))?;
-            let disabled = Box::pin(lifecycle::disable(worker, &catalog, &name, purge)).await?;
-            let stopped = async {
-                while !collect(worker, Some(&disabled.id)).await.is_empty() {
-                    sleep(Duration::from_millis(20)).await;
-                }
-            };
-            drop(timeout(PEER_TIMEOUT, stopped).await);
-            let failure = Box::pin(disabled.clean_up(&worker.region, &catalog)).await.err();
+            let mut failure = None;
+            for disabled in Box::pin(lifecycle::disable(worker, &catalog, &name, purge)).await? {
+                let stopped = async {
+                    while !collect(worker, Some(&disabled.id)).await.is_empty() {
+                        sleep(Duration::from_millis(20)).await;
+                    }
+                };
+                drop(timeout(PEER_TIMEOUT, stopped).await);
+                failure = Box::pin(disabled.clean_up(&worker.region, &catalog)).await.err().or(failure);
+            }
             let warning = failure
                 .map(|error| format!("the table is disabled, and its cleanup will be retried: {}", error.reason));
             Ok(Response { warnings: warning.into_iter().collect(), ..Response::done() })
@@ -85,7 +88,7 @@ pub(super) fn own_reports(worker: &Worker, request: &Request) -> Reply {
 }
 
 async fn status(worker: &Worker, table: &Table) -> Value {
-    let Table { topic, record } = table;
+    let Table { topic, record, .. } = table;
     let report = collect(worker, Some(&record.id)).await.remove(&record.id).unwrap_or_default();
     let (state, error, writer) = match table.place(&worker.region) {
         Assignment::Worker(id) if report.running => {

@@ -3,6 +3,7 @@
 use super::form::Form;
 use super::http::{Reply, Request, Response};
 use crate::error::ApiError;
+use crate::region::Access;
 use crate::worker::Worker;
 use base::TopicName;
 use client::pulsar::{Consumer, ConsumerOptions, Publisher, Receipt, input_position};
@@ -28,7 +29,9 @@ pub(super) async fn trigger(worker: &Worker, request: &Request, Function { name,
     let topic =
         topic.ok_or_else(|| ApiError::invalid(format!("name one of the input topics of {name} with --topic")))?;
     // The caller reaches no topic that a function of its own could not.
-    let client = worker.region.log_in(name, &record.id, record.scope.min(request.scope)).await?.client;
+    let access =
+        Access { scope: record.scope.min(request.scope), owner: request.owner.as_ref(), kind: Some("function") };
+    let client = worker.region.log_in(name, &record.id, access).await?.client;
     let mut reader = Consumer::new(client.clone(), ConsumerOptions::reader(InitialPosition::Latest)?);
     if let Some(output) = &spec.output {
         for partition in client.partitions(output).await? {

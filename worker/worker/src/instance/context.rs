@@ -2,7 +2,7 @@
 
 use crate::code::{CodeFile, download};
 use crate::cpu::Slots;
-use crate::region::Login;
+use crate::region::{Access, Login};
 use crate::stats::InstanceStats;
 use crate::worker::Worker;
 use client::error::ClientError;
@@ -40,8 +40,7 @@ impl Instance {
 
     /// The token opens the state topic with this ID.
     pub(super) async fn log_in(&self, state_id: &str) -> Result<Login, ClientError> {
-        let Function { name, record, .. } = &*self.function;
-        Ok(self.worker.region.log_in(name, state_id, record.scope).await?)
+        Ok(self.worker.region.log_in(&self.function.name, state_id, Access::of(&self.function)).await?)
     }
 
     pub(super) async fn renew_token(&self, state_id: &str, mut apply: impl FnMut(&str)) -> Infallible {

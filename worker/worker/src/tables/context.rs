@@ -14,11 +14,13 @@ const TENANT_BYTES: usize = 512 << 20;
 pub(super) struct TenantBudget {
     bytes: AtomicUsize,
     pub merges: Semaphore,
+    /// Concurrent reports of sizes would conflict on the namespace's usage record.
+    pub reports: Semaphore,
 }
 
 impl Default for TenantBudget {
     fn default() -> Self {
-        Self { bytes: AtomicUsize::new(0), merges: Semaphore::new(1) }
+        Self { bytes: AtomicUsize::new(0), merges: Semaphore::new(1), reports: Semaphore::new(1) }
     }
 }
 

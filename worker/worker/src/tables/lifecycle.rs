@@ -1,7 +1,7 @@
 //! Enables and disables tables, and removes what a disabled one leaves in each region.
 
 use super::record::{Table, TableRecord};
-use super::topic;
+use super::{files, topic};
 use crate::catalog::{Catalog, check_primary, put};
 use crate::error::ApiError;
 use crate::region::{Region, random_id};
@@ -12,7 +12,7 @@ use functions::state::Change;
 use lake::tables::{Columns, ERRORS_SUFFIX, Location, Settings};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -49,7 +49,8 @@ impl Disabled {
             TopicName::new(Domain::Persistent, catalog.namespace.clone(), &self.topic).map_err(ApiError::invalid)?;
         topic::unsubscribe(region, &name, &self.id).await?;
         let Some(location) = &self.purge else { return Ok(()) };
-        location.purge().await.map_err(ApiError::unavailable)
+        Box::pin(location.purge()).await.map_err(ApiError::unavailable)?;
+        files::unregister(region, &catalog.namespace, &self.id).await
     }
 }
 
@@ -60,6 +61,7 @@ pub(crate) async fn enable(
     worker: &Worker,
     name: &TopicName,
     request: Option<&Map<String, Value>>,
+    is_operator: bool,
 ) -> Result<Table, ApiError> {
     if name.partition().is_some() || name.local().ends_with(ERRORS_SUFFIX) {
         return Err(ApiError::invalid(format!(
@@ -73,16 +75,19 @@ pub(crate) async fn enable(
     let old = Table::find(&catalog, name);
     let kept = old.clone().filter(|table| table.belongs_to(region, &info)).map(|table| table.record);
     let settings = match request {
-        Some(request) => {
-            Settings::changed(kept.as_ref().map(|record| record.settings), request).map_err(ApiError::invalid)?
-        }
+        Some(request) => changed_settings(kept.as_ref().map(|record| record.settings), request, is_operator)?,
         None => old.as_ref().ok_or_else(|| no_table(name))?.record.settings,
     };
     topic::check_encryption(region, name, settings).await?;
     let (here, incarnation, mut rows) = (region.view().region.clone(), info.incarnation, Vec::new());
     let record = match kept {
         Some(record) if request.is_some() => TableRecord { settings, ..record },
-        Some(record) => TableRecord { region: here, incarnation, ..record },
+        Some(record) => {
+            Box::pin(worker.settings.reachable(&record.location).set_writer(&here))
+                .await
+                .map_err(ApiError::unavailable)?;
+            TableRecord { region: here, incarnation, ..record }
+        }
         None => {
             check_room(worker, &catalog, old.is_none())?;
             let (id, mut columns) = (random_id(), Columns::new());
@@ -99,15 +104,34 @@ pub(crate) async fn enable(
             TableRecord { id, settings, location, region: here, incarnation, worker: worker.identity.id.clone() }
         }
     };
-    let table = Table { topic: name.clone(), record };
+    let table = Table { topic: name.clone(), record, catalog: catalog.incarnation };
+    Box::pin(files::report(region, &table, None)).await?;
     rows.push(table.row());
     lock.write(rows).await?;
     topic::subscribe(region, name, &table.record.id).await?;
     Ok(table)
 }
 
+fn changed_settings(
+    old: Option<Settings>,
+    request: &Map<String, Value>,
+    is_operator: bool,
+) -> Result<Settings, ApiError> {
+    let settings = Settings::changed(old, request).map_err(ApiError::invalid)?;
+    // Also while the tenant is not encrypted, because the setting would outlast that.
+    if settings.allow_unencrypted && !is_operator && !old.is_some_and(|old| old.allow_unencrypted) {
+        let reason = "allowUnencrypted exempts a table from encryption at rest, so only a super user may set it";
+        return Err(ApiError::new(403, reason));
+    }
+    Ok(settings)
+}
+
 fn check_room(worker: &Worker, catalog: &Catalog, is_additional: bool) -> Result<(), ApiError> {
     let (namespace, tenant) = (&catalog.namespace, catalog.namespace.tenant());
+    if is_additional && worker.region.tenant(namespace).storage_full {
+        let reason = format!("tenant {tenant} has reached its quota stored-bytes; free storage, or have it raised");
+        return Err(ApiError::new(412, reason));
+    }
     let own = worker.catalogs.all(&worker.region).into_iter().filter(|other| other.namespace.tenant() == tenant);
     if is_additional && own.map(|catalog| Table::all(&catalog).len()).sum::<usize>() >= TABLES_MAX {
         return Err(ApiError::new(
@@ -124,17 +148,60 @@ fn check_room(worker: &Worker, catalog: &Catalog, is_additional: bool) -> Result
     Ok(())
 }
 
+/// For a topic without a table, `purge` deletes the files that its earlier tables have left.
 pub(crate) async fn disable(
     worker: &Worker,
     catalog: &Catalog,
     name: &TopicName,
     purge: bool,
-) -> Result<Disabled, ApiError> {
+) -> Result<Vec<Disabled>, ApiError> {
     let mut lock = Box::pin(catalog.lock(&worker.region)).await?;
-    let table = Table::find(catalog, name).ok_or_else(|| no_table(name))?;
+    let Some(table) = Table::find(catalog, name) else {
+        let earlier = if purge { earlier_tables(worker, name).await? } else { Vec::new() };
+        if earlier.is_empty() {
+            return Err(no_table(name));
+        }
+        return lock.write(earlier.iter().map(Disabled::row).collect()).await.map(|()| earlier);
+    };
     let disabled = Disabled::new(&table, (purge && table.owns_files()).then(|| table.location(&worker.settings)));
     lock.write(vec![disabled.row(), (table.row().0, None)]).await?;
-    Ok(disabled)
+    Ok(vec![disabled])
+}
+
+/// Those that this region has written last. Another region may still write the others.
+async fn earlier_tables(worker: &Worker, name: &TopicName) -> Result<Vec<Disabled>, ApiError> {
+    let (here, mut earlier) = (worker.region.view().region.clone(), Vec::new());
+    let query = format!("namespace={}", client::http::encode(&name.namespace().to_string()));
+    for files::Record { table, .. } in files::list(&worker.region, &query).await? {
+        let location = worker.settings.reachable(&table.location);
+        if table.topic == *name
+            && table.region == here
+            && Box::pin(location.writer()).await.map_err(ApiError::unavailable)?.is_none_or(|writer| writer == here)
+        {
+            let (topic, purge) = (name.local().to_owned(), Some(location));
+            earlier.push(Disabled { id: table.id, topic, time_ms: wall_ms(), purge });
+        }
+    }
+    Ok(earlier)
+}
+
+/// Registers the tables that other regions of the namespace write, so that this region releases them when it deletes the
+/// namespace. Takes and returns the IDs of those that are done.
+async fn register_shared(worker: &Worker, catalog: &Catalog, known: BTreeSet<String>) -> BTreeSet<String> {
+    let (region, here, mut done) = (&worker.region, worker.region.view().region.clone(), BTreeSet::new());
+    let mut others = region.namespace(&catalog.namespace).map(|view| view.clusters).unwrap_or_default();
+    others.retain(|other| *other != here);
+    for table in if others.is_empty() { Vec::new() } else { Table::all(catalog) } {
+        let register = async {
+            files::report(region, &table, Some(0)).await.is_ok()
+                && table.location(&worker.settings).hold(&here).await.is_ok()
+        };
+        let is_shared = others.contains(&table.record.region) && table.owns_files();
+        if is_shared && (known.contains(&table.record.id) || Box::pin(register).await) {
+            done.insert(table.record.id.clone());
+        }
+    }
+    done
 }
 
 pub(crate) fn no_table(topic: &TopicName) -> ApiError {
@@ -142,19 +209,33 @@ pub(crate) fn no_table(topic: &TopicName) -> ApiError {
 }
 
 /// One worker of each region runs this for each catalog.
-pub(super) async fn clean_up_regularly(worker: Arc<Worker>, catalog: Arc<Catalog>) {
-    let (region, mut due_ms) = (&worker.region, BTreeMap::new());
+pub(super) async fn maintain_catalog(worker: Arc<Worker>, catalog: Arc<Catalog>) {
+    let register = async {
+        let mut known = BTreeSet::new();
+        loop {
+            known = register_shared(&worker, &catalog, known).await;
+            tokio::time::sleep(CLEANUP_INTERVAL).await;
+        }
+    };
+    tokio::select! {
+        () = Box::pin(register) => (),
+        () = Box::pin(clean_up_regularly(&worker, &catalog)) => (),
+    }
+}
+
+async fn clean_up_regularly(worker: &Worker, catalog: &Catalog) {
+    let (region, mut due_ms) = (&worker.region, BTreeMap::<String, (u64, u64)>::new());
     loop {
         let all = catalog.records::<Disabled>(DISABLED);
         tokio::time::sleep(CLEANUP_INTERVAL).await;
         due_ms.retain(|id, _| all.contains_key(id));
         for (id, disabled) in all {
-            if due_ms.get(&id).is_some_and(|due| *due > wall_ms()) {
+            if due_ms.get(&id).is_some_and(|(time_ms, due)| *time_ms == disabled.time_ms && *due > wall_ms()) {
                 continue;
             }
             let age_ms = wall_ms().saturating_sub(disabled.time_ms);
-            let result = Box::pin(disabled.clean_up(region, &catalog)).await;
-            due_ms.insert(id, wall_ms() + if result.is_ok() { age_ms } else { age_ms.min(60_000) });
+            let result = Box::pin(disabled.clean_up(region, catalog)).await;
+            due_ms.insert(id, (disabled.time_ms, wall_ms() + if result.is_ok() { age_ms } else { age_ms.min(60_000) }));
             if age_ms > DISABLED_AGE_MAX_MS
                 && check_primary(region, &catalog.namespace).is_ok()
                 && let Ok(mut lock) = Box::pin(catalog.lock(region)).await
@@ -162,5 +243,20 @@ pub(super) async fn clean_up_regularly(worker: Arc<Worker>, catalog: Arc<Catalog
                 drop(lock.write(vec![(disabled.row().0, None)]).await);
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_operator_turns_allow_unencrypted_on() {
+        let request = Map::from_iter([("ALLOWunencrypted".to_owned(), "True".into())]);
+        for old in [None, Some(Settings::default())] {
+            assert_eq!(changed_settings(old, &request, false).unwrap_err().status, 403);
+        }
+        let allowed = changed_settings(None, &request, true).unwrap();
+        assert!(changed_settings(Some(allowed), &request, false).unwrap().allow_unencrypted);
     }
 }

@@ -27,32 +27,30 @@ pub(crate) struct TableRecord {
 pub(crate) struct Table {
     pub topic: TopicName,
     pub record: TableRecord,
+    /// The incarnation of its catalog.
+    pub catalog: Option<u64>,
 }
 
 impl Table {
     pub(crate) fn all(catalog: &Catalog) -> Vec<Self> {
         let table = |(local, record): (String, TableRecord)| {
-            Some(Self { topic: TopicName::new(Domain::Persistent, catalog.namespace.clone(), &local).ok()?, record })
+            let topic = TopicName::new(Domain::Persistent, catalog.namespace.clone(), &local).ok()?;
+            Some(Self { topic, record, catalog: catalog.incarnation })
         };
         catalog.records(TABLES).into_iter().filter_map(table).collect()
     }
 
     pub(crate) fn find(catalog: &Catalog, topic: &TopicName) -> Option<Self> {
         let record = catalog.record(&format!("{TABLES}{}", topic.local())).filter(|_| topic.is_persistent())?;
-        Some(Self { topic: topic.clone(), record })
+        Some(Self { topic: topic.clone(), record, catalog: catalog.incarnation })
     }
 
     pub(crate) fn row(&self) -> Change {
         put(format!("{TABLES}{}", self.topic.local()), &self.record)
     }
 
-    /// This worker may reach the same bucket at another endpoint.
     pub(crate) fn location(&self, settings: &crate::settings::Settings) -> Location {
-        let mut location = self.record.location.clone();
-        if let Some(own) = settings.warehouse().ok().filter(|own| own.url == location.warehouse.url) {
-            location.warehouse = own;
-        }
-        location
+        settings.reachable(&self.record.location)
     }
 
     /// Whether the table's positions refer to this topic or a replica of it, and not to a deleted one or the source of a backup.
@@ -85,10 +83,13 @@ impl Table {
         if region.tenant(name).suspended {
             return Assignment::Blocked(format!("tenant {} is suspended", name.tenant()));
         }
-        let is_directory = record.location.warehouse.directory().is_some();
-        let workers = region.workers().into_iter().map(|worker| worker.id);
-        let chosen = workers
-            .max_by_key(|id| (is_directory && *id == record.worker, stable_hash(&format!("{}/{id}", record.id))));
+        let chosen = choose_worker(region, &record.id, &record.location, &record.worker);
         chosen.map_or_else(|| Assignment::Blocked("no worker runs".to_owned()), Assignment::Worker)
     }
+}
+
+pub(super) fn choose_worker(region: &Region, table_id: &str, location: &Location, creator: &str) -> Option<String> {
+    let is_directory = location.warehouse.directory().is_some();
+    let workers = region.workers().into_iter().map(|worker| worker.id);
+    workers.max_by_key(|id| (is_directory && id == creator, stable_hash(&format!("{table_id}/{id}"))))
 }

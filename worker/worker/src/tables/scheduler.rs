@@ -2,7 +2,7 @@
 
 use super::context::{Context, TenantBudget};
 use super::record::Table;
-use super::{lifecycle, session};
+use super::{files, lifecycle, session};
 use crate::catalog::Catalog;
 use crate::usage::Amounts;
 use crate::worker::Worker;
@@ -22,6 +22,14 @@ const HEALTHY_TIME: Duration = Duration::from_secs(10);
 const CPU_MILLIS: u32 = 1000;
 
 pub(crate) async fn run(worker: Arc<Worker>) {
+    tokio::join!(
+        Box::pin(schedule(Arc::clone(&worker))),
+        Box::pin(files::delete_regularly(&worker)),
+        Box::pin(files::measure_idle_regularly(&worker)),
+    );
+}
+
+async fn schedule(worker: Arc<Worker>) {
     let (region, here) = (&worker.region, Assignment::Worker(worker.identity.id.clone()));
     let (mut changes, mut cleanups) = (region.changes.subscribe(), BTreeMap::new());
     let mut running = BTreeMap::<String, (Arc<Context>, Task)>::new();
@@ -49,7 +57,7 @@ pub(crate) async fn run(worker: Arc<Worker>) {
                 identity,
                 cleanups
                     .remove(&identity)
-                    .unwrap_or_else(|| Task::spawn(lifecycle::clean_up_regularly(Arc::clone(&worker), catalog))),
+                    .unwrap_or_else(|| Task::spawn(lifecycle::maintain_catalog(Arc::clone(&worker), catalog))),
             )
         };
         cleanups = catalogs.into_iter().filter(|_| is_first).map(cleanup).collect();

@@ -3,8 +3,9 @@
 //! The table's positions say what it has. The subscription only keeps the log, and is acknowledged after each commit.
 
 use super::context::Context;
-use super::lifecycle;
+use super::meter::Meter;
 use super::topic::{self, TopicInfo};
+use super::{files, lifecycle};
 use base::{LedgerId, TopicName};
 use client::clock::{now, wall_ms};
 use client::error::ClientError;
@@ -34,9 +35,10 @@ pub(super) async fn run(context: &Context) -> Result<(), ClientError> {
     let (name, record) = (&table.topic, &table.record);
     let info = topic::describe(region, name, None).await?;
     if record.region != region.view().region || !table.belongs_to(region, &info) {
-        Box::pin(lifecycle::enable(worker, name, None)).await?;
+        Box::pin(lifecycle::enable(worker, name, None, false)).await?;
         return Ok(());
     }
+    Box::pin(files::report(region, table, None)).await?;
     topic::check_encryption(region, name, record.settings).await?;
     let (writer, [main, errors]) =
         Box::pin(Writer::open(&table.location(&worker.settings), record.settings, info.partitions.max(1))).await?;
@@ -53,11 +55,13 @@ pub(super) async fn run(context: &Context) -> Result<(), ClientError> {
     let http = HttpClient::new(region.config.web.clone(), region.config.caller.clone()).with_keep_alive();
     let (schemas, (commits, committed)) = (Schemas::new(client.clone(), http), watch::channel(()));
     let (acks, due, slice_bytes) = Default::default();
-    let mut session = Box::new(Session { context, writer, consumer, schemas, commits, acks, due, slice_bytes });
+    let meter = &Meter::default();
+    let mut session = Box::new(Session { context, meter, writer, consumer, schemas, commits, acks, due, slice_bytes });
     tokio::select! {
         result = Box::pin(session.run(&client, &partitions)) => result,
-        error = Box::pin(maintain(context, main, 0, committed.clone())) => Err(error),
-        error = Box::pin(maintain(context, errors, 1, committed)) => Err(error),
+        error = Box::pin(maintain(context, meter, main, 0, committed.clone())) => Err(error),
+        error = Box::pin(maintain(context, meter, errors, 1, committed)) => Err(error),
+        never = Box::pin(meter.run(context)) => match never {},
         () = Box::pin(topic_changed(context, &info)) => Ok(()),
     }
 }
@@ -98,6 +102,7 @@ async fn topic_changed(context: &Context, known: &TopicInfo) {
 /// A file that cannot be merged or deleted does not stop the writer.
 async fn maintain(
     context: &Context,
+    meter: &Meter,
     mut table: Maintenance,
     index: usize,
     mut commits: watch::Receiver<()>,
@@ -105,7 +110,13 @@ async fn maintain(
     let interval =
         MAINTENANCE_INTERVAL.min(Duration::from_secs(context.table.record.settings.snapshot_retention_seconds));
     loop {
-        let result = table.step(&context.budget.merges, || wall_ms().cast_signed()).await;
+        // A merge needs space, because the files that it replaces stay for a while.
+        let has_room = !context.worker.region.tenant(context.table.topic.namespace()).storage_full;
+        let sweep_ms = table.next_sweep_ms();
+        let result = table.step(has_room.then_some(&context.budget.merges), || wall_ms().cast_signed()).await;
+        if result != Ok(false) || sweep_ms != table.next_sweep_ms() {
+            meter.record_change();
+        }
         let (totals, is_stale) = (table.totals().await, table.is_stale().await);
         lock(&context.report).totals[index] = totals;
         lock(&context.report).maintenance_errors[index] = result.clone().err();
@@ -120,6 +131,7 @@ async fn maintain(
 
 struct Session<'a> {
     context: &'a Context,
+    meter: &'a Meter,
     writer: Writer,
     consumer: Consumer,
     schemas: Schemas,
@@ -208,10 +220,29 @@ impl Session<'_> {
             .set_memory(self.writer.buffered_bytes() + self.writer.cached_bytes() + self.consumer.buffered_bytes())
     }
 
+    /// While logs take a part of the quota, the table goes on, because that can free them.
+    async fn wait_for_room(&mut self) {
+        let (region, topic) = (&self.context.worker.region, &self.context.table.topic);
+        let mut changes = region.changes.subscribe();
+        while self.due.is_some() && region.tenant(topic.namespace()).tables_full {
+            let tenant = topic.tenant();
+            let error =
+                format!("the tables of tenant {tenant} fill its quota stored-bytes; purge one, or have it raised");
+            {
+                let mut report = lock(&self.context.report);
+                (report.running, report.error) = (false, Some(error));
+            }
+            drop(changes.changed().await);
+        }
+    }
+
     async fn commit(&mut self) -> Result<(), ClientError> {
+        self.wait_for_room().await;
         let cache_bytes_max = (self.report_memory() + self.writer.cached_bytes()) / 2;
         let totals = self.writer.commit(cache_bytes_max, wall_ms().cast_signed()).await?;
         self.due = None;
+        // Before the acknowledgements let the log shrink.
+        self.meter.record_commit(self.context, totals).await;
         self.commits.send_replace(());
         self.report_memory();
         {

@@ -39,7 +39,7 @@ pub(crate) async fn check_encryption(region: &Region, topic: &TopicName, setting
     Err(ApiError::new(
         412,
         format!(
-            "tenant {tenant} is encrypted at rest, and its key does not cover tables; pass --allow-unencrypted to enable-table"
+            "tenant {tenant} is encrypted at rest, and its key does not cover tables; a super user can pass --allow-unencrypted to enable-table"
         ),
     ))
 }

@@ -179,7 +179,9 @@ fn merge_namespace(from: &RegionName, namespace: &NamespaceName, value: &[u8], c
         return Err(format!("tenant {} does not exist here; create it", namespace.tenant()));
     }
     let Some(ours) = core.directory.namespace_record(namespace) else {
-        return serde_json::to_vec(&theirs).map(Some).map_err(text_of);
+        return serde_json::to_vec(&PolicyRecord { created_after: core.revision(), ..theirs })
+            .map(Some)
+            .map_err(text_of);
     };
     let merged = ours.merged(&theirs).map_err(text_of)?;
     // I1: ignore a region that was removed from the list here meanwhile.

@@ -114,8 +114,9 @@ impl Region {
         self.deliver_events();
     }
 
+    /// Without the revision of its creation, which differs between regions.
     fn namespace(&self) -> Option<PolicyRecord> {
-        self.broker.core().directory.namespace_record(&namespace()).cloned()
+        Some(PolicyRecord { created_after: 0, ..self.broker.core().directory.namespace_record(&namespace())?.clone() })
     }
 
     fn topic(&self) -> Option<TopicPolicyRecord> {

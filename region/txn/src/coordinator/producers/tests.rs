@@ -59,6 +59,7 @@ impl Fixture {
         let caller = ProducerCall {
             reply_to: ReplyTo { node: NodeId(1), conn: 1, request_id: 0 },
             namespace: NamespaceName::parse("public/default").unwrap(),
+            revision: Some(10),
             transactional_id: "with/slashes/".to_owned(),
             role: Some("app".to_owned()),
             is_privileged: false,
@@ -147,6 +148,29 @@ impl Fixture {
         assert!(self.produce(producer, "a", 1));
         producer
     }
+}
+
+#[test]
+fn i5_a_namespace_loses_its_ids_only_once_its_deletion_is_known() {
+    let mut fixture = Fixture::new();
+    for id in 0..5 {
+        fixture.caller.transactional_id = id.to_string();
+        fixture.begin();
+    }
+    for (revision, left) in [(9, 5), (10, 5 - REMOVED_AT_ONCE_MAX)] {
+        fixture.restart();
+        fixture.producers.check_namespaces(revision, |_| revision);
+        fixture.producers.remove_deleted(&mut fixture.coordinator);
+        fixture.settle();
+        assert_eq!([fixture.producers.ids.rows().count(), fixture.open.len()], [left; 2]);
+    }
+    (fixture.caller.transactional_id, fixture.caller.revision) = ("0".to_owned(), Some(12));
+    assert_eq!(fixture.call(INIT).unwrap().epoch, 0);
+    assert!(fixture.open.is_empty() && fixture.committed.is_empty());
+    fixture.restart();
+    fixture.producers.check_namespaces(12, |_| 11);
+    fixture.producers.remove_deleted(&mut fixture.coordinator);
+    assert_eq!(fixture.producers.ids.rows().count(), 1);
 }
 
 #[test]

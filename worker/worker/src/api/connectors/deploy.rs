@@ -46,7 +46,7 @@ pub(super) async fn deploy(worker: &Worker, request: &Request, runtime: Runtime,
     let mut new = Function { name: name.clone(), record, spec };
     warnings.extend(check(worker, &mut new, request.flag("skipConnectionTest")).await.map_err(invalid)?);
     if request.flag("dryRun") {
-        let mut plan = changes(old, &new.record.config, None);
+        let mut plan = changes(worker, request, old, &new.record.config, None);
         plan["guarantee"] = new.record.guarantee.into();
         return Ok(Response { warnings, ..Response::json(&plan) });
     }
