@@ -67,15 +67,21 @@ impl AuditCaller {
     /// An authenticated caller, or an empty one for `None`.
     pub fn of(principal: Option<&Principal>) -> Self {
         match principal {
-            Some(own) => Self { role: Some(own.role.clone()), method: Some(own.method.as_str()), ..Self::default() },
+            Some(own) => {
+                let original = match own.internal.as_deref() {
+                    Some(crate::InternalIdentity::Function(function)) => function.owner_roles.first().cloned(),
+                    _ => None,
+                };
+                Self { role: Some(own.role.clone()), original, method: Some(own.method.as_str()), ..Self::default() }
+            }
             None => Self::default(),
         }
     }
 
-    /// Sets the original principal.
+    /// Sets the original principal. That of a function is its owner.
     #[must_use]
     pub fn on_behalf_of(self, original: Option<&str>) -> Self {
-        Self { original: original.map(str::to_owned), ..self }
+        Self { original: original.map(str::to_owned).or(self.original), ..self }
     }
 
     /// A caller whose connection credentials were rejected (A3).

@@ -105,6 +105,17 @@ fn a_denial_overrides_every_role_of_a_token_but_no_admin() {
 }
 
 #[test]
+fn a_function_has_the_denials_of_its_owner_and_none_of_its_other_acls() {
+    let directory = world(&["deny app write topic secret", "allow app delete topic *"]);
+    let identity =
+        json!({ "namespace": "acme/orders", "name": "f", "id": "0", "scope": "namespace", "owner_roles": ["app"] });
+    let function = InternalIdentity::Function(serde_json::from_value(identity).unwrap()).into_principal();
+    let found = [("t", Operation::Produce), ("secret", Operation::Produce), ("t", Operation::DeleteTopic)];
+    assert_eq!(found.map(|(topic, op)| allowed(&directory, &function, topic).contains(&op)), [true, false, false]);
+    assert_eq!(auth::AuditCaller::of(Some(&function)).on_behalf_of(None).original.as_deref(), Some("app"));
+}
+
+#[test]
 fn the_wildcard_role_allows_only_roles_that_the_tenant_has_admitted() {
     let directory = world(&["allow * delete topic t", "allow app read group s", "deny banned read group s"]);
     let user = |name| InternalIdentity::User(UserName::of_role(name).unwrap()).into_principal();

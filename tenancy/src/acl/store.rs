@@ -123,6 +123,9 @@ impl Acls {
         match principal.internal.as_deref() {
             // An admin has deployed it.
             Some(InternalIdentity::Function(function)) if function.scope == FunctionScope::Tenant => return found,
+            Some(InternalIdentity::Function(function)) => {
+                function.owner_roles.iter().for_each(|role| found.add(own.roles.get(role), false));
+            }
             _ => (),
         }
         let has_grant = |role: &str| grants.namespace_grants().get(role).is_some_and(|actions| !actions.is_empty());
