@@ -6,6 +6,7 @@
 use crate::field_merge::{FieldVersion, FieldVersions, MergeMode, merge};
 use crate::lenient;
 use crate::rates::{DispatchRate, PublishRate};
+use crate::role_quotas::RoleQuotas;
 use crate::usage::TenantLimits;
 use crate::values::PolicyError;
 use base::RegionName;
@@ -67,6 +68,9 @@ pub struct TenantInfo {
     /// Publish limit of each of its producers.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub producer_publish_rate: Option<PublishRate>,
+    /// The only field that the tenant's admins change.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub role_quotas: Option<RoleQuotas>,
     /// Burst allowance of `publish_rate`, in seconds of unused rate.
     #[serde(deserialize_with = "lenient::maybe_number", skip_serializing_if = "Option::is_none")]
     pub publish_burst_seconds: Option<u32>,
@@ -230,7 +234,7 @@ impl TenantInfo {
                 return Err(PolicyError(format!("Invalid value for {name}: {value} is not from {least} to {most}")));
             }
         }
-        Ok(())
+        self.role_quotas.as_ref().map_or(Ok(()), RoleQuotas::check)
     }
 
     /// The tenant's own limits on what it may hold open at once.

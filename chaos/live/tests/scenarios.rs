@@ -13,6 +13,8 @@ const MERGE_CHECK: &[Scenario] = &[
     busy("conformance.py", 95),
     // Transactions keep their outcomes after a kill, and stay within their role and region.
     busy("transactions/boundaries.py", 15),
+    // Quotas of roles hold for every protocol, and dispatch quotas count decompressed bytes.
+    waiting("quotas/roles.py", 12),
     // The Go client's transactions work on three nodes.
     waiting("transactions/go_client.py", 10),
     // A tenant's user logs in with every protocol on three nodes, and its connections end with its secret.
@@ -316,6 +318,10 @@ const EXTENDED: &[Scenario] = &[
     timed("geo/auto_failover.py", 70),
     // Clients of five protocols follow a kill, a freeze and a switchover through the shipped HAProxy configuration.
     timed("geo/one_address.py", 60),
+    // A role's rate is shared by protocols and shards, is managed by Kafka's admin client, and reaches a standby and a backup.
+    waiting("quotas/roles_in_regions.py", 40),
+    // Decompression is billed, and does not delay another tenant.
+    timed("quotas/cpu_share.py", 20),
     // Clients of an advertised listener get only its addresses, also across shards, a restart and a switchover.
     waiting("listeners.py", 30),
     // Users follow a failover and a restore, and a deleted one does not return.

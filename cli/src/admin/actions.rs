@@ -60,6 +60,7 @@ pub(super) async fn perform(
         },
         Action::Pick(key) => api.send(&request).await?[key].clone(),
         Action::Switch(on) => api.send(&Request { body: Some(json!(on)), ..request }).await?,
+        Action::WriteRoleQuota => api.send(&super::role_quotas::with_patch(request)?).await?,
         Action::WriteTenant => tenants::write(api, request).await?,
         Action::Suspend(on) => {
             tenants::write(api, Request { body: Some(json!({ "suspended": on })), ..request }).await?

@@ -18,6 +18,7 @@ mod offload;
 #[cfg(test)]
 pub(crate) mod reference;
 mod request;
+mod role_quotas;
 mod services;
 pub(crate) mod show;
 mod stats;

@@ -61,6 +61,8 @@ pub(super) async fn write(api: &Api, request: Request) -> Result<Value, Failure>
         "POST" => api.get(&request.path).await?,
         _ => json!({ "adminRoles": [], "allowedClusters": api.clusters().await? }),
     };
+    // The server keeps them, and the tenant's admins may be changing them meanwhile.
+    record.as_object_mut().and_then(|fields| fields.remove("roleQuotas"));
     merge(&mut record, given);
     set_quotas(&mut record, &request.local["quota"]).map_err(Failure::usage)?;
     let response = api.send(&Request::new(request.method, request.path.clone(), Some(record))).await?;

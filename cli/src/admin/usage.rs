@@ -8,8 +8,8 @@ use client::admin::value::scalar;
 use client::exit::Failure;
 use serde_json::Value;
 
-const COUNTERS: &str =
-    "msgIn bytesIn msgOut bytesOut bytesReplicatedIn bytesReplicatedOut bytesEgress storedBytes offloadedBytes";
+const COUNTERS: &str = "msgIn bytesIn msgOut bytesOut bytesReplicatedIn bytesReplicatedOut bytesEgress storedBytes offloadedBytes \
+     bytesDelivered cpuMicros";
 /// Shown only if they are not zero.
 const FUNCTION_COUNTERS: [&str; 4] = ["functionInvocations", "functionCpuMs", "functionMemoryMibSeconds", "tableBytes"];
 

@@ -82,7 +82,11 @@ pub(super) const NOUNS: &[Noun] = &[
 ];
 
 fn tenants() -> Vec<Verb> {
-    grouped([("Tenants", region::tenants()), ("Encryption at rest", encryption::of_tenants())])
+    grouped([
+        ("Tenants", region::tenants()),
+        ("Quotas of roles", region::role_quotas()),
+        ("Encryption at rest", encryption::of_tenants()),
+    ])
 }
 
 /// The group whose verbs are listed by policy, not one by one.
@@ -143,6 +147,7 @@ pub(super) enum Action {
     Switch(bool),
     /// Not supported, for this reason.
     Unsupported(&'static str),
+    WriteRoleQuota,
     WriteTenant,
     Suspend(bool),
     Usage,

@@ -6,9 +6,12 @@
 //! - I3  the input of a closed connection is processed, unless too much of it waits or it waits for the client to read.
 
 use crate::io::Effect;
+use crate::roles::RoleThrottle;
+use base::Mono;
 use bytes::Bytes;
 use service::{ClientId, ClientInfo, Event};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use tenancy::Direction;
 
 const DATA_BYTES_MAX: usize = 16 << 10;
 /// A client's publishes without a receipt, and those of all clients.
@@ -46,6 +49,7 @@ struct Client {
 #[derive(Default)]
 pub(crate) struct Connections {
     all: BTreeMap<ClientId, Client>,
+    pub roles: RoleThrottle,
     scheduled: VecDeque<ClientId>,
     with_output: Vec<ClientId>,
     /// Clients whose data waits for a rate.
@@ -124,12 +128,12 @@ impl Connections {
             }
             let max =
                 if self.publishing > ALL_PUBLISH_BYTES_MAX || self.is_short_of_memory { 0 } else { PUBLISH_BYTES_MAX }; // I2
+            let bytes_max = DATA_BYTES_MAX.min(self.roles.input_bytes_max(id));
             let event = match client.input.front_mut().map(Box::as_mut) {
                 Some(Event::Data(..)) if client.is_paused || client.publishing > max => continue,
                 Some(Event::Data(..)) if self.throttled.contains(&id) => continue,
-                Some(Event::Data(_, data)) if data.len() > DATA_BYTES_MAX => {
-                    Event::Data(id, data.split_to(DATA_BYTES_MAX))
-                }
+                Some(Event::Data(..)) if self.roles.is_waiting(id, Direction::Publish) => continue,
+                Some(Event::Data(_, data)) if data.len() > bytes_max => Event::Data(id, data.split_to(bytes_max)),
                 Some(_) => *client.input.pop_front()?,
                 None => continue,
             };
@@ -143,6 +147,16 @@ impl Connections {
             }
             self.change(id, |_| ());
             return Some(event);
+        }
+    }
+
+    /// Resumes the clients that have waited for the quotas of their roles.
+    pub(crate) fn resume_throttled(&mut self, now: Mono, events: &mut VecDeque<Event>) {
+        while let Some((id, direction)) = self.roles.take_due(now) {
+            match direction {
+                Direction::Publish => self.change(id, |_| ()),
+                Direction::Dispatch => events.extend(self.is_writable(id).then_some(Event::Writable(id))),
+            }
         }
     }
 
@@ -178,7 +192,7 @@ impl Connections {
     }
 
     pub(crate) fn is_writable(&self, id: ClientId) -> bool {
-        self.all.get(&id).is_some_and(|client| !client.is_full)
+        self.all.get(&id).is_some_and(|client| !client.is_full) && !self.roles.is_waiting(id, Direction::Dispatch)
     }
 
     pub(crate) fn write(&mut self, id: ClientId, bytes: &[u8]) {
@@ -206,6 +220,7 @@ impl Connections {
 
     fn remove(&mut self, id: ClientId) -> Option<Bytes> {
         let client = self.all.remove(&id)?;
+        self.roles.remove(id);
         self.unwritten -= client.unwritten;
         self.detached -= client.detached;
         Some(client.output.into())

@@ -15,6 +15,7 @@ use service::{
     Message, MessageId, Metadata, State, Ticket, Topics, Version,
 };
 use std::collections::BTreeMap;
+use tenancy::Direction;
 
 /// Above the metadata that the broker accepts, which it refuses with its own error.
 const METADATA_BYTES_MAX: usize = 256 << 10;
@@ -150,7 +151,9 @@ impl Clients for HostEnv {
     }
 
     fn charge_unlogged(&mut self, sender: ClientId, bytes: u64) {
-        self.charge_deliveries(1, bytes);
+        self.clients.roles.charge(self.cx.now.mono, sender, Direction::Publish, bytes);
+        self.uncharged.messages += 1;
+        self.uncharged.bytes += bytes;
         self.unlogged.messages += 1;
         self.unlogged.bytes += bytes;
         self.unlogged.throttled_until = self.unlogged.throttled_until.max(self.cx.throttled_until);
@@ -159,9 +162,16 @@ impl Clients for HostEnv {
         }
     }
 
-    fn charge_deliveries(&mut self, messages: u64, bytes: u64) {
-        self.uncharged.messages += messages;
-        self.uncharged.bytes += bytes;
+    fn is_throttled(&self, client: ClientId) -> bool {
+        self.clients.roles.is_waiting(client, Direction::Dispatch)
+    }
+
+    fn charge_delivery(&mut self, client: ClientId, bytes: u64, is_prepaid: bool) {
+        self.clients.roles.charge(self.cx.now.mono, client, Direction::Dispatch, bytes);
+        if !is_prepaid {
+            self.uncharged.messages += 1;
+            self.uncharged.bytes += bytes;
+        }
     }
 }
 
@@ -178,6 +188,7 @@ impl Topics for HostEnv {
         let publish = Publish::new(ticket, message, sender, false, &self.cx);
         if let Some(sender) = sender {
             self.clients.start_publish(sender, publish.size());
+            self.clients.roles.charge(self.cx.now.mono, sender, Direction::Publish, publish.body.len() as u64);
         }
         self.topics.publish(topic, publish, &mut self.cx);
         ticket

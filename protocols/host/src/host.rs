@@ -116,6 +116,7 @@ impl Host {
             Input::Node(HostEvent::Attached(conn, info)) => {
                 let id = ClientId(conn.0);
                 clients.add(id);
+                clients.roles.add(now.mono, id, &info.role);
                 clients.push(id, Event::Attached(id, info));
             }
             Input::Node(HostEvent::Client(conn, input)) => self.apply_client(ClientId(conn.0), input),
@@ -139,6 +140,10 @@ impl Host {
             Input::Node(HostEvent::OwnershipConfirmed) => self.unconfirmed.confirm(),
             Input::Node(HostEvent::Throttled(time)) => cx.throttled_until = now.mono + time,
             Input::Node(HostEvent::PublishThrottled(time)) => self.env.unlogged.throttled_until = now.mono + time,
+            Input::Node(HostEvent::RoleQuotas(quotas)) => clients.roles.set_quotas(now.mono, quotas),
+            Input::Node(HostEvent::RoleThrottled(role, direction, time)) => {
+                clients.roles.handle_throttled(role, direction, now.mono + time)
+            }
         }
     }
 
@@ -171,6 +176,7 @@ impl Host {
         if self.unconfirmed.take_request(now.mono) {
             self.env.cx.request_node(HostRequest::ConfirmOwnership);
         }
+        self.env.clients.resume_throttled(now.mono, &mut self.env.cx.events);
         self.serve_storage();
         if self.phase == Phase::Running && self.env.state.restart_at.is_some_and(|at| at <= now.mono) {
             let reason = "the service restarts to add the state of the previous primary region";
@@ -193,6 +199,7 @@ impl Host {
         state.flush(topics, cx);
         topics.poll(cx);
         clients.flush(&mut cx.effects, &mut cx.events);
+        clients.roles.take_charges(now.mono).for_each(|charge| cx.request_node(charge));
         let Deliveries { messages, bytes } = std::mem::take(uncharged);
         if messages > 0 {
             cx.request_node(HostRequest::ChargeDeliveries { messages, bytes });
@@ -242,6 +249,7 @@ impl Host {
             Phase::Loading => None,
         };
         let throttled = self.env.clients.throttled.first().map(|_| self.env.unlogged.throttled_until);
+        let throttled = earliest(throttled, self.env.clients.roles.next_deadline());
         earliest(earliest(own, throttled), self.env.topics.next_deadline())
     }
 

@@ -24,6 +24,7 @@ mod layout;
 mod operation;
 mod ownership;
 mod reader;
+mod roles;
 mod state;
 mod topics;
 mod writer;

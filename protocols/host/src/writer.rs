@@ -31,7 +31,7 @@ pub(crate) struct Publish {
     ticket: Ticket,
     sender: Option<ClientId>,
     key: Option<String>,
-    body: bytes::Bytes,
+    pub body: bytes::Bytes,
 }
 
 impl Publish {

@@ -11,7 +11,7 @@ use api::request::AckedId;
 use base::Position;
 use bytes::Bytes;
 use entry::batch::Batch;
-use entry::compression::decompress;
+use entry::compression::decompress_for_delivery;
 use serde::Serialize;
 use std::collections::BTreeMap;
 use wire::payload::PayloadView;
@@ -106,7 +106,7 @@ impl UnpackedEntry {
         if !metadata.encryption_keys.is_empty() || metadata.num_chunks_from_msg() > 1 {
             return self.as_raw(payload, None);
         }
-        let plain = match decompress(metadata.compression(), &payload, metadata.uncompressed_size()) {
+        let plain = match decompress_for_delivery(metadata.compression(), &payload, metadata.uncompressed_size()) {
             Ok(plain) => plain,
             Err(error) => return self.as_raw(payload, Some(error)),
         };

@@ -106,6 +106,8 @@ pub(crate) static APIS: &[Api] = &[
         Array(&Struct(&[Text, Fixed(1)])),
         Array(&Struct(&[Text, Fixed(5), Data, Data])),
     ]),
+    api(ApiKey::DescribeClientQuotas, 0..=1, &[Array(&Struct(&[Text, Fixed(1), Text])), Fixed(1)]),
+    api(ApiKey::AlterClientQuotas, 0..=1, &[Array(&Struct(&[CONFIGS, Array(&Struct(&[Text, Fixed(9)]))])), Fixed(1)]),
     api(ApiKey::DescribeCluster, 0..=2, &[Fixed(1), Since(1, &Fixed(1)), Since(2, &Fixed(1))]),
     api(ApiKey::ConsumerGroupHeartbeat, 0..=1, &[
         Text, Text, Fixed(4), Text, Text, Fixed(4), TEXTS, Since(1, &Text), Text, Array(&Struct(&[Fixed(16), INTS])),

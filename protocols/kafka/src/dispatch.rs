@@ -208,6 +208,8 @@ fn task_for(request: &Request, scope: &Scope) -> Result<Task<Response>, String> 
         ApiKey::DeleteTopics => encoded(header, topics::delete(scope, request.decode()?)),
         ApiKey::AlterPartitionReassignments => encoded(header, crate::replicas::reassign(scope, request.decode()?)),
         ApiKey::ListPartitionReassignments => encoded(header, crate::replicas::list_reassignments(&request.decode()?)),
+        ApiKey::DescribeClientQuotas => encoded(header, crate::client_quotas::describe(scope, request.decode()?)),
+        ApiKey::AlterClientQuotas => encoded(header, crate::client_quotas::alter(scope, request.decode()?)),
         ApiKey::DescribeConfigs => encoded(header, configs::describe(scope, request.decode()?)),
         ApiKey::AlterConfigs => encoded(header, configs::alter(scope, request.decode()?)),
         ApiKey::IncrementalAlterConfigs => encoded(header, configs::alter_incrementally(scope, request.decode()?)),

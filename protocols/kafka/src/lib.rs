@@ -10,6 +10,7 @@
 //! | `metadata`, `topic_pages`, `topics`, `replicas`, `configs`, `acls` | stateless handlers for nodes and topics |
 //! | `offsets`, `epochs`, `records` | stateless handlers for the offsets of a partition |
 //! | `groups`, `consumer_groups`, `commits` | stateless handlers for classic and KIP-848 groups, and their offsets |
+//! | `client_quotas` | the quotas of the tenant's roles |
 //! | `transactions` | the requests of transactional producers |
 //! | `share`, `forwarded` | share groups, with one consumer for each partition; requests between connections |
 //! | `scope` | a connection's namespace, and the calls that handlers make to the node |
@@ -23,6 +24,7 @@
 
 mod acls;
 mod apis;
+mod client_quotas;
 mod commits;
 mod configs;
 mod consumer_groups;

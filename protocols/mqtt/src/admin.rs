@@ -172,7 +172,9 @@ fn explain_session(
 ) -> Vec<String> {
     let mut sentences = Vec::new();
     if let Some((client, connection)) = session.client.zip(connection(ns, session)) {
-        if !env.is_writable(client) {
+        if env.is_throttled(client) {
+            sentences.push("The client's role has used up its dispatch quota.".to_owned());
+        } else if !env.is_writable(client) {
             sentences.push("The client does not read from its connection fast enough.".to_owned());
         } else if !session.window.has_room(connection.receive_max) {
             let count = session.window.len();

@@ -187,9 +187,7 @@ fn send_next(ns: &mut Namespace, client: ClientId, id: u64, budget: &mut Budget,
         if is_sent {
             env.write(client, &ns.header);
             env.write(client, &body.publication.payload);
-            if !std::mem::take(&mut body.is_prepaid) {
-                env.charge_deliveries(1, flight.bytes as u64);
-            }
+            env.charge_delivery(client, flight.bytes as u64, std::mem::take(&mut body.is_prepaid));
         }
     }
     // Also for a message that was discarded meanwhile, since the client may still hold its packet identifier.

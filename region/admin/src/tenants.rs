@@ -4,6 +4,7 @@ pub(crate) mod default_quotas;
 pub(crate) mod encryption;
 pub(crate) mod function_usage;
 pub(crate) mod mirror;
+pub(crate) mod role_quotas;
 pub(crate) mod usage;
 pub(crate) mod users;
 
@@ -87,7 +88,9 @@ pub(crate) fn update(_context: &Context<'_>, call: Call) -> Next {
         check(context, &info)?;
         // Pulsar's tools omit `suspended`, which must not lift a suspension.
         let suspended = info.suspended.or(old.suspended).filter(|on| *on);
-        let mut record = TenantInfo { suspended, ..info.clone() }.versioned(&old, context.directory().cluster_name());
+        let role_quotas = info.role_quotas.as_ref().or(old.role_quotas.as_ref()).filter(|all| !all.is_empty()).cloned();
+        let mut record =
+            TenantInfo { suspended, role_quotas, ..info.clone() }.versioned(&old, context.directory().cluster_name());
         // A region that the tenant has left no longer shares its quotas, and gets no new namespaces.
         if let Some(mirror) = &mut record.mirror {
             mirror.regions.retain(|region| info.allowed_clusters.contains(region));

@@ -31,6 +31,7 @@ mod quotas;
 mod region;
 mod restore;
 mod revocations;
+mod role_quotas;
 mod schema_registry;
 mod schemas;
 mod scripted;

@@ -4,12 +4,14 @@
 //! session, pass through the broker. Both directions have their own flow control, so these events use no outbound window.
 
 use crate::conn::{ConnId, Credentials};
+use crate::usage::Amount;
 use base::{NamespaceName, NodeId};
 use bytes::Bytes;
 use service::{AdminRequest, AdminResponse, ClientInfo, Kind, Metadata, Permissions, Refusal, StopReason};
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
+use tenancy::{Direction, RoleQuotas};
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ServiceId {
@@ -93,6 +95,8 @@ pub enum HostRequest {
         messages: u32,
         bytes: u64,
     },
+    /// The traffic of the clients of a role that has a quota.
+    ChargeRole(Arc<str>, Direction, Amount),
     AdminResponse(u64, AdminResponse),
     /// Gets [`HostEvent::OwnershipConfirmed`], unless the host must stop.
     ConfirmOwnership,
@@ -112,6 +116,9 @@ pub enum HostEvent {
     Throttled(Duration),
     /// The same for a publish quota.
     PublishThrottled(Duration),
+    RoleQuotas(Arc<RoleQuotas>),
+    /// This role's quota is used up for this long.
+    RoleThrottled(Arc<str>, Direction, Duration),
     /// The host must end and close its session, for this reason.
     Stop(StopReason),
     /// No other node had taken over the service when the host sent its request.

@@ -1,6 +1,6 @@
 //! Work that takes too long for the node's thread. A state machine emits it as an effect, and a thread pool runs it.
 
-use base::OwnerId;
+use base::{NamespaceName, OwnerId};
 use std::any::Any;
 use std::fmt;
 
@@ -10,6 +10,8 @@ type Output = Box<dyn Any + Send>;
 pub struct Job {
     owner: OwnerId,
     ctx: u64,
+    /// Is charged the CPU time.
+    pub namespace: Option<NamespaceName>,
     work: Box<dyn FnOnce() -> Output + Send>,
 }
 
@@ -24,7 +26,12 @@ pub struct JobDone {
 
 impl Job {
     pub fn new<T: Any + Send>(owner: OwnerId, ctx: u64, work: impl FnOnce() -> T + Send + 'static) -> Self {
-        Self { owner, ctx, work: Box::new(move || Box::new(work())) }
+        Self { owner, ctx, namespace: None, work: Box::new(move || Box::new(work())) }
+    }
+
+    #[must_use]
+    pub fn charged_to(self, namespace: NamespaceName) -> Self {
+        Self { namespace: Some(namespace), ..self }
     }
 
     pub fn run(self) -> JobDone {

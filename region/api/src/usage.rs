@@ -25,11 +25,15 @@ pub enum Meter {
     Stored,
     /// Two parts of the stored bytes: those in tiered storage, and of these, those that no bookie has any more.
     Offloaded,
+    /// Like `Egress` for consumers only, at the size after the server's conversion and decompression.
+    Delivered,
+    /// Microseconds of CPU time: all, and the part in thread pools.
+    Cpu,
 }
 
 /// An amount for each meter.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Usage([Amount; 7]);
+pub struct Usage([Amount; Meter::ALL.len()]);
 
 impl Amount {
     pub fn of(messages: u32, bytes: usize) -> Self {
@@ -57,8 +61,17 @@ impl Sub for Amount {
 }
 
 impl Meter {
-    pub const ALL: [Self; 7] =
-        [Self::In, Self::Out, Self::ReplicatedIn, Self::ReplicatedOut, Self::Egress, Self::Stored, Self::Offloaded];
+    pub const ALL: [Self; 9] = [
+        Self::In,
+        Self::Out,
+        Self::ReplicatedIn,
+        Self::ReplicatedOut,
+        Self::Egress,
+        Self::Stored,
+        Self::Offloaded,
+        Self::Delivered,
+        Self::Cpu,
+    ];
 
     /// Field names of the message and byte counters, in records and API responses.
     pub fn names(self) -> [&'static str; 2] {
@@ -70,6 +83,8 @@ impl Meter {
             Self::Egress => ["msgEgress", "bytesEgress"],
             Self::Stored => ["storedEntries", "storedBytes"],
             Self::Offloaded => ["offloadedBytes", "releasedBytes"],
+            Self::Delivered => ["msgDelivered", "bytesDelivered"],
+            Self::Cpu => ["cpuMicros", "poolCpuMicros"],
         }
     }
 }

@@ -203,7 +203,7 @@ impl Broker {
 
     pub fn next_deadline(&self) -> Option<Mono> {
         let clients = earliest(self.sessions.next_deadline(), self.clients.next_deadline());
-        let clients = earliest(clients, self.limits.shares.next_deadline());
+        let clients = earliest(clients, self.limits.next_deadline());
         let clients = earliest(clients, self.schemas.next_deadline());
         let clients = earliest(clients, self.policy_sync.next_deadline());
         let clients = earliest(clients, self.health.next_deadline());

@@ -26,6 +26,7 @@
 
 mod batching;
 mod broker;
+mod cpu;
 #[cfg(test)]
 mod fixture;
 #[doc(hidden)]
@@ -51,6 +52,7 @@ mod usage;
 
 pub use crate::usage::reports::USAGE_KEY;
 pub use broker::Broker;
+pub use cpu::CpuCharge;
 pub use memory::MemoryBudgets;
 pub use replication::inventories::INVENTORY_KEY;
 pub use replication::listeners::LISTENERS_KEY;

@@ -122,11 +122,13 @@ impl QuotaView<'_> {
     fn throttle(&self, now: Now, event: &ThrottleEvent, info: &TenantInfo) -> Option<ThrottleInfo> {
         let (topic, tenant) = (&event.topic, event.topic.tenant());
         let policies = self.core.directory.effective(topic)?;
-        let (limit, value) = self.limit_of(event.reason, &policies, info);
+        let (limit, value) = self.limit_of(event, &policies, info);
+        let role = event.role.as_deref().filter(|role| !role.is_empty()).unwrap_or(tenancy::DEFAULT_ROLE);
         let owner = match event.reason.scope() {
             LimitScope::Node => "this node".to_owned(),
             LimitScope::Group => format!("resource group {}", policies.rates.resource_group.as_deref()?),
             LimitScope::Tenant => format!("tenant {tenant}"),
+            LimitScope::Role => format!("role {role}"),
             LimitScope::Namespace => format!("namespace {}", topic.namespace()),
             LimitScope::Topic | LimitScope::Client => format!("topic {topic}"),
         };
@@ -135,6 +137,13 @@ impl QuotaView<'_> {
             ThrottleReason::Publish(LimitScope::Tenant) => raise("publish-messages=N,publish-bytes"),
             ThrottleReason::Dispatch(LimitScope::Tenant) => raise("dispatch-messages=N,dispatch-bytes"),
             ThrottleReason::Publish(LimitScope::Client) => raise("producer-messages=N,producer-bytes"),
+            ThrottleReason::Publish(LimitScope::Role) | ThrottleReason::Dispatch(LimitScope::Role) => format!(
+                "an admin of the tenant raises it: meridian admin tenants set-role-quota {tenant} --role '{role}' --quota KEY=N"
+            ),
+            ThrottleReason::Cpu => format!(
+                "decompression, conversion or filters exceed its share of this node's CPU: send smaller batches, or {}",
+                raise("weight")
+            ),
             ThrottleReason::Lookups => raise("lookups"),
             ThrottleReason::Connects => raise("connects"),
             ThrottleReason::Share => {
@@ -168,13 +177,18 @@ impl QuotaView<'_> {
     /// The name and current value of a limit.
     fn limit_of(
         &self,
-        what: ThrottleReason,
+        event: &ThrottleEvent,
         policies: &EffectivePolicies,
         info: &TenantInfo,
     ) -> (&'static str, String) {
         let (rates, defaults) = (&policies.rates, self.core.directory.defaults());
         let group = rates.resource_group.as_ref().and_then(|name| self.core.directory.resource_group(name));
-        let (limit, rate) = match what {
+        let of_role = info.role_quotas.as_ref().and_then(|quotas| quotas.rates(event.role.as_deref()?));
+        let [role_publish, role_dispatch] = of_role.unwrap_or_default();
+        let (limit, rate) = match event.reason {
+            ThrottleReason::Publish(LimitScope::Role) => ("publishRate", role_publish),
+            ThrottleReason::Dispatch(LimitScope::Role) => ("dispatchRate", role_dispatch),
+            ThrottleReason::Cpu => return ("cpuShare", format!("weight {}", rates.share_weight)),
             ThrottleReason::Publish(LimitScope::Node) => {
                 ("brokerPublisherThrottlingMax…Rate", defaults.node_publish_rate.rate())
             }

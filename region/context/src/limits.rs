@@ -1,9 +1,11 @@
 //! Rate limits of loaded topics (publish, dispatch, replication), composed with those of their namespace and tenant, and the
 //! tenants' fair shares where no rate applies.
 
+pub mod cpu;
 pub mod key_indexes;
 pub mod pools;
 pub mod publish;
+pub mod roles;
 pub mod shares;
 pub mod subscribes;
 pub mod throttle_history;
@@ -13,10 +15,18 @@ pub use publish::{Charge, PublishCharge, Throttle};
 use crate::BrokerContext;
 use crate::scheduling::SchedulingClasses;
 use api::event::{BrokerError, ErrorCode};
+use api::io::ConnId;
+use api::usage::Amount;
 use base::{FixedMap, FixedSet, Mono, Now, OwnerId, RegionName, TenantName, TopicName};
-use std::collections::BTreeMap;
+use roles::{RolePools, SubscriptionKey};
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
-use tenancy::{Burst, Directory, HierarchicalLimit, LimitId, PathRates, Rate, RateLimiter, RequestRates};
+use tenancy::{
+    Burst, Direction, Directory, DirectoryChange, HierarchicalLimit, LimitId, PathRates, Rate, RateLimiter,
+    RequestRates,
+};
 use throttle_history::{LimitScope, ThrottleHistory, ThrottleReason};
 
 /// All rate limit hierarchies of a broker.
@@ -31,6 +41,8 @@ pub struct Limits {
     /// The state topics of services. No rate applies to them, so that a throttled tenant can still acknowledge messages.
     exempt: FixedSet<OwnerId>,
     pub pools: pools::Pools,
+    pub roles: RolePools,
+    pub cpu: cpu::CpuShares,
     pub key_indexes: key_indexes::KeyIndexLimits,
     pub subscribes: subscribes::SubscribeLimiter,
     lookups: RequestRates,
@@ -76,6 +88,8 @@ impl Limits {
             topics: FixedMap::default(),
             exempt: FixedSet::default(),
             pools: pools::Pools::default(),
+            roles: RolePools::default(),
+            cpu: cpu::CpuShares::default(),
             key_indexes: key_indexes::KeyIndexLimits::default(),
             subscribes: subscribes::SubscribeLimiter::default(),
             lookups: RequestRates::new(|tenant| tenant.lookup_rate),
@@ -91,6 +105,22 @@ impl Limits {
     /// Sets the time of the current input; limiters never see time go backwards.
     pub fn set_now(&mut self, now: Mono) {
         self.now = self.now.max(now);
+    }
+
+    /// `is_gone`: the record was deleted.
+    pub fn handle_change(&mut self, change: &DirectoryChange, is_gone: bool, directory: &Directory) {
+        match change {
+            DirectoryChange::Tenant(tenant) => {
+                self.classes.update(tenant, directory);
+                self.roles.update(self.now, tenant, directory);
+            }
+            DirectoryChange::Namespace(namespace) if is_gone => self.cpu.forget(namespace),
+            _ => (),
+        }
+    }
+
+    pub fn next_deadline(&self) -> Option<Mono> {
+        base::earliest(self.shares.next_deadline(), self.roles.next_wakeup())
     }
 
     /// Registers a topic with the rates of its policies.
@@ -226,10 +256,7 @@ impl Limits {
 
     /// The dispatch side of one topic.
     pub fn dispatch(&mut self, slot: OwnerId) -> TopicDispatch<'_> {
-        if self.exempt.contains(&slot) {
-            return TopicDispatch { limit: &mut self.dispatch, id: None, pools: None };
-        }
-        self.dispatch_rates(slot)
+        self.dispatch_rates(slot, self.exempt.contains(&slot)).0
     }
 
     /// Charges a service's own deliveries to the rates above its state topic. Returns until when they are used up.
@@ -241,17 +268,58 @@ impl Limits {
         messages: u32,
         bytes: u64,
     ) -> Option<Mono> {
-        let mut rates = self.dispatch_rates(slot);
+        let (mut rates, _) = self.dispatch_rates(slot, false);
         rates.charge(now.mono, messages, bytes);
         let until = rates.blocked_until(now.mono)?;
         self.record_dispatch_throttled(now, slot, name, None);
         Some(until)
     }
 
-    fn dispatch_rates(&mut self, slot: OwnerId) -> TopicDispatch<'_> {
-        let id = self.topics.get(&slot).map(|(_, dispatch)| *dispatch);
-        let pools = self.pools.limits_dispatch(slot).then_some((&mut self.pools, slot));
-        TopicDispatch { limit: &mut self.dispatch, id, pools }
+    /// Charges a role for the traffic of its clients in the service of this state topic. Returns until when they must wait.
+    pub fn charge_hosted_role(
+        &mut self,
+        now: Now,
+        name: &TopicName,
+        role: &Arc<str>,
+        direction: Direction,
+        amount: Amount,
+    ) -> Option<Mono> {
+        let (until, was_throttled) = self.roles.charge_host(now.mono, (name.tenant(), role), direction, amount)?;
+        if was_throttled {
+            let reason = match direction {
+                Direction::Publish => ThrottleReason::Publish(LimitScope::Role),
+                Direction::Dispatch => ThrottleReason::Dispatch(LimitScope::Role),
+            };
+            self.throttles.record_with_role(now, name, Some(role), reason, until);
+        }
+        Some(until)
+    }
+
+    /// The dispatch side of one subscription. `own` is its own rate, if it has one.
+    pub fn subscription_dispatch<'a>(
+        &'a mut self,
+        key: SubscriptionKey,
+        tenant: &TenantName,
+        own: Option<&'a mut RateLimiter>,
+    ) -> SubscriptionDispatch<'a> {
+        let (paused_until, is_exempt) = (self.cpu.paused_until(key), self.exempt.contains(&key.0));
+        let (topic, roles) = self.dispatch_rates(key.0, is_exempt);
+        let roles = roles.quotas(tenant).is_some().then(|| (tenant.clone(), key)).zip(Some(roles));
+        SubscriptionDispatch { roles, paused_until, ..SubscriptionDispatch::new(topic, own) }
+    }
+
+    /// Wakes a subscription when it may send to this role again.
+    pub fn await_role(&mut self, now: Now, name: &TopicName, key: SubscriptionKey, role: &Arc<str>, has_unread: bool) {
+        let until = self.roles.await_turn(now.mono, name.tenant(), role, key);
+        if has_unread {
+            self.throttles.record_with_role(now, name, Some(role), ThrottleReason::Dispatch(LimitScope::Role), until);
+        }
+    }
+
+    fn dispatch_rates(&mut self, slot: OwnerId, is_exempt: bool) -> (TopicDispatch<'_>, &mut RolePools) {
+        let id = self.topics.get(&slot).filter(|_| !is_exempt).map(|(_, dispatch)| *dispatch);
+        let pools = (!is_exempt && self.pools.limits_dispatch(slot)).then_some((&mut self.pools, slot));
+        (TopicDispatch { limit: &mut self.dispatch, id, pools }, &mut self.roles)
     }
 }
 
@@ -285,24 +353,58 @@ impl DispatchLimit for TopicDispatch<'_> {
     }
 }
 
-/// A subscription's dispatch limits: its topic's, and its own rate if it has one. A value serves one call to the subscription.
+/// A subscription's dispatch limits: its topic's, its own, and those of its consumers' roles. A value serves one call to the subscription.
 pub struct SubscriptionDispatch<'a> {
     topic: TopicDispatch<'a>,
     own: Option<&'a mut RateLimiter>,
+    /// `None` unless the tenant has quotas for roles.
+    roles: Option<((TenantName, SubscriptionKey), &'a mut RolePools)>,
+    /// The roles that a dispatcher has found over their rates, for [`Limits::await_role`].
+    pub throttled_roles: RefCell<BTreeSet<Arc<str>>>,
+    /// By the tenant's CPU share.
+    paused_until: Option<Mono>,
     has_sent: bool,
     pub was_throttled: bool,
 }
 
 impl<'a> SubscriptionDispatch<'a> {
-    pub fn new(topic: TopicDispatch<'a>, own: Option<&'a mut RateLimiter>) -> Self {
-        Self { topic, own, has_sent: false, was_throttled: false }
+    fn new(topic: TopicDispatch<'a>, own: Option<&'a mut RateLimiter>) -> Self {
+        Self {
+            topic,
+            own,
+            roles: None,
+            throttled_roles: RefCell::default(),
+            paused_until: None,
+            has_sent: false,
+            was_throttled: false,
+        }
+    }
+
+    fn must_wait(&self, now: Mono, until: Mono) -> bool {
+        !self.has_sent || until >= now + DISPATCH_AHEAD
     }
 }
 
 impl DispatchLimit for SubscriptionDispatch<'_> {
     fn blocked_until(&self, now: Mono) -> Option<Mono> {
-        let own = self.own.as_ref().map(|own| own.wait_until(now)).filter(|until| *until > now);
-        self.topic.blocked_until(now).max(own).filter(|until| !self.has_sent || *until >= now + DISPATCH_AHEAD)
+        let own = self.own.as_ref().map(|own| own.wait_until(now)).max(self.paused_until).filter(|until| *until > now);
+        self.topic.blocked_until(now).max(own).filter(|until| self.must_wait(now, *until))
+    }
+
+    fn role_blocked_until(&self, now: Mono, conn: ConnId) -> Option<Mono> {
+        let ((tenant, key), roles) = self.roles.as_ref()?;
+        let role = roles.role_of(tenant, conn)?;
+        let until = roles.dispatch_wait(now, tenant, role, *key).filter(|until| self.must_wait(now, *until))?;
+        self.throttled_roles.borrow_mut().insert(Arc::clone(role));
+        Some(until)
+    }
+
+    fn charge_role(&mut self, now: Mono, conn: ConnId, messages: u32, bytes: u64) {
+        if let Some(((tenant, key), roles)) = &mut self.roles
+            && let Some(rate) = roles.take_turn(now, tenant, conn, *key)
+        {
+            rate.reserve(now, messages, bytes);
+        }
     }
 
     fn record_throttled(&mut self) {
@@ -326,6 +428,12 @@ pub trait DispatchLimit {
     fn record_throttled(&mut self) {}
     /// Records what was sent.
     fn charge(&mut self, now: Mono, messages: u32, bytes: u64);
+    /// Like `blocked_until`, for the consumers of one connection. The subscription is woken at that time.
+    fn role_blocked_until(&self, _now: Mono, _conn: ConnId) -> Option<Mono> {
+        None
+    }
+    /// Like `charge`, for the role of one connection.
+    fn charge_role(&mut self, _now: Mono, _conn: ConnId, _messages: u32, _bytes: u64) {}
 }
 
 /// No limit; used for backup readers.

@@ -57,6 +57,8 @@ pub struct SchedulingClasses {
     of_topics: FixedMap<OwnerId, SchedulingClass>,
     last_id: u64,
     last_active: (SchedulingClass, Mono),
+    /// The active class before that one.
+    previous: SchedulingClass,
     pub shared_until: Mono,
 }
 
@@ -100,9 +102,14 @@ impl SchedulingClasses {
         if class != SchedulingClass::UNASSIGNED {
             let (before, at) = std::mem::replace(&mut self.last_active, (class, now));
             if before != class && before != SchedulingClass::UNASSIGNED {
-                self.shared_until = at + SHARED_FOR;
+                (self.shared_until, self.previous) = (at + SHARED_FOR, before);
             }
         }
+    }
+
+    /// The share of the most recently active class other than this one.
+    pub fn competitor_of(&self, class: SchedulingClass) -> Share {
+        self.share(if self.last_active.0 == class { self.previous } else { self.last_active.0 })
     }
 
     pub fn of_tenant(&self, tenant: &TenantName) -> Option<SchedulingClass> {

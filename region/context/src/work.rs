@@ -18,6 +18,8 @@ pub const HANDLE_UNITS: u64 = 64;
 #[derive(Debug, Default)]
 pub struct WorkMeter {
     pub total: u64,
+    /// The part of `total` that conversions and filters account for.
+    pub decoding: u64,
     step_start: u64,
 }
 

@@ -173,8 +173,14 @@ pub trait Clients {
     /// Writes a client's destructive request to the audit log, under its role.
     fn audit_change(&mut self, client: ClientId, operation: &'static str, object: &str);
 
-    /// Bills deliveries beyond the first of each message read, and counts them against the dispatch quotas.
-    fn charge_deliveries(&mut self, messages: u64, bytes: u64);
+    /// Whether the client is not writable because its role has used up its dispatch quota.
+    fn is_throttled(&self, _client: ClientId) -> bool {
+        false
+    }
+
+    /// Counts a delivery against the quota of the client's role. The first one of each message read `is_prepaid`; the others are
+    /// also billed, and count against the other dispatch quotas.
+    fn charge_delivery(&mut self, client: ClientId, bytes: u64, is_prepaid: bool);
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

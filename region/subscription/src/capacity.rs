@@ -37,7 +37,7 @@ impl<'a, 'e> Capacity<'a, 'e> {
     pub(super) fn readiness(&self, key: ConsumerKey) -> Readiness {
         if self.permits(key) <= 0 || (self.unacked_max > 0 && self.pending.unacked(key) >= self.unacked_max) {
             Readiness::Exhausted
-        } else if self.env.out.writable(key.conn) {
+        } else if self.env.may_send_to(key.conn) {
             Readiness::Ready
         } else {
             Readiness::Blocked

@@ -22,6 +22,7 @@ use api::client::{ConsumerKey, ConsumerSpec, SubType};
 use api::event::Delivery;
 use api::offsets::{BY_OFFSET, StoredDelivery};
 use api::request::STORED_FORMAT;
+use api::usage::Amount;
 use base::lazy_box::LazyBox;
 use base::{EntryData, Now, Position, RegionName};
 use entry::{EntryFormat, EntryView, with_head};
@@ -68,7 +69,7 @@ impl DispatchCtx<'_> {
     /// Whether I1 allows sending to this consumer.
     pub(super) fn can_take(&self, env: &Env<'_>, key: ConsumerKey) -> bool {
         let has_permits = self.consumers.get(key).is_some_and(|consumer| consumer.permits > 0);
-        !self.paused && has_permits && env.out.writable(key.conn) && !self.awaits_merge(env)
+        !self.paused && has_permits && env.may_send_to(key.conn) && !self.awaits_merge(env)
     }
 
     /// Whether acknowledgements of another region have to be merged before anything is sent.
@@ -183,28 +184,31 @@ impl DispatchCtx<'_> {
         let sent = Sent { messages: unacked.messages, bytes: entry.data.body.len() as u64, redeliveries };
         consumer.meters.record_sent(env.now, sent);
         self.meters.or_default().traffic.record_sent(env.now, sent);
-        env.limit.charge(env.now.mono, sent.messages, sent.bytes);
+        // Consumers that read by offset get the entry as stored. Only the internal API can carry its head.
+        let by_offset = consumer.spec.metadata.contains_key(BY_OFFSET) && env.out.wire_protocol(key.conn).is_none();
+        let mut converted = if by_offset { None } else { converted_for(&consumer.spec, entry, self.filter) };
+        let bytes = match by_offset && EntryFormat::of_head(&entry.data.head) != EntryFormat::Pulsar {
+            true => sent.bytes,
+            false => self.filter.delivered_bytes(converted.as_ref().unwrap_or(entry), &consumer.spec, env.out),
+        };
+        env.limit.charge(env.now.mono, sent.messages, bytes);
+        env.limit.charge_role(env.now.mono, key.conn, sent.messages, bytes);
         if !consumer.spec.is_backup {
-            env.outflow.or_default().count_delivery(
-                env.ledger,
-                self.cursor,
-                consumer.spec.sub_type,
-                entry,
-                sent.messages,
-            );
+            let outflow = env.outflow.or_default();
+            outflow.count_delivery(env.ledger, self.cursor, consumer.spec.sub_type, entry, sent.messages);
+            outflow.delivered += Amount(sent.messages.into(), bytes);
         }
         crate::spans::delivered(env, &consumer.spec, entry, &unacked.left, redeliveries);
         let may_mark =
             env.late.is_some() && !consumer.spec.is_backup && !consumer.spec.metadata.contains_key(STORED_FORMAT);
-        // Consumers that read by offset get the entry as stored. Only the internal API can carry its head.
-        if consumer.spec.metadata.contains_key(BY_OFFSET) && env.out.wire_protocol(key.conn).is_none() {
+        if by_offset {
             let marked = may_mark
                 .then(|| late::marked(&entry.data, env, |from, cost| entry::late::mark(&entry.data, from, cost)));
             let stored =
                 Entry { position: entry.position, data: marked.flatten().unwrap_or_else(|| entry.data.clone()) };
             return self.send_stored(env, key, stored, unacked, redeliveries);
         }
-        let (mut converted, origin) = (converted_for(&consumer.spec, entry, self.filter), origin_of(entry, env));
+        let origin = origin_of(entry, env);
         if may_mark {
             let body = &converted.as_ref().unwrap_or(entry).data.body;
             let mark = |from: &str, cost: &mut usize| {
@@ -244,7 +248,9 @@ impl DispatchCtx<'_> {
         let (consumer_id, is_compacted) = (key.consumer_id, self.options.is_kafka_compacted);
         let delivery =
             StoredDelivery { consumer_id, position, data, permits, redeliveries, live, log_start, is_compacted };
-        if let Some(until) = env.limit.blocked_until(env.now.mono) {
+        if let Some(until) =
+            env.limit.blocked_until(env.now.mono).max(env.limit.role_blocked_until(env.now.mono, key.conn))
+        {
             env.out.emit(key.conn, api::event::ClientEvent::DispatchThrottled(until.since(env.now.mono)));
         }
         env.out.deliver_stored(key.conn, delivery);

@@ -29,7 +29,11 @@ impl Subscription {
             unstable,
             open_transaction: env.txns.oldest().filter(|_| unstable > 0).map(|(open, _)| open),
             in_flight: self.unacked(ledger),
-            rate_used_up: env.limit.blocked_until(env.now.mono).is_some(),
+            rate_used_up: env.limit.blocked_until(env.now.mono).is_some()
+                || self
+                    .consumers
+                    .iter()
+                    .any(|one| env.limit.role_blocked_until(env.now.mono, one.spec.key.conn).is_some()),
             next_due: env.delays.next_due_ms().filter(|_| delayed > 0),
             delayed_full: false,
             some_keys_only: self.is_active() && self.filter.has_key_ranges(),

@@ -83,6 +83,11 @@ pub struct Env<'a> {
 }
 
 impl Env<'_> {
+    /// Whether the connection's window and its role's dispatch rate allow another entry.
+    pub(crate) fn may_send_to(&self, conn: api::io::ConnId) -> bool {
+        self.out.writable(conn) && self.limit.role_blocked_until(self.now.mono, conn).is_none()
+    }
+
     /// Reads from the topic's log, up to the stable position; a pending read is routed back to `sub`.
     pub fn read(&mut self, sub: SubId, from: Position, mut entries_max: u32, bytes_max: u64) -> Read {
         if let Some(first) = self.txns.as_used().and_then(txn::participant::Participant::first_unstable) {

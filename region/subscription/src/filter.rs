@@ -16,9 +16,10 @@ use super::key_shared::{KeyRanges, RangeError};
 use api::client::{ConsumerSpec, KeySharedMode, SubType};
 use api::stats::FilterStats;
 use bytes::Bytes;
+use context::outbox::Outbox;
 use context::work::WorkMeter;
-use entry::EntryView;
-use entry::compression::decompress_within;
+use entry::compression::{self, decompress_within};
+use entry::{EntryFormat, EntryView};
 use managed::Entry;
 use selector::{Rule, active_selector};
 use std::borrow::Cow;
@@ -114,6 +115,7 @@ impl Filter {
     /// Counts the rule's work towards the step, so that many subscriptions with rules yield together.
     pub(super) fn charge(&mut self, meter: &mut WorkMeter) {
         meter.add(self.unmetered / 1_000);
+        meter.decoding += self.unmetered / 1_000;
         self.unmetered %= 1_000;
     }
 
@@ -171,6 +173,28 @@ impl Filter {
         self.work += work;
         self.unmetered += work;
         body
+    }
+
+    /// The size at which a consumer's client gets an entry in Pulsar's format. Only Pulsar's clients decompress it themselves.
+    pub(super) fn delivered_bytes(&mut self, entry: &Entry, consumer: &ConsumerSpec, out: &Outbox) -> u64 {
+        let body = &entry.data.body;
+        let is_decompressed = out.wire_protocol(consumer.key.conn).is_none()
+            && EntryView::scan(EntryFormat::Pulsar, body)
+                .is_ok_and(|view| view.is_compressed && !view.has_encryption_keys);
+        let Some(Ok(PayloadView { metadata, payload, .. })) = is_decompressed.then(|| PayloadView::parse(body)) else {
+            return body.len() as u64;
+        };
+        // Each chunk declares the size of the whole message, and only a host joins them.
+        let chunks = metadata.num_chunks_from_msg();
+        let bytes = match metadata.uncompressed_size() as usize {
+            _ if payload.is_empty() || (chunks > 1 && !(consumer.is_host && metadata.chunk_id() == chunks - 1)) => {
+                body.len()
+            }
+            0 => self.decompress(body).map_or(DECOMPRESSED_BYTES_MAX, |plain| plain.len()),
+            size if size > compression::DECOMPRESSED_BYTES_MAX => body.len(),
+            size => body.len() + size.saturating_sub(payload.len()),
+        };
+        bytes as u64
     }
 
     fn passes(&mut self, body: &Bytes, hints: &EntryView) -> bool {

@@ -183,7 +183,7 @@ impl NonPersistentSubscription {
         Ok(())
     }
 
-    /// Sends a message to its consumer if that can take it now, and returns the amount sent.
+    /// Sends a message to its consumer if that can take it now, and returns the amounts sent and delivered.
     ///
     /// # Errors
     /// The reason for the drop, which is also counted.
@@ -193,14 +193,14 @@ impl NonPersistentSubscription {
         now: Now,
         limit: &mut dyn DispatchLimit,
         out: &mut Outbox,
-    ) -> Result<Amount, DropReason> {
+    ) -> Result<(Amount, Amount), DropReason> {
         let messages = message.hints.num_messages;
         self.filter.begin();
         let is_wanted = !self.filter.is_out_of_range(message.entry) && self.filter.accepts(message.entry);
         self.filter.charge(&mut out.work);
         if !is_wanted {
             self.filter.record_dropped(messages);
-            return Ok(Amount::default());
+            return Ok(Default::default());
         }
         let chosen =
             self.choose(message.hints, out).and_then(|key| self.consumers.get_mut(key).ok_or(DropReason::NoConsumer));
@@ -216,7 +216,9 @@ impl NonPersistentSubscription {
         let sent = Sent { messages, bytes: message.entry.data.body.len() as u64, redeliveries: 0 };
         consumer.meters.record_sent(now, sent);
         self.traffic.record_sent(now, sent);
-        limit.charge(now.mono, sent.messages, sent.bytes);
+        let bytes = self.filter.delivered_bytes(message.entry, &consumer.spec, out);
+        limit.charge(now.mono, messages, bytes);
+        limit.charge_role(now.mono, consumer.spec.key.conn, messages, bytes);
         let delivery = Delivery {
             consumer_id: consumer.spec.key.consumer_id,
             entry: message.entry,
@@ -229,7 +231,7 @@ impl NonPersistentSubscription {
             origin: message.origin,
         };
         out.deliver(consumer.spec.key.conn, delivery);
-        Ok(Amount(messages.into(), sent.bytes))
+        Ok((Amount(messages.into(), sent.bytes), Amount(messages.into(), bytes)))
     }
 
     /// Whether a message would be dropped only because a connection is full.

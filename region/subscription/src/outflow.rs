@@ -82,6 +82,7 @@ pub struct Outflow {
     /// Usage that is not stored with a cursor, since the accountant last took it.
     egress: Amount,
     reader_out: Amount,
+    pub(crate) delivered: Amount,
     /// Entries may be owed, in memory or in the durable record.
     pub may_owe: bool,
 }
@@ -155,6 +156,7 @@ impl Outflow {
     /// Counts a value that a lookup by key has returned, as a delivery to a reader.
     pub fn count_lookup(&mut self, sent: Amount) {
         self.egress += sent;
+        self.delivered += sent;
         self.reader_out += sent;
     }
 
@@ -186,6 +188,7 @@ impl Outflow {
     pub fn take_unmarked(&mut self) -> Usage {
         let mut usage = Usage::default();
         usage[Meter::Egress] = std::mem::take(&mut self.egress);
+        usage[Meter::Delivered] = std::mem::take(&mut self.delivered);
         usage[Meter::Out] = std::mem::take(&mut self.reader_out);
         usage
     }

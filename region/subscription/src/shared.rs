@@ -200,7 +200,7 @@ impl Shared {
         self.pace.begin(env.now.mono);
         self.check_store(cx, env);
         self.starved = false;
-        self.rotation.unblock(|conn| env.out.writable(conn)).into_iter().for_each(|key| self.route.resume(key));
+        self.rotation.unblock(|conn| env.may_send_to(conn)).into_iter().for_each(|key| self.route.resume(key));
         let mut left = CALL_ENTRIES_MAX;
         while self.step(cx, env, &mut left) {
             if left == 0 {

@@ -16,7 +16,7 @@ use crate::subscriptions::time_search::TimeSearches;
 use api::client::Durability;
 use base::lazy_box::LazyBox;
 use base::{Now, Position, SmallMap, SubscriptionName};
-use context::limits::{DispatchLimit, SubscriptionDispatch, Unlimited};
+use context::limits::{DispatchLimit, Unlimited};
 use context::primary::is_served_everywhere;
 use context::work::SUBSCRIPTION_UNITS;
 use managed::{Cursor, ManagedLedger};
@@ -130,13 +130,19 @@ impl Subscriptions {
             log.settings().apply_relative_rate(log.slot(), published, env.limits);
         }
         let mut own = sub.limiter.take(env.now.mono, rate.rate_above(published));
-        let mut limit = SubscriptionDispatch::new(env.limits.dispatch(log.slot()), own.as_deref_mut());
+        let (key, decoded) = ((log.slot(), id.0), env.out.work.decoding);
+        let mut limit = env.limits.subscription_dispatch(key, log.name().tenant(), own.as_deref_mut());
         let applied: &mut dyn DispatchLimit = if sub.is_backup() { &mut Unlimited } else { &mut limit };
         let mut sub_env = log.subscription_env(sub.name(), env.now, env.core, env.out, applied);
         let before = sub.consumers.len();
         let done = act(sub, &mut sub_env);
         let has_unread = |next| log.chain().entries_after(log.chain().previous(next)) > 0;
-        if limit.was_throttled && sub.read_position().is_some_and(has_unread) {
+        let (was_throttled, throttled_roles) = (limit.was_throttled, limit.throttled_roles.into_inner());
+        for role in throttled_roles {
+            env.limits.await_role(env.now, log.name(), key, &role, sub.read_position().is_some_and(has_unread));
+        }
+        env.limits.cpu.record_decoding(key, log.name(), env.out.work.decoding - decoded);
+        if was_throttled && sub.read_position().is_some_and(has_unread) {
             let until = own.as_ref().map(|own| own.wait_until(env.now.mono));
             env.limits.record_dispatch_throttled(env.now, log.slot(), log.name(), until);
         }

@@ -151,6 +151,10 @@ impl Node {
         self.broker.take_largest_touched_topic()
     }
 
+    pub fn charge_cpu(&mut self, now: Now, charge: broker::CpuCharge) {
+        self.broker.charge_cpu(now, charge);
+    }
+
     /// Configures re-replication; call before the first input.
     pub fn set_auditor_options(&mut self, options: AuditorOptions) {
         self.auditor.set_options(options);

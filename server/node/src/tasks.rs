@@ -21,5 +21,5 @@ pub mod kafka;
 pub mod service;
 
 pub use calls::ShardCall;
-pub use inbox::{Inbox, InboxItem, LOCAL, QUEUED_BYTES_MAX};
+pub use inbox::{Inbox, InboxItem, LOCAL, QUEUED_BYTES_MAX, TaskCpu};
 pub use inboxes::Inboxes;

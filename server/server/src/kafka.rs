@@ -3,6 +3,7 @@
 use crate::acceptor::{AcceptedConn, Acceptor};
 use crate::clock::Clock;
 use crate::conn::ConnContext;
+use crate::cpu::Pool;
 use crate::handshake_limiter::UnauthenticatedConn;
 use crate::listener::{ConnectionFuture, ConnectionHandler, Incoming};
 use crate::node_handle::{NodeGone, NodeHandle};
@@ -75,10 +76,11 @@ async fn serve(conn: ConnId, Incoming { stream, from, shard, acceptor, pending }
         ConnInfo { peer: from.to_string(), tls_common_name, tls, listener: acceptor.listener.clone() },
     );
     let task = KafkaTask::new(clock.now().mono, conn, info, connection, request_memory, share_sessions);
+    let (cpu, inbox) = (Arc::clone(&context.node.cpu), Arc::clone(task.inbox()));
     let mut client = Client { task, node: context.node, clock, reader, pending: Some(pending) };
     tokio::select! {
         // The node is gone only when the process exits.
-        _ = client.run(&acceptor, from) => (),
+        _ = cpu.run_task(Pool::Io, clock, &inbox, Box::pin(client.run(&acceptor, from))) => (),
         () = evicted.notified() => (),
     }
     if let Some(call) = client.task.close() {

@@ -18,6 +18,7 @@ mod cluster;
 pub mod config;
 mod conn;
 mod console_login;
+mod cpu;
 mod data_dir;
 mod debug_log;
 mod disks;

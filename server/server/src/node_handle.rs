@@ -1,5 +1,6 @@
 //! The channel through which other threads send inputs to the node thread.
 
+use crate::cpu::CpuScheduler;
 use crate::metrics::{Encoding, ServerMetrics};
 use crate::task;
 use crate::write_buffer::WriteBuffer;
@@ -67,6 +68,7 @@ pub(crate) enum ShardInput {
         request: HttpRequest,
         reply: oneshot::Sender<HttpResponse>,
     },
+    JobDone(api::job::JobDone, Option<broker::CpuCharge>),
     /// Another shard of this node has left a batch of messages (`shard::siblings`).
     Mailbox,
     Shutdown,
@@ -114,6 +116,7 @@ pub(crate) enum AfterChanges {
 pub(crate) struct NodeHandle {
     inputs: mpsc::Sender<ShardInput>,
     low_priority: Arc<Semaphore>,
+    pub(crate) cpu: Arc<CpuScheduler>,
 }
 
 /// The node thread has exited.
@@ -121,21 +124,19 @@ pub(crate) struct NodeHandle {
 pub(crate) struct NodeGone;
 
 impl NodeHandle {
+    #[cfg(test)]
     pub(crate) fn channel() -> (Self, mpsc::Receiver<ShardInput>) {
+        Self::with_scheduler(Arc::default())
+    }
+
+    pub(crate) fn with_scheduler(cpu: Arc<CpuScheduler>) -> (Self, mpsc::Receiver<ShardInput>) {
         let (inputs, receiver) = mpsc::channel(INPUTS_MAX);
-        (Self { inputs, low_priority: Arc::new(Semaphore::new(LOW_PRIORITY_SENDERS_MAX)) }, receiver)
+        (Self { inputs, low_priority: Arc::new(Semaphore::new(LOW_PRIORITY_SENDERS_MAX)), cpu }, receiver)
     }
 
     /// Whether the node thread has exited.
     pub(crate) fn is_gone(&self) -> bool {
         self.inputs.is_closed()
-    }
-
-    /// Runs a job on a blocking thread of the pool, and sends its result to the node.
-    pub(crate) fn run_job(&self, job: api::job::Job, pool: &Handle) {
-        let inputs = self.inputs.clone();
-        // An error means that the process is exiting.
-        pool.spawn_blocking(move || drop(inputs.blocking_send(ShardInput::Node(node::Input::JobDone(job.run())))));
     }
 
     /// Waits for channel capacity, which applies backpressure to the sender.

@@ -5,6 +5,7 @@
 //! thread also reads low-traffic connections between batches (`conn`, `net::peer::bulk`). Tenants are scheduled fairly (`fair_queue`),
 //! and every step is timed (`steps`).
 
+mod cpu_time;
 mod fair_queue;
 mod siblings;
 mod steps;
@@ -28,6 +29,7 @@ use admin::{HttpId, HttpResponse};
 use api::io::{ClientEffect, ClientInput, ConnId, Outgoing};
 use base::{FixedMap, NodeId, Now, RequestId};
 use bookie::DiskOutput;
+use broker::CpuCharge;
 use bytes::Bytes;
 use fair_queue::FairQueue;
 use meta::MetaHandle;
@@ -132,7 +134,7 @@ impl Shard {
             peers_to_flush: BTreeSet::new(),
             unsent: Vec::new(),
             fair_queue: FairQueue::new(),
-            steps: StepMonitor::new(metrics, steps::thread_cpu_time),
+            steps: StepMonitor::new(metrics, crate::cpu::thread_cpu_time),
             stopping: false,
         }
     }
@@ -196,11 +198,24 @@ impl Shard {
 
     /// Ends the running step and starts the next one, if any. Returns the time.
     fn switch_step(&mut self, next: Option<Step>) -> Now {
+        self.measure_step(next).0
+    }
+
+    /// The same, and returns the CPU time of the ended step too.
+    fn measure_step(&mut self, next: Option<Step>) -> (Now, Duration) {
         let (now, topic) = (self.executors.clock.now(), self.node.take_largest_touched_topic());
         if let Some(slow) = self.steps.switch(now.mono, next) {
             slow.log(self.node.broker(), topic.as_ref());
         }
-        now
+        let Some((conn, used)) = self.steps.ended.take() else { return (now, Duration::ZERO) };
+        self.node.charge_cpu(now, CpuCharge::Step(conn, used));
+        conn.into_iter().for_each(|conn| self.settle_task(now, conn));
+        (now, used)
+    }
+
+    fn settle_task(&mut self, now: Now, conn: ConnId) {
+        let shard = &self.executors.shards.all()[self.id.shard_index()];
+        cpu_time::settle_task(now, conn, &mut self.node, &self.inboxes, shard);
     }
 
     fn handle_batch(&mut self, batch: &mut Vec<ShardInput>) {
@@ -229,8 +244,9 @@ impl Shard {
             && let Some((class, input)) = self.fair_queue.pop()
         {
             self.handle_input(input);
-            let after = self.executors.clock.now().mono;
-            self.fair_queue.charge(class, after.since(std::mem::replace(&mut before, after)));
+            let (after, used) = self.measure_step(None);
+            self.fair_queue.charge(class, used);
+            before = after.mono;
         }
     }
 
@@ -269,7 +285,12 @@ impl Shard {
                 }
                 return;
             }
+            ShardInput::JobDone(done, charge) => {
+                charge.into_iter().for_each(|charge| self.node.charge_cpu(now, charge));
+                Input::JobDone(done)
+            }
             ShardInput::ConnClosed { conn } => {
+                self.settle_task(now, conn);
                 self.write_buffers.remove(&conn);
                 self.inboxes.close(conn)
             }
@@ -380,8 +401,10 @@ impl Shard {
                 }
             }
             Output::Store { id, request } => self.executors.store.submit(id, request, self.handle()),
-            Output::Job(job) => self.handle().run_job(job, &self.executors.pool),
             Output::Read(job) => self.execute_one(Output::Job(job.bind(Arc::clone(&self.executors.tenant_data)))),
+            Output::Job(job) => {
+                cpu_time::spawn_job(job, &self.node, self.handle(), self.executors.clock, &self.executors.pool)
+            }
             Output::FetchKeys { issuer } => self.executors.issuers.refresh(&issuer),
             Output::Alarm { text } => tracing::warn!("{text}"),
             Output::Log(record) => crate::debug_log::write(&record),

@@ -20,7 +20,8 @@ struct Shared {
 
 impl ShardSet {
     pub(crate) fn channels(count: usize) -> (Self, Vec<mpsc::Receiver<ShardInput>>) {
-        let (handles, inputs) = (0..count).map(|_| NodeHandle::channel()).unzip();
+        let cpu = Arc::default();
+        let (handles, inputs) = (0..count).map(|_| NodeHandle::with_scheduler(Arc::clone(&cpu))).unzip();
         let is_active = (0..count).map(|_| AtomicBool::new(false)).collect();
         (Self(Arc::new(Shared { handles, is_active, next: AtomicUsize::new(0) })), inputs)
     }

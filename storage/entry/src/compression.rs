@@ -37,6 +37,13 @@ pub fn decompress(kind: CompressionType, payload: &Bytes, size: u32) -> Result<B
     decompress_within(kind, payload, size, DECOMPRESSED_BYTES_MAX)
 }
 
+/// Like [`decompress`], for a consumer. Its dispatch quota was charged the declared size, so a payload that is far larger counts
+/// as corrupt. The broker measures a payload that declares no size.
+pub fn decompress_for_delivery(kind: CompressionType, payload: &Bytes, size: u32) -> Result<Bytes, String> {
+    let limit = if size == 0 { usize::MAX } else { (size as usize).max(2 * payload.len()) };
+    decompress_within(kind, payload, size, limit.min(DECOMPRESSED_BYTES_MAX))
+}
+
 /// Like [`decompress`] with a lower limit, for use on the node's thread.
 pub fn decompress_within(kind: CompressionType, payload: &Bytes, size: u32, limit: usize) -> Result<Bytes, String> {
     let too_large = |size| format!("it has {size} bytes when decompressed, and the limit is {limit}");
@@ -123,6 +130,14 @@ mod tests {
         }
         let cut = Bytes::from_static(&payloads[1][..payloads[1].len() - 20]);
         assert!(decompress(CompressionType::Zlib, &cut, data.len() as u32).is_err(), "shorter than declared");
+    }
+
+    #[test]
+    fn a_payload_that_understates_its_size_is_not_expanded_for_a_consumer() {
+        for kind in KINDS {
+            let payload = compressed(kind, &[0; 10_000]);
+            assert_eq!([100, 10_000].map(|size| decompress_for_delivery(kind, &payload, size).is_ok()), [false, true]);
+        }
     }
 
     #[test]

@@ -83,6 +83,18 @@ pub(super) fn clusters() -> Vec<Verb> {
     }
 }
 
+pub(super) fn role_quotas() -> Vec<Verb> {
+    let role = || local("--role", "role", Text, "A role, or '*' for the default of every role").required();
+    let quota = local("--quota", "quota", Pairs, crate::admin::role_quotas::QUOTA_HELP).required();
+    verbs! {
+        "set-role-quota" POST "tenants/{tenant}/roleQuotas" [role(), quota] Admin "Limit the rates of a role; omitted limits are unchanged"
+            "--role app --quota publish-bytes=10M" => Action::WriteRoleQuota;
+        "get-role-quotas" GET "tenants/{tenant}/roleQuotas" [] Admin "The quotas of a tenant's roles" -> "The limits of each role";
+        "remove-role-quota" POST "tenants/{tenant}/roleQuotas" [role()] Admin "Remove a role's limits, so that it has the default ones"
+            "--role app" => Action::WriteRoleQuota;
+    }
+}
+
 pub(super) fn tenants() -> Vec<Verb> {
     let tenant = [
         key("--admin-roles -r", "adminRoles", List, "Roles that administer it"),

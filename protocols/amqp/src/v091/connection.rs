@@ -152,7 +152,9 @@ impl Connection {
             cx.env.set_paused(cx.peer.id, self.is_paused);
         }
         let next = Frame::parse(&self.input, cx.peer.hello.frame_max);
-        let is_stalled = self.is_paused && matches!(next, Ok(Some(frame)) if self.awaits_socket(frame, cx));
+        let is_stalled = self.is_paused
+            && !cx.env.is_throttled(cx.peer.id)
+            && matches!(next, Ok(Some(frame)) if self.awaits_socket(frame, cx));
         self.stall_deadline =
             is_stalled.then(|| self.stall_deadline.unwrap_or_else(|| cx.env.now().mono + STALL_TIMEOUT));
     }

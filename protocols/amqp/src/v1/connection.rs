@@ -180,7 +180,7 @@ impl Connection {
         if now.since(self.last_input) >= IDLE_TIMEOUT {
             let text = format!("no frame has arrived for {IDLE_TIMEOUT:?}; let the client send keep-alive frames");
             self.close(Some(&Error::limit(text)), env);
-        } else if self.keep_alive.is_some() && env.is_writable(client) {
+        } else if self.keep_alive.is_some() && (env.is_writable(client) || env.is_throttled(client)) {
             env.write(client, KEEP_ALIVE);
         }
         self.deadline = (self.last_input + IDLE_TIMEOUT).min(now + self.keep_alive.unwrap_or(IDLE_TIMEOUT));

@@ -5,7 +5,7 @@ use base::{Mono, Position};
 use bytes::Bytes;
 use entry::batch::Batch;
 use entry::chunks::Joiner;
-use entry::compression::{DECOMPRESSED_BYTES_MAX, decompress};
+use entry::compression::{DECOMPRESSED_BYTES_MAX, decompress_for_delivery};
 use service::Message;
 use std::time::Duration;
 use wire::pulsar::{KeyValue, MessageMetadata};
@@ -24,7 +24,7 @@ pub(super) fn messages(metadata: MessageMetadata, stored: Bytes) -> Vec<Option<M
     let plain = metadata
         .encryption_keys
         .is_empty()
-        .then(|| decompress(metadata.compression(), &stored, metadata.uncompressed_size()));
+        .then(|| decompress_for_delivery(metadata.compression(), &stored, metadata.uncompressed_size()));
     let plain = plain.and_then(Result::ok);
     let count = metadata.num_messages_in_batch;
     if let Some(batch) = plain.as_ref().zip(count).and_then(|(plain, count)| batch(plain, count)) {

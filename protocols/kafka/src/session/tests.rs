@@ -125,6 +125,10 @@ fn refuse_all(session: &mut Session, mut effects: Vec<Effect>) -> Effect {
                 let (code, text) = (ErrorCode::Unauthorized, "no".to_owned());
                 effects.extend(event(session, ClientEvent::Rejected { request_id, code, text }));
             }
+            Effect::Admin(id, _) => {
+                session.handle_admin_reply(NOW, id, AdminReply { status: 403, body: Bytes::new() });
+                effects.extend(run(session));
+            }
             last => return last,
         }
     }

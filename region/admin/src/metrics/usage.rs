@@ -2,7 +2,7 @@
 
 use super::number;
 use super::text::{Families, Labels};
-use api::usage::Usage;
+use api::usage::{Meter, Usage};
 use base::TenantName;
 use context::BrokerContext;
 
@@ -10,7 +10,7 @@ use context::BrokerContext;
 const TENANTS_MAX: usize = 2_000;
 
 /// In the order of [`Usage::fields`].
-const FAMILIES: [(&str, &str); 14] = [
+const FAMILIES: [(&str, &str); 16] = [
     ("meridian_tenant_in_messages_total", "Messages of producers that the region stored."),
     ("meridian_tenant_in_bytes_total", "Bytes of producers that the region stored."),
     ("meridian_tenant_out_messages_total", "Messages that consumers acknowledged or readers got."),
@@ -25,6 +25,8 @@ const FAMILIES: [(&str, &str); 14] = [
     ("meridian_tenant_stored_bytes", "Bytes of one replica of the logs of the region."),
     ("meridian_tenant_offloaded_bytes", "Stored bytes that are in tiered storage."),
     ("meridian_tenant_released_bytes", "Stored bytes that are only in tiered storage."),
+    ("meridian_tenant_delivered_messages_total", "Messages sent to consumers, with resends."),
+    ("meridian_tenant_delivered_bytes_total", "Bytes sent to consumers, after the server's decompression."),
 ];
 
 /// The tenants with recorded usage.
@@ -57,6 +59,8 @@ impl TenantsUsage {
             for ((name, help), (_, value)) in FAMILIES.into_iter().zip(usage.fields()) {
                 families.add(name, help, &labels, number(value));
             }
+            let help = "CPU time of the nodes for the tenant's clients and topics.";
+            families.add("meridian_tenant_cpu_seconds_total", help, &labels, number(usage[Meter::Cpu].0) / 1e6);
         }
         for (tenant, count) in &self.users {
             let labels = cluster.and("tenant", tenant.as_str());

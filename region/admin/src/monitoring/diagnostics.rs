@@ -62,6 +62,7 @@ pub(crate) fn dispatch(context: &Context<'_>, call: Call) -> Next {
 fn throttles_dispatch(throttle: &ThrottleInfo, topic: &TopicName) -> bool {
     let is_own = match throttle.owner.split_once(' ') {
         Some(("topic", name)) => name == topic.to_string(),
+        Some(("role", _)) => false,
         Some(("namespace", name)) => name == topic.namespace().to_string(),
         _ => true,
     };

@@ -62,8 +62,8 @@ impl Jobs {
         let (task, namespace, prepare) = self.waiting.remove(index)?;
         let mut registry = self.registries.take(&namespace).unwrap_or_default();
         let work = prepare(context, &registry);
-        self.running.insert(task, namespace);
-        Some(Job::new(owner, task, move || (work(&mut registry), registry)))
+        self.running.insert(task, namespace.clone());
+        Some(Job::new(owner, task, move || (work(&mut registry), registry)).charged_to(namespace))
     }
 
     /// Returns the continuation of the job's task.

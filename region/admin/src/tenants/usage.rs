@@ -17,6 +17,8 @@ use std::collections::BTreeMap;
 use tenancy::keys;
 
 const RECORDS_PER_PAGE: u32 = 1_000;
+/// Where the counters of functions begin. Newer counters follow them, so that no column of the CSV moves.
+const FUNCTIONS_COLUMN: usize = 14;
 
 type Namespaces = BTreeMap<NamespaceName, Totals>;
 type Tenants = BTreeMap<TenantName, Namespaces>;
@@ -31,7 +33,7 @@ impl Totals {
     }
 
     fn fields(&self) -> impl Iterator<Item = (&'static str, u64)> {
-        self.0.fields().chain(self.1.fields())
+        self.0.fields().take(FUNCTIONS_COLUMN).chain(self.1.fields()).chain(self.0.fields().skip(FUNCTIONS_COLUMN))
     }
 }
 

@@ -40,8 +40,8 @@ fn csv_has_a_row_for_each_namespace_and_no_formula() {
     let table = fixture().ok(Get, &format!("{ALL}?Format=CSV"), "").body;
     let lines: Vec<&str> = table.split_terminator("\r\n").collect();
     assert!(lines[0].starts_with("region,tenant,namespace,msgIn,bytesIn,msgOut,") && lines.len() == 5, "{table}");
-    assert_eq!(lines[1], "east,'=sum,'=sum/x,5,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0");
-    assert_eq!(lines[3], "east,acme,acme/orders,7,0,0,0,0,0,0,0,0,0,0,40,0,0,0,0,0,0");
+    assert_eq!(lines[1], "east,'=sum,'=sum/x,5,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0");
+    assert_eq!(lines[3], "east,acme,acme/orders,7,0,0,0,0,0,0,0,0,0,0,40,0,0,0,0,0,0,0,0,0,0");
 }
 
 #[test]

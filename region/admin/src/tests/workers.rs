@@ -105,7 +105,8 @@ fn concurrent_usage_reports_are_all_added() {
         [&usage["functionInvocations"], &usage["functionCpuMs"], &usage["functionMemoryMibSeconds"]],
         [9, 90, 900]
     );
-    assert!(fixture.ok(Get, "/admin/v2/tenants/acme/usage?format=csv", "").body.ends_with(",6,60,600,0\r\n"));
+    let table = fixture.ok(Get, "/admin/v2/tenants/acme/usage?format=csv", "").body;
+    assert!(table.ends_with(",6,60,600,0,0,0,0,0\r\n"), "{table}");
 }
 
 fn readable(fixture: &mut Fixture, caller: &Value, mut query: Value) -> (u16, Value) {

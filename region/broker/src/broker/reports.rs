@@ -90,7 +90,8 @@ impl Broker {
 
     /// When this node next reports its usage of shared quotas.
     pub fn usage_report_due(&self) -> Option<Mono> {
-        earliest(self.limits.pools.next_heartbeat(), self.sessions.usage.remote.next_deadline())
+        let rates = earliest(self.limits.pools.next_heartbeat(), self.limits.roles.next_report());
+        earliest(rates, self.sessions.usage.remote.next_deadline())
     }
 
     /// The report for the other nodes; reports for other regions are emitted as effects.

@@ -65,6 +65,7 @@ impl Broker {
             {
                 continue;
             }
+            self.limits.handle_change(&change, gone, &self.core.directory);
             self.handle_directory_change(now, &change, gone);
             self.clients.services.hosts.handle_change(now.mono, &change, gone);
             // A topic's properties select its default policies. The partitions of a deleted topic keep theirs until they close.
@@ -133,7 +134,6 @@ impl Broker {
                 self.failover.handle_regions_change(now.mono, &mut self.core);
             }
             DirectoryChange::Tenant(tenant) => {
-                router.limits.classes.update(tenant, &router.core.directory);
                 crate::usage::unload_if_suspended(tenant, router);
                 sessions.usage.remote.track(tenant, &router.core.directory);
                 clients.listings.watchers.record_permission_change(now, tenant);

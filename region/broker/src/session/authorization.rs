@@ -5,7 +5,7 @@ use crate::session::table::Session;
 use api::event::{BrokerError, ErrorCode};
 use api::io::{BrokerEffect, ConnId};
 use auth::{AuditCaller, AuditEvent};
-use base::{SubscriptionName, TenantName, TopicName};
+use base::{SubscriptionName, TopicName};
 use context::scheduling::SchedulingClass;
 use tenancy::{Denied, Object, Operation};
 
@@ -80,13 +80,16 @@ impl SessionEnv<'_> {
     }
 
     /// Assigns a connection to the tenant of a topic that it was authorized for.
-    pub(super) fn set_class(&mut self, conn: ConnId, tenant: &TenantName) {
-        let class = self.router.limits.classes.register(tenant, &self.router.core.directory);
+    pub(super) fn set_class(&mut self, conn: ConnId, topic: &TopicName) {
+        let class = self.router.limits.classes.register(topic.tenant(), &self.router.core.directory);
         let Some(session) = self.sessions.get_mut(&conn) else { return };
+        if self.router.core.directory.namespace(topic.namespace()).is_some() {
+            session.topic = Some(topic.clone());
+        }
         if class != SchedulingClass::UNASSIGNED && std::mem::replace(&mut session.class, class) != class {
             self.router.out.set_class(conn, class);
             self.router.ingress.set_class(conn, class);
-            self.sessions.charge_to(conn, tenant);
+            self.sessions.charge_to(conn, topic.tenant());
         }
     }
 
@@ -110,7 +113,7 @@ impl SessionEnv<'_> {
             return Err((ErrorCode::NotAllowed, api::commit_log::reserved(&name)));
         }
         if !name.is_coordinator() {
-            self.set_class(conn, name.tenant());
+            self.set_class(conn, &name);
         } else if operation == Operation::Produce {
             return Err((ErrorCode::NotAllowed, api::txn::reserved_for_coordinator(&name)));
         }
@@ -141,7 +144,7 @@ impl SessionEnv<'_> {
         if name.is_commit_log() {
             return Err((ErrorCode::NotAllowed, api::commit_log::reserved(&name)));
         }
-        self.set_class(conn, name.tenant());
+        self.set_class(conn, &name);
         Ok((name, subscription))
     }
 }

@@ -102,6 +102,7 @@ impl Clients {
         self.handles.producers.throttled.close(conn);
         let Some(mut session) = env.sessions.remove(&conn) else { return };
         env.router.out.drop_window(conn);
+        env.router.limits.roles.close(conn);
         env.router.ingress.close(conn, env.router.out);
         self.handles.close_all_of(conn, env);
         self.close_watches(conn);
@@ -349,6 +350,7 @@ impl Clients {
         }
         self.rechecks.run_rechecks(&self.handles, env);
         self.liveness.close_unresponsive(&mut self.handles, env);
+        env.resume_throttled_roles();
         self.release_closing(env.sessions);
         env.router.out.work.begin_step();
         self.listings.notify_watchers(env);

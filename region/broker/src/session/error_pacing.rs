@@ -85,7 +85,7 @@ impl SessionEnv<'_> {
         if permitted.is_err() || self.is_super_user(conn) || self.require_namespace(&topic).is_err() {
             return;
         }
-        self.set_class(conn, topic.tenant());
+        self.set_class(conn, &topic);
         let taken = self.take_connection(conn, &topic);
         if let Err((code, text)) =
             taken.and_then(|()| self.sessions.admit_connection(conn, &self.router.core.directory, &topic))

@@ -50,7 +50,7 @@ fn admit(conn: ConnId, request: &GroupRequest, env: &mut SessionEnv<'_>) -> Resu
             .map(|()| audit_topics(conn, request, &group, env))
     };
     authorized.map_err(|_| GroupError::GroupUnauthorized)?;
-    env.set_class(conn, topic.tenant());
+    env.set_class(conn, &topic);
     env.require_namespace(&topic).map_err(|_| GroupError::NotCoordinator)?;
     // An older node would treat the topic as an ordinary one, and expire the table.
     env.router.core.check_format(EntryFormat::Kafka).map_err(|_| GroupError::Unavailable)?;

@@ -72,6 +72,7 @@ impl Handles {
         if !env.sessions.has(&conn) {
             return;
         }
+        env.register_role(conn);
         let open = self.producers.count(conn) + self.consumers.count(conn);
         match request {
             HeldRequest::Produce(request) => self.producers.produce(conn, *request, check, open, env),

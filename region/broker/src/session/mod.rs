@@ -36,6 +36,7 @@ pub(crate) mod lookup;
 pub(crate) mod nodes;
 mod offsets;
 mod producer_txns;
+mod role_quotas;
 pub(crate) mod schema;
 mod services;
 pub(crate) mod table;

@@ -95,7 +95,7 @@ fn authorize(
         ProducerOp::Describe => env.authorize(conn, Operation::DescribeTransactionalId, object),
         _ => env.authorize(conn, Operation::UseTransactionalId, object),
     }?;
-    env.set_class(conn, groups.tenant());
+    env.set_class(conn, groups);
     let caller = env.sessions.get(&conn).and_then(Session::caller);
     let Some(caller) = caller.filter(|_| env.txn_role(conn).is_some() && !env.is_super_user(conn)) else {
         return Ok(true);

@@ -101,7 +101,7 @@ impl Services {
             let reason = format!("this node has reached its limit of {SESSIONS_MAX} connections; close some");
             return Err(NotHosted::Refused(Refusal::QuotaExceeded, reason));
         }
-        env.set_class(conn, topic.tenant());
+        env.set_class(conn, &topic);
         let host = self.hosts.find_or_start(service, &topic, env)?;
         let session = env.sessions.get(&conn).ok_or_else(gone)?;
         let principal = session.caller().ok_or_else(gone)?.principal;

@@ -41,6 +41,8 @@ pub(crate) struct Session {
     pub class: SchedulingClass,
     /// In the account of its class's tenant.
     pub memory: Option<Charge>,
+    /// The last one that it was authorized for. Its namespace is charged the CPU time.
+    pub topic: Option<TopicName>,
     pub last_received: Mono,
     pub pong_deadline: Option<Mono>,
     pub next_auth_check: Mono,
@@ -58,6 +60,7 @@ impl Session {
             tenants: BTreeSet::new(),
             class: SchedulingClass::UNASSIGNED,
             memory: None,
+            topic: None,
             last_received: now.mono,
             pong_deadline: None,
             next_auth_check: now.mono + options.auth_check,

@@ -13,6 +13,7 @@ use base::{NamespaceName, NodeId, Now, RegionName, TenantName};
 use context::BrokerContext;
 use context::limits::Limits;
 use context::limits::pools::{PoolName, Pools};
+use context::limits::roles::RolePools;
 use context::outbox::Outbox;
 use context::remote_counts::COUNTED;
 use std::collections::BTreeMap;
@@ -29,6 +30,7 @@ fn format_name(name: &PoolName, resource: &str) -> String {
         PoolName::Namespace(name) => format!("namespace/{resource}/{name}"),
         PoolName::Group(name) => format!("group/{resource}/{name}"),
         PoolName::Tenant(name) => format!("tenant/{resource}/{name}"),
+        PoolName::Role(tenant, role) => format!("role/{resource}/{tenant}/{role}"),
     }
 }
 
@@ -40,6 +42,10 @@ fn parse_name(text: &str) -> Option<(PoolName, &str)> {
         "namespace" => Some((PoolName::Namespace(NamespaceName::parse(name).ok()?), resource)),
         "group" => Some((PoolName::Group(name.to_owned()), resource)),
         "tenant" => Some((PoolName::Tenant(TenantName::parse(name).ok()?), resource)),
+        "role" => {
+            let (tenant, role) = name.split_once('/')?;
+            Some((PoolName::Role(TenantName::parse(tenant).ok()?, role.into()), resource))
+        }
         _ => None,
     }
 }
@@ -49,19 +55,20 @@ pub(crate) struct UsageReports<'a> {
     core: &'a BrokerContext,
     /// Publish and dispatch rates.
     pools: &'a mut Pools,
+    roles: &'a mut RolePools,
     /// Producer, consumer and connection counts.
     counts: &'a mut ResourceUsage,
 }
 
 impl<'a> UsageReports<'a> {
     pub(crate) fn new(core: &'a BrokerContext, limits: &'a mut Limits, counts: &'a mut ResourceUsage) -> Self {
-        Self { core, pools: &mut limits.pools, counts }
+        Self { core, pools: &mut limits.pools, roles: &mut limits.roles, counts }
     }
 
     /// The report for the other nodes; reports for other regions are emitted as effects.
     pub(crate) fn take(&mut self, now: Now, out: &mut Outbox) -> Vec<RateUsage> {
         let mut uses = Vec::new();
-        for (name, both) in self.pools.take_usage(now.mono) {
+        for (name, both) in self.pools.take_usage(now.mono).into_iter().chain(self.roles.take_usage(now.mono)) {
             uses.extend(RATES.into_iter().zip(both).map(|(resource, used)| (name.clone(), resource, used)));
         }
         for tenant in self.counts.take_due(now.mono) {
@@ -95,7 +102,11 @@ impl<'a> UsageReports<'a> {
             return;
         }
         if let Some(index) = RATES.iter().position(|rate| *rate == resource) {
-            if let Some(rates) = self.pools.rates(&name) {
+            let rates = match &name {
+                PoolName::Role(tenant, role) => self.roles.rates(tenant, role),
+                _ => self.pools.rates(&name),
+            };
+            if let Some(rates) = rates {
                 rates[index].handle_report(now.mono, from, used);
             }
         } else if let (PoolName::Tenant(tenant), Some(resource)) =
@@ -124,7 +135,9 @@ impl<'a> UsageReports<'a> {
 
     fn regions_sharing(&self, name: &PoolName) -> impl Iterator<Item = &RegionName> {
         let regions = match name {
-            PoolName::Tenant(tenant) => self.core.directory.tenant(tenant).and_then(|info| info.quota_regions()),
+            PoolName::Tenant(tenant) | PoolName::Role(tenant, _) => {
+                self.core.directory.tenant(tenant).and_then(|info| info.quota_regions())
+            }
             PoolName::Group(_) | PoolName::Node | PoolName::Namespace(_) => None,
         };
         regions.into_iter().flatten().filter(|region| **region != self.core.options.region_name)

@@ -11,6 +11,7 @@
 use super::throttle_history::LimitScope;
 use base::{FixedMap, Mono, NamespaceName, OwnerId, TenantName};
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 use tenancy::{Directory, EffectiveRates, Rate, RateLimiter, SharedRate, Thousandths};
 
@@ -21,6 +22,8 @@ const TURNS: u64 = 100_000;
 pub enum PoolName {
     Group(String),
     Tenant(TenantName),
+    /// Kept in `roles`.
+    Role(TenantName, Arc<str>),
     /// The node's own rates, if it has several shards.
     Node,
     /// A namespace's rates on this node, if it has several shards.
@@ -34,6 +37,7 @@ impl PoolName {
             Self::Namespace(_) => LimitScope::Namespace,
             Self::Group(_) => LimitScope::Group,
             Self::Tenant(_) => LimitScope::Tenant,
+            Self::Role(..) => LimitScope::Role,
         }
     }
 }

@@ -7,6 +7,7 @@
 
 use base::{Mono, Now, TenantName, TopicName};
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 use tenancy::LimitLevel;
 
@@ -21,6 +22,7 @@ pub enum LimitScope {
     Node,
     Group,
     Tenant,
+    Role,
     Namespace,
     Topic,
     /// One producer or subscription.
@@ -43,6 +45,7 @@ pub enum ThrottleReason {
     Publish(LimitScope),
     Dispatch(LimitScope),
     Share,
+    Cpu,
     Backlog,
     Stored,
     Lookups,
@@ -53,7 +56,7 @@ impl ThrottleReason {
     pub fn scope(self) -> LimitScope {
         match self {
             Self::Publish(place) | Self::Dispatch(place) => place,
-            Self::Share | Self::Stored | Self::Lookups | Self::Connects => LimitScope::Tenant,
+            Self::Share | Self::Cpu | Self::Stored | Self::Lookups | Self::Connects => LimitScope::Tenant,
             Self::Backlog => LimitScope::Topic,
         }
     }
@@ -65,6 +68,8 @@ pub struct ThrottleEvent {
     pub reason: ThrottleReason,
     /// The first topic affected.
     pub topic: TopicName,
+    /// For [`LimitScope::Role`].
+    pub role: Option<Arc<str>>,
     pub since_ms: u64,
     /// The end of the last wait.
     pub until: Mono,
@@ -73,10 +78,11 @@ pub struct ThrottleEvent {
 }
 
 impl ThrottleEvent {
-    fn matches(&self, reason: ThrottleReason, topic: &TopicName) -> bool {
+    fn matches(&self, reason: ThrottleReason, topic: &TopicName, role: Option<&Arc<str>>) -> bool {
         self.reason == reason
             && match reason.scope() {
                 LimitScope::Node | LimitScope::Tenant => true,
+                LimitScope::Role => self.role.as_ref() == role,
                 LimitScope::Group | LimitScope::Namespace => self.topic.namespace() == topic.namespace(),
                 LimitScope::Topic | LimitScope::Client => self.topic == *topic,
             }
@@ -90,9 +96,20 @@ pub struct ThrottleHistory(BTreeMap<TenantName, Vec<ThrottleEvent>>);
 impl ThrottleHistory {
     /// Records that a client of this topic was delayed until `until`, or rejected.
     pub fn record(&mut self, now: Now, topic: &TopicName, reason: ThrottleReason, until: Mono) {
+        self.record_with_role(now, topic, None, reason, until);
+    }
+
+    pub(super) fn record_with_role(
+        &mut self,
+        now: Now,
+        topic: &TopicName,
+        role: Option<&Arc<str>>,
+        reason: ThrottleReason,
+        until: Mono,
+    ) {
         let (events, wait) = (self.0.entry(topic.tenant().clone()).or_default(), until.since(now.mono));
-        events.retain(|event| !event.matches(reason, topic) || now.mono < event.until + EVENT_ENDS_AFTER);
-        if let Some(event) = events.iter_mut().find(|event| event.matches(reason, topic)) {
+        events.retain(|event| !event.matches(reason, topic, role) || now.mono < event.until + EVENT_ENDS_AFTER);
+        if let Some(event) = events.iter_mut().find(|event| event.matches(reason, topic, role)) {
             event.count += 1;
             (event.until, event.longest) = (event.until.max(until), event.longest.max(wait));
             return;
@@ -104,6 +121,7 @@ impl ThrottleHistory {
         events.push(ThrottleEvent {
             reason,
             topic: topic.clone(),
+            role: role.cloned(),
             since_ms: now.wall_ms,
             until,
             count: 1,

@@ -71,7 +71,7 @@ impl Clients for MemoryEnv {
         self.charged_messages += 1;
     }
 
-    fn charge_deliveries(&mut self, messages: u64, _: u64) {
-        self.charged_messages += messages;
+    fn charge_delivery(&mut self, _: ClientId, _: u64, is_prepaid: bool) {
+        self.charged_messages += u64::from(!is_prepaid);
     }
 }

@@ -211,7 +211,7 @@ impl TopicLog {
         env: &mut TopicEnv<'_>,
     ) -> u64 {
         let ctx = self.new_context(by);
-        env.out.effect(BrokerEffect::Job(Job::new(self.slot, ctx, work)));
+        env.out.effect(BrokerEffect::Job(Job::new(self.slot, ctx, work).charged_to(self.name().namespace().clone())));
         ctx
     }
 }

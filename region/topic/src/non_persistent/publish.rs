@@ -48,7 +48,7 @@ impl NonPersistentTopic {
         let (messages, bytes) = (hints.num_messages, request.body.len() as u64);
         let Some(producer) = self.producers.get(key) else { return Ok(()) };
         let (rate, own) = (self.settings.policies.rates.producer_publish, &mut producer.limiter);
-        let publish = PublishCharge { slot: self.slot, topic: &self.name, rate, own, messages, bytes };
+        let publish = PublishCharge { conn: key.conn, slot: self.slot, topic: &self.name, rate, own, messages, bytes };
         if let Err(wait) = env.limits.charge_publish(env.now, publish, charge) {
             self.meters.count_rate_limited(charge == Charge::Due);
             return Err(wait);
@@ -122,10 +122,13 @@ impl NonPersistentTopic {
         let message = NonPersistentMessage { entry: &entry, hints, origin, partition: self.partition() };
         env.out.work.add(self.subs.len() as u64);
         let mut missed = [0; DropReason::ALL.len()];
-        let mut limit = env.limits.dispatch(self.slot);
+        let mut limit = env.limits.subscription_dispatch((self.slot, 0), self.name.tenant(), None);
         for sub in self.subs.values_mut() {
             match sub.offer(&message, env.now, &mut limit, env.out) {
-                Ok(sent) => [Meter::Out, Meter::Egress].into_iter().for_each(|meter| self.usage[meter] += sent),
+                Ok((sent, delivered)) => {
+                    [Meter::Out, Meter::Egress].into_iter().for_each(|meter| self.usage[meter] += sent);
+                    self.usage[Meter::Delivered] += delivered;
+                }
                 Err(reason) => missed[reason as usize] += hints.num_messages,
             }
         }

@@ -170,6 +170,12 @@ impl Topic {
         self.path.wake_links(env);
     }
 
+    pub fn wake_subscription(&mut self, id: subscription::env::SubId, env: &mut TopicEnv<'_>) {
+        if self.is_ready() {
+            self.path.subs.with_sub(id, &mut self.path.log, env, |sub, env| sub.wake(env));
+        }
+    }
+
     pub fn next_deadline(&self) -> Option<Mono> {
         let DataPath { log, subs, replication, publishing } = &self.path;
         match log.phase() {

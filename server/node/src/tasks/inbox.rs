@@ -5,10 +5,12 @@
 
 use api::event::ClientEvent;
 use bytes::Bytes;
+use context::scheduling::Share;
 use kafka::ForwardedAck;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::task::{Poll, Waker};
+use std::time::Duration;
 
 /// The index of a task's session on its own shard. Remote sessions have higher ones.
 pub const LOCAL: usize = 0;
@@ -69,8 +71,19 @@ impl Drop for ShareAckReply {
     }
 }
 
+/// What a task and its shard exchange about CPU time.
+#[derive(Debug, Default)]
+pub struct TaskCpu {
+    /// Set by the shard.
+    pub share: Option<Share>,
+    /// Since the shard last took it, like the next.
+    pub used: Duration,
+    pub longest_wait: Duration,
+}
+
 #[derive(Debug, Default)]
 struct State {
+    cpu: TaskCpu,
     queue: VecDeque<InboxItem>,
     /// By session index.
     bytes: BTreeMap<usize, u64>,
@@ -123,6 +136,10 @@ impl Inbox {
         if let Some(waker) = waker {
             waker.wake();
         }
+    }
+
+    pub fn with_cpu<R>(&self, act: impl FnOnce(&mut TaskCpu) -> R) -> R {
+        act(&mut self.lock().cpu)
     }
 
     pub fn take(&self) -> Option<InboxItem> {

@@ -38,6 +38,10 @@ impl Inboxes {
         Arc::clone(self.local.entry(conn).or_default())
     }
 
+    pub fn get(&self, conn: ConnId) -> Option<&Arc<Inbox>> {
+        self.local.get(&conn)
+    }
+
     pub fn count(&self) -> usize {
         self.local.len()
     }

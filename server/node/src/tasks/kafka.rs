@@ -101,7 +101,7 @@ impl KafkaTask {
         }
     }
 
-    pub fn inbox(&self) -> &Inbox {
+    pub fn inbox(&self) -> &Arc<Inbox> {
         &self.inbox
     }
 

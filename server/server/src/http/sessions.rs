@@ -11,6 +11,7 @@ use super::dead_peers::{AddressPair, DeadPeerDetector};
 use super::shares::{Permit, Shares};
 use super::{BODY_TIME_MAX, ConnState, ORIGINAL_PRINCIPAL, error_response, ndjson, text_of, websocket};
 use crate::clock::Clock;
+use crate::cpu::Pool;
 use crate::node_handle::NodeGone;
 use crate::shard_set::ShardSet;
 use crate::task;
@@ -175,6 +176,7 @@ impl SessionRegistry {
         let SessionRequest { conn, info, ends, request, params, body, upgrade, mut reply } = session_request;
         let (has_body, tenant) = (params.has_body(), params.tenant().clone());
         let task = HttpTask::open(self.clock.now(), conn, info, &request, params);
+        let (cpu, inbox) = (&self.shards.first().cpu, Arc::clone(task.inbox()));
         let mut client = Client::open(task, self.shards.pick().1, self.clock, self.limits()).await?;
         let event = tokio::select! {
             event = client.next_event() => event?,
@@ -195,7 +197,10 @@ impl SessionRegistry {
                     format!("tenant {tenant} has used up its share of this node's HTTP clients: try again later");
                 let _ = reply.send(error_response(StatusCode::SERVICE_UNAVAILABLE, &reason)); // I1
             }
-            (SessionEvent::ReadBody, Some(_permit)) => self.serve_post(&mut client, &tenant, body, reply).await?,
+            (SessionEvent::ReadBody, Some(_permit)) => {
+                let served = Box::pin(self.serve_post(&mut client, &tenant, body, reply));
+                cpu.run_task(Pool::Io, self.clock, &inbox, served).await?;
+            }
             (SessionEvent::Begin, Some(_permit)) => {
                 let served = async {
                     match upgrade {
@@ -204,7 +209,7 @@ impl SessionRegistry {
                     }
                 };
                 tokio::select! {
-                    served = served => served?,
+                    served = cpu.run_task(Pool::Io, self.clock, &inbox, Box::pin(served)) => served?,
                     () = self.dead_peers.wait(self.clock, ends) => tracing::debug!("{} is unreachable", ends.1),
                 }
             }

@@ -4,6 +4,7 @@ use super::host_task::{ClientMessage, HostContext, HostDriver};
 use crate::audit::AuditLog;
 use crate::clock::Clock;
 use crate::config::ServerConfig;
+use crate::cpu::Pool;
 use crate::metrics::ServerMetrics;
 use crate::shard_set::ShardSet;
 use crate::task;
@@ -81,7 +82,8 @@ impl Hosts {
         let task = HostTask::new(context.clock.now(), conn, spec, inbox, Arc::clone(&context.options), seed);
         let host = HostDriver { task, node: self.shards.all()[shard].clone(), context, clients, is_stopping };
         task::spawn(&self.pool, "service", async move {
-            Box::pin(host.run()).await;
+            let (cpu, inbox) = (Arc::clone(&host.node.cpu), Arc::clone(host.task.inbox()));
+            cpu.run_task(Pool::Services, host.context.clock, &inbox, Box::pin(host.run())).await;
             hosts.running().remove(&(shard, conn));
         });
     }

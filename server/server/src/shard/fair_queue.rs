@@ -10,6 +10,7 @@
 use crate::node_handle::ShardInput;
 use api::io::{ClientInput, ConnId};
 use base::FixedMap;
+use context::limits::cpu::LONG_STEP;
 use context::scheduling::{SchedulingClass, Share};
 use node::{Input, RelayInput};
 use std::time::Duration;
@@ -17,7 +18,7 @@ use tenancy::DeficitRoundRobin;
 
 /// The time per round for a tenant of weight 1.
 const QUANTUM_NS: u32 = 50_000;
-/// Maximum charge per input: a longer one was probably preempted, which is not the tenant's fault.
+/// Maximum charge for an input whose CPU time was not read: it may have been preempted, which is not the tenant's fault.
 const COST_MAX: Duration = Duration::from_millis(1);
 /// Frames handled before another tenant may run.
 const CHUNK_FRAMES: usize = 32;
@@ -118,7 +119,8 @@ impl FairQueue {
     }
 
     pub(super) fn charge(&mut self, class: SchedulingClass, took: Duration) {
-        self.round_robin.charge(class, u64::try_from(took.min(COST_MAX).as_nanos()).unwrap_or(u64::MAX));
+        let cost = if took >= LONG_STEP { took } else { took.min(COST_MAX) };
+        self.round_robin.charge(class, u64::try_from(cost.as_nanos()).unwrap_or(u64::MAX));
     }
 }
 

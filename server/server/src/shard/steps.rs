@@ -15,15 +15,13 @@ use base::{Mono, TopicName};
 use broker::Broker;
 use context::scheduling::SchedulingClass;
 use node::{Input, RelayInput};
-use std::fs::File;
-use std::os::unix::fs::FileExt;
 use std::sync::Arc;
 use std::time::Duration;
 
 /// A step that uses more CPU time than this is counted and logged.
 const SLOW: Duration = Duration::from_millis(50);
 /// The CPU time of a preempted step is overestimated by at most this much.
-const SAMPLE_EVERY: Duration = Duration::from_millis(5);
+const SAMPLE_EVERY: Duration = context::limits::cpu::LONG_STEP;
 /// The gauge covers the current window and the one before it.
 const WINDOW: Duration = Duration::from_secs(60);
 const LINES_MAX: u32 = 10;
@@ -79,7 +77,7 @@ impl Step {
             ShardInput::Peer(..) | ShardInput::Mailbox | ShardInput::Node(Input::Shard { .. }) => {
                 ("peer", Source::Node)
             }
-            ShardInput::Node(_) | ShardInput::Shutdown => ("other", Source::Node),
+            ShardInput::Node(_) | ShardInput::JobDone(..) | ShardInput::Shutdown => ("other", Source::Node),
         };
         Self { kind, source }
     }
@@ -113,17 +111,6 @@ impl SlowStep {
     }
 }
 
-/// The CPU time of the calling thread, as the scheduler accounts it.
-pub(super) fn thread_cpu_time() -> Option<Duration> {
-    thread_local! {
-        static STATS: Option<File> = File::open("/proc/thread-self/schedstat").ok();
-    }
-    let mut text = [0; 64];
-    let length = STATS.with(|file| file.as_ref()?.read_at(&mut text, 0).ok())?;
-    let nanos = str::from_utf8(&text[..length]).ok()?.split(' ').next()?.parse().ok()?;
-    Some(Duration::from_nanos(nanos))
-}
-
 /// Times consecutive steps and exports the results.
 pub(super) struct StepMonitor {
     metrics: Arc<ShardMetrics>,
@@ -132,6 +119,8 @@ pub(super) struct StepMonitor {
     /// The last reading of the CPU time, and when the next one is due.
     sample: (Option<Duration>, Mono),
     running: Option<(Mono, Step)>,
+    /// The connection and the CPU time of the last step, until they are taken.
+    pub(super) ended: Option<(Option<ConnId>, Duration)>,
     window_end: Mono,
     /// In the previous window and in the current one.
     longest: [Duration; 2],
@@ -142,7 +131,7 @@ pub(super) struct StepMonitor {
 impl StepMonitor {
     pub(super) fn new(metrics: Arc<ShardMetrics>, cpu_time: fn() -> Option<Duration>) -> Self {
         let (sample, window_end, longest) = ((None, Mono(0)), Mono(0), [Duration::ZERO; 2]);
-        Self { metrics, cpu_time, sample, running: None, window_end, longest, lines: 0, slow_total: 0 }
+        Self { metrics, cpu_time, sample, running: None, ended: None, window_end, longest, lines: 0, slow_total: 0 }
     }
 
     /// Ends the running step, if any, and starts `next`. Returns the ended step if it is to be logged.
@@ -161,6 +150,7 @@ impl StepMonitor {
         // A step this long has outlasted the sampling interval, so the sample is fresh.
         let used = self.sample.0.zip(before).filter(|_| elapsed >= SAMPLE_EVERY);
         let cpu = used.map_or(elapsed, |(after, before)| elapsed.min(after.saturating_sub(before)));
+        self.ended = Some((if let Source::Connection(conn) = step.source { Some(conn) } else { None }, cpu));
         if cpu > self.longest[1] || cpu > SLOW {
             self.longest[1] = self.longest[1].max(cpu);
             self.slow_total = self.slow_total.saturating_add(u32::from(cpu > SLOW));
@@ -181,6 +171,7 @@ impl StepMonitor {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::cpu::thread_cpu_time;
     use crate::metrics::ServerMetrics;
     use base::RegionName;
     use std::cell::Cell;

@@ -2,7 +2,7 @@
 //!
 //! Properties become headers, and the event time, or else the publish time, becomes the timestamp.
 
-use crate::compression::decompress;
+use crate::compression::decompress_for_delivery;
 use crate::convert::UNREADABLE_FORMAT;
 use crate::record_batch::{Builder, Record};
 use bytes::Bytes;
@@ -62,7 +62,11 @@ impl Records<'_> {
             return Some(());
         }
         let is_raw = is_chunk || payload.is_empty();
-        let payload = if is_raw { payload } else { decompress(codec, &payload, metadata.uncompressed_size()).ok()? };
+        let payload = if is_raw {
+            payload
+        } else {
+            decompress_for_delivery(codec, &payload, metadata.uncompressed_size()).ok()?
+        };
         let Some(count) = metadata.num_messages_in_batch.filter(|_| !is_chunk) else {
             self.push(0, &whole, &payload);
             return Some(());

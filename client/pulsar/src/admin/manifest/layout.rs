@@ -53,6 +53,13 @@ pub(super) const GROUP: Shape = record! {
     "dispatchRateInMsgs" Number(Kind::Number, -1, INT) => Means("-1");
     "dispatchRateInBytes" Number(Kind::Bytes, -1, i64::MAX) => Means("-1");
 };
+pub(super) const ROLE_QUOTAS: Shape = Named(non_empty, &ROLE_QUOTA);
+const ROLE_QUOTA: Shape = record! {
+    "publishMessages" Number(Kind::Number, 1, i64::MAX);
+    "publishBytes" Number(Kind::Bytes, 1, i64::MAX);
+    "dispatchMessages" Number(Kind::Number, 1, i64::MAX);
+    "dispatchBytes" Number(Kind::Bytes, 1, i64::MAX);
+};
 pub(super) const TENANT: Shape = Derived(tenant_keys, &[]);
 const NAMESPACES: Shape = Named(|name| to_validation(NamespaceName::new("tenant", name)), &NAMESPACE);
 const NAMESPACE: Shape = record! {

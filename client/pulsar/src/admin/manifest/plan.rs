@@ -117,6 +117,13 @@ impl Plan {
         if from["suspended"] != to["suspended"] {
             body["suspended"] = json!(to["suspended"] == true); // For the API, null leaves a suspension as it is.
         }
+        // Null leaves these too, which the tenant's admins may be changing meanwhile.
+        match (&from["roleQuotas"], &to["roleQuotas"]) {
+            (Value::Null, _) => (),
+            (_, Value::Null) => body["roleQuotas"] = json!({}),
+            (old, new) if old == new => body["roleQuotas"] = Value::Null,
+            _ => (),
+        }
         let requests = setting(if actual.is_null() { "PUT" } else { "POST" }, path, &body);
         if let Some(step) = self.change(what, from, to, requests) {
             // A cluster can be removed only once no namespace uses it.

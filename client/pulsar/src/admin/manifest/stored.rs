@@ -5,7 +5,7 @@
 //! - I1  every field of the stored tenant, namespace, topic and resource group records is in the layout, or the tests list it with
 //!   the reason why not. Policies need a key in `layout`, since each has an API route of its own.
 
-use super::layout::{DISPATCH, NAMES, PUBLISH};
+use super::layout::{DISPATCH, NAMES, PUBLISH, ROLE_QUOTAS};
 use super::shape::Shape::{Flag, Number, Text};
 use super::shape::{Absence, Key, Shape};
 use crate::admin::value::Kind;
@@ -63,6 +63,7 @@ fn shape_of(field: &str) -> Option<&'static Shape> {
         () if stores(json!(["name"])) => &NAMES,
         () if stores(json!(PublishRate::default())) => &PUBLISH,
         () if stores(json!(DispatchRate::default())) => &DISPATCH,
+        () if stores(json!({ "role": { "publishBytes": 1 } })) => &ROLE_QUOTAS,
         () if stores(json!("text")) => &Text,
         () if !stores(json!(1)) => return None,
         () if is_time => &Number(Kind::Seconds, 0, U32_MAX),

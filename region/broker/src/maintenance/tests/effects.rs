@@ -105,6 +105,7 @@ const TESTED_ELSEWHERE: &[(&str, &str, &str, &str)] = &[
     ("mqttPermissions", "namespace.mqttPermissions", include_str!("../../../../../tenancy/tests/services.rs"), "filters_apply_to_their_role_or_to_every_authenticated_one_until_a_suspension"),
     ("isRetired", "topic.isRetired", include_str!("../../../../../tenancy/tests/services.rs"), "a_retired_topic_is_deleted_once_it_is_unused"),
     ("publishBurstSeconds", "tenant.publishBurstSeconds", include_str!("../../session/tests/quotas.rs"), "a_burst_passes_at_once_and_is_saved_up_again"),
+    ("roleQuotas", "tenant.roleQuotas", include_str!("../../session/tests/role_quotas.rs"), "the_connections_of_a_role_share_its_rate_and_each_role_has_the_default"),
     ("lookupRate", "tenant.lookupRate", include_str!("../../session/tests/quotas.rs"), "lookups_over_the_rate_are_to_be_tried_again"),
     ("connectionRate", "tenant.connectionRate", include_str!("../../session/tests/storms.rs"), "new_connections_over_the_rate_must_retry_and_existing_ones_continue"),
     ("quotasOverAllRegions", "tenant.quotasOverAllRegions", include_str!("../../session/tests/remote_quotas.rs"), "a_global_rate_is_shared_by_two_regions_and_applies_to_each_while_partitioned"),

@@ -23,9 +23,10 @@ use context::primary::Routing;
 use membership::Owner;
 use service::{AdminRequest, Kind, Metadata, Refusal, StopReason};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 use tenancy::accounts::Growth;
-use tenancy::{DirectoryChange, ServiceTopic, TenantInfo};
+use tenancy::{DirectoryChange, RoleQuotas, ServiceTopic, TenantInfo};
 use topic::call::reply;
 
 /// The sessions of hosts lie between those of the listeners and those of the relay.
@@ -61,6 +62,7 @@ struct Host {
     slot: Option<OwnerId>,
     regions: NamespaceRegions,
     metadata: Metadata,
+    role_quotas: Option<Arc<RoleQuotas>>,
     since: Mono,
     /// The delay of the next start, if this run fails early.
     backoff: Duration,
@@ -71,6 +73,14 @@ struct Host {
 }
 
 impl Host {
+    fn update_role_quotas(&mut self, conn: ConnId, env: &mut SessionEnv<'_>) {
+        let quotas = env.router.limits.roles.quotas(self.topic.tenant());
+        if quotas != self.role_quotas.as_ref() {
+            self.role_quotas = quotas.cloned();
+            emit(conn, HostEvent::RoleQuotas(self.role_quotas.clone().unwrap_or_default()), env);
+        }
+    }
+
     /// A host learns of an unload only when its state topic has closed. It would drop the clients that came meanwhile.
     fn accepts_clients(&self, env: &SessionEnv<'_>) -> bool {
         let is_open = |slot| env.router.topics.by_slot.get(&slot).is_some_and(|topic| topic.is_ready());
@@ -143,12 +153,13 @@ impl Hosts {
         let backoff = self.restarts.remove(&service).map_or(BACKOFF_MIN, |(_, last)| BACKOFF_MAX.min(last * 2));
         let (since, (clients, admin_requests)) = (env.now.mono, Default::default());
         self.by_service.insert(service.clone(), conn);
-        let host = Host {
+        let mut host = Host {
             service,
             topic,
             slot: None,
             regions,
             metadata,
+            role_quotas: None,
             since,
             backoff,
             is_stopping: false,
@@ -156,6 +167,7 @@ impl Hosts {
             clients,
             admin_requests,
         };
+        host.update_role_quotas(conn, env);
         self.by_conn.insert(conn, host);
         self.due.get_or_insert(since + CHECK_INTERVAL);
         conn
@@ -220,9 +232,16 @@ impl Hosts {
                     emit(conn, HostEvent::PublishThrottled(until.since(env.now.mono)), env);
                 }
             }
+            HostRequest::ChargeRole(role, direction, amount) => {
+                if let Some(until) =
+                    env.router.limits.charge_hosted_role(env.now, &host.topic, &role, direction, amount)
+                {
+                    emit(conn, HostEvent::RoleThrottled(role, direction, until.since(env.now.mono)), env);
+                }
+            }
             HostRequest::ChargeDeliveries { messages, bytes } => {
                 let mut usage = Usage::default();
-                (usage[Meter::Out], usage[Meter::Egress]) = (Amount(messages, bytes), Amount(messages, bytes));
+                [usage[Meter::Out], usage[Meter::Egress], usage[Meter::Delivered]] = [Amount(messages, bytes); 3];
                 env.router.topics.accountant.add(env.now.mono, &host.service.namespace, usage);
                 let Some(slot) = env.router.topics.slot_of(&host.topic) else { return };
                 let messages = u32::try_from(messages).unwrap_or(u32::MAX);
@@ -334,6 +353,7 @@ impl Hosts {
         }
         (self.checked_at, self.due) = (now, (!self.is_empty()).then_some(now + CHECK_INTERVAL));
         for (conn, host) in self.by_conn.iter_mut().filter(|(_, host)| !host.is_stopping) {
+            host.update_role_quotas(*conn, env);
             let Host { service, topic, .. } = host;
             let regions = regions_of(&service.namespace, env.router.core);
             if let Err(error) = check_namespace(&service.namespace, env).and_then(|()| check_owner(service, topic, env))

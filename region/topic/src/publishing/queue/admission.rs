@@ -37,7 +37,7 @@ impl Publishing {
         let Publish { messages, bytes, is_idempotent } = publish;
         let Some(producer) = self.producers.get(key) else { return Ok(()) };
         let (rate, own) = (log.settings().policies.rates.producer_publish, &mut producer.limiter);
-        let publish = PublishCharge { slot: log.slot(), topic: log.name(), rate, own, messages, bytes };
+        let publish = PublishCharge { conn: key.conn, slot: log.slot(), topic: log.name(), rate, own, messages, bytes };
         if let Err(wait) = env.limits.charge_publish(env.now, publish, charge) {
             log.meters_mut().count_rate_limited(charge == Charge::Due);
             return Err(wait);

@@ -99,6 +99,7 @@ fn a_tenant_with_every_field_set_survives_export_and_apply() {
         Shape::Number(_, _, most) => json!(most),
         Shape::Text => json!("text"),
         Shape::Set(_) => json!(["east"]),
+        Shape::Named(_, inner) => json!({ "*": inner.keys().map(|key| (key.name, json!(7))).collect::<Value>() }),
         rate => rate.keys().take(2).map(|key| (key.name, json!(7))).collect(),
     };
     let record: Value = TENANT.keys().map(|key| (key.name, sample(key.shape))).collect();
@@ -114,4 +115,11 @@ fn a_file_gives_sizes_with_units_and_can_end_a_suspension() {
     let body = applied(&found, "tenants: {a: {maxStoredBytes: 8G}}");
     assert_eq!((&body["maxStoredBytes"], &body["suspended"]), (&json!(8_u64 << 30), &json!(true)));
     assert_eq!(applied(&found, "tenants: {a: {suspended: null}}")["suspended"], false);
+}
+
+#[test]
+fn role_quotas_are_sent_only_if_the_file_changes_them() {
+    let found = json!({ "allowedClusters": ["east"], "roleQuotas": { "app": { "publishBytes": 1 } } });
+    assert_eq!(applied(&found, "tenants: {a: {maxTopics: 1}}")["roleQuotas"], Value::Null);
+    assert_eq!(applied(&found, "tenants: {a: {roleQuotas: null}}")["roleQuotas"], json!({}));
 }
