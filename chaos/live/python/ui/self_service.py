@@ -13,7 +13,7 @@ TENANT, MARKUP = "/admin/v2/tenants/acme", "<img src=x onerror=alert(1)>"
 
 def check_acls(page: Page, region: Region, token: str) -> None:
     def publish() -> int:
-        return region.ask("POST", "/topics/persistent/acme/shop/orders", "hello", token=token)[0]
+        return region.ask("POST", "/topics/persistent/acme/shop/orders", {"messages": [{"payload": "x"}]}, token=token)[0]
 
     expect(page.locator("main")).to_contain_text("No ACLs.")
     assert publish() == 403

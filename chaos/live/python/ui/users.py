@@ -48,7 +48,7 @@ def check_password_login(page: Page, region: Region) -> None:
     page.reload()
     expect(page.get_by_text("Live", exact=True)).to_be_visible()
     assert urls and all(url.endswith("receiverQueueSize=100") for url in urls), "the URL must not have the password"
-    region.http("POST", "/topics/persistent/acme/shop/orders", "for a password")
+    region.http("POST", "/topics/persistent/acme/shop/orders", {"messages": [{"payload": "for a password"}]})
     expect(page.locator("tbody")).to_contain_text("for a password")
 
 

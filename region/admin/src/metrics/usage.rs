@@ -50,7 +50,9 @@ impl TenantsUsage {
 
     pub(crate) fn of_tenant(core: &BrokerContext, tenant: &TenantName) -> Self {
         let shown = vec![(tenant.clone(), core.usage.of(tenant).unwrap_or_default())];
-        Self { shown, users: vec![(tenant.clone(), core.directory.users().count(tenant))], ..Self::default() }
+        let counts = [core.directory.users().count(tenant), core.directory.acls().count(tenant)];
+        let [users, acls] = counts.map(|count| vec![(tenant.clone(), count)]);
+        Self { shown, left_out: 0, users, acls }
     }
 
     pub(super) fn add(&self, families: &mut Families, cluster: &Labels) {

@@ -168,3 +168,18 @@ fn the_authorization_provider_decides_which_roles_of_a_token_count() {
         assert_eq!(principal.roles().collect::<String>(), expected, "{lines}");
     }
 }
+
+#[test]
+fn metrics_hide_tenants_by_default_only_in_a_new_region_with_authentication() {
+    use admin::MetricsAccess::{Authenticated, NodeOpen, Open};
+    for (authentication_enabled, authenticate_metrics, is_new, expected) in [
+        (true, None, true, NodeOpen([].into())),
+        (true, None, false, Open),
+        (false, None, true, Open),
+        (true, Some(false), true, Open),
+        (true, Some(true), false, Authenticated([].into())),
+    ] {
+        let config = super::AuthConfig { authentication_enabled, authenticate_metrics, ..Default::default() };
+        assert_eq!(config.metrics_access(is_new), expected);
+    }
+}
