@@ -61,7 +61,7 @@ fn error_of((code, text): BrokerError, knows_fenced: bool) -> Error {
         ErrorCode::InvalidTxnStatus => Code::InvalidTxnState,
         ErrorCode::Unauthorized => Code::TransactionalIdAuthorizationFailed,
         ErrorCode::Invalid => Code::InvalidRequest,
-        ErrorCode::NotAllowed => Code::PolicyViolation,
+        ErrorCode::NotAllowed | ErrorCode::BacklogQuotaExceeded => Code::PolicyViolation,
         ErrorCode::CoordinatorNotFound => Code::NotCoordinator,
         _ => Code::CoordinatorLoadInProgress,
     };

@@ -24,7 +24,7 @@ def connect_and_publish(shop: Namespace) -> float:
     started = time.monotonic()
     with closing(shop.server.client()) as pulsar:
         pulsar.create_producer(f"persistent://{shop.name}/t").send(b"order")
-    shop.server.http("POST", f"/topics/persistent/{shop.name}/t", "order")
+    shop.server.http("POST", f"/topics/persistent/{shop.name}/t", {"messages": [{"payload": "order"}]})
     with closing(shop.kafka()) as kafka:
         assert kafka.produce("t", batch(b"order"))[0] == 0
     with shop.mqtt() as mqtt:

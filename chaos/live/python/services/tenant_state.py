@@ -83,7 +83,7 @@ def partly_received_requests_count(server):
     tenant, namespace = Tenant(server, "uploads", maxMemoryBytes=4 * MIB), Namespace(server, "uploads/a")
     pulsar, kafka = server.raw(), [namespace.kafka() for _ in range(3)]
     pulsar.log_in()
-    pulsar.ask("producer", topic="persistent://uploads/a/t", producer_id=1, request_id=1)
+    pulsar.ask("producer", topic="persistent://uploads/a/t", producer_id=1)
     for number, connection in enumerate([pulsar, kafka[0]], 1):
         connection.socket.sendall(struct.pack(">II", 4 * MIB, 8) + bytes(3 * MIB))
         until("it is charged", lambda size=4 * number: report(tenant)["memory"]["kinds"]["clients"] // MIB == size)

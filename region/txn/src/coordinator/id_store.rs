@@ -161,7 +161,10 @@ impl IdStore {
 
     /// Asks the tenant's account for a new id.
     pub(super) fn check_quota(&self, namespace: &NamespaceName, now: Mono) -> Result<(), BrokerError> {
-        self.accounts.of(namespace.tenant()).check(Growth::Durable, now).map_err(|text| (ErrorCode::NotAllowed, text))
+        self.accounts
+            .of(namespace.tenant())
+            .check(Growth::Durable, now)
+            .map_err(|text| (ErrorCode::BacklogQuotaExceeded, text))
     }
 
     /// Makes room for a new id. A full store takes it from the largest namespace, so no tenant evicts a smaller one's ids.
