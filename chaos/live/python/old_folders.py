@@ -12,6 +12,7 @@ from compaction.compacted_topic import CompactedTopic
 from confluent_kafka import Consumer, Producer
 from kept import ABROAD, COPIED, KAFKA_PORT_VARIABLE, PLANS, Loopback, alone_in, settings_in
 from region import until
+from security.acl_fixtures import ACLS, list_acls
 from security.protocol_logins import MECHANISMS, NAMESPACE, USERS, accepts
 from storage.disk_layout import ClusterWithDisks, storage_section
 from tokens import Keys
@@ -102,6 +103,19 @@ def check_users(what, region, folder, users):
             assert client.list_topics(timeout=20).brokers, (what, role, mechanism)
 
 
+def check_acls(what, region, folder, acls):
+    """Restarts the region with authorization. A restore creates nothing, because the deletion is remembered."""
+    server = region.nodes[0] if isinstance(region, Cluster) else region
+    assert server.http("POST", f"{ACLS}/{NAMESPACE}?restore=true", {"create": acls["created"]})["created"] == 0, what
+    assert list_acls(server) == acls["listed"], what
+    region.stop()
+    enabled = {f"MERIDIAN_AUTH__{name}_ENABLED": "true" for name in ("AUTHENTICATION", "AUTHORIZATION")}
+    with patch.dict(os.environ, enabled, MERIDIAN_AUTH__TOKEN_SECRET_KEY=Keys(folder, "secret").private):
+        region.start()
+    client = Producer({"bootstrap.servers": server.addresses["kafka"], "security.protocol": "SASL_PLAINTEXT", **acls["login"]})
+    assert sorted(client.list_topics(timeout=20).topics) == acls["visible"], what
+
+
 def open_alone(folder, archive):
     with tarfile.open(archive) as kept:
         kept.extractall(folder, filter="data")
@@ -138,6 +152,8 @@ def main():
             check(what, node, held)
             if "users" in held:
                 check_users(what, region, folder, held["users"])
+            if "acls" in held:
+                check_acls(what, region, folder, held["acls"])
             region.stop()
             print(what, "opened whole")
 

@@ -190,4 +190,5 @@ def main():
     region.stop()
 
 
-main()
+if __name__ == "__main__":
+    main()

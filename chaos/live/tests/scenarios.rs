@@ -21,6 +21,8 @@ const MERGE_CHECK: &[Scenario] = &[
     busy("security/users.py", 25),
     // A tenant gets default quotas, and reads its own metrics and audit log from three nodes.
     busy("security/tenant_views.py", 15),
+    // Kafka's admin client and the CLI manage ACLs and SCRAM passwords, and a denial reaches open connections.
+    busy("security/acls.py", 15),
     // A node whose metadata lags serves what another node has just acknowledged.
     timed("read_your_writes.py", 4),
     // Functions follow Pulsar's model: inputs, guarantees, retries, state, windows, updates and deletion.
@@ -326,6 +328,12 @@ const EXTENDED: &[Scenario] = &[
     waiting("listeners.py", 30),
     // Users follow a failover and a restore, and a deleted one does not return.
     waiting("security/users_in_regions.py", 15),
+    // ACLs follow a failover and a restore, and end with their namespace.
+    waiting("security/acls_in_regions.py", 20),
+    // Every port and operation is crossed with every kind of caller and quota, and a new one must be classified.
+    busy("security/matrix.py", 60),
+    // Kafka Streams and Kafka Connect need only the ACLs that the manual lists.
+    busy("kafka/applications_with_acls.py", 60),
     // The password file is reloaded, and the signing key is rotated.
     waiting("security/key_and_password_changes.py", 25),
     // The console manages users, and accepts passwords.

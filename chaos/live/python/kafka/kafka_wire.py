@@ -5,6 +5,8 @@ import struct
 import time
 from contextlib import suppress
 
+from wire import varint
+
 PRODUCE, FETCH, METADATA, FIND_COORDINATOR, API_VERSIONS = 0, 1, 3, 10, 18
 CORRELATION_ID = 7
 
@@ -28,16 +30,20 @@ def crc32c(data):
 
 
 def batch(value, count=1):
-    """A record batch with one record, whatever `count` claims. The value is short, so each varint is one byte."""
-    record = bytes([0, 0, 0, 1, 2 * len(value)]) + value + b"\0"
+    """A record batch with one record, whatever `count` claims."""
+    record = bytes([0, 0, 0, 1]) + varint(2 * len(value)) + value + b"\0"
     now = int(time.time() * 1000)
-    checked = struct.pack(">hiqqqhii", 0, count - 1, now, now, -1, -1, -1, count) + bytes([2 * len(record)]) + record
+    checked = struct.pack(">hiqqqhii", 0, count - 1, now, now, -1, -1, -1, count) + varint(2 * len(record)) + record
     return struct.pack(">qiibI", 0, len(checked) + 9, -1, 2, crc32c(checked)) + checked
 
 
 def partition_zero(topic):
     """The start of an array with one topic and one partition, in requests and responses."""
     return struct.pack(">i", 1) + string(topic) + struct.pack(">ii", 1, 0)
+
+
+class Closed(AssertionError):
+    """The server closed the connection instead of responding."""
 
 
 class Connection:
@@ -51,7 +57,8 @@ class Connection:
         data = b""
         while len(data) < count:
             part = self.socket.recv(count - len(data))
-            assert part, "the server closed the connection"
+            if not part:
+                raise Closed("the server closed the connection")
             data += part
         return data
 

@@ -22,10 +22,14 @@ def build():
     subprocess.run(["javac", "-proc:none", "-cp", f"{CLASSES}/*", "-d", CLASSES, SOURCES / "Counting.java"], check=True)
 
 
-def counts(nodes, clients):
+def command(clients, *settings):
     options = [f"-Dorg.slf4j.simpleLogger.logFile={sys.argv[1]}/streams.log", f"-Djava.io.tmpdir={sys.argv[1]}"]
-    command = ["java", *FAST_START, *options, "-cp", f"{CLASSES}:{CLASSES}/*", "Counting", clients.settings["bootstrap.servers"]]
-    with Pipeline(clients, {"counts": command}) as pipeline:
+    arguments = [clients.settings["bootstrap.servers"], *settings]
+    return ["java", *FAST_START, *options, "-cp", f"{CLASSES}:{CLASSES}/*", "Counting", *arguments]
+
+
+def counts(nodes, clients):
+    with Pipeline(clients, {"counts": command(clients)}) as pipeline:
         pipeline.run_through_kills(nodes)
         print(f"{sum(pipeline.next.values())} records were counted once")
 

@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- Kafka Connect and its file connectors, for python/kafka/connect.py. Not used in CI. -->
+<!-- Kafka Connect and its file connectors, for python/kafka/connect.py. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>meridian</groupId>

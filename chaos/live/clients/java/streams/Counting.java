@@ -6,7 +6,10 @@ import org.apache.kafka.streams.KafkaStreams;
 import org.apache.kafka.streams.StreamsBuilder;
 import org.apache.kafka.streams.kstream.Produced;
 
-/** Counts the records of each key, through a repartition topic and a state store. The argument is the bootstrap address. */
+/**
+ * Counts the records of each key, through a repartition topic and a state store. The arguments are the bootstrap address, and
+ * further settings as KEY=VALUE.
+ */
 public final class Counting {
     private Counting() {}
 
@@ -30,6 +33,10 @@ public final class Counting {
         settings.put("statestore.cache.max.bytes", 0);
         settings.put("default.key.serde", Serdes.StringSerde.class);
         settings.put("default.value.serde", Serdes.StringSerde.class);
+        for (int index = 1; index < arguments.length; index++) {
+            var setting = arguments[index].split("=", 2);
+            settings.put(setting[0], setting[1]);
+        }
         new KafkaStreams(builder.build(), settings).start();
     }
 }
