@@ -91,12 +91,9 @@ pub const MASTER_KEY: &str = "/encryption/master";
 pub const USAGE: &str = "/usage/";
 /// Suffix of a topic's usage mark, which makes it sort right after the key of the topic's log.
 pub const USAGE_MARK: &str = "!usage";
-/// Where the files of each table are, and their size.
+/// Where the files of each table are: in existing namespaces, and in deleted ones until a worker has deleted the files.
 pub const TABLE_FILES: &str = "/table-files/live/";
-/// The same for deleted namespaces, until a worker has deleted the files.
 pub const DELETED_TABLE_FILES: &str = "/table-files/deleted/";
-/// Stands for the files of tables in a [`usage_key`].
-pub const TABLES_NODE: NodeId = NodeId(u64::MAX);
 /// The secret behind the tokens of workers and functions.
 pub const TOKEN_SECRET: &str = "/secrets/internal-tokens";
 /// The quotas that a new tenant gets.

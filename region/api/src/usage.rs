@@ -2,12 +2,15 @@
 //!
 //! Sums wrap: one node may trim what another stored, so only the sum over all nodes is guaranteed to be non-negative.
 
-use base::EntryData;
+use base::{EntryData, NodeId};
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::ops::{AddAssign, Index, IndexMut, Sub};
 use wire::stored::StoredHead;
+
+/// Stands for the files of tables in the key of a usage record.
+pub const TABLES_NODE: NodeId = NodeId(u64::MAX);
 
 /// A message count and a byte count.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

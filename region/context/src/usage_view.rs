@@ -90,7 +90,7 @@ impl BrokerContext {
         let Some((most, used)) = self.storage_quota(tenant).filter(|(most, used)| used >= most) else { return Ok(()) };
         Err(format!(
             "ProducerBlockedQuotaExceededException: tenant {tenant} has reached its limit maxStoredBytes of {most} bytes, it \
-             stores {used}: consume, truncate or delete topics, erase schemas, or have a super user raise it: meridian admin tenants update \
+             stores {used}: consume, truncate or delete topics, erase schemas, purge tables, or have a super user raise it: meridian admin tenants update \
              {tenant} --quota stored-bytes=N"
         ))
     }
@@ -100,7 +100,9 @@ impl BrokerContext {
     /// The part of the tenant's stored bytes that is in the files of tables.
     pub fn table_bytes(&self, tenant: &TenantName) -> u64 {
         let namespaces = self.directory.namespaces_of(tenant);
-        namespaces.filter_map(|(name, _)| Some(self.usage.record(name, keys::TABLES_NODE)?.1.stored_bytes())).sum()
+        namespaces
+            .filter_map(|(name, _)| Some(self.usage.record(name, api::usage::TABLES_NODE)?.1.stored_bytes()))
+            .sum()
     }
 
     /// Whether a log may have a backlog that must stay visible. A log that never had a cursor has none, and loading it would trim

@@ -186,7 +186,7 @@ impl Change {
     /// I1. `then` gets false after a conflict.
     fn commit(self, namespace: &NamespaceName, then: impl FnOnce(&Context<'_>, bool) -> Next + Send + 'static) -> Next {
         let (Self { mut compare, mut writes, added_bytes, removed_bytes }, key) =
-            (self, keys::usage_key(namespace, keys::TABLES_NODE));
+            (self, keys::usage_key(namespace, api::usage::TABLES_NODE));
         get_record(key.clone(), move |_, found| {
             if added_bytes != removed_bytes {
                 let usage = found.as_ref().and_then(|found| api::usage::Usage::decode(&found.value));

@@ -79,6 +79,7 @@ impl Broker {
                 self.apply_protection(now, namespace, generation != self.core.directory.generation());
             }
             if let DirectoryChange::Namespace(namespace) = change {
+                self.router(now).remove_deleted_ids(&namespace);
                 if clusters != clusters_at(&event.key, &self.core) {
                     self.policy_sync.handle_regions_change(now.mono, &namespace, &self.core, &mut self.out);
                     self.inventories.announce_soon(now.mono);
@@ -150,7 +151,6 @@ impl Broker {
                         |topic, env| topic.path.log.handle_bookies_changed(env),
                     );
                 }
-                router.remove_deleted_ids(namespace);
                 if gone {
                     return router.remove_namespace(namespace);
                 }
