@@ -66,8 +66,8 @@ impl GroupHost {
                 match (isolation, &op) {
                     (Isolation::InTransaction(producer), _) => {
                         let owner = caller.filter(|_| env.core.authorization != Authorization::Off);
-                        let role = owner.map(|caller| caller.original.unwrap_or(caller.principal).role.as_str());
-                        let txn = log.txns().check_producer(producer, Access::Acknowledge, role).ok();
+                        let role = owner.map(|caller| caller.original.unwrap_or(caller.principal).owner_name());
+                        let txn = log.txns().check_producer(producer, Access::Acknowledge, role.as_deref()).ok();
                         txns.add(txn, (to, group, op), coordinator, &catalog, env.now);
                     }
                     (Isolation::Stable, GroupOp::FetchOffsets { partitions: wanted, .. })
