@@ -74,6 +74,9 @@ impl OtherTenants {
     }
 
     fn have(&self, role: &str) -> bool {
+        if let Some(("function" | "service", name)) = role.split_once(':') {
+            return name.split('/').next() != Some(self.own.as_str());
+        }
         let is_admin = || self.all_admins.iter().any(|admin| admin == role);
         !self.own_admins.contains(role)
             && UserName::of_role(role).map_or_else(is_admin, |user| *user.tenant() != self.own)
@@ -82,7 +85,7 @@ impl OtherTenants {
     fn redact(&self, event: &mut Event) {
         let text = |name| event.get(name).and_then(Value::as_str);
         match text("event") {
-            Some("right") if text("original").or_else(|| text("role")).is_some_and(|role| self.have(role)) => {
+            Some("right") if [text("original"), text("role")].into_iter().flatten().any(|role| self.have(role)) => {
                 event.retain(|name, _| ANONYMOUS_FIELDS.contains(&name.as_str()));
                 event.insert("reason".to_owned(), "a role outside this tenant lacks the permission".into());
             }
@@ -151,9 +154,15 @@ mod tests {
 
     #[test]
     fn a_refusal_does_not_identify_a_role_of_another_tenant() {
-        for (role, is_shown) in
-            [("globex.app", false), ("globex-admin", false), ("acme.app", true), ("ops", true), ("app", true)]
-        {
+        for (role, is_shown) in [
+            ("globex.app", false),
+            ("globex-admin", false),
+            ("acme.app", true),
+            ("ops", true),
+            ("function:globex/n/f", false),
+            ("function:acme/n/f", true),
+            ("app", true),
+        ] {
             let event = json!({ "event": "right", "role": role, "peer": "10.0.0.7:1", "reason": role });
             let page = page(&format!("1 {event}\n"), None).to_string();
             assert_eq!((page.contains(role), page.contains("10.0.0.7")), (is_shown, is_shown), "{page}");

@@ -4,12 +4,12 @@
 
 use crate::handler::body::{Reader, UnknownFields, field_mut};
 use crate::handler::call::Call;
-use crate::handler::record::{Edit, decode_or_default, edit_record, get_record, put_json};
+use crate::handler::record::{decode_or_default, get_record, meta_error, put_json};
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::{ApiError, fields, json, no_content};
 use crate::http::warnings::Warnings;
 use crate::policies::rules::warn_of_negatives;
-use meta_api::Write;
+use meta_api::{MetaRequest, MetaResponse, Write};
 use serde::Deserialize;
 use serde_json::{Map, Value};
 use tenancy::TenantInfo;
@@ -47,16 +47,18 @@ pub(crate) fn set(_context: &Context<'_>, call: Call) -> Next {
     info.check()?;
     let quotas = quotas_of(&info)?;
     quotas.iter().for_each(|(name, rate)| warn_of_negatives(&call, name, rate));
-    edit_record(DEFAULT_QUOTAS.to_owned(), move |_, _| {
-        let writes = vec![put_json(DEFAULT_QUOTAS.to_owned(), &quotas)?];
-        Ok(Edit { compare: Vec::new(), writes, response: no_content() })
-    })
+    store(put_json(DEFAULT_QUOTAS.to_owned(), &quotas)?)
 }
 
 pub(crate) fn remove(_context: &Context<'_>, _call: Call) -> Next {
-    edit_record(DEFAULT_QUOTAS.to_owned(), |_, found| {
-        let writes = found.map(|_| Write::Delete { key: DEFAULT_QUOTAS.to_owned() }).into_iter().collect();
-        Ok(Edit { compare: Vec::new(), writes, response: no_content() })
+    store(Write::Delete { key: DEFAULT_QUOTAS.to_owned() })
+}
+
+/// No node watches the record, so there is no view to wait for.
+fn store(write: Write) -> Next {
+    Step::meta(MetaRequest::Txn { compare: Vec::new(), writes: vec![write] }, |_, response| match response {
+        MetaResponse::Committed { .. } => Ok(Step::Reply(no_content())),
+        other => Err(meta_error(DEFAULT_QUOTAS, other)),
     })
 }
 
