@@ -190,8 +190,6 @@ fn documented_alert_metrics_exist() {
     const GUIDE: &str = include_str!("../../../../docs/guides/monitoring.md");
     const OTHER_EXPORTERS: &str = concat!(
         include_str!("../../../../worker/worker/src/api/metrics.rs"),
-        // For the series of a page that hides the tenants.
-        include_str!("page.rs"),
         include_str!("../../../../protocols/mqtt/src/metrics.rs"),
         include_str!("../../../../protocols/amqp/src/queues/admin.rs")
     );

@@ -52,7 +52,7 @@ fn by_default_only_the_series_of_the_node_are_open() {
         fixture.set_role(role);
         let page = fixture.ok(Get, "/metrics?NodeOnly=false", "").body;
         assert!(page.contains("pulsar_version_info"), "{page}");
-        assert_eq!((page.contains("acme"), page.contains("meridian_metrics_tenants_hidden")), (sees_all, !sees_all));
+        assert_eq!((page.contains("acme"), page.contains("tenants_hidden{cluster=\"east\"} 1")), (sees_all, !sees_all));
         assert_eq!(fixture.exec(Get, "/metrics/functions", "").status == 202, sees_all, "{role:?}");
     }
 }
