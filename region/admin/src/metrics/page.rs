@@ -63,14 +63,14 @@ impl MetricsPage {
         let mut families = Families::default();
         if let Some(snapshot) = &self.census {
             let cluster = Labels::default().and("cluster", snapshot.options.region_name.as_str());
-            let help = "1 if the series of tenants and topics are withheld: scrape as a role in metrics_roles.";
-            let is_hidden = u8::from(self.tenants == TenantSeries::Hidden);
-            families.add("meridian_metrics_tenants_hidden", help, &cluster, f64::from(is_hidden));
             if self.shows_tenants() {
                 add_namespaces(&mut families, &cluster, &snapshot.batches, snapshot.options.metrics);
                 snapshot.tenants.add(&mut families, &cluster);
                 self.groups.iter().for_each(|groups| groups.add(&mut families, &cluster));
             }
+            let help = "1 if the series of tenants and topics are withheld: scrape as a role in metrics_roles.";
+            let is_hidden = u8::from(self.tenants == TenantSeries::Hidden);
+            families.add("meridian_metrics_tenants_hidden", help, &cluster, f64::from(is_hidden));
             node::add(&mut families, &cluster, snapshot, &self.usage);
         }
         families
