@@ -117,6 +117,8 @@ struct Pool {
     used: AtomicU64,
     /// Those that hold memory, at the last review.
     tenants: AtomicU64,
+    /// At the last review, the region had no second tenant to keep room for.
+    is_unshared: AtomicBool,
 }
 
 impl Pool {
@@ -185,7 +187,8 @@ impl Account {
         let pool = &self.0.pool;
         if_set(&self.0.memory_max).or_else(|| {
             let others = pool.used.load(Relaxed).saturating_sub(self.used());
-            Some((pool.size?.saturating_sub(others) / 3 * 2).max(pool.guaranteed()))
+            let size = pool.size.filter(|_| !pool.is_unshared.load(Relaxed))?;
+            Some((size.saturating_sub(others) / 3 * 2).max(pool.guaranteed()))
         })
     }
 
@@ -313,15 +316,22 @@ impl Accounts {
     /// Called periodically. While the node is at its memory limit, restricts the tenants that use more than half as much as the
     /// largest (I3). Returns the tenants that hold memory, largest first.
     pub fn review(&self, is_exhausted: bool) -> Vec<(TenantName, Account)> {
-        let mut all = Vec::new();
+        let (mut all, mut sharing) = (Vec::new(), 0);
         lock(&self.by_tenant).retain(|tenant, account| {
             match account.used() {
                 0 => account.0.restricted_at.store(0, Relaxed),
                 used => all.push((used, tenant.clone(), account.clone())),
             }
+            // Every region has the first two.
+            sharing += usize::from(match tenant.as_str() {
+                "pulsar" => false,
+                "public" => account.used() > 0,
+                _ => account.used() > 0 || account.0.exists.load(Relaxed),
+            });
             account.0.exists.load(Relaxed) || Arc::strong_count(&account.0) > 1
         });
         all.sort_by_key(|(used, ..)| std::cmp::Reverse(*used));
+        self.pool.is_unshared.store(sharing < 2, Relaxed);
         self.pool.tenants.store(all.len() as u64, Relaxed);
         let threshold = all.first().map_or(0, |(largest, ..)| largest / 2).max(self.pool.guaranteed());
         for (used, _, Account(own)) in &all {

@@ -74,3 +74,14 @@ fn i3_pressure_restricts_the_largest_tenants() {
     all[..3].iter_mut().for_each(|charge| charge.set(0));
     assert_eq!(review(&all, true), [false; 4], "I3: the allocator may still hold what the others have freed");
 }
+
+#[test]
+fn the_only_tenant_of_a_region_has_no_default_limit() {
+    let accounts = Accounts::new(1 << 30);
+    let only = hold(&accounts, "a", 700);
+    for (created, is_allowed) in [("public", true), ("pulsar", true), ("b", false)] {
+        accounts.of(&base::TenantName::parse(created).unwrap()).configure(Some(AccountQuotas::default()));
+        accounts.review(false);
+        assert_eq!(only.account().allows(Growth::Memory), is_allowed, "{created}");
+    }
+}
