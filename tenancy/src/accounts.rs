@@ -192,6 +192,11 @@ impl Account {
         })
     }
 
+    /// False after its tenant is deleted, although open connections may still be charged to it.
+    pub fn exists(&self) -> bool {
+        self.0.exists.load(Relaxed)
+    }
+
     pub fn is_restricted(&self) -> bool {
         if_set(&self.0.restricted_at).is_some()
     }

@@ -109,7 +109,8 @@ pub(crate) fn watch(
 }
 
 fn export(tenants: &[(TenantName, Account)], metrics: &ServerMetrics) {
-    let all = || tenants.iter().map(|(name, account)| (("tenant", name.as_str()), account));
+    let existing = || tenants.iter().filter(|(_, account)| account.exists());
+    let all = || existing().map(|(name, account)| (("tenant", name.as_str()), account));
     let used =
         all().flat_map(|(tenant, own)| own.used_by_kind().map(move |(kind, bytes)| ([tenant, ("kind", kind)], bytes)));
     let help = "Estimated memory of a tenant's state and clients.";
