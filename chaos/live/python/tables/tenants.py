@@ -69,7 +69,8 @@ def quota(node: Region, _: Worker) -> None:
     assert "stored-bytes" in node.ask("PUT", t.route("t"))[1]["reason"]
     t.admin("DELETE", "t?force=true")
     eventually(lambda: usage(node, "small"), lambda used: used["storedBytes"] - used["tableBytes"] < MIB)
-    assert "maxStoredBytes" in str(node.ask("POST", "/topics/persistent/small/n/waits", "refused"))
+    refusal = node.ask("POST", "/topics/persistent/small/n/waits", {"messages": [{"payload": "refused"}]})
+    assert "maxStoredBytes" in str(refusal), refusal
     node.http("DELETE", t.route("t") + "?purge=true", token=KEYS.token("boss"))
     assert not files.exists() and usage(node, "small")["storedBytes"] < MIB
     t.send("waits", ["admitted"])

@@ -194,7 +194,9 @@ impl Change {
                 compare.push(Compare::unchanged(key.clone(), found.map(|found| found.version)));
                 writes.push(put_json(key, &json!({ "storedBytes": bytes, "tableBytes": bytes }))?);
             }
-            Step::meta(MetaRequest::Txn { compare, writes }, |context, response| match response {
+            Step::meta(MetaRequest::Txn { compare, writes }, move |context, response| match response {
+                // Of these records, a node's view has only the usage.
+                MetaResponse::Committed { .. } if added_bytes == removed_bytes => then(context, true),
                 MetaResponse::Committed { revision } => Step::at_revision(revision, |context| then(context, true)),
                 MetaResponse::Conflict { .. } => then(context, false),
                 other => Err(meta_error(TABLE_FILES, other)),
