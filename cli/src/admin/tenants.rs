@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 pub(super) const QUOTA_HELP: &str = "Limits, or `none` to lift one. Per second: publish-messages, publish-bytes, dispatch-messages, dispatch-bytes, \
      replication-messages, replication-bytes, producer-messages, producer-bytes, lookups, connects, admin-requests. \
      Maximums: burst (seconds), topics, producers, consumers, connections, stored-bytes, memory, message-size, \
-     subscriptions-per-topic, unacked, users, function-cpu (cores), function-memory, sql-memory, sql-time, sql-queries. \
+     subscriptions-per-topic, unacked, users, acls, function-cpu (cores), function-memory, sql-memory, sql-time, sql-queries. \
      Share among tenants: weight. Shared with the other regions: regions=all";
 
 /// Quota name, record field, nested field for a rate, and value type.

@@ -21,8 +21,8 @@ fn i1_charges_add_up_and_are_returned() {
     first.set(MIB);
     assert_eq!(second.account().used(), 5 << 20, "I1");
     drop((first, second));
-    assert!(accounts.review(false).is_empty() && super::lock(&accounts.by_tenant).is_empty());
     assert_eq!(hold(&accounts, "b", 0).account().memory_limit(), Some(512 << 20));
+    assert!(accounts.review(false).is_empty() && super::lock(&accounts.by_tenant).is_empty());
 }
 
 #[test]
