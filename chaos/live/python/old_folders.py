@@ -55,6 +55,8 @@ def contains(now, then):
     """Whether an answer still says all that it said; newer versions may say more."""
     if isinstance(then, dict):
         return isinstance(now, dict) and all(contains(now.get(key), value) for key, value in then.items())
+    if isinstance(then, list):
+        return isinstance(now, list) and len(now) == len(then) and all(map(contains, now, then))
     return now == then
 
 
