@@ -137,7 +137,14 @@ async fn change(args: &RuleArgs, verb: &str) -> Result<(), Failure> {
     wanted.iter().try_for_each(Acl::check).map_err(Failure::usage)?;
     let (api, mut count) = (target.api()?, 0);
     for request in acls::requests(&acls::path(&target.namespace), verb, &wanted) {
-        count += api.send(&request).await?[&done].as_u64().unwrap_or(0);
+        let response = api.send(&request).await;
+        if response.is_err() && count > 0 {
+            term::error_line(&format!(
+                "{count} of {} ACLs were {done} before this error; repeating the command is safe",
+                wanted.len()
+            ));
+        }
+        count += response?[&done].as_u64().unwrap_or(0);
     }
     let text = format!("{done} {count} of {}", parity::pluralize(wanted.len() as u64, "ACL"));
     // The caller would otherwise believe that a permission has ended.

@@ -9,6 +9,7 @@ mod rule;
 mod store;
 
 pub use index::{CallerAcls, Verdict};
+pub(crate) use rule::mistake_in_role;
 pub use rule::{Acl, AclFilter, AclOperation, Effect, Pattern, Resource, WILDCARD};
 pub use store::{AclRecord, Acls};
 

@@ -79,6 +79,8 @@ impl RoleQuotas {
         for (role, limits) in &self.0 {
             let rule = if role.is_empty() || role.len() > ROLE_BYTES_MAX || role.contains(char::is_control) {
                 format!("a role has 1 to {ROLE_BYTES_MAX} bytes and no control characters")
+            } else if let Some(remedy) = crate::acl::mistake_in_role(role) {
+                remedy.to_owned()
             } else if limits.values().any(|value| value.cast_signed() < 1) {
                 format!("a rate is from 1 to {}; remove a limit to lift it", i64::MAX)
             } else {

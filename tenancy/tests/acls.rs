@@ -116,6 +116,13 @@ fn a_function_has_the_denials_of_its_owner_and_none_of_its_other_acls() {
 }
 
 #[test]
+fn a_prefix_covers_a_queue_whose_topic_has_an_escaped_name() {
+    let directory = world(&["deny granted all topic pay->"]);
+    let own = tenancy::service_permissions(&directory, Some((&role("granted")).into()), &rules(), &namespace());
+    assert_eq!(["pay%2Dpartition%2D1", "pay%2Fx"].map(|topic| own.allows(Action::Produce, topic)), [false, true]);
+}
+
+#[test]
 fn the_wildcard_role_allows_only_roles_that_the_tenant_has_admitted() {
     let directory = world(&["allow * delete topic t", "allow app read group s", "deny banned read group s"]);
     let user = |name| InternalIdentity::User(UserName::of_role(name).unwrap()).into_principal();

@@ -124,6 +124,12 @@ pub enum AdminCommand {
     HottestBundle {
         namespace: NamespaceName,
     },
+    /// Counts one message against a role's dispatch rate, or fails if that is used up.
+    ChargeRole {
+        tenant: base::TenantName,
+        role: std::sync::Arc<str>,
+        bytes: u64,
+    },
     /// Whether this node is creating a topic of the namespace that the directory does not show yet.
     IsCreatingTopics {
         namespace: NamespaceName,

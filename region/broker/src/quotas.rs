@@ -113,6 +113,14 @@ impl QuotaView<'_> {
             };
             quotas.push(Quota::new(what.setting(), what.as_str(), value.into(), used));
         }
+        let (users, acls) = (self.core.directory.users().count(tenant), self.core.directory.acls().count(tenant));
+        for (limit, unit, value, used) in
+            [("maxUsers", "users", info.max_users, users), ("maxAcls", "ACLs", info.max_acls, acls)]
+        {
+            quotas.extend(
+                value.filter(|value| *value > 0).map(|value| Quota::new(limit, unit, value.into(), used as u64)),
+            );
+        }
         let account = self.core.accounts.of(tenant);
         let memory = account.memory_limit().map(|value| Quota::new("maxMemoryBytes", "bytes", value, account.used()));
         quotas.extend(memory.filter(|quota| quota.near || info.max_memory_bytes.is_some()));

@@ -137,7 +137,10 @@ fn target(command: &mut AdminCommand, core: &BrokerContext) -> Option<NodeId> {
             *after = (slot > 0).then_some(OwnerId(slot));
             return Some(me.shard(shard));
         }
-        AdminCommand::FetchKeys { .. } | AdminCommand::RegisterSchema { .. } | AdminCommand::TenantView { .. } => {
+        AdminCommand::FetchKeys { .. }
+        | AdminCommand::ChargeRole { .. }
+        | AdminCommand::RegisterSchema { .. }
+        | AdminCommand::TenantView { .. } => {
             return Some(me);
         }
         AdminCommand::UnloadNamespace { .. }

@@ -1,6 +1,7 @@
 //! ACLs by role, resource and name. A decision reads only the caller's own, in logarithmic time.
 
 use super::rule::{Acl, AclOperation, Effect, Pattern, Resource, WILDCARD, without_partition};
+use percent_encoding::percent_decode_str;
 use std::collections::BTreeMap;
 use std::ops::Bound;
 use std::sync::Arc;
@@ -132,7 +133,11 @@ impl CallerAcls {
             return Verdict::NoMatch;
         }
         let name = if resource == Resource::Topic { without_partition(name) } else { name };
-        self.decide(resource, operation, self.bits(resource, |own| own.of_name(name)))
+        // AMQP escapes the name of a queue that is no valid name of a topic.
+        let queue =
+            (resource == Resource::Topic && name.contains('%')).then(|| percent_decode_str(name).decode_utf8_lossy());
+        let of_both = |own: &ResourceAcls| own.of_name(name) | queue.as_ref().map_or(0, |queue| own.of_name(queue));
+        self.decide(resource, operation, self.bits(resource, of_both))
     }
 
     /// Allowed by a wildcard, and denied by an ACL on any name.

@@ -133,10 +133,7 @@ impl Acl {
             |what, max| format!("its {what} must have 1 to {max} bytes, without control characters or outer spaces");
         let rule = match (resource, pattern) {
             _ if !is_valid(role, ROLE_BYTES_MAX) => text_rule("role", ROLE_BYTES_MAX),
-            _ if role.starts_with("User:") => "give the role without `User:`".to_owned(),
-            _ if role != WILDCARD && role.contains('*') => {
-                "roles have no patterns: give one role, or `*` for all".to_owned()
-            }
+            _ if let Some(remedy) = mistake_in_role(role) => remedy.to_owned(),
             (Resource::Namespace, Pattern::Literal) if name.is_empty() => return Ok(()),
             (Resource::Namespace, _) => "an ACL on the namespace has neither a name nor a prefix".to_owned(),
             _ if !is_valid(name, NAME_BYTES_MAX) => text_rule("name", NAME_BYTES_MAX),
@@ -147,7 +144,7 @@ impl Acl {
             (Resource::Topic, _) if name.contains('/') => {
                 "give the topic's name without its tenant and namespace".to_owned()
             }
-            (Resource::Topic, _) if without_partition(name) != name => {
+            (Resource::Topic, _) if without_partition(name) != name || name.ends_with("-partition-") => {
                 "name the topic, not one of its partitions".to_owned()
             }
             _ => return Ok(()),
@@ -160,6 +157,19 @@ impl Acl {
             Pattern::Literal => self.name == name || self.name == WILDCARD,
             Pattern::Prefixed => name.starts_with(&self.name),
         }
+    }
+}
+
+/// The remedy, if the text looks like another way to name a client and would match no role.
+pub(crate) fn mistake_in_role(role: &str) -> Option<&'static str> {
+    if role.starts_with("User:") {
+        Some("give the role without `User:`")
+    } else if role != WILDCARD && role.contains('*') {
+        Some("roles have no patterns: give one role, or `*` for all")
+    } else {
+        role.rsplit_once('@')
+            .filter(|(_, rest)| rest.contains('/'))
+            .map(|_| "give the role without `@TENANT/NAMESPACE`")
     }
 }
 

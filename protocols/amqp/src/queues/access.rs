@@ -48,9 +48,13 @@ impl<'a> Access<'a> {
         self.permissions.is_admin || self.permissions.may_create_topics
     }
 
-    /// Whether a new queue may move its rejected messages to the shared dead-letter queue.
-    pub(crate) fn may_keep_rejected(&self) -> bool {
-        !self.permissions.denies(Action::Produce, names::DEAD_LETTER_QUEUE)
+    /// Rejected messages go to the shared dead-letter queue without a client.
+    pub(crate) fn check_rejected(&self, queue: &QueueDefinition, env: &mut dyn Env) -> Result<()> {
+        if !queue.keeps_rejected || !self.permissions.denies(Action::Produce, names::DEAD_LETTER_QUEUE) {
+            return Ok(());
+        }
+        let need = "write for the rejected messages of a new queue or subscription, which an ACL denies; have another role create it";
+        self.deny(Action::Produce, names::DEAD_LETTER_QUEUE, need, env)
     }
 
     pub(crate) fn may_create(&self, topic: &str) -> bool {

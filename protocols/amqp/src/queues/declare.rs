@@ -115,9 +115,7 @@ pub(crate) fn queue(parts: &mut Parts, client: ClientId, spec: &QueueSpec, env: 
         may_create_topic: true,
         owns_topic: is_generated,
         may_dead_letter_anywhere: access.has_namespace(Action::Produce),
-        keeps_rejected: spec.mode == Declare::IfMissing
-            && spec.name != names::DEAD_LETTER_QUEUE
-            && access.may_keep_rejected(),
+        keeps_rejected: spec.mode == Declare::IfMissing && spec.name != names::DEAD_LETTER_QUEUE,
         ..QueueDefinition::default()
     };
     if !(is_generated && spec.is_exclusive) {
@@ -127,6 +125,7 @@ pub(crate) fn queue(parts: &mut Parts, client: ClientId, spec: &QueueSpec, env: 
             access.check_consume(&definition, env)?;
         }
     }
+    access.check_rejected(&definition, env)?;
     access.check_dead_letters(&definition.name, &definition.settings, env)?;
     env.check_growth(Growth::state(definition.survives_restart()))?;
     definition.settings.warnings(spec).into_iter().for_each(|text| parts.warnings.log(text, env));
@@ -195,10 +194,7 @@ pub(crate) fn subscription(
             is_auto_delete: !spec.is_durable,
             ..QueueSettings::default()
         },
-        keeps_rejected: spec.is_durable
-            && spec.topic != names::DEAD_LETTER_QUEUE
-            && access.may_create_topics()
-            && access.may_keep_rejected(),
+        keeps_rejected: spec.is_durable && spec.topic != names::DEAD_LETTER_QUEUE && access.may_create_topics(),
         subscription: Some(spec),
         is_exclusive,
         may_create_topic,
@@ -213,6 +209,7 @@ pub(crate) fn subscription(
         return Ok(same.id);
     }
     env.check_growth(Growth::state(definition.survives_restart()))?;
+    access.check_rejected(&definition, env)?;
     check_limit(selector_bytes, SELECTOR_BYTES_MAX, "bytes of subscriptions' selectors per virtual host")?;
     if let Some(other) = existing {
         if !other.rotation.consumers.is_empty() {

@@ -87,7 +87,7 @@ pub(crate) fn list(context: &Context<'_>, call: Call) -> Next {
     Ok(Step::Reply(json(&Page { acls: page, next, is_enforced })))
 }
 
-/// All changes take effect together. With `restore=true`, an ACL that was deleted here stays deleted.
+/// All changes take effect together. With `restore=true`, an ACL that allows and was deleted here stays deleted.
 pub(crate) fn change(context: &Context<'_>, call: Call) -> Next {
     let (namespace, mut changes) = (call.known_namespace(context)?, Changes::read(&call)?);
     if !context.core.knows_acls() {
@@ -96,7 +96,13 @@ pub(crate) fn change(context: &Context<'_>, call: Call) -> Next {
         ));
     }
     if call.flag("restore") {
-        changes.create.retain(|acl| context.directory().acls().get(&namespace, acl).is_none());
+        changes.create.retain(|acl| {
+            context
+                .directory()
+                .acls()
+                .get(&namespace, acl)
+                .is_none_or(|own| own.is_deleted && acl.effect == Effect::Deny)
+        });
     }
     for acl in &changes.create {
         match reason_without_effect(context, &namespace, acl) {

@@ -201,7 +201,7 @@ pub(crate) fn set_scram(context: &Context<'_>, call: Call) -> Next {
         let expires_at = keeps_one.and_then(|secret| secret.expires_at);
         if expires_at.is_some_and(|at| at <= now_ms) && changes.values().any(Option::is_some) {
             return Err(ApiError::bad_value(format!(
-                "the secret of user {user} has expired: set both mechanisms, or delete the user first"
+                "the secret of user {user} has expired: set both mechanisms in one request, or delete the user first"
             )));
         }
         let secret = hashes.map(|hashes| UserSecret { created_at: now_ms, expires_at, last_used_at: None, hashes });

@@ -38,6 +38,8 @@ fn an_acl_that_would_not_do_what_it_says_is_refused_with_its_whole_request() {
         ("name", "persistent://acme/orders/t", "without its tenant"),
         ("name", "t-partition-0", "partitions"),
         ("role", "User:app", "without `User:`"),
+        ("name", "t-partition-", "partitions"),
+        ("role", "app@acme/orders", "without `@"),
         ("role", "boss", "has no effect"),
         ("operation", "produce", "use all, read, write"),
         ("host", "10.0.0.1", "unknown field"),
@@ -65,10 +67,13 @@ fn concurrent_creations_stay_within_the_quota() {
 }
 
 #[test]
-fn a_restore_undoes_no_deletion_and_a_recreated_namespace_has_no_acls() {
+fn a_restore_returns_no_deleted_permission_and_a_recreated_namespace_has_no_acls() {
     let (mut fixture, both) = (Fixture::seeded(), [acl("read", "a"), acl("read", "b")]);
     fixture.ok(Post, ACLS, &body("delete", &both[..1]));
     assert_eq!(fixture.ok(Post, &format!("{ACLS}?restore=true"), &body("create", &both)).json()["created"], 1);
+    let denial = [json!({ "role": "app", "resource": "group", "name": "g", "operation": "all", "effect": "deny" })];
+    fixture.ok(Post, ACLS, &body("delete", &denial));
+    assert_eq!(fixture.ok(Post, &format!("{ACLS}?restore=true"), &body("create", &denial)).json()["created"], 1);
     fixture.ok(Delete, "/admin/v2/namespaces/acme/orders?force=true", "");
     fixture.ok(Put, "/admin/v2/namespaces/acme/orders", "");
     assert_eq!(fixture.broker.core().directory.acls().namespaces().count(), 0);

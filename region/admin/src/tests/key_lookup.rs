@@ -141,3 +141,12 @@ fn the_console_gets_json() {
     assert_eq!(get(&mut fixture, path, |_, _| value(1, Some("v"))).json()["message"]["payload"], "dg==");
     assert_eq!(get(&mut fixture, path, |_, _| value(1, None)).json(), json!({ "isDeleted": true }));
 }
+
+#[test]
+fn a_value_counts_against_the_quota_of_its_reader() {
+    let mut fixture = remote_topics();
+    fixture.ok(Post, "/admin/v2/tenants/acme/roleQuotas", r#"{"*":{"dispatchBytes":1}}"#);
+    let statuses =
+        [(); 2].map(|()| get(&mut fixture, &format!("{ORDERS}/t/keys/k"), |_, _| value(1, Some("a value"))).status);
+    assert_eq!(statuses, [200, 429]);
+}

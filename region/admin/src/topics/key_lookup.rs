@@ -20,7 +20,7 @@ use crate::http::response::ApiError;
 use crate::topics::entry::{Headers, ascii_json};
 use crate::topics::message_id::id_text;
 use crate::{HttpBody, HttpResponse};
-use api::admin_command::{AdminReply, FailureKind, TopicOp};
+use api::admin_command::{AdminCommand, AdminReply, FailureKind, TopicOp};
 use api::key_lookup::{KEY_BYTES_MAX, KeyValue};
 use api::stats::iso_time;
 use base::TopicName;
@@ -80,9 +80,25 @@ fn find_in_parts(
         if let Some((index, found)) = &mut latest {
             found.id.partition = parts[*index].partition().map_or(-1, u32::cast_signed);
         }
-        then(&topic, &key, latest.map(|(_, found)| found))
+        let found = latest.map(|(_, found)| found);
+        let Some(charge) = role_charge(context, &call, found.as_deref()) else { return then(&topic, &key, found) };
+        Step::commands(vec![charge], move |_, replies| match &replies[..] {
+            [AdminReply::Failed(failure)] => Err(ApiError {
+                retry_after: Some(Duration::from_secs(1)),
+                ..ApiError::new(429, failure.reason.clone())
+            }),
+            _ => then(&topic, &key, found),
+        })
     })
     .map(Step::without_redirect)
+}
+
+/// The topic's owner does not know the caller, so this node charges its quota, if it has one.
+fn role_charge(context: &Context<'_>, call: &Call, found: Option<&KeyValue>) -> Option<AdminCommand> {
+    let (tenant, role) = (call.tenant().ok()?, call.identity.as_ref()?.caller().role());
+    let role = if context.core.authenticator.is_enabled() { role } else { "" };
+    context.directory().tenant(&tenant)?.role_quotas.as_ref()?.rates(role)?;
+    Some(AdminCommand::ChargeRole { tenant, role: role.into(), bytes: found?.payload.as_ref()?.len() as u64 })
 }
 
 /// The winner and the index of its reply (I1, I2).

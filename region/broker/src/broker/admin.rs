@@ -47,6 +47,7 @@ impl Broker {
                 let bundle = (namespace, bundle);
                 self.router(now).with_bundles(|bundles, env| bundles.split(Some(id), &bundle, strategy, unload, env));
             }
+            AdminCommand::ChargeRole { tenant, role, bytes } => self.charge_role(now, id, &tenant, &role, bytes),
             AdminCommand::CheckHealth => check_health(id, &mut self.router(now)),
             AdminCommand::CheckBacklogs { after } => check_backlogs(id, after, &mut self.router(now)),
             AdminCommand::Stop { bundles_per_s } => {
@@ -86,6 +87,22 @@ impl Broker {
                 self.reply_to_admin(id, AdminReply::IsCreatingTopics(self.is_creating_in(&namespace)));
             }
         }
+    }
+
+    fn charge_role(
+        &mut self,
+        now: Now,
+        id: AdminId,
+        tenant: &base::TenantName,
+        role: &std::sync::Arc<str>,
+        bytes: u64,
+    ) {
+        if self.limits.roles.try_charge_read(now.mono, tenant, role, bytes) {
+            return self.reply_to_admin(id, AdminReply::Done);
+        }
+        let reason =
+            format!("role '{role}' has reached its dispatch quota in tenant {tenant}; try again, or raise the quota");
+        reply::fail(&mut self.out, id, FailureKind::TooMany, reason);
     }
 
     fn reply_with_metrics(&mut self, now: Now, id: AdminId, tenant: Option<&base::TenantName>, after: Option<OwnerId>) {

@@ -174,6 +174,17 @@ impl RolePools {
         Some((until, before.is_some_and(|before| now < before + HOST_LAG_MAX)))
     }
 
+    /// For a read that cannot wait. Returns false, and charges nothing, while the role is in debt.
+    pub fn try_charge_read(&mut self, now: Mono, tenant: &TenantName, role: &Arc<str>, bytes: u64) -> bool {
+        let Some(pool) = self.open(now, tenant, role) else { return true };
+        let rate = &mut pool.rates[Direction::Dispatch as usize];
+        let is_paid = rate.wait_until(now) <= now;
+        if is_paid {
+            rate.reserve(now, 1, bytes);
+        }
+        is_paid
+    }
+
     pub(super) fn next_wakeup(&self) -> Option<Mono> {
         self.wakeups.first().map(|(at, _)| *at)
     }
