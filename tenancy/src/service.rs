@@ -3,9 +3,11 @@
 mod metadata;
 mod permissions;
 pub mod queue_names;
+mod shard;
 
 pub use metadata::Metadata;
 pub use permissions::{Access, Action, FilterRule, Permissions};
+pub use shard::{MQTT_PEERS_TOPIC, Shard};
 
 /// The topic with all MQTT messages of a namespace, and the service's subscription to it.
 pub const MQTT_TOPIC: &str = "mqtt";

@@ -131,7 +131,7 @@ pub trait Env: Clients + Topics + State {
     fn primary_term(&self) -> u64;
     /// The node's limit for a payload.
     fn message_bytes_max(&self) -> usize;
-    /// Empty for MQTT.
+    /// MQTT has only its shard.
     fn metadata(&self) -> &Metadata;
     /// Differs between runs, but is no secret.
     fn random(&mut self) -> u64;

@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 /// It follows a change within about a second.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Metadata {
+    /// It never changes during a run of the service.
+    pub shard: super::Shard,
     /// Identifies the state topic in this region, once that exists. A restore changes it, and the ids of all topics.
     pub state_id: Option<u64>,
     /// `maxMessageSize` of the node or the tenant.
