@@ -6,7 +6,7 @@ mod bugs;
 use crate::bugs::Bug;
 use crate::campaign::{check_determinism, in_order, simulate};
 use crate::kinds::Kind;
-use crate::options::Variant;
+use crate::options::{Variant, Workload};
 use crate::trace::TraceMode;
 use args::Args;
 use std::io::Write;
@@ -124,7 +124,8 @@ impl Runner<'_> {
         plan.extend(CLUSTER_SHARES.map(|(kind, share)| (kind, cluster_seeds / share)));
         let composed = Kind::all().into_iter().filter(|kind| kind.is_composed());
         let each = args.protocol_seeds.unwrap_or(seeds / 10);
-        plan.extend(composed.map(|kind| (kind, if kind == Kind::Memory { each / 2 } else { each })));
+        let slow = [Kind::Memory, Kind::Workload(Workload::MqttShards)];
+        plan.extend(composed.map(|kind| (kind, if slow.contains(&kind) { each / 2 } else { each })));
         for (kind, count) in plan.into_iter().filter(|(_, count)| *count > 0) {
             has_passed &= self.series(kind, args.range(count));
         }

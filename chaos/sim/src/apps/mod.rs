@@ -95,7 +95,7 @@ async fn run(workload: Workload, app: App, layout: Layout) {
         Workload::Lifecycle => lifecycle::run(app, layout).await,
         Workload::Access => access::run(app, layout).await,
         Workload::Backup => backup::run(app, layout).await,
-        Workload::Mqtt => mqtt::run(app, layout).await,
+        Workload::Mqtt | Workload::MqttShards => mqtt::run(app, layout).await,
         Workload::Kafka => kafka::run(app, layout).await,
         Workload::Http => http::run(app, layout).await,
         Workload::Transactions => transactions::run(app, layout).await,

@@ -12,6 +12,7 @@ mod device;
 mod link;
 mod pulsar;
 mod routes;
+mod shards;
 mod site;
 mod visits;
 
@@ -20,11 +21,11 @@ use super::connection::retry;
 use super::runtime::{App, Effect, TaskHandle};
 use crate::check::missing_mqtt_message;
 use crate::history::scale::Path;
-use crate::options::Geography;
+use crate::options::{Geography, Workload};
 use crate::queue::{MS, SECOND};
 use admin::Method;
 use device::{Device, Role};
-use site::{Features, STATE_TOPIC, Site, namespace, pick};
+use site::{Features, Site, namespace, pick, state_topic};
 
 pub(super) async fn run(app: App, layout: Layout) {
     let sites = plan_sites(&app, &layout);
@@ -33,6 +34,7 @@ pub(super) async fn run(app: App, layout: Layout) {
     if is_partitioned {
         create_partitioned_topic(&sites[0]).await;
     }
+    shards::set_initial_count(&sites[0]).await;
     let devices = start_devices(&app, &sites).await;
     if !is_partitioned && app.percent(25) {
         pulsar::start_consumer(any_site()).await;
@@ -54,6 +56,9 @@ pub(super) async fn run(app: App, layout: Layout) {
     if layout.nodes > 1 && !layout.is_fault_free && app.percent(25) {
         tasks.push(app.spawn("pause of the MQTT service", pause_service(any_site())));
     }
+    if sites[0].features.shards.len() > 1 {
+        tasks.push(app.spawn("more MQTT shards", shards::raise_count(sites[0].clone())));
+    }
     let pause_max = pick(&app, &[1500 * MS, 4 * SECOND]);
     while !app.is_healed() {
         tasks.push(app.spawn("MQTT visitor", visits::any(any_site())));
@@ -70,6 +75,7 @@ pub(super) async fn run(app: App, layout: Layout) {
     }
     wait_for_replication(&sites).await;
     for site in &sites {
+        shards::wait_for_final_count(site).await;
         let snapshot = retry(&app, async || visits::read_retained(site, "#").await).await;
         routes::wait_for_empty_queues(site).await;
         routes::verify_sessions(site).await;
@@ -86,6 +92,7 @@ fn plan_sites(app: &App, layout: &Layout) -> Vec<Site> {
         qos_2_percent: pick(app, &[0, 40, 40, 90]),
         // An entry must fit into half a file of a bookie.
         large_percent: if layout.options.file_bytes >= 1 << 20 { pick(app, &[0, 4]) } else { 0 },
+        shards: if layout.options.runs(Workload::MqttShards) { pick(app, &shards::PLANS) } else { &[1] },
     };
     let features = if layout.options.limits_memory() { Features { large_percent: 60, ..features } } else { features };
     app.trace(format_args!("mqtt {features:?}"));
@@ -116,10 +123,13 @@ async fn start_devices(app: &App, sites: &[Site]) -> Vec<Device> {
     let mut roles = vec![Role::Monitor; sites.len()];
     roles.extend([Role::Persistent, pick(app, &[Role::Persistent, Role::Clean])]);
     roles.extend(app.percent(40).then_some(Role::Clean));
-    roles.extend(vec![Role::Worker; pick(app, &[0, 0, 2, 3])]);
+    let is_sharded = sites[0].features.is_sharded();
+    roles.extend(vec![Role::Worker; pick(app, if is_sharded { &[1, 2, 3, 4] } else { &[0, 0, 2, 3] })]);
     let mut devices = Vec::new();
     for (index, role) in roles.into_iter().enumerate() {
-        devices.push(Device::start(&sites[index % sites.len()], role, format!("{role:?}-{index}")).await);
+        // The client id selects the shard.
+        let number = if is_sharded { 100 * app.index(100) + index } else { index };
+        devices.push(Device::start(&sites[index % sites.len()], role, format!("{role:?}-{number}")).await);
     }
     devices
 }
@@ -133,10 +143,11 @@ fn spawn_device(app: &App, mut device: Device) -> TaskHandle {
     })
 }
 
-/// Pauses the node that hosts the service, until another one has replaced it.
+/// Pauses the node that hosts a shard of the service, until another one has replaced it.
 async fn pause_service(site: Site) {
     site.app.pause(5 * SECOND).await;
-    site.app.pause_owner(site.region(), &format!("persistent://{}/{STATE_TOPIC}", namespace()));
+    let shard = if site.features.is_sharded() { site.app.index(site.features.shards_max().into()) } else { 0 };
+    site.app.pause_owner(site.region(), &format!("persistent://{}/{}", namespace(), state_topic(shard)));
 }
 
 /// Crashes the region, or replaces it, as soon as a message waits in its log for memory.

@@ -43,7 +43,7 @@ Options of `campaign`:
   --geo-seeds G        runs with three regions [default: N/4]
   --cluster-seeds C    runs with three-node regions [default: N/4]
   --cluster-minutes M  time limit of those runs
-  --protocol-seeds P   runs of each composed kind; half as many of `memory` [default: N/10]
+  --protocol-seeds P   runs of each composed kind; half as many of `memory` and `mqtt-shards` [default: N/10]
 ";
 
 pub(super) fn help() -> String {

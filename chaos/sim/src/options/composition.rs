@@ -91,6 +91,8 @@ impl Options {
         workloads.retain(|workload| workload.support().geographies.contains(&geography));
         // It turns authorization on, and the other clients have no credentials.
         workloads.retain(|workload| *workload != Workload::Access);
+        // It would share the service with the other MQTT workload.
+        workloads.retain(|workload| *workload != Workload::MqttShards);
         workloads.sort_by_key(|workload| rng.fork(workload.name()).next_u64());
         workloads.truncate(if rng.percent(60) { 2 } else { 3 });
         Self::compose(workloads, seed, &Pins { geography: Some(geography), ..pins.clone() })
@@ -125,6 +127,7 @@ impl Options {
                 workload,
                 Workload::Kafka
                     | Workload::Mqtt
+                    | Workload::MqttShards
                     | Workload::Amqp
                     | Workload::Lifecycle
                     | Workload::Backup

@@ -10,6 +10,8 @@ pub enum Workload {
     /// Ordinary Pulsar messages.
     Pulsar,
     Mqtt,
+    /// The same with a service of several shards.
+    MqttShards,
     /// Topics, namespaces and regions that are added and removed.
     Lifecycle,
     /// Backup and restore.
@@ -28,9 +30,10 @@ pub enum Workload {
 }
 
 impl Workload {
-    pub const ALL: [Self; 11] = [
+    pub const ALL: [Self; 12] = [
         Self::Pulsar,
         Self::Mqtt,
+        Self::MqttShards,
         Self::Http,
         Self::Amqp,
         Self::Lifecycle,
@@ -47,6 +50,7 @@ impl Workload {
         match self {
             Self::Pulsar => "pulsar",
             Self::Mqtt => "mqtt",
+            Self::MqttShards => "mqtt-shards",
             Self::Lifecycle => "lifecycle",
             Self::Backup => "backup",
             Self::Kafka => "kafka",
@@ -63,7 +67,13 @@ impl Workload {
     pub fn support(self) -> Support {
         let without_primary = Support { geographies: &[Geography::Single, Geography::ActiveActive], ..Support::ALL };
         match self {
-            Self::Pulsar | Self::Lifecycle | Self::Backup | Self::Kafka | Self::Mqtt | Self::Amqp => Support::ALL,
+            Self::Pulsar
+            | Self::Lifecycle
+            | Self::Backup
+            | Self::Kafka
+            | Self::Mqtt
+            | Self::MqttShards
+            | Self::Amqp => Support::ALL,
             Self::Access => Support { geographies: &[Geography::ActiveActive, Geography::Failover], ..Support::ALL },
             Self::Http => Support { region_removal: false, ..Support::ALL },
             Self::Transactions | Self::Compaction => without_primary,

@@ -2,14 +2,15 @@
 
 use super::codec::full_filter;
 use super::content;
-use super::site::{STATE_TOPIC, Site, namespace};
+use super::site::{Site, namespace, state_topic};
 use crate::apps::connection::{Failure, retry};
+use crate::apps::rest::{self, Admin};
 use crate::history::apps::mqtt::{Request, Snapshot, Subscription, matches};
 use admin::Method;
 use serde_json::Value;
 use std::collections::BTreeSet;
 
-fn route(rest: &str) -> String {
+pub(super) fn route(rest: &str) -> String {
     format!("/admin/v2/meridian/mqtt/{}{rest}", namespace())
 }
 
@@ -22,7 +23,7 @@ fn strings<'a>(items: impl IntoIterator<Item = &'a Value>, field: &str) -> BTree
 }
 
 /// Repeats a request until it succeeds. It follows the primary, which may still be moving after the faults.
-async fn call(site: &Site, method: Method, target: &str) -> Value {
+pub(super) async fn call(site: &Site, method: Method, target: &str) -> Value {
     let attempt = async || match site.admin().request(method, target, "").await? {
         response if response.status == 200 => {
             serde_json::from_slice(&response.body).map_err(|error| format!("{target}: {error}"))
@@ -66,11 +67,23 @@ pub(super) async fn wait_for_expiry(site: &Site, connection: usize) {
     site.history().connections[connection].is_session_gone = true;
 }
 
+/// Those of the shards that a region has so far.
+async fn state_topics(site: &Site, admin: &Admin) -> Result<Vec<String>, Failure> {
+    let mut topics = vec![state_topic(0)];
+    if site.features.is_sharded() {
+        let path = format!("/admin/v2/persistent/{}?includeSystemTopic=true", namespace());
+        let listed = rest::strings(&admin.attempt(Method::Get, &path, "").await?);
+        let exists = |topic: &String| listed.iter().any(|name| name.ends_with(topic.as_str()));
+        topics.extend((1..usize::from(site.features.shards_max())).map(state_topic).filter(exists));
+    }
+    Ok(topics)
+}
+
 /// Succeeds, and records that, if the other regions have everything that this one has confirmed.
 pub(super) async fn check_replication(site: &Site) -> Result<(), Failure> {
     let (request, region, admin) = (site.new_request(), site.region(), site.admin());
-    let state_topic = site.app.primary().map(|_| STATE_TOPIC.to_owned());
-    for topic in site.logs().into_iter().chain(state_topic) {
+    let states = if site.app.primary().is_some() { state_topics(site, &admin).await? } else { Vec::new() };
+    for topic in site.logs().into_iter().chain(states) {
         let path = format!("/admin/v2/persistent/{}/{topic}/stats", namespace());
         let response = admin.request(Method::Get, &path, "").await?;
         let stats: Value = serde_json::from_slice(&response.body).unwrap_or_default();

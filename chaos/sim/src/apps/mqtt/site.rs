@@ -8,9 +8,10 @@ use crate::history::apps::mqtt::{Confirmation, Message, Moment, MqttHistory, Req
 use crate::options::NAMESPACE;
 use std::cell::RefMut;
 
-pub(super) const STATE_TOPIC: &str = "__transaction_mqtt";
 const TOPICS: [&str; 9] =
     ["home", "home/a", "home/b", "home/a/temp", "home/b/temp", "home//temp", "$state/a", "jobs/a", "jobs/b"];
+/// Those of the shared group.
+const JOB_TOPICS: [&str; 2] = ["jobs/a", "jobs/b"];
 /// Few, so that publishers often replace each other's messages.
 const RETAINED_TOPICS: [&str; 4] = ["home", "home/a/temp", "home/b/temp", "$state/a"];
 pub(super) const FILTERS: [&str; 9] =
@@ -23,6 +24,18 @@ pub(super) struct Features {
     pub(super) retained_percent: u64,
     pub(super) qos_2_percent: u64,
     pub(super) large_percent: u64,
+    /// The successive numbers of shards.
+    pub(super) shards: &'static [u8],
+}
+
+impl Features {
+    pub(super) fn shards_max(self) -> u8 {
+        self.shards[self.shards.len() - 1]
+    }
+
+    pub(super) fn is_sharded(self) -> bool {
+        self.shards_max() > 1
+    }
 }
 
 #[derive(Clone)]
@@ -36,6 +49,10 @@ pub(super) struct Site {
 
 pub(super) fn namespace() -> String {
     format!("{}/{}", NAMESPACE.0, NAMESPACE.1)
+}
+
+pub(super) fn state_topic(shard: usize) -> String {
+    if shard == 0 { "__transaction_mqtt".to_owned() } else { format!("__transaction_mqtt_shard_{shard}") }
 }
 
 pub(super) fn pick<T: Copy>(app: &App, choices: &[T]) -> T {
@@ -100,7 +117,8 @@ impl Site {
         } else {
             PAYLOAD_BYTES_MIN + app.index(if app.percent(self.features.large_percent) { 60_000 } else { 150 })
         };
-        let topic = pick(app, if retain { &RETAINED_TOPICS[..] } else { &TOPICS }).to_owned();
+        let others = if self.features.is_sharded() && app.percent(30) { &JOB_TOPICS[..] } else { &TOPICS };
+        let topic = pick(app, if retain { &RETAINED_TOPICS[..] } else { others }).to_owned();
         Message { topic, qos: self.random_qos(), retain, payload_bytes, ..Message::default() }
     }
 }

@@ -6,8 +6,8 @@ use super::client::Client;
 use super::codec::{DISCONNECT, DISCONNECT_WITH_WILL, Property, Publish, Version};
 use super::content::{self, PAYLOAD_BYTES_MIN};
 use super::link::{Link, Settings};
-use super::routes;
 use super::site::{FILTERS, Site, pick};
+use super::{routes, shards};
 use crate::apps::connection::Failure;
 use crate::history::apps::mqtt::{Message, Snapshot, Subscription, Will, WillOutcome};
 use crate::queue::{MS, SECOND, Time};
@@ -144,7 +144,9 @@ async fn cancel_will(site: &Site) -> Result<(), Failure> {
         (app.now() < due).then_some(will)
     } else {
         // DISCONNECT has no response. It has taken effect if no fault could lose it, and the service has kept running.
-        let mut witness = Link::open(site, &new_settings(site, false)).await?;
+        let mut witness = new_settings(site, false);
+        shards::colocate(site, &mut witness.client_id, &settings.client_id);
+        let mut witness = Link::open(site, &witness).await?;
         let (mut link, will) = connect_with_will(site, &settings, 0).await?;
         link.send(DISCONNECT);
         link.wait_for_close(app.now() + TIMEOUT).await;
