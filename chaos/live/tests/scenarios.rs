@@ -49,6 +49,8 @@ const MERGE_CHECK: &[Scenario] = &[
     waiting("sql/regions.py", 4),
     // paho uses the features of MQTT 3.1, 3.1.1 and 5.
     waiting("mqtt/features.py", 4),
+    // MQTT sessions, retained messages and shared groups survive a raise to four shards, and `$SYS` covers all of them.
+    waiting("mqtt/shards.py", 10),
     // librdkafka produces, consumes and administers, shares topics with Pulsar clients, and bad requests harm nothing.
     waiting("kafka/one_node.py", 20),
     // Kafka transactions commit, abort, fence and time out, within the permissions of their role.

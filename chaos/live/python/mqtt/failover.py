@@ -18,15 +18,15 @@ SECONDS = 60
 
 
 def takeover_on_every_node(cluster):
-    def connect(node):
+    def resume(node):
         return Mqtt(node, "nomad", clean=False, prepare=lambda client: client.manual_ack_set(True), SessionExpiryInterval=600)
 
-    client = connect(cluster.nodes[-1])
+    client = resume(cluster.nodes[-1])
     client.subscribe("nomad")
     client.publish("nomad", "unacknowledged")
     [first] = client.take(1)
     for node in cluster.nodes:
-        previous, client = client, connect(node)
+        previous, client = client, resume(node)
         assert client.session_present and previous.wait("DISCONNECT").value == 0x8E
         [again] = client.take(1)
         assert (again.payload, again.mid, again.dup) == (first.payload, first.mid, True)
@@ -43,10 +43,20 @@ class ConformingClient(paho.Client):
         super()._messages_reconnect_reset_out()
 
 
+def log_in(client, node):
+    if node.token:
+        client.username_pw_set("public/default", f"token:{node.token}")
+
+
+def connect(node, client_id, **options):
+    return Mqtt(node, client_id, prepare=lambda client: log_in(client, node), **options)
+
+
 def reconnecting(node, client_id, **callbacks):
     client = ConformingClient(paho.CallbackAPIVersion.VERSION2, client_id, clean_session=False)
     for name, callback in callbacks.items():
         setattr(client, name, callback)
+    log_in(client, node)
     client.reconnect_delay_set(0.1, 0.1)
     client.connect("127.0.0.1", node.ports["mqtt"])
     client.loop_start()
@@ -58,7 +68,7 @@ class Stream:
 
     def __init__(self, qos, publisher_node, subscriber_node):
         self.qos, self.topic, self.sent, self.received = qos, f"stream/{qos}", 0, []
-        with Mqtt(subscriber_node, f"subscriber-{qos}", version=4, clean=False) as client:
+        with connect(subscriber_node, f"subscriber-{qos}", version=4, clean=False) as client:
             client.subscribe(self.topic, qos)
         self.is_running, self.lock = True, threading.Lock()
         self.subscriber = reconnecting(subscriber_node, f"subscriber-{qos}", on_message=self.on_message)

@@ -71,6 +71,8 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     busy("mqtt/bad_input.py", 4),
     // MQTT sessions move between nodes, and kills lose no message and repeat none with QoS 2.
     timed("mqtt/failover.py", 22),
+    // With MQTT shards, a killed node disconnects only its share of the clients. Restores and failovers keep all sessions.
+    timed("mqtt/shard_failures.py", 60),
     // An outage of one region loses no MQTT message, and a switchover repeats none.
     waiting("mqtt/two_regions.py", 35),
     // Every Kafka topic config is read back as it was set and has its effect, on new and existing topics.
