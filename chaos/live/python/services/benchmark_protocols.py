@@ -16,8 +16,14 @@ from typing import Any
 
 from benchmark_servers import Process, Servers
 
-ROWS = ["confirms", "qos1", "idle", "matching"]
+ROWS = ["confirms", "qos1", "idle", "matching", "shards"]
 SUBSCRIPTIONS = (1000, 100_000)
+SHARD_LOADS: dict[str, dict[str, object]] = {
+    "fanout_qos1": {"mode": "fanout", "subscribers": 400, "size": 16, "qos": 1},
+    "fanout_qos0": {"mode": "fanout", "subscribers": 400, "size": 16, "qos": 0},
+    "one_to_one": {"in_flight": 20, "subscribers": 100, "subscriptions": 1000},
+    "shared_group": {"in_flight": 20, "subscribers": 20, "shared": True},
+}
 # Open files that a server needs besides its clients.
 FILES_RESERVED = 1000
 CONNECTIONS_PER_GENERATOR = 5000
@@ -53,11 +59,12 @@ class Load:
         before = {name: process.cpu_seconds() for name, process in processes.items()}
         result = self.run()
         cpu = {name: 1e6 * (process.cpu_seconds() - before[name]) / result["count"] for name, process in processes.items()}
-        return {"per_second": result["count"] / result["seconds"], **cpu}
+        rate = result["count"] / result["seconds"]
+        return {"per_second": rate, **cpu, **{name.replace("cpu_us", "cores"): each * rate / 1e6 for name, each in cpu.items()}}
 
 
 def summary(rounds: Rounds) -> dict[str, object]:
-    medians = {figure: round(median(one[figure] for one in rounds), 1) for figure in rounds[0]}
+    medians = {figure: round(median(one[figure] for one in rounds), 2) for figure in rounds[0]}
     return {**medians, "rounds_per_second": [round(one["per_second"]) for one in rounds]}
 
 
@@ -110,6 +117,12 @@ class Benchmark:
                     server = servers.meridian("mqtt")[0] if name == "meridian" else servers.mosquitto()
                     loads[str(count)] = self.load(servers, server, in_flight=20, subscribers=100, subscriptions=count)
                 self.compare(f"matching_{name}", "server_cpu_us", loads)
+
+    def shards(self) -> None:
+        for row, options in SHARD_LOADS.items():
+            with self.servers() as servers:
+                both = {"two_shards": servers.meridian("mqtt", mqtt_shards=2)[0], "one_shard": servers.meridian("mqtt")[0]}
+                self.compare(f"shards_{row}", "per_second", {name: self.load(servers, both[name], **options) for name in both})
 
     def idle(self) -> None:
         wanted, capacity = self.options.connections, resource.getrlimit(resource.RLIMIT_NOFILE)[1] - FILES_RESERVED

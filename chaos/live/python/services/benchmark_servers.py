@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
+from mqtt.shards import set_shards
 from region import free_ports, until
 from services.fixtures import Server, ThreeNodes
 
@@ -68,11 +69,13 @@ class Servers:
     def start(self, command: list[str], port: int, env: dict[str, str]) -> Process:
         return self.stack.enter_context(listening(command, port, self.out / f"{command[0]}.log", self.env | env))
 
-    def meridian(self, protocol: str, count: int = 1) -> list[Process]:
+    def meridian(self, protocol: str, count: int = 1, mqtt_shards: int = 1) -> list[Process]:
         nodes = [Server(self.directory())] if count == 1 else ThreeNodes(self.directory(), count=count).nodes
         for node in nodes:
             self.stack.callback(node.kill)
             os.rename(node.log.name, self.out / f"meridian-{node.process.pid}.log")
+        if mqtt_shards > 1:
+            set_shards(nodes[0], mqtt_shards)
         return [Process(node.process.pid, node.ports[protocol]) for node in nodes]
 
     def mosquitto(self) -> Process:

@@ -21,15 +21,17 @@ const backlogMax = 5000
 const timeout = 90 * time.Second
 
 var (
-	mode          = flag.String("mode", "mqtt", "mqtt, amqp or idle")
+	mode          = flag.String("mode", "mqtt", "mqtt, fanout, amqp or idle")
 	port          = flag.Int("port", 0, "the server's port on 127.0.0.1")
 	source        = flag.String("source", "127.0.0.1", "the local address")
 	seconds       = flag.Float64("seconds", 2, "the length of a round")
-	size          = flag.Int("size", 64, "payload bytes, at least 8")
+	size          = flag.Int("size", 64, "payload bytes, at least 8; at most 100 for a fan-out")
 	clients       = flag.Int("clients", 100, "publishers or idle connections")
 	inFlight      = flag.Int("in-flight", 1, "unacknowledged messages per publisher")
 	subscribers   = flag.Int("subscribers", 1, "MQTT connections that share the subscriptions")
 	subscriptions = flag.Int("subscriptions", 1, "MQTT filters, of which each message matches one")
+	shared        = flag.Bool("shared", false, "the subscribers are one shared group instead")
+	qos           = flag.Int("qos", 1, "of the subscriptions of a fan-out: 0 or 1")
 )
 
 var bigEndian = binary.BigEndian
@@ -122,6 +124,8 @@ func main() {
 	switch *mode {
 	case "mqtt":
 		round = mqttLoad().round
+	case "fanout":
+		round = fanOut()
 	case "amqp":
 		round = amqpLoad().round
 	case "idle":

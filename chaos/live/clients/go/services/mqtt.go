@@ -14,6 +14,7 @@ import (
 const (
 	mqttConnect     = 0x10
 	mqttConnAck     = 0x20
+	mqttPublishQoS0 = 0x30
 	mqttPublishQoS1 = 0x32
 	mqttPubAck      = 0x40
 	mqttSubscribe   = 0x82
@@ -66,13 +67,13 @@ func (c *mqttClient) appendIDAndNoProperties(to []byte) []byte {
 	return append(bigEndian.AppendUint16(to, c.packetID), 0)
 }
 
-func (c *mqttClient) subscribe(filters ...string) {
+func (c *mqttClient) subscribe(qos byte, filters ...string) {
 	for _, filter := range filters {
-		c.send(mqttSubscribe, append(appendMqttString(c.appendIDAndNoProperties(nil), filter), 1))
+		c.send(mqttSubscribe, append(appendMqttString(c.appendIDAndNoProperties(nil), filter), qos))
 	}
 	for _, filter := range filters {
-		if response := c.expect(mqttSubAck); response[len(response)-1] != 1 {
-			log.Fatalf("%s was not granted QoS 1: %q", filter, response)
+		if response := c.expect(mqttSubAck); response[len(response)-1] != qos {
+			log.Fatalf("%s was not granted QoS %d: %q", filter, qos, response)
 		}
 	}
 }
@@ -108,8 +109,11 @@ func mqttLoad() *load {
 		for device := index; device < *subscriptions; device += *subscribers {
 			filters = append(filters, fmt.Sprintf(shapes[device%len(shapes)], device))
 		}
+		if *shared {
+			filters = []string{"$share/group/devices/#"}
+		}
 		client := connectMqtt("subscriber", index, persistentSession, 64<<10)
-		client.subscribe(filters...)
+		client.subscribe(1, filters...)
 		consumers[index] = client.consume
 	})
 	inParallel(*clients, func(index int) { publishers[index] = connectMqtt("publisher", index, "", 4<<10) })
@@ -121,7 +125,7 @@ func idleConnections() (round func() int64) {
 	idle := make([]*mqttClient, *clients)
 	inParallel(len(idle), func(index int) {
 		idle[index] = connectMqtt("idle", index, "", 128)
-		idle[index].subscribe(fmt.Sprintf("devices/%d-%d/commands", os.Getpid(), index))
+		idle[index].subscribe(1, fmt.Sprintf("devices/%d-%d/commands", os.Getpid(), index))
 	})
 	return func() int64 {
 		inParallel(len(idle), func(index int) {
