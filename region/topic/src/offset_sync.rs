@@ -3,7 +3,7 @@
 //! A report is an `AckSyncReply` frame, whose unknown contents older versions ignore. It replaces the previous one, and is repeated
 //! on every new link. Only topics that track origin offsets report.
 //!
-//! **Tests**  `chaos/live/python/kafka/regions.py`.
+//! **Tests**  `chaos/live/python/kafka/regions.py`, `chaos/live/python/amqp/stream_regions.py`.
 
 use crate::TopicEnv;
 use crate::log::{TopicLog, origin_offset};
@@ -117,6 +117,10 @@ pub(crate) fn handle_report(
     };
     let sent = links.out.get(from).and_then(|link| Some(link.sender.as_ref()?.resume()));
     let complete = sent.filter(|sent| sent.last_forwarded <= report.watermark).map_or(0, |sent| sent.messages_done);
+    // A new standby may not know yet that the topic is a stream. If that is empty, only the report has its end.
+    if origin_offset::has_one_writer(log, core) {
+        log.track_offsets();
+    }
     if let Some(region) = core.region_number(from) {
         log.record_remote_offsets(region, report.layout.into_owned(), complete);
     }

@@ -241,9 +241,8 @@ impl Publishing {
         let is_standby = || env.core.is_mirror_of(log.name().namespace()) && env.core.is_format_12_enabled();
         let txn = StoredHead::txn_of(&data.head).filter(|_| is_standby());
         let mut entry = NewEntry::new(data.body.clone(), &view, sequence, txn, log, env.core);
-        if view.format == entry::EntryFormat::Kafka || crate::log::origin_offset::is_kept(log, env.core) {
-            entry.origin_offset = crate::log::origin_offset::of_head(&data.head);
-        }
+        entry.origin_offset =
+            crate::log::origin_offset::to_keep(&data.head, &view, self.queue.next_index, log, env.core);
         self.queue.append(Source::Link, Some(origin), entry, log, env).map(|()| true)
     }
 

@@ -315,6 +315,8 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     waiting("amqp/logins.py", 2),
     // Policies, streams and consistent hashing through lost nodes, an export, a restore and a failover.
     waiting("amqp/durability.py", 30),
+    // A consumer resumes a trimmed stream in another region without skipping messages.
+    waiting("amqp/stream_regions.py", 20),
     // Malformed AMQP 0-9-1 and misbehaving clients harm no other client.
     busy("amqp/bad_input.py", 4),
     // `meridian migrate` empties a real RabbitMQ, and loses nothing when it or either server is killed.

@@ -75,6 +75,11 @@ fn start(parts: &mut Parts, id: QueueId, caller: Caller, spec: ConsumeSpec, env:
             "stream '{name}' has no offsets, because its topic has several partitions; use a queue"
         ));
     }
+    let has_several_writers = env.is_replicated() && (!env.has_primary() || env.metadata().has_remote_producers);
+    if has_several_writers && matches!(start, ScanStart::Offset(1..)) {
+        let remedy = "start at a timestamp, or let only one region publish with `meridian geo set-primary`";
+        return invalid(format!("stream '{name}' has different offsets in each region; {remedy}"));
+    }
     let scan = env.scan(reader, start).ok_or_else(unavailable)?;
     let handle =
         parts.channels.add_consumer(caller.channel, Some(id), spec.clone()).inspect_err(|_| env.end_scan(scan))?;

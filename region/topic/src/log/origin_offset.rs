@@ -2,32 +2,44 @@
 //!
 //! The head stores it as a deduplication key without a producer. No version reads the key of a replicated entry for anything else.
 //! But the oldest versions can read neither this version 2 head nor gaps between indexes, so only topics that Kafka or AMQP
-//! clients may use get them ([`is_kept`]).
+//! clients may use get them ([`to_keep`]).
 
 use crate::log::TopicLog;
 use context::BrokerContext;
+use entry::{EntryFormat, EntryView};
 use tenancy::Publishers;
+use tenancy::service::Kind;
 use wire::stored::{DedupKey, StoredHead};
 
 /// Whether all replicated entries of the topic keep their origin offsets. A Kafka batch always does, and starts the tracking.
 pub(crate) fn is_tracked(log: &TopicLog, core: &BrokerContext) -> bool {
-    core.serves_kafka() && (log.state.offsets.is_some() || core.directory.uses_kafka(log.name.namespace()))
+    (core.serves_kafka() && (log.state.offsets.is_some() || core.directory.uses_kafka(log.name.namespace())))
+        || (has_one_writer(log, core) && may_be_stream(log, core))
 }
 
 /// Whether the topic may be an AMQP stream, whose consumers keep offsets through a failover or a restore.
 pub(crate) fn may_be_stream(log: &TopicLog, core: &BrokerContext) -> bool {
-    !log.name.is_system() && core.directory.has_state_topic(tenancy::service::Kind::Amqp, log.name.namespace())
+    !log.name.is_system() && core.directory.has_state_topic(Kind::Amqp, log.name.namespace())
 }
 
-/// Whether a replicated entry keeps its origin offset, with or without the reports that Kafka's groups need.
-pub(crate) fn is_kept(log: &TopicLog, core: &BrokerContext) -> bool {
-    // A new standby can receive a stream's entries before the state topic.
-    let is_amqp_standby = || {
-        core.options.ports.iter().any(|port| port.starts_with("amqp"))
-            && !log.name.is_system()
-            && core.directory.is_protected(log.name.namespace())
-    };
-    is_tracked(log, core) || ((is_amqp_standby() || may_be_stream(log, core)) && has_one_writer(log, core))
+/// The origin offset of a replicated entry, if the entry keeps it. Otherwise it gets the offset `next`.
+pub(crate) fn to_keep(head: &[u8], view: &EntryView, next: u64, log: &TopicLog, core: &BrokerContext) -> Option<u64> {
+    let offset = of_head(head)?;
+    let is_kept = view.format == EntryFormat::Kafka
+        || is_tracked(log, core)
+        || (offset > next && may_become_stream(view, log, core));
+    is_kept.then_some(offset)
+}
+
+/// A stream's entries can arrive before the state topic, which is not even replicated without a primary region.
+fn may_become_stream(view: &EntryView, log: &TopicLog, core: &BrokerContext) -> bool {
+    let amqp = Kind::Amqp.name();
+    // The producers of a service have the name of its protocol and a hexadecimal number.
+    let suffix = view.producer_name.strip_prefix(amqp.as_bytes());
+    let is_from_amqp = matches!(suffix, Some([b'-', number @ ..]) if number.iter().all(u8::is_ascii_hexdigit));
+    let may_serve_amqp = core.directory.is_protected(log.name.namespace())
+        || core.options.ports.iter().any(|port| port.starts_with(amqp));
+    !log.name.is_system() && (is_from_amqp || (may_serve_amqp && has_one_writer(log, core)))
 }
 
 pub(crate) fn as_key(offset: u64) -> DedupKey<'static> {

@@ -1,8 +1,9 @@
 //! Streams: where consumers start, and what the limits keep.
 
 use super::fixture::{Fixture, deletion, durable, from, numbered, table};
-use crate::queues::{ConsumeSpec, ConsumerHandle, Message, Outcome, Value};
+use crate::queues::{ConsumeSpec, ConsumerHandle, ErrorKind, Message, Outcome, Request, Value};
 use serde_json::json;
+use service::ScanStart;
 
 fn stream() -> (&'static str, Value) {
     ("x-queue-type", "stream".into())
@@ -100,4 +101,18 @@ fn a_crash_after_a_lower_limit_removes_nothing_more() {
     f.set_policy(json!({ "max-length-bytes": 4_000 }));
     f.crash();
     assert_eq!(contents(&mut f), Vec::from_iter(500..1_000));
+}
+
+#[test]
+fn an_offset_is_refused_where_several_regions_publish() {
+    let refused = Some(ErrorKind::PreconditionFailed);
+    for (has_primary, has_remote_producers, error) in
+        [(false, false, refused), (true, true, refused), (true, false, None)]
+    {
+        let mut f = Fixture::with_queue(&[stream()]);
+        (f.host.env.is_replicated, f.host.env.has_primary) = (true, has_primary);
+        f.host.env.metadata.has_remote_producers = has_remote_producers;
+        let spec = ConsumeSpec { stream_start: Some(ScanStart::Offset(1)), prefetch: 1, ..from("q") };
+        assert_eq!(f.request(Request::Consume(spec)).err(), error);
+    }
 }

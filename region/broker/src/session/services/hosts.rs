@@ -431,6 +431,9 @@ fn metadata_of(kind: Kind, state_topic: &TopicName, core: &BrokerContext) -> Met
     match kind {
         Kind::Amqp => Metadata {
             awaits_format_15: !core.is_format_15_enabled(),
+            has_remote_producers: core
+                .primary_record(state_topic.namespace())
+                .is_some_and(|record| record.publishers == tenancy::Publishers::Everywhere),
             consumer_timeout_ms: Some(core.options.amqp_consumer_timeout_ms).filter(|ms| *ms > 0),
             ..core.directory.queue_metadata(state_topic)
         },

@@ -141,12 +141,15 @@ pub(super) async fn silent_client_loses_its_deliveries(script: &mut Script) -> R
     expect((received.body.as_str(), received.is_redelivered), ("a", true))
 }
 
-pub(super) async fn stream_is_read_again_from_an_offset(Script { client, name, .. }: &mut Script) -> Result {
+pub(super) async fn stream_is_read_again_from_an_offset(script: &mut Script) -> Result {
+    // Higher offsets are refused while several regions publish.
+    let middle = usize::from(!script.has_several_regions());
+    let Script { client, name, .. } = script;
     let bodies = ["a", "b", "c"];
     client.declare_queue(name, &json!({ "x-queue-type": "stream" })).await?;
     client.call(method!(Basic, basic::Qos, prefetch_count = 1u16)).await?;
     client.fill(name, &bodies).await?;
-    for (start, first) in [(json!("first"), 0), (json!(1), 1), (json!("last"), 2)] {
+    for (start, first) in [(json!("first"), 0), (json!(middle), middle), (json!("last"), 2)] {
         client.consume(name, "", &json!({ "x-stream-offset": start })).await?;
         for (offset, body) in (0i64..).zip(bodies).skip(first) {
             let delivery = client.delivery().await?;

@@ -22,6 +22,10 @@ pub(super) struct Script {
 }
 
 impl Script {
+    pub(super) fn has_several_regions(&self) -> bool {
+        self.endpoint.layout.regions > 1
+    }
+
     pub(super) async fn start(endpoint: &Endpoint) -> Result<Self> {
         let (app, region) = (endpoint.app.clone(), endpoint.region());
         let client = endpoint.v091(region).await?;
