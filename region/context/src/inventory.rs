@@ -65,6 +65,7 @@ impl BrokerContext {
             .chain(capabilities(StateKind::Users, self.require_users().is_ok().then_some(USER_SECRETS)))
             .chain(capabilities(StateKind::Acls, self.enforces_acls().then_some(ACLS)))
             .chain(capabilities(StateKind::Disk, (!is_full).then_some("space")))
+            .chain(self.is_format_15_enabled().then(Capability::amqp_policies))
             .chain(capabilities(StateKind::Workers, has_worker.then_some("a worker")))
             .chain(capabilities(StateKind::Version, self.is_format_11_enabled().then_some(GENERATIONS)));
         RegionInventory {
@@ -188,6 +189,15 @@ impl BrokerContext {
         let all = self.primary_record(namespace).and_then(|_| self.directory.namespace(namespace));
         let all = all.map(|policies| &policies.replication_clusters).filter(|all| all.contains(own));
         all.into_iter().flatten().filter(move |region| *region != own)
+    }
+
+    /// One of [`Self::inventory_peers`] whose last announcement lacks the capability.
+    pub fn peer_without(&self, capability: &Capability, namespace: &NamespaceName) -> Option<RegionName> {
+        let announced = self.inventory_peers(namespace).filter_map(|peer| self.inventories.regions.get(peer));
+        announced
+            .map(|(_, region)| region)
+            .find(|region| !region.offers.contains(capability))
+            .map(|region| region.name.clone())
     }
 
     /// The obstacle to a move to a region that this one has no connection to.

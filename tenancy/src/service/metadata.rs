@@ -15,6 +15,8 @@ pub struct Metadata {
     pub topic_message_bytes_max: BTreeMap<String, u32>,
     /// Some node of the region does not know data format 15.
     pub awaits_format_15: bool,
+    /// A standby region that does not know it.
+    pub older_standby: Option<base::RegionName>,
     /// Regions other than the primary accept producers too.
     pub has_remote_producers: bool,
     /// The acknowledgement time-out of queues that have none of their own.

@@ -45,6 +45,9 @@ pub(crate) fn check_format_15(kind: &str, name: &str, env: &dyn Env) -> Result<(
     if env.metadata().awaits_format_15 {
         return invalid(format!("{kind} '{name}' needs data format 15; upgrade every node of the region first"));
     }
+    if let Some(region) = &env.metadata().older_standby {
+        return invalid(format!("{kind} '{name}' needs data format 15; upgrade the standby region {region} first"));
+    }
     Ok(())
 }
 

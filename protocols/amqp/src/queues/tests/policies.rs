@@ -122,3 +122,11 @@ fn new_state_waits_for_all_nodes() {
         assert_eq!(f.request(request), Err(ErrorKind::PreconditionFailed));
     }
 }
+
+#[test]
+fn new_state_waits_for_an_older_standby() {
+    let mut f = Fixture::new(1);
+    f.host.env.metadata.older_standby = base::RegionName::parse("west").ok();
+    let (status, text) = f.put_policy("p", json!({ "pattern": "", "definition": { "expires": 1 } })).unwrap_err();
+    assert!(status == 412 && text.contains("standby region west"), "{status} {text}");
+}

@@ -431,6 +431,7 @@ fn metadata_of(kind: Kind, state_topic: &TopicName, core: &BrokerContext) -> Met
     match kind {
         Kind::Amqp => Metadata {
             awaits_format_15: !core.is_format_15_enabled(),
+            older_standby: core.peer_without(&parity::Capability::amqp_policies(), state_topic.namespace()),
             has_remote_producers: core
                 .primary_record(state_topic.namespace())
                 .is_some_and(|record| record.publishers == tenancy::Publishers::Everywhere),

@@ -13,6 +13,13 @@ const CLOCK_DIFFERENCE_MAX_MS: u64 = 30_000;
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Capability(pub StateKind, pub String);
 
+impl Capability {
+    /// Data format 15.
+    pub fn amqp_policies() -> Self {
+        Self(StateKind::Version, "AMQP's policies, streams and consistent-hash exchanges".to_owned())
+    }
+}
+
 /// The part that is the same for all namespaces.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -63,6 +70,14 @@ impl Inventory {
         let missing = self.namespace.needs.iter().filter(|one| !is_offered(one));
         let mut all: Vec<_> = missing.map(|capability| lacks(capability, from, to)).collect();
         all.extend(self.differences(target).map(|(kind, _)| self.differs(kind, target)));
+        // Only the AMQP service knows whether it has any. An outage would stop automatic failovers during every upgrade.
+        let policies = Capability::amqp_policies();
+        let uses_amqp = self.namespace.needs.iter().any(|one| one.0 == StateKind::Ports && one.1.starts_with("amqp"));
+        if uses_amqp && self.region.offers.contains(&policies) && !target.region.offers.contains(&policies) {
+            let what = format!("region {to} would ignore {}", policies.1);
+            let remedy = format!("if the namespace has any, upgrade every node of region {to}");
+            all.push(Obstacle::new(StateKind::Version, Severity::Notice, what, remedy));
+        }
         let difference_ms = self.region.taken_at.abs_diff(target.region.taken_at);
         if difference_ms > CLOCK_DIFFERENCE_MAX_MS {
             let what = format!("the clocks of regions {from} and {to} differ by {}", format_duration(difference_ms));

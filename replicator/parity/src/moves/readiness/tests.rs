@@ -99,3 +99,16 @@ fn the_kinds_of_a_later_version_are_read() {
         assert_eq!(serde_json::to_value(kind).unwrap(), kind.name());
     }
 }
+
+#[test]
+fn a_standby_without_amqp_policies_is_named_if_the_namespace_uses_amqp() {
+    let (mut east, mut west) = (region("east"), region("west"));
+    east.inventory.region.offers.insert(Capability::amqp_policies());
+    assert_eq!(found(&east, &west), []);
+    let port = Capability(StateKind::Ports, "amqp".to_owned());
+    east.inventory.namespace.needs.insert(port.clone());
+    west.inventory.region.offers.insert(port);
+    assert_eq!(found(&east, &west), [(StateKind::Version, Severity::Notice)]);
+    west.inventory.region.offers.insert(Capability::amqp_policies());
+    assert_eq!(found(&east, &west), []);
+}
