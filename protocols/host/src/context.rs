@@ -170,6 +170,9 @@ pub(crate) fn error_of((code, text): BrokerError) -> Error {
         ErrorCode::TooLarge => ErrorKind::TooLarge,
         // These limits share their codes with other errors, as in Pulsar.
         ErrorCode::NotAllowed if text.contains(" exceeds the maximum message size") => ErrorKind::TooLarge,
+        ErrorCode::NotAllowed if text.contains(" its limit of ") && text.ends_with(" subscriptions") => {
+            ErrorKind::QuotaExceeded
+        }
         ErrorCode::ProducerBusy | ErrorCode::ConsumerBusy if text.contains(" limit") => ErrorKind::QuotaExceeded,
         ErrorCode::TooMany | ErrorCode::BacklogQuotaExceeded => ErrorKind::QuotaExceeded,
         ErrorCode::NotAllowed

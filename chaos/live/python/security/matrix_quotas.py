@@ -21,7 +21,7 @@ from security.matrix_consumers import BODY, CONSUMERS, QUERIES, SUBSCRIBERS
 from security.matrix_kafka import Request, int8
 from security.matrix_probes import publish_mqtt, publish_pulsar
 from security.matrix_rules import EVERYTHING
-from security.matrix_session import TOPIC, Denied, MatrixServer, Refused, Session, fresh
+from security.matrix_session import TOPIC, MatrixServer, Refused, Session, fresh
 from security.protocol_logins import grant
 from services.fixtures import run_checks
 
@@ -65,11 +65,6 @@ class Cell:
                 (client or self.client)(session, *arguments)
         except (Refused, Closed, ConnectionResetError) as error:
             return repr(error)
-        except Denied as error:
-            # AMQP reports this limit with the code of a denial.
-            if "AMQP" in self.protocol and "its limit of 1 subscriptions" in str(error):
-                return repr(error)
-            raise
         return ""
 
     def accepts(self, *arguments):
