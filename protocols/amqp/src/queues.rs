@@ -62,6 +62,7 @@ mod rotation;
 mod routing;
 mod schedule;
 mod store;
+mod stream_filter;
 mod stream_readers;
 mod streams;
 #[cfg(test)]
@@ -88,5 +89,7 @@ pub(crate) use merge::merge_definitions;
 pub(crate) use message::Message;
 pub(crate) use names::subscription_queue;
 pub(crate) use policy::Policy;
+pub(crate) use stream_filter::{STREAM_FILTER_VALUE, stream_filter_value};
+pub(crate) use streams::OFFSET as STREAM_OFFSET;
 pub(crate) use typed_text::{json as value_json, uuid_text};
 pub(crate) use value::{Table, Value, field};

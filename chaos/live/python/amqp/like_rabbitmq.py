@@ -179,6 +179,15 @@ def stream_offsets():
     assert Reader(channel, "log", "first").take(1) == numbered([0])
 
 
+def stream_filters():
+    channel = declared("sales", STREAM)
+    for number, value in enumerate(["eu", "us", None, "asia", "eu"]):
+        channel.basic_publish("", "sales", str(number), BasicProperties(headers=value and {"x-stream-filter-value": value}))
+    for values, unfiltered, expected in (("eu", False, [0, 4]), (["us", "asia"], False, [1, 3]), ("asia", True, [2, 3])):
+        arguments = {"x-stream-filter": values, "x-stream-match-unfiltered": unfiltered}
+        assert Reader(channel, "sales", "first", 1, arguments).take(2) == numbered(expected), arguments
+
+
 def stream_refusals():
     for arguments in ({"x-message-ttl": 1}, {"x-max-length": 1}, {"x-max-age": "1 week"}, {"x-dead-letter-exchange": "x"}):
         assert refusal(declared, "bad", STREAM | arguments) == 406, arguments
@@ -200,5 +209,5 @@ if __name__ == "__main__":
         PORT, URL = NODES[0].ports["amqp"], f"http://127.0.0.1:{NODES[0].ports['http']}{POLICIES}"
     checks = [only_the_highest_policy_applies_also_to_an_existing_queue, arguments_and_policies_combine]
     checks += [a_policy_matches_only_types_that_take_all_its_keys, dead_letters_and_expiry, alternate_exchange]
-    checks += [acknowledgement_time_out, invalid_policies, consistent_hash, stream_offsets, stream_refusals]
+    checks += [acknowledgement_time_out, invalid_policies, consistent_hash, stream_offsets, stream_filters, stream_refusals]
     run_checks(checks, NODES)

@@ -8,7 +8,7 @@ import uuid
 import proton
 from proton import Delivery, Message, symbol
 from proton.handlers import MessagingHandler, TransactionHandler
-from proton.reactor import AtMostOnce, Container, Copy, Selector
+from proton.reactor import AtMostOnce, Container, Copy, Filter, Selector
 from proton.utils import ConnectionClosed, LinkDetached, SyncRequestResponse
 from proton_clients import bodies, connect, drain, send, send_encoded, take_all
 from pytest import raises
@@ -216,6 +216,40 @@ def a_consumer_that_never_reads_does_not_hold_the_queue(server):
         assert taken + len(drain(receiver)) == 150
 
 
+def streams_are_read_from_an_offset_and_filtered(server):
+    def stream_filter(name, value):
+        key = symbol(f"rabbitmq:stream-{name}")
+        return {key: proton.Described(key, value)}
+
+    amqp_channel(server).queue_declare("log", durable=True, arguments={"x-queue-type": "stream"})
+    first, eu = stream_filter("offset-spec", "first"), stream_filter("filter", ["eu"])
+    with connect(server) as connection:
+        for n, value in enumerate(["eu", "us", None, "eu"]):
+            annotations = value and {symbol("x-stream-filter-value"): value}
+            send(connection, "log", Message(n, properties={"n": n}, annotations=annotations))
+        for options, expected in (
+            (None, []),
+            ([Filter(first), AtMostOnce()], [0, 1, 2, 3]),
+            (Filter(stream_filter("offset-spec", proton.ulong(2))), [2, 3]),
+            (Filter(first | eu), [0, 3]),
+            (Filter(first | eu | stream_filter("match-unfiltered", True)), [0, 2, 3]),
+            (Filter(first | Selector("n = 1").filter_set), [1]),
+        ):
+            receiver = connection.create_receiver("/queues/log", credit=0, options=options)
+            got = [receiver.receive() for _ in expected] + drain(receiver)
+            assert [(one.annotations["x-stream-offset"], one.properties) for one in got] == [(n, {"n": n}) for n in expected]
+            receiver.close()
+        for address, options, text in (
+            ("log", Filter(stream_filter("offset-spec", "middle")), "invalid arg"),
+            ("log", Copy(), "cannot be browsed"),
+            ("no-stream", Filter(first), "need a stream"),
+        ):
+            with raises(LinkDetached, match=text):
+                connection.create_receiver(address, name=text, options=options)
+    queue = server.http("GET", f"{ADMIN}/queues/log")
+    assert (queue["messagesReady"], queue["messagesUnacknowledged"]) == (4, 0), queue
+
+
 CHECKS = [
     messages_keep_their_sections_and_types,
     outcomes_and_dead_letters,
@@ -224,6 +258,7 @@ CHECKS = [
     settled_links_selectors_and_browsers,
     replies_reach_a_dynamic_queue,
     transactions,
+    streams_are_read_from_an_offset_and_filtered,
     an_operator_sees_and_closes_a_connection,
     bad_messages_are_rejected,
     bad_frames_close_only_their_connection,

@@ -13,10 +13,10 @@ SHARDS = ("shard.1", "shard.2")
 class Reader:
     """A consumer of a stream, on a channel of its own."""
 
-    def __init__(self, channel, stream, start, prefetch=50):
+    def __init__(self, channel, stream, start, prefetch=50, arguments=None):
         self.channel, self.received = channel.connection.channel(), []
         self.channel.basic_qos(prefetch_count=prefetch)
-        arguments = {} if start is None else {"x-stream-offset": start}
+        arguments = (arguments or {}) | ({} if start is None else {"x-stream-offset": start})
         self.channel.basic_consume(stream, lambda _, *delivery: self.received.append(delivery), arguments=arguments)
 
     def take(self, count):

@@ -2,6 +2,7 @@
 
 use crate::queues::error::Error;
 use crate::queues::message::Message;
+use crate::queues::stream_filter::StreamFilter;
 use crate::queues::value::Table;
 use serde::{Deserialize, Serialize};
 use service::{ClientId, ScanStart};
@@ -113,6 +114,7 @@ pub(crate) struct ConsumeSpec {
     pub selector: Option<String>,
     /// Set for a stream.
     pub stream_start: Option<ScanStart>,
+    pub stream_filter: Option<Arc<StreamFilter>>,
 }
 
 /// The reply is [`Reply::Done`] unless another is named.
@@ -197,6 +199,7 @@ pub(crate) struct Delivery {
     pub message: Arc<Message>,
     pub is_settled: bool,
     pub is_redelivered: bool,
+    pub is_from_stream: bool,
     /// Earlier deliveries that failed.
     pub delivery_count: u32,
     /// Unix milliseconds, from which the TTL counts.

@@ -21,7 +21,7 @@ pub(crate) const QUEUE: &[&str] = &[
     "x-consumer-timeout",
 ];
 pub(crate) const STREAM: &[&str] = &["x-queue-type", "x-max-age", "x-max-length-bytes", "x-consumer-timeout"];
-pub(crate) const STREAM_CONSUMER: &[&str] = &["x-stream-offset"];
+pub(crate) const STREAM_CONSUMER: &[&str] = &["x-stream-offset", "x-stream-filter", "x-stream-match-unfiltered"];
 pub(crate) const EXCHANGE: &[&str] = &["alternate-exchange", "x-delayed-type", "hash-header", "hash-property"];
 pub(crate) const CONSUMER: &[&str] = &["x-priority"];
 /// These tune where RabbitMQ keeps a queue. They change no delivery, so ignoring them needs no warning.

@@ -37,7 +37,8 @@ pub(crate) fn step(parts: &mut Parts, id: QueueId, env: &mut dyn Env) -> Progres
         } else {
             prepare_head(parts, id, env).or_else(|| trim(parts, id, env))
         };
-        return streams::offer(parts, id, env).map(|()| Progress::Made).or(retention).unwrap_or(Progress::Idle);
+        let served = streams::offer(parts, id, env).inspect(|consumer| end_drain_without_credit(parts, *consumer));
+        return served.map(|_| Progress::Made).or(retention).unwrap_or(Progress::Idle);
     }
     prepare_head(parts, id, env)
         .or_else(|| offer(parts, id, env))
@@ -197,7 +198,15 @@ pub(crate) fn deliver(
         parts.note_settlement(to.channel, id);
     }
     let tag = parts.channels.deliver(to.channel, to.consumer, kept)?;
-    Some(Delivery { tag, message, is_settled: to.is_settled, is_redelivered, delivery_count, publish_time_ms })
+    Some(Delivery {
+        tag,
+        message,
+        is_settled: to.is_settled,
+        is_redelivered,
+        is_from_stream: false,
+        delivery_count,
+        publish_time_ms,
+    })
 }
 
 pub(crate) fn end_drain_without_credit(parts: &mut Parts, handle: ConsumerHandle) {

@@ -14,6 +14,7 @@ use crate::queues::message::Message;
 use crate::queues::parts::Parts;
 use crate::queues::policy::Policy;
 use crate::queues::store::Waiter;
+use crate::queues::stream_filter::StreamFilter;
 use crate::queues::value::{Table, Value};
 use crate::queues::{
     admin, consume, dispatch, forward, lifecycle, names, operations, policy_admin, publish, requests, streams,
@@ -208,18 +209,23 @@ impl VirtualHost {
         table: &Table,
         env: &mut dyn Env,
     ) -> Result<ConsumeSpec, Error> {
-        let queues = &self.parts.queues;
-        let is_stream = queues.named(&queues.resolve(queue)).is_some_and(|own| own.settings.is_stream());
+        let is_stream = self.is_stream(queue);
         let arguments =
             if is_stream { Arguments::of_stream_consumer(queue, table) } else { Arguments::of_consumer(queue, table) };
         arguments.ignored().into_iter().for_each(|text| self.warn(text, env));
         let mut spec = ConsumeSpec::default();
         if is_stream {
             spec.stream_start = Some(streams::parse_start(&arguments, env.now().wall_ms)?);
+            spec.stream_filter = StreamFilter::parse(&arguments)?.map(Arc::new);
         } else {
             spec.priority = arguments.get("x-priority", "an integer", Value::as_i64)?.unwrap_or(0);
         }
         Ok(spec)
+    }
+
+    pub(crate) fn is_stream(&self, queue: &str) -> bool {
+        let queues = &self.parts.queues;
+        queues.named(&queues.resolve(queue)).is_some_and(|own| own.settings.is_stream())
     }
 
     /// Logs a warning, unless it was logged lately.

@@ -124,8 +124,15 @@ pub(crate) fn publish(
         env.charge_unlogged(client, message.size() as u64);
         let (message, publish_time_ms) =
             (Arc::new(mapping::decode(encode_routed(&mut message.clone()))), env.now().wall_ms);
-        let delivery =
-            Delivery { tag: 0, message, is_settled: true, is_redelivered: false, delivery_count: 0, publish_time_ms };
+        let delivery = Delivery {
+            tag: 0,
+            message,
+            is_settled: true,
+            is_redelivered: false,
+            is_from_stream: false,
+            delivery_count: 0,
+            publish_time_ms,
+        };
         parts.channels.direct_replies.push_back((requester, delivery));
     } else if targets.count() == 0 {
         parts.counters.unroutable += 1;

@@ -13,6 +13,8 @@ struct Reader {
     scan: ConsumerId,
     messages: VecDeque<Received>,
     bytes: usize,
+    /// The memory of the scan and the filter.
+    fixed_bytes: usize,
     is_reading: bool,
 }
 
@@ -35,16 +37,18 @@ pub(crate) struct StreamReaders {
 }
 
 impl StreamReaders {
-    pub(crate) fn insert(&mut self, handle: ConsumerHandle, scan: ConsumerId, env: &mut dyn Env) {
-        self.bytes += READER_BYTES;
+    pub(crate) fn insert(&mut self, handle: ConsumerHandle, scan: ConsumerId, spec: &ConsumeSpec, env: &mut dyn Env) {
+        let fixed_bytes = READER_BYTES + spec.stream_filter.as_ref().map_or(0, |filter| filter.memory_bytes());
+        self.bytes += fixed_bytes;
         self.by_scan.insert(scan, handle);
-        self.by_consumer.insert(handle, Reader { scan, messages: VecDeque::new(), bytes: 0, is_reading: true });
+        self.by_consumer
+            .insert(handle, Reader { scan, messages: VecDeque::new(), bytes: 0, fixed_bytes, is_reading: true });
         env.set_reading(scan, true);
     }
 
     pub(crate) fn remove(&mut self, handle: ConsumerHandle, env: &mut dyn Env) {
         let Some(reader) = self.by_consumer.remove(&handle) else { return };
-        self.bytes -= READER_BYTES + reader.bytes;
+        self.bytes -= reader.fixed_bytes + reader.bytes;
         self.by_scan.remove(&reader.scan);
         env.end_scan(reader.scan);
     }

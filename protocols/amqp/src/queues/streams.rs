@@ -4,24 +4,24 @@
 //! like any queue, and needs no retention policy on its topic. Each consumer scans the topic's log, past the queue's window.
 
 use crate::queues::access::Access;
-use crate::queues::api::{Caller, ConsumeSpec, Delivery, Notice, QueueId, Reply};
+use crate::queues::api::{Caller, ConsumeSpec, ConsumerHandle, Delivery, Notice, QueueId, Reply};
 use crate::queues::arguments::{AGE_RULE, Arguments, age_ms};
 use crate::queues::barrier::Operation;
 use crate::queues::channels::Unsettled;
 use crate::queues::error::{ErrorKind, Result, check_limit, invalid};
 use crate::queues::limits::STREAM_CONSUMERS_MAX;
-use crate::queues::mapping;
 use crate::queues::parts::Parts;
 use crate::queues::queue::Queue;
 use crate::queues::store::Store;
 use crate::queues::value::{Value, set_field};
 use crate::queues::window::Entry;
+use crate::queues::{filter, mapping};
 use base::Mono;
 use service::{Env, Growth, Received, ScanStart, Ticket};
 use std::sync::Arc;
 use std::time::Duration;
 
-const OFFSET: &str = "x-stream-offset";
+pub(crate) const OFFSET: &str = "x-stream-offset";
 const CHECKPOINT_DELAY: Duration = Duration::from_secs(2);
 
 pub(crate) fn parse_start(arguments: &Arguments<'_>, now_ms: u64) -> Result<ScanStart> {
@@ -44,7 +44,9 @@ pub(crate) fn check(queue: &Queue, operation: &Operation) -> Result<()> {
         _ if !queue.settings.is_stream() => return Ok(()),
         Operation::Get { .. } => "does not support basic.get; consume it with x-stream-offset",
         Operation::Purge(_) => "cannot be purged by a client; limit it by x-max-age or x-max-length-bytes",
-        Operation::Consume(_, spec) if spec.stream_start.is_none() => "can be consumed only with AMQP 0-9-1",
+        Operation::Consume(_, spec) if spec.stream_start.is_none() => "was declared during this request; retry",
+        Operation::Consume(_, spec) if spec.is_browser => "cannot be browsed; consume it, which removes no message",
+        Operation::Consume(_, spec) if spec.needs_credit => return Ok(()),
         Operation::Consume(_, spec) if spec.prefetch == 0 => "needs a prefetch count for each consumer; send basic.qos",
         Operation::Consume(_, spec) if spec.is_auto_ack => "needs acknowledgements; consume it without no-ack",
         _ => return Ok(()),
@@ -84,19 +86,19 @@ fn start(parts: &mut Parts, id: QueueId, caller: Caller, spec: ConsumeSpec, env:
     let handle =
         parts.channels.add_consumer(caller.channel, Some(id), spec.clone()).inspect_err(|_| env.end_scan(scan))?;
     queue.rotation.add(handle, &spec);
-    parts.streams.insert(handle, scan, env);
+    parts.streams.insert(handle, scan, &spec, env);
     Ok(Reply::Consuming(handle))
 }
 
-/// Gives the next consumer its turn. `None` if none waits for one.
-pub(crate) fn offer(parts: &mut Parts, id: QueueId, env: &mut dyn Env) -> Option<()> {
+/// Gives the next consumer its turn, and returns it. `None` if none waits for one.
+pub(crate) fn offer(parts: &mut Parts, id: QueueId, env: &mut dyn Env) -> Option<ConsumerHandle> {
     let queue = parts.queues.get_mut(id)?;
     let consumer = queue.rotation.waiting().next()?;
     let channel = parts.channels.consumers.get(&consumer)?.channel;
     let is_blocked = parts.channels.park_if_blocked(consumer, env).is_some();
     let Some((scan, received)) = (!is_blocked).then(|| parts.streams.pop(consumer, env)).flatten() else {
         queue.rotation.leave(consumer);
-        return Some(());
+        return Some(consumer);
     };
     queue.rotation.end_turn(consumer);
     let entry = Entry::new(scan, &received);
@@ -104,16 +106,31 @@ pub(crate) fn offer(parts: &mut Parts, id: QueueId, env: &mut dyn Env) -> Option
     let mut message = mapping::decode(message);
     set_field(&mut message.headers, OFFSET, Value::I64(offset?.cast_signed()));
     parts.schedule.spend(1 + message.size() / 2_048);
+    let own = parts.channels.consumers.get(&consumer)?;
+    let (is_selected, work) = own.rule.as_ref().map_or((true, 0), |rule| filter::evaluate(rule, &message));
+    parts.schedule.spend(work);
+    if !is_selected || own.spec.stream_filter.as_ref().is_some_and(|filter| !filter.matches(&message)) {
+        return Some(consumer);
+    }
+    let is_settled = own.is_presettled();
     queue.traffic.deliver(false, env.now().wall_ms);
     parts.traffic.deliver(false, env.now().wall_ms);
     env.charge_delivery(channel.client, entry.body_bytes, true);
-    queue.unsettled += 1;
+    queue.unsettled += u64::from(!is_settled);
     let kept = Unsettled { queue: id, consumer: Some(consumer), entry, deadline: queue.ack_deadline(env) };
-    let (tag, message) = (parts.channels.deliver(channel, Some(consumer), Some(kept))?, Arc::new(message));
-    let delivery =
-        Delivery { tag, message, is_settled: false, is_redelivered: false, delivery_count: 0, publish_time_ms };
+    let (tag, message) =
+        (parts.channels.deliver(channel, Some(consumer), (!is_settled).then_some(kept))?, Arc::new(message));
+    let delivery = Delivery {
+        tag,
+        message,
+        is_settled,
+        is_redelivered: false,
+        is_from_stream: true,
+        delivery_count: 0,
+        publish_time_ms,
+    };
     parts.notices.push_back(Notice::Deliver { channel, consumer, delivery });
-    Some(())
+    Some(consumer)
 }
 
 /// Records the size of a stream soon after it has changed. Returns when to call again.

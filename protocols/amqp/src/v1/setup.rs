@@ -1,10 +1,15 @@
 //! Attaching a link: finds or creates its node and subscription, starts its consumer, and answers the attach frame.
 
-use crate::queues::{ChannelId, ConsumeSpec, QueueSpec, Reply, Request, SubscriptionSpec, Value, subscription_queue};
+use crate::queues::{
+    ChannelId, ConsumeSpec, QueueSpec, Reply, Request, SubscriptionSpec, Table, Value, subscription_queue,
+};
 use crate::v1::address::{Address, subscription_name};
+use crate::v1::codec::decode::{Encoded, Kind};
 use crate::v1::codec::descriptor::{ATTACH, COORDINATOR, NO_LOCAL_FILTER, SELECTOR_FILTER, SOURCE, TARGET};
 use crate::v1::codec::encode::{Composite, Described, Encode, Map, NULL, Symbol, Symbols};
-use crate::v1::codec::performative::{Attach, RECEIVER, SENDER, SETTLE_FIRST, SETTLED, Terminus, UNSETTLED};
+use crate::v1::codec::performative::{
+    Attach, RECEIVER, SENDER, SETTLE_FIRST, SETTLED, STREAM_FILTERS, Terminus, UNSETTLED,
+};
 use crate::v1::context::Context;
 use crate::v1::error::{Error, Result, condition};
 use crate::v1::receiver::{Receiver, Target, message_bytes_max};
@@ -63,6 +68,12 @@ impl Setup {
                 .map(|text| context.parse_address(text, is_topic, attach.role == RECEIVER))
                 .transpose()?,
         };
+        if terminus.stream_filters.iter().any(Option::is_some)
+            && !matches!(&address, Some(Address::Queue(name)) if context.vhost.is_stream(name))
+        {
+            let text = "the filters rabbitmq:stream-* need a stream; declare the queue with x-queue-type=stream first";
+            return Err(Error::new(condition::NOT_IMPLEMENTED, text));
+        }
         if attach.role == RECEIVER {
             return self.advance_source(attach, channel, address, reply, context);
         }
@@ -84,7 +95,7 @@ impl Setup {
         channel: ChannelId,
         address: Option<Address>,
         reply: Option<Reply>,
-        context: &Context<'_>,
+        context: &mut Context<'_>,
     ) -> Result<Progress> {
         self.queue = match (reply, &address, &attach.terminus) {
             (Some(Reply::Consuming(consumer)), ..) => {
@@ -110,15 +121,18 @@ impl Setup {
         self.is_subscription = !matches!(address, Some(Address::Queue(_)));
         // A subscription applies its own selector.
         let queue_source = attach.terminus.as_ref().filter(|_| !self.is_subscription);
+        let arguments = queue_source.map(stream_arguments).unwrap_or_default();
+        let spec = context.vhost.consumer_spec(&self.queue, &arguments, context.env)?;
         Ok(Progress::Request(Request::Consume(ConsumeSpec {
             queue: self.queue.clone(),
             name: attach.name[..attach.name.floor_char_boundary(255)].to_owned(),
             is_auto_ack: attach.send_mode == Some(SETTLED),
             is_browser: queue_source.is_some_and(|source| source.is_copy),
             needs_credit: true,
-            priority: attach.priority,
+            // The consumers of a stream do not compete for messages.
+            priority: if spec.stream_start.is_some() { 0 } else { attach.priority },
             selector: queue_source.and_then(selector),
-            ..ConsumeSpec::default()
+            ..spec
         })))
     }
 
@@ -144,6 +158,11 @@ impl Setup {
         }
         if let Some(key) = terminus.no_local.filter(|_| self.is_subscription) {
             filters.insert(&Symbol(key), &Composite(NO_LOCAL_FILTER, &[]));
+        }
+        for ((key, _), filter) in STREAM_FILTERS.into_iter().zip(terminus.stream_filters) {
+            if let Some(filter) = filter {
+                filters.insert(&Symbol(key), &filter);
+            }
         }
         if terminus.is_copy && !self.is_subscription && attach.send_mode == Some(UNSETTLED) {
             // A browser's copies are always settled.
@@ -179,6 +198,17 @@ fn temporary_node(is_topic: bool) -> Request {
 
 fn selector(source: &Terminus<'_>) -> Option<String> {
     source.selector.map(|(_, text)| text.to_owned()).filter(|text| !text.trim().is_empty())
+}
+
+fn stream_arguments(source: &Terminus<'_>) -> Table {
+    let value = |filter: Encoded<'_>| match filter.kind() {
+        Kind::Array => filter.elements().map(Encoded::get::<Value>).collect::<Option<_>>().map(Value::Array),
+        _ => filter.without_descriptors().get::<Value>(),
+    };
+    // An unreadable value must be refused like one of the wrong type.
+    let value = |filter| value(filter).unwrap_or_else(|| Value::Binary(Default::default()));
+    let filters = STREAM_FILTERS.into_iter().zip(source.stream_filters);
+    filters.filter_map(|((_, name), filter)| filter.map(|filter| (name.to_owned(), value(filter)))).collect()
 }
 
 /// The links of a shared subscription are named `NAME|SUFFIX`.

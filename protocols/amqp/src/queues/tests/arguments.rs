@@ -30,6 +30,8 @@ const EFFECTS: &[(&str, Check)] = &[
     ("x-match", header_match),
     ("x-max-age", super::streams::max_age),
     ("x-stream-offset", super::streams::offset),
+    ("x-stream-filter", super::streams::filter),
+    ("x-stream-match-unfiltered", super::streams::match_unfiltered),
     ("hash-header", |name| hashed_value(name, "n")),
     ("hash-property", |name| hashed_value(name, "message_id")),
 ];

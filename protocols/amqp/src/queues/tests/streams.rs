@@ -41,6 +41,34 @@ pub(super) fn offset(name: &str) {
     }
 }
 
+/// Of 200 messages, the first two have the values `a` and `b`, the last has none, and the others have `c`.
+fn filtered(arguments: &[(&str, Value)]) -> Result<Vec<i64>, ErrorKind> {
+    let mut f = Fixture::with_queue(&[stream()]);
+    for (n, value) in (0..).zip(["a", "b"].into_iter().chain(["c"; 197])) {
+        let mut message = numbered("q", n);
+        message.headers.push(("x-stream-filter-value".to_owned(), value.into()));
+        f.publish("", message).unwrap();
+    }
+    f.fill("q", 199..200);
+    let spec = f.with(|vhost, _, env| vhost.consumer_spec("q", &table(arguments), env)).map_err(|error| error.kind)?;
+    let consumer =
+        f.consume(ConsumeSpec { queue: "q".to_owned(), stream_start: Some(ScanStart::First), prefetch: 3, ..spec });
+    Ok(f.received(consumer))
+}
+
+pub(super) fn filter(name: &str) {
+    assert_eq!(filtered(&[(name, "b".into())]), Ok(vec![1]));
+    assert_eq!(filtered(&[(name, Value::Array(vec!["b".into(), "a".into()]))]), Ok(vec![0, 1]));
+    for items in [vec![], vec![Value::I32(1)], vec!["a".into(); 1_001], vec![Value::Text("a".repeat(256))]] {
+        assert_eq!(filtered(&[(name, Value::Array(items))]), Err(ErrorKind::PreconditionFailed));
+    }
+}
+
+pub(super) fn match_unfiltered(name: &str) {
+    assert_eq!(filtered(&[("x-stream-filter", "a".into()), (name, Value::Bool(true))]), Ok(vec![0, 199]));
+    assert_eq!(filtered(&[(name, "yes".into())]), Err(ErrorKind::PreconditionFailed));
+}
+
 pub(super) fn max_age(name: &str) {
     let mut f = Fixture::with_queue(&[stream(), (name, "2s".into())]);
     f.fill("q", 0..100);

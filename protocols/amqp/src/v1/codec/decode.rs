@@ -133,6 +133,10 @@ impl<'a> Encoded<'a> {
         Some((code, Self { descriptors, ..self }))
     }
 
+    pub(crate) fn without_descriptors(self) -> Self {
+        Self { descriptors: &[], ..self }
+    }
+
     /// `None` for a value of another type.
     pub(crate) fn get<T: Decode<'a>>(self) -> Option<T> {
         T::decode(self)

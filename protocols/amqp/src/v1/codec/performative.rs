@@ -112,6 +112,13 @@ impl<'a> Attach<'a> {
     }
 }
 
+/// The keys of RabbitMQ's filters for streams, each with the equivalent consumer argument of 0-9-1.
+pub(crate) const STREAM_FILTERS: [(&str, &str); 3] = [
+    ("rabbitmq:stream-offset-spec", "x-stream-offset"),
+    ("rabbitmq:stream-filter", "x-stream-filter"),
+    ("rabbitmq:stream-match-unfiltered", "x-stream-match-unfiltered"),
+];
+
 /// A source, target or coordinator.
 #[derive(Default)]
 pub(crate) struct Terminus<'a> {
@@ -126,6 +133,8 @@ pub(crate) struct Terminus<'a> {
     pub(crate) selector: Option<(&'a str, &'a str)>,
     /// The key of the filter.
     pub(crate) no_local: Option<&'a str>,
+    /// In the order of [`STREAM_FILTERS`].
+    pub(crate) stream_filters: [Option<Encoded<'a>>; 3],
     /// The key of a filter that would not be applied.
     pub(crate) unsupported_filter: Option<&'a str>,
     pub(crate) default_outcome: Option<Outcome>,
@@ -160,7 +169,10 @@ impl<'a> Terminus<'a> {
                 }
                 (Some((NO_LOCAL_FILTER, _)), _) => terminus.no_local = Some(key),
                 _ if filter.is_null() => (),
-                _ => terminus.unsupported_filter = Some(key),
+                _ => match STREAM_FILTERS.iter().position(|(known, _)| *known == key) {
+                    Some(index) => terminus.stream_filters[index] = Some(filter),
+                    None => terminus.unsupported_filter = Some(key),
+                },
             }
         }
         Ok(terminus)

@@ -3,7 +3,9 @@
 use super::body;
 use super::sections::{Sections, check_size, property};
 use super::values::{timestamp, to_map, to_table, validated};
-use crate::queues::{Delivery, Dialect, Message, Table, Value, field};
+use crate::queues::{
+    Delivery, Dialect, Message, STREAM_FILTER_VALUE, STREAM_OFFSET, Table, Value, field, stream_filter_value,
+};
 use crate::v1::address::Address;
 use crate::v1::codec::decode::{Encoded, Kind};
 use crate::v1::codec::descriptor::{APPLICATION_PROPERTIES, FOOTER, HEADER, MESSAGE_ANNOTATIONS, PROPERTIES};
@@ -66,6 +68,10 @@ pub(crate) fn decode(sections: &Sections<'_>, to: &Address, context: &Context<'_
             user_id.filter(|id| str::from_utf8(id).is_err()).map(|id| BASE64_STANDARD.encode(id)),
         ),
         (extension::ANNOTATIONS, packed(sections.annotations)),
+        (
+            STREAM_FILTER_VALUE,
+            sections.annotation(STREAM_FILTER_VALUE).and_then(Encoded::get::<&str>).map(str::to_owned),
+        ),
         (extension::FOOTER, packed(sections.footer)),
     ];
     let mut message = Message {
@@ -172,6 +178,8 @@ pub(crate) fn encode(delivery: &Delivery, now_ms: u64) -> Vec<u8> {
     let ttl = message.ttl_ms.and_then(|ms| u32::try_from(ms.saturating_sub(waited_ms).max(1)).ok());
     Composite(HEADER, &[&is_durable, &message.priority, &ttl, &is_first, &delivery.delivery_count]).encode(&mut output);
     let deaths = field(&message.headers, DEATHS).filter(|value| matches!(value, Value::Array(_)));
+    let offset = delivery.is_from_stream.then(|| field(&message.headers, STREAM_OFFSET)).flatten();
+    let filter_value = offset.and_then(|_| stream_filter_value(message));
     let mut added: Vec<(&str, &dyn Encode)> = Vec::new();
     if !message.exchange.is_empty() {
         added.extend_from_slice(&[("x-exchange", &message.exchange), ("x-routing-key", &message.key)]);
@@ -179,10 +187,17 @@ pub(crate) fn encode(delivery: &Delivery, now_ms: u64) -> Vec<u8> {
     if deaths.is_some() {
         added.push((DEATHS, &deaths));
     }
+    if offset.is_some() {
+        added.push((STREAM_OFFSET, &offset));
+    }
+    if filter_value.is_some() {
+        added.push((STREAM_FILTER_VALUE, &filter_value));
+    }
     write_map(MESSAGE_ANNOTATIONS, annotations(message, extension::ANNOTATIONS, &added), &mut output);
     write_properties(message, &mut output);
     let headers = message.headers_for(Dialect::V10);
     let headers = headers.iter().filter(|(name, _)| deaths.is_none() || name != DEATHS);
+    let headers = headers.filter(|(name, _)| offset.is_none() || name != STREAM_OFFSET);
     write_map(APPLICATION_PROPERTIES, to_map(headers), &mut output);
     body::encode(&message.body, message.extension(extension::BODY), &mut output);
     write_map(FOOTER, annotations(message, extension::FOOTER, &[]), &mut output);
