@@ -1,4 +1,4 @@
-// A namespace's AMQP queues, exchanges, bindings and connections.
+// A namespace's AMQP queues, streams, exchanges, bindings, policies and connections.
 /** @import { NamespaceTabProps } from "../lib/types.js" */
 /** @import { Service } from "../lib/services.js" */
 /** @import { SectionProps } from "../parts/service.js" */
@@ -34,6 +34,9 @@ const FEATURES = {
 /** @type {Column<any>} */
 const FEATURE_COLUMN = { title: "Features", kind: "extra", cell: (row) => flags(row, FEATURES) };
 
+/** @param {{ type?: string }} queue */
+const isStream = (queue) => queue.type === "stream";
+
 /** @param {object} table */
 const pairs = (table) =>
   Object.entries(table)
@@ -63,8 +66,11 @@ function Queues(props) {
   /** @type {Column<any>[]} */
   const columns = [
     { title: "Queue", kind: "wide", cell: (row) => itemLink(props.service, row.name) },
+    textColumn("Type", "type", "extra"),
+    textColumn("Policy", "policy", "name extra"),
     FEATURE_COLUMN,
-    { title: "State", cell: (row) => subscriptionState(row.consumers, row.messagesReady, false) },
+    // A stream keeps the messages that were read, so they are no backlog.
+    { title: "State", cell: (row) => subscriptionState(row.consumers, isStream(row) ? 0 : row.messagesReady, false) },
     countColumn("Ready", "messagesReady"),
     countColumn("Unacked", "messagesUnacknowledged", "extra"),
   ];
@@ -104,11 +110,14 @@ function Queue({ service, name }) {
     children: html`<p>Its messages and bindings are lost, and its consumers are cancelled.</p>`,
   };
   const facts = {
-    Ready: count(queue.messagesReady),
+    Type: queue.type,
+    [isStream(queue) ? "Retained" : "Ready"]: count(queue.messagesReady),
     Unacked: count(queue.messagesUnacknowledged),
     Topic: topicLink(`persistent://${service.namespace}/${queue.topic}`, true),
     Features: flags(queue, FEATURES),
     Arguments: pairs(queue.arguments),
+    Policy: queue.policy && `${queue.policy}: ${pairs(queue.policyDefinition)}`,
+    "In effect": queue.policy && pairs(queue.effectiveArguments ?? {}),
     Selector: queue.selector,
   };
   return html`
@@ -127,6 +136,7 @@ const EXCHANGE_COLUMNS = [
   textColumn("Exchange", "name"),
   textColumn("Alternate exchange", "alternateExchange", "third name extra"),
   textColumn("Type", "type", ""),
+  textColumn("Policy", "policy", "name extra"),
   FEATURE_COLUMN,
   countColumn("Bindings", "bindings"),
 ];
@@ -138,6 +148,19 @@ const Exchanges = (props) =>
 /** @param {SectionProps} props */
 const Bindings = (props) =>
   html`<${PagedTable} page=${usePage(props, "bindings")} columns=${bindingColumns(props.service)} empty="No bindings." />`;
+
+/** @type {Column<any>[]} */
+const POLICY_COLUMNS = [
+  textColumn("Policy", "name", "name"),
+  textColumn("Pattern", "pattern", "name"),
+  textColumn("Applies to", "apply-to", "extra"),
+  textColumn("Priority", "priority", "number extra"),
+  { title: "Definition", kind: "third name", cell: (row) => html`<bdi>${pairs(row.definition)}</bdi>` },
+];
+
+/** @param {SectionProps} props */
+const Policies = (props) =>
+  html`<${PagedTable} page=${usePage(props, "policies")} columns=${POLICY_COLUMNS} empty="No policies. Add one with meridian admin amqp set-policy." />`;
 
 /** @param {SectionProps} props */
 function Connections(props) {
@@ -170,6 +193,7 @@ const SECTIONS = [
   { section: "", title: "Queues", total: "queues", View: Queues },
   { section: "exchanges", title: "Exchanges", total: "exchanges", View: Exchanges },
   { section: "bindings", title: "Bindings", total: "bindings", View: Bindings },
+  { section: "policies", title: "Policies", total: "policies", View: Policies },
   { section: "connections", title: "Connections", total: "connections", View: Connections },
 ];
 

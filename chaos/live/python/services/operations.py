@@ -136,7 +136,7 @@ def close_code(channel):
 def amqp_commands(setup):
     channel = filled_queue(setup)
     assert " ".join(setup.rows("amqp queues")[0]).startswith(f"{HOSTILE} 2 1 0 true false")
-    assert ["amq.topic", "topic", "true", "1", "-"] in setup.rows("amqp exchanges")
+    assert ["amq.topic", "topic", "true", "1", "-", "-"] in setup.rows("amqp exchanges")
     assert setup.rows("amqp bindings") == [["amq.topic", PAGE, *HOSTILE.split(), "queue", "{}"]]
     assert setup.admin("amqp route", "--exchange", "amq.topic", "--key", PAGE) == [HOSTILE]
     assert "no consumers" in setup.cli("explain", "queue", NAMESPACE, HOSTILE)
@@ -207,6 +207,14 @@ def amqp_views(setup, page):
     confirm(page, "Purge queue", HOSTILE, "Purged 2 messages.")
     confirm(page, "Delete queue", HOSTILE)
     expect(page.locator("tbody td:first-child")).to_have_text(["."])
+    channel.queue_declare("events", durable=True, arguments={"x-queue-type": "stream", "x-max-length-bytes": 9000})
+    policy = {"pattern": "^events$", "definition": {"max-length-bytes": 500}}
+    setup.node.http("PUT", f"/admin/v2/meridian/amqp/{NAMESPACE}/policies/small", policy)
+    assert setup.rows("amqp queues")[-1][-2:] == ["stream", "small"]
+    visit(page, "Policies 1", "max-length-bytes=500", "policies")
+    visit(page, "Queues", "events", "streams")
+    page.get_by_role("link", name="events").click()
+    expect(page.get_by_text("In effect").locator("..")).to_contain_text("x-max-length-bytes=500")
     visit(page, "Connections", "0-9-1", "connections")
     press(page, "Disconnect")
     press(page.get_by_role("dialog"), "Disconnect")

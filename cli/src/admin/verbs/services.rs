@@ -7,7 +7,7 @@ use client::admin::value::Kind::{Choice, Choices, Is, Json, Number, Text};
 const SESSIONS: &str = "CLIENT=clientId ROLE=role CONNECTED=connected ADDRESS=peer SUBSCRIPTIONS=subscriptionCount \
                         QUEUED=queuedMessages IN-FLIGHT=inFlight DROPPED=dropped";
 const QUEUES: &str = "QUEUE=name READY=messagesReady UNACKED=messagesUnacknowledged CONSUMERS=consumers \
-                      DURABLE=durable EXCLUSIVE=exclusive TOPIC=topic";
+                      DURABLE=durable EXCLUSIVE=exclusive TOPIC=topic TYPE=type POLICY=policy";
 
 pub(super) fn mqtt() -> Vec<Verb> {
     let matching = query("--filter", "filter", Text, "A topic filter, such as 'sensors/#'");
@@ -62,7 +62,7 @@ pub(super) fn amqp() -> Vec<Verb> {
         "delete-queue" DELETE "meridian/amqp/{ns}/queues/{queue}" [] Admin "Delete a queue with its messages and bindings"
             -> "The number of messages that were ready";
         "exchanges" GET "meridian/amqp/{ns}/exchanges" [] Admin "The exchanges" -> "The type of each"
-            => Action::List("EXCHANGE=name TYPE=type DURABLE=durable BINDINGS=bindings ALTERNATE=alternateExchange");
+            => Action::List("EXCHANGE=name TYPE=type DURABLE=durable BINDINGS=bindings ALTERNATE=alternateExchange POLICY=policy");
         "bindings" GET "meridian/amqp/{ns}/bindings" [] Admin "The bindings" -> "The source, key and destination of each"
             => Action::List("EXCHANGE=source KEY=routingKey DESTINATION=destination TYPE=destinationType ARGUMENTS=arguments");
         "route" GET "meridian/amqp/{ns}/route" route Admin "The queues that a message without headers would reach"

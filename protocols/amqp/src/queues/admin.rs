@@ -126,6 +126,10 @@ fn state(queue: &Queue) -> &'static str {
     }
 }
 
+fn count_streams(parts: &Parts) -> usize {
+    parts.queues.all().filter(|queue| queue.settings.is_stream() && queue.phase != Phase::Deleted).count()
+}
+
 fn summary(parts: &Parts, env: &dyn Env) -> Json {
     json!({
         "state": parts.queues.all().map(state).find(|own| *own == "starting").unwrap_or("running"),
@@ -135,6 +139,8 @@ fn summary(parts: &Parts, env: &dyn Env) -> Json {
         "queues": parts.queues.by_name.len(),
         "exchanges": parts.exchanges.by_name.len(),
         "bindings": parts.exchanges.bindings.len(),
+        "policies": parts.policies.by_name.len(),
+        "streams": count_streams(parts),
         "messagesReady": parts.queues.all().map(Queue::length).sum::<u64>(),
         "messagesUnacknowledged": parts.channels.unsettled,
         "traffic": parts.traffic.describe(env.now().wall_ms),
@@ -209,6 +215,7 @@ fn describe_queue(queue: &Queue, env: &dyn Env) -> Json {
     let definition = &queue.definition;
     json!({
         "name": definition.name,
+        "type": definition.settings.kind,
         "topic": definition.location.topic,
         "subscription": definition.location.subscription,
         "durable": definition.settings.is_durable,
@@ -217,6 +224,7 @@ fn describe_queue(queue: &Queue, env: &dyn Env) -> Json {
         "arguments": definition.settings.arguments(),
         "declaredArguments": definition.declared.json(),
         "policy": queue.policy.as_ref().map(|policy| &policy.spec.name),
+        "effectiveArguments": queue.settings.arguments(),
         "policyDefinition": queue.policy.as_ref().map(|policy| &policy.spec.definition),
         "selector": definition.subscription.as_ref().map(|own| &own.selector),
         "messagesReady": queue.length(),
@@ -284,6 +292,7 @@ fn explain_consumer(parts: &Parts, queue: &Queue, handle: ConsumerHandle, env: &
         Some(Block::ChannelPrefetch) => "is at its channel's prefetch limit; the channel must acknowledge messages",
         Some(Block::Socket) => "does not read its connection fast enough, or a dispatch quota throttles it",
         Some(Block::UnsettledLimit) => "is at its connection's limit of unacknowledged messages",
+        None if queue.settings.is_stream() => return None,
         None if consumer.rule.is_some() && queue.length() > 0 => "has a selector that matches no waiting message",
         None => return None,
     };
@@ -298,6 +307,8 @@ pub(crate) fn metrics(parts: &Parts) -> Vec<Metric> {
         ("meridian_amqp_channels", "Open channels and links", channels.by_id.len() as u64),
         ("meridian_amqp_consumers", "Consumers", channels.consumers.len() as u64),
         ("meridian_amqp_queues", "Queues and topic subscriptions", queues.by_name.len() as u64),
+        ("meridian_amqp_streams", "Queues that are streams", count_streams(parts) as u64),
+        ("meridian_amqp_policies", "Policies", parts.policies.by_name.len() as u64),
         ("meridian_amqp_exchanges", "Named exchanges", exchanges.by_name.len() as u64),
         ("meridian_amqp_bindings", "Bindings", exchanges.bindings.len() as u64),
         ("meridian_amqp_messages_ready", "Messages that wait for a consumer", ready),
