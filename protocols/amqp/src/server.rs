@@ -102,7 +102,6 @@ impl Service for Server {
 
     fn handle_admin(&mut self, request: &AdminRequest, env: &mut dyn Env) -> AdminResponse {
         let Self { host, v091, v1, .. } = self;
-        let body = request.body.as_ref().unwrap_or_default();
         match (&Vec::from_iter(request.path.iter().map(String::as_str))[..], request.is_delete) {
             (["policies", ..] | [AdminRequest::DECLARE, "policies", ..], _) => host.handle_admin(request, env),
             (["connections"], false) => admin::list(request, v091, v1),
@@ -113,8 +112,8 @@ impl Service for Server {
             ([AdminRequest::DECLARE, ..], _) if declarations::flag(request, "dryRun")? => {
                 Err((400, "only definitions and policies have a dry run".to_owned()))
             }
-            ([AdminRequest::DECLARE, "publish"], _) => self.messages.publish(body, host, env),
-            ([AdminRequest::DECLARE, "queues", name, "get"], _) => self.messages.get(name, body, host, env),
+            ([AdminRequest::DECLARE, "publish"], _) => self.messages.publish(request, host, env),
+            ([AdminRequest::DECLARE, "queues", name, "get"], _) => self.messages.get(name, request, host, env),
             ([AdminRequest::DECLARE, path @ ..], _) => self.declarations.start(path, request, host, env),
             ([AdminRequest::OUTCOME, id], false) => {
                 self.imports.outcome(id).unwrap_or_else(|| self.declarations.outcome(id))

@@ -165,6 +165,18 @@ impl Clients for HostEnv {
         }
     }
 
+    fn set_admin_role(&mut self, client: ClientId, role: Option<&str>) {
+        match role {
+            Some(role) => self.clients.roles.add(self.cx.now.mono, client, role),
+            None => self.clients.roles.remove(client),
+        }
+    }
+
+    fn throttled_until(&self, client: ClientId, action: Action) -> Option<Mono> {
+        let direction = if matches!(action, Action::Produce) { Direction::Publish } else { Direction::Dispatch };
+        self.clients.roles.waits_until(client, direction)
+    }
+
     fn is_throttled(&self, client: ClientId) -> bool {
         self.clients.roles.is_waiting(client, Direction::Dispatch)
     }

@@ -100,7 +100,11 @@ impl RoleThrottle {
     }
 
     pub(crate) fn is_waiting(&self, id: ClientId, direction: Direction) -> bool {
-        self.waits.get((id, direction)).is_some()
+        self.waits_until(id, direction).is_some()
+    }
+
+    pub(crate) fn waits_until(&self, id: ClientId, direction: Direction) -> Option<Mono> {
+        self.waits.get((id, direction))
     }
 
     /// How much of the client's input to handle at once: about a tenth of a second at its publish rate.

@@ -47,7 +47,7 @@ pub(crate) fn delete_queue(context: &Context<'_>, call: Call) -> Next {
     if has_condition { submit(context, call, json!({}), true) } else { delete(context, call) }
 }
 
-fn submit(context: &Context<'_>, call: Call, body: Value, is_delete: bool) -> Next {
+fn submit(context: &Context<'_>, mut call: Call, body: Value, is_delete: bool) -> Next {
     let (kind, namespace, mut path) = target(context, &call)?;
     let topic = ServiceTopic::state(kind, &namespace).ok_or_else(unexpected)?;
     if is_delete && !context.directory().has_topic(&topic) {
@@ -55,6 +55,11 @@ fn submit(context: &Context<'_>, call: Call, body: Value, is_delete: bool) -> Ne
     }
     path.insert(0, AdminRequest::DECLARE.to_owned());
     let is_repeatable = !(call.pattern.ends_with("/publish") || call.pattern.ends_with("/get"));
+    if !is_repeatable {
+        let identity = call.identity.as_ref().filter(|_| context.core.authenticator.is_enabled());
+        let role = identity.map_or("", |own| own.caller().role()).to_owned();
+        call.query.insert(AdminRequest::ROLE.to_owned(), role);
+    }
     let request = AdminRequest { is_delete, path, query: call.query, body: Some(body) };
     Declaration { topic, request, is_repeatable, pause: Duration::ZERO }.send(None).map(Step::without_redirect)
 }

@@ -173,6 +173,14 @@ pub trait Clients {
     /// Writes a client's destructive request to the audit log, under its role.
     fn audit_change(&mut self, client: ClientId, operation: &'static str, object: &str);
 
+    /// Charges the messages of an admin request's client to a role, until it is called with `None`.
+    fn set_admin_role(&mut self, _client: ClientId, _role: Option<&str>) {}
+
+    /// When the client's role is within its quota again, if the client has to wait for that.
+    fn throttled_until(&self, _client: ClientId, _action: Action) -> Option<Mono> {
+        None
+    }
+
     /// Whether the client is not writable because its role has used up its dispatch quota.
     fn is_throttled(&self, _client: ClientId) -> bool {
         false

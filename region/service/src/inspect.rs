@@ -23,6 +23,8 @@ impl AdminRequest {
     pub const DECLARE: &str = "declare";
     /// Followed by that id. The response is the same until the declaration has an outcome.
     pub const OUTCOME: &str = "outcome";
+    /// The admin API sets this parameter of a publish or get to the caller's role.
+    pub const ROLE: &str = "role";
 }
 
 /// A body, or an HTTP status with its reason.

@@ -8,6 +8,7 @@ from backups import furnish
 from certificates import SERVER, Authority
 from management_fixtures import EVERYTHING, Api, ManagedCluster
 from region import until
+from security.acl_fixtures import token_of
 from security.protocol_logins import must
 from services.fixtures import Regions, run_checks
 
@@ -21,6 +22,20 @@ def an_import_at_a_quota_is_undone(cluster):
     assert "topics" in response.text.lower() and cluster.admin.names("queues", "small/one") == ["q0"]
     must(cluster.any(), "admin", "tenants", "suspend", "small", token=cluster.any().token)
     until("the suspended tenant is left out", lambda: cluster.admin.send("GET", "queues").json() == [])
+
+
+def publish_and_get_count_against_the_role(cluster):
+    furnish(cluster, "slow/one", adminRoles=["turtle"], roleQuotas={"turtle": {"publishBytes": 100, "dispatchBytes": 100}})
+    apis, payload = [cluster.api("turtle", index) for index in range(3)], "x" * 50_000
+    apis[0].put("queues", "slow/one", "q")
+    for api in (apis[0], cluster.admin, cluster.admin):
+        api.publish("slow/one", "q", payload)
+    assert "'turtle' has reached its publish quota" in apis[1].publish("slow/one", "q", status=429)["reason"]
+    assert len(apis[1].take("slow/one", "q")) == 1
+    assert "'turtle' has reached its dispatch quota" in apis[2].take("slow/one", "q", status=429)["reason"]
+    path, body = "/admin/v2/meridian/amqp/slow/one/publish?role=admin", {"exchange": "", "routing_key": "q", "payload": ""}
+    assert cluster.any().ask("POST", path, body, token=token_of(cluster.keys, "turtle"))[0] == 429
+    assert len(cluster.admin.take("slow/one", "q")) == 2
 
 
 def a_refused_permission_leaves_no_broader_one(cluster):
@@ -104,6 +119,7 @@ if __name__ == "__main__":
     nodes = ManagedCluster(sys.argv[1])
     checks = [
         an_import_at_a_quota_is_undone,
+        publish_and_get_count_against_the_role,
         a_refused_permission_leaves_no_broader_one,
         the_patterns_of_one_import_are_limited,
         long_lists_and_large_messages,

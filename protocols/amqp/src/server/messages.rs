@@ -5,7 +5,7 @@ use crate::server::declarations::{open_admin_channel, status};
 use crate::server::message_json;
 use base::Mono;
 use serde_json::{Value, json};
-use service::{AdminResponse, ClientId, Env, Growth, Ticket};
+use service::{Action, AdminRequest, AdminResponse, ClientId, Env, Growth, Ticket};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -14,6 +14,8 @@ const REQUESTS_MAX: usize = 64;
 /// A response must fit a frame between nodes, and precede the time-out of a forwarded request.
 const GET_BYTES_MAX: usize = 3 << 20;
 const GET_TIME: Duration = Duration::from_secs(2);
+/// A request does not wait for the quota of its role, so it may be this far ahead of it.
+const ROLE_BURST: Duration = Duration::from_secs(1);
 /// The clients of declarations and imports have lower numbers.
 const FIRST_CLIENT: u32 = 2;
 
@@ -42,35 +44,71 @@ fn refusal(error: Error) -> (u16, String) {
     (status(error.kind), error.text)
 }
 
+fn is_over_quota(client: ClientId, action: Action, env: &dyn Env) -> bool {
+    env.throttled_until(client, action).is_some_and(|until| until > env.now().mono + ROLE_BURST)
+}
+
+fn close(client: ClientId, host: &mut VirtualHost, env: &mut dyn Env) {
+    host.detach(client, env);
+    env.set_admin_role(client, None);
+}
+
 impl Messages {
-    fn open(&mut self, in_progress: usize, host: &mut VirtualHost) -> Result<ChannelId, (u16, String)> {
+    fn open(
+        &mut self,
+        request: &AdminRequest,
+        action: Action,
+        host: &mut VirtualHost,
+        env: &mut dyn Env,
+    ) -> Result<ChannelId, (u16, String)> {
+        let (in_progress, quota) = match action {
+            Action::Produce => (self.publishes.len(), "publish"),
+            Action::Consume => (self.gets.len(), "dispatch"),
+        };
         if in_progress >= REQUESTS_MAX {
             return Err((429, format!("{REQUESTS_MAX} such requests are in progress in this virtual host; retry")));
         }
         self.last_client = self.last_client.wrapping_add(1).max(FIRST_CLIENT);
-        Ok(open_admin_channel(ClientId::of_admin(self.last_client), host))
+        let client = ClientId::of_admin(self.last_client);
+        let role = request.query.get(AdminRequest::ROLE).map_or("", String::as_str);
+        env.set_admin_role(client, Some(role));
+        if is_over_quota(client, action, env) {
+            env.set_admin_role(client, None);
+            let tenant = env.namespace().tenant();
+            return Err((
+                429,
+                format!("role '{role}' has reached its {quota} quota in tenant {tenant}; retry, or raise the quota"),
+            ));
+        }
+        Ok(open_admin_channel(client, host))
     }
 
-    pub(crate) fn publish(&mut self, body: &Value, host: &mut VirtualHost, env: &mut dyn Env) -> AdminResponse {
-        let (exchange, message) = message_json::read(body)?;
+    pub(crate) fn publish(
+        &mut self,
+        request: &AdminRequest,
+        host: &mut VirtualHost,
+        env: &mut dyn Env,
+    ) -> AdminResponse {
+        let (exchange, message) = message_json::read(request.body.as_ref().unwrap_or_default())?;
         env.check_growth(Growth::Traffic).map_err(|error| refusal(error.into()))?;
-        let channel = self.open(self.publishes.len(), host)?;
+        let channel = self.open(request, Action::Produce, host, env)?;
         let result = host.publish(channel, Target::Exchange(&exchange), message, Some(0), env);
         if let Ok(Published::Routed) = result {
             self.publishes.insert(channel.client, env.defer_admin());
             return Ok(Value::Null);
         }
-        host.detach(channel.client, env);
+        close(channel.client, host, env);
         result.map(|_| json!({ "routed": false })).map_err(refusal)
     }
 
     pub(crate) fn get(
         &mut self,
         queue: &str,
-        body: &Value,
+        request: &AdminRequest,
         host: &mut VirtualHost,
         env: &mut dyn Env,
     ) -> AdminResponse {
+        let body: &Value = request.body.as_ref().unwrap_or_default();
         let invalid = |name: &str, rule: &str| (400_u16, format!("'{name}' must be {rule}"));
         // rabbitmqadmin sends numbers as text.
         let number = |name: &str, default: usize| match &body[name] {
@@ -98,7 +136,7 @@ impl Messages {
         if count == 0 {
             return Ok(json!([]));
         }
-        let channel = self.open(self.gets.len(), host)?;
+        let channel = self.open(request, Action::Consume, host, env)?;
         let request = Request::Get { queue: queue.to_owned(), is_auto_ack: false };
         host.request(channel, 0, request.clone(), env);
         let (ticket, deadline) = (env.defer_admin(), env.now().mono + GET_TIME);
@@ -136,7 +174,7 @@ impl Messages {
         };
         // A message that is not in the response returns without a failed delivery.
         host.interrupt(client);
-        host.detach(client, env);
+        close(client, host, env);
         if let Some(ticket) = ticket {
             env.respond_admin(ticket, response);
         }
@@ -174,7 +212,8 @@ impl Get {
                         "the next message exceeds 3 MiB as JSON; give 'truncate', or use AMQP".to_owned(),
                     )));
                 }
-                if fits && self.taken.len() < self.count && env.now().mono < self.deadline {
+                let may_go_on = env.now().mono < self.deadline && !is_over_quota(channel.client, Action::Consume, env);
+                if fits && may_go_on && self.taken.len() < self.count {
                     host.request(channel, 0, self.request.clone(), env);
                     return None;
                 }
