@@ -18,6 +18,8 @@ pub const SECRET_PREFIX: &str = "mrdn_";
 const RANDOM_BYTES: usize = 24;
 const ID_DIGITS: usize = 16;
 const NAME_BYTES_MAX: usize = 64;
+/// Begins the name of a user whose login has other characters.
+const ESCAPED_PREFIX: &str = "x--";
 
 /// A user of a tenant. Its text is its role, `TENANT.NAME`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -43,6 +45,52 @@ impl UserName {
     pub fn of_role(role: &str) -> Option<Self> {
         let (tenant, name) = role.rsplit_once('.')?;
         Self::new(TenantName::parse(tenant).ok()?, name).ok()
+    }
+
+    /// The user for a name from another system. Unless that is valid, `_` and two hexadecimal digits replace each byte but
+    /// letters, digits and `-`.
+    ///
+    /// # Errors
+    /// The rule that it breaks even so.
+    pub fn escaped(tenant: TenantName, name: &str) -> Result<Self, String> {
+        if let Ok(user) = Self::new(tenant.clone(), name) {
+            return Ok(user);
+        }
+        if name.is_empty() || name.contains(['/', ':']) {
+            let rule = "the name of a user cannot be empty or contain '/' or ':', which delimit the namespace and the password";
+            return Err(format!("{rule} of a login; rename it"));
+        }
+        let escape = |byte: u8| match byte {
+            b'-' | b'0'..=b'9' | b'A'..=b'Z' | b'a'..=b'z' => char::from(byte).to_string(),
+            _ => format!("_{byte:02X}"),
+        };
+        let text: String = name.bytes().take(NAME_BYTES_MAX).map(escape).collect();
+        Self::new(tenant, &format!("{ESCAPED_PREFIX}{text}")).map_err(|_| {
+            format!("the name of a user may have {NAME_BYTES_MAX} bytes, and each escaped byte takes 3; shorten it")
+        })
+    }
+
+    /// The inverse of [`Self::escaped`].
+    pub fn unescaped(&self) -> String {
+        let decode = |text: &str| {
+            let mut parts = text.split('_');
+            let mut bytes = Vec::from(parts.next()?);
+            for part in parts {
+                let (digits, rest) = part.split_at_checked(2)?;
+                bytes.push(u8::from_str_radix(digits, 16).ok()?);
+                bytes.extend(rest.bytes());
+            }
+            String::from_utf8(bytes).ok()
+        };
+        let plain = self.name.strip_prefix(ESCAPED_PREFIX).and_then(decode);
+        let is_own = |name: &String| Self::escaped(self.tenant.clone(), name).is_ok_and(|user| user == *self);
+        plain.filter(is_own).unwrap_or_else(|| self.name.clone())
+    }
+
+    /// The ways to read a login as `TENANT.NAME`, the longest tenant first. Both parts can have dots.
+    pub fn splits(login: &str) -> impl Iterator<Item = (TenantName, &str)> {
+        let dots = login.rmatch_indices('.').take(NAME_BYTES_MAX / 3);
+        dots.filter_map(move |(at, _)| Some((TenantName::parse(&login[..at]).ok()?, &login[at + 1..])))
     }
 
     pub fn tenant(&self) -> &TenantName {
@@ -245,6 +293,21 @@ fn hex(bytes: &[u8]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn other_names_are_escaped_reversibly() {
+        let user = |name: &str| UserName::escaped(TenantName::parse("acme").unwrap(), name);
+        for (name, own) in
+            [("app_20", "app_20"), ("x--_41", "x--_41"), ("a_b@c.d", "x--a_5Fb_40c_2Ed"), ("ü", "x--_C3_BC")]
+        {
+            let user = user(name).unwrap();
+            assert_eq!((user.name(), user.unescaped().as_str()), (own, name));
+        }
+        for name in ["", "a/b", "a:b", "a".repeat(65).as_str(), "ü".repeat(11).as_str()] {
+            assert!(user(name).is_err(), "{name}");
+        }
+        assert_eq!(Vec::from_iter(UserName::splits("a.b.c@d.e").map(|split| split.1)), ["c@d.e", "b.c@d.e"]);
+    }
 
     #[test]
     fn a_secret_is_read_as_people_paste_it_and_matches_only_its_own_hashes() {

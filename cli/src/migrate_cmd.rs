@@ -227,7 +227,7 @@ fn rabbitmq(
     management.caller.auth = Credentials::Basic { user: user.clone(), password: password.clone() };
     let own = || NamespaceName::parse(migrate::namespace_of(&url.virtual_host).as_deref().unwrap_or("public/default"));
     let namespace = args.into.clone().map_or_else(own, Ok).map_err(|error| {
-        Failure::usage(format!("the virtual host's name is not that of a namespace: {error}"))
+        Failure::usage(format!("the virtual host's name is too long for a namespace: {error}"))
             .hint("choose one with --into")
     })?;
     Ok(Origin::RabbitMq(Box::new(RabbitOptions {

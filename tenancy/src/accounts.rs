@@ -247,6 +247,20 @@ impl Account {
         Err(format!("tenant {} {rule}: {}", self.0.tenant, limit.remedy(&self.0.tenant)))
     }
 
+    /// Like [`Self::check`], for a series of changes that needs about `bytes` of memory.
+    ///
+    /// # Errors
+    /// The text for the client.
+    pub fn check_room(&self, growth: Growth, bytes: u64, now: Mono) -> Result<(), String> {
+        self.check(growth, now)?;
+        let (tenant, used, limit) = (&self.0.tenant, self.used(), StateLimit::Memory);
+        let Some(max) = self.memory_limit().filter(|max| used.saturating_add(bytes) > *max) else { return Ok(()) };
+        let (name, remedy) = (limit.name(), limit.remedy(tenant));
+        Err(format!(
+            "tenant {tenant} uses {used} bytes and needs about {bytes} more, but its limit {name} is {max}: {remedy}"
+        ))
+    }
+
     fn exceeded(&self, growth: Growth) -> Option<(StateLimit, u64)> {
         let (used, clients) = (self.used(), self.0.memory[MemoryKind::Clients as usize].load(Relaxed));
         [StateLimit::Storage, StateLimit::Memory, StateLimit::Pressure].into_iter().find_map(|limit| {

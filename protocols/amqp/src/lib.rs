@@ -8,10 +8,11 @@ mod queues;
 mod server;
 mod v091;
 mod v1;
+mod vhost_names;
 
 pub use server::definitions::{check_definitions, declaration_of};
-pub use v1::namespace_of;
 pub use v091::client;
+pub use vhost_names::{namespace_of, virtual_host_of};
 
 /// The handshake of the AMQP port. The client's protocol header selects the version.
 pub fn handshake(has_certificate: bool) -> Box<dyn service::Handshake> {

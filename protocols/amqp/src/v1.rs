@@ -29,6 +29,5 @@ mod transactions;
 mod window;
 
 pub(crate) use connections::Connections;
-pub use handshake::namespace_of;
 pub(crate) use handshake::{HELLO_TAG, handshake, is_header};
 pub(crate) use message::annotation_headers;

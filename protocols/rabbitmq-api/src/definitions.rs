@@ -3,9 +3,9 @@
 use crate::http::{Error, Response, Result, encode, items, pick, text};
 use crate::listing::{BYTES_MAX, too_long};
 use crate::overview::RABBITMQ_VERSION;
-use crate::session::{Session, Vhost, check_size};
+use crate::session::{Session, Vhost, check_size, visible};
 use crate::{permissions, render, users, vhosts};
-use base::NamespaceName;
+use base::{NamespaceName, TenantName};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -111,7 +111,6 @@ impl Part {
         let (vhost, file) = (&self.vhost, json!(self.objects));
         if !vhosts::exists(session, vhost).await? {
             self.settings.as_ref().ok_or_else(|| Error::invalid("it does not exist; add it to 'vhosts'"))?;
-            session.get(&format!("tenants/{}", encode(vhost.namespace.tenant().as_str()))).await?;
         } else if !self.objects.is_empty() && session.get(&vhost.amqp("")).await?["queues"].is_number() {
             return import_into(session, vhost, &file, true).await;
         }
@@ -119,7 +118,7 @@ impl Part {
             return Ok(Value::Null);
         }
         check_size(&file.to_string())?;
-        amqp::check_definitions(&file).map_err(|(status, reason)| Error::new(status, reason))
+        amqp::check_definitions(&file, &vhost.namespace).map_err(|(status, reason)| Error::new(status, reason))
     }
 }
 
@@ -128,6 +127,8 @@ struct Import {
     parts: BTreeMap<NamespaceName, Part>,
     users: Vec<users::Change>,
     permissions: Vec<permissions::Change>,
+    /// The body of each tenant's quota check.
+    needs: BTreeMap<TenantName, Value>,
     causes: BTreeSet<String>,
     warnings: BTreeSet<String>,
 }
@@ -211,13 +212,22 @@ impl Import {
             let report = self.note("virtual host", name, result).unwrap_or_default();
             self.warnings
                 .extend(items(&report["warnings"]).iter().map(|one| format!("virtual host '{name}': {}", text(one))));
+            let needs = self.needs_of(&part.vhost.namespace);
+            *needs = pick(&report["needs"], "topics memoryBytes");
+            if let Some(settings) = &part.settings {
+                needs["properties"] = vhosts::properties(&part.vhost, settings);
+            }
         }
         self.parts = parts;
         let mut others: BTreeSet<_> = self.permissions.iter().map(|change| change.user.clone()).collect();
+        let mut names = BTreeMap::new();
         for own in items(&file["users"]) {
             let name = text(&own["name"]);
             if let Ok(user) = users::resolve(session, name) {
                 others.remove(&user);
+                if let Some(other) = names.insert(user, name).filter(|other| *other != name) {
+                    self.causes.insert(format!("users '{other}' and '{name}' are the same user; rename one"));
+                }
             }
             let change = users::Change::check(session, name, own).await;
             let change = self.note("user", name, change);
@@ -225,7 +235,36 @@ impl Import {
         }
         for user in others {
             let result = session.get(&users::path(&user)).await;
-            self.note("permission of user", user.name(), result);
+            self.note("permission of user", &user.unescaped(), result);
+        }
+    }
+
+    fn needs_of(&mut self, namespace: &NamespaceName) -> &mut Value {
+        &mut self.needs.entry(namespace.tenant().clone()).or_default()["namespaces"][namespace.local()]
+    }
+
+    /// The parts may each fit a quota, and exceed it together.
+    async fn check_quotas(&mut self, session: &Session) {
+        for user in BTreeSet::from_iter(self.users.iter().filter(|change| change.is_new).map(|change| &change.user)) {
+            let count = &mut self.needs.entry(user.tenant().clone()).or_default()["users"];
+            *count = json!(count.as_u64().unwrap_or(0) + 1);
+        }
+        let (changes, mut sums) = (std::mem::take(&mut self.permissions), BTreeMap::<TenantName, i64>::new());
+        for change in &changes {
+            let (growth, tenant) = (change.acl_growth(session).await, change.user.tenant());
+            let sum = sums.entry(tenant.clone()).or_default();
+            *sum += self.note("permission of user", &change.user.unescaped(), growth).unwrap_or(0);
+            let peak = &mut self.needs.entry(tenant.clone()).or_default()["acls"];
+            *peak = json!(peak.as_i64().unwrap_or(0).max(*sum));
+            let (key, value) = change.property();
+            self.needs_of(&change.vhost.namespace)["properties"][key] = json!(value);
+        }
+        self.permissions = changes;
+        for (tenant, needs) in std::mem::take(&mut self.needs) {
+            let path = format!("meridian/quota-check/{}", encode(tenant.as_str()));
+            // A missing or foreign tenant is a cause already.
+            let result = visible(session.send("POST", &path, &needs).await);
+            self.note("quotas of", tenant.as_str(), result);
         }
     }
 
@@ -256,6 +295,7 @@ pub(crate) async fn import(session: &Session, file: &Value, is_dry_run: bool) ->
     let mut import = Import::default();
     import.read(session, file);
     import.check(session, file).await;
+    import.check_quotas(session).await;
     if !import.causes.is_empty() {
         return Err(Error::invalid(Vec::from_iter(import.causes).join("\n")));
     }

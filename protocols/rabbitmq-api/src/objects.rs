@@ -159,7 +159,7 @@ pub(crate) async fn take(session: &Session, vhost: &Vhost, queue: &str, body: &V
 pub(crate) async fn connection(session: &Session, name: &str) -> Result<(Vhost, String)> {
     let words: Vec<&str> = name.split(' ').collect();
     let [peer, "->", namespace, id, ..] = words[..] else { return Err(Error::missing("connection", name)) };
-    let vhost = session.vhost_of(namespace)?;
+    let vhost = session.vhost_of(namespace).await?;
     // Another host of the namespace uses the ids again.
     let is_same = session.get(&vhost.object("connections", id)).await?["peer"] == peer;
     if is_same { Ok((vhost, id.to_owned())) } else { Err(Error::missing("connection", name)) }

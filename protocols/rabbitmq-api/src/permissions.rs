@@ -1,6 +1,6 @@
 //! Permissions, which are ACLs. A property of the namespace keeps their expressions, and is shown while the ACLs agree with it.
 
-use crate::http::{Error, Result, encode, merged, pick, text};
+use crate::http::{Error, Result, encode, found, merged, pick, text};
 use crate::pattern::{self, ALTERNATIVES_MAX, Names};
 use crate::session::{Session, Vhost};
 use crate::users;
@@ -164,7 +164,7 @@ impl Change {
         if user.tenant() != tenant {
             return Err(Error::invalid(format!(
                 "user {user} cannot use a virtual host of another tenant; name it {tenant}.{}",
-                user.name()
+                user.unescaped()
             )));
         }
         for rule in &rules {
@@ -185,6 +185,17 @@ impl Change {
         })
     }
 
+    /// How many ACLs it adds, less those that it removes.
+    pub(crate) async fn acl_growth(&self, session: &Session) -> Result<i64> {
+        let role = self.user.to_string();
+        let stored = found(stored_rules(session, &self.vhost, Some(role.as_str())).await)?.unwrap_or_default();
+        Ok(self.rules.len() as i64 - stored.get(&role).map_or(0, BTreeSet::len) as i64)
+    }
+
+    pub(crate) fn property(&self) -> (String, String) {
+        (format!("{PROPERTY}{}", self.user), self.expressions.to_string())
+    }
+
     /// If a quota refuses the new ACLs, those that the permission no longer has still go.
     pub(crate) async fn apply(&mut self, session: &Session) -> Result<()> {
         let result = self.store(session).await;
@@ -199,8 +210,8 @@ impl Change {
     }
 
     async fn store(&mut self, session: &Session) -> Result<()> {
-        let (role, key) = (self.user.to_string(), format!("{PROPERTY}{}", self.user));
-        session.send("PUT", &self.vhost.properties(), &json!({ key: self.expressions.to_string() })).await?;
+        let (role, (key, value)) = (self.user.to_string(), self.property());
+        session.send("PUT", &self.vhost.properties(), &json!({ key: value })).await?;
         if is_enforced(session, &self.vhost).await? {
             return replace(session, &self.vhost, &role, &self.rules).await;
         }

@@ -9,6 +9,8 @@ use std::time::Duration;
 
 /// Its virtual hosts and users have names without a tenant.
 pub(crate) const PUBLIC: &str = "public";
+/// The property of a namespace with the name under which it was created as a virtual host.
+pub(crate) const NAME_PROPERTY: &str = "rabbitmq.name";
 const BODY_BYTES_MAX: usize = 1 << 20;
 const RETRIES_MAX: u32 = 12;
 const RETRY_PAUSE: Duration = Duration::from_millis(250);
@@ -30,6 +32,8 @@ pub struct Session {
     home: NamespaceName,
     /// Its role, and the tenants and namespaces in which it has permissions.
     pub(crate) caller: Value,
+    /// Those that it administers.
+    pub(crate) tenants: Vec<String>,
 }
 
 pub(crate) struct Vhost {
@@ -59,8 +63,9 @@ impl Vhost {
 impl Session {
     /// Authenticates the caller.
     pub async fn open(backend: Box<dyn Backend>, home: NamespaceName) -> std::result::Result<Self, Error> {
-        let mut session = Self { backend, home, caller: Value::Null };
+        let mut session = Self { backend, home, caller: Value::Null, tenants: Vec::new() };
         session.caller = session.get("meridian/console/caller").await?;
+        session.tenants = session.read_tenants().await?;
         Ok(session)
     }
 
@@ -125,18 +130,31 @@ impl Session {
     pub(crate) fn vhost(&self, name: &str) -> Result<Vhost> {
         let namespace =
             amqp::namespace_of(name).map_or_else(|| Ok(self.home.clone()), |full| NamespaceName::parse(&full));
-        let rule =
-            |error| Error::invalid(format!("virtual host '{name:.255}' must be the name of a namespace: {error}"));
+        let rule = |error| {
+            Error::invalid(format!("virtual host '{name:.255}' is too long for a namespace; shorten it: {error}"))
+        };
         Ok(Vhost { name: name.to_owned(), namespace: namespace.map_err(rule)? })
     }
 
-    pub(crate) fn vhost_of(&self, namespace: &str) -> Result<Vhost> {
-        let is_root = namespace == "public/default" && self.home.to_string() == namespace;
-        self.vhost(if is_root { "/" } else { namespace.strip_prefix("public/").unwrap_or(namespace) })
+    pub(crate) async fn vhost_of(&self, namespace: &str) -> Result<Vhost> {
+        if namespace == "public/default" && self.home.to_string() == namespace {
+            return self.vhost("/");
+        }
+        let vhost = self.vhost(&amqp::virtual_host_of(namespace))?;
+        Ok(self.as_created(&vhost).await?.unwrap_or(vhost))
     }
 
-    /// Those that the caller administers.
-    pub(crate) async fn tenants(&self) -> Result<Vec<String>> {
+    /// The virtual host under the name with which this API has created it. Only an admin can read that.
+    pub(crate) async fn as_created(&self, vhost: &Vhost) -> Result<Option<Vhost>> {
+        if !self.administers(vhost.namespace.tenant().as_str()) {
+            return Ok(None);
+        }
+        let properties = visible(self.get(&vhost.properties()).await)?;
+        let named = properties[NAME_PROPERTY].as_str().and_then(|name| self.vhost(name).ok());
+        Ok(named.filter(|own| own.namespace == vhost.namespace))
+    }
+
+    async fn read_tenants(&self) -> Result<Vec<String>> {
         let all =
             if self.caller["isOperator"] == true { self.get("tenants").await? } else { self.caller["tenants"].clone() };
         Ok(items(&all).iter().map(text).filter(|name| *name != "pulsar").map(str::to_owned).collect())
@@ -144,11 +162,14 @@ impl Session {
 
     pub(crate) async fn vhosts(&self) -> Result<Vec<Vhost>> {
         let mut names = items(&self.caller["namespaces"]).to_vec();
-        for tenant in self.tenants().await? {
-            let own = self.get(&format!("namespaces/{}", encode(&tenant))).await?;
+        for tenant in &self.tenants {
+            let own = self.get(&format!("namespaces/{}", encode(tenant))).await?;
             names.extend_from_slice(items(&own));
         }
-        let mut all = names.iter().map(|name| self.vhost_of(text(name))).collect::<Result<Vec<_>>>()?;
+        let mut all = Vec::new();
+        for name in &names {
+            all.push(self.vhost_of(text(name)).await?);
+        }
         all.sort_by(|a, b| a.name.cmp(&b.name));
         all.dedup_by(|a, b| a.name == b.name);
         Ok(all)

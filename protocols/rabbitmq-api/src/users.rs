@@ -8,17 +8,23 @@ use serde_json::{Value, json};
 /// They give permissions in RabbitMQ. Here only the admins of a tenant have those, and no ACL confines an admin.
 const PRIVILEGED_TAGS: [&str; 4] = ["administrator", "policymaker", "monitoring", "impersonator"];
 
-/// `TENANT.NAME`, or a name in the caller's tenant.
+/// `TENANT.NAME` if the caller knows that tenant, and otherwise a name in the caller's tenant.
 pub(crate) fn resolve(session: &Session, name: &str) -> Result<UserName> {
     let tenant = session.tenant().ok_or_else(|| Error::new(403, "only an admin of a tenant manages users"))?;
-    UserName::of_role(name).map_or_else(|| UserName::new(tenant, name).map_err(Error::invalid), Ok)
+    let is_known = |tenant: &str| tenant == PUBLIC || session.tenants.iter().any(|own| own == tenant);
+    let (tenant, name) = UserName::splits(name).find(|split| is_known(split.0.as_str())).unwrap_or((tenant, name));
+    UserName::escaped(tenant, name).map_err(Error::invalid)
 }
 
-/// The name with which a role logs in, unless that would resolve to another user.
+/// The name with which a user logs in.
+pub(crate) fn login_of(user: &UserName) -> String {
+    if user.tenant().as_str() == PUBLIC { user.unescaped() } else { format!("{}.{}", user.tenant(), user.unescaped()) }
+}
+
+/// The login of a role, unless that would resolve to another user.
 pub(crate) fn name_of(session: &Session, role: &str) -> String {
-    let is_at_home =
-        |user: &UserName| user.tenant().as_str() == PUBLIC && session.tenant().as_ref() == Some(user.tenant());
-    UserName::of_role(role).filter(is_at_home).map_or_else(|| role.to_owned(), |user| user.name().to_owned())
+    let is_own = |login: &String| resolve(session, login).is_ok_and(|user| user.to_string() == role);
+    UserName::of_role(role).as_ref().map(login_of).filter(is_own).unwrap_or_else(|| role.to_owned())
 }
 
 pub(crate) fn path(user: &UserName) -> String {
@@ -31,8 +37,8 @@ pub(crate) fn render(name: &str, own: &Value) -> Value {
 
 pub(crate) async fn list(session: &Session, visit: &mut (dyn FnMut(Value) -> Result<()> + Send)) -> Result<()> {
     let mut show = |own: &Value| visit(render(&name_of(session, text(&own["role"])), own));
-    for tenant in session.tenants().await? {
-        session.visit(&format!("meridian/users/{}?", encode(&tenant)), "users", &mut show).await?;
+    for tenant in &session.tenants {
+        session.visit(&format!("meridian/users/{}?", encode(tenant)), "users", &mut show).await?;
     }
     Ok(())
 }
@@ -69,7 +75,7 @@ impl Change {
             body["hashingAlgorithm"] = json!(algorithm);
         }
         // RabbitMQ confines its default login to localhost, so most files still have it.
-        if name == "guest"
+        if user.name() == "guest"
             && Password::hashed(text(&body["passwordHash"]), algorithm).is_ok_and(|hash| hash.is("guest"))
         {
             body = json!({ "tags": tags });

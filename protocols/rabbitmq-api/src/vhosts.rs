@@ -2,7 +2,7 @@
 
 use crate::http::{Error, Result, found, items, merged, tags, text};
 use crate::render;
-use crate::session::{Session, Vhost, visible};
+use crate::session::{NAME_PROPERTY, Session, Vhost, visible};
 use serde_json::{Value, json};
 
 const PROPERTY: &str = "rabbitmq.vhost";
@@ -33,7 +33,32 @@ pub(crate) fn parse(body: &Value) -> Result<Value> {
     Ok(settings)
 }
 
+/// Refuses a second name of a namespace: in RabbitMQ, `shop` and `/shop` are separate.
+async fn check_name(session: &Session, vhost: &Vhost) -> Result<()> {
+    match session.as_created(vhost).await? {
+        Some(other) if other.name != vhost.name && vhost.name != "/" => Err(Error::invalid(format!(
+            "its namespace {} is that of virtual host '{}'; use that name, or choose another",
+            vhost.namespace, other.name
+        ))),
+        _ => Ok(()),
+    }
+}
+
+/// Fails if it could not be created under this name.
 pub(crate) async fn exists(session: &Session, vhost: &Vhost) -> Result<bool> {
+    let (tenant, name) = (vhost.namespace.tenant(), vhost.name.trim_start_matches('/'));
+    if !session.tenants.iter().any(|own| own == tenant.as_str()) {
+        let own = session.tenant().map_or_else(|| "TENANT".to_owned(), |own| own.to_string());
+        let (status, cause) = if session.administers(tenant.as_str()) {
+            (400, "does not exist; create that, or")
+        } else {
+            (403, "you do not administer; as an admin,")
+        };
+        let reason =
+            format!("'{name}' is in the tenant '{tenant}', which {cause} name the virtual host '{own}/{name}'");
+        return Err(Error::new(status, reason));
+    }
+    check_name(session, vhost).await?;
     Ok(found(session.get(&vhost.properties()).await)?.is_some())
 }
 
@@ -52,17 +77,27 @@ pub(crate) async fn get(session: &Session, vhost: &Vhost) -> Result<Value> {
     Ok(merged(settings(session, vhost).await?, merged(json!({ "tracing": false }), statistics)))
 }
 
+/// The name is stored too, because a namespace has several: `/shop` and `shop`, for example. That of `/` depends on the login.
+pub(crate) fn properties(vhost: &Vhost, settings: &Value) -> Value {
+    let mut all = json!({ PROPERTY: settings.to_string() });
+    if vhost.name != "/" {
+        all[NAME_PROPERTY] = json!(vhost.name);
+    }
+    all
+}
+
 /// Returns whether it is new.
 pub(crate) async fn put(session: &Session, vhost: &Vhost, settings: &Value) -> Result<bool> {
     let is_new = !exists(session, vhost).await?;
     if is_new {
         session.send("PUT", &vhost.path("namespaces", ""), &Value::Null).await?;
     }
-    session.send("PUT", &vhost.properties(), &json!({ PROPERTY: settings.to_string() })).await?;
+    session.send("PUT", &vhost.properties(), &properties(vhost, settings)).await?;
     Ok(is_new)
 }
 
 pub(crate) async fn delete(session: &Session, vhost: &Vhost) -> Result<Value> {
+    check_name(session, vhost).await?;
     match session.delete(&vhost.path("namespaces", "")).await {
         Err(Error { status: 409, .. }) => session.delete(&vhost.path("namespaces", "?force=true")).await,
         other => other,

@@ -9,6 +9,7 @@ use crate::handler::call::Call;
 use crate::handler::commands::unexpected;
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::{ApiError, json, no_content};
+use crate::tenants::quota_check;
 use api::admin_command::{AdminCommand, AdminReply};
 use base::{NamespaceName, TopicName};
 use serde_json::{Value, json};
@@ -60,19 +61,41 @@ fn submit(context: &Context<'_>, mut call: Call, body: Value, is_delete: bool) -
         let role = identity.map_or("", |own| own.caller().role()).to_owned();
         call.query.insert(AdminRequest::ROLE.to_owned(), role);
     }
+    let is_dry_run = call.query.iter().any(|(name, text)| name.eq_ignore_ascii_case("dryRun") && text != "false");
+    let is_precheck = call.pattern.ends_with("/definitions") && !is_dry_run;
+    if is_precheck {
+        call.query = [("dryRun".to_owned(), "true".to_owned())].into();
+    }
     let request = AdminRequest { is_delete, path, query: call.query, body: Some(body) };
-    Declaration { topic, request, is_repeatable, pause: Duration::ZERO }.send(None).map(Step::without_redirect)
+    Declaration { topic, request, is_repeatable, is_precheck, pause: Duration::ZERO }
+        .send(None)
+        .map(Step::without_redirect)
 }
 
 struct Declaration {
     topic: TopicName,
     request: AdminRequest,
     is_repeatable: bool,
+    /// The request is the dry run that precedes an import.
+    is_precheck: bool,
     /// Before the next request to the service.
     pause: Duration,
 }
 
 impl Declaration {
+    /// The dry run of an import reports its `needs`, because the service does not know the counts of topics.
+    fn finish(mut self, context: &Context<'_>, body: &Value) -> Next {
+        if let Some(own) = body.get("needs") {
+            let needs = serde_json::from_value(json!({ "namespaces": { self.topic.namespace().local(): own } }));
+            quota_check::check(context, self.topic.tenant(), needs.map_err(|_| unexpected())?)?;
+        }
+        if std::mem::take(&mut self.is_precheck) {
+            self.request.query.clear();
+            return self.send(None);
+        }
+        Ok(Step::Reply(json(body)))
+    }
+
     /// Sends it, or asks for the outcome of the pending one. A service that starts meanwhile gets it again.
     fn send(mut self, pending: Option<String>) -> Next {
         let request = match pending {
@@ -86,7 +109,7 @@ impl Declaration {
         Step::command(AdminCommand::Service { topic: self.topic.clone(), request }, move |context, reply| {
             let pending = match reply {
                 AdminReply::Service(Ok(body)) if body == json!({}) => return Ok(Step::Reply(no_content())),
-                AdminReply::Service(Ok(body)) if body["pending"].is_null() => return Ok(Step::Reply(json(&body))),
+                AdminReply::Service(Ok(body)) if body["pending"].is_null() => return self.finish(context, &body),
                 AdminReply::Service(Ok(body)) => body["pending"].as_str().map(str::to_owned),
                 AdminReply::Service(Err((503, _))) if self.is_repeatable && self.pause < PAUSE_MAX => None,
                 AdminReply::Service(Err((status, reason))) => return Err(ApiError::new(status, reason)),

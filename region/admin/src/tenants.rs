@@ -4,6 +4,7 @@ pub(crate) mod default_quotas;
 pub(crate) mod encryption;
 pub(crate) mod function_usage;
 pub(crate) mod mirror;
+pub(crate) mod quota_check;
 pub(crate) mod role_quotas;
 pub(crate) mod usage;
 pub(crate) mod users;

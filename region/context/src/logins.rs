@@ -86,7 +86,10 @@ impl BrokerContext {
     ) -> Result<Principal, AuthError> {
         let (name, password) = std::str::from_utf8(data).ok().and_then(|text| text.split_once(':')).unwrap_or_default();
         let (file, mut has_password) = (self.authenticator.password_users(), false);
-        let user = UserName::of_role(name).or_else(|| UserName::of_role(&format!("public.{name}")));
+        let user = UserName::splits(name)
+            .chain(base::TenantName::parse("public").ok().map(|tenant| (tenant, name)))
+            .filter_map(|(tenant, name)| UserName::escaped(tenant, name).ok())
+            .find(|user| self.directory.users().secrets(user).next().is_some());
         if let Some(user) = user.filter(|_| file.is_none_or(|file| !file.contains(name))) {
             for secret in self.directory.users().secrets(&user).filter(|secret| secret.is_valid(wall_ms)) {
                 let Some(stored) = secret.hashes.password() else { continue };

@@ -148,7 +148,7 @@ impl Migration<'_> {
         if !listed.is_array() || !exported["queues"].is_array() {
             return Err(Failure::usage("--from-admin is not RabbitMQ's management API; its port is usually 15672"));
         }
-        let (definitions, mut queues) = (Definitions::select(&exported), Vec::new());
+        let (definitions, mut queues) = (Definitions::select(&exported, &self.options.namespace), Vec::new());
         definitions.warnings.iter().for_each(|warning| self.context.warn(warning));
         let mut source = Connection::open(self.options).await?;
         for listed in items(&listed) {

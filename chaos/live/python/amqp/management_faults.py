@@ -15,11 +15,38 @@ from services.fixtures import Regions, run_checks
 VHOST = "acme/orders"
 
 
-def an_import_at_a_quota_is_undone(cluster):
-    furnish(cluster, "small/one", maxTopics=3)
+def an_import_beyond_a_quota_changes_nothing(cluster):
+    def file(queues=2, users=1, write=".*"):
+        return {
+            "vhosts": [{"name": name} for name in vhosts],
+            "queues": [{"vhost": name, "name": f"q/{n}"} for name in vhosts for n in range(queues)],
+            "users": [{"name": f"tight.u{n}"} for n in range(users)],
+            "permissions": [EVERYTHING | {"vhost": name, "user": "tight.u0", "write": write} for name in vhosts],
+        }
+
+    furnish(cluster, "tight/one", adminRoles=["miser"], maxTopics=4, maxUsers=1, maxAcls=12, maxMemoryBytes=4 << 20)
+    api, vhosts = cluster.api("miser"), ["tight/one", "tight/two"]
+    api.put("queues", vhosts[0], "q/0")
+    before = api.get("definitions")
+    for query in ({"dryRun": "true"}, {}):
+        for path, body, limits in [
+            ([], file(3, 2, "^(a|b)$"), ["maxTopics", "maxUsers", "maxAcls"]),
+            ([], file(250), ["maxMemoryBytes"]),
+            (vhosts[:1], {"queues": [{"name": name} for name in "abcd"]}, ["maxTopics"]),
+        ]:
+            reason = api.send("POST", "definitions", *path, status=400, json=body, params=query).text
+            assert all(limit in reason for limit in limits) and api.get("definitions") == before, reason
+    for _ in range(2):
+        api.post("definitions", status=204, **file())
+
+
+def an_import_that_fails_late_is_undone(cluster):
+    furnish(cluster, "small/one", maxSubscriptionsPerTopic=1)
     cluster.admin.put("queues", "small/one", "q0")
-    response = cluster.admin.post("definitions", "small/one", status=400, queues=[{"name": f"q{n}"} for n in range(20)])
-    assert "topics" in response.text.lower() and cluster.admin.names("queues", "small/one") == ["q0"]
+    for path in ("q3", "q3/subscription/other"):
+        cluster.http("PUT", f"/admin/v2/persistent/small/one/{path}")
+    response = cluster.admin.post("definitions", "small/one", status=400, queues=[{"name": f"q{n}"} for n in range(5)])
+    assert "subscriptions" in response.text.lower() and cluster.admin.names("queues", "small/one") == ["q0"]
     must(cluster.any(), "admin", "tenants", "suspend", "small", token=cluster.any().token)
     until("the suspended tenant is left out", lambda: cluster.admin.send("GET", "queues").json() == [])
 
@@ -118,7 +145,8 @@ def switchover_and_tls(_cluster):
 if __name__ == "__main__":
     nodes = ManagedCluster(sys.argv[1])
     checks = [
-        an_import_at_a_quota_is_undone,
+        an_import_that_fails_late_is_undone,
+        an_import_beyond_a_quota_changes_nothing,
         publish_and_get_count_against_the_role,
         a_refused_permission_leaves_no_broader_one,
         the_patterns_of_one_import_are_limited,

@@ -235,7 +235,7 @@ def tls_and_bad_input():
     login = [f"--from-user={USER}", f"--from-password-file={FOLDER / 'password'}"]
     url = f"amqps://localhost:{rabbit.ports['amqps']}/{quote(host.name, safe='')}"
     secure = migration(url, f"https://localhost:{rabbit.ports['https']}")
-    assert "--into" in secure.run(*login, code=2)
+    assert "public/odd=20name=2F=C3=BC" in secure.run(*login, f"--from-tls-trust-certs={authority.certificate}", "--dry-run")
     assert "--from-tls-trust-certs" in secure.run(*login, "--into=new/ns", code=69)
     result = secure.run(
         *login, "--into=new/ns", f"--from-tls-trust-certs={authority.certificate}", MOVE, "-y", "--once", "--json"

@@ -62,7 +62,7 @@ impl Binding {
     }
 
     /// Roughly its memory, with its row and its nodes in a trie.
-    fn size(&self) -> usize {
+    pub(crate) fn size(&self) -> usize {
         800 + 4 * self.key.len() + 320 * trie::words(&self.key).count() + 2 * self.argument_bytes()
     }
 }

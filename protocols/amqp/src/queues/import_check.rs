@@ -4,16 +4,19 @@ use crate::queues::api::{BindingSpec, Destination, ExchangeSpec, QueueSpec, Requ
 use crate::queues::definition::{ExchangeSettings, QueueSettings, check_equivalent};
 use crate::queues::error::{Result, check_limit, invalid, not_found};
 use crate::queues::exchanges::Binding;
-use crate::queues::limits::{BINDINGS_MAX, EXCHANGES_MAX, POLICIES_MAX, QUEUES_MAX};
-use crate::queues::parts::Parts;
+use crate::queues::limits::{BINDING_BYTES_MAX, BINDINGS_MAX, EXCHANGES_MAX, POLICIES_MAX, QUEUES_MAX};
+use crate::queues::parts::{OBJECT_BYTES, Parts, QUEUE_BYTES};
 use crate::queues::policy::Policy;
 use crate::queues::{names, policy_admin};
+use base::NamespaceName;
 use serde_json::Value as Json;
 use std::collections::BTreeMap;
 
 /// Bounds the time for compiling patterns, which grows with their memory.
 const POLICY_BYTES_MAX: usize = 4 << 20;
 const INVALID_POLICY_BYTES: usize = 128 << 10;
+/// What the broker charges for a queue's topic, with its subscription, consumer and producer.
+const TOPIC_BYTES: usize = 12 << 10;
 
 pub(crate) struct ImportCheck<'a> {
     parts: &'a Parts,
@@ -21,7 +24,10 @@ pub(crate) struct ImportCheck<'a> {
     queues: BTreeMap<String, QueueSettings>,
     exchanges: BTreeMap<String, ExchangeSettings>,
     bindings: usize,
+    binding_bytes: usize,
     new_policies: usize,
+    /// Beyond the memory of the policies that they replace.
+    policy_growth: usize,
     policy_bytes: usize,
     pub warnings: Vec<String>,
 }
@@ -38,7 +44,28 @@ fn check_name(kind: &str, name: &str) -> Result<()> {
 impl<'a> ImportCheck<'a> {
     pub(crate) fn new(parts: &'a Parts) -> Self {
         let (queues, exchanges, warnings) = Default::default();
-        Self { parts, queues, exchanges, bindings: 0, new_policies: 0, policy_bytes: 0, warnings }
+        Self {
+            parts,
+            queues,
+            exchanges,
+            bindings: 0,
+            binding_bytes: 0,
+            new_policies: 0,
+            policy_growth: 0,
+            policy_bytes: 0,
+            warnings,
+        }
+    }
+
+    /// Those of the new queues.
+    pub(crate) fn topics(&self, namespace: &NamespaceName) -> Vec<String> {
+        self.queues.keys().map(|name| names::topic_in(name, namespace)).collect()
+    }
+
+    /// Roughly what the new objects add to the tenant's account.
+    pub(crate) fn memory_bytes(&self) -> usize {
+        let objects = self.queues.len() * (QUEUE_BYTES + TOPIC_BYTES) + self.exchanges.len() * OBJECT_BYTES;
+        objects + self.binding_bytes + self.policy_growth
     }
 
     /// Returns the request that undoes it, or `None` if the object exists.
@@ -65,7 +92,9 @@ impl<'a> ImportCheck<'a> {
         self.new_policies += usize::from(!existing.contains_key(name));
         check_limit(existing.len() + self.new_policies - 1, POLICIES_MAX, "policies per virtual host")?;
         let policy = policy_admin::parse(name, body);
-        self.policy_bytes += policy.as_ref().map_or(INVALID_POLICY_BYTES, |policy| policy.memory_bytes);
+        let bytes = policy.as_ref().map_or(INVALID_POLICY_BYTES, |policy| policy.memory_bytes);
+        self.policy_bytes += bytes;
+        self.policy_growth += bytes.saturating_sub(existing.get(name).map_or(0, |old| old.memory_bytes));
         policy.inspect(|policy| self.warnings.extend(policy.warnings())).or_else(invalid)
     }
 
@@ -120,7 +149,13 @@ impl<'a> ImportCheck<'a> {
             return Ok(false);
         }
         check_limit(self.parts.exchanges.bindings.len() + self.bindings, BINDINGS_MAX, "bindings per virtual host")?;
+        check_limit(
+            self.parts.exchanges.bytes + self.binding_bytes,
+            BINDING_BYTES_MAX,
+            "bytes of bindings per virtual host",
+        )?;
         self.bindings += 1;
+        self.binding_bytes += binding.size();
         Ok(true)
     }
 }

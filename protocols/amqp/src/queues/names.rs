@@ -2,7 +2,7 @@
 
 use crate::queues::error::{ErrorKind, Result, invalid};
 use crate::queues::limits::NAME_BYTES_MAX;
-use base::{Domain, TopicName};
+use base::{Domain, NamespaceName, TopicName};
 use service::Env;
 use service::queue_names::TEMPORARY_SUBSCRIPTION_PREFIX;
 pub(crate) use service::queue_names::{SUBSCRIPTION, TEMPORARY_QUEUE_PREFIX};
@@ -66,8 +66,12 @@ fn escape(name: &str, is_escaped: impl Fn(char) -> bool) -> String {
 
 /// The topic of a queue or of a JMS topic. Different names have different topics, and none is a partition or a system topic.
 pub(crate) fn topic(name: &str, env: &dyn Env) -> String {
+    topic_in(name, env.namespace())
+}
+
+pub(crate) fn topic_in(name: &str, namespace: &NamespaceName) -> String {
     let plain = escape(name, |_| false);
-    let parsed = TopicName::new(Domain::Persistent, env.namespace().clone(), &plain);
+    let parsed = TopicName::new(Domain::Persistent, namespace.clone(), &plain);
     let is_reserved = parsed.is_ok_and(|topic| topic.is_system() || topic.partition().is_some());
     if is_reserved || name.starts_with("__") { escape(name, |character| matches!(character, '_' | '-')) } else { plain }
 }

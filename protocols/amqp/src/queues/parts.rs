@@ -17,8 +17,8 @@ use crate::queues::warnings::Warnings;
 use std::collections::VecDeque;
 
 /// Roughly the memory of a queue with its reader and writer, of an exchange or consumer, and of a message without its body.
-const QUEUE_BYTES: usize = 8 << 10;
-const OBJECT_BYTES: usize = 768;
+pub(crate) const QUEUE_BYTES: usize = 8 << 10;
+pub(crate) const OBJECT_BYTES: usize = 768;
 const ENTRY_BYTES: usize = 384;
 
 #[derive(Default)]

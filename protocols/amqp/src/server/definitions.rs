@@ -2,6 +2,7 @@
 
 use crate::queues::{Policy, Request, VirtualHost};
 use crate::server::declarations::request;
+use base::NamespaceName;
 use serde_json::{Map, Value, json};
 use service::AdminResponse;
 use std::collections::BTreeSet;
@@ -17,6 +18,16 @@ pub(crate) struct Plan {
     pub declarations: Vec<(Request, Request)>,
     pub policies: Vec<Policy>,
     pub report: Value,
+    pub memory_bytes: usize,
+    topics: Vec<String>,
+}
+
+impl Plan {
+    /// The report, with the input of the admin API's quota check.
+    pub(crate) fn into_dry_run(mut self) -> Value {
+        self.report["needs"] = json!({ "topics": self.topics, "memoryBytes": self.memory_bytes });
+        self.report
+    }
 }
 
 /// Converts an element of one of RabbitMQ's lists to the body of the admin request that declares it.
@@ -50,8 +61,8 @@ pub fn declaration_of(list: &str, given: &Value) -> Value {
 }
 
 /// A dry run against an empty virtual host.
-pub fn check_definitions(file: &Value) -> AdminResponse {
-    plan(file, &VirtualHost::default()).map(|plan| plan.report)
+pub fn check_definitions(file: &Value, namespace: &NamespaceName) -> AdminResponse {
+    plan(file, &VirtualHost::default(), namespace).map(Plan::into_dry_run)
 }
 
 fn label(list: &str, own: &Value) -> String {
@@ -82,7 +93,7 @@ fn check_file(file: &Value) -> Vec<String> {
 }
 
 /// The error has a line for each cause.
-pub(crate) fn plan(file: &Value, host: &VirtualHost) -> Result<Plan, (u16, String)> {
+pub(crate) fn plan(file: &Value, host: &VirtualHost, namespace: &NamespaceName) -> Result<Plan, (u16, String)> {
     let (mut plan, mut check, mut causes) = (Plan::default(), host.import_check(), check_file(file));
     for list in LISTS {
         for own in file[list].as_array().into_iter().flatten() {
@@ -111,6 +122,7 @@ pub(crate) fn plan(file: &Value, host: &VirtualHost) -> Result<Plan, (u16, Strin
     if !causes.is_empty() {
         return Err((400, causes.join("\n")));
     }
+    (plan.topics, plan.memory_bytes) = (check.topics(namespace), check.memory_bytes());
     check.warnings.truncate(LINES_MAX);
     for list in ["users", "permissions", "topic_permissions"].into_iter().filter(|list| file[*list][0].is_object()) {
         check.warnings.push(format!("'{list}' is left out, because only /api/definitions imports it"));

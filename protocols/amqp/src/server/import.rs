@@ -4,7 +4,7 @@ use crate::queues::{ChannelId, Error, Notice, Request, VirtualHost};
 use crate::server::declarations::{flag, open_admin_channel, status};
 use crate::server::definitions::{Plan, plan};
 use serde_json::{Value, json};
-use service::{AdminRequest, AdminResponse, ClientId, Env};
+use service::{AdminRequest, AdminResponse, ClientId, Env, Growth};
 use std::collections::VecDeque;
 use std::mem::discriminant;
 
@@ -36,14 +36,19 @@ impl Imports {
     pub(crate) fn start(&mut self, request: &AdminRequest, host: &mut VirtualHost, env: &mut dyn Env) -> AdminResponse {
         let body: &Value = request.body.as_ref().unwrap_or_default();
         if flag(request, "dryRun")? {
-            return plan(body, host).map(|plan| plan.report);
+            let plan = plan(body, host, env.namespace())?;
+            if plan.memory_bytes > 0 {
+                let bytes = plan.memory_bytes + MEMORY_FACTOR * body.to_string().len();
+                env.account().check_room(Growth::Durable, bytes as u64, env.now().mono).map_err(|text| (412, text))?;
+            }
+            return Ok(plan.into_dry_run());
         }
         let file = body.to_string();
         if let Some(running) = &self.running {
             let other = || (503, "another import into this virtual host is running; retry".to_owned());
             return (running.file == file).then(|| json!({ "pending": running.id })).ok_or_else(other);
         }
-        let (plan, id) = (plan(body, host)?, env.random().to_string());
+        let (plan, id) = (plan(body, host, env.namespace())?, env.random().to_string());
         let (channel, response) = (open_admin_channel(CLIENT, host), json!({ "pending": id }));
         self.running = Some(Import { id, file, channel, plan, sent: 0, outstanding: 0, error: None });
         self.proceed(host, env);

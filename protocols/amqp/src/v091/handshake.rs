@@ -175,7 +175,10 @@ impl Negotiation {
             }
             (Stage::Open, 0, AMQPClass::Connection(Open(open))) => {
                 let hello = self.hello.encode();
-                Ok(Some(Step::Attach { namespace: crate::v1::namespace_of(open.virtual_host.as_str()), hello }))
+                Ok(Some(Step::Attach {
+                    namespace: crate::vhost_names::namespace_of(open.virtual_host.as_str()),
+                    hello,
+                }))
             }
             (_, 0, AMQPClass::Connection(Close(_))) => {
                 frame::put_method(output, 0, &method!(Connection, connection::CloseOk {}));

@@ -152,7 +152,8 @@ fn plain_login(response: &[u8]) -> Result<Login> {
 
 fn read_open(fields: &Fields<'_>) -> Result<Step> {
     let open = Open::parse(fields)?;
-    let namespace = open.hostname.and_then(|name| name.strip_prefix("vhost:")).and_then(namespace_of);
+    let namespace =
+        open.hostname.and_then(|name| name.strip_prefix("vhost:")).and_then(crate::vhost_names::namespace_of);
     // The client's properties are left out: they may be large or secret.
     let capabilities = open.is_sole.then_some(Symbols(&[SOLE_CONNECTION]));
     let (frame_bytes_max, idle_timeout) = (fields.optional::<u32>(2)?, fields.optional::<u32>(4)?);
@@ -160,15 +161,6 @@ fn read_open(fields: &Fields<'_>) -> Result<Step> {
     Composite(OPEN, &[&open.container, NULL, &frame_bytes_max, NULL, &idle_timeout, NULL, NULL, NULL, &capabilities])
         .encode(&mut hello);
     Ok(Step::Attach { namespace, hello: Bytes::from(hello) })
-}
-
-/// The namespace of a virtual host in either version of AMQP. `None` leaves the choice to the login.
-pub fn namespace_of(virtual_host: &str) -> Option<String> {
-    match virtual_host.strip_prefix('/').unwrap_or(virtual_host) {
-        "" => None,
-        name if name.contains('/') => Some(name.to_owned()),
-        name => Some(format!("public/{name}")),
-    }
 }
 
 pub(crate) fn write_open(output: &mut Vec<u8>) {

@@ -37,6 +37,7 @@ pub(super) const REGION: &[Route] = rows! { "admin/v2";
     Get "/meridian/default-quotas" (Broker ReadBroker) tenants::default_quotas::get;
     Post "/meridian/default-quotas" (Broker WriteBroker) tenants::default_quotas::set;
     Delete "/meridian/default-quotas" (Broker WriteBroker) tenants::default_quotas::remove;
+    Post "/meridian/quota-check/:tenant" (Tenant ListNamespaces) tenants::quota_check::post;
     Get "/tenants/:tenant/roleQuotas" (Tenant ManageUsers) tenants::role_quotas::get;
     Post "/tenants/:tenant/roleQuotas" (Tenant ManageUsers) tenants::role_quotas::change;
     Put "/tenants/:tenant" (Tenant WriteTenant) tenants::create;

@@ -1,5 +1,6 @@
 //! Divides the definitions of a virtual host into those that the target supports and those that are left out.
 
+use base::NamespaceName;
 use client::admin::api::{items, strings};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,10 +24,10 @@ pub(super) fn text(value: &Value) -> &str {
 }
 
 impl Definitions {
-    pub(super) fn select(exported: &Value) -> Self {
+    pub(super) fn select(exported: &Value, namespace: &NamespaceName) -> Self {
         let mut own = Self::default();
         for list in LISTS {
-            items(&exported[list]).for_each(|object| own.add(list, object.clone()));
+            items(&exported[list]).for_each(|object| own.add(list, object.clone(), namespace));
         }
         for parameter in items(&exported["parameters"]) {
             // The value of a shovel or an upstream has passwords.
@@ -36,12 +37,12 @@ impl Definitions {
         own
     }
 
-    fn add(&mut self, list: &'static str, mut object: Value) {
+    fn add(&mut self, list: &'static str, mut object: Value, namespace: &NamespaceName) {
         let name = object["name"].as_str().map_or_else(|| object.to_string(), str::to_owned);
         if let Some(keys) = object.get_mut("definition").and_then(Value::as_object_mut) {
             keys.retain(|key, value| {
                 let alone = json!({ "policies": [{ "name": name, "pattern": "", "definition": { key: value } }] });
-                let is_supported = amqp::check_definitions(&alone).is_ok();
+                let is_supported = amqp::check_definitions(&alone, namespace).is_ok();
                 self.warnings
                     .extend((!is_supported).then(|| format!("key '{key}' of policy '{name}' is not supported")));
                 is_supported
@@ -57,7 +58,7 @@ impl Definitions {
                 file.entry(list).or_default().extend(self.get(list, text(&object[end])));
             }
         }
-        match amqp::check_definitions(&json!(file)) {
+        match amqp::check_definitions(&json!(file), namespace) {
             Ok(report) => {
                 self.warnings.extend(strings(&report["warnings"]).map(str::to_owned));
                 self.kept.entry(list).or_default().insert(name, object);
