@@ -194,7 +194,7 @@ impl Import {
             let change = self.note(&format!("permission in '{vhost:.255}' of user"), user, change);
             self.permissions.extend(change);
         }
-        for own in items(&file["topic_permissions"]).iter().filter(|own| own["read"] != ".*" || own["write"] != ".*") {
+        for own in items(&file["topic_permissions"]).iter().filter(|own| permissions::restricts_keys(own)) {
             let (user, exchange) = (text(&own["user"]), text(&own["exchange"]));
             self.causes.insert(format!(
                 "topic permission of user '{user}' on '{exchange}': ACLs cannot restrict routing keys; remove it"

@@ -9,6 +9,7 @@
 mod definitions;
 mod http;
 mod listing;
+mod migration;
 mod objects;
 mod overview;
 mod pattern;
@@ -20,5 +21,6 @@ mod users;
 mod vhosts;
 
 pub use http::{Error, Request, Response};
+pub use migration::MigratedUser;
 pub use routes::respond;
 pub use session::{Backend, Pending, Session};

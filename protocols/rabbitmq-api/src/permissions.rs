@@ -101,6 +101,10 @@ async fn stored_rules(
     Ok(all)
 }
 
+pub(crate) async fn has_acls(session: &Session, vhost: &Vhost, role: &str) -> Result<bool> {
+    Ok(stored_rules(session, vhost, Some(role)).await?.contains_key(role))
+}
+
 async fn is_enforced(session: &Session, vhost: &Vhost) -> Result<bool> {
     Ok(session.get(&vhost.path("meridian/acls", "?limit=1")).await?["isEnforced"] == true)
 }
@@ -148,6 +152,11 @@ pub(crate) async fn delete(session: &Session, vhost: &Vhost, user: &UserName) ->
     session.delete(&vhost.path("namespaces", &format!("/property/{PROPERTY}{}", encode(&role)))).await.map(|_| true)
 }
 
+/// Whether a topic permission forbids some routing key, which no ACL can do.
+pub(crate) fn restricts_keys(own: &Value) -> bool {
+    own["read"] != ".*" || own["write"] != ".*"
+}
+
 /// A valid permission.
 pub(crate) struct Change {
     pub vhost: Vhost,
@@ -159,7 +168,11 @@ pub(crate) struct Change {
 
 impl Change {
     pub(crate) fn check(session: &Session, vhost: &str, name: &str, given: &Value) -> Result<Self> {
-        let (vhost, user, rules) = (session.vhost(vhost)?, users::resolve(session, name)?, rules_of(given)?);
+        Self::new(session.vhost(vhost)?, users::resolve(session, name)?, given)
+    }
+
+    pub(crate) fn new(vhost: Vhost, user: UserName, given: &Value) -> Result<Self> {
+        let (name, rules) = (user.unescaped(), rules_of(given)?);
         let tenant = vhost.namespace.tenant();
         if user.tenant() != tenant {
             return Err(Error::invalid(format!(

@@ -43,6 +43,13 @@ pub(crate) async fn list(session: &Session, visit: &mut (dyn FnMut(Value) -> Res
     Ok(())
 }
 
+pub(crate) fn check_limits(given: &Value) -> Result<()> {
+    if given["limits"].as_object().is_some_and(|limits| !limits.is_empty()) {
+        return Err(Error::invalid("the limits of a user are not supported; use the tenant's quotas"));
+    }
+    Ok(())
+}
+
 /// A user that the admin API would accept.
 pub(crate) struct Change {
     pub user: UserName,
@@ -54,9 +61,7 @@ pub(crate) struct Change {
 impl Change {
     pub(crate) async fn check(session: &Session, name: &str, given: &Value) -> Result<Self> {
         let (user, tags, mut warnings) = (resolve(session, name)?, tags(&given["tags"]), Vec::new());
-        if given["limits"].as_object().is_some_and(|limits| !limits.is_empty()) {
-            return Err(Error::invalid("the limits of a user are not supported; use the tenant's quotas"));
-        }
+        check_limits(given)?;
         let tenant = session.get(&format!("tenants/{}", encode(user.tenant().as_str()))).await.map_err(|error| {
             Error::new(
                 error.status,

@@ -9,6 +9,7 @@ mod mover;
 mod queue;
 mod stream;
 mod target;
+mod users;
 
 use crate::endpoint::{Endpoint, RETRY_TIMEOUT};
 use crate::lock::Locks;
@@ -43,6 +44,8 @@ struct Migration<'a> {
     options: &'a RabbitOptions,
     management: Endpoint,
     is_stopping: Cell<bool>,
+    /// The export whose users the plan shows, until they are copied.
+    users: RefCell<Option<Value>>,
     /// The queues that this run does not visit again, with the reason.
     failed: RefCell<BTreeMap<String, String>>,
 }
@@ -60,8 +63,14 @@ pub(crate) async fn run(
     observer: &dyn Observer,
 ) -> Result<Option<Status>, Failure> {
     let management = Endpoint::new("source", &options.management);
-    let migration =
-        Migration { context, options, management, is_stopping: Cell::new(false), failed: RefCell::default() };
+    let migration = Migration {
+        context,
+        options,
+        management,
+        is_stopping: Cell::new(false),
+        users: RefCell::default(),
+        failed: RefCell::default(),
+    };
     if !observer.approve(&Box::pin(migration.plan()).await?)? {
         return Ok(None);
     }
@@ -96,6 +105,7 @@ impl Migration<'_> {
         if changes.is_empty() && entries(&context.target.get(&host_path(namespace)).await?).next().is_some() {
             self.import(&survey.definitions, true).await?;
         }
+        self.check_quotas(&survey.definitions).await?;
         let counts = LISTS.map(|list| format!("{list}: {}", survey.definitions.count(list)));
         changes.push(format!("import virtual host '{virtual_host}' into {namespace} ({})", counts.join(", ")));
         for other in items(&self.management.get("/api/vhosts?columns=name").await?).map(|own| text(&own["name"])) {
@@ -104,7 +114,9 @@ impl Migration<'_> {
                     .warn(format!("virtual host '{other}': run the command again with /{} in --from", encode(other)));
             }
         }
-        context.warn("users and permissions: import them through the target's management API");
+        let file = self.management.get("/api/definitions").await?;
+        changes.extend(Box::pin(users::plan(context, self.options, &file)).await?);
+        self.users.replace(Some(file));
         if !moves_messages {
             context.warn("messages: --move-messages moves them, which removes them from the source");
         }
@@ -120,6 +132,14 @@ impl Migration<'_> {
         let (queues, lag) = (survey.queues.len(), survey.queues.iter().map(|queue| queue.count.messages).sum());
         let warnings = std::mem::take(&mut context.status.borrow_mut().warnings);
         Ok(Plan { namespaces: 1, topics: queues, partitions: queues, subscriptions: 0, lag, changes, warnings })
+    }
+
+    /// Each request of the import may fit a quota that all together exceed. A missing tenant cannot be checked.
+    async fn check_quotas(&self, definitions: &Definitions) -> Result<(), Failure> {
+        let name = &self.options.namespace;
+        let path = format!("/admin/v2/meridian/quota-check/{}", encode(name.tenant().as_str()));
+        let needs = json!({ "namespaces": { name.local(): { "topics": definitions.topics } } });
+        self.context.target.request("POST", &path, Some(needs), &[404, 413]).await.map(drop)
     }
 
     async fn namespace_steps(&self) -> Result<Vec<Step>, Failure> {
@@ -247,6 +267,11 @@ impl Migration<'_> {
         let survey = Box::pin(self.survey()).await?;
         if imported.take().as_ref() != Some(&survey.definitions) {
             self.import(&survey.definitions, false).await?;
+        }
+        let file = self.users.borrow().clone();
+        if let Some(file) = file {
+            Box::pin(users::copy(self.context, self.options, &file)).await?;
+            self.users.take();
         }
         let before = self.context.status.borrow().messages;
         self.context.status.borrow_mut().source_active = false;

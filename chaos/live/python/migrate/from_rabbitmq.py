@@ -1,80 +1,18 @@
 """`meridian migrate` from a real RabbitMQ to three nodes with authentication. Each check has its own virtual host."""
 
 import json
-import shutil
-import sys
 from datetime import UTC, datetime
 from decimal import Decimal
 from urllib.parse import quote
 
-from certificates import SERVER, Authority
-from migrate.fixture import FOLDER, MESSAGES, Migration
-from migrate.rabbitmq_server import PASSWORD, PATH, USER, RabbitMQ
+import pytest
+from backups import furnish
+from migrate.fixture import FOLDER
+from migrate.rabbitmq_fixture import MOVE, QUORUM, Host, authority, cluster, migration, numbers, rabbit, read
+from migrate.rabbitmq_server import PASSWORD, USER
 from pika import BasicProperties
-from region import until
-from security.acl_fixtures import token_of
-from services.fixtures import ThreeNodes, amqp_channel, run_checks
-from tokens import Keys
-
-MOVE = "--move-messages"
-QUORUM, STREAM = {"x-queue-type": "quorum", "x-delivery-limit": -1}, {"x-queue-type": "stream"}
-BATCH = 500
-
-
-class Host:
-    """A virtual host in the source, and its namespace in the target."""
-
-    def __init__(self, name):
-        rabbit.http("PUT", "vhosts", name)
-        self.name, self.source, self.path = name, rabbit.channel(name), f"/admin/v2/meridian/amqp/public/{name}"
-        self.url = f"amqp://{USER}:{quote(PASSWORD, safe='')}@127.0.0.1:{rabbit.ports['amqp']}/{name}"
-        self.migration = migration(self.url)
-
-    def fill(self, queue, bodies, arguments=None, **flags):
-        self.source.queue_declare(queue, durable=True, arguments=arguments, **flags)
-        channel, persistent = self.source.connection.channel(), BasicProperties(delivery_mode=2)
-        for body in bodies[:-1]:
-            channel.basic_publish("", queue, body, persistent)
-        channel.confirm_delivery()
-        for body in bodies[-1:]:
-            channel.basic_publish("", queue, body, persistent)
-
-    def left(self, queue):
-        return self.source.queue_declare(queue, passive=True).method.message_count
-
-    def target(self):
-        return amqp_channel(cluster.nodes[0], self.name, ("admin", f"token:{token}"))
-
-    def received(self, queue, **arguments):
-        return read(self.target(), queue, arguments)
-
-    def bodies(self, queue, **arguments):
-        return [message[-1] for message in self.received(queue, **arguments)]
-
-    def has_statistics(self):
-        return all("effective_policy_definition" in queue for queue in rabbit.http("GET", "queues", self.name))
-
-
-def migration(url, admin=None):
-    admin = admin or f"http://127.0.0.1:{rabbit.ports['http']}"
-    return Migration(cluster.nodes, f"--from={url}", f"--from-admin={admin}", f"--auth-token=token:{token}")
-
-
-def numbers(count, first=0):
-    return [b"%d" % number for number in range(first, first + count)]
-
-
-def read(channel, queue, arguments=None):
-    count, messages = channel.queue_declare(queue, passive=True).method.message_count, []
-    channel.basic_qos(prefetch_count=1000)
-    deliveries = channel.consume(queue, arguments=arguments, inactivity_timeout=60)
-    for _ in range(count):
-        method, properties, body = next(deliveries)
-        messages.append((method.exchange, method.routing_key, vars(properties), body))
-        if len(messages) % 250 == 0 or len(messages) == count:
-            channel.basic_ack(method.delivery_tag, multiple=True)
-    channel.connection.close()
-    return messages
+from pika.exceptions import ChannelClosedByBroker
+from services.fixtures import amqp_channel, run_checks
 
 
 def definitions_leave_the_source_unchanged():
@@ -167,65 +105,28 @@ def messages_at_risk_stay_in_the_source():
     assert [host.bodies(queue) for queue in ("full", "heavy", "limited")] == [[b"4"], numbers(5), numbers(20)]
 
 
-def following_and_interrupts_repeat_nothing():
-    host = Host("following")
-    host.fill("empty", [], STREAM)
-    host.migration.start(MOVE)
-    host.migration.reaches("following")
-    assert "another migration" in host.migration.run("--yes", code=75)
-    cluster.http("POST", "/admin/v2/namespaces/public/following/deduplication", True)
-    with host.migration.frozen():
-        host.fill("late", numbers(2 * MESSAGES))
-        host.fill("stream", numbers(MESSAGES), STREAM)
-    until("the move starts", lambda: host.left("late") < 2 * MESSAGES, 60)
-    moved = host.migration.interrupt()["messages"]
-    assert moved + host.migration.once(MOVE)["messages"] == 3 * MESSAGES
-    assert host.bodies("late") == numbers(2 * MESSAGES)
-    host.target().basic_publish("", "stream", b"own")
-    assert host.migration.once(MOVE)["messages"] == 0
-    assert host.bodies("stream", **{"x-stream-offset": "first"}) == [*numbers(MESSAGES), b"own"]
-
-
-def kills_lose_nothing():
-    host, count = Host("kills"), 2 * MESSAGES
-    queues = {"classic": None, "quorum": QUORUM, "auto": None, "stream": STREAM}
-
-    def is_storing(queue, before):
-        status, stats = cluster.nodes[0].ask("GET", f"/admin/v2/persistent/public/kills/{queue}/internalStats")
-        return host.migration.is_running() and status == 200 and stats["numberOfEntries"] > before
-
-    victims = [("command", "quorum"), ("command", "stream"), ("target", "classic"), ("source", "quorum")]
-    for index, (victim, watched) in enumerate(victims):
-        for queue, arguments in queues.items():
-            host.fill(queue, numbers(count, index * count), arguments, auto_delete=queue == "auto")
-        until("RabbitMQ reports the delivery limit", host.has_statistics)
-        before = host.target().queue_declare(watched, passive=True).method.message_count if index else 0
-        host.migration.start(MOVE)
-        until("the move is under way", lambda: is_storing(watched, before + 20), 90)  # noqa: B023
-        if victim == "command":
-            host.migration.process.kill()
-            host.migration.process.wait()
-            host.migration.start(MOVE)
-        else:
-            with host.migration.frozen():
-                assert host.left(watched) > 0, "the kill comes too late"
-                server = rabbit if victim == "source" else cluster.owner(f"persistent://public/kills/{watched}")
-                server.kill()
-            server.start()
-            host.source = rabbit.channel(host.name)
-        host.migration.reaches("following")
-        host.migration.interrupt()
-    assert host.migration.once(MOVE)["state"] == "finished"
-    expected = numbers(len(victims) * count)
-    for queue in ("classic", "quorum", "auto"):
-        bodies = host.bodies(queue)
-        print(f"{queue}: {len(bodies) - len(expected)} duplicates of {len(expected)}")
-        assert list(dict.fromkeys(bodies)) == expected and host.left(queue) == 0, queue
-        # RabbitMQ may forget any acknowledgement when it is killed.
-        earlier = [body for body in bodies if int(body) < 3 * count]
-        assert len(earlier) <= 3 * (count + BATCH), queue
-    copy = host.received("stream", **{"x-stream-offset": "first"})
-    assert [(one[2]["headers"]["x-stream-offset"], one[3]) for one in copy] == list(enumerate(expected))
+def users_keep_their_passwords_and_permissions():
+    host, users = Host("users"), "/admin/v2/meridian/users/public"
+    host.fill("app.q", [])
+    for user, expression in {"ann@example.com": r"^app\.", "taken": ".*", "loose": "app"}.items():
+        rabbit.http("PUT", "users", user, password="pencil", tags="")
+        rabbit.http("PUT", "permissions", host.name, user, configure="", write=expression, read="")
+    cluster.http("POST", f"{users}/taken/password", {"password": "own"})
+    plan = host.migration.run("--dry-run")
+    for text in ("create user 'ann@example.com'", "existing user 'taken'", "user 'loose': 'write' is"):
+        assert text in plan, plan
+    assert "ann" not in str(cluster.http("GET", users))
+    for _ in range(2):
+        host.migration.run("--yes")
+    assert "loose" not in str(cluster.http("GET", users))
+    for login in (("ann@example.com", "pencil"), ("taken", "own")):
+        channel = amqp_channel(cluster.nodes[1], host.name, login)
+        channel.basic_publish("", "app.q", b"m")
+        with pytest.raises(ChannelClosedByBroker, match="403"):
+            channel.basic_get("app.q")
+    furnish(cluster, "small/one", maxTopics=1)
+    host.fill("second", [])
+    assert "maxTopics" in host.migration.run("--dry-run", "--into=small/one", code=1)
 
 
 def tls_and_bad_input():
@@ -257,21 +158,11 @@ def tls_and_bad_input():
         assert text in error and "s3cret" not in error, error
 
 
-if not shutil.which("rabbitmq-server", path=PATH):
-    print("NOT RUN: needs RabbitMQ; run .ci/rabbitmq")
-    sys.exit()
-authority, keys = Authority(FOLDER), Keys(FOLDER, "secret")
-certificate, key = authority.issue("rabbit", SERVER)
-rabbit = RabbitMQ(FOLDER / "rabbitmq", {"cacertfile": authority.certificate, "certfile": certificate, "keyfile": key})
-cluster, token = ThreeNodes(FOLDER, extra=keys.config(FOLDER / "auth.toml").read_text()), token_of(keys, "admin")
-for node in cluster.nodes:
-    node.token = token
 CHECKS = [
     definitions_leave_the_source_unchanged,
     messages_arrive_as_rabbitmq_delivers_them,
     messages_at_risk_stay_in_the_source,
-    following_and_interrupts_repeat_nothing,
+    users_keep_their_passwords_and_permissions,
     tls_and_bad_input,
-    kills_lose_nothing,
 ]
 run_checks(CHECKS, [*cluster.nodes, rabbit])

@@ -319,8 +319,10 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     waiting("amqp/stream_regions.py", 20),
     // Malformed AMQP 0-9-1 and misbehaving clients harm no other client.
     busy("amqp/bad_input.py", 4),
-    // `meridian migrate` empties a real RabbitMQ, and loses nothing when it or either server is killed.
-    waiting("migrate/from_rabbitmq.py", 120),
+    // `meridian migrate` empties a real RabbitMQ, and copies its definitions and users.
+    waiting("migrate/from_rabbitmq.py", 60),
+    // It loses nothing when it or either server is killed.
+    waiting("migrate/from_rabbitmq_kills.py", 80),
     // An unchanged Celery worker.
     waiting("amqp/celery_worker.py", 8),
     // RabbitMQ's management API at quotas, under TLS, and through the loss of a node and a switchover.

@@ -9,12 +9,17 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(super) const LISTS: [&str; 4] = ["exchanges", "queues", "bindings", "policies"];
 /// Half of what the target takes in one request.
 const REQUEST_BYTES: usize = 512 << 10;
+const REQUEST_POLICY_BYTES: u64 = 2 << 20;
 const REQUEST_OBJECTS: usize = 500;
 
 #[derive(Default, PartialEq)]
 pub(super) struct Definitions {
     /// By list, and then by name. A binding's name is its JSON.
     kept: BTreeMap<&'static str, BTreeMap<String, Value>>,
+    /// The memory of each compiled policy.
+    policy_bytes: BTreeMap<String, u64>,
+    /// Those of the queues.
+    pub(super) topics: BTreeSet<String>,
     left_out: BTreeSet<(&'static str, String)>,
     pub(super) warnings: BTreeSet<String>,
 }
@@ -61,6 +66,10 @@ impl Definitions {
         match amqp::check_definitions(&json!(file), namespace) {
             Ok(report) => {
                 self.warnings.extend(strings(&report["warnings"]).map(str::to_owned));
+                self.topics.extend(strings(&report["needs"]["topics"]).map(str::to_owned));
+                if list == "policies" {
+                    self.policy_bytes.insert(name.clone(), report["needs"]["memoryBytes"].as_u64().unwrap_or(0));
+                }
                 self.kept.entry(list).or_default().insert(name, object);
             }
             Err((_, cause)) => {
@@ -84,18 +93,59 @@ impl Definitions {
 
     /// The bodies of the requests that import a list.
     pub(super) fn requests(&self, list: &str) -> Vec<Value> {
-        let (mut parts, mut bytes) = (Vec::<Vec<&Value>>::new(), 0);
-        for object in self.kept.get(list).into_iter().flat_map(BTreeMap::values) {
+        let (mut parts, mut bytes, mut policy_bytes) = (Vec::<Vec<&Value>>::new(), 0, 0);
+        for (name, object) in self.kept.get(list).into_iter().flatten() {
             let size = object.to_string().len();
+            let compiled = if list == "policies" { self.policy_bytes[name] } else { 0 };
             bytes += size;
+            policy_bytes += compiled;
+            let fits = bytes <= REQUEST_BYTES && policy_bytes <= REQUEST_POLICY_BYTES;
             match parts.last_mut() {
-                Some(part) if bytes <= REQUEST_BYTES && part.len() < REQUEST_OBJECTS => part.push(object),
+                Some(part) if fits && part.len() < REQUEST_OBJECTS => part.push(object),
                 _ => {
                     parts.push(vec![object]);
-                    bytes = size;
+                    (bytes, policy_bytes) = (size, compiled);
                 }
             }
         }
         parts.into_iter().map(|part| json!({ list: part })).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn namespace() -> NamespaceName {
+        NamespaceName::parse("public/shop").unwrap()
+    }
+
+    #[test]
+    fn unsupported_objects_are_left_out_with_their_bindings() {
+        let binding = |source: &str| json!({ "source": source, "destination": "a/b", "destination_type": "queue" });
+        let file = json!({
+            "exchanges": [{ "name": "good", "type": "topic" }, { "name": "odd", "type": "x-random" }],
+            "queues": [{ "name": "a/b" }],
+            "bindings": [binding("good"), binding("odd")],
+            "policies": [{ "name": "p", "pattern": "", "definition": { "max-length": 1, "federation-upstream": "u" } }],
+            "parameters": [{ "component": "shovel", "name": "s", "value": "s3cret" }],
+        });
+        let own = Definitions::select(&file, &namespace());
+        assert_eq!(LISTS.map(|list| own.count(list)), [1; 4]);
+        assert_eq!(own.get("policies", "p").unwrap()["definition"], json!({ "max-length": 1 }));
+        assert!(own.lacks_exchange("odd") && own.topics.contains("a%2Fb"));
+        assert_eq!(own.warnings.len(), 4, "{:?}", own.warnings);
+        assert!(!own.warnings.iter().any(|text| text.contains("s3cret")));
+    }
+
+    #[test]
+    fn the_target_accepts_each_request_of_many_policies() {
+        let pattern = format!("^{}$", "abcdefghijklmnopqrstuvwxyz0123456789".repeat(4));
+        let policy = |n| json!({ "name": format!("p{n}"), "pattern": pattern, "definition": { "max-length": 1 } });
+        let file = json!({ "policies": Vec::from_iter((0..120).map(policy)) });
+        let own = Definitions::select(&file, &namespace());
+        assert!(own.policy_bytes.values().sum::<u64>() > 2 * REQUEST_POLICY_BYTES);
+        let count = |body: &Value| amqp::check_definitions(body, &namespace()).unwrap()["policies"].as_u64().unwrap();
+        assert_eq!(own.requests("policies").iter().map(count).sum::<u64>(), 120);
     }
 }

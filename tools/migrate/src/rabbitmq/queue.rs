@@ -65,3 +65,23 @@ impl Queue {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn a_quorum_queue_has_a_delivery_limit_unless_the_source_rules_it_out() {
+        for (policy, reported, expected) in [
+            (Value::Null, Value::Null, [true, true]),
+            (json!({}), Value::Null, [false, true]),
+            (json!({ "delivery-limit": 3 }), Value::Null, [true, true]),
+            (json!({ "delivery-limit": -1 }), json!("unlimited"), [false, false]),
+        ] {
+            let listed = json!({ "type": "quorum", "effective_policy_definition": policy, "delivery_limit": reported });
+            let queue = Queue { listed, count: Count::default() };
+            assert_eq!(["3.13.7", "4.2.5"].map(|version| queue.has_delivery_limit(version)), expected, "{policy}");
+        }
+    }
+}

@@ -1,0 +1,89 @@
+//! The users of one virtual host, for `meridian migrate`. Unlike an import, it replaces nothing and takes each user alone.
+
+use crate::http::{Error, items, text};
+use crate::session::{Pending, Session, Vhost};
+use crate::{permissions, users};
+use auth::UserName;
+use base::NamespaceName;
+use serde_json::Value;
+
+/// A user of RabbitMQ with its permission.
+pub struct MigratedUser {
+    given: Value,
+    permission: permissions::Change,
+}
+
+impl MigratedUser {
+    /// The users of a definitions file that have a permission in `vhost`, with their names.
+    pub fn select(file: &Value, vhost: &str, target: &NamespaceName) -> Vec<(String, Result<Self, Error>)> {
+        let list = |name: &'static str| items(&file[name]).iter().filter(move |own| own["vhost"] == vhost);
+        let read = |own: &Value| -> Result<Self, Error> {
+            let name = text(&own["user"]);
+            if list("topic_permissions").any(|topic| topic["user"] == name && permissions::restricts_keys(topic)) {
+                return Err(Error::invalid("it has a topic permission, and ACLs cannot restrict routing keys"));
+            }
+            let user = UserName::escaped(target.tenant().clone(), name).map_err(Error::invalid)?;
+            let given = items(&file["users"]).iter().find(|user| user["name"] == name);
+            let given = given.ok_or_else(|| Error::missing("user", name))?.clone();
+            users::check_limits(&given)?;
+            let vhost = Vhost { name: vhost.to_owned(), namespace: target.clone() };
+            Ok(Self { given, permission: permissions::Change::new(vhost, user, own)? })
+        };
+        list("permissions").map(|own| (text(&own["user"]).to_owned(), read(own))).collect()
+    }
+
+    /// Its user name in the target.
+    pub fn login(&self) -> String {
+        users::login_of(&self.permission.user)
+    }
+
+    /// Its path in the admin API.
+    pub fn path(&self) -> String {
+        format!("/admin/v2/{}", users::path(&self.permission.user))
+    }
+
+    /// Creates the user and its permission, unless they exist. Returns warnings.
+    pub fn add(self, session: &Session) -> Pending<'_, Result<Vec<String>, Error>> {
+        let Self { given, mut permission } = self;
+        Box::pin(async move {
+            let (role, mut warnings) = (permission.user.to_string(), Vec::new());
+            // The node may not show a new tenant yet.
+            if users::resolve(session, &role).ok().as_ref() != Some(&permission.user) {
+                return Err(Error::missing("tenant", permission.user.tenant().as_str()));
+            }
+            let user = users::Change::check(session, &role, &given).await?;
+            if user.is_new {
+                user.apply(session).await?;
+                warnings = user.warnings;
+            }
+            if !permissions::has_acls(session, &permission.vhost, &role).await? {
+                permission.apply(session).await?;
+                warnings.append(&mut permission.warnings);
+            }
+            Ok(warnings)
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn a_user_is_left_out_rather_than_given_more() {
+        let all = [("a@b.c", "v", ".*"), ("elsewhere", "w", ".*"), ("loose", "v", "log"), ("keyed", "v", ".*")];
+        let permissions = all.map(
+            |(user, vhost, read)| json!({ "user": user, "vhost": vhost, "configure": "", "write": "", "read": read }),
+        );
+        let file = json!({
+            "users": all.map(|own| json!({ "name": own.0 })),
+            "permissions": permissions,
+            "topic_permissions": [{ "user": "keyed", "vhost": "v", "write": "^a", "read": ".*" }],
+        });
+        let found = MigratedUser::select(&file, "v", &NamespaceName::parse("acme/v").unwrap());
+        let [(_, Ok(user)), (_, Err(loose)), (_, Err(keyed))] = &found[..] else { panic!("another selection") };
+        assert_eq!(user.login(), "acme.a@b.c");
+        assert!(loose.reason.contains("'read' is") && keyed.reason.contains("topic permission"));
+    }
+}
