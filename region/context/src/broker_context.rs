@@ -245,6 +245,12 @@ impl BrokerContext {
         self.cluster.view().into_iter().flat_map(View::nodes).all(|(_, record, _)| record.newest_format >= Some(format))
     }
 
+    /// An older node takes the classic members of a converted Kafka group for members with the consumer protocol.
+    pub fn knows_mixed_groups(&self, namespace: &base::NamespaceName) -> bool {
+        // A region offers that capability once it has format 15.
+        self.is_known_by_all_nodes(15) && self.peer_without(&parity::Capability::amqp_policies(), namespace).is_none()
+    }
+
     /// # Errors
     /// The reason why this region may not store an entry of this format.
     #[inline]

@@ -75,6 +75,11 @@ pub trait Catalog {
     fn may_consume(&self, group: &str, partition: &Partition) -> bool;
     fn may_use(&self, group: &str) -> bool;
 
+    /// Whether every node can read a group that has members of both protocols.
+    fn allows_mixed_groups(&self) -> bool {
+        true
+    }
+
     /// Whether the primary region took over in a failover.
     fn has_failed_over(&self) -> bool {
         false

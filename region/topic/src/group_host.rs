@@ -292,6 +292,10 @@ impl Catalog for Namespace<'_> {
         Some(Incarnation { topic: 0, log: directory.incarnation(&log).filter(|_| is_whole_topic)? })
     }
 
+    fn allows_mixed_groups(&self) -> bool {
+        self.core.knows_mixed_groups(self.name)
+    }
+
     fn share_configs(&self, group: &str) -> ShareConfigs {
         share_configs(self.name, group, self.core)
     }

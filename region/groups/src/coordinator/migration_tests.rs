@@ -2,10 +2,12 @@
 //!
 //! Ownership is checked as the clients see it: a partition is owned from the response that assigns it until the client releases it.
 
-use super::tests::{Fixture, commit, join};
-use crate::Catalog;
+use super::tests::{Fixture, Topics, commit, join};
+use crate::{Catalog, Incarnation, Requester};
 use api::group::consumer::{ConsumerHeartbeat, ConsumerOp, LEAVE_EPOCH, STATIC_LEAVE_EPOCH};
-use api::group::{GroupError, GroupKind, GroupOp, GroupReply, GroupState, Join, Member};
+use api::group::{GroupError, GroupKind, GroupOp, GroupReply, GroupState, Join, Member, Partition};
+use api::io::ConnId;
+use api::topic_id::TopicInfo;
 use base::Rng;
 use bytes::{Buf, BufMut, Bytes};
 use std::collections::BTreeSet;
@@ -282,4 +284,45 @@ fn a_classic_member_that_does_not_join_again_is_removed() {
         fixture.advance(Duration::from_secs(5));
     }
     assert_eq!(fixture.heartbeat(&old.member, old.epoch), Err(GroupError::UnknownMember));
+}
+
+struct WithOlderNode;
+
+impl Catalog for WithOlderNode {
+    fn topic(&self, name: &str) -> Option<TopicInfo> {
+        Topics(1).topic(name)
+    }
+
+    fn incarnation(&self, partition: &Partition) -> Option<Incarnation> {
+        Topics(1).incarnation(partition)
+    }
+
+    fn may_consume(&self, _: &str, _: &Partition) -> bool {
+        true
+    }
+
+    fn may_use(&self, _: &str) -> bool {
+        true
+    }
+
+    fn allows_mixed_groups(&self) -> bool {
+        false
+    }
+}
+
+#[test]
+fn protocols_mix_only_once_every_node_can_read_that() {
+    let protocols = vec![("any".to_owned(), encode(SUBSCRIPTION, &Indexes::new()))];
+    let classic = GroupOp::Join(Join { protocols, ..join(&Member::default(), &[]) });
+    let modern = Client::default().heartbeat(0, "t", &Fixture::new());
+    for ops in [[&classic, &modern], [&modern, &classic]] {
+        let mut fixture = Fixture::new();
+        for (request_id, op) in (100..).zip(ops) {
+            let to = Requester { conn: ConnId(1), request_id };
+            fixture.coordinator.handle(to, "g".to_owned(), op.clone(), &WithOlderNode, fixture.now);
+            fixture.settle();
+        }
+        assert_eq!(fixture.responses[&101], Err(GroupError::InconsistentProtocol));
+        fixture.call(ops[1].clone()).unwrap();
+    }
 }

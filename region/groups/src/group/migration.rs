@@ -26,7 +26,7 @@ impl Group {
         if request.epoch != JOIN_EPOCH {
             return Err(GroupError::UnknownMember);
         }
-        if !self.members.is_empty() && self.protocol_type != PROTOCOL_TYPE {
+        if !self.members.is_empty() && (self.protocol_type != PROTOCOL_TYPE || !env.catalog.allows_mixed_groups()) {
             return Err(GroupError::InconsistentProtocol);
         }
         let mut own =
@@ -72,6 +72,9 @@ impl Group {
         if !member.id.is_empty() {
             let is_new = member.instance_id.is_none() && self.pending.remove(&member.id).is_some();
             return own.classic_join(member, is_new, state, env);
+        }
+        if !env.catalog.allows_mixed_groups() {
+            return Err(GroupError::InconsistentProtocol);
         }
         member.id = ids.issue(member.instance_id.as_ref().unwrap_or(&join.client_id));
         if !join.can_rejoin_with_id || member.instance_id.is_some() {
