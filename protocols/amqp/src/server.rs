@@ -106,7 +106,7 @@ impl Service for Server {
             (["policies", ..] | [AdminRequest::DECLARE, "policies", ..], _) => host.handle_admin(request, env),
             (["connections"], false) => admin::list(request, v091, v1),
             (["connections", id], false) => admin::find(id, v091, v1).map(|(_, description)| description),
-            (["connections", id], true) => admin::close(id, v091, v1, host, env),
+            (["connections", id], true) => admin::close(id, request, v091, v1, host, env),
             ([AdminRequest::DECLARE, ..], _) if !host.is_ready() => Ok(serde_json::json!({ "pending": true })),
             ([AdminRequest::DECLARE, "definitions"], _) => self.imports.start(request, host, env),
             ([AdminRequest::DECLARE, ..], _) if declarations::flag(request, "dryRun")? => {

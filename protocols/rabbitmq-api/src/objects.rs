@@ -165,6 +165,13 @@ pub(crate) async fn connection(session: &Session, name: &str) -> Result<(Vhost, 
     if is_same { Ok((vhost, id.to_owned())) } else { Err(Error::missing("connection", name)) }
 }
 
+/// With RabbitMQ's text, by which clients tell this from a failure.
+pub(crate) async fn close(session: &Session, vhost: &Vhost, id: &str) -> Result<Value> {
+    session
+        .delete(&format!("{}?reason={}", vhost.object("connections", id), encode("Closed via management plugin")))
+        .await
+}
+
 /// Those of the connection in a name.
 pub(crate) async fn channels(session: &Session, name: &str) -> Result<Vec<Value>> {
     let (vhost, id) = connection(session, name).await?;
@@ -180,7 +187,7 @@ pub(crate) async fn connections_of(session: &Session, role: &str, closes: bool, 
             select(session, &vhost.amqp("/connections?"), &|own| own["role"] == role || own["role"] == user).await,
         )? {
             if closes {
-                found(session.delete(&vhost.object("connections", text(&own["id"]))).await)?;
+                found(close(session, &vhost, text(&own["id"])).await)?;
             }
             out.push(render::object("connections", &vhost, &own))?;
         }

@@ -82,6 +82,13 @@ pub(crate) async fn nodes(session: &Session) -> Result<Vec<Value>> {
     Ok(items(&all["nodes"]).iter().map(node).collect())
 }
 
+/// Every running node accepts the clients of every virtual host.
+pub(crate) async fn cluster_state(session: &Session) -> Result<Value> {
+    let all = session.get(NODES).await?;
+    let state = |own: &Value| (node_name(&own["id"]), if own["isUp"] == true { "running" } else { "nodedown" });
+    Ok(items(&all["nodes"]).iter().map(state).collect())
+}
+
 pub(crate) fn whoami(session: &Session) -> Value {
     let is_admin = session.tenant().is_some_and(|tenant| session.administers(tenant.as_str()));
     let tag = if is_admin { "administrator" } else { "management" };

@@ -119,7 +119,9 @@ async fn get(session: &Session, path: &[&str]) -> Result<Option<Value>> {
         ["cluster-name"] => json!({ "name": session.caller["region"] }),
         ["nodes", name] => named(overview::nodes(session).await?, "node", name)?,
         ["aliveness-test", vhost] => overview::aliveness(session, &session.vhost(vhost)?).await?,
-        ["vhosts", vhost] => vhosts::get(session, &session.vhost(vhost)?).await?,
+        ["vhosts", vhost] => {
+            vhosts::get(session, &session.vhost(vhost)?, &overview::cluster_state(session).await?).await?
+        }
         [list @ ("queues" | "exchanges" | "policies"), vhost, name] => {
             objects::get(session, &session.vhost(vhost)?, list, name).await?
         }
@@ -159,8 +161,9 @@ async fn list(session: &Session, request: &Request, path: &[&str], out: &mut Lis
             objects::bindings(session, &session.vhost(vhost)?, ends, out).await?;
         }
         ["vhosts"] => {
+            let nodes = overview::cluster_state(session).await?;
             for vhost in session.vhosts().await? {
-                out.extend(visible(vhosts::get(session, &vhost).await.map(Some))?)?;
+                out.extend(visible(vhosts::get(session, &vhost, &nodes).await.map(Some))?)?;
             }
         }
         ["permissions"] | ["users", _, "permissions"] => {
@@ -259,7 +262,7 @@ async fn delete(session: &Session, request: &Request, path: &[&str]) -> Result<(
         }
         ["connections", name] => {
             let (vhost, id) = objects::connection(session, name).await?;
-            session.delete(&vhost.object("connections", &id)).await.map(drop)
+            objects::close(session, &vhost, &id).await.map(drop)
         }
         _ => Err(unsupported(request)),
     }

@@ -72,9 +72,12 @@ pub(crate) async fn settings(session: &Session, vhost: &Vhost) -> Result<Value> 
     Ok(merged(json!({ "name": vhost.name, "metadata": metadata }), metadata))
 }
 
-pub(crate) async fn get(session: &Session, vhost: &Vhost) -> Result<Value> {
+pub(crate) async fn get(session: &Session, vhost: &Vhost, cluster_state: &Value) -> Result<Value> {
     let statistics = render::statistics(&session.get(&vhost.amqp("")).await?);
-    Ok(merged(settings(session, vhost).await?, merged(json!({ "tracing": false }), statistics)))
+    Ok(merged(
+        settings(session, vhost).await?,
+        merged(json!({ "tracing": false, "cluster_state": cluster_state }), statistics),
+    ))
 }
 
 /// The name is stored too, because a namespace has several: `/shop` and `shop`, for example. That of `/` depends on the login.

@@ -76,9 +76,10 @@ def messages_counts_and_consumers(cluster):
     assert api.get("queues", VHOST, "work")["consumer_details"] == [consumer]
     assert api.get("channels", consumer["channel_details"]["name"])["user"] == "admin"
     api.delete("connections", consumer["channel_details"]["connection_name"])
-    with pytest.raises(AMQPConnectionError):
+    with pytest.raises(AMQPConnectionError, match="Closed via management plugin"):
         channel.queue_declare("work", passive=True)
     assert [node["running"] for node in api.get("nodes")] == [True] * 3
+    assert list(api.get("vhosts", VHOST)["cluster_state"].values()) == ["running"] * 3
     assert api.get("aliveness-test", VHOST) == api.get("health", "checks", "alarms") == {"status": "ok"}
     assert api.get("health", "checks", "port-listener", "1", status=503)["missing"] == 1
 

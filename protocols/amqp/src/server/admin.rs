@@ -34,16 +34,18 @@ pub(crate) fn find(
 
 pub(crate) fn close(
     id: &str,
+    request: &AdminRequest,
     v091: &mut Connections,
     v1: &mut crate::v1::Connections,
     host: &mut VirtualHost,
     env: &mut dyn Env,
 ) -> AdminResponse {
-    const REASON: &str = "an operator closed the connection";
+    let reason =
+        &format!("{:.200}", request.query.get("reason").map_or("an operator closed the connection", String::as_str));
     let (id, description) = find(id, v091, v1)?;
-    v1.close(id, REASON, host, env);
+    v1.close(id, reason, host, env);
     v091.with(id, host, env, |connection, cx| {
-        connection.fail(Code::CONNECTION_FORCED.because(REASON), cx);
+        connection.fail(Code::CONNECTION_FORCED.because(reason.as_str()), cx);
         connection.run(cx);
     });
     Ok(description)
