@@ -9,6 +9,7 @@
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
+use crate::service::{Kind, SHARD_TOPIC_PREFIX, parse_index};
 use base::TopicName;
 
 /// Bundles of a new namespace, Pulsar's default.
@@ -198,6 +199,11 @@ pub fn topic_hash(topic: &TopicName) -> u32 {
     if topic.is_group_coordinator() {
         // It shares a node with the topic whose groups it takes over.
         return crc32(format!("persistent://{}/{}", topic.namespace(), TopicName::LEGACY_GROUPS).as_bytes());
+    }
+    if let Some(index) = topic.local().strip_prefix(SHARD_TOPIC_PREFIX).and_then(parse_index) {
+        // For every number of shards, their state topics are at equal distances.
+        let first = crc32(format!("persistent://{}/{}", topic.namespace(), Kind::Mqtt.state_topic()).as_bytes());
+        return first.wrapping_add(u32::from(index).reverse_bits());
     }
     crc32(topic.to_string().as_bytes())
 }

@@ -144,6 +144,9 @@ pub struct Policies {
     #[serde(rename = "mqttPermissions", deserialize_with = "lenient::or_default")]
     #[serde(skip_serializing_if = "FilterGrants::is_empty")]
     pub mqtt_permissions: FilterGrants,
+    /// The number of shards of the MQTT service; Meridian extension.
+    #[serde(rename = "mqttShards", skip_serializing_if = "Option::is_none")]
+    pub mqtt_shards: Option<u8>,
 }
 
 /// Bytes or seconds after which ledgers are offloaded; Pulsar writes −1 if it is not set.

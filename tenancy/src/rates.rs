@@ -30,6 +30,17 @@ impl Rate {
         Self { bytes: Some(bytes).filter(|count| *count > 0), ..Self::NONE }
     }
 
+    /// The lower of each limit, over the longer period.
+    pub fn stricter(self, other: Self) -> Self {
+        let period_s = self.period_s.max(other.period_s).max(1);
+        let lower = |limit: fn(Self) -> Option<u64>| {
+            let scaled =
+                |rate: Self| Some(limit(rate)?.saturating_mul(period_s.into()) / u64::from(rate.period_s.max(1)));
+            [self, other].into_iter().filter_map(scaled).min()
+        };
+        Self { messages: lower(|rate| rate.messages), bytes: lower(|rate| rate.bytes), period_s }
+    }
+
     /// Whether nothing is limited.
     pub fn is_none(self) -> bool {
         self.messages.is_none() && self.bytes.is_none()

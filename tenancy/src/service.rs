@@ -7,7 +7,8 @@ mod shard;
 
 pub use metadata::Metadata;
 pub use permissions::{Access, Action, FilterRule, Permissions};
-pub use shard::{MQTT_PEERS_TOPIC, Shard};
+pub use shard::{MQTT_PEERS_TOPIC, Shard, is_mqtt_log};
+pub(crate) use shard::{SHARD_TOPIC_PREFIX, parse_index};
 
 /// The topic with all MQTT messages of a namespace, and the service's subscription to it.
 pub const MQTT_TOPIC: &str = "mqtt";

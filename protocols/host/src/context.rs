@@ -58,6 +58,8 @@ pub(crate) const RETRY: Backoff = Backoff::from_millis(8, 1_024);
 pub(crate) struct Context {
     pub now: Now,
     pub config: HostConfig,
+    /// Its local name.
+    pub state_topic: String,
     /// Unique to this run.
     pub producer_name: String,
     /// The epoch of the state topic's exclusive producer, once that is open. A later host has a higher one.
@@ -82,6 +84,7 @@ impl Context {
     pub(crate) fn new(now: Now, config: HostConfig) -> Self {
         Self {
             now,
+            state_topic: service::Shard::state_topic(config.kind, config.metadata.shard.index),
             producer_name: format!("{}-{:x}", config.kind.name(), config.seed),
             config,
             host_epoch: None,

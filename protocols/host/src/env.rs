@@ -183,7 +183,8 @@ impl Clients for HostEnv {
 
     fn charge_delivery(&mut self, client: ClientId, bytes: u64, is_prepaid: bool) {
         self.clients.roles.charge(self.cx.now.mono, client, Direction::Dispatch, bytes);
-        if !is_prepaid {
+        // The broker does not charge the reads of a shard.
+        if !is_prepaid || !self.cx.config.metadata.shard.is_alone() {
             self.uncharged.messages += 1;
             self.uncharged.bytes += bytes;
         }

@@ -73,8 +73,10 @@ fn settings_hash(cx: &Context) -> u32 {
 
 impl StateLog {
     pub(crate) fn new(topics: &mut TopicTasks, cx: &Context) -> Self {
-        let (topic, subscription) = (cx.config.kind.state_topic().to_owned(), "state".to_owned());
-        let spec = ConsumerSpec { topic, subscription, mode: Mode::Log, start: Start::Earliest, create_topic: true };
+        let (topic, subscription) = (cx.state_topic.clone(), "state".to_owned());
+        // A shard restarts at once, when its node may not know yet that the state topic was deleted.
+        let create_topic = cx.config.metadata.shard.is_alone() || cx.config.metadata.state_id.is_none();
+        let spec = ConsumerSpec { topic, subscription, mode: Mode::Log, start: Start::Earliest, create_topic };
         Self {
             table: Table::new(SNAPSHOT_BYTES_MIN),
             written: Version::default(),
@@ -157,7 +159,7 @@ impl StateLog {
         topics: &mut TopicTasks,
         cx: &Context,
     ) -> Result<Option<Event>, String> {
-        let (previous, topic) = (self.trim.previous.replace(record.id), cx.config.kind.state_topic());
+        let (previous, topic) = (self.trim.previous.replace(record.id), &cx.state_topic);
         if record.message.payload.is_empty() {
             let Some(replay) = self.replay.take_if(|_| record.is_own) else { return Ok(None) };
             self.load(*replay, service, topics, cx);
@@ -200,7 +202,7 @@ impl StateLog {
         if let Some((id, after)) =
             trim.candidate.filter(|(_, after)| trim.check.is_none() && (after + 1).is_power_of_two())
         {
-            trim.check = Some((topics.run(cx.config.kind.state_topic(), cx, |_| Step::CheckReplication(after)), id)); // I2
+            trim.check = Some((topics.run(&cx.state_topic, cx, |_| Step::CheckReplication(after)), id)); // I2
         }
     }
 
@@ -238,6 +240,6 @@ impl StateLog {
         let publish = Publish::new(ticket, Message { payload, ..Message::default() }, None, is_local, cx);
         self.pending_bytes += publish.size();
         self.pending.push_back(PendingRecord { ticket, bytes: publish.size(), completes });
-        topics.publish(cx.config.kind.state_topic(), publish, cx);
+        topics.publish(&cx.state_topic.clone(), publish, cx);
     }
 }

@@ -78,7 +78,7 @@ impl TopicTasks {
     }
 
     pub(crate) fn publish(&mut self, topic: &str, publish: Publish, cx: &mut Context) {
-        let is_state = topic == cx.config.kind.state_topic();
+        let is_state = topic == cx.state_topic;
         if let Some(error) = self.state_error.as_ref().filter(|_| is_state) {
             return publish.complete(Err(error.clone()), cx);
         }
@@ -205,7 +205,7 @@ impl TopicTasks {
                 let topic = &writer.layout.topic;
                 let error = outcome.err().unwrap_or_else(|| crate::context::unavailable(topic));
                 self.writers.remove(topic);
-                if topic == cx.config.kind.state_topic() {
+                if *topic == cx.state_topic {
                     self.state_error = Some(error.clone());
                 }
                 writer.close(&error, cx);

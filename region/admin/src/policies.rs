@@ -5,6 +5,7 @@ pub(crate) mod all_policies;
 pub(crate) mod applied;
 pub(crate) mod backlog_quota;
 pub(crate) mod mqtt_permissions;
+pub(crate) mod mqtt_shards;
 pub(crate) mod namespace_policies;
 pub(crate) mod no_effect;
 pub(crate) mod offload;

@@ -4,6 +4,8 @@
 //!
 //! **Tests**  `tests/services.rs`.
 
+mod shards;
+
 use crate::handler::access::{Access, Target, is_allowed};
 use crate::handler::call::Call;
 use crate::handler::commands::unexpected;
@@ -138,6 +140,9 @@ fn forward(context: &Context<'_>, call: Call, mut request: AdminRequest) -> Next
     let (kind, namespace, path) = target(context, &call)?;
     let is_admin = is_allowed(context, Access::On(Operation::ManageServices, Target::Namespace), &call);
     (request.path, request.query) = (path, call.query);
+    if context.core.service_shards(kind, &namespace) > 1 && context.directory().has_state_topic(kind, &namespace) {
+        return shards::forward(context.core.state_topics(kind, &namespace), request).map(Step::without_redirect);
+    }
     let Some(topic) = ServiceTopic::state(kind, &namespace).filter(|topic| context.directory().has_topic(topic)) else {
         return Ok(Step::Reply(json(&without_service(kind, &namespace, &request)?)));
     };

@@ -88,7 +88,7 @@ pub(crate) fn check_limits(context: &Context<'_>, topic: &TopicName, count: usiz
             format!("Can't create topic {topic}: {} has fewer partitions; raise their number", topic.partitioned());
         return Err(ApiError::bad_value(reason));
     }
-    if matches!(tenancy::ServiceTopic::of(topic), Some(tenancy::ServiceTopic::State(_))) {
+    if tenancy::ServiceTopic::is_internal(topic) {
         return Ok(());
     }
     let more = context.core.check_topic_quota(context.now.mono, topic, count).map_err(ApiError::bad_value)?;

@@ -43,7 +43,15 @@ pub struct ConsumerSpec {
     pub connected_since_ms: u64,
 }
 
+/// In the metadata of a host's consumer: it reads for one of this many MQTT shards, which charges its deliveries instead.
+pub const MQTT_SHARDS: &str = "meridian.mqtt-shards";
+
 impl ConsumerSpec {
+    /// See [`MQTT_SHARDS`].
+    pub fn mqtt_shards(&self) -> Option<u8> {
+        self.is_host.then(|| self.metadata.get(MQTT_SHARDS)?.parse().ok())?
+    }
+
     /// The event that rejects this consumer.
     pub fn rejection(&self, code: ErrorCode, text: &str) -> ClientEvent {
         let (request_id, consumer_id) = (self.request_id, self.key.consumer_id);

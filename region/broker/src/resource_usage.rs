@@ -5,6 +5,7 @@ use base::{TenantName, TopicName};
 use context::remote_counts::RemoteCounts;
 use std::collections::{BTreeMap, BTreeSet};
 use tenancy::accounts::{Accounts, Charge, MemoryKind};
+use tenancy::service::is_mqtt_log;
 use tenancy::{Directory, FunctionTopic, LimitReached, Resource, ServiceTopic, TenantUsage};
 
 /// Roughly the memory of a producer or consumer.
@@ -27,11 +28,19 @@ pub(crate) struct ResourceUsage {
 impl ResourceUsage {
     /// # Errors
     /// [`LimitReached`] with the limit and how to raise it; nothing is taken then.
-    fn take(&mut self, directory: &Directory, topic: &TopicName, resource: Resource) -> Result<(), LimitReached> {
+    fn take(
+        &mut self,
+        directory: &Directory,
+        topic: &TopicName,
+        resource: Resource,
+        is_host: bool,
+    ) -> Result<(), LimitReached> {
         // Workers are counted but never refused, so that a tenant can stop the function that has used up a limit.
         let is_exempt = matches!(FunctionTopic::of(topic), Some(FunctionTopic::Catalog | FunctionTopic::Code));
         // Nor is the writer of a service's state, without which its consumers cannot run.
-        let is_exempt = is_exempt || (resource == Resource::Producers && ServiceTopic::is_state(topic));
+        let is_exempt = is_exempt || (resource == Resource::Producers && ServiceTopic::is_internal(topic));
+        // Nor is an MQTT shard, for which the others wait.
+        let is_exempt = is_exempt || (is_host && is_mqtt_log(topic) && directory.mqtt_shards(topic.namespace()) > 1);
         let tenant = topic.tenant();
         let limits =
             directory.tenant(tenant).filter(|_| !is_exempt).map(tenancy::TenantInfo::limits).unwrap_or_default();
@@ -52,13 +61,14 @@ impl ResourceUsage {
         directory: &Directory,
         topic: &TopicName,
         resource: Resource,
+        is_host: bool,
     ) -> Result<(), BrokerError> {
         let code = match resource {
             Resource::Producers => ErrorCode::ProducerBusy,
             Resource::Consumers => ErrorCode::ConsumerBusy,
             Resource::Connections | Resource::Topics => ErrorCode::NotAllowed,
         };
-        self.take(directory, topic, resource).map_err(|limit| (code, limit.to_string()))
+        self.take(directory, topic, resource, is_host).map_err(|limit| (code, limit.to_string()))
     }
 
     /// The tenants that have something open.

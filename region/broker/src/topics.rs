@@ -282,7 +282,7 @@ impl Topics {
         if let Some(changed) = &mut self.changed {
             changed.entry(slot).or_insert_with(|| topic.path.log.name().clone());
         }
-        mqtt_subscription::align_replication(topic, env);
+        mqtt_subscription::align(topic, env);
         for id in topic.settle(env).ledger_ids {
             if let Some(ledger) = self.ledger_ids.take(slot, id) {
                 topic.path.log.handle_ledger_id(id, ledger, env);

@@ -241,6 +241,11 @@ impl BrokerContext {
         self.is_known_by_all_nodes(15)
     }
 
+    /// The same for data format 16: the shards of MQTT.
+    pub fn is_format_16_enabled(&self) -> bool {
+        self.is_known_by_all_nodes(16)
+    }
+
     pub(crate) fn is_known_by_all_nodes(&self, format: u32) -> bool {
         self.cluster.view().into_iter().flat_map(View::nodes).all(|(_, record, _)| record.newest_format >= Some(format))
     }

@@ -20,6 +20,7 @@ pub const ANNOUNCE_INTERVAL: Duration = Duration::from_secs(10);
 const WORKER_SILENCE_MAX: Duration = Duration::from_secs(5);
 /// What the nodes of an older version cannot store.
 const GENERATIONS: &str = "the deletions of a protected namespace";
+const MQTT_SHARDS: &str = "the shards of MQTT";
 const ACLS: &str = "ACLs";
 const USER_SECRETS: &str = "the secrets of users";
 
@@ -67,6 +68,7 @@ impl BrokerContext {
             .chain(capabilities(StateKind::Disk, (!is_full).then_some("space")))
             .chain(self.is_format_15_enabled().then(Capability::amqp_policies))
             .chain(capabilities(StateKind::Workers, has_worker.then_some("a worker")))
+            .chain(capabilities(StateKind::Version, self.is_format_16_enabled().then_some(MQTT_SHARDS)))
             .chain(capabilities(StateKind::Version, self.is_format_11_enabled().then_some(GENERATIONS)));
         RegionInventory {
             name: self.options.region_name.clone(),
@@ -106,7 +108,8 @@ impl BrokerContext {
         let records = [keys::tenant_key(tenant), keys::namespace_key(name), keys::primary_key(name)];
         let has_key = self.keyring.tenant(tenant).map(|_| self.keyring.key_error(tenant, None).is_none());
         let services = [Kind::Mqtt, Kind::Amqp].map(|kind| directory.has_state_topic(kind, name));
-        let uses = (services, directory.uses_kafka(name), directory.has_worker_catalog(name));
+        let uses =
+            (services, directory.mqtt_shards(name), directory.uses_kafka(name), directory.has_worker_catalog(name));
         let kinds = [
             StateKind::Deletions,
             StateKind::Topics,
@@ -145,6 +148,7 @@ impl BrokerContext {
             ))
             .chain(capabilities(StateKind::Disk, ["space"]))
             .chain(capabilities(StateKind::Workers, directory.has_worker_catalog(name).then_some("a worker")))
+            .chain(capabilities(StateKind::Version, (directory.mqtt_shards(name) > 1).then_some(MQTT_SHARDS)))
             .chain(capabilities(StateKind::Version, directory.is_protected(name).then_some(GENERATIONS)))
     }
 
@@ -198,6 +202,12 @@ impl BrokerContext {
             .map(|(_, region)| region)
             .find(|region| !region.offers.contains(capability))
             .map(|region| region.name.clone())
+    }
+
+    /// Whether a region's last announcement shows that one of its nodes does not know the shards of MQTT.
+    pub fn lacks_mqtt_shards(&self, region: &RegionName) -> bool {
+        let needed = Capability(StateKind::Version, MQTT_SHARDS.to_owned());
+        self.inventories.regions.get(region).is_some_and(|(_, theirs)| !theirs.offers.contains(&needed))
     }
 
     /// The obstacle to a move to a region that this one has no connection to.

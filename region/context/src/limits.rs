@@ -129,7 +129,7 @@ impl Limits {
         let publish = self.publish.open(self.now, name, below_tenant(policies.rates.publish_path()));
         let dispatch = self.dispatch.open(self.now, name, below_tenant(policies.rates.dispatch_path()));
         self.topics.insert(slot, (publish, dispatch));
-        self.exempt.extend(tenancy::ServiceTopic::is_state(name).then_some(slot));
+        self.exempt.extend(tenancy::ServiceTopic::is_internal(name).then_some(slot));
         self.classes.attach(slot, name.tenant(), &core.directory);
         self.pools.join(self.now, slot, name.namespace(), &policies.rates, &core.directory);
     }
@@ -368,6 +368,11 @@ pub struct SubscriptionDispatch<'a> {
 }
 
 impl<'a> SubscriptionDispatch<'a> {
+    /// Removes the rates of the topic, its namespace and its tenant.
+    pub fn exempt_from_shared_rates(&mut self) {
+        (self.topic.id, self.topic.pools) = (None, None);
+    }
+
     fn new(topic: TopicDispatch<'a>, own: Option<&'a mut RateLimiter>) -> Self {
         Self {
             topic,

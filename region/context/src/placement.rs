@@ -6,6 +6,8 @@ use base::{NamespaceName, NodeId, TopicName};
 use ledger::Zones;
 use membership::{BundleId, Owner, Ownership};
 use meta_api::Compare;
+use tenancy::ServiceTopic;
+use tenancy::service::Kind;
 use wire::commands::BrokerUrls;
 
 impl BrokerContext {
@@ -22,6 +24,27 @@ impl BrokerContext {
             (Ownership::Shared(view), Some(bundle)) => view.owner(&bundle),
             (Ownership::Shared(_), None) => Owner::Unowned,
         }
+    }
+
+    /// The number of shards of a service. A policy from another region waits until all nodes of this one know it.
+    pub fn service_shards(&self, kind: Kind, namespace: &NamespaceName) -> u8 {
+        let count = if kind == Kind::Mqtt { self.directory.mqtt_shards(namespace) } else { 1 };
+        if count == 1 || self.is_format_16_enabled() { count } else { self.directory.stored_mqtt_shards(namespace) }
+    }
+
+    /// The state topic of each shard of a service, whether or not it exists.
+    pub fn state_topics(&self, kind: Kind, namespace: &NamespaceName) -> Vec<TopicName> {
+        let indexes = 0..self.service_shards(kind, namespace);
+        indexes.filter_map(|index| ServiceTopic::state_of_shard(kind, namespace, index)).collect()
+    }
+
+    /// The bundles of a namespace's MQTT shards, in order.
+    pub fn bundles_of_mqtt_shards(&self, namespace: &NamespaceName) -> Vec<BundleId> {
+        let states = self.state_topics(Kind::Mqtt, namespace);
+        let mut bundles: Vec<_> = states.iter().filter_map(|topic| self.bundle_of(topic)).collect();
+        bundles.sort();
+        bundles.dedup();
+        bundles
     }
 
     /// The compare that guards every metadata write of the topic's log (ADR 0009 §6).

@@ -80,7 +80,7 @@ impl BrokerContext {
     /// # Errors
     /// The text for the client.
     pub fn check_growth(&self, now: Mono, topic: &TopicName, growth: Growth) -> Result<(), String> {
-        let is_exempt = tenancy::ServiceTopic::is_state(topic) || tenancy::FunctionTopic::of(topic).is_some();
+        let is_exempt = tenancy::ServiceTopic::is_internal(topic) || tenancy::FunctionTopic::of(topic).is_some();
         if is_exempt { Ok(()) } else { self.accounts.of(topic.tenant()).check(growth, now) }
     }
 

@@ -304,6 +304,33 @@ impl View {
         self.assign_to(bundle, chooser.choose(&bundle.0)?)
     }
 
+    /// Like [`Self::assign`], but spreads the bundles of `group` over the nodes, and over the shards of each.
+    ///
+    /// Ties are broken by the bundle's place in the group and not by load, so that nodes that assign concurrently choose differently.
+    pub fn assign_apart(
+        &self,
+        bundle: &BundleId,
+        group: &[BundleId],
+        in_flight: &BTreeMap<BundleId, NodeId>,
+    ) -> Option<Assignment> {
+        let usual = self.assign(bundle, in_flight)?;
+        let Some(place) = group.iter().position(|own| own == bundle).filter(|_| group.len() > 1) else {
+            return Some(usual);
+        };
+        let taken: Vec<_> =
+            group.iter().filter_map(|own| self.served_by(own).or_else(|| in_flight.get(own).copied())).collect();
+        let mut candidates = Chooser::new(self).candidates(&bundle.0, None);
+        candidates.sort_by_key(|shard| (shard.shard_index(), *shard));
+        let offset: usize = bundle.0.to_string().bytes().map(usize::from).sum();
+        let first = (offset + place).checked_rem(candidates.len())?;
+        candidates.rotate_left(first);
+        let crowding = |shard: &NodeId| {
+            let on_node = taken.iter().filter(|other| other.node() == shard.node());
+            (on_node.clone().count(), on_node.filter(|other| *other == shard).count())
+        };
+        self.assign_to(bundle, candidates.into_iter().min_by_key(crowding)?)
+    }
+
     /// Assigns a bundle to `node` (I3). `None` if the node is down or draining.
     pub fn assign_to(&self, bundle: &BundleId, node: NodeId) -> Option<Assignment> {
         let (incarnation, alive_version) = self.alive(node)?;

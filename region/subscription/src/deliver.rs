@@ -198,16 +198,11 @@ impl DispatchCtx<'_> {
         };
         env.limit.charge(env.now.mono, sent.messages, bytes);
         env.limit.charge_role(env.now.mono, key.conn, sent.messages, bytes);
-        if !consumer.spec.is_backup {
-            let outflow = env.outflow.or_default();
-            outflow.count_delivery(
-                env.ledger,
-                self.cursor,
-                consumer.spec.sub_type,
-                entry,
-                sent.messages,
-                env.is_short_of_memory,
-            );
+        if consumer.spec.mqtt_shards().is_some() {
+            env.outflow.or_default().record_dropped(self.cursor, entry.position);
+        } else if !consumer.spec.is_backup {
+            let (outflow, kind) = (env.outflow.or_default(), consumer.spec.sub_type);
+            outflow.count_delivery(env.ledger, self.cursor, kind, entry, sent.messages, env.is_short_of_memory);
             outflow.delivered += Amount(sent.messages.into(), bytes);
         }
         crate::spans::delivered(env, &consumer.spec, entry, &unacked.left, redeliveries);

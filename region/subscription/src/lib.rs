@@ -409,6 +409,11 @@ impl Subscription {
         self.durability == Durability::NonDurable && self.consumers.iter().next().is_some_and(|one| one.spec.is_backup)
     }
 
+    /// The number of MQTT shards, if its consumer is one of several.
+    pub fn mqtt_shards(&self) -> Option<u8> {
+        self.consumers.iter().next()?.spec.mqtt_shards()
+    }
+
     /// Whether any consumer is connected.
     pub fn is_active(&self) -> bool {
         !self.consumers.is_empty()

@@ -181,7 +181,7 @@ impl Outflow {
         }
     }
 
-    /// Counts as zero an entry that the subscription acknowledges itself, without delivery.
+    /// Counts as zero an entry that the subscription acknowledges itself, without delivery, or that an MQTT shard reads.
     pub(crate) fn record_dropped(&mut self, cursor: CursorId, position: Position) {
         self.remember(cursor, position, Amount::default(), usize::MAX);
     }

@@ -32,7 +32,7 @@ pub struct Clients {
 fn is_held_to_storage_quota(log: &TopicLog) -> bool {
     use tenancy::FunctionTopic;
     !matches!(FunctionTopic::of(log.name()), Some(FunctionTopic::Catalog | FunctionTopic::Code))
-        && !tenancy::ServiceTopic::is_state(log.name())
+        && !tenancy::ServiceTopic::is_internal(log.name())
 }
 
 impl Clients {

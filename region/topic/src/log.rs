@@ -399,7 +399,7 @@ impl TopicLog {
             let rule =
                 env.core.options.offload.as_ref().and_then(|_| self.settings.offload_rule(&self.name, env.core).ok());
             // The last snapshot of a table is never acknowledged, and keeps its whole ledger.
-            let is_state = tenancy::ServiceTopic::is_state(&self.name) || self.name.is_group_coordinator();
+            let is_state = tenancy::ServiceTopic::is_internal(&self.name) || self.name.is_group_coordinator();
             let is_full = env.core.usage.full_tenants.contains(self.name.tenant());
             self.ledger.context_mut().set_small_ledgers(is_state && is_full);
             self.ledger.context_mut().set_rolls_early(is_state || (rule.is_some() && env.core.offloads_early));

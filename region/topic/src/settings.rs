@@ -138,7 +138,7 @@ impl TopicSettings {
         if tenancy::FunctionTopic::of(name).is_some() {
             return Err("the system topics of functions stay on the disks".to_owned());
         }
-        if tenancy::ServiceTopic::is_state(name) {
+        if tenancy::ServiceTopic::is_internal(name) {
             return Err("the state of MQTT and AMQP stays on the disks".to_owned());
         }
         offload_rules::rule(core, name.namespace(), &self.policies.storage.offload)

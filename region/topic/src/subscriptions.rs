@@ -4,6 +4,7 @@ pub mod consume;
 pub(crate) mod creation;
 mod index;
 mod last_message;
+mod mqtt_shards;
 pub mod time_search;
 
 use crate::TopicEnv;
@@ -124,15 +125,25 @@ impl Subscriptions {
         act: impl FnOnce(&mut Subscription, &mut Env<'_>) -> R,
     ) -> Option<R> {
         let sub = self.by_id.get_mut(&id)?;
-        let rate = log.settings().rate_of_subscription(sub.name());
+        let is_shard = sub.mqtt_shards().is_some();
+        let name = if is_shard { tenancy::service::MQTT_TOPIC } else { sub.name().as_str() };
+        let rate = log.settings().rate_of_subscription(name);
         let mut published = PublishRates::default();
         if log.settings().has_relative_rate(rate) {
             published = log.sample_publish_rate(env.now.mono);
             log.settings().apply_relative_rate(log.slot(), published, env.limits);
         }
-        let mut own = sub.limiter.take(env.now.mono, rate.rate_above(published));
+        let mut rate = rate.rate_above(published);
+        if is_shard {
+            // All MQTT shards read the same messages, so each has the topic's whole rate.
+            rate = rate.stricter(log.settings().policies.rates.topic_dispatch.rate_above(published));
+        }
+        let mut own = sub.limiter.take(env.now.mono, rate);
         let (key, decoded) = ((log.slot(), id.0), env.out.work.decoding);
         let mut limit = env.limits.subscription_dispatch(key, log.name().tenant(), own.as_deref_mut());
+        if is_shard {
+            limit.exempt_from_shared_rates();
+        }
         let applied: &mut dyn DispatchLimit = if sub.is_backup() { &mut Unlimited } else { &mut limit };
         let index = self.index.or_default();
         let is_short_of_memory = sub.is_active() && index.meter(log, env.core).is_short(env.now.mono);

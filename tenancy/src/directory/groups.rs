@@ -24,9 +24,9 @@ impl NamespaceTopics {
     /// namespace itself.
     pub(super) fn count(&self) -> usize {
         let own = [TopicName::GROUP_COORDINATOR, TopicName::COMMIT_LOG, functions::CATALOG, functions::CODE];
-        let own = own.into_iter().chain(Kind::ALL.map(Kind::state_topic));
+        let own = own.into_iter().chain(Kind::ALL.map(Kind::state_topic)).chain([crate::service::MQTT_PEERS_TOPIC]);
         let own = own.filter(|name| self.persistent.contains_key(*name));
-        self.persistent.len() + self.non_persistent.len() - own.count()
+        self.persistent.len() + self.non_persistent.len() - own.count() - self.shard_indexes().count()
     }
 }
 

@@ -1,11 +1,12 @@
 //! The system topics of the MQTT and AMQP services (ADR 0031): their names, and the policies that do not apply to them.
 
-use super::Directory;
+use super::{Directory, NamespaceTopics};
 use crate::effective::EffectivePolicies;
 use crate::geo_durability::GeoDurability;
 use crate::retention::Retention;
-use crate::service::Kind;
+use crate::service::{Kind, MQTT_PEERS_TOPIC, SHARD_TOPIC_PREFIX, Shard, parse_index};
 use base::{Domain, NamespaceName, TopicName};
+use std::ops::Bound;
 
 /// A namespace has this property while its services are restored. They do not run then, and their topics keep every entry.
 pub const RESTORING_SERVICES: &str = "meridian.restore.services";
@@ -17,6 +18,8 @@ pub enum ServiceTopic {
     State(Kind),
     /// Messages that have no ordinary topic.
     Data(Kind),
+    /// The messages between the MQTT shards of one region (ADR 0052).
+    Peers,
 }
 
 impl ServiceTopic {
@@ -25,6 +28,8 @@ impl ServiceTopic {
         Kind::ALL.into_iter().find_map(|kind| match topic.local().strip_prefix(kind.state_topic())? {
             _ if !topic.is_persistent() => None,
             "" => Some(Self::State(kind)),
+            _ if index_in(topic.local()).is_some() => Some(Self::State(kind)),
+            _ if topic.local() == MQTT_PEERS_TOPIC => Some(Self::Peers),
             rest => rest.starts_with('_').then_some(Self::Data(kind)),
         })
     }
@@ -33,21 +38,61 @@ impl ServiceTopic {
         matches!(Self::of(topic), Some(Self::State(_)))
     }
 
-    pub fn kind(self) -> Kind {
-        let (Self::State(kind) | Self::Data(kind)) = self;
-        kind
+    /// Whether it has only a service's own records, to which the tenant's quotas do not apply.
+    pub fn is_internal(topic: &TopicName) -> bool {
+        matches!(Self::of(topic), Some(Self::State(_) | Self::Peers))
     }
 
-    /// The name of a namespace's state topic.
+    pub fn is_peers(topic: &TopicName) -> bool {
+        Self::of(topic) == Some(Self::Peers)
+    }
+
+    /// The index of the shard that a state topic belongs to; 0 for any other topic.
+    pub fn shard_index(topic: &TopicName) -> u8 {
+        index_in(topic.local()).filter(|_| topic.is_persistent()).unwrap_or(0)
+    }
+
+    pub fn state_of_shard(kind: Kind, namespace: &NamespaceName, index: u8) -> Option<TopicName> {
+        TopicName::new(Domain::Persistent, namespace.clone(), &Shard::state_topic(kind, index)).ok()
+    }
+
+    /// The name of a namespace's state topic, which is that of shard 0.
     pub fn state(kind: Kind, namespace: &NamespaceName) -> Option<TopicName> {
         TopicName::new(Domain::Persistent, namespace.clone(), kind.state_topic()).ok()
+    }
+}
+
+fn index_in(state_topic: &str) -> Option<u8> {
+    parse_index(state_topic.strip_prefix(SHARD_TOPIC_PREFIX)?)
+}
+
+impl NamespaceTopics {
+    /// The indexes of the MQTT shards, other than 0, that have a state topic.
+    pub(super) fn shard_indexes(&self) -> impl Iterator<Item = u8> {
+        let from = self.persistent.range::<str, _>((Bound::Included(SHARD_TOPIC_PREFIX), Bound::Unbounded));
+        from.map_while(|(name, _)| name.strip_prefix(SHARD_TOPIC_PREFIX)).filter_map(parse_index)
     }
 }
 
 impl Directory {
     /// Whether the namespace uses this protocol.
     pub fn has_state_topic(&self, kind: Kind, namespace: &NamespaceName) -> bool {
-        self.topics.get(namespace).is_some_and(|topics| topics.persistent.contains_key(kind.state_topic()))
+        self.topics.get(namespace).is_some_and(|topics| {
+            topics.persistent.contains_key(kind.state_topic())
+                || (kind == Kind::Mqtt && topics.shard_indexes().next().is_some())
+        })
+    }
+
+    /// The number of MQTT shards that the existing state topics need.
+    pub fn stored_mqtt_shards(&self, namespace: &NamespaceName) -> u8 {
+        let highest = self.topics.get(namespace).and_then(|topics| topics.shard_indexes().max());
+        highest.map_or(1, |index| (index + 1).next_power_of_two())
+    }
+
+    /// The number of MQTT shards: that of the policy, unless the state topics need more.
+    pub fn mqtt_shards(&self, namespace: &NamespaceName) -> u8 {
+        let policy = self.namespace(namespace).and_then(|policies| policies.mqtt_shards);
+        policy.filter(|count| Shard::is_valid_count(*count)).unwrap_or(1).max(self.stored_mqtt_shards(namespace))
     }
 
     pub fn is_restoring_services(&self, namespace: &NamespaceName) -> bool {
@@ -60,14 +105,15 @@ impl Directory {
         let backlog_quotas = (policies.backlog_by_age, policies.backlog_by_bytes);
         let mut policies = self.without_restrictions(policies);
         match own {
-            ServiceTopic::State(_) => {
+            ServiceTopic::State(_) | ServiceTopic::Peers => {
                 policies.geo_durability = GeoDurability::Async;
                 (policies.rates.topic_dispatch, policies.rates.subscription_dispatch) = Default::default();
             }
             ServiceTopic::Data(_) => (policies.backlog_by_age, policies.backlog_by_bytes) = backlog_quotas,
         }
         let primary = self.primary(topic.namespace()).and_then(|record| record.home.as_ref());
-        if !primary.is_some_and(|primary| policies.replication_clusters.contains(primary)) {
+        if own == ServiceTopic::Peers || !primary.is_some_and(|primary| policies.replication_clusters.contains(primary))
+        {
             policies.replication_clusters.retain(|region| *region == self.cluster);
             policies.geo_durability = GeoDurability::Async;
         }

@@ -1,7 +1,23 @@
 //! The shards of a namespace's MQTT service, and which one serves a client (ADR 0052).
 
+use super::Kind;
+use base::TopicName;
+
 /// The topic through which the shards of one region exchange messages.
 pub const MQTT_PEERS_TOPIC: &str = "__transaction_mqtt_peers";
+
+/// The state topic of each shard but the first has this name, followed by its index.
+pub(crate) const SHARD_TOPIC_PREFIX: &str = "__transaction_mqtt_shard_";
+
+/// Whether this is [`super::MQTT_TOPIC`] or one of its partitions.
+pub fn is_mqtt_log(topic: &TopicName) -> bool {
+    topic.local().starts_with(super::MQTT_TOPIC) && topic.partitioned().local() == super::MQTT_TOPIC
+}
+
+/// Reads the index that ends the name of a state topic or subscription. Each index has one spelling.
+pub(crate) fn parse_index(text: &str) -> Option<u8> {
+    text.parse().ok().filter(|index| *index < Shard::COUNT_MAX && !text.starts_with(['0', '+']))
+}
 
 /// One of the hosts that share a service. AMQP has only the default.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,6 +54,21 @@ impl Shard {
 
     pub fn is_alone(self) -> bool {
         self.count == 1
+    }
+
+    pub fn is_valid_count(count: u8) -> bool {
+        count.is_power_of_two() && count <= Self::COUNT_MAX
+    }
+
+    /// The local name of the state topic of the shard with this index.
+    pub fn state_topic(kind: Kind, index: u8) -> String {
+        if index == 0 { kind.state_topic().to_owned() } else { format!("{SHARD_TOPIC_PREFIX}{index}") }
+    }
+
+    /// Whether this is the [`Self::subscription`] of some shard.
+    pub fn is_subscription(name: &str) -> bool {
+        let is_suffix = |rest: &str| rest.is_empty() || rest.strip_prefix(".shard-").and_then(parse_index).is_some();
+        name.strip_prefix(super::MQTT_TOPIC).is_some_and(is_suffix)
     }
 
     /// Its subscription to [`super::MQTT_TOPIC`] and to [`MQTT_PEERS_TOPIC`].

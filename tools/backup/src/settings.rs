@@ -31,6 +31,8 @@ pub(super) struct Namespace {
     pub(super) topic_permissions: Keys,
     #[serde(skip_serializing_if = "Map::is_empty")]
     pub(super) mqtt_permissions: Keys,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) mqtt_shards: Option<u8>,
     /// See `raw_settings`.
     #[serde(skip_serializing_if = "Map::is_empty")]
     pub(super) raw: Keys,

@@ -27,7 +27,7 @@ pub(super) fn restore_property(topic: &TopicName) -> Option<&'static str> {
     if is_function_topic(topic) {
         Some(RESTORING_FUNCTIONS)
     } else {
-        ServiceTopic::of(topic).map(|_| RESTORING_SERVICES)
+        ServiceTopic::of(topic).filter(|own| *own != ServiceTopic::Peers).map(|_| RESTORING_SERVICES)
     }
 }
 
@@ -45,7 +45,9 @@ pub(super) fn omissions<'a>(topics: impl IntoIterator<Item = &'a TopicName>, rea
     let note = |topic: &TopicName| {
         let data = match ServiceTopic::of(topic) {
             _ if is_amqp_state(topic) => "AMQP exchanges, bindings and queue declarations",
-            Some(ServiceTopic::State(_)) => "MQTT sessions and retained messages",
+            Some(ServiceTopic::State(_)) if ServiceTopic::shard_index(topic) == 0 => {
+                "MQTT sessions and retained messages"
+            }
             Some(ServiceTopic::Data(_)) => "messages of delayed AMQP exchanges",
             _ if is_catalog(topic) => "connectors, table settings, functions and packages",
             _ => return None,

@@ -37,7 +37,13 @@ pub(super) fn mqtt() -> Vec<Verb> {
         "revoke-permission" DELETE "meridian/mqtt/{ns}/permissions/{role}|meridian/mqtt/{ns}/permissions/{role}/{filter}"
             [role, filter.optional()] Admin "Revoke one filter of a role, or all" "--role app --filter 'sensors/#'";
     };
-    grouped([("Sessions and messages", state), ("Permissions", permissions)])
+    let count = body("--shards", Number, "1, 2, 4, 8 or 16; once clients have connected, it can only grow");
+    let shards = verbs! {
+        "get-shards" GET "meridian/mqtt/{ns}/shards" [] Admin "The number of shards that serve the clients" -> "The number";
+        "set-shards" POST "meridian/mqtt/{ns}/shards" [count] Admin
+            "Divide the clients among several cores and nodes; they reconnect" "--shards 4";
+    };
+    grouped([("Sessions and messages", state), ("Permissions", permissions), ("Shards", shards)])
 }
 
 pub(super) fn amqp() -> Vec<Verb> {

@@ -47,7 +47,9 @@ pub async fn tasks(
         let mut holders = holders;
         holders.sort_by_key(|region| with_partitions.contains(region));
         let task = match (first(with_partitions), first(&holders)?) {
-            _ if own.len() < 2 || tenancy::is_temporary_topic(&topic) => return None,
+            _ if own.len() < 2 || tenancy::is_temporary_topic(&topic) || tenancy::ServiceTopic::is_peers(&topic) => {
+                return None;
+            }
             (Some(partitioned), plain) => Task::Conflict { partitioned, plain },
             (None, _) => Task::Compare(deleted.others(&own, &topic)),
         };

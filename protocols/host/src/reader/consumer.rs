@@ -11,7 +11,7 @@ use super::reloads::Reloads;
 use super::unpack::{self, Chunks};
 use crate::context::{Context, Ids, REQUEST_TIMEOUT, RETRY, Reply};
 use crate::handle::{Handle, Role};
-use api::client::{Durability, SubType};
+use api::client::{Durability, MQTT_SHARDS, SubType};
 use api::event::{ClientEvent, OwnedDelivery};
 use api::position::StartAt;
 use api::request::{AckRequest, AckedIds, ClientRequest, ONLY_EXISTING, SubscribeRequest};
@@ -92,6 +92,7 @@ impl Consumer {
     }
 
     pub(super) fn connect(&mut self, spec: &ConsumerSpec, topic_id: Option<u128>, cx: &mut Context) {
+        let shard = Some(cx.config.metadata.shard).filter(|shard| !shard.is_alone() && spec.topic != cx.state_topic);
         self.handle.connect(cx, |id, topic, cx| {
             ClientRequest::Subscribe(Box::new(SubscribeRequest {
                 request_id: id,
@@ -107,12 +108,13 @@ impl Consumer {
                     .has_subscribed
                     .then(|| (ONLY_EXISTING.to_owned(), "true".to_owned()))
                     .into_iter()
+                    .chain(shard.map(|shard| (MQTT_SHARDS.to_owned(), shard.count.to_string())))
                     .collect(),
                 start: if spec.start.is_latest(topic_id) { StartAt::Latest } else { StartAt::Earliest },
                 // Without a primary, each region's service needs every message of a log.
                 replicated: spec.mode == Mode::Queue
-                    || spec.topic == cx.config.kind.state_topic()
-                    || cx.config.replication.primary.is_some(),
+                    || spec.topic == cx.state_topic
+                    || (cx.config.replication.primary.is_some() && spec.topic != service::MQTT_PEERS_TOPIC),
                 ..SubscribeRequest::default()
             }))
         });

@@ -22,9 +22,7 @@ use context::primary::Routing;
 use serde::{Deserialize, Serialize};
 use service::{AdminRequest, Kind};
 use std::time::Duration;
-use tenancy::{
-    PrimaryAuthor, PrimaryError, PrimaryRecord, PrimaryTransition, Publishers, ServiceTopic, TenantInfo, keys,
-};
+use tenancy::{PrimaryAuthor, PrimaryError, PrimaryRecord, PrimaryTransition, Publishers, TenantInfo, keys};
 
 /// Default and maximum number of records per response.
 const LIMIT_DEFAULT: usize = 1_000;
@@ -149,8 +147,10 @@ pub(crate) fn change(context: &Context<'_>, call: Call) -> Next {
         && !directory.tenant(namespace.tenant()).is_some_and(TenantInfo::is_suspended);
     let states: Vec<_> = Kind::ALL
         .into_iter()
-        .filter_map(|kind| ServiceTopic::state(kind, &namespace))
-        .filter(|topic| matches!(wish, ChangeBody::Leave { .. }) && is_served && directory.has_topic(topic))
+        .filter(|kind| {
+            matches!(wish, ChangeBody::Leave { .. }) && is_served && directory.has_state_topic(*kind, &namespace)
+        })
+        .flat_map(|kind| context.core.state_topics(kind, &namespace))
         .collect();
     if states.is_empty() {
         return write_change(namespace, wish, by);

@@ -23,7 +23,7 @@ fn query_all(
 ) -> Next {
     let mut topics = context.directory().topics_of(namespace, Domain::Persistent, None, usize::MAX);
     topics.retain(|topic| matches!(op, TopicOp::Drain) || !topic.is_group_coordinator());
-    topics.retain(|topic| !tenancy::is_temporary_topic(topic));
+    topics.retain(|topic| !tenancy::is_temporary_topic(topic) && !tenancy::ServiceTopic::is_peers(topic));
     query_each(topics, &op, then)
 }
 
@@ -63,10 +63,20 @@ fn add(sum: &mut DrainStatus, topic: &TopicName, to: Option<&RegionName>, one: T
 }
 
 /// No policy replicates the topic of a service without a primary region, so the usual remedy does not apply.
-fn separate_state(topic: &TopicName, region: &RegionName) -> String {
+fn separate_state(topic: &TopicName, context: &Context<'_>) -> String {
+    let (region, states) =
+        (context.directory().cluster_name(), context.core.state_topics(service::Kind::Mqtt, topic.namespace()));
+    let others: Vec<_> =
+        states.iter().filter(|other| states.contains(topic) && *other != topic).map(TopicName::local).collect();
+    let others = if others.is_empty() {
+        String::new()
+    } else {
+        format!(", and within a minute the same for {}", others.join(", "))
+    };
     format!(
         "it has the sessions or queue declarations of region {region}, and only those of the primary region are kept: make \
-         {region} the primary first, or stop its MQTT and AMQP clients and run `meridian admin topics delete --force {topic}` there"
+         {region} the primary first, or stop its MQTT and AMQP clients and run `meridian admin topics delete --force {topic}` there\
+         {others}"
     )
 }
 
@@ -89,8 +99,7 @@ pub(super) fn drain_status(
         for (topic, reply) in replies {
             let AdminReply::Drain(mut one) = reply else { return Err(unexpected()) };
             if tenancy::ServiceTopic::of(&topic).is_some() && context.core.primary_record(&namespace).is_none() {
-                let own = context.directory().cluster_name();
-                one.blockers.values_mut().for_each(|reason| *reason = separate_state(&topic, own));
+                one.blockers.values_mut().for_each(|reason| *reason = separate_state(&topic, context));
             }
             add(&mut sum, &topic, to, *one);
         }

@@ -13,7 +13,7 @@ use crate::policies::namespace_policies::TABLE;
 use crate::policies::no_effect::PolicySet;
 use crate::policies::policy::{Location, Policy, Shape};
 use crate::policies::rules::warn_of_negatives;
-use crate::policies::{backlog_quota, mqtt_permissions, permissions};
+use crate::policies::{backlog_quota, mqtt_permissions, mqtt_shards, permissions};
 use serde_json::{Value, json};
 use tenancy::{Bundles, Policies};
 
@@ -42,6 +42,7 @@ pub(crate) fn read(context: &Context<'_>, call: &Call) -> Result<Policies, ApiEr
     check(call, &policies)?;
     permissions::check_grants(call, &policies.grants)?;
     mqtt_permissions::check(&policies.mqtt_permissions)?;
+    mqtt_shards::check(context, &policies)?;
     policies.warn(context, call);
     Ok(policies)
 }

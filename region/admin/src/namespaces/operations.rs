@@ -7,7 +7,7 @@ use crate::handler::step::{Context, Next, Step, Then};
 use crate::http::response::{ApiError, no_content};
 use crate::namespaces::sweep::{Sweep, Work};
 use api::admin_command::{AdminCommand, AdminReply, Force, TopicOp};
-use base::{Domain, SubscriptionName, TopicName};
+use base::{Domain, SubscriptionName};
 use std::sync::Arc;
 use tenancy::{BundleRange, ServiceTopic};
 
@@ -23,8 +23,7 @@ fn sweep(context: &Context<'_>, call: &Call) -> Result<Sweep, ApiError> {
     let namespace = call.namespace()?;
     crate::namespaces::bundles::require(context, &namespace, range)?;
     // The backlog of a service's state topic is its state.
-    let is_state = |topic: &TopicName| matches!(ServiceTopic::of(topic), Some(ServiceTopic::State(_)));
-    Ok(Sweep::of(namespace, &[Domain::Persistent], range).except(is_state))
+    Ok(Sweep::of(namespace, &[Domain::Persistent], range).except(ServiceTopic::is_internal))
 }
 
 pub(crate) fn done(_context: &Context<'_>) -> Next {

@@ -1,6 +1,6 @@
 //! Routes of the MQTT and AMQP services.
 
-use crate::policies::mqtt_permissions;
+use crate::policies::{mqtt_permissions, mqtt_shards};
 use crate::services::{declare, delete, delete_exchange, delete_queue, get};
 use crate::table::Route;
 
@@ -12,6 +12,8 @@ pub(super) const MQTT: &[Route] = rows! { "admin/v2/meridian/mqtt/:tenant/:names
     Get "/retained" (Namespace ManageServices) get;
     Delete "/retained" (Namespace ManageServices) delete;
     Get "/match" (Namespace ManageServices) get;
+    Get "/shards" (Namespace ManageServices) mqtt_shards::get;
+    Post "/shards" (Namespace ManageServices) mqtt_shards::set;
     Get "/permissions" (Namespace ReadNamespacePermissions) mqtt_permissions::list;
     Delete "/permissions/:role" (Namespace WriteNamespacePermissions) mqtt_permissions::revoke;
     Post "/permissions/:role/:filter" (Namespace WriteNamespacePermissions) mqtt_permissions::grant;

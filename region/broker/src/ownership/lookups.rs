@@ -203,7 +203,8 @@ impl Bundles {
             return true;
         }
         let Some(view) = env.core.cluster.view() else { return false };
-        let Some(assignment) = view.assign(bundle, &self.lookups.targets) else { return false };
+        let shards = env.core.bundles_of_mqtt_shards(&bundle.0);
+        let Some(assignment) = view.assign_apart(bundle, &shards, &self.lookups.targets) else { return false };
         let node = assignment.record.node;
         let mut request = assignment.request;
         let namespace = env.core.version_of(&keys::namespace_key(&bundle.0));

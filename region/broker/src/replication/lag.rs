@@ -70,6 +70,7 @@ pub(crate) fn page(
         for name in names
             .into_iter()
             .filter(|name| scope.covers(name) && !name.is_group_coordinator() && !is_temporary_topic(name))
+            .filter(|name| !ServiceTopic::is_peers(name))
         {
             let has_policies = directory.topic_policies(&name).is_some() || ServiceTopic::of(&name).is_some();
             let state = if (has_policies && is_replicated(directory.effective(&name))) || (!has_policies && by_default)

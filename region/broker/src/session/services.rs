@@ -9,6 +9,7 @@
 //! **Tests**  `tests/services.rs`.
 
 pub(crate) mod hosts;
+mod placement;
 mod takeovers;
 
 use crate::session::env::SessionEnv;
@@ -19,8 +20,9 @@ use api::io::{BrokerEffect, ConnId};
 use auth::{AuditEvent, AuthMethod};
 use base::{Mono, NamespaceName, TopicName};
 use bytes::Bytes;
-use hosts::{Hosts, NotHosted};
-use service::{ClientInfo, Kind, Permissions, Refusal};
+use hosts::Hosts;
+use placement::NotHosted;
+use service::{ClientInfo, Kind, Permissions, Refusal, Shard};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use takeovers::{SessionKey, Takeovers};
@@ -96,7 +98,10 @@ impl Services {
         env: &mut SessionEnv<'_>,
     ) -> Result<ServiceEvent, NotHosted> {
         let gone = || NotHosted::Refused(Refusal::Unavailable, "the connection is closed".to_owned());
-        let topic = ServiceTopic::state(service.kind, &service.namespace).ok_or_else(gone)?;
+        // The node that forwards a client without an id knows it by the same address.
+        let key = client_id.as_ref().or_else(|| Some(&env.sessions.get(&conn)?.info.peer)).ok_or_else(gone)?;
+        let shard = Shard::of_client(key, env.router.core.service_shards(service.kind, &service.namespace));
+        let topic = ServiceTopic::state_of_shard(service.kind, &service.namespace, shard.index).ok_or_else(gone)?;
         let permissions = self.permissions(conn, service.kind, &service.namespace, env);
         if *permissions == Permissions::default() {
             let (refusal, reason) = deny(conn, &service.namespace, env);
@@ -296,10 +301,10 @@ fn deny(conn: ConnId, namespace: &NamespaceName, env: &mut SessionEnv<'_>) -> (R
     let reason = match env.check_permission(conn, Operation::ListTopics, Object::Namespace(namespace)) {
         Err(denied) => denied.with_verb("connect to").to_string(),
         Ok(()) if env.router.core.directory.tenant(tenant).is_some_and(TenantInfo::is_suspended) => {
-            hosts::suspended(tenant)
+            placement::suspended(tenant)
         }
         Ok(()) if env.router.core.directory.namespace(namespace).is_none() => {
-            return (Refusal::UnknownNamespace, hosts::missing(namespace));
+            return (Refusal::UnknownNamespace, placement::missing(namespace));
         }
         Ok(()) => format!(
             "the role may neither produce nor consume in namespace {namespace} (a function's token gives no access here): grant it one, and check its ACLs"

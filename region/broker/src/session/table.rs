@@ -224,10 +224,11 @@ impl Sessions {
         if !self.has(&conn) {
             return Ok(());
         }
-        if !self.is_host(conn) {
+        let is_host = self.is_host(conn);
+        if !is_host {
             self.admit_connection(conn, directory, topic)?;
         }
-        self.usage.admit(directory, topic, resource)
+        self.usage.admit(directory, topic, resource, is_host)
     }
 
     /// Counts a connection at its first use of the topic's tenant.
@@ -238,7 +239,7 @@ impl Sessions {
         topic: &TopicName,
     ) -> Result<(), BrokerError> {
         if let Some(session) = self.by_conn.get_mut(&conn).filter(|session| !session.tenants.contains(topic.tenant())) {
-            self.usage.admit(directory, topic, Resource::Connections)?;
+            self.usage.admit(directory, topic, Resource::Connections, false)?;
             session.tenants.insert(topic.tenant().clone());
         }
         Ok(())

@@ -59,6 +59,8 @@ pub struct Account {
     write: WriteState,
     /// The next update must be written without delay.
     is_urgent: bool,
+    /// Its entries are no traffic of the tenant.
+    is_unbilled: bool,
     /// A sweep loaded the topic, and it has had no request since.
     pub is_sweep_load: bool,
     /// The log was deleted before its mark was updated, so the sweep must remove the mark.
@@ -91,6 +93,9 @@ impl Account {
     }
 
     fn count_in(&mut self, head: &StoredHead, bytes: u64) {
+        if self.is_unbilled {
+            return;
+        }
         let sum = if head.origin.is_some() { &mut self.pending.replicated } else { &mut self.pending.published };
         *sum += Amount(head.messages.into(), bytes);
     }
@@ -110,6 +115,7 @@ impl Account {
     /// Called when the log is open, before any add or acknowledgement.
     pub(crate) fn open_account(&mut self, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
         log.restore_outflow();
+        self.is_unbilled = tenancy::ServiceTopic::is_peers(log.name());
         let last = log.chain().last_confirmed();
         self.pending.position = last;
         // A new log skips reading the mark: its first update finds any mark of an earlier log of this name. With a quota, that

@@ -33,7 +33,7 @@ pub(super) fn status(log: &TopicLog, env: &TopicEnv<'_>) -> OffloadStatus {
     let (progress, marks) = (log.ledger().offload_progress(), log.ledger().store().record().offloaded());
     let is_wanted =
         progress.pending_bytes > 0 || offload_rules::is_automatic(env.core, &log.settings().policies.storage.offload);
-    let is_table = crate::log::own_cursor::has_own_cursor(log.name()) || tenancy::ServiceTopic::is_state(log.name());
+    let is_table = crate::log::own_cursor::has_own_cursor(log.name()) || tenancy::ServiceTopic::is_internal(log.name());
     let blocked = log.settings().offload_rule(log.name(), env.core).err().filter(|_| is_wanted && !is_table);
     let has_run = marks.stored > LedgerId(0) || log.meters().offload().is_some_and(|meters| meters.was_requested);
     let state = match blocked.map(|reason| cannot_offload(log, &reason)).or(progress.error) {

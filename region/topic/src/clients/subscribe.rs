@@ -77,6 +77,9 @@ impl Clients {
         if replication.replicated.redirect_new_consumer(&spec, log, subs, &replication.links, env) {
             return;
         }
+        if let Some(count) = spec.consumer.mqtt_shards() {
+            subs.add_mqtt_shards(count, log, env);
+        }
         if let Some(id) = subs.by_name.get(&spec.name).copied() {
             if spec.replicated {
                 path.request_replication(id, env);

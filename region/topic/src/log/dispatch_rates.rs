@@ -6,7 +6,7 @@
 //! **Out of scope**  Metering and waiting (`limits`, `tenancy`), replication rates (`link_rates`).
 
 use crate::settings::TopicSettings;
-use base::{Mono, OwnerId, SubscriptionName, untouched};
+use base::{Mono, OwnerId, untouched};
 use context::limits::Limits;
 use std::time::Duration;
 use tenancy::{DispatchRate, PathRates, PublishRates};
@@ -35,9 +35,9 @@ impl PublishRateSample {
 
 impl TopicSettings {
     /// The rate that policies give a subscription.
-    pub(crate) fn rate_of_subscription(&self, name: &SubscriptionName) -> DispatchRate {
+    pub(crate) fn rate_of_subscription(&self, name: &str) -> DispatchRate {
         let rates = &self.policies.rates;
-        rates.dispatch_of_subscription.get(name.as_str()).copied().unwrap_or(rates.subscription_dispatch)
+        rates.dispatch_of_subscription.get(name).copied().unwrap_or(rates.subscription_dispatch)
     }
 
     /// Updates the topic's dispatch rate if it is relative to the publish rate.

@@ -13,8 +13,8 @@ use api::admin_command::{OriginWatermark, TopicDrain};
 use api::client::Durability;
 use base::RegionName;
 use parity::LocalSubscription;
-use tenancy::service::MQTT_TOPIC;
 use tenancy::service::queue_names::is_temporary_subscription;
+use tenancy::service::{Shard, is_mqtt_log};
 
 /// The outstanding work of clients and replication.
 pub(crate) fn drain_status(path: &DataPath, env: &TopicEnv<'_>) -> TopicDrain {
@@ -53,8 +53,7 @@ fn local_subscriptions(path: &DataPath) -> Vec<LocalSubscription> {
         return Vec::new();
     }
     let is_internal = |name: &str| {
-        is_temporary_subscription(topic.local(), name)
-            || (name == MQTT_TOPIC && topic.partitioned().local() == MQTT_TOPIC)
+        is_temporary_subscription(topic.local(), name) || (Shard::is_subscription(name) && is_mqtt_log(topic))
     };
     let local = subs.by_id.values().filter(|sub| {
         sub.durability() == Durability::Durable

@@ -70,7 +70,8 @@ impl Subscriptions {
             return Err((ErrorCode::NotAllowed, text));
         }
         let limits = &log.settings().policies.limits;
-        if !spec.consumer.is_backup && self.is_at_limit(limits.consumers_per_topic, self.index.consumers()) {
+        let is_exempt = spec.consumer.is_backup || spec.consumer.mqtt_shards().is_some();
+        if !is_exempt && self.is_at_limit(limits.consumers_per_topic, self.index.consumers()) {
             return Err((ErrorCode::ConsumerBusy, format!("topic {} has reached its limit of consumers", log.name())));
         }
         if limits.consumers_per_subscription.is_some_and(|max| sub.consumers.len() >= max as usize) {

@@ -208,12 +208,29 @@ impl Subscriptions {
         }
     }
 
+    /// Creates a subscription at the position of another cursor of this log.
+    pub(super) fn create_after(
+        &mut self,
+        name: SubscriptionName,
+        mark_delete: Position,
+        properties: BTreeMap<String, String>,
+        log: &mut TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let id = self.fresh_id();
+        let creating = PendingSubscription { name, cursor: None, ctx: 0, properties, waiting: Vec::new() };
+        self.creating.or_default().insert(id, creating);
+        self.create_cursor(id, mark_delete, log, env);
+    }
+
     fn create_cursor(&mut self, id: SubId, mark_delete: Position, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
         let Some(mut creating) = self.creating.or_default().remove(id) else { return };
         let (name, mut properties) = (creating.name.as_str(), std::mem::take(&mut creating.properties));
         init_cursor_properties(name, mark_delete, &mut properties, log);
         // The service of a region that lacked this subscription began without a state, and merges the lost one.
-        if let Some(term) = env.core.mqtt_failover_term(log.name()).filter(|_| name == tenancy::service::MQTT_TOPIC) {
+        if let Some(term) =
+            env.core.mqtt_failover_term(log.name()).filter(|_| tenancy::service::Shard::is_subscription(name))
+        {
             properties.insert(api::properties::PRIMARY_TERM.to_owned(), term);
         }
         if let Some(freed) = FreedAcks::after(mark_delete, CursorKind::Durable, log.compacted()) {

@@ -38,13 +38,13 @@ pub(super) struct HostDriver {
 
 impl HostDriver {
     pub(super) async fn run(mut self) {
-        let service = self.task.service().clone();
+        let service = self.name();
         tracing::info!("started {service}");
         // The node is gone only when the process exits.
         let Ok(reason) = self.serve().await else { return };
         tracing::info!("stopped {service}: {reason}");
-        let prefix = format!("meridian_{}_", service.kind.name());
-        self.context.metrics.remove(&prefix, &[("namespace", &service.namespace.to_string())]);
+        let prefix = format!("meridian_{}_", self.task.service().kind.name());
+        self.with_labels(|labels| self.context.metrics.remove(&prefix, labels));
         let _ = self.node.call(self.task.close()).await;
     }
 
@@ -88,7 +88,7 @@ impl HostDriver {
                 HostReport::Audit(event) => {
                     self.context.audit.write_for(Some(self.task.service().namespace.tenant().clone()), event)
                 }
-                HostReport::Warning(text) => tracing::warn!("{}: {text}", self.task.service()),
+                HostReport::Warning(text) => tracing::warn!("{}: {text}", self.name()),
                 HostReport::Stopped(reason) => stopped = Some(reason),
             }
         }
@@ -106,14 +106,26 @@ impl HostDriver {
         Ok(())
     }
 
+    fn name(&self) -> String {
+        let (service, shard) = (self.task.service(), self.task.shard());
+        if shard.is_alone() { service.to_string() } else { format!("shard {} of {service}", shard.index) }
+    }
+
+    fn with_labels(&self, act: impl FnOnce(&[(&'static str, &str)])) {
+        let (namespace, index) = (self.task.service().namespace.to_string(), self.task.shard().index.to_string());
+        let labels = [("namespace", namespace.as_str()), ("mqtt_shard", index.as_str())];
+        act(if self.task.shard().is_alone() { &labels[..1] } else { &labels[..] });
+    }
+
     fn export_metrics(&self) {
-        let (metrics, namespace) = (&self.context.metrics, self.task.service().namespace.to_string());
-        for metric in self.task.metrics() {
-            let (labels, value) = (&[("namespace", namespace.as_str())], metric.value as f64);
-            match metric.kind {
-                MetricKind::Counter => metrics.counter(metric.name, metric.help, labels, value),
-                MetricKind::Gauge => metrics.gauge(metric.name, metric.help, labels, value),
+        let metrics = &self.context.metrics;
+        self.with_labels(|labels| {
+            for metric in self.task.metrics() {
+                match metric.kind {
+                    MetricKind::Counter => metrics.counter(metric.name, metric.help, labels, metric.value as f64),
+                    MetricKind::Gauge => metrics.gauge(metric.name, metric.help, labels, metric.value as f64),
+                }
             }
-        }
+        });
     }
 }

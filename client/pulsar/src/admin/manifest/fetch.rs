@@ -158,6 +158,7 @@ async fn namespace(api: &Api, name: &str, scope: &Value) -> Fetched {
         "subscriptionPermissions": grants["subscription_auth_roles"],
         "topicPermissions": entries(&grants["destination_auth"]).filter_map(of_topic).collect::<Value>(),
         "mqttPermissions": record["mqttPermissions"],
+        "mqttShards": record["mqttShards"],
         "topics": topics,
         "raw": record,
     }))

@@ -70,6 +70,7 @@ const NAMESPACE: Shape = record! {
     "subscriptionPermissions" Named(subscription, &NAMES);
     "topicPermissions" Named(|key| topic(key).map(drop), &GRANTS);
     "mqttPermissions" Named(non_empty, &Named(topic_filter, &Set(&Word("produce consume"))));
+    "mqttShards" Number(Kind::Number, 1, tenancy::service::Shard::COUNT_MAX as i64);
     "topics" Named(non_partition_topic, &TOPIC);
     "amqp" AMQP;
 };

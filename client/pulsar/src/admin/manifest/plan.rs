@@ -177,6 +177,12 @@ impl Plan {
             let topic = self.topic_object(&full_name(&name, key));
             self.grants(&topic, roles, &actual["topicPermissions"][key]);
         }
+        if let Some(count) = wanted.get("mqttShards") {
+            let [from, to] = [&actual["mqttShards"], count].map(|count| json!(count.as_u64().unwrap_or(1)));
+            let set =
+                setting("POST", format!("/admin/v2/meridian/mqtt/{}/shards", self.path_segment("ns", &name)), &to);
+            self.change(format!("namespace {name} MQTT shards"), from, to, set);
+        }
         for (role, filters) in entries(&wanted["mqttPermissions"]) {
             self.filter_grants(&name, role, filters, &actual["mqttPermissions"][role]);
         }

@@ -186,7 +186,7 @@ impl Consumers {
         let is_host = env.sessions.is_host(conn);
         check_handles(open, is_host)?;
         // A host reads its state on the same terms as a backup.
-        let is_backup = is_backup || (is_host && tenancy::ServiceTopic::is_state(&name));
+        let is_backup = is_backup || (is_host && tenancy::ServiceTopic::is_internal(&name));
         if !is_backup && let Err((code, text)) = env.take_connection(conn, &name) {
             let (request_id, consumer_id) = (request.request_id, request.consumer_id);
             env.reject_paced(conn, ClientEvent::ConsumerRejected { request_id, consumer_id, code, text });

@@ -3,9 +3,11 @@
 //! **States**  running → stopping → ended, when its session closes. A host may also end by itself.
 //!
 //! **Invariants**
-//! - I1  a service has at most one host here. It runs while this node owns the state topic and this region serves the namespace.
-//! - I2  only a client or a declaration starts a service that has no state topic.
+//! - I1  a shard has at most one host here. It runs while this node owns its state topic and this region serves the namespace.
+//! - I2  only a client or a declaration starts a service that has no state topic. Once one shard has one, all shards start,
+//!   except for [`DELETION_TIME`] after a deletion.
 
+use super::placement::{NotHosted, assign_owner, check_namespace, check_owner, check_shards};
 use crate::session::authentication::identity::ConnIdentity;
 use crate::session::env::SessionEnv;
 use crate::session::table::{Phase, Session};
@@ -16,17 +18,16 @@ use api::hosted::{HostEvent, HostRequest, HostSpec, NamespaceRegions, ServiceId}
 use api::io::{AdminId, BrokerEffect, ClientEffect, ConnId};
 use api::usage::{Amount, Meter, Usage};
 use auth::{AuthSession, InternalIdentity, RefreshSupport};
-use base::{Mono, NamespaceName, NodeId, OwnerId, TenantName, TopicName, earliest};
+use base::{Mono, NamespaceName, OwnerId, TopicName, earliest};
 use context::BrokerContext;
 use context::outbox::Protocol;
 use context::primary::Routing;
-use membership::Owner;
-use service::{AdminRequest, Kind, Metadata, Refusal, StopReason};
+use service::{AdminRequest, Kind, Metadata, Refusal, Shard, StopReason};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tenancy::accounts::Growth;
-use tenancy::{DirectoryChange, RoleQuotas, ServiceTopic, TenantInfo};
+use tenancy::{DirectoryChange, RoleQuotas, ServiceTopic};
 use topic::call::reply;
 
 /// The sessions of hosts lie between those of the listeners and those of the relay.
@@ -39,21 +40,11 @@ const BACKOFF_MIN: Duration = Duration::from_millis(100);
 const BACKOFF_MAX: Duration = Duration::from_secs(5);
 /// The additional delay of a restart without a client. A deleted state topic has left the directory by then (I2).
 const IDLE_RESTART_DELAY: Duration = Duration::from_secs(4);
+/// The time that an operator has to delete the state topic of the next shard, before the deleted ones are created again.
+const DELETION_TIME: Duration = Duration::from_secs(60);
 
-/// Why a service does not run on this node now.
-pub(super) enum NotHosted {
-    Elsewhere(NodeId),
-    Refused(Refusal, String),
-}
-
-impl NotHosted {
-    fn reason(self, service: &ServiceId) -> String {
-        match self {
-            Self::Elsewhere(node) => format!("{service} has moved to node {node}; try again"),
-            Self::Refused(_, reason) => reason,
-        }
-    }
-}
+/// A service and the index of one of its shards.
+type HostId = (ServiceId, u8);
 
 struct Host {
     service: ServiceId,
@@ -84,7 +75,9 @@ impl Host {
     /// A host learns of an unload only when its state topic has closed. It would drop the clients that came meanwhile.
     fn accepts_clients(&self, env: &SessionEnv<'_>) -> bool {
         let is_open = |slot| env.router.topics.by_slot.get(&slot).is_some_and(|topic| topic.is_ready());
-        !self.is_stopping && self.slot.is_none_or(is_open)
+        !self.is_stopping
+            && self.slot.is_none_or(is_open)
+            && check_shards(&self.service, self.metadata.shard, env).is_ok()
     }
 }
 
@@ -99,11 +92,13 @@ struct Recheck {
 #[derive(Default)]
 pub(crate) struct Hosts {
     by_conn: BTreeMap<ConnId, Host>,
-    by_service: BTreeMap<ServiceId, ConnId>,
+    by_service: BTreeMap<HostId, ConnId>,
     /// The region's state topics.
-    state_topics: BTreeMap<ServiceId, TopicName>,
+    state_topics: BTreeMap<HostId, TopicName>,
     /// When a host that has ended may start again, and its last backoff.
-    restarts: BTreeMap<ServiceId, (Mono, Duration)>,
+    restarts: BTreeMap<HostId, (Mono, Duration)>,
+    /// When a state topic of a service was deleted, unless one was created since.
+    deletions: BTreeMap<ServiceId, Mono>,
     rechecks: BTreeMap<ConnId, Recheck>,
     /// The host whose client was rechecked last.
     last_rechecked: u64,
@@ -113,7 +108,7 @@ pub(crate) struct Hosts {
 }
 
 impl Hosts {
-    /// Returns the session of the service's host.
+    /// Returns the session of the host of this state topic.
     pub(super) fn find_or_start(
         &mut self,
         service: &ServiceId,
@@ -123,21 +118,23 @@ impl Hosts {
         check_namespace(&service.namespace, env)?;
         assign_owner(topic, env);
         check_owner(service, topic, env)?;
-        match self.by_service.get(service) {
+        let id = (service.clone(), ServiceTopic::shard_index(topic));
+        match self.by_service.get(&id) {
             Some(conn) if self.by_conn.get(conn).is_some_and(|host| host.accepts_clients(env)) => Ok(*conn),
-            None if self.restarts.get(service).is_none_or(|(at, _)| *at <= env.now.mono) => {
-                if !self.state_topics.contains_key(service) {
+            None if self.restarts.get(&id).is_none_or(|(at, _)| *at <= env.now.mono) => {
+                if !env.router.core.directory.has_state_topic(service.kind, &service.namespace) {
                     let checked = env.router.core.accounts.of(topic.tenant()).check(Growth::Memory, env.now.mono);
                     checked.map_err(|text| NotHosted::Refused(Refusal::QuotaExceeded, text))?;
                 }
-                Ok(self.start(service.clone(), topic.clone(), env))
+                Ok(self.start(id, topic.clone(), env))
             }
             _ => Err(NotHosted::Refused(Refusal::Unavailable, format!("{service} is restarting; try again"))),
         }
     }
 
-    fn start(&mut self, service: ServiceId, topic: TopicName, env: &mut SessionEnv<'_>) -> ConnId {
+    fn start(&mut self, id: HostId, topic: TopicName, env: &mut SessionEnv<'_>) -> ConnId {
         self.started += 1;
+        let service = id.0.clone();
         let conn = ConnId(FIRST_CONN + self.started);
         open_session(conn, &service, env);
         let regions = regions_of(&service.namespace, env.router.core);
@@ -150,9 +147,9 @@ impl Hosts {
             account,
         });
         env.router.out.effect(BrokerEffect::Client(ClientEffect::StartHost { conn, spec }));
-        let backoff = self.restarts.remove(&service).map_or(BACKOFF_MIN, |(_, last)| BACKOFF_MAX.min(last * 2));
+        let backoff = self.restarts.remove(&id).map_or(BACKOFF_MIN, |(_, last)| BACKOFF_MAX.min(last * 2));
         let (since, (clients, admin_requests)) = (env.now.mono, Default::default());
-        self.by_service.insert(service.clone(), conn);
+        self.by_service.insert(id, conn);
         let mut host = Host {
             service,
             topic,
@@ -183,8 +180,13 @@ impl Hosts {
         }
         let failed_early = !host.is_stopping && env.now.mono.since(host.since) < BACKOFF_MAX;
         let backoff = if failed_early { host.backoff } else { BACKOFF_MIN };
-        self.by_service.remove(&host.service);
-        self.restarts.insert(host.service, (env.now.mono + backoff, backoff));
+        let has_shards = env.router.core.service_shards(host.service.kind, &host.service.namespace) > 1;
+        let id = (host.service, host.metadata.shard.index);
+        self.by_service.remove(&id);
+        self.restarts.insert(id, (env.now.mono + backoff, backoff));
+        if has_shards {
+            self.check_soon(env.now.mono);
+        }
     }
 
     /// The state topics of all services of the region.
@@ -260,7 +262,7 @@ impl Hosts {
         env: &mut SessionEnv<'_>,
     ) {
         let exists = |service: &_| self.state_topics.contains_key(service) || self.by_service.contains_key(service);
-        let Some(service) = service_of(topic).filter(|service| request.body.is_some() || exists(service)) else {
+        let Some((service, _)) = host_of(topic).filter(|service| request.body.is_some() || exists(service)) else {
             return reply::fail(env.router.out, id, FailureKind::NotFound, format!("Topic {topic} not found")); // I2
         };
         match self.find_or_start(&service, topic, env) {
@@ -281,9 +283,15 @@ impl Hosts {
     /// `is_gone`: the record was deleted.
     pub(crate) fn handle_change(&mut self, now: Mono, change: &DirectoryChange, is_gone: bool) {
         match change {
-            DirectoryChange::Topic(topic) => match service_of(topic) {
-                Some(service) if is_gone => _ = self.state_topics.remove(&service),
-                Some(service) => _ = self.state_topics.insert(service, topic.clone()),
+            DirectoryChange::Topic(topic) => match host_of(topic) {
+                Some(id) if is_gone => {
+                    self.state_topics.remove(&id);
+                    self.deletions.insert(id.0, now);
+                }
+                Some(id) => {
+                    self.deletions.remove(&id.0);
+                    self.state_topics.insert(id, topic.clone());
+                }
                 None => return,
             },
             DirectoryChange::Tenant(tenant) => self.begin_rechecks(|own| own.tenant() == tenant),
@@ -293,9 +301,9 @@ impl Hosts {
             DirectoryChange::DynamicConfig(_) => self.begin_rechecks(|_| true),
             DirectoryChange::Primary(namespace) => {
                 // Other regions lack the state until the primary's host has run.
-                self.restarts.retain(|service, _| service.namespace != *namespace);
+                self.restarts.retain(|(service, _), _| service.namespace != *namespace);
                 // A host must learn of a move before it fails on the producer that the move has closed.
-                if self.by_service.keys().any(|service| service.namespace == *namespace) {
+                if self.by_service.keys().any(|(service, _)| service.namespace == *namespace) {
                     self.due = Some(now);
                 }
             }
@@ -356,8 +364,8 @@ impl Hosts {
             host.update_role_quotas(*conn, env);
             let Host { service, topic, .. } = host;
             let regions = regions_of(&service.namespace, env.router.core);
-            if let Err(error) = check_namespace(&service.namespace, env).and_then(|()| check_owner(service, topic, env))
-            {
+            let checked = check_namespace(&service.namespace, env).and_then(|()| check_owner(service, topic, env));
+            if let Err(error) = checked.and_then(|()| check_shards(service, host.metadata.shard, env)) {
                 host.is_stopping = true; // I1
                 let is_switchover =
                     matches!(env.router.core.consumer_routing(&service.namespace), Routing::Switchover(..));
@@ -378,25 +386,40 @@ impl Hosts {
             }
         }
         self.restarts.retain(|_, (at, _)| now < *at + IDLE_RESTART_DELAY);
+        self.deletions.retain(|_, at| now < *at + DELETION_TIME);
         self.start_idle(env);
     }
 
-    /// Starts services without a client, for their wills, expiry and dead-lettering.
+    /// Starts services without a client, for their wills, expiry and dead-lettering, and because shards wait for each other.
     fn start_idle(&mut self, env: &mut SessionEnv<'_>) {
-        let is_leader = env.router.core.leader == Some(env.router.core.options.node);
-        let wanted = self.state_topics.iter().filter(|(service, topic)| {
-            let is_waiting = !self.by_service.contains_key(service) && !self.restarts.contains_key(service);
-            if !is_waiting || check_namespace(&service.namespace, env).is_err() {
-                return false;
+        let (is_leader, mut wanted) = (env.router.core.leader == Some(env.router.core.options.node), Vec::new());
+        let mut services: Vec<_> = self.state_topics.keys().map(|(service, _)| service).collect();
+        services.dedup();
+        for service in services {
+            let count = env.router.core.service_shards(service.kind, &service.namespace);
+            for id in (0..count).map(|index| (service.clone(), index)) {
+                if wanted.len() == STARTS_PER_CHECK || self.by_service.contains_key(&id) {
+                    continue;
+                }
+                if let Some((at, _)) = self.restarts.get(&id).filter(|(at, _)| count == 1 || *at > env.now.mono) {
+                    self.due = earliest(self.due, (count > 1).then_some(*at));
+                    continue;
+                }
+                let may_create = !self.deletions.contains_key(service); // I2
+                let new =
+                    || ServiceTopic::state_of_shard(service.kind, &service.namespace, id.1).filter(|_| may_create);
+                let topic = self.state_topics.get(&id).cloned().or_else(new);
+                let Some(topic) = topic.filter(|_| check_namespace(&service.namespace, env).is_ok()) else { continue };
+                if is_leader && !env.router.bundles.is_assigning_many() {
+                    assign_owner(&topic, env);
+                }
+                if check_owner(service, &topic, env).is_ok() {
+                    wanted.push((id, topic));
+                }
             }
-            if is_leader && !env.router.bundles.is_assigning_many() {
-                assign_owner(topic, env);
-            }
-            check_owner(service, topic, env).is_ok()
-        });
-        let wanted: Vec<_> = wanted.take(STARTS_PER_CHECK).map(|(id, topic)| (id.clone(), topic.clone())).collect();
-        for (service, topic) in wanted {
-            self.start(service, topic, env);
+        }
+        for (id, topic) in wanted {
+            self.start(id, topic, env);
             self.check_soon(env.now.mono);
         }
     }
@@ -406,9 +429,9 @@ pub(super) fn emit(host: ConnId, event: HostEvent, env: &mut SessionEnv<'_>) {
     env.router.out.emit(host, ClientEvent::Host(Box::new(event)));
 }
 
-fn service_of(topic: &TopicName) -> Option<ServiceId> {
+fn host_of(topic: &TopicName) -> Option<HostId> {
     let ServiceTopic::State(kind) = ServiceTopic::of(topic)? else { return None };
-    Some(ServiceId { namespace: topic.namespace().clone(), kind })
+    Some((ServiceId { namespace: topic.namespace().clone(), kind }, ServiceTopic::shard_index(topic)))
 }
 
 fn open_session(conn: ConnId, service: &ServiceId, env: &mut SessionEnv<'_>) {
@@ -438,7 +461,17 @@ fn metadata_of(kind: Kind, state_topic: &TopicName, core: &BrokerContext) -> Met
             consumer_timeout_ms: Some(core.options.amqp_consumer_timeout_ms).filter(|ms| *ms > 0),
             ..core.directory.queue_metadata(state_topic)
         },
-        Kind::Mqtt => Metadata::default(),
+        Kind::Mqtt => {
+            let shard = Shard {
+                index: ServiceTopic::shard_index(state_topic),
+                count: core.service_shards(kind, state_topic.namespace()),
+            };
+            Metadata {
+                shard,
+                state_id: core.directory.incarnation(state_topic).filter(|_| !shard.is_alone()),
+                ..Metadata::default()
+            }
+        }
     }
 }
 
@@ -447,50 +480,5 @@ fn regions_of(namespace: &NamespaceName, core: &BrokerContext) -> NamespaceRegio
     NamespaceRegions {
         primary: core.primary_record(namespace).map(|record| (record.term, record.step)),
         regions: regions.map(ToString::to_string).collect(),
-    }
-}
-
-pub(super) fn suspended(tenant: &TenantName) -> String {
-    format!("tenant {tenant} is suspended; a super user ends that with `meridian admin tenants resume {tenant}`")
-}
-
-pub(super) fn missing(namespace: &NamespaceName) -> String {
-    format!("namespace {namespace} does not exist; create it first")
-}
-
-/// Whether this region serves the namespace now.
-fn check_namespace(namespace: &NamespaceName, env: &SessionEnv<'_>) -> Result<(), NotHosted> {
-    let (directory, routing) = (&env.router.core.directory, env.router.core.consumer_routing(namespace));
-    let (refusal, reason) = match routing {
-        _ if directory.namespace(namespace).is_none() => (Refusal::UnknownNamespace, missing(namespace)),
-        _ if directory.tenant(namespace.tenant()).is_some_and(TenantInfo::is_suspended) => {
-            (Refusal::Unauthorized, suspended(namespace.tenant()))
-        }
-        Routing::Remote(_) => (Refusal::OtherRegion, routing.reason(namespace, true)),
-        Routing::Switchover(..) | Routing::Unconfirmed => (Refusal::Unavailable, routing.reason(namespace, true)),
-        Routing::Local if directory.is_restoring_services(namespace) => {
-            (Refusal::Unavailable, format!("namespace {namespace} is being restored; try again afterwards"))
-        }
-        Routing::Local => match env.router.deleting_namespaces.require_open(env.now.mono, namespace) {
-            Ok(()) => return Ok(()),
-            Err((_, reason)) => (Refusal::Unavailable, reason),
-        },
-    };
-    Err(NotHosted::Refused(refusal, reason))
-}
-
-fn check_owner(service: &ServiceId, topic: &TopicName, env: &SessionEnv<'_>) -> Result<(), NotHosted> {
-    if let Owner::Remote(node) = env.router.core.owner_of(topic) {
-        return Err(NotHosted::Elsewhere(node));
-    }
-    let unowned = |_| NotHosted::Refused(Refusal::Unavailable, format!("no node hosts {service} now; try again"));
-    env.router.bundles.require_owned(env.router.core, topic).map_err(unowned)
-}
-
-fn assign_owner(topic: &TopicName, env: &mut SessionEnv<'_>) {
-    if env.router.core.owner_of(topic) == Owner::Unowned
-        && let Some(bundle) = env.router.core.bundle_of(topic)
-    {
-        env.router.with_bundles(|bundles, env| bundles.assign(&bundle, env));
     }
 }

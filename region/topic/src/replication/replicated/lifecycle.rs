@@ -34,8 +34,8 @@ use link::cursors::{AckSync, ControlFrame, CursorView, Epoch, EpochState, SyncAc
 use std::collections::BTreeMap;
 use subscription::MoveReply;
 use subscription::env::SubId;
+use tenancy::service::Kind;
 use tenancy::service::queue_names::is_queue_subscription;
-use tenancy::service::{Kind, MQTT_TOPIC};
 
 /// The distance between the epochs that two failovers start (I5).
 const SEEKS_PER_TERM: u64 = 1 << 15;
@@ -200,18 +200,20 @@ impl ReplicatedSubs {
         self.change_epoch_without_reset(id, &own, log, subs, env);
     }
 
-    /// Starts an epoch of the MQTT service's subscription, once for each failover to this region (I5).
+    /// Starts an epoch of each MQTT shard's subscription, once for each failover to this region (I5).
     pub(crate) fn fence_service_acks(&mut self, log: &mut TopicLog, subs: &mut Subscriptions, env: &TopicEnv<'_>) {
         let Some(term) = env.core.mqtt_failover_term(log.name()).filter(|_| log.is_ready()) else { return };
-        let Some(id) = subs.sub_named(MQTT_TOPIC).filter(|id| self.is_replicated(*id)) else { return };
-        if subs.cursor_property(id, PRIMARY_TERM, log) != Some(&term) {
+        let is_stale =
+            |id: &SubId| self.is_replicated(*id) && subs.cursor_property(*id, PRIMARY_TERM, log) != Some(&term);
+        let stale: Vec<_> = subs.of_mqtt_shards().map(subscription::Subscription::id).filter(is_stale).collect();
+        for id in stale {
             // The epoch of an earlier failover may still be on its way, and must not win.
             let current = epoch_start_of(id, log, subs).epoch;
             let of_term = u64::from(term.parse().unwrap_or(u16::MAX)) * SEEKS_PER_TERM;
             let lowest = Epoch { number: Epoch::first_of(current.generation()).number + of_term, ..current };
             self.start_own_epoch(id, current.max(lowest), log, subs, env);
             subs.edit_cursor_properties(id, MoveReply::Ignore, log, env, |all| {
-                _ = all.insert(PRIMARY_TERM.to_owned(), term)
+                _ = all.insert(PRIMARY_TERM.to_owned(), term.clone())
             });
         }
     }

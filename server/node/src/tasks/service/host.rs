@@ -17,7 +17,7 @@ use auth::{AuditEvent, InternalIdentity, InternalKey};
 use base::{Mono, Now, earliest};
 use bytes::Bytes;
 use hosting::{Effect, Host, HostConfig, Input};
-use service::{ClientId, Kind, Metric};
+use service::{ClientId, Kind, Metric, Shard};
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
@@ -50,6 +50,7 @@ pub enum HostReport {
 pub struct HostTask<S> {
     conn: ConnId,
     service: ServiceId,
+    shard: Shard,
     host: Box<Host>,
     options: Arc<HostOptions>,
     inbox: Arc<Inbox>,
@@ -74,6 +75,7 @@ impl<S> HostTask<S> {
         seed: u64,
     ) -> Self {
         let HostSpec { service, regions, metadata, account } = spec;
+        let shard = metadata.shard;
         let config = HostConfig {
             kind: service.kind,
             namespace: service.namespace.clone(),
@@ -90,11 +92,28 @@ impl<S> HostTask<S> {
         };
         let (host, clients) = (Box::new(Host::new(now, config, logic)), HostClients::new());
         let (calls, requests, admin_requests, output) = Default::default();
-        Self { conn, service, host, options, inbox, clients, calls, requests, admin_requests, output, has_input: true }
+        Self {
+            conn,
+            service,
+            shard,
+            host,
+            options,
+            inbox,
+            clients,
+            calls,
+            requests,
+            admin_requests,
+            output,
+            has_input: true,
+        }
     }
 
     pub fn service(&self) -> &ServiceId {
         &self.service
+    }
+
+    pub fn shard(&self) -> Shard {
+        self.shard
     }
 
     pub fn inbox(&self) -> &Arc<Inbox> {

@@ -16,7 +16,7 @@ use tenancy::{
 /// Stored fields without a key in the file, and why.
 const NOT_A_KEY: &[(&str, &[&str])] = &[
     ("bookkeeping of the servers", &["createdMs", "predecessor", "fields", "deleted", "isRetired"]),
-    ("beside the policies in a file", &["auth_policies", "bundles", "mqttPermissions", "properties"]),
+    ("beside the policies in a file", &["auth_policies", "bundles", "mqttPermissions", "mqttShards", "properties"]),
     ("set by `geo protect` in several regions together", &["mirror"]),
     ("exported as dispatchRate", &["clusterDispatchRate"]),
     ("by bundle, and a restored namespace has other bundles", &["resourceQuotas"]),

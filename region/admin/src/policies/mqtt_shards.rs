@@ -1,0 +1,49 @@
+//! The number of shards of a namespace's MQTT service (ADR 0052).
+
+use crate::handler::call::Call;
+use crate::handler::record::edit_namespace;
+use crate::handler::step::{Context, Next, Step};
+use crate::http::response::{ApiError, json, no_content};
+use service::{Kind, Shard};
+use tenancy::Policies;
+
+fn invalid(count: i64) -> ApiError {
+    ApiError::bad_value(format!("the number of MQTT shards is {count}: give 1, 2, 4, 8 or 16"))
+}
+
+pub(crate) fn check(context: &Context<'_>, policies: &Policies) -> Result<(), ApiError> {
+    let Some(count) = policies.mqtt_shards.filter(|count| *count != 1) else { return Ok(()) };
+    if !Shard::is_valid_count(count) {
+        return Err(invalid(count.into()));
+    }
+    let own = Some(context.directory().cluster_name()).filter(|_| !context.core.is_format_16_enabled());
+    match own.or_else(|| policies.replication_clusters.iter().find(|region| context.core.lacks_mqtt_shards(region))) {
+        Some(region) => {
+            Err(ApiError::bad_value(format!("MQTT shards need data format 16: upgrade every node of region {region}")))
+        }
+        None => Ok(()),
+    }
+}
+
+/// The number in effect.
+pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
+    Ok(Step::Reply(json(&context.core.service_shards(Kind::Mqtt, &call.known_namespace(context)?))))
+}
+
+pub(crate) fn set(_context: &Context<'_>, call: Call) -> Next {
+    let (namespace, wanted) = (call.namespace()?, call.required::<i64>("number of shards")?);
+    let count =
+        u8::try_from(wanted).ok().filter(|count| Shard::is_valid_count(*count)).ok_or_else(|| invalid(wanted))?;
+    edit_namespace(namespace.clone(), no_content(), move |context, record| {
+        let directory = context.directory();
+        let current = record.policies.mqtt_shards.unwrap_or(1).max(directory.stored_mqtt_shards(&namespace));
+        if count < current && directory.has_state_topic(Kind::Mqtt, &namespace) {
+            return Err(ApiError::bad_value(format!(
+                "namespace {namespace} has {current} MQTT shards, and their number can only grow: use a new namespace, or \
+                 discard all MQTT data by stopping the clients and deleting the topics __transaction_mqtt* and mqtt"
+            )));
+        }
+        record.policies.mqtt_shards = Some(count).filter(|count| *count > 1);
+        check(context, &record.policies)
+    })
+}
