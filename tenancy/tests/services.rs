@@ -144,6 +144,8 @@ fn a_state_topic_never_expires_and_is_replicated_only_with_a_primary_region() {
     assert_eq!(json!(own.replication_clusters), json!(["east"]));
     put(&mut directory, &keys::primary_key(&namespace()), &json!({ "home": "west" }));
     assert_eq!(json!(directory.effective(&state).unwrap().replication_clusters), json!(["east", "west"]));
+    let peers = directory.effective(&topic(tenancy::service::MQTT_PEERS_TOPIC)).unwrap();
+    assert_eq!(json!(peers.replication_clusters), json!(["east"]));
 }
 
 #[test]
@@ -160,4 +162,24 @@ fn a_retired_topic_is_deleted_once_it_is_unused() {
     put(&mut directory, &keys::topic_policies_key(&topic("old")), &json!({ "policies": { "isRetired": true } }));
     let is_deleted = |name| directory.effective(&topic(name)).unwrap().inactive_topics.delete_while_inactive;
     assert_eq!(["old", "other"].map(is_deleted), [true, false]);
+}
+
+#[test]
+fn the_number_of_shards_is_that_of_the_policy_unless_state_topics_need_more() {
+    let mut directory = directory_with(&json!({ "mqttShards": 2 }));
+    for (index, count) in [("03", 2), ("16", 2), ("1", 2), ("2", 4), ("10", 16)] {
+        put(&mut directory, &keys::topic_key(&topic(&format!("__transaction_mqtt_shard_{index}"))), &json!({}));
+        assert_eq!(directory.mqtt_shards(&namespace()), count, "{index}");
+    }
+    assert!(directory.has_state_topic(Kind::Mqtt, &namespace()));
+}
+
+#[test]
+fn each_shard_has_a_bundle_of_its_own() {
+    for count in [2_u8, 4, 8, 16] {
+        let bundles = tenancy::Bundles::even(count.into());
+        let states = (0..count).map(|index| ServiceTopic::state_of_shard(Kind::Mqtt, &namespace(), index).unwrap());
+        let used: std::collections::BTreeSet<_> = states.map(|state| bundles.range_of(&state)).collect();
+        assert_eq!(used.len(), usize::from(count));
+    }
 }

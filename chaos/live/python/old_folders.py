@@ -10,6 +10,7 @@ import pulsar
 from cluster import Cluster
 from compaction.compacted_topic import CompactedTopic
 from confluent_kafka import Consumer, Producer
+from formats import mqtt_shards
 from kept import ABROAD, COPIED, KAFKA_PORT_VARIABLE, PLANS, Loopback, alone_in, settings_in
 from region import until
 from security.acl_fixtures import ACLS, list_acls
@@ -164,7 +165,7 @@ def open_three(folder, archive):
 
 def main():
     out = os.path.abspath(sys.argv[1])
-    os.environ[KAFKA_PORT_VARIABLE] = os.environ[streams.PORT_VARIABLE] = "0"
+    os.environ[KAFKA_PORT_VARIABLE] = os.environ[streams.PORT_VARIABLE] = os.environ[mqtt_shards.PORT_VARIABLE] = "0"
     for version in sys.argv[2:] or sorted(os.listdir(KEPT)):
         for name, start in (("alone", open_alone), ("three", open_three)):
             what = f"{version}/{name}"
@@ -179,6 +180,8 @@ def main():
             check(what, node, held)
             if "amqp" in held:
                 streams.check_state(node, held["amqp"])
+            if "mqtt" in held:
+                mqtt_shards.check_state(node, held["mqtt"])
             if "users" in held:
                 check_users(what, region, folder, held["users"])
             if "acls" in held:

@@ -1,4 +1,4 @@
-// A namespace's MQTT sessions, subscriptions, retained messages and permissions.
+// A namespace's MQTT sessions, subscriptions, retained messages, permissions and shards.
 /** @import { NamespaceTabProps } from "../lib/types.js" */
 /** @import { Service } from "../lib/services.js" */
 /** @import { SectionProps } from "../parts/service.js" */
@@ -169,11 +169,31 @@ function Permissions(props) {
   return html`<${PagedTable} page=${usePage(props, "permissions")} columns=${columns} empty=${empty} />`;
 }
 
+/** @type {Column<any>[]} */
+const SHARD_COLUMNS = [
+  textColumn("Shard", "index", ""),
+  textColumn("Node", "node", ""),
+  { title: "State", kind: "third", cell: (row) => (row.error ? state("bad", row.error) : state("good", "Running")) },
+  countColumn("Connections", "connections"),
+];
+
+/** @param {SectionProps} props */
+function Shards({ service }) {
+  const loaded = useLoad(() => callService(service, []), [service], SLOW_POLL_MS);
+  const empty = loaded.data?.explanation
+    ? "One shard serves all clients. Add more with meridian admin mqtt set-shards."
+    : "The service starts with its first client.";
+  return html`
+    <${LoadStatus} of=${loaded} />
+    ${loaded.data && html`<${Table} columns=${SHARD_COLUMNS} rows=${loaded.data.shards ?? []} empty=${empty} />`}`;
+}
+
 const SECTIONS = [
   { section: "", title: "Sessions", total: "sessions", View: Sessions },
   { section: "subscriptions", title: "Subscribers", View: Subscriptions },
   { section: "retained", title: "Retained", total: "retainedMessages", View: Retained },
   { section: "permissions", title: "Filter permissions", View: Permissions },
+  { section: "shards", title: "Shards", View: Shards },
 ];
 
 /** @param {NamespaceTabProps} props */

@@ -20,7 +20,6 @@ pub const ANNOUNCE_INTERVAL: Duration = Duration::from_secs(10);
 const WORKER_SILENCE_MAX: Duration = Duration::from_secs(5);
 /// What the nodes of an older version cannot store.
 const GENERATIONS: &str = "the deletions of a protected namespace";
-const MQTT_SHARDS: &str = "the shards of MQTT";
 const ACLS: &str = "ACLs";
 const USER_SECRETS: &str = "the secrets of users";
 
@@ -68,7 +67,7 @@ impl BrokerContext {
             .chain(capabilities(StateKind::Disk, (!is_full).then_some("space")))
             .chain(self.is_format_15_enabled().then(Capability::amqp_policies))
             .chain(capabilities(StateKind::Workers, has_worker.then_some("a worker")))
-            .chain(capabilities(StateKind::Version, self.is_format_16_enabled().then_some(MQTT_SHARDS)))
+            .chain(self.is_format_16_enabled().then(Capability::mqtt_shards))
             .chain(capabilities(StateKind::Version, self.is_format_11_enabled().then_some(GENERATIONS)));
         RegionInventory {
             name: self.options.region_name.clone(),
@@ -148,7 +147,7 @@ impl BrokerContext {
             ))
             .chain(capabilities(StateKind::Disk, ["space"]))
             .chain(capabilities(StateKind::Workers, directory.has_worker_catalog(name).then_some("a worker")))
-            .chain(capabilities(StateKind::Version, (directory.mqtt_shards(name) > 1).then_some(MQTT_SHARDS)))
+            .chain((directory.mqtt_shards(name) > 1).then(Capability::mqtt_shards))
             .chain(capabilities(StateKind::Version, directory.is_protected(name).then_some(GENERATIONS)))
     }
 
@@ -202,12 +201,6 @@ impl BrokerContext {
             .map(|(_, region)| region)
             .find(|region| !region.offers.contains(capability))
             .map(|region| region.name.clone())
-    }
-
-    /// Whether a region's last announcement shows that one of its nodes does not know the shards of MQTT.
-    pub fn lacks_mqtt_shards(&self, region: &RegionName) -> bool {
-        let needed = Capability(StateKind::Version, MQTT_SHARDS.to_owned());
-        self.inventories.regions.get(region).is_some_and(|(_, theirs)| !theirs.offers.contains(&needed))
     }
 
     /// The obstacle to a move to a region that this one has no connection to.

@@ -73,6 +73,8 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     timed("mqtt/failover.py", 22),
     // With MQTT shards, a killed node disconnects only its share of the clients. Restores and failovers keep all sessions.
     timed("mqtt/shard_failures.py", 60),
+    // MQTT shards have merged lists, are billed once, and obstruct neither quotas, deletions nor a first primary region.
+    timed("mqtt/shard_operations.py", 30),
     // An outage of one region loses no MQTT message, and a switchover repeats none.
     waiting("mqtt/two_regions.py", 35),
     // Every Kafka topic config is read back as it was set and has its effect, on new and existing topics.

@@ -42,7 +42,7 @@ pub(crate) fn read(context: &Context<'_>, call: &Call) -> Result<Policies, ApiEr
     check(call, &policies)?;
     permissions::check_grants(call, &policies.grants)?;
     mqtt_permissions::check(&policies.mqtt_permissions)?;
-    mqtt_shards::check(context, &policies)?;
+    mqtt_shards::check(context, &call.namespace()?, &policies)?;
     policies.warn(context, call);
     Ok(policies)
 }

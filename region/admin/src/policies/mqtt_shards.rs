@@ -4,6 +4,8 @@ use crate::handler::call::Call;
 use crate::handler::record::edit_namespace;
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::{ApiError, json, no_content};
+use base::NamespaceName;
+use parity::Capability;
 use service::{Kind, Shard};
 use tenancy::Policies;
 
@@ -11,13 +13,13 @@ fn invalid(count: i64) -> ApiError {
     ApiError::bad_value(format!("the number of MQTT shards is {count}: give 1, 2, 4, 8 or 16"))
 }
 
-pub(crate) fn check(context: &Context<'_>, policies: &Policies) -> Result<(), ApiError> {
+pub(crate) fn check(context: &Context<'_>, namespace: &NamespaceName, policies: &Policies) -> Result<(), ApiError> {
     let Some(count) = policies.mqtt_shards.filter(|count| *count != 1) else { return Ok(()) };
     if !Shard::is_valid_count(count) {
         return Err(invalid(count.into()));
     }
     let own = Some(context.directory().cluster_name()).filter(|_| !context.core.is_format_16_enabled());
-    match own.or_else(|| policies.replication_clusters.iter().find(|region| context.core.lacks_mqtt_shards(region))) {
+    match own.cloned().or_else(|| context.core.peer_without(&Capability::mqtt_shards(), namespace)) {
         Some(region) => {
             Err(ApiError::bad_value(format!("MQTT shards need data format 16: upgrade every node of region {region}")))
         }
@@ -44,6 +46,6 @@ pub(crate) fn set(_context: &Context<'_>, call: Call) -> Next {
             )));
         }
         record.policies.mqtt_shards = Some(count).filter(|count| *count > 1);
-        check(context, &record.policies)
+        check(context, &namespace, &record.policies)
     })
 }

@@ -66,3 +66,14 @@ fn permissions_are_validated_granted_and_revoked() {
     );
     assert_eq!(fixture.get(&all)["items"], json!([{ "role": "app", "filter": "a/+/#", "actions": ["consume"] }]));
 }
+
+#[test]
+fn the_number_of_shards_is_a_power_of_two_and_only_grows_once_there_is_a_state() {
+    let (mut fixture, path) = (Fixture::seeded(), format!("{MQTT}/shards"));
+    let statuses = ["0", "3", "32", "260", "8", "4"].map(|count| fixture.exec(Post, &path, count).status);
+    assert_eq!(statuses, [412, 412, 412, 412, 204, 204]);
+    assert_eq!(fixture.rejected(Put, "/admin/v2/namespaces/acme/new", r#"{"mqttShards":3}"#).0, 412);
+    fixture.ok(Put, "/admin/v2/persistent/acme/orders/__transaction_mqtt_shard_1", "");
+    assert!(fixture.rejected(Post, &path, "2").1.contains("can only grow"));
+    assert_eq!(fixture.get(&path), json!(4));
+}

@@ -245,3 +245,15 @@ fn i3_the_epoch_grows_through_a_release_and_a_split() {
     run(&mut one, request);
     assert!(matches!(one.owner(&part), Owner::Local { epoch: 3, .. }));
 }
+
+#[test]
+fn a_group_of_bundles_is_spread_over_the_nodes_also_by_concurrent_assignments() {
+    let (mut store, mut view, group) = (MetaState::new(), View::new(NodeId(1), 1), [0, 1, 2].map(bundle));
+    (1..=3).for_each(|node| join(&mut store, &mut [&mut view], node));
+    let owner = |lower, in_flight: &BTreeMap<BundleId, NodeId>| {
+        view.assign_apart(&bundle(lower), &group, in_flight).unwrap().record.node
+    };
+    let [first, second, third] = [0, 1, 2].map(|lower| owner(lower, &BTreeMap::new()));
+    assert!(first != second && second != third && third != first);
+    assert_eq!(owner(2, &BTreeMap::from([(bundle(0), third), (bundle(1), first)])), second);
+}

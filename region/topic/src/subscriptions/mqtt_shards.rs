@@ -1,6 +1,6 @@
 //! The subscriptions of the MQTT shards to the topic `mqtt` (ADR 0052).
 //!
-//! **Tests**  `region/broker/src/session/tests/services.rs`.
+//! **Tests**  `chaos/live/python/mqtt/shard_operations.py`.
 
 use crate::TopicEnv;
 use crate::log::TopicLog;

@@ -103,6 +103,7 @@ const TESTED_ELSEWHERE: &[(&str, &str, &str, &str)] = &[
     ("permissions", "namespace.auth_policies tenant.adminRoles", include_str!("../../session/tests/revocation.rs"), "only_handles_that_lost_their_permission_are_closed"),
     ("subscriptionAuthMode", "namespace.subscription_auth_mode", include_str!("../../../../../tenancy/tests/authorize.rs"), "prefix_mode_demands_the_role_as_the_prefix"),
     ("mqttPermissions", "namespace.mqttPermissions", include_str!("../../../../../tenancy/tests/services.rs"), "filters_apply_to_their_role_or_to_every_authenticated_one_until_a_suspension"),
+    ("mqttShards", "namespace.mqttShards", include_str!("../../session/tests/services.rs"), "more_shards_restart_the_host_and_start_without_clients"),
     ("isRetired", "topic.isRetired", include_str!("../../../../../tenancy/tests/services.rs"), "a_retired_topic_is_deleted_once_it_is_unused"),
     ("publishBurstSeconds", "tenant.publishBurstSeconds", include_str!("../../session/tests/quotas.rs"), "a_burst_passes_at_once_and_is_saved_up_again"),
     ("roleQuotas", "tenant.roleQuotas", include_str!("../../session/tests/role_quotas.rs"), "the_connections_of_a_role_share_its_rate_and_each_role_has_the_default"),

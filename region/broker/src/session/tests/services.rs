@@ -195,3 +195,31 @@ fn a_client_waits_for_the_next_host_once_the_state_topic_is_unloaded() {
     fixture.command(AdminCommand::UnloadNamespace { namespace: TopicName::parse(STATE).unwrap().namespace().clone() });
     assert_eq!(attach(&mut fixture, 3, "alice", "acme/orders"), Err(Refusal::Unavailable));
 }
+
+#[test]
+fn more_shards_restart_the_host_and_start_without_clients() {
+    let mut fixture = with_client();
+    assert!(create(&mut fixture, STATE));
+    fixture.set_policies(|policies| policies.mqtt_shards = Some(4));
+    fixture.advance(SECOND / 10);
+    assert!(format!("{:?}", fixture.events[&FIRST_HOST]).contains("restarts with 4 shards"));
+    assert!((1..4).all(|index| fixture.events.contains_key(&(FIRST_HOST + index))));
+    assert_eq!(attach_as(&mut fixture, 2, "boss", "acme/orders", Some("a")), Err(Refusal::Unavailable));
+    assert_eq!(attach_as(&mut fixture, 3, "boss", "acme/orders", Some("sensor-7")), Ok(FIRST_HOST + 2));
+    fixture.close(FIRST_HOST);
+    fixture.advance(SECOND / 5);
+    assert!(fixture.events.contains_key(&(FIRST_HOST + 4)));
+}
+
+#[test]
+fn i2_a_shard_whose_state_topic_was_deleted_starts_again_after_a_minute() {
+    let mut fixture = TestBroker::new(options(), |policies| policies.mqtt_shards = Some(2));
+    assert!(create(&mut fixture, STATE) && create(&mut fixture, &format!("{STATE}_shard_1")));
+    fixture.advance(SECOND);
+    fixture.write(meta_api::Write::Delete { key: tenancy::keys::topic_key(&TopicName::parse(STATE).unwrap()) });
+    fixture.close(FIRST_HOST);
+    fixture.advance(58 * SECOND);
+    assert!(!fixture.events.contains_key(&(FIRST_HOST + 2)));
+    fixture.advance(4 * SECOND);
+    assert!(fixture.events.contains_key(&(FIRST_HOST + 2)));
+}

@@ -18,6 +18,11 @@ impl Capability {
     pub fn amqp_policies() -> Self {
         Self(StateKind::Version, "AMQP's policies, streams and consistent-hash exchanges".to_owned())
     }
+
+    /// Data format 16.
+    pub fn mqtt_shards() -> Self {
+        Self(StateKind::Version, "the shards of MQTT".to_owned())
+    }
 }
 
 /// The part that is the same for all namespaces.
