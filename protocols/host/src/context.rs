@@ -116,6 +116,12 @@ impl Context {
         Self::new(Now { mono: Mono(0), wall_ms: 0 }, config)
     }
 
+    /// Whether the name has the form of [`Self::producer_name`].
+    pub(crate) fn is_service_producer(&self, name: &str) -> bool {
+        name.split_once('-')
+            .is_some_and(|(kind, seed)| kind == self.config.kind.name() && u64::from_str_radix(seed, 16).is_ok())
+    }
+
     pub(crate) fn request(&mut self, session: usize, request: ClientRequest) {
         self.effects.push(Effect::Request(session, request));
     }

@@ -101,6 +101,7 @@ fn describe_session(ns: &Namespace, id: u64, session: &Session) -> Value {
     json!({
         "clientId": record.client_id,
         "role": record.role,
+        "shard": ns.peers.shard.index,
         "connected": connection.is_some(),
         "peer": connection.map(|connection| &connection.peer),
         "tls": connection.map(|connection| connection.is_tls),
@@ -118,7 +119,8 @@ fn describe_session(ns: &Namespace, id: u64, session: &Session) -> Value {
 }
 
 fn describe_group(ns: &Namespace, subscription: &Subscription) -> Option<Value> {
-    let (group, queue) = (ns.groups.get(subscription.group?)?, ns.queues.queue(subscription.group?));
+    let id = subscription.group.filter(|_| ns.is_lender())?;
+    let (group, queue) = (ns.groups.get(id)?, ns.queues.queue(id));
     Some(json!({
         "members": group.members,
         "connected": group.connected.len(),
@@ -150,10 +152,11 @@ fn session_details(ns: &Namespace, id: u64, session: &Session, env: &dyn Env) ->
 
 fn explain_namespace(ns: &Namespace, env: &dyn Env) -> Vec<String> {
     let (name, skipped) = (log::TOPIC, ns.counters.skipped);
-    let is_behind = ns.log.reader().is_none() && ns.log.unrouted() > 0;
+    let is_behind = ns.log.is_behind();
     let is_stalled = ns.checkpoints.is_stalled(env.now().mono);
     let sentences = [
         ns.log.error.as_ref().map(|error| format!("The topic {name} cannot be read: {error}.")),
+        ns.peers.error.as_ref().map(|error| format!("The shards cannot reach each other: {error}.")),
         is_stalled.then(|| "Delivery waits because sessions cannot be stored. Check the storage.".to_owned()),
         is_behind.then(|| format!("Messages arrive faster than they are routed. See the backlog of the topic {name}.")),
         (skipped > 0).then(|| {
@@ -192,6 +195,9 @@ fn explain_session(
     }
     if session.shared.keys().any(|group| ns.groups.get(*group).is_some_and(|group| group.connected.len() > 1)) {
         sentences.push("Other members of a shared subscription get a part of its messages.".to_owned());
+    }
+    if !ns.is_lender() && !session.shared.is_empty() {
+        sentences.push("Its shared groups are in shard 0. `meridian admin mqtt match` shows their queues.".to_owned());
     }
     let (queue, groups) = (ns.queues.queue(id), session.shared.keys().filter_map(|group| ns.queues.queue(*group)));
     let losses = [

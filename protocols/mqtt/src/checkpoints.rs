@@ -50,6 +50,10 @@ impl Checkpoints {
         self.due_at.get_or_insert(now + INTERVAL);
     }
 
+    pub(crate) fn is_durable(&self, checkpoint: u64) -> bool {
+        checkpoint <= self.durable
+    }
+
     /// Whether the checkpoint is durable. If not, the client is woken after the next one.
     pub(crate) fn poll(&mut self, checkpoint: u64, client: ClientId) -> bool {
         if checkpoint > self.durable {

@@ -19,6 +19,11 @@ const PROGRESS_BYTES: u64 = 256 << 10;
 const PROGRESS_TIME: Duration = Duration::from_secs(2);
 /// Bounds the work for each publish.
 const TRACKED_MAX: usize = 32;
+/// For every publisher, while routing is behind the log.
+pub(crate) const BACKLOG_PAUSE: Duration = Duration::from_millis(50);
+/// How often a congested shard tells the others, and of how many subscribers. A report holds for two intervals.
+pub(crate) const REPORT_INTERVAL: Duration = Duration::from_millis(250);
+const REPORTED_MAX: usize = 8;
 
 struct Subscriber {
     subscription: Arc<Subscription>,
@@ -33,6 +38,8 @@ struct Subscriber {
 pub(crate) struct Congestion {
     /// By holder.
     subscribers: BTreeMap<u64, Subscriber>,
+    /// By shard: until when its filters and their pauses hold.
+    remote: BTreeMap<u8, (Mono, Vec<(String, Duration)>)>,
 }
 
 impl Congestion {
@@ -58,13 +65,28 @@ impl Congestion {
         self.subscribers.insert(holder, new);
     }
 
+    fn local_pauses(&mut self, now: Mono) -> impl Iterator<Item = (&str, Duration)> {
+        self.subscribers.retain(|_, subscriber| now.since(subscriber.since) < PROGRESS_TIME);
+        self.subscribers.values().filter(|one| one.makes_progress).map(|one| (one.subscription.filter(), one.pause))
+    }
+
     /// The pause for a publisher to this topic.
     pub(crate) fn pause(&mut self, name: &str, now: Mono) -> Option<Duration> {
-        self.subscribers.retain(|_, subscriber| now.since(subscriber.since) < PROGRESS_TIME);
-        let active = self.subscribers.values().filter(|subscriber| subscriber.makes_progress);
-        active
-            .filter(|subscriber| topic::covers(subscriber.subscription.filter(), name))
-            .map(|subscriber| subscriber.pause)
-            .max()
+        self.remote.retain(|_, (until, _)| now < *until);
+        let remote =
+            self.remote.values().flat_map(|(_, pauses)| pauses).map(|(filter, pause)| (filter.as_str(), *pause));
+        let if_matching = |(filter, pause): (&str, Duration)| topic::covers(filter, name).then_some(pause);
+        remote.filter_map(if_matching).max().max(self.local_pauses(now).filter_map(if_matching).max())
+    }
+
+    /// The filters that the other shards must slow too.
+    pub(crate) fn longest_pauses(&mut self, now: Mono) -> Vec<(String, Duration)> {
+        let mut pauses: Vec<_> = self.local_pauses(now).collect();
+        pauses.sort_by_key(|(_, pause)| *pause);
+        pauses.iter().rev().take(REPORTED_MAX).map(|(filter, pause)| ((*filter).to_owned(), *pause)).collect()
+    }
+
+    pub(crate) fn set_remote(&mut self, shard: u8, pauses: Vec<(String, Duration)>, now: Mono) {
+        self.remote.insert(shard, (now + 2 * REPORT_INTERVAL, pauses));
     }
 }

@@ -11,7 +11,9 @@ use crate::rows::Table;
 use crate::sessions::{Record, Session};
 use crate::{decode, disconnect, input, log, mapping};
 use mqtt_proto::v5;
+use serde_json::json;
 use service::{Action, ClientId, ClientInfo, Env, Growth, Message};
+use std::sync::Arc;
 
 pub(crate) fn on_attached(ns: &mut Namespace, client: ClientId, info: ClientInfo, env: &mut dyn Env) {
     match decode::connect(&info.hello) {
@@ -46,9 +48,7 @@ fn admit(ns: &mut Namespace, client: ClientId, budget: &mut Budget, env: &mut dy
     budget.spend(connection.hello.len() / DECODED_BYTES_PER_STEP);
     let connect = decode::connect(&std::mem::take(&mut connection.hello))?;
     let is_assigned = connect.client_id.is_empty();
-    if is_assigned {
-        connection.identity.client_id = format!("auto-{:016x}", env.random()).into();
-    }
+    connection.identity.client_id = client_id(&connect, env)?;
     let record = Record {
         client_id: connection.identity.client_id.clone(),
         role: connection.identity.role.clone(),
@@ -89,7 +89,21 @@ fn admit(ns: &mut Namespace, client: ClientId, budget: &mut Budget, env: &mut dy
     connection.responses.push(after, Response::Packet(connection.encoder.connack(resumed.is_some(), properties)));
     disconnect::check_keep_alive(ns, client, env);
     ns.connections.wake(client);
+    let (version, expiry_s) = (connect.protocol as u8, connect.properties.session_expiry_interval.unwrap_or(0));
+    let (keep_alive, is_clean) = (connect.keep_alive, connect.clean_start);
+    let fields =
+        || json!({"proto_ver": version, "keepalive": keep_alive, "clean_start": is_clean, "expiry_interval": expiry_s});
+    ns.announce(id, "connected", fields, env);
     Ok(())
+}
+
+/// The client's own id or an assigned one, either of which belongs to this shard.
+fn client_id(connect: &v5::Connect, env: &mut dyn Env) -> Result<Arc<str>, Failure> {
+    let (shard, mut id) = (env.metadata().shard, connect.client_id.clone());
+    while connect.client_id.is_empty() && (id.is_empty() || !shard.serves(&id)) {
+        id = format!("auto-{:016x}", env.random()).into();
+    }
+    Code::Unavailable.unless(shard.serves(&id), "the number of MQTT shards is changing: try again").map(|()| id)
 }
 
 /// A will that the topic refuses would be lost, because its client is gone by then.

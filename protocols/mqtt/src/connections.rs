@@ -42,6 +42,8 @@ pub(crate) struct Responses {
     /// PUBCOMPs that are not queued yet.
     pub(crate) promised: usize,
     pub(crate) has_sent_connack: bool,
+    /// Nothing is read or sent until shard 0 has stored the change of a shared subscription.
+    pub(crate) awaits_lender: bool,
 }
 
 impl Responses {
@@ -57,7 +59,7 @@ impl Responses {
     }
 
     pub(crate) fn is_full(&self) -> bool {
-        self.bytes() > RESPONSE_BYTES_MAX
+        self.bytes() > RESPONSE_BYTES_MAX || self.awaits_lender
     }
 
     pub(crate) fn blocks_messages(&self) -> bool {
@@ -80,7 +82,7 @@ impl Responses {
             After::Publish(ticket) => !log.is_pending(ticket),
             After::Checkpoint(checkpoint) => checkpoints.poll(checkpoint, client),
         };
-        while let Some((_, response)) = self.queue.pop_front_if(|(after, _)| is_ready(*after)) {
+        while let Some((_, response)) = self.queue.pop_front_if(|(after, _)| !self.awaits_lender && is_ready(*after)) {
             self.has_sent_connack = true;
             match response {
                 Response::Ack(first_byte, packet_id) => env.write(client, &encode::ack(first_byte, packet_id)),
@@ -110,6 +112,7 @@ pub(crate) struct FilterRequest {
     pub(crate) bytes: usize,
     /// Of the filters so far.
     pub(crate) codes: Vec<u8>,
+    pub(crate) has_shared: bool,
     pub(crate) failure: Option<Failure>,
 }
 
@@ -128,6 +131,8 @@ pub(crate) struct Input {
     pub(crate) is_finished: bool,
     /// The connection is being closed, and its client will send its further QoS 1 and 2 messages again.
     pub(crate) discards_publishes: bool,
+    /// The client has sent DISCONNECT.
+    pub(crate) has_disconnect: bool,
     pub(crate) is_paused: bool,
     pub(crate) last_at: Mono,
     pub(crate) aliases: BTreeMap<u16, TopicName>,

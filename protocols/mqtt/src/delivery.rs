@@ -6,11 +6,11 @@
 use crate::connections::{After, Connection, Response};
 use crate::encode::{self, PUBREL, PublishHeader};
 use crate::limits::{Budget, SHARED_WINDOW_MAX};
-use crate::mapping;
 use crate::namespace::Namespace;
 use crate::queues::{Body, Entry, Options};
 use crate::sessions::Discards;
 use crate::window::Flight;
+use crate::{lending, mapping};
 use service::{Action, ClientId, Env};
 
 /// A longer topic name gets no alias, which bounds the memory of a connection.
@@ -125,18 +125,21 @@ pub(crate) fn distribute(ns: &mut Namespace, budget: &mut Budget, env: &dyn Env)
 
 /// The member with the highest Maximum Packet Size, if the group's next message may be too large for the `chosen` one.
 fn member_for_large_message(ns: &mut Namespace, group: u64, chosen: u64) -> Option<u64> {
-    let own_limit = ns.sessions.get(chosen)?.packet_bytes_max;
+    let remote = |member: u64| ns.lender.members.get(&(member, group)).map(|remote| remote.state.packet_bytes_max);
+    let own_limit = remote(chosen).or_else(|| Some(ns.sessions.get(chosen)?.packet_bytes_max))?;
     let &(limit, member) = ns.groups.get(group)?.connected.last().filter(|(limit, _)| *limit > own_limit)?;
     let (_, body) = ns.queues.get(ns.queues.front(group)?)?;
-    let (size, session) = (body.publication.size(), ns.sessions.get(member)?);
-    let identity = &ns.connections.get(session.client?)?.identity;
+    let size = body.publication.size();
     let is_too_large = size + SHARED_HEADER_BYTES_MAX > own_limit && size < limit;
+    // A member of another shard counts as connected only while it is permitted.
+    let Some(session) = ns.sessions.get(member) else { return is_too_large.then_some(member) };
+    let identity = &ns.connections.get(session.client?)?.identity;
     (is_too_large && identity.allows(Action::Consume, session.shared.get(&group)?.filter())).then_some(member)
 }
 
 /// `None` if the member cannot take a message.
 fn lend(ns: &mut Namespace, group: u64, member: u64, budget: &mut Budget, env: &dyn Env) -> Option<()> {
-    let session = ns.sessions.get_mut(member)?;
+    let Some(session) = ns.sessions.get_mut(member) else { return lending::lend(ns, group, member) };
     let (client, subscription) = (session.client?, session.shared.get(&group)?);
     let connection = ns.connections.get(client)?;
     budget.spend(connection.identity.cost());
@@ -185,6 +188,7 @@ fn send_next(ns: &mut Namespace, client: ClientId, id: u64, budget: &mut Budget,
         ns.counters.discarded += u64::from(!is_sent);
         ns.counters.too_large += session.discards.too_large - too_large;
         if is_sent {
+            ns.counters.delivered_bytes += body.publication.payload.len() as u64;
             env.write(client, &ns.header);
             env.write(client, &body.publication.payload);
             env.charge_delivery(client, flight.bytes as u64, std::mem::take(&mut body.is_prepaid));

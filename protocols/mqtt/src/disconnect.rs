@@ -3,10 +3,12 @@
 use crate::failure::{Code, Failure};
 use crate::limits::{Budget, SESSION_STEPS};
 use crate::namespace::Namespace;
+use crate::rows::Table;
 use crate::sessions::Session;
-use crate::subscribe;
 use crate::wills::{self, Wills};
+use crate::{borrowing, subscribe};
 use mqtt_proto::v5;
+use serde_json::json;
 use service::{Action, ClientId, Env};
 use std::time::Duration;
 
@@ -49,6 +51,10 @@ pub(crate) fn close(ns: &mut Namespace, client: ClientId, failure: Option<&Failu
     env.close(client, error);
 
     let Some(id) = connection.session else { return };
+    // An interrupted session that is stored gets its event only if the client does not return.
+    if !is_interrupted || env.get(&Table::Sessions.key(id)).is_none() {
+        announce_disconnect(ns, id, failure.map(|failure| failure.code), connection.input.has_disconnect, env);
+    }
     if !is_interrupted {
         ns.count_subscriber(id, false);
     }
@@ -76,8 +82,25 @@ pub(crate) fn close(ns: &mut Namespace, client: ClientId, failure: Option<&Failu
     }
 }
 
+/// With the reasons of EMQX.
+fn announce_disconnect(ns: &mut Namespace, id: u64, code: Option<Code>, is_normal: bool, env: &mut dyn Env) {
+    let reason = match code {
+        None if is_normal => "normal",
+        None => "tcp_closed",
+        Some(Code::TakenOver) => "takenover",
+        Some(Code::KeepAliveTimeout) => "keepalive_timeout",
+        Some(Code::AdministrativeAction) => "kicked",
+        Some(Code::NotAuthorized) => "not_authorized",
+        Some(Code::ShuttingDown) => "server_shutting_down",
+        Some(_) => "error",
+    };
+    ns.announce(id, "disconnected", || json!({"reason": reason}), env);
+}
+
 fn return_borrowed(ns: &mut Namespace, id: u64) {
-    let entries = ns.sessions.get_mut(id).map(|session| session.window.take_borrowed()).unwrap_or_default();
+    borrowing::return_loans(ns, id);
+    let entries =
+        ns.sessions.get_mut(id).map(|session| session.window.take_if(|flight| flight.is_borrowed)).unwrap_or_default();
     entries.into_iter().filter_map(|entry| ns.queues.put_back(entry)).for_each(|group| ns.groups.wake(group));
 }
 
@@ -144,6 +167,7 @@ pub(crate) fn expire_sessions(ns: &mut Namespace, budget: &mut Budget, env: &mut
             session.end_interruption(env.now().wall_ms);
             session.save(id, env);
             ns.count_subscriber(id, false);
+            announce_disconnect(ns, id, Some(Code::ShuttingDown), false, env);
             ns.sessions.start_timers(id, env);
             continue;
         }

@@ -20,8 +20,19 @@ pub(crate) struct Group {
     is_ready: bool,
 }
 
+/// A session, and the name of its group.
+type Membership = (u64, Arc<str>);
+
+/// What a borrowing shard has to tell the lender.
+#[derive(Default)]
+struct Memberships {
+    all: BTreeSet<Membership>,
+    changed: BTreeSet<Membership>,
+}
+
 #[derive(Default)]
 pub(crate) struct Groups {
+    memberships: Option<Memberships>,
     groups: FixedMap<u64, Group>,
     by_name: BTreeMap<Arc<str>, u64>,
     /// Groups that may have both a message and a member for it.
@@ -29,6 +40,26 @@ pub(crate) struct Groups {
 }
 
 impl Groups {
+    pub(crate) fn new(is_borrower: bool) -> Self {
+        Self { memberships: is_borrower.then(Memberships::default), ..Self::default() }
+    }
+
+    pub(crate) fn mark_changed(&mut self, id: u64, session: u64) {
+        if let Some(memberships) = &mut self.memberships {
+            memberships.changed.extend(self.groups.get(&id).map(|group| (session, group.name.clone())));
+        }
+    }
+
+    pub(crate) fn mark_all_changed(&mut self) {
+        if let Some(Memberships { all, changed }) = &mut self.memberships {
+            changed.clone_from(all);
+        }
+    }
+
+    pub(crate) fn pop_changed(&mut self) -> Option<Membership> {
+        self.memberships.as_mut()?.changed.pop_first()
+    }
+
     pub(crate) fn len(&self) -> usize {
         self.groups.len()
     }
@@ -47,14 +78,21 @@ impl Groups {
         self.by_name.insert(name.clone(), id);
         group.persistent.extend(is_persistent.then_some(session));
         group.members += 1;
+        if let Some(memberships) = &mut self.memberships {
+            memberships.all.insert((session, name.clone()));
+        }
         group.members == 1
     }
 
     /// Removes a disconnected member, and returns whether the group has ended.
     pub(crate) fn leave(&mut self, id: u64, session: u64) -> bool {
+        self.mark_changed(id, session);
         let Some(group) = self.groups.get_mut(&id) else { return false };
         group.persistent.remove(&session);
         group.members -= 1;
+        if let Some(memberships) = &mut self.memberships {
+            memberships.all.remove(&(session, group.name.clone()));
+        }
         if group.members > 0 {
             return false;
         }
@@ -71,6 +109,7 @@ impl Groups {
             group.connected.remove(&(packet_bytes_max, session));
         }
         self.set_available(id, session, is_connected);
+        self.mark_changed(id, session);
     }
 
     pub(crate) fn set_available(&mut self, id: u64, session: u64, is_available: bool) {

@@ -4,7 +4,7 @@ use crate::connections::{After, FilterRequest, Hold, Response};
 use crate::delivery::{self, Ack};
 use crate::encode::PINGRESP;
 use crate::failure::{Code, Failure};
-use crate::limits::{Budget, MESSAGE_BYTES_MAX};
+use crate::limits::{BARRIER_TIMEOUT, Budget, MESSAGE_BYTES_MAX};
 use crate::namespace::Namespace;
 use crate::receipts::Origin;
 use crate::{decode, disconnect, publish, subscribe};
@@ -13,8 +13,6 @@ use mqtt_proto::v5::Packet;
 use service::{ClientId, Env};
 use std::time::Duration;
 
-/// After this time a request proceeds without its barrier, so a backlog or a throttled publisher cannot block it.
-const BARRIER_TIMEOUT: Duration = Duration::from_secs(5);
 /// After this time, a packet that may not skip its barrier ends the connection. The client sends it again.
 const REQUIRED_BARRIER_TIMEOUT: Duration = Duration::from_secs(60);
 /// A connection that waits is paused when it has buffered this much.
@@ -120,10 +118,10 @@ fn is_resent_qos_2(first_byte: u8) -> bool {
     matches!(first_byte, 0x3C | 0x3D)
 }
 
-/// Whether a packet may only be processed after its barrier. The services of other regions have no receipts for this region's
+/// Whether a packet may only be processed after its barrier. Other regions and shards have no receipts for this one's
 /// sessions, so they would deliver a second copy of a QoS 2 message.
 fn never_skips_barrier(first_byte: u8, env: &dyn Env) -> bool {
-    is_resent_qos_2(first_byte) && env.is_replicated() && !env.has_primary()
+    is_resent_qos_2(first_byte) && ((env.is_replicated() && !env.has_primary()) || !env.metadata().shard.is_alone())
 }
 
 fn step(
@@ -212,13 +210,15 @@ fn dispatch(
             if let Packet::Subscribe(packet) = &packet {
                 subscribe::check(packet)?;
             }
-            let request = FilterRequest { packet, bytes: 8 * size, codes: Vec::new(), failure: None };
+            let request =
+                FilterRequest { packet, bytes: 8 * size, codes: Vec::new(), has_shared: false, failure: None };
             connection.input.request = Some(Box::new(request));
         }
         // It overtakes acknowledgements, so that slow storage does not look like a dead connection.
         Packet::Pingreq if !connection.responses.blocks_messages() => env.write(client, &PINGRESP),
         Packet::Pingreq => connection.responses.push(After::Nothing, Response::Packet(PINGRESP.to_vec())),
         Packet::Disconnect(packet) => {
+            connection.input.has_disconnect = true;
             connection.responses.flush(client, &ns.log, &mut ns.checkpoints, env);
             disconnect::on_disconnect(ns, client, id, &packet, env)?;
         }

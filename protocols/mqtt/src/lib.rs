@@ -7,8 +7,9 @@
 //! | Layer | Modules |
 //! |---|---|
 //! | packets and messages | `decode`, `encode`, `failure`, `handshake`, `mapping`, `topic`, `access` |
-//! | components, held by `namespace` | `connections`, `sessions`, `window`, `subscriptions`, `trie`, `groups`, `queues`, `holders`, `retained`, `name_index`, `scans`, `deletions`, `wills`, `receipts`, `log`, `bookmarks`, `barrier`, `checkpoints`, `congestion` |
+//! | components, held by `namespace` | `connections`, `sessions`, `window`, `subscriptions`, `trie`, `groups`, `queues`, `holders`, `retained`, `name_index`, `scans`, `deletions`, `wills`, `receipts`, `log`, `bookmarks`, `barrier`, `checkpoints`, `congestion`, `system` |
 //! | procedures, called by `machine` | `merge`, `recovery`, `connect`, `input`, `publish`, `subscribe`, `routing`, `delivery`, `disconnect`, `admin`, `metrics`, `losses` |
+//! | the same for several shards (ADR 0052) | components: `peers`, `loans`, `sequences`; procedures: `shards`, `split`, `lending`, `borrowing` |
 //!
 //! **Out of scope**  Sockets, authentication and the storage of the state (`service`).
 
@@ -16,6 +17,7 @@ mod access;
 mod admin;
 mod barrier;
 mod bookmarks;
+mod borrowing;
 mod checkpoints;
 mod congestion;
 mod connect;
@@ -30,7 +32,9 @@ mod groups;
 mod handshake;
 mod holders;
 mod input;
+mod lending;
 mod limits;
+mod loans;
 mod log;
 mod losses;
 mod machine;
@@ -39,6 +43,7 @@ mod merge;
 mod metrics;
 mod name_index;
 mod namespace;
+mod peers;
 mod publish;
 mod queues;
 mod receipts;
@@ -47,9 +52,13 @@ mod retained;
 mod routing;
 mod rows;
 mod scans;
+mod sequences;
 mod sessions;
+mod shards;
+mod split;
 mod subscribe;
 mod subscriptions;
+mod system;
 #[cfg(test)]
 mod tests;
 mod topic;

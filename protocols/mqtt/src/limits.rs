@@ -1,5 +1,9 @@
 //! The limits that `docs/reference/mqtt.md` lists, and the budget that slices long work.
 
+use std::time::Duration;
+
+/// After this time a request proceeds without its barrier, so a backlog or a throttled publisher cannot block it.
+pub(crate) const BARRIER_TIMEOUT: Duration = Duration::from_secs(5);
 pub(crate) const LEVELS_MAX: usize = 200;
 /// A message must fit in one update of the state.
 pub(crate) const MESSAGE_BYTES_MAX: usize = 30 << 20;

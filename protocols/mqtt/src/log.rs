@@ -10,7 +10,6 @@ use service::{
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-/// Also the name of the subscription.
 pub(crate) const TOPIC: &str = service::MQTT_TOPIC;
 const INBOX_BYTES_MAX: usize = 16 << 20;
 /// For a tenant that is out of memory.
@@ -117,7 +116,7 @@ impl Log {
         }
         self.covered = self.positions.clone();
         (self.taken, self.saving, self.acks) = Default::default();
-        let (topic, subscription) = (TOPIC.to_owned(), TOPIC.to_owned());
+        let (topic, subscription) = (TOPIC.to_owned(), env.metadata().shard.subscription());
         let spec = ConsumerSpec { topic, subscription, mode: Mode::Log, start: Start::Earliest, create_topic: true };
         self.consumer = Some(env.subscribe(spec));
     }
@@ -177,6 +176,10 @@ impl Log {
 
     pub(crate) fn unrouted(&self) -> usize {
         self.inbox.len()
+    }
+
+    pub(crate) fn is_behind(&self) -> bool {
+        !self.is_reading && !self.inbox.is_empty()
     }
 
     /// The consumer, unless it is paused.

@@ -7,8 +7,10 @@ use crate::losses::LossLog;
 use crate::namespace::Namespace;
 use crate::recovery::Recovery;
 use crate::routing::Router;
+use crate::shards::Shards;
+use crate::split::{self, Split};
 use crate::{admin, connect, delivery, disconnect, input, merge, metrics, publish};
-use base::{Mono, Now};
+use base::{Mono, Now, earliest};
 use service::{AdminRequest, AdminResponse, Env, Event, Metric, Service, StopReason, Table};
 use std::time::Duration;
 
@@ -16,17 +18,51 @@ use std::time::Duration;
 const EXPIRY_WAIT_MAX: Duration = Duration::from_secs(3600);
 /// Memory that another namespace frees causes no event.
 const MEMORY_POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// How long a client waits while the sessions are divided among shards.
+const SPLIT_WAIT_MAX: Duration = Duration::from_secs(10);
 
 #[derive(Default)]
 pub(crate) struct Machine {
     ns: Namespace,
     router: Router,
+    shards: Shards,
+    /// With the time at which the waiting clients are refused.
+    split: Option<(Split, Mono)>,
     recovery: Option<Recovery>,
     losses: LossLog,
     deadline: Option<Mono>,
 }
 
 impl Machine {
+    fn start(&mut self, env: &mut dyn Env) {
+        self.ns.start(env);
+        self.split = Split::start(env).map(|split| (split, env.now().mono + SPLIT_WAIT_MAX));
+        self.recovery = self.split.is_none().then(|| Recovery::start(&mut self.ns, env));
+    }
+
+    /// Returns the next deadline, unless the state is divided.
+    fn advance_split(&mut self, env: &mut dyn Env) -> Option<Mono> {
+        let ((split, refuse_at), ns) = (self.split.as_mut()?, &mut self.ns);
+        let (now, mut budget) = (env.now().mono, Budget::slice());
+        ns.peers.notices.clear();
+        if split.advance(&mut ns.peers, &mut budget, env) {
+            // The split has discarded the other messages of its links.
+            ns.peers.rejoin(now);
+            (self.split, self.recovery) = (None, Some(Recovery::start(ns, env)));
+            return None;
+        }
+        ns.peers.advance(&ns.checkpoints, env);
+        while *refuse_at <= now && budget.remains() {
+            budget.spend(SESSION_STEPS);
+            let failure = Code::Unavailable.because(split::obstacle(&ns.peers, env));
+            match ns.connections.waiting.pop_first() {
+                Some(client) => disconnect::close(ns, client, Some(&failure), env),
+                None => *refuse_at = now + SPLIT_WAIT_MAX,
+            }
+        }
+        earliest(Some(if budget.remains() { *refuse_at } else { now }), ns.peers.next_deadline())
+    }
+
     /// Returns whether the state is loaded.
     fn recover(&mut self, env: &mut dyn Env) -> bool {
         self.recovery.take_if(|recovery| recovery.advance(&mut self.ns, &mut Budget::slice(), env));
@@ -92,7 +128,7 @@ impl Machine {
 
     fn advance_checkpoint(&mut self, env: &mut dyn Env) {
         let ns = &mut self.ns;
-        if self.recovery.is_none() && self.router.is_between_messages() {
+        if self.split.is_none() && self.recovery.is_none() && self.router.is_between_messages() {
             ns.checkpoints.advance(&mut ns.queues, &mut ns.receipts, &mut ns.sessions, &mut ns.log, env);
         }
     }
@@ -115,6 +151,8 @@ impl Machine {
             ns.wills.next_deadline().filter(|_| ns.log.is_subscribed),
             expiry_ms.map(|at| now + Duration::from_millis(at.saturating_sub(wall_ms)).min(EXPIRY_WAIT_MAX)),
             self.losses.next_deadline(ns),
+            self.shards.next_deadline(ns),
+            ns.system.due_at,
             ns.log.next_deadline(),
             ns.checkpoints.next_deadline(),
         ];
@@ -143,15 +181,19 @@ impl Machine {
 
 impl Service for Machine {
     fn handle(&mut self, event: Event, env: &mut dyn Env) {
+        let Some(event) = self.ns.peers.filter(event, env) else { return };
         let ns = &mut self.ns;
         match event {
-            Event::Started => self.recovery = Some(Recovery::start(ns, env)),
+            Event::Started => self.start(env),
             Event::Attached(client, info) => connect::on_attached(ns, client, info, env),
             Event::Data(client, data) => input::on_data(ns, client, &data, env),
             Event::Writable(client) => ns.connections.wake(client),
             Event::PermissionsChanged(client, permissions) => {
                 let Some(connection) = ns.connections.get_mut(client) else { return };
                 connection.identity.permissions = permissions;
+                if let Some((id, session)) = connection.session.and_then(|id| Some((id, ns.sessions.get(id)?))) {
+                    session.shared.keys().for_each(|group| ns.groups.mark_changed(*group, id));
+                }
                 disconnect::reauthorize_will(ns, client, env);
                 ns.connections.wake(client);
             }
@@ -179,16 +221,22 @@ impl Service for Machine {
     }
 
     fn advance(&mut self, env: &mut dyn Env) {
+        self.deadline = self.advance_split(env);
+        if self.split.is_some() {
+            return;
+        }
         if !self.recover(env) {
             self.deadline = Some(env.now().mono);
             return;
         }
         // A checkpoint of several slices runs alone, so that it ends.
-        if !self.ns.checkpoints.is_writing {
+        let was_writing = self.ns.checkpoints.is_writing;
+        if !was_writing {
             self.run_timers(env);
             connect::admit_waiting(&mut self.ns, &mut Budget::slice(), env);
             self.router.advance(&mut self.ns, &mut Budget::slice(), env);
             self.advance_barrier(env);
+            self.shards.receive(&mut self.ns, env);
             publish::complete(&mut self.ns, &mut Budget::slice());
             delivery::distribute(&mut self.ns, &mut Budget::slice(), env);
             self.serve_connections(env);
@@ -197,16 +245,19 @@ impl Service for Machine {
                 disconnect::purge_sessions(&mut self.ns, &mut Budget::slice(), env);
             }
         }
+        self.ns.system.advance(self.ns.has_system_subscriber().then(|| self.ns.figures()), env.now().mono);
+        self.shards.report(&mut self.ns, env);
+        self.ns.peers.advance(&self.ns.checkpoints, env);
         self.advance_checkpoint(env);
         self.ns.log.advance(env);
         self.advance_search();
-        // Neither an admin request nor an unused service creates the topic.
-        if self.ns.connections.len() > 0 || self.ns.session_bytes() > 0 {
+        // Neither an admin request nor an unused service creates the topic. A shard reads it for the retained messages.
+        if self.ns.connections.len() > 0 || self.ns.session_bytes() > 0 || !self.ns.peers.shard.is_alone() {
             self.ns.log.open(env);
         }
         self.advance_barrier(env);
         self.losses.advance(&self.ns, env);
-        self.deadline = self.find_deadline(env.now());
+        self.deadline = if was_writing { Some(env.now().mono) } else { self.find_deadline(env.now()) };
     }
 
     fn next_deadline(&self) -> Option<Mono> {
@@ -215,6 +266,9 @@ impl Service for Machine {
 
     fn handle_admin(&mut self, request: &AdminRequest, env: &mut dyn Env) -> AdminResponse {
         self.deadline = Some(env.now().mono);
+        if self.split.is_some() {
+            return Err((503, split::obstacle(&self.ns.peers, env)));
+        }
         if !self.recover(env) {
             return Err((503, "the MQTT service of the namespace is loading its sessions: try again".to_owned()));
         }

@@ -128,7 +128,7 @@ pub(crate) fn publisher(message: &Message) -> Option<u64> {
 }
 
 /// A message as subscribers get it. It is part of stored rows.
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Publication {
     /// Unix milliseconds.
     pub(crate) expires_at_ms: Option<u64>,

@@ -38,7 +38,8 @@ fn decoded<T: DeserializeOwned>(state: &State, table: Table) -> impl Iterator<It
 /// Returns the current id of each shared group that both states have, by its id in the lost one.
 fn merge_subscriptions(lost: &State, current: &mut State) -> BTreeMap<u64, u64> {
     let subscriptions = decoded::<Subscription>(current, Table::Subscriptions);
-    let groups: BTreeMap<_, _> = subscriptions.filter_map(|(_, one)| Some((one.name, one.group?))).collect();
+    let mut groups: BTreeMap<_, _> = subscriptions.filter_map(|(_, one)| Some((one.name, one.group?))).collect();
+    groups.extend(remote_members(current).map(|(_, name, (_, group))| (name.into(), group)));
     let mut group_ids = BTreeMap::new();
     for (key, mut subscription) in decoded::<Subscription>(lost, Table::Subscriptions) {
         if let Some(&id) = groups.get(&subscription.name) {
@@ -46,7 +47,18 @@ fn merge_subscriptions(lost: &State, current: &mut State) -> BTreeMap<u64, u64> 
         }
         current.write(&[Change::Put(key, &rows::encode(&subscription))]);
     }
+    for (key, name, (hash, old)) in remote_members(lost) {
+        let id = groups.get(name).copied().unwrap_or(old);
+        group_ids.insert(old, id);
+        current.write(&[Change::Put(key, &rows::encode(&(hash, id)))]);
+    }
     group_ids
+}
+
+/// The key, the group's name and the value of each member in another shard.
+fn remote_members(state: &State) -> impl Iterator<Item = (&[u8], &str, (u8, u64))> {
+    decoded(state, Table::Members)
+        .filter_map(|(key, value)| Some((key, str::from_utf8(rows::split_key(key)?.1).ok()?, value)))
 }
 
 /// Renumbers the lost entries and bodies, so that they follow the current ones.

@@ -5,7 +5,15 @@ use service::{Metric, MetricKind};
 
 /// Each with its name in JSON.
 pub(crate) fn all(ns: &Namespace) -> impl Iterator<Item = (&'static str, Metric)> {
-    gauges(ns).chain(counters(ns))
+    gauges(ns).chain(counters(ns)).map(|(field, metric)| {
+        // The sum over the shards is the namespace's value.
+        let is_reported = match field {
+            "sharedGroups" | "retainedMessages" | "retainedBytes" | "retainedDropped" | "skipped" => ns.is_lender(),
+            "unmatched" => ns.peers.shard.is_alone(),
+            _ => true,
+        };
+        (field, if is_reported { metric } else { Metric { value: 0, ..metric } })
+    })
 }
 
 fn gauges(ns: &Namespace) -> impl Iterator<Item = (&'static str, Metric)> {
@@ -22,7 +30,7 @@ fn gauges(ns: &Namespace) -> impl Iterator<Item = (&'static str, Metric)> {
             ns.subscriptions.bytes(),
         ),
         ("sharedGroups", "meridian_mqtt_shared_groups", "Groups of shared subscriptions.", ns.groups.len()),
-        ("queuedMessages", "meridian_mqtt_queued_messages", "Messages queued or in flight.", ns.queues.len()),
+        ("queuedMessages", "meridian_mqtt_queued_messages", "Messages queued or in flight.", ns.queued()),
         ("queuedBytes", "meridian_mqtt_queued_bytes", "Size of the messages queued or in flight.", queues.bytes()),
         (
             "offlineQueuedBytes",

@@ -5,13 +5,19 @@ use crate::checkpoints::Checkpoints;
 use crate::congestion::Congestion;
 use crate::connections::{After, Connections};
 use crate::groups::Groups;
+use crate::loans::{Borrower, LENDER, Lender};
 use crate::log::Log;
+use crate::peers::Peers;
+use crate::peers::messages::{Figures, Notice};
 use crate::queues::Queues;
 use crate::receipts::Receipts;
 use crate::retained::Retained;
 use crate::sessions::{Session, Sessions};
 use crate::subscriptions::Subscriptions;
+use crate::system::{self, System};
 use crate::wills::Wills;
+use serde_json::Value;
+use service::{Env, Growth};
 
 /// Roughly the memory of a shared group, and what a queued message takes beyond its size in a queue.
 const GROUP_BYTES: usize = 512;
@@ -23,6 +29,9 @@ pub(crate) struct Counters {
     pub(crate) published: u64,
     pub(crate) rejected: u64,
     pub(crate) delivered: u64,
+    /// Of payloads.
+    pub(crate) published_bytes: u64,
+    pub(crate) delivered_bytes: u64,
     pub(crate) discarded: u64,
     /// The part of them that exceeded a Maximum Packet Size.
     pub(crate) too_large: u64,
@@ -48,11 +57,67 @@ pub(crate) struct Namespace {
     pub(crate) checkpoints: Checkpoints,
     pub(crate) congestion: Congestion,
     pub(crate) counters: Counters,
+    pub(crate) system: System,
+    pub(crate) peers: Peers,
+    pub(crate) lender: Lender,
+    pub(crate) borrower: Borrower,
     /// Reused for the header of each outgoing message.
     pub(crate) header: Vec<u8>,
 }
 
 impl Namespace {
+    pub(crate) fn start(&mut self, env: &dyn Env) {
+        self.peers = Peers::new(env.metadata().shard);
+        self.groups = Groups::new(!self.is_lender());
+        self.system.started_at = env.now().mono;
+    }
+
+    /// Whether this shard has the queues of the shared groups.
+    pub(crate) fn is_lender(&self) -> bool {
+        self.peers.shard.index == LENDER
+    }
+
+    pub(crate) fn lacks_queue_memory(&self, env: &dyn Env) -> bool {
+        self.queues.holders.has_backlog() && env.check_growth(Growth::Traffic).is_err()
+    }
+
+    pub(crate) fn has_system_subscriber(&self) -> bool {
+        self.subscriptions.trie.has_first_level(system::FIRST_LEVEL)
+    }
+
+    /// Publishes a client event in every shard.
+    pub(crate) fn announce(&mut self, id: u64, kind: &str, fields: impl FnOnce() -> Value, env: &mut dyn Env) {
+        let has_subscriber = self.has_system_subscriber();
+        let Some(session) = self.sessions.get(id).filter(|_| has_subscriber || !self.peers.shard.is_alone()) else {
+            return;
+        };
+        let event = system::client_event(&session.record, kind, fields(), env);
+        if has_subscriber {
+            self.system.push(event.clone());
+        }
+        self.peers.broadcast(Notice::ClientEvent(event), env);
+    }
+
+    pub(crate) fn figures(&self) -> Figures {
+        Figures {
+            connections: (self.connections.len() - self.connections.waiting.len()) as u64,
+            sessions: self.sessions.len() as u64,
+            subscriptions: self.subscriptions.len() as u64,
+            queued: self.queued() as u64,
+            retained: self.retained.count as u64,
+            received: self.counters.published,
+            received_bytes: self.counters.published_bytes,
+            sent: self.counters.delivered,
+            sent_bytes: self.counters.delivered_bytes,
+            dropped: self.queues.dropped,
+        }
+    }
+
+    /// The messages that are queued or in flight. A lent one counts in the lender.
+    pub(crate) fn queued(&self) -> usize {
+        self.queues.len() - self.queues.watched.len()
+    }
+
     pub(crate) fn is_persistent(&self, session: u64) -> bool {
         self.sessions.get(session).is_some_and(Session::is_persistent)
     }
@@ -68,6 +133,7 @@ impl Namespace {
         let Some(session) = self.sessions.get(id) else { return };
         for holder in session.shared.keys().chain([&id]) {
             self.queues.holders.count_subscriber(*holder, is_connected);
+            self.groups.mark_changed(*holder, id);
         }
     }
 
@@ -75,7 +141,9 @@ impl Namespace {
     pub(crate) fn memory_bytes(&self) -> usize {
         let sessions = self.sessions.bytes() + self.subscriptions.bytes() + self.groups.len() * GROUP_BYTES;
         let queues = self.queues.holders.bytes() + self.queues.len() * ENTRY_BYTES + self.receipts.memory_bytes();
-        sessions + queues + self.retained.memory_bytes() + self.connections.buffer_bytes() + self.log.inbox_bytes
+        let buffers = self.connections.buffer_bytes() + self.log.inbox_bytes + self.system.queue_bytes;
+        let shards = self.peers.memory_bytes() + self.lender.memory_bytes() + self.borrower.memory_bytes();
+        sessions + queues + self.retained.memory_bytes() + buffers + shards
     }
 
     pub(crate) fn session_bytes(&self) -> usize {

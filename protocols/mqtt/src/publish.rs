@@ -1,6 +1,6 @@
 //! Incoming messages: PUBLISH and PUBREL, and their responses.
 
-use crate::congestion::BURST_BYTES;
+use crate::congestion::{BACKLOG_PAUSE, BURST_BYTES};
 use crate::connections::{After, Hold, Input, Response};
 use crate::encode::{PUBACK, PUBCOMP, PUBREC};
 use crate::failure::{Code, Failure, check_growth};
@@ -11,10 +11,6 @@ use crate::receipts::{Origin, Release};
 use crate::{disconnect, mapping, retained};
 use mqtt_proto::{Pid, TopicName, v5};
 use service::{Action, ClientId, Env, Error, ErrorKind, Growth, Ticket};
-use std::time::Duration;
-
-/// For every publisher, while routing is behind the log.
-const BACKLOG_PAUSE: Duration = Duration::from_millis(50);
 
 pub(crate) fn on_publish(
     ns: &mut Namespace,
@@ -65,6 +61,7 @@ pub(crate) fn on_publish(
     if qos == 2 || ns.sessions.get(id).is_some_and(|session| session.uses_no_local) {
         mapping::set_origin(&mut message, id, if qos == 2 { packet_id } else { 0 });
     }
+    ns.counters.published_bytes += message.payload.len() as u64;
     let (size, now) = (message.size(), env.now().mono);
     let after =
         if is_repeated { After::Nothing } else { After::Publish(ns.log.publish(message, Sender::Client(client), env)) };

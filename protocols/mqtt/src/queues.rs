@@ -18,7 +18,14 @@ const OVERHEAD_BYTES: usize = 128;
 /// Identifies one value of a retained message.
 pub(crate) type Revision = (u64, u64);
 
-/// The place of an entry in its session's window.
+/// A session, and the id of an entry in shard 0, which has lent it to that session.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct LoanId {
+    pub(crate) session: u64,
+    pub(crate) entry: u64,
+}
+
+/// The place of an entry in its session's window. In a group's queue, it names the member instead: see `lending`.
 #[derive(Clone, Copy, Serialize, Deserialize)]
 pub(crate) struct Slot {
     pub(crate) packet_id: u16,
@@ -103,6 +110,9 @@ pub(crate) struct Queues {
     /// The holder of the last entry that was dropped.
     pub(crate) last_dropped_from: u64,
     pub(crate) expired: u64,
+    /// Borrowed entries, and the loans of those that have been removed.
+    pub(crate) watched: BTreeMap<u64, LoanId>,
+    pub(crate) removed: Vec<LoanId>,
 }
 
 impl Queues {
@@ -158,6 +168,13 @@ impl Queues {
         id
     }
 
+    /// Like `add_body`, for a message whose first delivery is not paid for.
+    pub(crate) fn add_unlogged_body(&mut self, publication: Publication) -> u64 {
+        let id = self.add_body(publication, None);
+        self.bodies.entry(id).and_modify(|body| body.is_prepaid = false);
+        id
+    }
+
     pub(crate) fn release_body(&mut self, id: u64) {
         let hash_map::Entry::Occupied(mut body) = self.bodies.entry(id) else { return };
         body.get_mut().references -= 1;
@@ -180,6 +197,37 @@ impl Queues {
         while self.queue(holder).is_some_and(|queue| queue.bytes > QUEUE_BYTES_MAX) && self.drop_oldest(holder) {
             budget.spend(1);
         }
+    }
+
+    /// Appends a message that was not read from the log. `entry` gets the id of its body. Returns the id of the entry.
+    pub(crate) fn push_unlogged(
+        &mut self,
+        publication: Publication,
+        entry: impl FnOnce(u64) -> Entry,
+        budget: &mut Budget,
+    ) -> u64 {
+        let (body, id) = (self.add_unlogged_body(publication), self.next_id);
+        self.push(entry(body), budget);
+        self.release_body(body);
+        id
+    }
+
+    /// Adds the loan to `removed` once the entry is gone.
+    pub(crate) fn watch(&mut self, id: u64, loan: LoanId) {
+        if self.entries.contains_key(&id) {
+            self.watched.insert(id, loan);
+        } else {
+            self.removed.push(loan);
+        }
+    }
+
+    /// Removes an entry, waiting or not, without reporting it.
+    pub(crate) fn withdraw(&mut self, id: u64) {
+        if let Some(queue) = self.entries.get(&id).and_then(|entry| self.holders.get_mut(entry.holder)) {
+            queue.waiting.remove(&id);
+        }
+        self.watched.remove(&id);
+        self.remove(id, false);
     }
 
     /// Adds an entry that goes straight into a window.
@@ -250,9 +298,9 @@ impl Queues {
         self.obsolete_rows.extend((was_durable && !is_durable).then(|| Table::Entries.key(id)));
     }
 
-    pub(crate) fn set_slot(&mut self, id: u64, slot: Slot) {
+    pub(crate) fn set_slot(&mut self, id: u64, slot: impl Into<Option<Slot>>) {
         let Some(entry) = self.entries.get_mut(&id) else { return };
-        entry.slot = Some(slot);
+        entry.slot = slot.into();
         if entry.is_durable && id < self.saved_below {
             self.changed.insert(id);
         }
@@ -268,6 +316,10 @@ impl Queues {
         let queue = self.holders.get(holder)?;
         let id = *[&queue.waiting, &queue.taken].into_iter().filter_map(|ids| ids.range(from..).next()).min()?;
         self.becoming_durable.insert(holder, id + 1);
+        self.make_entry_durable(id)
+    }
+
+    pub(crate) fn make_entry_durable(&mut self, id: u64) -> Option<()> {
         let entry = self.entries.get_mut(&id).filter(|entry| !entry.is_durable && entry.options.qos > 0)?;
         entry.is_durable = true;
         self.changed.extend((id < self.saved_below).then_some(id));
@@ -277,6 +329,7 @@ impl Queues {
     /// Removes an entry that is not waiting.
     pub(crate) fn remove(&mut self, id: u64, is_delivered: bool) {
         let Some(entry) = self.extract(id, is_delivered) else { return };
+        self.removed.extend(self.watched.remove(&id));
         if entry.is_durable && id < self.saved_below {
             self.changed.remove(&id);
             self.obsolete_rows.push_back(Table::Entries.key(id));

@@ -7,6 +7,7 @@
 
 use crate::limits::{Budget, NAMESPACE_RECEIPTS_MAX};
 use crate::rows::Table;
+use crate::sequences::Sequences;
 use service::{ClientId, Message};
 use std::collections::{BTreeMap, VecDeque};
 
@@ -43,6 +44,7 @@ pub(crate) struct Receipts {
     receipts: BTreeMap<Origin, (Checksum, bool)>,
     unsaved: BTreeMap<Origin, Option<Checksum>>,
     pub(crate) releases: VecDeque<Release>,
+    pub(crate) sequences: Sequences,
 }
 
 impl Receipts {
@@ -108,6 +110,9 @@ impl Receipts {
     pub(crate) fn take_unsaved(&mut self) -> Vec<(Vec<u8>, Option<Vec<u8>>)> {
         let unsaved = std::mem::take(&mut self.unsaved).into_iter();
         let key = |origin: Origin| Table::Receipts.key_with(origin.session, &origin.packet_id.to_be_bytes());
-        unsaved.map(|(origin, value)| (key(origin), value.map(Vec::from))).collect()
+        unsaved
+            .map(|(origin, value)| (key(origin), value.map(Vec::from)))
+            .chain(self.sequences.take_unsaved())
+            .collect()
     }
 }

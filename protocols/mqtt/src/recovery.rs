@@ -2,29 +2,18 @@
 
 use crate::checkpoints::{self, Checkpoint};
 use crate::limits::Budget;
+use crate::loans::Borrowed;
 use crate::namespace::Namespace;
-use crate::queues::{Entry, Queues};
+use crate::queues::{Entry, LoanId, Queues};
 use crate::receipts::Origin;
 use crate::retained::{Cursor, Retained};
 use crate::rows::{self, Table};
+use crate::sessions::Record;
 use crate::subscriptions::Subscription;
 use crate::window::Flight;
-use crate::{subscribe, topic};
+use crate::{lending, split, subscribe, topic};
 use service::Env;
 use std::sync::Arc;
-
-/// Owners precede their rows.
-const ORDER: [Table; 9] = [
-    Table::Sessions,
-    Table::Wills,
-    Table::Subscriptions,
-    Table::Scans,
-    Table::Receipts,
-    Table::Entries,
-    Table::Bodies,
-    Table::Retained,
-    Table::Deletions,
-];
 
 pub(crate) struct Recovery {
     tables: &'static [Table],
@@ -50,7 +39,7 @@ impl Recovery {
             }
             ns.log.open(env);
         }
-        Self { tables: &ORDER, from: Vec::new(), is_local, next_id: ns.queues.next_id() }
+        Self { tables: &Table::LOAD_ORDER, from: Vec::new(), is_local, next_id: ns.queues.next_id() }
     }
 
     /// Returns whether everything is loaded.
@@ -72,6 +61,9 @@ impl Recovery {
                 }
             }
             for key in orphans {
+                if table == Table::Sessions {
+                    split::release_session(&key, env);
+                }
                 rows::remove(&key, env);
             }
             if self.from.is_empty() {
@@ -103,7 +95,8 @@ impl Recovery {
         let (id, rest) = rows::split_key(key)?;
         match table {
             Table::Sessions => {
-                ns.sessions.insert(id, rows::decode(value)?);
+                let record = rows::decode::<Record>(value).filter(|record| ns.peers.shard.serves(&record.client_id))?;
+                ns.sessions.insert(id, record);
                 ns.sessions.start_timers(id, env);
                 if ns.sessions.get(id)?.counts_as_connected() {
                     ns.count_subscriber(id, true);
@@ -120,6 +113,12 @@ impl Recovery {
                 budget.spend(topic::levels(&subscription.name));
                 subscribe::add(ns, id, &Arc::new(subscription));
             }
+            Table::Members => {
+                let (hash, group) = rows::decode(value)?;
+                lending::add_member(ns, id, group, &str::from_utf8(rest).ok()?.into(), hash);
+            }
+            Table::Loans => self.load_loan(ns, id, rest, rows::decode(value)?)?,
+            Table::Sequences => ns.receipts.sequences.restore(id, rest, value)?,
             Table::Scans => self.load_scan(ns, id, str::from_utf8(rest).ok()?.into(), rows::decode(value)?)?,
             Table::Receipts if base::seeded::is_active("MqttReceiptsNotRestored") => {}
             Table::Receipts if self.is_local && ns.is_persistent(id) => {
@@ -132,6 +131,13 @@ impl Recovery {
             _ => return None,
         }
         Some(())
+    }
+
+    /// A loan whose entry no checkpoint has committed was not delivered, and is taken again.
+    fn load_loan(&self, ns: &mut Namespace, session: u64, lent: &[u8], entry: u64) -> Option<()> {
+        let id = LoanId { session, entry: u64::from_be_bytes(lent.try_into().ok()?) };
+        let is_committed = entry < self.next_id && !base::seeded::is_active("MqttLoansNotRestored");
+        is_committed.then(|| _ = ns.borrower.loans.insert(id, Borrowed { entry, is_stored: true, is_listed: false }))
     }
 
     fn load_scan(&self, ns: &mut Namespace, id: u64, name: Arc<str>, mut cursor: Cursor) -> Option<()> {
@@ -152,14 +158,16 @@ fn load_entry(ns: &mut Namespace, id: u64, mut entry: Entry, budget: &mut Budget
         ns.groups.get(entry.holder)?;
     }
     let window = ns.sessions.get_mut(entry.holder).map(|session| &mut session.window);
-    entry.slot.take_if(|slot| window.as_ref().is_none_or(|window| window.contains(slot.packet_id)));
-    let (slot, options) = (entry.slot, entry.options.clone());
+    entry.slot.take_if(|slot| window.as_ref().is_some_and(|window| window.contains(slot.packet_id)));
+    let (holder, slot, options) = (entry.holder, entry.slot, entry.options.clone());
     let bytes = ns.queues.restore(id, entry, env)?;
     budget.spend_on_bytes(bytes);
     if let Some((window, slot)) = window.zip(slot) {
         let mut flight = Flight::new(id, slot, options, bytes);
         flight.is_duplicate = true;
         window.push(flight);
+    } else if let Some(slot) = slot {
+        lending::restore_loan(ns, id, holder, slot, bytes);
     }
     Some(())
 }

@@ -33,6 +33,8 @@ enum Stage {
 #[derive(Default)]
 pub(crate) struct Router {
     stage: Option<Stage>,
+    /// The current message is from `system`, and not from the log.
+    is_system: bool,
     search: Search,
     /// By holder.
     targets: BTreeMap<u64, Target>,
@@ -45,13 +47,14 @@ impl Router {
 
     /// The number of messages that are completely routed.
     pub(crate) fn routed(&self, ns: &Namespace) -> u64 {
-        ns.log.received - ns.log.unrouted() as u64 - u64::from(self.stage.is_some())
+        ns.log.received - ns.log.unrouted() as u64 - u64::from(self.stage.is_some() && !self.is_system)
     }
 
     pub(crate) fn has_work(&self, ns: &Namespace, now: Mono) -> bool {
         let waits_for_state =
             ns.checkpoints.is_writing || ns.checkpoints.is_stalled(now) || ns.receipts.needs_checkpoint();
         self.stage.is_some()
+            || ns.system.queue_bytes > 0
             || (ns.log.unrouted() > 0 && !waits_for_state && !ns.log.awaits_memory && !ns.log.is_searching())
     }
 
@@ -59,8 +62,12 @@ impl Router {
         let now = env.now().mono;
         ns.log.awaits_memory = false;
         // A slice that continues a message ends with it, so that a checkpoint can start.
-        let end = if self.stage.is_some() { Some(self.routed(ns) + 1) } else { ns.barrier.position() };
+        let continues = self.stage.is_some();
+        let end = ns.barrier.position().filter(|_| !continues);
         while budget.remains() && self.has_work(ns, now) && end.is_none_or(|end| self.routed(ns) < end) {
+            if continues && self.stage.is_none() {
+                break;
+            }
             if ns.queues.holders.is_over_limit() {
                 ns.queues.trim(env.now().wall_ms, budget);
                 continue;
@@ -85,6 +92,14 @@ impl Router {
 
     fn start(&mut self, ns: &mut Namespace, budget: &mut Budget, env: &mut dyn Env) -> Option<Stage> {
         budget.spend(1);
+        self.is_system = ns.system.queue_bytes > 0;
+        if let Some(publication) = ns.system.pop() {
+            if ns.lacks_queue_memory(env) {
+                return None;
+            }
+            self.search.start();
+            return Some(Stage::Matching { publication, publisher: None });
+        }
         if let Some(client) = ns.barrier.preceding(&ns.log) {
             input::end_hold(ns, client);
             input::process(ns, client, budget, env);
@@ -145,8 +160,11 @@ impl Router {
             return Some(Stage::Matching { publication, publisher });
         }
         if self.targets.is_empty() {
-            ns.counters.unmatched += 1;
+            ns.counters.unmatched += u64::from(!self.is_system);
             return None;
+        }
+        if self.is_system {
+            return Some(Stage::Queueing { body: ns.queues.add_unlogged_body(publication) });
         }
         // A slice would keep its whole batch in memory.
         publication.payload = Bytes::copy_from_slice(&publication.payload);
@@ -167,6 +185,10 @@ fn lacks_memory(ns: &Namespace, env: &dyn Env) -> bool {
 
 /// Returns false for a further copy of a QoS 2 message.
 fn record_receipt(ns: &mut Namespace, origin: Origin, received: &Received) -> bool {
+    let is_numbered = origin.packet_id != 0 && received.is_from_service && !ns.peers.shard.is_alone();
+    if is_numbered && !ns.receipts.sequences.record(received) {
+        return false;
+    }
     // In the other cases, no PUBREL separates two uses of a packet identifier.
     let session = ns.sessions.get(origin.session).filter(|session| session.is_persistent() || session.client.is_some());
     let Some(session) = session.filter(|_| origin.packet_id != 0 && !received.is_replicated) else { return true };

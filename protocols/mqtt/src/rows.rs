@@ -27,9 +27,40 @@ pub(crate) enum Table {
     Retained = b'r',
     /// Of retained messages, by topic name.
     Deletions = b'd',
+    /// One row, unless the namespace has one shard.
+    ShardCount = b'h',
+    /// In shard 0: the members of shared groups in other shards, by session and filter.
+    Members = b'm',
+    /// In the other shards: QoS 2 messages of shared groups, by session and by entry in shard 0.
+    Loans = b'l',
+    /// By producer and partition.
+    Sequences = b'q',
 }
 
 impl Table {
+    /// Those with many rows. Owners precede their rows.
+    pub(crate) const LOAD_ORDER: [Self; 12] = [
+        Self::Sessions,
+        Self::Wills,
+        Self::Subscriptions,
+        Self::Members,
+        Self::Scans,
+        Self::Receipts,
+        Self::Sequences,
+        Self::Entries,
+        Self::Loans,
+        Self::Bodies,
+        Self::Retained,
+        Self::Deletions,
+    ];
+
+    pub(crate) fn of(key: &[u8]) -> Option<Self> {
+        Self::LOAD_ORDER
+            .into_iter()
+            .chain([Self::Checkpoint, Self::ShardCount])
+            .find(|table| key.starts_with(&[*table as u8]))
+    }
+
     pub(crate) fn key(self, id: u64) -> [u8; 9] {
         let mut key = [self as u8; 9];
         key[1..].copy_from_slice(&id.to_be_bytes());

@@ -7,9 +7,11 @@ use crate::limits::{
     Budget, NAMESPACE_SUBSCRIPTION_BYTES_MAX, SESSION_GROUPS_MAX, SESSION_SUBSCRIPTION_BYTES_MAX,
     SESSION_SUBSCRIPTION_BYTES_MIN,
 };
+use crate::loans::LENDER;
 use crate::namespace::Namespace;
+use crate::queues::{Entry, Options};
 use crate::subscriptions::{self, Subscription};
-use crate::{rows, scans, topic};
+use crate::{rows, scans, system, topic};
 use mqtt_proto::v5::{self, Packet, RetainHandling};
 use service::{Action, ClientId, Env, Growth};
 use std::sync::Arc;
@@ -46,7 +48,7 @@ pub(crate) fn step(
                     group: name.is_shared().then(|| ns.groups.find(name).unwrap_or_else(|| env.random())),
                 };
                 let allowed = admit(ns, client, id, &subscription, env);
-                (name, allowed.map(|()| subscribe(ns, id, subscription, options.retain_handling, env)))
+                (name, allowed.map(|()| subscribe(ns, id, subscription, options.retain_handling, budget, env)))
             });
             (SUBACK, packet.pid, outcome)
         }
@@ -65,10 +67,15 @@ pub(crate) fn step(
             let packet =
                 connection.encoder.filter_ack(first_byte, packet_id.value(), &request.codes, request.failure.as_ref());
             connection.responses.push(after, Response::Packet(packet));
+            if request.has_shared && ns.peers.shard.index != LENDER {
+                connection.responses.awaits_lender = true;
+                ns.borrower.waiters.push_back(client);
+            }
         }
         return;
     };
     budget.spend_on_indexed_row(name);
+    request.has_shared |= name.is_shared();
     request.codes.push(result.unwrap_or_else(|failure| request.failure.insert(failure).code as u8));
     if let Some(connection) = ns.connections.get_mut(client) {
         connection.input.request = Some(request);
@@ -110,6 +117,7 @@ fn subscribe(
     id: u64,
     subscription: Subscription,
     handling: RetainHandling,
+    budget: &mut Budget,
     env: &mut dyn Env,
 ) -> u8 {
     if ns.is_persistent(id) {
@@ -141,7 +149,25 @@ fn subscribe(
         }
         session.scans.start(subscription.clone(), cursor);
     }
+    if sends_retained && subscription.name.starts_with(system::FIRST_LEVEL) && !ns.lacks_queue_memory(env) {
+        send_figures(ns, id, &subscription, budget, env);
+    }
     subscription.qos
+}
+
+/// The figures under `$SYS` behave like retained messages.
+fn send_figures(ns: &mut Namespace, holder: u64, subscription: &Subscription, budget: &mut Budget, env: &dyn Env) {
+    for figure in ns.system.snapshot(ns.figures(), env.now().mono) {
+        budget.spend(2);
+        if topic::covers(&subscription.name, &figure.topic) {
+            let options = Options { retain: true, ..subscription.options(0, true) };
+            ns.queues.push_unlogged(
+                figure,
+                |body| Entry { holder, body, options, slot: None, is_durable: false },
+                budget,
+            );
+        }
+    }
 }
 
 /// Adds or replaces a subscription in memory, and returns whether it is new.
@@ -150,12 +176,13 @@ pub(crate) fn add(ns: &mut Namespace, id: u64, subscription: &Arc<Subscription>)
     session.uses_no_local |= subscription.no_local;
     session.shared.extend(subscription.group.map(|group| (group, subscription.clone())));
     if !ns.subscriptions.insert(id, subscription) {
+        subscription.group.into_iter().for_each(|group| ns.groups.mark_changed(group, id));
         return false;
     }
     session.subscriptions += 1;
     session.subscription_bytes += subscription.bytes_max();
     if let Some(group) = subscription.group {
-        if ns.groups.join(group, &subscription.name, id, session.is_persistent()) {
+        if ns.groups.join(group, &subscription.name, id, session.is_persistent()) && ns.peers.shard.index == LENDER {
             ns.subscriptions.trie.insert(subscription.filter(), group, subscription.clone());
         }
         if session.client.is_some() {

@@ -23,6 +23,11 @@ pub(crate) struct Subscription {
 }
 
 impl Subscription {
+    /// Stands for a group in the trie.
+    pub(crate) fn of_group(name: Arc<str>, group: u64) -> Self {
+        Self { name, qos: 2, no_local: false, retain_as_published: true, id: None, group: Some(group) }
+    }
+
     pub(crate) fn filter(&self) -> &str {
         topic::shared_filter(&self.name).unwrap_or(&self.name)
     }

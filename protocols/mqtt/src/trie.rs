@@ -128,6 +128,10 @@ impl Search {
 }
 
 impl<T> Trie<T> {
+    pub(crate) fn has_first_level(&self, level: &str) -> bool {
+        self.nodes.get(&ROOT).is_some_and(|root| root.children.get(level).is_some())
+    }
+
     pub(crate) fn bytes(&self) -> usize {
         self.nodes.len() * NODE_BYTES
     }

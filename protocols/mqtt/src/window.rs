@@ -117,10 +117,10 @@ impl Window {
         self.flights.values_mut().filter(|flight| flight.is_borrowed)
     }
 
-    /// Removes the messages of shared groups, and returns their entries.
-    pub(crate) fn take_borrowed(&mut self) -> Vec<u64> {
-        let borrowed = self.flights.extract_if(.., |_, flight| flight.is_borrowed).map(|(_, flight)| flight);
-        let entries = borrowed.inspect(|flight| self.bytes -= flight.bytes).map(|flight| flight.entry).collect();
+    /// Removes some messages, sent or not, and returns their entries.
+    pub(crate) fn take_if(&mut self, is_taken: impl Fn(&Flight) -> bool) -> Vec<u64> {
+        let taken = self.flights.extract_if(.., |_, flight| is_taken(flight)).map(|(_, flight)| flight);
+        let entries = taken.inspect(|flight| self.bytes -= flight.bytes).map(|flight| flight.entry).collect();
         self.unsent.retain(|id| self.flights.contains_key(id));
         entries
     }

@@ -93,6 +93,8 @@ pub struct Received {
     pub is_replicated: bool,
     /// This run of the service published it.
     pub is_own: bool,
+    /// Some run of a service of this kind published it, going by the name of its producer. A scan knows only this run.
+    pub is_from_service: bool,
     /// The consumer had read past it before a reconnect, as after a reset of the cursor, so it may have had it already.
     pub is_rewound: bool,
     /// Its index in the partition. Only a scan has it.

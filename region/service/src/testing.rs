@@ -1,13 +1,14 @@
 //! A simulated host for the tests of services: topics and state in memory, writes that complete in a seeded order, and crashes.
 
 mod clients;
+mod shards;
 mod topics;
 
 use crate::{
     AdminResponse, Change, ClientId, ClientInfo, Env, Event, Handshake, Metadata, Permissions, Service, State, Step,
     Ticket, Version,
 };
-use base::{Mono, NamespaceName, Now, Rng, earliest};
+use base::{Mono, NamespaceName, Now, Rng};
 use bytes::{Bytes, BytesMut};
 pub use clients::TestClient;
 use std::collections::{BTreeMap, VecDeque};
@@ -46,6 +47,10 @@ pub struct TestHost {
     pub env: MemoryEnv,
     pub service: Box<dyn Service>,
     create: fn() -> Box<dyn Service>,
+    /// The other shards, which run when this one does.
+    peers: Vec<TestHost>,
+    /// It does nothing, as if its node were down.
+    pub is_paused: bool,
 }
 
 impl TestHost {
@@ -73,7 +78,7 @@ impl TestHost {
             unwritten: VecDeque::new(),
             written: Vec::new(),
         };
-        Self { env, service: create(), create }
+        Self { env, service: create(), create, peers: Vec::new(), is_paused: false }
     }
 
     pub fn attach(&mut self, info: ClientInfo) -> ClientId {
@@ -123,6 +128,10 @@ impl TestHost {
 
     /// Completes some of the pending work. Returns whether there may be more.
     pub fn step(&mut self) -> bool {
+        self.step_peers() | (!self.is_paused && self.step_alone())
+    }
+
+    fn step_alone(&mut self) -> bool {
         let env = &mut self.env;
         if env.rng.one_in(2)
             && let Some(entry) = env.unwritten.pop_front()
@@ -155,7 +164,8 @@ impl TestHost {
         let end = self.env.now.mono + time;
         self.settle();
         while self.env.now.mono < end {
-            let next = earliest(self.service.next_deadline(), Some(end)).unwrap_or(end);
+            let running = self.peers.iter().chain([&*self]).filter(|host| !host.is_paused);
+            let next = running.filter_map(|host| host.service.next_deadline()).fold(end, Mono::min);
             self.env.now.wall_ms += next.0 / 1_000_000 - self.env.now.mono.0 / 1_000_000;
             self.env.now.mono = next;
             self.settle();

@@ -214,6 +214,7 @@ impl Consumer {
         let (publish_time_ms, is_own) = (metadata.publish_time, metadata.producer_name == cx.producer_name);
         // A delayed message follows later ones even at its first delivery.
         let is_rewound = Some(position) <= self.newest_before_reconnect && metadata.deliver_at_time.is_none();
+        let is_from_service = cx.is_service_producer(&metadata.producer_name);
         let stamp = Stamp::new(&metadata.producer_name, metadata.sequence_id);
         let mut messages = unpack::messages(metadata, payload);
         let id = |index| MessageId { partition: self.partition, position, index };
@@ -224,6 +225,7 @@ impl Consumer {
             publish_time_ms,
             is_replicated: origin.is_some(),
             is_own,
+            is_from_service,
             is_rewound,
             offset: None,
         };

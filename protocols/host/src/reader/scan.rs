@@ -126,8 +126,17 @@ impl Scan {
             let (id, offset) =
                 (MessageId { partition: 0, position, index }, Some(head.first_index() + u64::from(index)));
             let Some(message) = message.filter(|_| offset >= Some(self.first_offset)) else { continue };
-            let received =
-                Received { id, stamp, message, publish_time_ms, is_replicated, is_own, is_rewound: false, offset };
+            let received = Received {
+                id,
+                stamp,
+                message,
+                publish_time_ms,
+                is_replicated,
+                is_own,
+                is_from_service: is_own,
+                is_rewound: false,
+                offset,
+            };
             cx.events.push_back(Event::Message(self.id, received));
         }
         Ok(())

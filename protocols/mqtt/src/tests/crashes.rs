@@ -36,6 +36,8 @@ impl Device {
 
     fn respond(&mut self, packet: Packet) -> Option<Packet> {
         match packet {
+            // The sessions were being divided for too long.
+            Packet::Connack(connack) if connack.reason_code == v5::ConnectReasonCode::ServerUnavailable => {}
             Packet::Connack(connack) => assert!(connack.session_present),
             Packet::Puback(v5::Puback { pid, .. }) | Packet::Pubcomp(v5::Pubcomp { pid, .. }) => {
                 assert_eq!(self.unacknowledged.remove(0).0, pid, "acknowledgements are in order");
@@ -64,6 +66,7 @@ impl Device {
 
     /// Returns whether it has sent anything.
     fn act(&mut self, host: &mut TestHost, rng: &mut Rng) -> bool {
+        host.select_client(self.name);
         let Some(client) = self.client else {
             self.reconnect(host, rng);
             return true;
@@ -96,13 +99,20 @@ fn first_copies(mut numbers: Vec<u32>) -> Vec<u32> {
     numbers
 }
 
-fn inject_faults(host: &mut TestHost, devices: &mut [Device], rng: &mut Rng) {
+fn inject_faults(host: &mut TestHost, devices: &mut [Device], shards: u8, rng: &mut Rng) {
     for _ in 0..600 {
+        let count = host.env.metadata.shard.count;
+        if count < shards && rng.one_in(100) {
+            host.set_shards(shards.min(count << (1 + rng.below(2))));
+            devices.iter_mut().for_each(|device| device.client = None);
+        }
         let victim = &mut devices[rng.below(devices.len() as u64) as usize];
+        host.select_client(victim.name);
         match rng.below(80) {
             0 | 1 => host.crash(),
             2 | 3 => victim.client.take().into_iter().for_each(|client| host.detach(client)),
             4 => victim.reconnect(host, rng),
+            5 => _ = host.env.topics.repeat_last(service::MQTT_PEERS_TOPIC),
             _ => {}
         }
         for device in devices.iter_mut() {
@@ -117,13 +127,16 @@ fn inject_faults(host: &mut TestHost, devices: &mut [Device], rng: &mut Rng) {
     }
 }
 
-fn run(seed: u64) {
+/// The number of shards grows from the first to the second.
+fn run(seed: u64, [at_first, shards]: [u8; 2]) {
     let (mut broker, mut rng) = (Broker { host: TestHost::new(crate::service, seed) }, Rng::new(seed).fork("devices"));
+    broker.host.set_shards(at_first);
     let roles = [
         ("a", "#", 1),
         ("b", "#", 2),
         ("c", "$share/g/#", 2),
         ("d", "$share/g/#", 2),
+        ("g", "$share/g/#", 2),
         ("one", "", 1),
         ("two", "", 2),
         ("equal", "", 2),
@@ -133,16 +146,16 @@ fn run(seed: u64) {
         assert!(filter.is_empty() || broker.request(client, subscription(filter, qos)) == qos);
         Device { name, client: Some(client), publish_qos: if filter.is_empty() { qos } else { 0 }, ..Device::default() }
     });
-    inject_faults(&mut broker.host, &mut devices, &mut rng);
-    broker.host.settle();
+    inject_faults(&mut broker.host, &mut devices, shards, &mut rng);
+    broker.elapse(2);
     while devices.each_mut().map(|device| device.act(&mut broker.host, &mut rng)).contains(&true) {
         broker.host.settle();
     }
 
     let all: Vec<u32> = (0..MESSAGES).collect();
-    let [qos_1, qos_2, first, second, ..] = &devices;
+    let [qos_1, qos_2, first, second, third, ..] = &devices;
     let shared = |topic| {
-        let mut numbers = [first.numbers(topic), second.numbers(topic)].concat();
+        let mut numbers = [first.numbers(topic), second.numbers(topic), third.numbers(topic)].concat();
         numbers.sort_unstable();
         numbers
     };
@@ -152,11 +165,30 @@ fn run(seed: u64) {
     assert_eq!([&qos_2.numbers("two"), &shared("two")], [&all; 2], "seed {seed}");
     assert_eq!([qos_2.numbers("equal").len(), shared("equal").len()], [all.len(); 2], "seed {seed}");
     broker.elapse(5);
-    assert_eq!(broker.rows(), "cffffsssssss", "seed {seed}");
-    assert!(broker.log().subscriptions["mqtt"].is_empty(), "seed {seed}");
+    let mut rows = Vec::new();
+    for index in 0..broker.host.env.metadata.shard.count {
+        let subscription = broker.host.select(index).env.metadata.shard.subscription();
+        assert!(broker.log().subscriptions[&subscription].is_empty(), "seed {seed}");
+        // Shards also keep their count, the members of other shards and sequence ids.
+        rows.extend(
+            broker.rows().chars().skip(usize::from(index > 0)).filter(|row| shards == 1 || !"hmq".contains(*row)),
+        );
+    }
+    rows.sort_unstable();
+    assert_eq!(String::from_iter(rows), "cfffffssssssss", "seed {seed}");
 }
 
 #[test]
 fn deliveries_keep_their_guarantees_through_crashes() {
-    (0..100).for_each(run);
+    (0..100).for_each(|seed| run(seed, [1, 1]));
+}
+
+#[test]
+fn shards_keep_them_through_crashes() {
+    (0..100).for_each(|seed| run(seed, [4, 4]));
+}
+
+#[test]
+fn shards_keep_them_while_their_number_grows() {
+    (0..100).for_each(|seed| run(seed, [1, 4]));
 }

@@ -63,6 +63,12 @@ impl Broker {
         Self { host: TestHost::new(crate::service, 1) }
     }
 
+    /// Selects the shard of a client.
+    pub(super) fn on(&mut self, client_id: &str) -> &mut Self {
+        self.host.select_client(client_id);
+        self
+    }
+
     /// Takes one packet.
     pub(super) fn next(&mut self, client: ClientId) -> Packet {
         self.host.settle();
@@ -85,6 +91,7 @@ impl Broker {
     }
 
     pub(super) fn connect(&mut self, connect: v5::Connect) -> ClientId {
+        self.on(&connect.client_id);
         let client = self.host.connect(crate::handshake(), &bytes(connect)).unwrap();
         assert_eq!(self.code(client), 0);
         client

@@ -13,3 +13,5 @@ mod regions;
 mod restores;
 mod retained;
 mod sessions;
+mod shards;
+mod system;

@@ -38,7 +38,7 @@ pub struct MemoryTopics {
     /// By topic, and whether they are publishes.
     pending: BTreeMap<(String, bool), VecDeque<Operation>>,
     last_id: u64,
-    run: u64,
+    pub(super) run: u64,
 }
 
 fn error(kind: ErrorKind, topic: &str) -> Error {
@@ -55,15 +55,50 @@ impl MemoryTopics {
         // Like Kafka's, the other producers have neither their own names nor sequence ids.
         let stamp = if is_own { Stamp::new(&self.run.to_string(), self.last_id) } else { Stamp::new("other", 0) };
         let offset = Some(topic.log.len() as u64);
-        topic.log.insert(
-            id,
-            Received { id, stamp, message, publish_time_ms, is_replicated: false, is_own, is_rewound: false, offset },
+        let (is_replicated, is_from_service, is_rewound) = (false, is_own, false);
+        self.store(
+            name,
+            Received {
+                id,
+                stamp,
+                message,
+                publish_time_ms,
+                is_replicated,
+                is_own,
+                is_from_service,
+                is_rewound,
+                offset,
+            },
         );
+        Ok(())
+    }
+
+    fn store(&mut self, name: &str, received: Received) {
+        let topic = self.by_name.entry(name.to_owned()).or_default();
         let consumers = self.consumers.values_mut().filter(|consumer| consumer.spec.topic == name);
         for ids in topic.subscriptions.values_mut().chain(consumers.filter_map(|consumer| consumer.unread.as_mut())) {
-            ids.insert(id);
+            ids.insert(received.id);
         }
-        Ok(())
+        topic.log.insert(received.id, received);
+    }
+
+    /// Stores the last message of a topic again, as the retry of a host does.
+    pub fn repeat_last(&mut self, name: &str) -> Option<()> {
+        let mut copy = self.by_name.get(name)?.log.values().next_back()?.clone();
+        copy.id.position = Position::new(LedgerId(1), self.next_id().cast_signed());
+        self.store(name, copy);
+        Some(())
+    }
+
+    /// Adds the newer messages of another shard's copy.
+    pub(super) fn copy_from(&mut self, other: &Self) {
+        self.last_id = self.last_id.max(other.last_id);
+        for (name, topic) in &other.by_name {
+            let last = self.by_name.get(name).and_then(|own| own.log.keys().next_back().copied());
+            for received in topic.log.values().rev().take_while(|received| Some(received.id) > last) {
+                self.store(name, Received { is_own: false, ..received.clone() });
+            }
+        }
     }
 
     /// Resets all subscriptions of a topic to its start.

@@ -1,0 +1,153 @@
+//! Divides the stored state after the number of shards has grown, before a shard loads it.
+//!
+//! A new shard copies its rows from its parent, which changes nothing until all of its new children run. The row [`COUNT_KEY`] has the
+//! number of shards that a state is divided for. Writing it commits a copy in the child, and the split in the parent.
+
+use crate::limits::Budget;
+use crate::loans::{self, LENDER};
+use crate::peers::Peers;
+use crate::peers::messages::PeerMessage;
+use crate::queues::Entry;
+use crate::rows::{self, Table};
+use crate::sessions::Record;
+use crate::subscriptions::{self, Subscription};
+use bytes::Bytes;
+use service::{Change, Env, Shard};
+use std::collections::BTreeSet;
+
+const COUNT_KEY: &[u8] = &[Table::ShardCount as u8];
+/// Lower keys belong to the host.
+const FIRST_KEY: &[u8] = &[1];
+const REMOVALS_PER_SLICE: usize = 2048;
+
+/// `None` for shard 0.
+pub(crate) fn parent(index: u8) -> Option<u8> {
+    Some(index - (1 << index.checked_ilog2()?))
+}
+
+/// The shard as it is copied: with the sessions of its own children.
+fn as_copied(index: u8) -> Shard {
+    Shard { index, count: (index + 1).next_power_of_two() }
+}
+
+/// `None` until a new shard has its rows.
+fn stored_count(env: &dyn Env) -> Option<u8> {
+    env.get(COUNT_KEY).and_then(rows::decode).or_else(|| (env.metadata().shard.index == 0).then_some(1))
+}
+
+#[derive(Default)]
+pub(crate) struct Split {
+    /// The rows of an unfinished copy are being removed.
+    is_clearing: bool,
+    running_children: BTreeSet<u8>,
+}
+
+impl Split {
+    pub(crate) fn start(env: &dyn Env) -> Option<Self> {
+        (stored_count(env) != Some(env.metadata().shard.count)).then(Self::default)
+    }
+
+    /// Returns whether the state can be loaded. The budget is used up if there is more to do now.
+    pub(crate) fn advance(&mut self, peers: &mut Peers, budget: &mut Budget, env: &mut dyn Env) -> bool {
+        let Shard { index, count } = peers.shard;
+        if let Some(parent) = parent(index).filter(|_| stored_count(env).is_none()) {
+            self.copy_from(parent, peers, budget, env);
+        }
+        let Some(stored) = stored_count(env).filter(|stored| *stored <= count) else { return false };
+        let children = || (0..count).filter(|child| parent(*child) == Some(index));
+        for child in children() {
+            peers.accept(child);
+            while let Some(message) = peers.receive(child, budget) {
+                match message {
+                    PeerMessage::CopyRows(from) => peers.send(child, rows_for(child, &from, env)),
+                    PeerMessage::Running => _ = self.running_children.insert(child),
+                    _ => {}
+                }
+            }
+        }
+        let is_done = children().all(|child| child < stored || self.running_children.contains(&child));
+        if is_done {
+            rows::put(COUNT_KEY, &count, env);
+        }
+        is_done
+    }
+
+    fn copy_from(&mut self, parent: u8, peers: &mut Peers, budget: &mut Budget, env: &mut dyn Env) {
+        self.is_clearing |= peers.accept(parent);
+        if self.is_clearing {
+            let keys: Vec<_> = env.rows(b"", FIRST_KEY).take(REMOVALS_PER_SLICE).map(|(key, _)| key.to_vec()).collect();
+            if !keys.is_empty() {
+                keys.iter().for_each(|key| _ = rows::remove(key, env));
+                return budget.spend(usize::MAX);
+            }
+            self.is_clearing = false;
+            peers.send(parent, PeerMessage::CopyRows(FIRST_KEY.to_vec()));
+        }
+        while let Some(message) = peers.receive(parent, budget) {
+            let PeerMessage::Rows(page, next) = message else { continue };
+            page.iter().for_each(|(key, value)| _ = env.update(&[Change::Put(key, value)]));
+            match next {
+                Some(from) => peers.send(parent, PeerMessage::CopyRows(from)),
+                None => _ = rows::put(COUNT_KEY, &as_copied(peers.shard.index).count, env),
+            }
+        }
+    }
+}
+
+/// Why the shard serves no client yet.
+pub(crate) fn obstacle(peers: &Peers, env: &dyn Env) -> String {
+    let (namespace, count) = (env.namespace(), peers.shard.count);
+    match (stored_count(env).filter(|stored| *stored > count), &peers.error) {
+        (Some(stored), _) => format!(
+            "the MQTT sessions of {namespace} are stored for {stored} shards, but it has {count}: run \
+             `meridian admin mqtt set-shards {namespace} --shards {stored}`"
+        ),
+        (None, Some(error)) => format!("the MQTT shards of {namespace} cannot reach each other: {error}"),
+        (None, None) => format!("the MQTT sessions of {namespace} are being divided among {count} shards: try again"),
+    }
+}
+
+/// One page of a child's rows. A child that has lost its state after the split gets only the retained messages.
+pub(crate) fn rows_for(child: u8, from: &[u8], env: &dyn Env) -> PeerMessage {
+    let has_sessions = stored_count(env).is_some_and(|stored| stored <= child);
+    let moves = |session: u64| {
+        let record = env.get(&Table::Sessions.key(session)).and_then(rows::decode::<Record>);
+        record.is_some_and(|record| as_copied(child).serves(&record.client_id))
+    };
+    let is_copied = |key: &[u8], value: &[u8]| match Table::of(key) {
+        Some(Table::Retained | Table::Deletions) => true,
+        _ if !has_sessions => false,
+        // The child removes those that it does not need.
+        Some(Table::Checkpoint | Table::Bodies | Table::Loans | Table::Sequences) => true,
+        Some(Table::Entries) if base::seeded::is_active("MqttSplitDropsQueues") => false,
+        Some(Table::Entries) => rows::decode::<Entry>(value).is_some_and(|entry| moves(entry.holder)),
+        Some(Table::Sessions | Table::Subscriptions | Table::Scans | Table::Receipts | Table::Wills) => {
+            rows::split_key(key).is_some_and(|(session, _)| moves(session))
+        }
+        Some(Table::Members | Table::ShardCount) | None => false,
+    };
+    let (mut page, mut budget) = (Vec::new(), Budget::slice());
+    for (key, value) in env.rows(b"", from) {
+        if !budget.remains() {
+            return PeerMessage::Rows(page, Some(key.to_vec()));
+        }
+        budget.spend_on_bytes(key.len() + value.len());
+        page.extend(is_copied(key, value).then(|| (Bytes::copy_from_slice(key), Bytes::copy_from_slice(value))));
+    }
+    PeerMessage::Rows(page, None)
+}
+
+/// Prepares the removal of a session that a child has taken: its wills must not become due here, and its groups must go on.
+pub(crate) fn release_session(key: &[u8], env: &mut dyn Env) -> Option<()> {
+    let ((id, _), record) = (rows::split_key(key)?, rows::decode::<Record>(env.get(key)?)?);
+    let (wills, shared) = (Table::Wills.key(id), subscriptions::key(id, "$share/"));
+    let keys: Vec<_> = env.rows(&wills, &wills).map(|(key, _)| key.to_vec()).collect();
+    keys.iter().for_each(|key| _ = rows::remove(key, env));
+    if env.metadata().shard.index == LENDER {
+        let own: Vec<Subscription> = env.rows(&shared, &shared).filter_map(|(_, value)| rows::decode(value)).collect();
+        for Subscription { name, group, .. } in own {
+            rows::put(&loans::member_key(id, &name), &(Shard::hash(&record.client_id), group?), env);
+        }
+    }
+    Some(())
+}
