@@ -169,13 +169,22 @@ def check_values():
 
 
 def check_protocol_ports():
-    ports = {"kafka": 9092, "mqtt": 1883, "mqttssl": 8883, "amqpssl": 5671, "sqlssl": 5432}
+    ports = {
+        "kafka": 9092,
+        "mqtt": 1883,
+        "mqttssl": 8883,
+        "amqpssl": 5671,
+        "sqlssl": 5432,
+        "rabbitmq": 15672,
+        "rabbitmqssl": 15671,
+    }
     objects = render(GUARDED | {"broker": {"ports": ports}})
     check_wiring(objects)
     config = tomllib.loads(one(objects, "ConfigMap")["data"]["meridian.toml"])
     found = [config[section].get(f"{name}_port") for section in ("server", "tls") for name in ("kafka", "mqtt", "amqp")]
     assert found == [9092, 1883, None, None, 8883, 5671], config
     assert config["tls"]["sql_port"] == 5432, config
+    assert [config[section]["rabbitmq_api_port"] for section in ("server", "tls")] == [15672, 15671], config
     exposed = {port["name"]: port["port"] for it in objects if it["kind"] == "Service" for port in it["spec"]["ports"]}
     assert ports.items() <= exposed.items() and "amqp" not in exposed, exposed
 

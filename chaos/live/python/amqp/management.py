@@ -95,6 +95,9 @@ def callers_see_only_their_own(cluster):
     assert status == 200 and not native.keys() & {"bindings", "consumerDetails"}
     for kind in ("vhosts", "queues", "exchanges", "bindings", "connections", "consumers", "users", "permissions", "policies"):
         assert stranger.get(kind) == [] and "private" not in str(cluster.boss.get(kind))
+    create_acls(cluster, "partial", "describe topic *", "deny describe topic watched", namespace=VHOST)
+    for api, vhost in ((cluster.api("partial"), VHOST), (monitor, "/"), (cluster.boss, "/")):
+        api.get("queues", vhost, status=401)
     for login in (None, ("boss", "wrong")):
         Api(cluster.any(), login).get("overview", status=401)
     for api, vhost, queue, user in ((cluster.boss, "/", "private", "public.x"), (monitor, VHOST, "watched", "x")):

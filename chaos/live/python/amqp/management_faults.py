@@ -4,9 +4,9 @@ import sys
 from pathlib import Path
 
 import requests
-from backups import furnish
+from backups import Operator, furnish
 from certificates import SERVER, Authority
-from management_fixtures import EVERYTHING, Api, ManagedCluster
+from management_fixtures import EVERYTHING, Api, ManagedCluster, password_hash
 from region import until
 from security.acl_fixtures import token_of
 from security.protocol_logins import must
@@ -72,6 +72,27 @@ def a_refused_permission_leaves_no_broader_one(cluster):
     api.put(*path, **EVERYTHING)
     assert "maxAcls" in api.put(*path, status=400, **EVERYTHING | {"write": "^(a|b|c)$"}).text
     assert [api.get(*path)[name] for name in EVERYTHING] == [".*", "", ".*"]
+
+
+def a_backup_has_passwords_permissions_and_names(cluster):
+    furnish(cluster, "saved/one")
+    api, vhost = cluster.admin, "/saved/my app"
+    users = {"saved.ann@example.com": {"password": "pencil"}, "saved.bob": {"password_hash": password_hash("pencil")}}
+    api.put("vhosts", vhost)
+    api.put("queues", vhost, "q")
+    for user, secret in users.items():
+        api.put("users", user, tags="blue", **secret)
+        api.put("permissions", vhost, user, **EVERYTHING)
+    before = [api.get("users"), api.get("permissions")]
+    operator = Operator(cluster.nodes[:1], str(Path(cluster.folder, "backups")), cluster.any().token)
+    operator.backup("--tenant=saved")
+    cluster.http("DELETE", "/admin/v2/tenants/saved?force=true")
+    operator.restore()
+    assert [api.get("users"), api.get("permissions")] == before
+    for user in users:
+        cluster.channel(vhost, (user, "pencil")).basic_publish("", "q", b"m")
+        Api(cluster.any(), (user, "pen")).get("whoami", status=401)
+    assert len(api.take(vhost, "q")) == 2
 
 
 def the_patterns_of_one_import_are_limited(cluster):
@@ -149,6 +170,7 @@ if __name__ == "__main__":
         an_import_beyond_a_quota_changes_nothing,
         publish_and_get_count_against_the_role,
         a_refused_permission_leaves_no_broader_one,
+        a_backup_has_passwords_permissions_and_names,
         the_patterns_of_one_import_are_limited,
         long_lists_and_large_messages,
         counts_are_never_wrong_after_the_loss_of_the_host,

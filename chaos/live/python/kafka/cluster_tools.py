@@ -155,7 +155,8 @@ def java_consumers_change_protocol(cluster):
             if step >= 1:
                 until(f"both members have two partitions in step {step}", is_stable, PATIENCE)
             if step == 2:
-                members = cluster.tool("consumer.group.ConsumerGroup", "--describe --group rolling --members --verbose")
+                words = f"--describe --group rolling --members --verbose --timeout {PATIENCE * 1000}"
+                members = cluster.tool("consumer.group.ConsumerGroup", words)
                 assert all(word in members.split() for word in ("UPGRADED", "true", "false")), members
 
 
