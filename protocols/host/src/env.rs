@@ -3,6 +3,7 @@
 use crate::clients::Connections;
 use crate::context::Context;
 use crate::io::Effect;
+use crate::operation::Step;
 use crate::state::StateLog;
 use crate::topics::TopicTasks;
 use crate::writer::Publish;
@@ -284,6 +285,10 @@ impl Topics for HostEnv {
 }
 
 impl State for HostEnv {
+    fn check_replication(&mut self) -> Ticket {
+        self.topics.run(&self.cx.state_topic, &self.cx, |_| Step::CheckReplication(0))
+    }
+
     fn get(&self, key: &[u8]) -> Option<&[u8]> {
         self.state.table.get(key)
     }

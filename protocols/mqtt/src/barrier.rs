@@ -46,10 +46,11 @@ impl Barrier {
         barrier <= self.passed
     }
 
-    pub(crate) fn add_waiter(&mut self, client: ClientId, log: &Log) -> Waiter {
+    /// With `is_required`, only the barrier ends the wait: the log may have partitions that no message has come from yet.
+    pub(crate) fn add_waiter(&mut self, client: ClientId, is_required: bool, log: &Log) -> Waiter {
         let waiter = Waiter { barrier: self.request(), after: log.last_published };
         self.waiters.insert((waiter.barrier, client));
-        self.by_ticket.insert((waiter.after, client));
+        self.by_ticket.extend((!is_required).then_some((waiter.after, client)));
         waiter
     }
 

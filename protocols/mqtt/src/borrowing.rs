@@ -48,12 +48,7 @@ pub(crate) fn handle(ns: &mut Namespace, message: ToBorrower, budget: &mut Budge
             ns.borrower.loans.remove(&id);
             rows::remove(&loans::loan_key(id), env);
         }
-        ToBorrower::Keep(id) => {
-            if let Some(borrowed) = ns.borrower.loans.remove(&id).filter(|_| ns.is_persistent(id.session)) {
-                ns.queues.make_entry_durable(borrowed.entry);
-                ns.checkpoints.request();
-            }
-        }
+        ToBorrower::Keep(id) => _ = ns.borrower.loans.remove(&id),
         ToBorrower::Committed(count) => {
             let count = count.min(ns.borrower.committing);
             ns.borrower.committing -= count;
@@ -89,6 +84,16 @@ fn accept(
     ns.queues.watch(entry, id);
     ns.connections.wake(client);
     Some(())
+}
+
+/// Before a session leaves a group, which may end then.
+pub(crate) fn store_loans(ns: &mut Namespace, session: u64, budget: &mut Budget) {
+    if ns.is_persistent(session) {
+        for (_, borrowed) in ns.borrower.loans.range(loans::of_session(session)) {
+            budget.spend(1);
+            ns.queues.make_entry_durable(borrowed.entry);
+        }
+    }
 }
 
 /// Returns the unacknowledged messages below QoS 2 of a session that is no longer connected.
@@ -127,15 +132,17 @@ fn report_member(ns: &mut Namespace, session: u64, group: Arc<str>) {
 
 /// Reports the finished loans and the changed members.
 pub(crate) fn report(ns: &mut Namespace, budget: &mut Budget) {
-    for id in std::mem::take(&mut ns.queues.removed) {
-        if ns.borrower.loans.get(&id).is_some_and(|borrowed| !borrowed.is_stored) {
+    for (id, is_dropped) in std::mem::take(&mut ns.queues.removed) {
+        let may_move = ns.borrower.loans.get(&id).is_some_and(|borrowed| !borrowed.is_stored);
+        if may_move {
             ns.borrower.loans.remove(&id);
         }
-        send(ns, ToLender::Settle(id));
+        send(ns, if is_dropped && may_move { ToLender::Return(id) } else { ToLender::Settle(id) });
     }
     let uncommitted = ns.borrower.waiters.len() - ns.borrower.committing;
     if uncommitted > 0 {
-        send(ns, ToLender::Barrier);
+        // The checkpoint completes `store_loans`.
+        ns.peers.send_after(ns.checkpoints.request(), LENDER, PeerMessage::ToLender(ToLender::Barrier));
     }
     while let Some((session, group)) = ns.groups.pop_changed() {
         budget.spend_on_indexed_row(&group);

@@ -25,6 +25,8 @@ pub(crate) enum After {
     Nothing,
     Publish(Ticket),
     Checkpoint(u64),
+    /// A change in shard 0, and this checkpoint.
+    Lender(u64),
 }
 
 pub(crate) enum Response {
@@ -42,7 +44,7 @@ pub(crate) struct Responses {
     /// PUBCOMPs that are not queued yet.
     pub(crate) promised: usize,
     pub(crate) has_sent_connack: bool,
-    /// Nothing is read or sent until shard 0 has stored the change of a shared subscription.
+    /// A response waits until shard 0 has stored the change of a shared subscription.
     pub(crate) awaits_lender: bool,
 }
 
@@ -59,7 +61,11 @@ impl Responses {
     }
 
     pub(crate) fn is_full(&self) -> bool {
-        self.bytes() > RESPONSE_BYTES_MAX || self.awaits_lender
+        self.bytes() > RESPONSE_BYTES_MAX
+    }
+
+    pub(crate) fn blocks_pings(&self) -> bool {
+        self.blocks_messages() && !(self.awaits_lender && self.has_sent_connack)
     }
 
     pub(crate) fn blocks_messages(&self) -> bool {
@@ -79,10 +85,11 @@ impl Responses {
     pub(crate) fn flush(&mut self, client: ClientId, log: &Log, checkpoints: &mut Checkpoints, env: &mut dyn Env) {
         let mut is_ready = |after: After| match after {
             After::Nothing => true,
+            After::Lender(checkpoint) => !self.awaits_lender && checkpoints.poll(checkpoint, client),
             After::Publish(ticket) => !log.is_pending(ticket),
             After::Checkpoint(checkpoint) => checkpoints.poll(checkpoint, client),
         };
-        while let Some((_, response)) = self.queue.pop_front_if(|(after, _)| !self.awaits_lender && is_ready(*after)) {
+        while let Some((_, response)) = self.queue.pop_front_if(|(after, _)| is_ready(*after)) {
             self.has_sent_connack = true;
             match response {
                 Response::Ack(first_byte, packet_id) => env.write(client, &encode::ack(first_byte, packet_id)),
@@ -167,6 +174,13 @@ pub(crate) struct Connection {
 }
 
 impl Connection {
+    /// Whether the next packet may be processed. PUBLISH, SUBSCRIBE and UNSUBSCRIBE must not overtake a change in shard 0.
+    pub(crate) fn may_read(&self) -> bool {
+        let is_ordered = || matches!(self.input.buffer.first(), Some(0x30..=0x3F | 0x80..=0x8F | 0xA0..=0xAF));
+        let awaits_lender = self.responses.awaits_lender && !self.input.is_finished && is_ordered();
+        !awaits_lender && !self.responses.is_full()
+    }
+
     pub(crate) fn new(info: ClientInfo, connect: v5::Connect) -> Self {
         Self {
             encoder: Encoder::new(connect.protocol, &connect.properties),

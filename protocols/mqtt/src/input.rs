@@ -132,7 +132,7 @@ fn step(
     env: &mut dyn Env,
 ) -> Result<Status, Failure> {
     let Some(connection) = ns.connections.get_mut(client) else { return Ok(Status::Waiting) };
-    let Some(id) = connection.session.filter(|_| !may_wait || !connection.responses.is_full()) else {
+    let Some(id) = connection.session.filter(|_| !may_wait || connection.may_read()) else {
         return Ok(Status::Waiting);
     };
     let input = &mut connection.input;
@@ -167,11 +167,11 @@ fn step(
     let lacks_barrier =
         input.ordered_bytes < size || (input.has_barrier_timed_out && never_skips_barrier(frame.first_byte, env));
     if may_wait && needs_barrier(frame.first_byte) && lacks_barrier {
-        let timeout =
-            if never_skips_barrier(frame.first_byte, env) { REQUIRED_BARRIER_TIMEOUT } else { BARRIER_TIMEOUT };
+        let is_required = never_skips_barrier(frame.first_byte, env);
+        let timeout = if is_required { REQUIRED_BARRIER_TIMEOUT } else { BARRIER_TIMEOUT };
         input.has_barrier_timed_out = false;
         input.ordered_bytes = input.buffer.len();
-        let waiter = Some(ns.barrier.add_waiter(client, &ns.log));
+        let waiter = Some(ns.barrier.add_waiter(client, is_required, &ns.log));
         ns.connections.hold(client, Some(Hold { waiter, until: env.now().mono + timeout }));
         return Ok(Status::Waiting);
     }
@@ -215,7 +215,7 @@ fn dispatch(
             connection.input.request = Some(Box::new(request));
         }
         // It overtakes acknowledgements, so that slow storage does not look like a dead connection.
-        Packet::Pingreq if !connection.responses.blocks_messages() => env.write(client, &PINGRESP),
+        Packet::Pingreq if !connection.responses.blocks_pings() => env.write(client, &PINGRESP),
         Packet::Pingreq => connection.responses.push(After::Nothing, Response::Packet(PINGRESP.to_vec())),
         Packet::Disconnect(packet) => {
             connection.input.has_disconnect = true;

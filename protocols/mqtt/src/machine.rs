@@ -60,7 +60,10 @@ impl Machine {
                 None => *refuse_at = now + SPLIT_WAIT_MAX,
             }
         }
-        earliest(Some(if budget.remains() { *refuse_at } else { now }), ns.peers.next_deadline())
+        earliest(
+            Some(if budget.remains() { *refuse_at } else { now }),
+            earliest(ns.peers.next_deadline(), split.next_deadline()),
+        )
     }
 
     /// Returns whether the state is loaded.
@@ -182,6 +185,9 @@ impl Machine {
 impl Service for Machine {
     fn handle(&mut self, event: Event, env: &mut dyn Env) {
         let Some(event) = self.ns.peers.filter(event, env) else { return };
+        if let Some((split, _)) = &mut self.split {
+            split.observe(&event, env.now().mono);
+        }
         let ns = &mut self.ns;
         match event {
             Event::Started => self.start(env),

@@ -33,6 +33,8 @@ struct Link {
     outbox: VecDeque<(u64, PeerMessage)>,
     /// Messages, each after its length in four bytes.
     input: BytesMut,
+    /// The start of the input that had arrived before the last barrier was requested. `None` once a later message is read.
+    ordered_bytes: Option<usize>,
 }
 
 impl Link {
@@ -163,6 +165,7 @@ impl Peers {
             budget.spend_on_bytes(end);
             let message = rows::decode(&link.input[4..end]);
             link.input.advance(end);
+            link.ordered_bytes = link.ordered_bytes.and_then(|bytes| bytes.checked_sub(end));
             if link.input.is_empty() {
                 link.input = BytesMut::new();
             }
@@ -171,6 +174,13 @@ impl Peers {
                 return message;
             }
         }
+    }
+
+    /// Whether the last message is newer than the link's last barrier. The new one then covers all input so far.
+    pub(crate) fn needs_barrier(&mut self, peer: u8) -> bool {
+        let Some(link) = self.links.get_mut(&peer).filter(|link| link.ordered_bytes.is_none()) else { return false };
+        link.ordered_bytes = Some(link.input.len());
+        true
     }
 
     pub(crate) fn send(&mut self, peer: u8, message: PeerMessage) {

@@ -110,9 +110,9 @@ pub(crate) struct Queues {
     /// The holder of the last entry that was dropped.
     pub(crate) last_dropped_from: u64,
     pub(crate) expired: u64,
-    /// Borrowed entries, and the loans of those that have been removed.
+    /// Borrowed entries, and the loans of those that have been removed, with whether a limit has dropped each.
     pub(crate) watched: BTreeMap<u64, LoanId>,
-    pub(crate) removed: Vec<LoanId>,
+    pub(crate) removed: Vec<(LoanId, bool)>,
 }
 
 impl Queues {
@@ -217,7 +217,7 @@ impl Queues {
         if self.entries.contains_key(&id) {
             self.watched.insert(id, loan);
         } else {
-            self.removed.push(loan);
+            self.removed.push((loan, false));
         }
     }
 
@@ -329,7 +329,7 @@ impl Queues {
     /// Removes an entry that is not waiting.
     pub(crate) fn remove(&mut self, id: u64, is_delivered: bool) {
         let Some(entry) = self.extract(id, is_delivered) else { return };
-        self.removed.extend(self.watched.remove(&id));
+        self.removed.extend(self.watched.remove(&id).map(|loan| (loan, false)));
         if entry.is_durable && id < self.saved_below {
             self.changed.remove(&id);
             self.obsolete_rows.push_back(Table::Entries.key(id));
@@ -347,6 +347,7 @@ impl Queues {
 
     fn drop_oldest(&mut self, holder: u64) -> bool {
         let Some(id) = self.holders.get_mut(holder).and_then(Queue::pop_oldest) else { return false };
+        self.removed.extend(self.watched.remove(&id).map(|loan| (loan, true)));
         self.remove(id, false);
         self.count_drop(holder);
         true

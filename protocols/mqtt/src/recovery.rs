@@ -95,7 +95,11 @@ impl Recovery {
         let (id, rest) = rows::split_key(key)?;
         match table {
             Table::Sessions => {
-                let record = rows::decode::<Record>(value).filter(|record| ns.peers.shard.serves(&record.client_id))?;
+                let record: Record = rows::decode(value)?;
+                if !ns.peers.shard.serves(&record.client_id) {
+                    budget.spend(split::release_steps(id, env));
+                    return None;
+                }
                 ns.sessions.insert(id, record);
                 ns.sessions.start_timers(id, env);
                 if ns.sessions.get(id)?.counts_as_connected() {

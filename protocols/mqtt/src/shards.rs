@@ -68,7 +68,7 @@ impl Shards {
 
     fn handle(&mut self, ns: &mut Namespace, peer: u8, message: PeerMessage, budget: &mut Budget, env: &mut dyn Env) {
         match message {
-            PeerMessage::ToLender(ToLender::Barrier) => {
+            PeerMessage::ToLender(ToLender::Barrier) if ns.peers.needs_barrier(peer) => {
                 self.holds.insert(peer, (ns.barrier.request(), env.now().mono + BARRIER_TIMEOUT));
             }
             PeerMessage::ToLender(message) => lending::handle(ns, peer, message, budget, env),

@@ -3,7 +3,7 @@
 //! A new shard copies its rows from its parent, which changes nothing until all of its new children run. The row [`COUNT_KEY`] has the
 //! number of shards that a state is divided for. Writing it commits a copy in the child, and the split in the parent.
 
-use crate::limits::Budget;
+use crate::limits::{Budget, SESSION_STEPS};
 use crate::loans::{self, LENDER};
 use crate::peers::Peers;
 use crate::peers::messages::PeerMessage;
@@ -11,14 +11,18 @@ use crate::queues::Entry;
 use crate::rows::{self, Table};
 use crate::sessions::Record;
 use crate::subscriptions::{self, Subscription};
+use base::Mono;
 use bytes::Bytes;
-use service::{Change, Env, Shard};
+use service::{Change, Env, Event, Shard, Ticket, Version};
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 const COUNT_KEY: &[u8] = &[Table::ShardCount as u8];
 /// Lower keys belong to the host.
 const FIRST_KEY: &[u8] = &[1];
 const REMOVALS_PER_SLICE: usize = 2048;
+const REPLICATION_WAIT_MAX: Duration = Duration::from_secs(30);
+const REPLICATION_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// `None` for shard 0.
 pub(crate) fn parent(index: u8) -> Option<u8> {
@@ -35,8 +39,18 @@ fn stored_count(env: &dyn Env) -> Option<u8> {
     env.get(COUNT_KEY).and_then(rows::decode).or_else(|| (env.metadata().shard.index == 0).then_some(1))
 }
 
+/// State topics are replicated independently, so a standby must have a copy before the parent deletes the original.
+#[derive(Clone, Copy)]
+enum Replication {
+    Storing(Version),
+    CheckAt(Mono),
+    Checking(Ticket),
+}
+
 #[derive(Default)]
 pub(crate) struct Split {
+    /// Of this shard's new copy, with the time at which it runs nevertheless.
+    replication: Option<(Replication, Mono)>,
     /// The rows of an unfinished copy are being removed.
     is_clearing: bool,
     running_children: BTreeSet<u8>,
@@ -47,12 +61,45 @@ impl Split {
         (stored_count(env) != Some(env.metadata().shard.count)).then(Self::default)
     }
 
+    pub(crate) fn observe(&mut self, event: &Event, now: Mono) {
+        let Some((stage, _)) = &mut self.replication else { return };
+        match (*stage, event) {
+            (Replication::Storing(own), Event::Durable(version)) if own <= *version => {
+                *stage = Replication::CheckAt(now)
+            }
+            (Replication::Checking(own), Event::Done(ticket, Ok(()))) if own == *ticket => self.replication = None,
+            (Replication::Checking(own), Event::Done(ticket, _)) if own == *ticket => {
+                *stage = Replication::CheckAt(now + REPLICATION_POLL_INTERVAL)
+            }
+            _ => {}
+        }
+    }
+
+    fn await_replication(&mut self, env: &mut dyn Env) {
+        let now = env.now().mono;
+        if self.replication.take_if(|(_, until)| *until <= now).is_some() {
+            env.warn(
+                "a standby region lacks the sessions of this new shard; avoid a failover until it has caught up"
+                    .to_owned(),
+            );
+        } else if self.next_deadline().is_some_and(|at| at <= now)
+            && let Some((stage, _)) = &mut self.replication
+        {
+            *stage = Replication::Checking(env.check_replication());
+        }
+    }
+
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        self.replication.map(|(stage, until)| if let Replication::CheckAt(at) = stage { at } else { until })
+    }
+
     /// Returns whether the state can be loaded. The budget is used up if there is more to do now.
     pub(crate) fn advance(&mut self, peers: &mut Peers, budget: &mut Budget, env: &mut dyn Env) -> bool {
         let Shard { index, count } = peers.shard;
         if let Some(parent) = parent(index).filter(|_| stored_count(env).is_none()) {
             self.copy_from(parent, peers, budget, env);
         }
+        self.await_replication(env);
         let Some(stored) = stored_count(env).filter(|stored| *stored <= count) else { return false };
         let children = || (0..count).filter(|child| parent(*child) == Some(index));
         for child in children() {
@@ -65,7 +112,8 @@ impl Split {
                 }
             }
         }
-        let is_done = children().all(|child| child < stored || self.running_children.contains(&child));
+        let is_done = self.replication.is_none()
+            && children().all(|child| child < stored || self.running_children.contains(&child));
         if is_done {
             rows::put(COUNT_KEY, &count, env);
         }
@@ -88,7 +136,12 @@ impl Split {
             page.iter().for_each(|(key, value)| _ = env.update(&[Change::Put(key, value)]));
             match next {
                 Some(from) => peers.send(parent, PeerMessage::CopyRows(from)),
-                None => _ = rows::put(COUNT_KEY, &as_copied(peers.shard.index).count, env),
+                None => {
+                    let version =
+                        env.update(&[Change::Put(COUNT_KEY, &rows::encode(&as_copied(peers.shard.index).count))]);
+                    let wait = (Replication::Storing(version), env.now().mono + REPLICATION_WAIT_MAX);
+                    self.replication = (env.has_primary() && env.is_replicated()).then_some(wait);
+                }
             }
         }
     }
@@ -108,8 +161,11 @@ pub(crate) fn obstacle(peers: &Peers, env: &dyn Env) -> String {
 }
 
 /// One page of a child's rows. A child that has lost its state after the split gets only the retained messages.
-pub(crate) fn rows_for(child: u8, from: &[u8], env: &dyn Env) -> PeerMessage {
+pub(crate) fn rows_for(child: u8, from: &[u8], env: &mut dyn Env) -> PeerMessage {
     let has_sessions = stored_count(env).is_some_and(|stored| stored <= child);
+    if !has_sessions && from == FIRST_KEY {
+        env.warn(format!("shard {child} has no stored state, so it starts without sessions"));
+    }
     let moves = |session: u64| {
         let record = env.get(&Table::Sessions.key(session)).and_then(rows::decode::<Record>);
         record.is_some_and(|record| as_copied(child).serves(&record.client_id))
@@ -135,6 +191,12 @@ pub(crate) fn rows_for(child: u8, from: &[u8], env: &dyn Env) -> PeerMessage {
         page.extend(is_copied(key, value).then(|| (Bytes::copy_from_slice(key), Bytes::copy_from_slice(value))));
     }
     PeerMessage::Rows(page, None)
+}
+
+/// The steps of [`release_session`].
+pub(crate) fn release_steps(id: u64, env: &dyn Env) -> usize {
+    let shared = subscriptions::key(id, "$share/");
+    SESSION_STEPS * (1 + env.rows(&shared, &shared).count())
 }
 
 /// Prepares the removal of a session that a child has taken: its wills must not become due here, and its groups must go on.

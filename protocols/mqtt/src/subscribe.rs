@@ -1,17 +1,16 @@
 //! SUBSCRIBE and UNSUBSCRIBE.
 
-use crate::connections::{FilterRequest, Response};
+use crate::connections::{After, FilterRequest, Response};
 use crate::encode::{SUBACK, UNSUBACK};
 use crate::failure::{Code, Failure, check_growth};
 use crate::limits::{
     Budget, NAMESPACE_SUBSCRIPTION_BYTES_MAX, SESSION_GROUPS_MAX, SESSION_SUBSCRIPTION_BYTES_MAX,
     SESSION_SUBSCRIPTION_BYTES_MIN,
 };
-use crate::loans::LENDER;
 use crate::namespace::Namespace;
 use crate::queues::{Entry, Options};
 use crate::subscriptions::{self, Subscription};
-use crate::{rows, scans, system, topic};
+use crate::{borrowing, rows, scans, system, topic};
 use mqtt_proto::v5::{self, Packet, RetainHandling};
 use service::{Action, ClientId, Env, Growth};
 use std::sync::Arc;
@@ -52,9 +51,11 @@ pub(crate) fn step(
             });
             (SUBACK, packet.pid, outcome)
         }
-        Packet::Unsubscribe(packet) => {
-            (UNSUBACK, packet.pid, packet.topics.get(index).map(|name| (name, Ok(unsubscribe(ns, id, name, env)))))
-        }
+        Packet::Unsubscribe(packet) => (
+            UNSUBACK,
+            packet.pid,
+            packet.topics.get(index).map(|name| (name, Ok(unsubscribe(ns, id, name, budget, env)))),
+        ),
         _ => return,
     };
     let Some((name, result)) = outcome else {
@@ -62,12 +63,13 @@ pub(crate) fn step(
             session.last_error = Some(failure.text.as_str().into());
         }
         // The checkpoint also keeps a replay from matching earlier messages against the new subscriptions.
-        let after = ns.commit(id);
+        let awaits_lender = request.has_shared && !ns.is_lender();
+        let after = if awaits_lender { After::Lender(ns.checkpoints.request()) } else { ns.commit(id) };
         if let Some(connection) = ns.connections.get_mut(client) {
             let packet =
                 connection.encoder.filter_ack(first_byte, packet_id.value(), &request.codes, request.failure.as_ref());
             connection.responses.push(after, Response::Packet(packet));
-            if request.has_shared && ns.peers.shard.index != LENDER {
+            if awaits_lender {
                 connection.responses.awaits_lender = true;
                 ns.borrower.waiters.push_back(client);
             }
@@ -172,6 +174,7 @@ fn send_figures(ns: &mut Namespace, holder: u64, subscription: &Subscription, bu
 
 /// Adds or replaces a subscription in memory, and returns whether it is new.
 pub(crate) fn add(ns: &mut Namespace, id: u64, subscription: &Arc<Subscription>) -> bool {
+    let is_lender = ns.is_lender();
     let Some(session) = ns.sessions.get_mut(id) else { return false };
     session.uses_no_local |= subscription.no_local;
     session.shared.extend(subscription.group.map(|group| (group, subscription.clone())));
@@ -182,7 +185,7 @@ pub(crate) fn add(ns: &mut Namespace, id: u64, subscription: &Arc<Subscription>)
     session.subscriptions += 1;
     session.subscription_bytes += subscription.bytes_max();
     if let Some(group) = subscription.group {
-        if ns.groups.join(group, &subscription.name, id, session.is_persistent()) && ns.peers.shard.index == LENDER {
+        if ns.groups.join(group, &subscription.name, id, session.is_persistent()) && is_lender {
             ns.subscriptions.trie.insert(subscription.filter(), group, subscription.clone());
         }
         if session.client.is_some() {
@@ -196,7 +199,7 @@ pub(crate) fn add(ns: &mut Namespace, id: u64, subscription: &Arc<Subscription>)
 }
 
 /// Returns the reason code.
-fn unsubscribe(ns: &mut Namespace, id: u64, name: &str, env: &mut dyn Env) -> u8 {
+fn unsubscribe(ns: &mut Namespace, id: u64, name: &str, budget: &mut Budget, env: &mut dyn Env) -> u8 {
     let (Some(session), Some(subscription)) = (ns.sessions.get_mut(id), ns.subscriptions.remove(id, name.into(), env))
     else {
         return NO_SUBSCRIPTION_EXISTED;
@@ -210,6 +213,7 @@ fn unsubscribe(ns: &mut Namespace, id: u64, name: &str, env: &mut dyn Env) -> u8
         ns.groups.set_connected(group, id, session.packet_bytes_max, false);
         ns.queues.holders.count_subscriber(group, false);
         keep_borrowed(ns, id, group);
+        borrowing::store_loans(ns, id, budget);
         leave_group(ns, id, group, &subscription);
     }
     0

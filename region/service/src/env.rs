@@ -316,4 +316,7 @@ pub trait State {
 
     /// Applies changes of up to 32 MiB atomically. Updates become durable in order.
     fn update(&mut self, changes: &[Change<'_>]) -> Version;
+
+    /// `Done` follows, with an error if a standby region lacks some of the durable state.
+    fn check_replication(&mut self) -> Ticket;
 }

@@ -22,6 +22,7 @@ pub struct MemoryEnv {
     pub region: String,
     pub is_replicated: bool,
     pub has_primary: bool,
+    pub is_standby_behind: bool,
     pub primary_term: u64,
     pub metadata: Metadata,
     pub account: crate::Account,
@@ -61,6 +62,7 @@ impl TestHost {
             region: "east".to_owned(),
             is_replicated: false,
             has_primary: false,
+            is_standby_behind: false,
             primary_term: 0,
             metadata: Metadata::default(),
             account: crate::Account::default(),
@@ -249,6 +251,14 @@ impl Env for MemoryEnv {
 }
 
 impl State for MemoryEnv {
+    fn check_replication(&mut self) -> Ticket {
+        let ticket = Ticket(self.topics.next_id());
+        let error =
+            self.is_standby_behind.then(|| crate::Error { kind: crate::ErrorKind::Unavailable, text: String::new() });
+        self.events.push_back(Event::Done(ticket, error.map_or(Ok(()), Err)));
+        ticket
+    }
+
     fn get(&self, key: &[u8]) -> Option<&[u8]> {
         self.table.get(key)
     }

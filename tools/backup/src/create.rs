@@ -223,6 +223,23 @@ impl BackupJob<'_> {
         Ok(None)
     }
 
+    /// Cuts each further MQTT shard again after its parent, which deletes the sessions that a new shard has copied.
+    async fn cut_mqtt_shards(&self, logs: &mut Snapshots) -> Result<(), Failure> {
+        let mut index = 0;
+        loop {
+            let previous = logs.keys().filter(|name| system_topics::mqtt_shard(name) == Some(index));
+            let namespaces: BTreeSet<_> = previous.map(|name| name.namespace().clone()).collect();
+            if namespaces.is_empty() {
+                return Ok(());
+            }
+            index += 1;
+            let mut names = self.logs().await?.0;
+            names
+                .retain(|name| system_topics::mqtt_shard(name) == Some(index) && namespaces.contains(name.namespace()));
+            logs.extend(self.snapshots(names).await?);
+        }
+    }
+
     /// Also returns the topics that were trimmed before they were copied.
     async fn round(
         &self,
@@ -250,6 +267,7 @@ impl BackupJob<'_> {
         names.retain(|name| settings.namespaces.contains_key(name.namespace()));
         let (of_states, others): (Vec<_>, Vec<_>) = names.into_iter().partition(system_topics::is_state);
         let mut second = self.snapshots(others).await?;
+        Box::pin(self.cut_mqtt_shards(&mut second)).await?;
         let cut_ms = clock::wall_ms();
 
         missing.extend(Box::pin(await_outcomes(&self.region, &mut second, WAIT)).await.map_err(unreadable)?);

@@ -36,6 +36,11 @@ pub(super) fn contains(topic: &TopicName) -> bool {
     restore_property(topic).is_some()
 }
 
+/// The index of the MQTT shard whose state this is.
+pub(super) fn mqtt_shard(topic: &TopicName) -> Option<u8> {
+    (ServiceTopic::is_state(topic) && !is_amqp_state(topic)).then(|| ServiceTopic::shard_index(topic))
+}
+
 pub(super) fn is_amqp_state(topic: &TopicName) -> bool {
     matches!(ServiceTopic::of(topic), Some(ServiceTopic::State(kind)) if kind.name() != "mqtt")
 }

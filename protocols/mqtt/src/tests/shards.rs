@@ -151,3 +151,44 @@ fn a_slow_subscriber_slows_the_publishers_of_other_shards() {
         assert_eq!(broker.get("")["publisherPauses"], pauses);
     }
 }
+
+#[test]
+fn a_parent_keeps_its_sessions_until_the_standby_has_the_copy() {
+    let mut broker = Broker::new();
+    broker.connect(persistent("b"));
+    broker.host.set_shards(2);
+    for is_behind in [true, false] {
+        let env = &mut broker.host.select(1).env;
+        (env.has_primary, env.is_replicated, env.is_standby_behind) = (true, true, is_behind);
+        broker.elapse(10);
+        assert_eq!(broker.on("a").rows().contains('s'), is_behind);
+    }
+}
+
+#[test]
+fn shared_subscriptions_share_their_wait_for_a_throttled_log() {
+    let mut broker = sharded();
+    let clients = ["b", "e", "h"].map(|id| broker.connect(clean(id)));
+    broker.on("a").log().is_stalled = true;
+    broker.produce("t", "", &[]);
+    // A barrier retries without a pause here, so the hosts never become idle.
+    for second in 0..12 {
+        broker.on("b");
+        clients.get(second).into_iter().for_each(|client| broker.host.send(*client, &bytes(subscription(GROUP, 1))));
+        (0..200).for_each(|_| _ = broker.host.step());
+        broker.host.env.now.mono = broker.host.env.now.mono + std::time::Duration::from_secs(1);
+    }
+    assert_eq!(clients.map(|client| packets(&broker.host.receive(client)).len()), [1; 3]);
+}
+
+#[test]
+fn a_client_that_waits_for_the_lender_can_ping_and_disconnect() {
+    let mut broker = sharded();
+    let client = broker.connect(with_will(clean("b"), "wills", 0));
+    broker.on("a").host.is_paused = true;
+    broker.on("b").host.send(client, &[bytes(subscription(GROUP, 1)), bytes(Packet::Pingreq)].concat());
+    assert_eq!(broker.next(client), Packet::Pingresp);
+    broker.host.send(client, &bytes(v5::Disconnect::new_normal()));
+    broker.elapse(5);
+    assert!(broker.host.client(client).is_closed && broker.log().log.is_empty());
+}

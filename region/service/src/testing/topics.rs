@@ -148,7 +148,7 @@ impl MemoryTopics {
         self.by_name.values_mut().flat_map(|topic| topic.log.values_mut()).for_each(|stored| stored.is_own = false);
     }
 
-    fn next_id(&mut self) -> u64 {
+    pub(super) fn next_id(&mut self) -> u64 {
         self.last_id += 1;
         self.last_id
     }
