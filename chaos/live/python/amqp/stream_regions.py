@@ -4,7 +4,6 @@ import os
 import sys
 
 from pika.exceptions import ChannelClosedByBroker
-from pytest import raises
 from region import run, until
 from services.fixtures import Regions, Server, run_checks
 from services.primary_region import is_replicated
@@ -99,8 +98,12 @@ def no_primary_region():
     replicate(regions := trimmed_in_east("active"))
     channel = channel_of(regions.west)
     channel.queue_declare("log", durable=True, arguments=STREAM)
-    with raises(ChannelClosedByBroker, match=r"406.*geo set-primary"):
+    try:
         Reader(channel, "log", 6)
+    except ChannelClosedByBroker as error:
+        assert error.reply_code == 406 and "geo set-primary" in error.reply_text, error
+    else:
+        raise AssertionError("an offset is accepted")
     for start in ("first", 0, "1h"):
         assert Reader(channel, "log", start).take(3) == numbered([5, 6, 7])
 
