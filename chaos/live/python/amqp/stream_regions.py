@@ -99,7 +99,7 @@ def no_primary_region():
     channel = channel_of(regions.west)
     channel.queue_declare("log", durable=True, arguments=STREAM)
     try:
-        Reader(channel, "log", 6)
+        Reader(channel_of(regions.west), "log", 6)
     except ChannelClosedByBroker as error:
         assert error.reply_code == 406 and "geo set-primary" in error.reply_text, error
     else:
