@@ -198,31 +198,6 @@ def definitions_are_imported_or_refused_whole(cluster):
     assert api.get("definitions", "copy") == file
 
 
-def names_from_rabbitmq_work_in_routes_and_logins(cluster):
-    api, users = cluster.admin, {"/prod": "ann@example.com", "my app/ü": "ann.lee", "acme/a/b c": "acme.jörg m.b"}
-    file = {
-        "vhosts": [{"name": vhost} for vhost in users],
-        "users": [{"name": user, "password": "pencil"} for user in users.values()],
-        "permissions": [EVERYTHING | {"vhost": vhost, "user": user} for vhost, user in users.items()],
-        "queues": [{"vhost": vhost, "name": "q"} for vhost in users],
-    }
-    api.post("definitions", status=204, **file)
-    exported = api.get("definitions")
-    assert all(one in exported["permissions"] for one in file["permissions"]), exported
-    assert "'/prod'" in api.put("vhosts", "prod", status=400).text
-    api.delete("vhosts", "prod", status=400)
-    assert "tenant 'eu', which does not exist" in api.put("vhosts", "eu/prod", status=400).text
-    assert "too long" in api.put("vhosts", "ü" * 50, status=400).text
-    for vhost, user in users.items():
-        channel = cluster.channel(vhost, (user, "pencil"))
-        channel.basic_publish("", "q", user.encode())
-        assert Api(cluster.any(), (user, "pencil")).get("queues", vhost, "q")["messages"] == 1
-        assert api.get("connections", *api.names("vhosts", vhost, "connections"))["vhost"] == vhost
-        assert [one["payload"] for one in api.take(vhost, "q")] == [user]
-        api.delete("users", user)
-        api.delete("vhosts", vhost)
-
-
 if __name__ == "__main__":
     nodes = ManagedCluster(sys.argv[1])
     checks = [
@@ -231,6 +206,5 @@ if __name__ == "__main__":
         callers_see_only_their_own,
         permissions_allow_no_more_than_they_say,
         definitions_are_imported_or_refused_whole,
-        names_from_rabbitmq_work_in_routes_and_logins,
     ]
     run_checks(checks, nodes.nodes, nodes)

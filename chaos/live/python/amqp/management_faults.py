@@ -95,6 +95,31 @@ def a_backup_has_passwords_permissions_and_names(cluster):
     assert len(api.take(vhost, "q")) == 2
 
 
+def names_from_rabbitmq_work_in_routes_and_logins(cluster):
+    api, users = cluster.admin, {"/prod": "ann@example.com", "my app/ü": "ann.lee", "acme/a/b c": "acme.jörg m.b"}
+    file = {
+        "vhosts": [{"name": vhost} for vhost in users],
+        "users": [{"name": user, "password": "pencil"} for user in users.values()],
+        "permissions": [EVERYTHING | {"vhost": vhost, "user": user} for vhost, user in users.items()],
+        "queues": [{"vhost": vhost, "name": "q"} for vhost in users],
+    }
+    api.post("definitions", status=204, **file)
+    exported = api.get("definitions")
+    assert all(one in exported["permissions"] for one in file["permissions"]), exported
+    assert "'/prod'" in api.put("vhosts", "prod", status=400).text
+    api.delete("vhosts", "prod", status=400)
+    assert "tenant 'eu', which does not exist" in api.put("vhosts", "eu/prod", status=400).text
+    assert "too long" in api.put("vhosts", "ü" * 50, status=400).text
+    for vhost, user in users.items():
+        channel = cluster.channel(vhost, (user, "pencil"))
+        channel.basic_publish("", "q", user.encode())
+        assert Api(cluster.any(), (user.encode(), "pencil")).get("queues", vhost, "q")["messages"] == 1
+        assert api.get("connections", *api.names("vhosts", vhost, "connections"))["vhost"] == vhost
+        assert [one["payload"] for one in api.take(vhost, "q")] == [user]
+        api.delete("users", user)
+        api.delete("vhosts", vhost)
+
+
 def the_patterns_of_one_import_are_limited(cluster):
     policies = [{"name": f"p{n}", "pattern": "(", "definition": {"max-length": 1}} for n in range(40)]
     assert cluster.boss.post("definitions", VHOST, status=400, policies=policies).text.count("import it separately") == 8
@@ -166,6 +191,7 @@ def switchover_and_tls(_cluster):
 if __name__ == "__main__":
     nodes = ManagedCluster(sys.argv[1])
     checks = [
+        names_from_rabbitmq_work_in_routes_and_logins,
         an_import_that_fails_late_is_undone,
         an_import_beyond_a_quota_changes_nothing,
         publish_and_get_count_against_the_role,

@@ -328,7 +328,7 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     // An unchanged Celery worker.
     waiting("amqp/celery_worker.py", 8),
     // RabbitMQ's management API at quotas, under TLS, and through the loss of a node and a switchover.
-    waiting("amqp/management_faults.py", 25),
+    waiting("amqp/management_faults.py", 45),
     // MQTT and AMQP in the admin API, the CLI and the console, on three nodes and with hostile names.
     busy("services/operations.py", 20),
     // Deleted queues leave no topic, subscription or message in any region, through an outage and every kind of move.
