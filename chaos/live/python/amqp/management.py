@@ -160,9 +160,9 @@ def definitions_are_imported_or_refused_whole(cluster):
         ],
         "permissions": [{"user": "clerk", "vhost": "shop", **EVERYTHING}],
         "global_parameters": [{"name": "internal_cluster_id", "value": "x"}],
-        "queues": [own | {"type": "quorum", "durable": True, "arguments": []}],
+        "queues": [own | {"type": "quorum", "durable": True, "arguments": []}, own | {"name": "amq.gen-x"}],
         "exchanges": [own | {"type": "topic"}],
-        "bindings": [binding],
+        "bindings": [binding, binding | {"destination": "amq.gen-x"}],
         "policies": [own | {"pattern": "", "definition": {"max-length": 1}}],
     }
     bad = {

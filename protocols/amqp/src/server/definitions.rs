@@ -65,6 +65,16 @@ pub fn check_definitions(file: &Value, namespace: &NamespaceName) -> AdminRespon
     plan(file, &VirtualHost::default(), namespace).map(Plan::into_dry_run)
 }
 
+/// Whether it is a server-named queue or a binding of one. RabbitMQ exports those, but no declaration can create them.
+pub fn is_server_named(list: &str, own: &Value) -> bool {
+    let name = match list {
+        "queues" => &own["name"],
+        "bindings" if own["destination_type"] == "queue" => &own["destination"],
+        _ => return false,
+    };
+    name.as_str().is_some_and(|name| name.starts_with("amq.gen-"))
+}
+
 fn label(list: &str, own: &Value) -> String {
     let text = |field: &str| own[field].as_str().unwrap_or_default();
     match list {
@@ -97,6 +107,10 @@ pub(crate) fn plan(file: &Value, host: &VirtualHost, namespace: &NamespaceName) 
     let (mut plan, mut check, mut causes) = (Plan::default(), host.import_check(), check_file(file));
     for list in LISTS {
         for own in file[list].as_array().into_iter().flatten() {
+            if is_server_named(list, own) {
+                check.warnings.push(format!("{} is left out, because the queue is server-named", label(list, own)));
+                continue;
+            }
             let (name, body) = (own["name"].as_str().unwrap_or_default(), declaration_of(list, own));
             let mut declare = |path: &[&str]| -> Result<(), String> {
                 let request = request(path, &body).map_err(|(_, reason)| reason)?;

@@ -66,6 +66,9 @@ impl Definitions {
         match amqp::check_definitions(&json!(file), namespace) {
             Ok(report) => {
                 self.warnings.extend(strings(&report["warnings"]).map(str::to_owned));
+                if amqp::is_server_named(list, &object) {
+                    return;
+                }
                 self.topics.extend(strings(&report["needs"]["topics"]).map(str::to_owned));
                 if list == "policies" {
                     self.policy_bytes.insert(name.clone(), report["needs"]["memoryBytes"].as_u64().unwrap_or(0));
@@ -125,7 +128,7 @@ mod tests {
         let binding = |source: &str| json!({ "source": source, "destination": "a/b", "destination_type": "queue" });
         let file = json!({
             "exchanges": [{ "name": "good", "type": "topic" }, { "name": "odd", "type": "x-random" }],
-            "queues": [{ "name": "a/b" }],
+            "queues": [{ "name": "a/b" }, { "name": "amq.gen-x" }],
             "bindings": [binding("good"), binding("odd")],
             "policies": [{ "name": "p", "pattern": "", "definition": { "max-length": 1, "federation-upstream": "u" } }],
             "parameters": [{ "component": "shovel", "name": "s", "value": "s3cret" }],
@@ -134,7 +137,7 @@ mod tests {
         assert_eq!(LISTS.map(|list| own.count(list)), [1; 4]);
         assert_eq!(own.get("policies", "p").unwrap()["definition"], json!({ "max-length": 1 }));
         assert!(own.lacks_exchange("odd") && own.topics.contains("a%2Fb"));
-        assert_eq!(own.warnings.len(), 4, "{:?}", own.warnings);
+        assert_eq!(own.warnings.len(), 5, "{:?}", own.warnings);
         assert!(!own.warnings.iter().any(|text| text.contains("s3cret")));
     }
 
