@@ -24,7 +24,7 @@ def session(node, client_id):
 def wait_for_shards(node, count):
     def all_run():
         status, summary = node.ask("GET", ROUTE)
-        return status == 200 and [shard["index"] for shard in summary["shards"]] == list(range(count))
+        return status == 200 and [shard["error"] for shard in summary["shards"]] == [None] * count
 
     until(f"{count} shards run", all_run)
 
