@@ -5,19 +5,21 @@ from mqtt import shards
 PORT_VARIABLE = "MERIDIAN_SERVER__MQTT_PORT"
 
 
-def with_port(node):
-    node.ports["mqtt"] = int(node.addresses["mqtt"].rpartition(":")[2])
+def with_address(node):
+    node.mqtt_host, port = node.addresses["mqtt"].split(":")
+    node.ports["mqtt"] = int(port)
     return node
 
 
 def create_state(node):
     """Returns the label of the queued messages."""
-    shards.create_sessions(with_port(node))
-    shards.set_shards(node, 4)
+    shards.create_sessions(with_address(node))
+    node.http("POST", f"{shards.ROUTE}/shards", 4)
+    shards.wait_for_shards(node, 4)
     shards.publish(node, "kept")
     return "kept"
 
 
 def check_state(node, label):
     shards.wait_for_shards(node, 4)
-    shards.check_sessions(with_port(node), label)
+    shards.check_sessions(with_address(node), label)

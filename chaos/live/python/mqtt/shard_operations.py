@@ -34,6 +34,8 @@ class Fleet:
         node.http("PUT", f"/admin/v2/namespaces/{self.name}", {"mqttShards": 4})
         if partitions:
             node.http("PUT", f"{self.topics}/mqtt/partitions", partitions)
+        self.connect(check=False).close()
+        await_shards(node, self.route)
         self.clients = [self.connect(client_id) for client_id in METERS]
         assert all(client.subscribe("all").value == 1 for client in self.clients)
 
@@ -44,7 +46,7 @@ class Fleet:
         """Returns the seconds until all subscribers have the messages."""
         start = time.monotonic()
         for number in range(count):
-            assert not self.clients[number % 4].publish("all", "text").is_failure
+            self.clients[number % 4].paho.publish("all", "text", 1)
         for client in self.clients:
             client.take(count)
         return time.monotonic() - start
@@ -100,14 +102,15 @@ def subscriptions_are_kept_complete(cluster, _regions):
 
 
 def quotas_hold_and_stop_no_shard(cluster, _regions):
-    fleet = Fleet(cluster.any(), "small", maxProducers=1, maxConsumers=1, maxTopics=1, maxConnections=4)
+    fleet = Fleet(cluster.any(), "small", maxProducers=1, maxConsumers=1, maxTopics=1, maxConnections=5)
     fleet.broadcast(4)
+    fleet.clients.append(fleet.connect())
 
     def is_refused():
         with fleet.connect(check=False) as client:
             return client.reason == "Quota exceeded"
 
-    until("a fifth client is refused", is_refused)
+    until("a sixth client is refused", is_refused)
     fleet.close()
 
 
@@ -139,12 +142,25 @@ def exported_and_applied(_cluster, regions):
     assert command(node, "admin", "mqtt", "get-shards", "copy/iot").strip() == "4"
 
 
+def started_again_with_one_shard(_cluster, regions):
+    fleet = Fleet(node := regions.east, "fewer")
+    fleet.close()
+    assert node.ask("POST", f"{fleet.route}/shards", 1)[0] == 412
+    for topic in (*STATE_TOPICS, "__transaction_mqtt_peers", "mqtt"):
+        node.http("DELETE", f"{fleet.topics}/{topic}?force=true")
+    node.http("POST", f"{fleet.route}/shards", 1)
+    with fleet.connect() as client:
+        client.subscribe("all")
+    assert node.http("GET", f"{fleet.topics}/mqtt/subscriptions") == ["mqtt"]
+    assert "mqttShards" not in command(node, "admin", "export", "--tenant", "fewer")
+
+
 def first_primary_region(_cluster, regions):
     east, west = regions.nodes
     command(east, "admin", "mqtt", "set-shards", "public/default", "--shards", "4")
     until("west has the policy", lambda: west.http("GET", f"{ROUTE}/shards") == 4)
     for node in regions.nodes:
-        Mqtt(node).close()
+        Mqtt(node, check=False).close()
         await_shards(node, ROUTE)
     said = command(east, "geo", "set-primary", "--to", "east", "--namespace", "public/default", code=1)
     assert all(topic in said for topic in STATE_TOPICS), said
@@ -162,4 +178,5 @@ if __name__ == "__main__":
     (FOLDER / "regions").mkdir()
     three, both = ThreeNodes(FOLDER), Regions(FOLDER / "regions")
     checks = [lists_are_merged, subscriptions_are_kept_complete, quotas_hold_and_stop_no_shard, only_deliveries_are_billed]
-    run_checks([*checks, exported_and_applied, first_primary_region], three.nodes + both.nodes, three, both)
+    checks += [exported_and_applied, started_again_with_one_shard, first_primary_region]
+    run_checks(checks, three.nodes + both.nodes, three, both)

@@ -88,7 +88,8 @@ class Mqtt:
         if prepare:
             prepare(client)
         options = {"clean_start": clean, "properties": mqtt_properties(PacketTypes.CONNECT, **fields)} if version == 5 else {}
-        client.connect("127.0.0.1", port_of(target, "mqtt" if transport == "tcp" else "http"), keepalive, **options)
+        host = getattr(target, "mqtt_host", "127.0.0.1")
+        client.connect(host, port_of(target, "mqtt" if transport == "tcp" else "http"), keepalive, **options)
         client.loop_start()
         flags, self.reason, self.properties = self.wait("CONNACK")
         self.session_present = flags.session_present
