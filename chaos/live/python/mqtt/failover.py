@@ -88,8 +88,8 @@ class Stream:
                 client.publish(self.topic, self.sent, self.qos)
                 self.sent += 1
 
-    def await_progress(self):
-        number = self.sent + 50
+    def await_progress(self, count=50):
+        number = self.sent + count
         until(f"{self.topic} delivers new messages", lambda: number in self.received, SECONDS)
 
     def check(self):

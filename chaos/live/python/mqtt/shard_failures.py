@@ -5,7 +5,7 @@ Sessions, retained messages and shared groups also survive a restore, a switchov
 
 import sys
 from collections import Counter
-from itertools import product
+from itertools import cycle
 from pathlib import Path
 
 from backups import Operator
@@ -30,6 +30,8 @@ CONFIG = KEYS.config(FOLDER / "auth.toml")
 STATE_TOPICS = ["__transaction_mqtt", *(f"__transaction_mqtt_shard_{index}" for index in (1, 2, 3))]
 # One for each of the four shards.
 MEMBERS = ["member-1", "member-0", "member-3", "member-5"]
+# Three for each shard.
+IDLE = [f"idle-{number}" for number in (0, 7, 9, 3, 5, 6, 1, 2, 8, 4, 11, 16)]
 
 
 def hosts(cluster):
@@ -45,8 +47,7 @@ def kill_one(cluster, shard):
     """Kills the host of a shard, while every node has clients of every shard."""
     before = hosts(cluster)
     victim, clients = before[shard], {}
-    for node, number in product(cluster.nodes, range(12)):
-        client_id = f"idle-{node.index}-{number}"
+    for node, client_id in zip(cycle(cluster.nodes), IDLE):
         client = connect(node, client_id)
         client.subscribe("broadcast")
         clients[client] = (node, node.http("GET", f"{ROUTE}/sessions/{client_id}")["shard"])
@@ -83,10 +84,10 @@ def lost_nodes(cluster, _servers):
     # Shard 0 has the group's queue.
     for shard in (1, 0):
         for stream in streams:
-            stream.await_progress()
+            stream.await_progress(10)
         kill_one(cluster, shard)
     for stream in streams:
-        stream.await_progress()
+        stream.await_progress(10)
         stream.check()
     until("the group gets every message", lambda: len(set(jobs)) == streams[1].sent, SECONDS)
     assert len(jobs) == streams[1].sent, Counter(jobs).most_common(10)

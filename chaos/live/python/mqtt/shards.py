@@ -30,6 +30,8 @@ def wait_for_shards(node, count):
 
 
 def set_shards(node, count):
+    # An unused service does not run.
+    connect(node, "first").close()
     flags = ["--admin-url", f"http://127.0.0.1:{node.ports['http']}"]
     flags += ["--auth-token", f"token:{node.token}"] if node.token else []
     code, out, error = run("admin", "mqtt", "set-shards", NAMESPACE, "--shards", str(count), *flags)
@@ -63,8 +65,8 @@ def texts(label):
 def publish(node, label):
     with session(node, "sender") as sender:
         assert not sender.publish("config", label, retain=True).is_failure
-        for text in texts(label):
-            assert not sender.publish("commands", text, 2).is_failure and not sender.publish("jobs", text, 2).is_failure
+        sent = [sender.paho.publish(topic, text, 2) for text in texts(label) for topic in ("commands", "jobs")]
+        assert not any(sender.wait(message.mid).is_failure for message in sent)
 
 
 def take_jobs(workers, label):
