@@ -43,7 +43,7 @@ impl MigratedUser {
     }
 
     /// Creates the user and its permission, unless they exist. Returns warnings.
-    pub fn add(self, session: &Session) -> Pending<'_, Result<Vec<String>, Error>> {
+    pub fn create(self, session: &Session) -> Pending<'_, Result<Vec<String>, Error>> {
         let Self { given, mut permission } = self;
         Box::pin(async move {
             let (role, mut warnings) = (permission.user.to_string(), Vec::new());

@@ -60,7 +60,7 @@ pub(super) async fn copy(context: &Context<'_>, options: &RabbitOptions, file: &
     let session = Session::open(target, options.namespace.clone()).await.map_err(failure)?;
     for (name, user) in MigratedUser::select(file, &options.virtual_host, &options.namespace) {
         let Ok(user) = user else { continue };
-        match user.add(&session).await {
+        match user.create(&session).await {
             Ok(warnings) => warnings.into_iter().for_each(|warning| context.warn(warning)),
             Err(error) if matches!(error.status, 400 | 412) => context.warn(left_out(&name, &error)),
             Err(error) => return Err(failure(error)),
