@@ -62,11 +62,11 @@ pub const NAMED: &[NamedBug] = &[
     // CONNACK does not wait until the session and the will are durable.
     NamedBug { name: "MqttConnackBeforeDurable", workload: Workload::Mqtt, seed: 63 },
     // A restarted shard forgets which QoS 2 messages of shared groups its members have borrowed.
-    NamedBug { name: "MqttLoansNotRestored", workload: Workload::MqttShards, seed: 0 },
+    NamedBug { name: "MqttLoansNotRestored", workload: Workload::MqttShards, seed: 3 },
     // The other shards route each copy of a QoS 2 message that a host's retry has stored.
     NamedBug { name: "MqttRetriesNotSkipped", workload: Workload::MqttShards, seed: 0 },
     // A new shard copies its sessions without their queued messages.
-    NamedBug { name: "MqttSplitDropsQueues", workload: Workload::MqttShards, seed: 0 },
+    NamedBug { name: "MqttSplitDropsQueues", workload: Workload::MqttShards, seed: 10 },
     // AMQP
     // A publish is confirmed when it is routed.
     NamedBug { name: "AmqpConfirmBeforeWrite", workload: Workload::Amqp, seed: 4 },
