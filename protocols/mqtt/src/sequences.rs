@@ -23,7 +23,7 @@ impl Sequences {
     pub(crate) fn record(&mut self, received: &Received) -> bool {
         let (source, sequence_id) = ((received.stamp.producer, received.id.partition), received.stamp.sequence_id);
         if self.highest.get(&source).is_some_and(|(highest, _)| sequence_id <= *highest) {
-            return base::seeded::is_active("MqttRetriesNotSkipped");
+            return false;
         }
         self.highest.insert(source, (sequence_id, received.publish_time_ms));
         self.unsaved.insert(source);

@@ -44,7 +44,7 @@ pub const NAMED: &[NamedBug] = &[
     NamedBug { name: "KafkaUnknownTimestampIsLatest", workload: Workload::Kafka, seed: 0 },
     // MQTT
     // A host whose state producer a switchover has closed stops before it learns the reason (1c7c5c64).
-    NamedBug { name: "HostMissesSwitchover", workload: Workload::Mqtt, seed: 34 },
+    NamedBug { name: "HostMissesSwitchover", workload: Workload::Mqtt, seed: 42 },
     // A switchover leaves routed messages unacknowledged, so the next primary routes them again (d112351b).
     NamedBug { name: "MqttSwitchoverKeepsBacklog", workload: Workload::Mqtt, seed: 6 },
     // A retained message from another region replaces a newer one (d112351b).
@@ -63,8 +63,6 @@ pub const NAMED: &[NamedBug] = &[
     NamedBug { name: "MqttConnackBeforeDurable", workload: Workload::Mqtt, seed: 63 },
     // A restarted shard forgets which QoS 2 messages of shared groups its members have borrowed.
     NamedBug { name: "MqttLoansNotRestored", workload: Workload::MqttShards, seed: 3 },
-    // The other shards route each copy of a QoS 2 message that a host's retry has stored.
-    NamedBug { name: "MqttRetriesNotSkipped", workload: Workload::MqttShards, seed: 0 },
     // A new shard copies its sessions without their queued messages.
     NamedBug { name: "MqttSplitDropsQueues", workload: Workload::MqttShards, seed: 10 },
     // AMQP
