@@ -120,6 +120,11 @@ fn assert_workload_passes(workload: Workload, seeds: std::ops::Range<u64>) {
 }
 
 #[test]
+fn mqtt_shards_agree_on_retained_messages_after_a_move_to_a_region_whose_clock_is_behind() {
+    assert_passes(Kind::Workload(Workload::MqttShards).options(77), "mqtt-shards");
+}
+
+#[test]
 fn transaction_seeds_pass() {
     assert_workload_passes(Workload::Transactions, 0..24);
 }

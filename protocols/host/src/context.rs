@@ -62,6 +62,8 @@ pub(crate) struct Context {
     pub state_topic: String,
     /// Unique to this run.
     pub producer_name: String,
+    /// The end of that name in all shards that started with this term and step of the primary region.
+    peer_suffix: Option<String>,
     /// The epoch of the state topic's exclusive producer, once that is open. A later host has a higher one.
     pub host_epoch: Option<u64>,
     pub effects: Vec<Effect>,
@@ -82,10 +84,13 @@ pub(crate) struct Context {
 
 impl Context {
     pub(crate) fn new(now: Now, config: HostConfig) -> Self {
+        let primary = config.replication.primary.filter(|_| !config.metadata.shard.is_alone());
+        let peer_suffix = primary.map(|(term, step)| format!("-{term}.{step}"));
         Self {
             now,
             state_topic: service::Shard::state_topic(config.kind, config.metadata.shard.index),
-            producer_name: format!("{}-{:x}", config.kind.name(), config.seed),
+            producer_name: format!("{}-{:x}{}", config.kind.name(), config.seed, peer_suffix.as_deref().unwrap_or("")),
+            peer_suffix,
             config,
             host_epoch: None,
             effects: Vec::new(),
@@ -118,8 +123,14 @@ impl Context {
 
     /// Whether the name has the form of [`Self::producer_name`].
     pub(crate) fn is_service_producer(&self, name: &str) -> bool {
-        name.split_once('-')
-            .is_some_and(|(kind, seed)| kind == self.config.kind.name() && u64::from_str_radix(seed, 16).is_ok())
+        let mut parts = name.split('-');
+        parts.next() == Some(self.config.kind.name())
+            && parts.next().is_some_and(|seed| u64::from_str_radix(seed, 16).is_ok())
+    }
+
+    /// See [`service::Received::is_from_peer`].
+    pub(crate) fn is_peer_producer(&self, name: &str) -> bool {
+        self.peer_suffix.as_deref().is_some_and(|suffix| name.ends_with(suffix) && self.is_service_producer(name))
     }
 
     pub(crate) fn request(&mut self, session: usize, request: ClientRequest) {

@@ -167,7 +167,7 @@ impl Log {
     /// Whether a message is older than the state that another region has passed on. After a failback, the log starts with such
     /// messages, which this region stored before it was replaced.
     pub(crate) fn predates_state(&self, received: &Received) -> bool {
-        !received.is_own && Some(received.publish_time_ms) < self.moved_at_ms
+        !received.is_own && !received.is_from_peer && Some(received.publish_time_ms) < self.moved_at_ms
     }
 
     pub(crate) fn peek(&self) -> Option<&Received> {

@@ -95,6 +95,8 @@ pub struct Received {
     pub is_own: bool,
     /// Some run of a service of this kind published it, going by the name of its producer. A scan knows only this run.
     pub is_from_service: bool,
+    /// One of several shards of this service published it since the primary region last moved. False in a scan.
+    pub is_from_peer: bool,
     /// The consumer had read past it before a reconnect, as after a reset of the cursor, so it may have had it already.
     pub is_rewound: bool,
     /// Its index in the partition. Only a scan has it.

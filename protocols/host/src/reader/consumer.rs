@@ -215,6 +215,7 @@ impl Consumer {
         // A delayed message follows later ones even at its first delivery.
         let is_rewound = Some(position) <= self.newest_before_reconnect && metadata.deliver_at_time.is_none();
         let is_from_service = cx.is_service_producer(&metadata.producer_name);
+        let is_from_peer = cx.is_peer_producer(&metadata.producer_name);
         let stamp = Stamp::new(&metadata.producer_name, metadata.sequence_id);
         let mut messages = unpack::messages(metadata, payload);
         let id = |index| MessageId { partition: self.partition, position, index };
@@ -226,6 +227,7 @@ impl Consumer {
             is_replicated: origin.is_some(),
             is_own,
             is_from_service,
+            is_from_peer,
             is_rewound,
             offset: None,
         };

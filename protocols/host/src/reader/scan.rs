@@ -134,6 +134,7 @@ impl Scan {
                 is_replicated,
                 is_own,
                 is_from_service: is_own,
+                is_from_peer: false,
                 is_rewound: false,
                 offset,
             };

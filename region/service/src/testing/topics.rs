@@ -66,6 +66,7 @@ impl MemoryTopics {
                 is_replicated,
                 is_own,
                 is_from_service,
+                is_from_peer: false,
                 is_rewound,
                 offset,
             },
