@@ -71,6 +71,8 @@ pub(crate) struct Context {
     /// The senders and sizes of completed publishes.
     pub completed: Vec<(ClientId, usize)>,
     pub paused_sessions: BTreeSet<usize>,
+    /// In one of several shards: the session of each open consumer, by the local name of its log.
+    pub shard_consumers: BTreeMap<String, usize>,
     pub bytes_in_flight: usize,
     /// The host has been told to stop, or has failed, so another one may be running.
     pub is_stopping: bool,
@@ -97,6 +99,7 @@ impl Context {
             events: VecDeque::new(),
             completed: Vec::new(),
             paused_sessions: BTreeSet::new(),
+            shard_consumers: BTreeMap::new(),
             bytes_in_flight: 0,
             is_stopping: false,
             throttled_until: Mono(0),

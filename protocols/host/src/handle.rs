@@ -1,6 +1,10 @@
 //! Keeps a producer or consumer open at the owner of one log.
 //!
 //! **States**  Closed → LookingUp → Located → Opening → Open, and from each back to Closed.
+//!
+//! **Invariants**
+//! - I1  one of several shards opens a producer only in the session that has its exclusive consumer of that log. So a replaced host
+//!   cannot add a QoS 2 message that its successor has searched for, which the other shards would deliver twice.
 
 use crate::context::{Context, Ids, REQUEST_TIMEOUT, RETRY, error_of};
 use crate::io::LOCAL;
@@ -65,10 +69,21 @@ impl Handle {
             (self.phase, self.id, self.session) = (Phase::LookingUp, self.ids.next(), LOCAL);
             self.next_at = cx.wake_after(REQUEST_TIMEOUT);
             cx.request(LOCAL, ClientRequest::Lookup { request_id: self.id, topic: cx.full_name(&self.log) });
+        } else if self.phase == Phase::Located && self.lacks_consumer(cx) {
+            self.close(cx);
+            cx.wake(cx.now.mono);
         } else if self.phase == Phase::Located {
             self.phase = Phase::Opening;
             cx.request(self.session, open(self.id, cx.full_name(&self.log), cx));
         }
+    }
+
+    /// I1
+    fn lacks_consumer(&self, cx: &Context) -> bool {
+        self.role == Role::Producer
+            && !cx.config.metadata.shard.is_alone()
+            && self.log.starts_with(service::MQTT_TOPIC)
+            && cx.shard_consumers.get(&self.log) != Some(&self.session)
     }
 
     pub(crate) fn handle_event(&mut self, id: u64, event: ClientEvent, cx: &mut Context) {
@@ -80,6 +95,9 @@ impl Handle {
             }
             ClientEvent::ProducerReady(_) | ClientEvent::Success { .. } => {
                 (self.phase, self.error, self.failures) = (Phase::Open, None, 0);
+                if self.role == Role::Consumer && !cx.config.metadata.shard.is_alone() {
+                    cx.shard_consumers.insert(self.log.clone(), self.session);
+                }
             }
             ClientEvent::Lookup { outcome: Err((code, text)), .. }
             | ClientEvent::Rejected { code, text, .. }
@@ -95,6 +113,9 @@ impl Handle {
     }
 
     pub(crate) fn close(&mut self, cx: &mut Context) {
+        if self.role == Role::Consumer {
+            cx.shard_consumers.remove(&self.log);
+        }
         if matches!(self.phase, Phase::Opening | Phase::Open) && cx.is_open(self.session) {
             let request = match self.role {
                 Role::Producer => ClientRequest::CloseProducer { request_id: 0, producer_id: self.id },
@@ -104,5 +125,32 @@ impl Handle {
         }
         (self.phase, self.id, self.was_lost, self.next_at) =
             (Phase::Closed, 0, true, cx.now.mono + RETRY.record_failure(&mut self.failures));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn located(role: Role, session: usize) -> Handle {
+        Handle { phase: Phase::Located, session, ..Handle::new(role, "mqtt".to_owned(), Ids::new(1, 0)) }
+    }
+
+    fn opens_producer(session: usize, cx: &mut Context) -> bool {
+        let mut producer = located(Role::Producer, session);
+        producer.connect(cx, |_, _, _| ClientRequest::Pong);
+        producer.phase == Phase::Opening
+    }
+
+    #[test]
+    fn i1_a_shard_publishes_only_where_it_holds_its_subscription() {
+        let (cx, mut consumer) = (&mut Context::for_test(), located(Role::Consumer, 1));
+        assert!(opens_producer(1, cx), "a service without shards");
+        cx.config.metadata.shard.count = 2;
+        assert!(!opens_producer(1, cx));
+        consumer.handle_event(0, ClientEvent::Success { request_id: 0 }, cx);
+        assert_eq!([1, 2].map(|session| opens_producer(session, cx)), [true, false]);
+        consumer.close(cx);
+        assert!(!opens_producer(1, cx));
     }
 }
