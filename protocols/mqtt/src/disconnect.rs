@@ -53,7 +53,15 @@ pub(crate) fn close(ns: &mut Namespace, client: ClientId, failure: Option<&Failu
     let Some(id) = connection.session else { return };
     // An interrupted session that is stored gets its event only if the client does not return.
     if !is_interrupted || env.get(&Table::Sessions.key(id)).is_none() {
-        announce_disconnect(ns, id, failure.map(|failure| failure.code), connection.input.has_disconnect, env);
+        // The broker closes a client that has lost all permissions.
+        let revoked = (*connection.identity.permissions == Default::default()).then_some(Code::NotAuthorized);
+        announce_disconnect(
+            ns,
+            id,
+            failure.map(|failure| failure.code).or(revoked),
+            connection.input.has_disconnect,
+            env,
+        );
     }
     if !is_interrupted {
         ns.count_subscriber(id, false);

@@ -54,3 +54,13 @@ fn a_client_that_does_not_return_after_a_restart_gets_its_event() {
     broker.elapse(31);
     assert!(broker.payloads(watcher)[0].contains("server_shutting_down"));
 }
+
+#[test]
+fn a_revoked_client_leaves_as_not_authorized() {
+    let mut broker = Broker::new();
+    let client = broker.connect(clean("a"));
+    let watcher = broker.subscriber(clean("b"), "$SYS/brokers/#");
+    broker.host.env.events.push_back(service::Event::PermissionsChanged(client, Default::default()));
+    broker.detach(client);
+    assert!(broker.payloads(watcher)[0].contains("not_authorized"));
+}

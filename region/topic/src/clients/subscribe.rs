@@ -91,7 +91,10 @@ impl Clients {
             return;
         }
         let may_create = !spec.consumer.metadata.contains_key(ONLY_EXISTING);
+        // MQTT shards wait for each other, so a limit must not admit only some of them.
+        let is_shard = may_create && spec.consumer.mqtt_shards().is_some();
         if !spec.consumer.is_backup
+            && !is_shard
             && let Err((code, text)) =
                 path.subs.check_new_subscription(&spec.name, spec.durability, may_create, &path.log, env)
         {
