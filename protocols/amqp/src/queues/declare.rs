@@ -157,7 +157,7 @@ fn existing_queue(parts: &mut Parts, client: ClientId, spec: &QueueSpec, env: &m
         let text = format!("queue '{name}' exists with exclusive={}; declare it alike", !spec.is_exclusive);
         return Err(ErrorKind::ResourceLocked.because(text));
     }
-    let settings = definition.settings.redeclared(name, &QueueSettings::parse(spec)?)?;
+    let settings = definition.settings.redeclared(name, &definition.settings.parse_redeclaration(spec)?)?;
     // Only a client that could have created the queue with these settings adds to them.
     let may_change = access.may_consume(definition);
     let allows_dead_letters = effective.dead_letters_follow_keys() && access.has_namespace(Action::Produce);

@@ -7,7 +7,7 @@ use crate::queues::declared::DeclaredArguments;
 use crate::queues::error::{Result, invalid};
 use crate::queues::names;
 use crate::queues::purge_state::{LogEnd, PurgeRange};
-use crate::queues::value::{Value, field};
+use crate::queues::value::{Value, field, set_field};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 use service::{ConsumerSpec, Mode, Start};
@@ -290,6 +290,16 @@ impl QueueSettings {
                 .push(format!("argument 'x-consumer-timeout' for the existing queue '{name}' is ignored; {remedy}"));
         }
         warnings
+    }
+
+    /// Clients omit the type of a quorum queue if that was the default of their virtual host in RabbitMQ.
+    pub(crate) fn parse_redeclaration(&self, spec: &QueueSpec) -> Result<Self> {
+        if self.kind != QueueKind::Quorum || !spec.is_durable || field(&spec.arguments, "x-queue-type").is_some() {
+            return Self::parse(spec);
+        }
+        let mut typed = spec.clone();
+        set_field(&mut typed.arguments, "x-queue-type", Value::from("quorum"));
+        Self::parse(&typed)
     }
 
     /// Checks a redeclaration, and returns the settings with those that it may add.

@@ -55,6 +55,10 @@ impl Assembly {
         let message = &mut self.publish.message;
         properties::decode(reader, message)?;
         let user = cx.peer.user();
+        // A user may leave out its tenant. Consumers get the whole role, since the short name may be another role.
+        if cx.peer.role.rsplit_once('.').is_some_and(|(_, name)| message.user_id.as_deref() == Some(name)) {
+            message.user_id = Some(user.to_owned());
+        }
         if let Some(claimed) = message.user_id.as_deref().filter(|claimed| *claimed != user) {
             let reason = format!("user_id property set to '{claimed}' but authenticated user was '{user}'");
             return Err(Code::PRECONDITION_FAILED.because(reason));
