@@ -108,10 +108,13 @@ impl Migration<'_> {
         self.check_quotas(&survey.definitions).await?;
         let counts = LISTS.map(|list| format!("{list}: {}", survey.definitions.count(list)));
         changes.push(format!("import virtual host '{virtual_host}' into {namespace} ({})", counts.join(", ")));
-        for other in items(&self.management.get("/api/vhosts?columns=name").await?).map(|own| text(&own["name"])) {
+        for host in items(&self.management.get("/api/vhosts?columns=name,default_queue_type").await?) {
+            let (other, kind) = (text(&host["name"]), text(&host["default_queue_type"]));
             if other != virtual_host {
                 context
                     .warn(format!("virtual host '{other}': run the command again with /{} in --from", encode(other)));
+            } else if matches!(kind, "quorum" | "stream") {
+                context.warn(format!("the default queue type '{kind}': a new queue without x-queue-type is classic"));
             }
         }
         let file = self.management.get("/api/definitions").await?;
@@ -126,7 +129,8 @@ impl Migration<'_> {
             } else if queue.count.messages > 0
                 && (queue.limit("message-ttl").is_some() || queue.limit("expires").is_some())
             {
-                context.warn(format!("the age of queue '{}' and its messages: their TTL starts again", queue.name()));
+                let rule = "their TTL starts again, and also expires messages that are older than its policy";
+                context.warn(format!("the age of queue '{}' and its messages: {rule}", queue.name()));
             }
         }
         let (queues, lag) = (survey.queues.len(), survey.queues.iter().map(|queue| queue.count.messages).sum());

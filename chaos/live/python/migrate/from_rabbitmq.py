@@ -8,7 +8,7 @@ from urllib.parse import quote
 import pytest
 from backups import furnish
 from migrate.fixture import FOLDER
-from migrate.rabbitmq_fixture import MOVE, QUORUM, Host, authority, cluster, migration, numbers, rabbit, read
+from migrate.rabbitmq_fixture import MOVE, QUORUM, STREAM, Host, authority, cluster, migration, numbers, rabbit, read
 from migrate.rabbitmq_server import PASSWORD, USER
 from pika import BasicProperties
 from pika.exceptions import ChannelClosedByBroker
@@ -105,6 +105,32 @@ def messages_at_risk_stay_in_the_source():
     assert [host.bodies(queue) for queue in ("full", "heavy", "limited")] == [[b"4"], numbers(5), numbers(20)]
 
 
+def streams_are_copied_whole_or_refused():
+    host, first = Host("streams"), {"x-stream-offset": "first"}
+    host.fill("capped", numbers(9), STREAM | {"x-max-length-bytes": 5})
+    for queue in ("equal", "longer"):
+        host.fill(queue, numbers(3), STREAM)
+    assert "max-length-bytes of 5" in host.migration.run("--yes", "--once", MOVE, code=1)
+    cluster.http("PUT", f"{host.path}/policies/more", {"pattern": "capped", "definition": {"max-length-bytes": 99_999}})
+    for queue, count in (("equal", 3), ("longer", 5)):
+        host.source.queue_delete(queue)
+        host.fill(queue, numbers(count, 100), STREAM)
+    report = host.migration.run("--yes", "--once", MOVE, code=1)
+    for queue in ("equal", "longer"):
+        assert f"'{queue}': offset 2 differs" in report and host.bodies(queue, **first) == numbers(3), report
+    assert host.bodies("capped", **first) == numbers(9)
+
+
+def clients_may_omit_the_default_queue_type():
+    host = Host("typed")
+    rabbit.http("PUT", "vhosts", host.name, default_queue_type="quorum")
+    host.fill("q", [])
+    assert "default queue type 'quorum'" in host.migration.run("--yes")
+    host.target().queue_declare("q", durable=True)
+    with pytest.raises(ChannelClosedByBroker, match="x-queue-type"):
+        host.target().queue_declare("q", durable=True, arguments={"x-queue-type": "classic"})
+
+
 def users_keep_their_passwords_and_permissions():
     host, users = Host("users"), "/admin/v2/meridian/users/public"
     host.fill("app.q", [])
@@ -124,6 +150,9 @@ def users_keep_their_passwords_and_permissions():
         channel.basic_publish("", "app.q", b"m")
         with pytest.raises(ChannelClosedByBroker, match="403"):
             channel.basic_get("app.q")
+    channel = amqp_channel(cluster.nodes[1], host.name, ("taken", "own"))
+    channel.basic_publish("", "app.q", b"m", BasicProperties(user_id="taken"))
+    assert host.received("app.q")[-1][2]["user_id"] == "public.taken"
     furnish(cluster, "small/one", maxTopics=1)
     host.fill("second", [])
     assert "maxTopics" in host.migration.run("--dry-run", "--into=small/one", code=1)
@@ -162,6 +191,8 @@ CHECKS = [
     definitions_leave_the_source_unchanged,
     messages_arrive_as_rabbitmq_delivers_them,
     messages_at_risk_stay_in_the_source,
+    streams_are_copied_whole_or_refused,
+    clients_may_omit_the_default_queue_type,
     users_keep_their_passwords_and_permissions,
     tls_and_bad_input,
 ]

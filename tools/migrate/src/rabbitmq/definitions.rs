@@ -39,6 +39,13 @@ impl Definitions {
             let (component, name) = (text(&parameter["component"]), text(&parameter["name"]));
             own.warnings.insert(format!("{component} '{name}': parameters are not supported"));
         }
+        let mut priorities = BTreeSet::new();
+        for priority in items(&exported["policies"]).map(|policy| policy["priority"].as_i64().unwrap_or(0)) {
+            if !priorities.insert(priority) {
+                let rule = "if several match, the first by name applies; give those different priorities";
+                own.warnings.insert(format!("the order of the policies with priority {priority}: {rule}"));
+            }
+        }
         own
     }
 
@@ -148,6 +155,7 @@ mod tests {
         let file = json!({ "policies": Vec::from_iter((0..120).map(policy)) });
         let own = Definitions::select(&file, &namespace());
         assert!(own.policy_bytes.values().sum::<u64>() > 2 * REQUEST_POLICY_BYTES);
+        assert!(own.warnings.iter().any(|text| text.contains("policies with priority 0")));
         let count = |body: &Value| amqp::check_definitions(body, &namespace()).unwrap()["policies"].as_u64().unwrap();
         assert_eq!(own.requests("policies").iter().map(count).sum::<u64>(), 120);
     }

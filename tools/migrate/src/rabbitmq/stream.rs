@@ -5,6 +5,7 @@ use crate::options::RabbitOptions;
 use crate::rabbitmq::connection::{Connection, IDLE};
 use crate::rabbitmq::queue::Queue;
 use crate::rabbitmq::target::{TargetQueue, body_bytes, entry_of};
+use crate::reader::{Reader, View};
 use crate::source::Context;
 use crate::spans::at_offset;
 use crate::stamped::Entry;
@@ -56,6 +57,40 @@ fn stalled() -> Failure {
     Failure::unreachable("the source has more messages, but delivers none")
 }
 
+/// A stream has no identity, so this compares the last copied message with the one at its offset in the source.
+async fn check_same_stream(
+    context: &Context<'_>,
+    options: &RabbitOptions,
+    queue: &Queue,
+    log: &TargetLog<'_>,
+) -> Result<(), Failure> {
+    let (name, copied) = (queue.name(), log.copied.next.entry.0 - 1);
+    let mut source = Connection::open(options).await?;
+    source.consume(name, 1, Some(StreamStart::Offset(copied))).await?;
+    let (offset, delivery) = read(&mut source, TIMEOUT).await?.ok_or_else(stalled)?;
+    source.close().await?;
+    // The source has removed the message, and with it all that the copy could skip.
+    if offset > copied {
+        return Ok(());
+    }
+    let Some(position) = log.in_sequence.checked_sub(1).and_then(|ordinal| log.spans.position(ordinal)) else {
+        context.warn(format!("the copy of stream '{name}' has expired, so a recreated source would not be detected"));
+        return Ok(());
+    };
+    let mut reader = Reader::open(log.target, &log.topic, position, View::Stored, 1).await?;
+    let Some((Entry::Pulsar(_, stored), _)) = Entry::decode(reader.next().await?.body) else {
+        return Err(Failure::unreachable("the target no longer has the last copied message"));
+    };
+    let original = entry_of(&delivery, 0)?;
+    if stored.payload == original.payload && stored.metadata.properties == original.metadata.properties {
+        return Ok(());
+    }
+    Err(Failure::refused(format!(
+        "offset {copied} differs from its copy, so the stream was recreated or is another one; delete it in the target, or \
+         choose another namespace with --into"
+    )))
+}
+
 pub(super) async fn copy(
     context: &Context<'_>,
     options: &RabbitOptions,
@@ -66,12 +101,16 @@ pub(super) async fn copy(
     let Some(last) = find_last(context, options, queue).await? else { return Ok(()) };
     let mut log = TargetLog::new(target.endpoint, target.topic.clone());
     log.refresh().await?;
+    if (0..=last).contains(&log.copied.next.entry.0.saturating_sub(1)) {
+        Box::pin(check_same_stream(context, options, queue, &log)).await?;
+    }
     if log.copied.next == at_offset(last + 1) {
         return Ok(());
     }
     target.check_policies(queue).await?;
     let mut writer = Box::pin(Writer::open(&mut log)).await?;
-    target.check_producer().await?;
+    let (mut bytes, bytes_max) = (target.check_producer().await?, target.stream_bytes_max());
+    let mut outcome = Ok(());
     let mut next = writer.sent.next.entry.0.max(0);
     if next > last + 1 {
         return Err(Failure::unreachable("it ends before its copy; if it was recreated, delete it in the target"));
@@ -80,6 +119,14 @@ pub(super) async fn copy(
     source.consume(queue.name(), PREFETCH, Some(StreamStart::Offset(next))).await?;
     while next <= last && !is_stopping.get() {
         let (offset, delivery) = read(&mut source, TIMEOUT).await?.ok_or_else(stalled)?;
+        bytes = bytes.saturating_add(body_bytes(&delivery));
+        if bytes > bytes_max {
+            outcome = Err(Failure::refused(format!(
+                "the target would remove messages beyond its max-length-bytes of {bytes_max}; raise that with a new policy \
+                 in the target"
+            )));
+            break;
+        }
         if offset != writer.sent.messages.cast_signed() && (offset != next || delivery.tag == 1) {
             context.warn(format!(
                 "stream '{}' lacks some offsets in the source, so its copy has lower ones",
@@ -92,5 +139,6 @@ pub(super) async fn copy(
     }
     Box::pin(writer.close(&mut log)).await?;
     log.store_checkpoint().await?;
-    source.close().await
+    source.close().await?;
+    outcome
 }

@@ -47,6 +47,12 @@ impl<'a> TargetQueue<'a> {
         limit(&self.described["arguments"], &self.described["policyDefinition"], key)
     }
 
+    /// In a stream, the policy overrides the argument.
+    pub(super) fn stream_bytes_max(&self) -> u64 {
+        let key = "max-length-bytes";
+        self.described["policyDefinition"][key].as_u64().or_else(|| self.limit(key)).unwrap_or(u64::MAX)
+    }
+
     /// Refuses a target that would delete messages which the source keeps.
     pub(super) async fn check_policies(&self, source: &Queue) -> Result<(), Failure> {
         let is_shorter = |own: Option<u64>, key: &str| own.is_some_and(|ms| ms < source.limit(key).unwrap_or(u64::MAX));
