@@ -88,6 +88,7 @@ pub(crate) use mapping::encode as encode_stored;
 pub(crate) use merge::merge_definitions;
 pub(crate) use message::Message;
 pub(crate) use names::subscription_queue;
+pub use names::topic_in;
 pub(crate) use policy::Policy;
 pub(crate) use stream_filter::{STREAM_FILTER_VALUE, stream_filter_value};
 pub(crate) use streams::OFFSET as STREAM_OFFSET;

@@ -60,9 +60,18 @@ impl Request {
         if text.bytes().filter(|byte| b"{[,".contains(byte)).count() > VALUES_MAX {
             return Err(Error::new(413, format!("the body has more than {VALUES_MAX} values; split it")));
         }
-        let fields = serde_json::from_str(&text).map(Value::Object);
+        let fields = serde_json::from_str(uploaded_file(&text).unwrap_or(&text)).map(Value::Object);
         fields.map_err(|error| Error::invalid(format!("the body must be a JSON object: {:.300}", error.to_string())))
     }
+}
+
+/// The field `file`, if the body is a multipart form. Its first line is the boundary.
+fn uploaded_file(body: &str) -> Option<&str> {
+    let (boundary, rest) = body.strip_prefix("--")?.split_once("\r\n")?;
+    let delimiter = format!("\r\n--{boundary}");
+    let mut parts = rest.split(delimiter.as_str()).filter_map(|part| part.split_once("\r\n\r\n"));
+    let (_, file) = parts.find(|part| part.0.contains(r#" name="file""#))?;
+    Some(file.trim_start_matches('\u{feff}'))
 }
 
 impl Response {

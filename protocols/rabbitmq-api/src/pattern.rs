@@ -3,6 +3,8 @@
 //! **Invariants**
 //! - I1  the result covers the same names as the expression, which RabbitMQ does not anchor.
 
+use base::NamespaceName;
+use percent_encoding::percent_decode_str;
 use std::collections::BTreeSet;
 use std::iter::Peekable;
 use std::str::Chars;
@@ -17,6 +19,32 @@ pub(crate) enum Names {
     All,
     Exact(String),
     Prefix(String),
+}
+
+impl Names {
+    /// The topics of the queues with these names.
+    pub(crate) fn topics(&self, namespace: &NamespaceName) -> Self {
+        match self {
+            Self::All => Self::All,
+            Self::Exact(name) => Self::Exact(amqp::topic_in(name, namespace)),
+            Self::Prefix(prefix) => {
+                // The dot keeps the prefix from being escaped as the whole name of a partition would be.
+                let mut topic = amqp::topic_in(&format!("{prefix}."), namespace);
+                topic.pop();
+                Self::Prefix(topic)
+            }
+        }
+    }
+
+    /// The inverse of [`Self::topics`].
+    pub(crate) fn queues(&self) -> Self {
+        let decode = |topic: &str| percent_decode_str(topic).decode_utf8_lossy().into_owned();
+        match self {
+            Self::All => Self::All,
+            Self::Exact(name) => Self::Exact(decode(name)),
+            Self::Prefix(prefix) => Self::Prefix(decode(prefix)),
+        }
+    }
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -120,6 +148,18 @@ mod tests {
             assert_eq!(parse(&expression(all.iter())), Some(all));
         }
         assert!(accepted > 40);
+    }
+
+    #[test]
+    fn names_are_escaped_like_the_topics_of_queues() {
+        let namespace = NamespaceName::parse("public/shop").unwrap();
+        let names = |text: &str| parse(text).unwrap().pop_first().unwrap();
+        for (queues, topics) in
+            [("^a/b$", "^a%2Fb$"), ("^a%", "^a%25"), ("^__x", "^%5F%5Fx"), ("^p-partition-0", "^p-partition-0")]
+        {
+            assert_eq!(names(queues).topics(&namespace), names(topics));
+            assert_eq!(names(topics).queues(), names(queues));
+        }
     }
 
     #[test]

@@ -50,7 +50,7 @@ impl Rule {
     }
 }
 
-fn rules_of(expressions: &Value) -> Result<BTreeSet<Rule>> {
+fn rules_of(expressions: &Value, vhost: &Vhost) -> Result<BTreeSet<Rule>> {
     let (mut rules, mut causes) = (BTreeSet::new(), Vec::new());
     for (permission, operation) in OPERATIONS {
         let Some(all) = expressions[permission].as_str().and_then(pattern::parse) else {
@@ -68,7 +68,8 @@ fn rules_of(expressions: &Value) -> Result<BTreeSet<Rule>> {
                 names: Names::Exact(GROUP.to_owned()),
             });
         }
-        rules.extend(all.into_iter().map(|names| Rule { is_group: false, operation: operation.to_owned(), names }));
+        let topics = all.iter().map(|names| names.topics(&vhost.namespace));
+        rules.extend(topics.map(|names| Rule { is_group: false, operation: operation.to_owned(), names }));
     }
     causes.dedup();
     if causes.is_empty() { Ok(rules) } else { Err(Error::invalid(causes.join("\n"))) }
@@ -78,7 +79,7 @@ fn expressions_of(rules: &BTreeSet<Rule>) -> Value {
     let of = |operation: &str| {
         let own =
             rules.iter().filter(|rule| !rule.is_group && (rule.operation == operation || rule.operation == "all"));
-        pattern::expression(own.map(|rule| &rule.names))
+        pattern::expression(Vec::from_iter(own.map(|rule| rule.names.queues())).iter())
     };
     json!({ "configure": of("create"), "write": of("write"), "read": of("read") })
 }
@@ -124,7 +125,7 @@ pub(crate) async fn list(session: &Session, vhost: &Vhost, name: Option<&str>) -
     });
     let shown = all.iter().map(|(role, rules)| {
         let written: Value = serde_json::from_str(text(&properties[format!("{PROPERTY}{role}")])).unwrap_or_default();
-        let is_current = rules_of(&written).is_ok_and(|own| own == *rules || !is_enforced);
+        let is_current = rules_of(&written, vhost).is_ok_and(|own| own == *rules || !is_enforced);
         let user = name.map_or_else(|| users::name_of(session, role), str::to_owned);
         merged(json!({ "user": user, "vhost": vhost.name }), if is_current { written } else { expressions_of(rules) })
     });
@@ -172,7 +173,7 @@ impl Change {
     }
 
     pub(crate) fn new(vhost: Vhost, user: UserName, given: &Value) -> Result<Self> {
-        let (name, rules) = (user.unescaped(), rules_of(given)?);
+        let (name, rules) = (user.unescaped(), rules_of(given, &vhost)?);
         let tenant = vhost.namespace.tenant();
         if user.tenant() != tenant {
             return Err(Error::invalid(format!(

@@ -183,6 +183,7 @@ def definitions_are_imported_or_refused_whole(cluster):
     assert "shop" not in api.names("vhosts") and "clerk" not in api.names("users")
     for encoding in ("utf-8-sig", "utf-16"):
         api.send("POST", "definitions", status=200, data=json.dumps(good, ensure_ascii=False).encode(encoding))
+    api.send("POST", "definitions", status=200, data={"redirect": ""}, files={"file": json.dumps(good)})
     Api(cluster.any(), ("guest", "guest")).get("whoami", status=401)
     exported = api.get("definitions")
     api.post("definitions", **exported)

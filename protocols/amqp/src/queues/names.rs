@@ -69,7 +69,8 @@ pub(crate) fn topic(name: &str, env: &dyn Env) -> String {
     topic_in(name, env.namespace())
 }
 
-pub(crate) fn topic_in(name: &str, namespace: &NamespaceName) -> String {
+/// The local name of the topic that stores a queue.
+pub fn topic_in(name: &str, namespace: &NamespaceName) -> String {
     let plain = escape(name, |_| false);
     let parsed = TopicName::new(Domain::Persistent, namespace.clone(), &plain);
     let is_reserved = parsed.is_ok_and(|topic| topic.is_system() || topic.partition().is_some());
