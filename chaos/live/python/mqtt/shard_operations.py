@@ -102,7 +102,9 @@ def subscriptions_are_kept_complete(cluster, _regions):
 
 
 def quotas_hold_and_stop_no_shard(cluster, _regions):
-    fleet = Fleet(cluster.any(), "small", maxProducers=1, maxConsumers=1, maxTopics=1, maxConnections=5)
+    fleet = Fleet(
+        cluster.any(), "small", maxProducers=1, maxConsumers=1, maxSubscriptionsPerTopic=1, maxTopics=1, maxConnections=5
+    )
     fleet.broadcast(4)
     fleet.clients.append(fleet.connect())
 
