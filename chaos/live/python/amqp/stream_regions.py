@@ -60,9 +60,10 @@ def replicate(regions):
 
 
 def an_unprotected_replica():
-    replicate(regions := trimmed_in_east("unprotected"))
-    regions.geo("set-primary", "east")
-    resume_in_west(regions)
+    for is_from_pulsar in (False, True):
+        replicate(regions := trimmed_in_east(f"unprotected-{is_from_pulsar}", is_from_pulsar))
+        regions.geo("set-primary", "east")
+        resume_in_west(regions)
 
 
 def a_standby_that_opens_its_port_late():

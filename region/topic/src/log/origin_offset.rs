@@ -27,19 +27,20 @@ pub(crate) fn to_keep(head: &[u8], view: &EntryView, next: u64, log: &TopicLog, 
     let offset = of_head(head)?;
     let is_kept = view.format == EntryFormat::Kafka
         || is_tracked(log, core)
-        || (offset > next && may_become_stream(view, log, core));
+        || (offset > next && may_become_stream(view, next == 0, log, core));
     is_kept.then_some(offset)
 }
 
 /// A stream's entries can arrive before the state topic, which is not even replicated without a primary region.
-fn may_become_stream(view: &EntryView, log: &TopicLog, core: &BrokerContext) -> bool {
+fn may_become_stream(view: &EntryView, is_first: bool, log: &TopicLog, core: &BrokerContext) -> bool {
     let amqp = Kind::Amqp.name();
     // The producers of a service have the name of its protocol and a hexadecimal number.
     let suffix = view.producer_name.strip_prefix(amqp.as_bytes());
     let is_from_amqp = matches!(suffix, Some([b'-', number @ ..]) if number.iter().all(u8::is_ascii_hexdigit));
-    let may_serve_amqp = core.directory.is_protected(log.name.namespace())
-        || core.options.ports.iter().any(|port| port.starts_with(amqp));
-    !log.name.is_system() && (is_from_amqp || (may_serve_amqp && has_one_writer(log, core)))
+    let has_port = core.options.ports.iter().any(|port| port.starts_with(amqp));
+    let is_standby = (has_port || core.directory.is_protected(log.name.namespace())) && has_one_writer(log, core);
+    // A region may get its first entry before the namespace gets a primary.
+    !log.name.is_system() && (is_from_amqp || is_standby || (has_port && is_first))
 }
 
 pub(crate) fn as_key(offset: u64) -> DedupKey<'static> {
