@@ -411,6 +411,10 @@ impl Subscription {
 
     /// The number of MQTT shards, if its consumer is one of several.
     pub fn mqtt_shards(&self) -> Option<u8> {
+        // A shard subscribes exclusively.
+        if self.consumers.len() != 1 {
+            return None;
+        }
         self.consumers.iter().next()?.spec.mqtt_shards()
     }
 
