@@ -18,7 +18,7 @@ FIGURES = {"clients/connected", "clients/total", "messages/received", "messages/
 
 
 def session(node, client_id):
-    return connect(node, client_id, clean=False, SessionExpiryInterval=3600)
+    return connect(node, client_id, clean=False, SessionExpiryInterval=0xFFFF_FFFF)  # test data must never expire
 
 
 def wait_for_shards(node, count):

@@ -179,6 +179,8 @@ def denial_reaches_open_connections(cluster):
     role, secret, topic = "acme.open", cluster.user_secret("open"), f"persistent://{NAMESPACE}/live"
     login = (f"{role}@{NAMESPACE}", secret)
     grant(cluster, role)
+    granted = f"/admin/v2/namespaces/{NAMESPACE}/permissions"
+    until("every node has the grant", lambda: all(role in node.http("GET", granted) for node in cluster.nodes))
     devices = [Mqtt(node, prepare=lambda paho: paho.username_pw_set(*login)) for node in cluster.nodes]
     channels = [amqp_channel(node, NAMESPACE, login) for node in cluster.nodes]
     channels[0].queue_declare("live", durable=True)
