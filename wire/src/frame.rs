@@ -249,7 +249,10 @@ fn put_enveloped(kind: base_command::Type, command: &impl Message, body_bytes: u
     let envelope = 3 + prost::length_delimiter_len(inner) + inner;
     put_sizes(envelope, body_bytes, out);
     out.put_slice(&[TYPE_KEY, number, number << 3 | LENGTH_DELIMITED]);
-    command.encode_length_delimited(out).expect("a BytesMut grows");
+    // prost writes single bytes, which cost far less in a slice.
+    let start = out.len();
+    out.resize(start + envelope - 3, 0);
+    command.encode_length_delimited(&mut &mut out[start..]).expect("frame: a command has its computed length");
 }
 
 /// Protobuf key of field 1, wire type varint.

@@ -14,6 +14,7 @@ use rustix::net::Shutdown;
 use std::collections::VecDeque;
 use std::io;
 use std::sync::Arc;
+use tokio::io::Interest;
 use tokio::net::TcpStream;
 use tokio::sync::Semaphore;
 
@@ -141,7 +142,7 @@ impl SocketReader {
     /// `WouldBlock` when no data is available, `UnexpectedEof` on a close without close_notify, else as [`Socket::decrypt`].
     pub fn try_read(&mut self, out: &mut impl BufMut) -> io::Result<usize> {
         if self.reads_plaintext {
-            return nonzero_read(self.socket.tcp.try_read_buf(out)?);
+            return nonzero_read(read_available(&self.socket.tcp, out)?);
         }
         loop {
             if let Some(read) = self.decrypt_staged(out)? {
@@ -212,6 +213,17 @@ impl SocketReader {
             }
         }
     }
+}
+
+/// A read that does not fill `out` has drained the socket. Clearing its readiness then saves the system call that would find that out.
+fn read_available(tcp: &TcpStream, out: &mut impl BufMut) -> io::Result<usize> {
+    let (room, mut read) = (out.chunk_mut().len(), 0);
+    // `try_io` clears only the readiness that it saw before the read, so later data is not missed.
+    let outcome = tcp.try_io(Interest::READABLE, || {
+        read = tcp.try_read_buf(out)?;
+        if (1..room).contains(&read) { Err(io::ErrorKind::WouldBlock.into()) } else { Ok(read) }
+    });
+    if read > 0 { Ok(read) } else { outcome }
 }
 
 /// Maps a zero-byte read, which means EOF, to an error.

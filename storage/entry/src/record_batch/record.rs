@@ -25,14 +25,19 @@ pub struct Record<'a> {
 }
 
 /// Reads the next record, which may have `headers_max` headers.
+#[inline(always)]
 pub(super) fn take<'a>(rest: &mut &'a [u8], base_ms: i64, headers_max: usize) -> Result<Record<'a>, EntryError> {
-    let (mut record, mut fields) = take_start(rest, base_ms).ok_or(MALFORMED)?;
-    let headers = take_count(&mut fields).ok_or(MALFORMED)?;
+    let Some((mut record, mut fields)) = take_start(rest, base_ms) else { return Err(MALFORMED) };
+    let Some(headers) = take_count(&mut fields) else { return Err(MALFORMED) };
     if headers as usize > headers_max {
         return Err(EntryError::BatchTooLarge { max: HEADERS_MAX, unit: "headers" });
     }
-    let mut header = || Some((take_bytes(&mut fields)??, take_bytes(&mut fields)?));
-    record.headers = (0..headers).map(|_| header()).collect::<Option<_>>().ok_or(MALFORMED)?;
+    for _ in 0..headers {
+        let (Some(Some(name)), Some(value)) = (take_bytes(&mut fields), take_bytes(&mut fields)) else {
+            return Err(MALFORMED);
+        };
+        record.headers.push((name, value));
+    }
     if fields.is_empty() { Ok(record) } else { Err(MALFORMED) }
 }
 
@@ -41,6 +46,7 @@ pub(super) fn first_key(mut records: &[u8]) -> Option<&[u8]> {
 }
 
 /// A record without its headers, and their bytes.
+#[inline(always)]
 fn take_start<'a>(rest: &mut &'a [u8], base_ms: i64) -> Option<(Record<'a>, &'a [u8])> {
     let mut fields = take_bytes(rest)??.get(1..)?;
     let timestamp_ms = base_ms.wrapping_add(take_varint(&mut fields, LONG_BYTES)?);
@@ -49,6 +55,7 @@ fn take_start<'a>(rest: &mut &'a [u8], base_ms: i64) -> Option<(Record<'a>, &'a 
 }
 
 /// The outer `None` is an error, the inner one is null.
+#[inline(always)]
 fn take_bytes<'a>(rest: &mut &'a [u8]) -> Option<Option<&'a [u8]>> {
     match take_varint(rest, INT_BYTES)? {
         -1 => Some(None),
@@ -56,10 +63,12 @@ fn take_bytes<'a>(rest: &mut &'a [u8]) -> Option<Option<&'a [u8]>> {
     }
 }
 
+#[inline(always)]
 fn take_count(rest: &mut &[u8]) -> Option<u32> {
     take_varint(rest, INT_BYTES)?.try_into().ok()
 }
 
+#[inline(always)]
 fn take_varint(rest: &mut &[u8], bytes_max: u32) -> Option<i64> {
     let mut zigzag = 0_u64;
     for index in 0..bytes_max {
