@@ -64,6 +64,11 @@ impl Dispatcher {
         !self.producers.is_idle()
     }
 
+    /// The number of Produce requests in progress.
+    pub(crate) fn produce_requests(&self) -> usize {
+        self.producers.requests()
+    }
+
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         base::earliest(self.fetcher.next_deadline(), self.share.next_deadline()).filter(|_| self.producers.is_idle())
     }

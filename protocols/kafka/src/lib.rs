@@ -26,6 +26,7 @@
 mod acls;
 mod apis;
 mod client_quotas;
+mod coalescing;
 mod commits;
 mod configs;
 mod consumer_groups;

@@ -134,6 +134,10 @@ impl Producers {
         self.pending.is_empty()
     }
 
+    pub(crate) fn requests(&self) -> usize {
+        self.pending.len()
+    }
+
     pub(crate) fn is_full(&self) -> bool {
         self.pending.len() >= REQUESTS_MAX || self.bytes >= BYTES_MAX || !self.unchecked.is_empty()
     }
@@ -146,7 +150,10 @@ impl Producers {
         for (topic, data) in request.topic_data.into_iter().enumerate() {
             // A copy, so that the response does not keep the request's buffer.
             let name = StrBytes::from(data.name.to_string());
-            let refusal = checked.clone().and_then(|()| scope.topic(&name)).err().map(Err);
+            // The name of a topic that has a producer was valid then.
+            let check_name =
+                |()| if self.ids.contains_key(name.as_str()) { Ok(()) } else { scope.topic(&name).map(drop) };
+            let refusal = checked.clone().and_then(check_name).err().map(Err);
             let mut responses = Vec::with_capacity(data.partition_data.len());
             for (partition, one) in data.partition_data.into_iter().enumerate() {
                 let mut response = PartitionProduceResponse::default().with_index(one.index);

@@ -10,6 +10,7 @@
 #[cfg(test)]
 mod tests;
 
+use crate::coalescing::Coalescer;
 use crate::dispatch::{Dispatcher, api_versions};
 use crate::errors::{self, Error};
 use crate::forwarded::ForwardedAck;
@@ -86,6 +87,7 @@ pub struct Session {
     connection: Connection,
     phase: Phase,
     input: BytesMut,
+    coalescer: Coalescer,
     out: Output,
     idle_at: Mono,
 }
@@ -99,7 +101,7 @@ impl fmt::Debug for Session {
 impl Session {
     pub fn new(now: Mono, connection: Connection) -> Self {
         let (input, out, idle_at) = (BytesMut::new(), Output::default(), now + FIRST_REQUEST_TIMEOUT);
-        Self { connection, phase: Phase::Start, input, out, idle_at }
+        Self { connection, phase: Phase::Start, input, coalescer: Coalescer::default(), out, idle_at }
     }
 
     pub fn is_authenticated(&self) -> bool {
@@ -121,13 +123,15 @@ impl Session {
     pub fn input(&mut self) -> (&mut BytesMut, usize) {
         let frame_bytes = self.next_length().filter(|length| *length <= self.request_bytes_max()).unwrap_or(0);
         let extra = if OWN_BUFFER_BYTES.contains(&frame_bytes) { LENGTH_BYTES } else { READ_AHEAD_BYTES };
-        let room = (frame_bytes + extra).saturating_sub(self.input.len());
+        let room = (frame_bytes + extra).max(self.coalescer.buffer_bytes()).saturating_sub(self.input.len());
         (&mut self.input, room)
     }
 
     pub fn next_deadline(&self) -> Option<Mono> {
         match &self.phase {
-            Phase::Active(dispatcher) => earliest(dispatcher.next_deadline(), Some(self.idle_at)),
+            Phase::Active(dispatcher) => {
+                earliest(dispatcher.next_deadline(), earliest(self.coalescer.deadline(), Some(self.idle_at)))
+            }
             Phase::Closed => None,
             _ => Some(self.idle_at),
         }
@@ -184,6 +188,7 @@ impl Session {
 
     /// The client reads no more responses.
     pub fn handle_disconnect(&mut self) {
+        self.coalescer.disable();
         if let Phase::Active(dispatcher) = &mut self.phase {
             dispatcher.share.end_fetch();
         }
@@ -203,6 +208,7 @@ impl Session {
     /// Sends the responses that are ready and starts the next requests. `may_start` is false while earlier responses are unwritten
     /// (I2), or the node has paused the connection. Returns the effects, and whether another call would do more.
     pub fn advance(&mut self, now: Mono, may_start: bool) -> (Vec<Effect>, bool) {
+        self.coalescer.expire(now);
         let mut has_started = may_start && self.start_request(now);
         if let Phase::Active(dispatcher) = &mut self.phase {
             has_started |= dispatcher.publish_next(&mut self.out);
@@ -211,6 +217,7 @@ impl Session {
             && let Some(response) = dispatcher.take_response(now, &mut self.out)
         {
             self.idle_at = now + IDLE_TIMEOUT;
+            self.coalescer.record_response(now);
             self.send(response);
         }
         if self.input.is_empty() {
@@ -223,7 +230,8 @@ impl Session {
                 self.close(IDLE.to_owned());
             }
         }
-        let is_ready = matches!(&self.phase, Phase::Active(dispatcher) if dispatcher.is_ready());
+        let is_ready = self.coalescer.deadline().is_none()
+            && matches!(&self.phase, Phase::Active(dispatcher) if dispatcher.is_ready());
         (self.out.effects.take(), has_started || (may_start && is_ready && self.has_frame()))
     }
 
@@ -282,6 +290,11 @@ impl Session {
         if length > max {
             self.close(format!("a request has {length} bytes, and the limit is {max}"));
         } else if self.has_frame() {
+            if let Phase::Active(dispatcher) = &self.phase
+                && !self.coalescer.admit(now, &self.input, dispatcher.produce_requests())
+            {
+                return false;
+            }
             let frame = self.input.split_to(LENGTH_BYTES + length).freeze().slice(LENGTH_BYTES..);
             if length >= OWN_BUFFER_BYTES.start {
                 // Otherwise a smaller request could reuse the allocation, and its batch would keep all of it.

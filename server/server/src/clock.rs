@@ -61,6 +61,11 @@ impl Clock {
         Now { mono: Mono(mono), wall_ms: u64::try_from(wall_ms).unwrap_or(0) }
     }
 
+    /// The monotonic part of [`Self::now`], which reads one clock instead of two.
+    pub(crate) fn mono(&self) -> Mono {
+        Mono(u64::try_from(Self::start().start.duration_since(self.start).as_nanos()).unwrap_or(u64::MAX))
+    }
+
     /// The instant of a deadline, for timers.
     pub(crate) fn instant(&self, at: Mono) -> tokio::time::Instant {
         tokio::time::Instant::from_std(self.start + std::time::Duration::from_nanos(at.0.min(u64::MAX / 4)))

@@ -85,7 +85,7 @@ impl CpuScheduler {
     ) -> F::Output {
         let mut ticket: Option<(Ticket, Mono)> = None;
         let steps = std::future::poll_fn(|context| {
-            let start = clock.now().mono;
+            let start = clock.mono();
             if ticket.is_none() {
                 ticket =
                     self.enter(start, pool, || inbox.with_cpu(|cpu| cpu.share).unwrap_or(UNASSIGNED)).zip(Some(start));
@@ -114,13 +114,12 @@ impl CpuScheduler {
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Option<(T, Duration)> {
         let share = share.unwrap_or(UNASSIGNED);
-        let turn = match self.enter(clock.now().mono, Pool::Jobs, || share) {
+        let turn = match self.enter(clock.mono(), Pool::Jobs, || share) {
             Some(ticket) => ticket.await.ok(),
             None => None,
         };
-        let start = clock.now().mono;
-        let (output, used) =
-            crate::task::run_blocking(move || stopwatch::measure(clock, clock.now().mono, work)).await?;
+        let start = clock.mono();
+        let (output, used) = crate::task::run_blocking(move || stopwatch::measure(clock, clock.mono(), work)).await?;
         self.gates[Pool::Jobs as usize].charge(start, share.class, used, turn);
         Some((output, used))
     }

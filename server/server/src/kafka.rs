@@ -24,6 +24,8 @@ use tokio::time::timeout;
 /// How long a client may take to read the last responses of a closing connection.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 const READ_BYTES_MAX: usize = 1 << 20;
+/// 128 receipts, and an eighth of the smallest window of a connection.
+const DEFERRED_CREDIT_BYTES: u64 = 8 << 10;
 /// How long a connection works on its pipelined requests before other tasks get the thread.
 const TURN: Duration = Duration::from_micros(500);
 
@@ -75,7 +77,8 @@ async fn serve(conn: ConnId, Incoming { stream, from, shard, acceptor, pending }
         acceptor.clock,
         ConnInfo { peer: from.to_string(), tls_common_name, tls, listener: acceptor.listener.clone() },
     );
-    let task = KafkaTask::new(clock.now().mono, conn, info, connection, request_memory, share_sessions);
+    let task = KafkaTask::new(clock.mono(), conn, info, connection, request_memory, share_sessions)
+        .with_deferred_credit(DEFERRED_CREDIT_BYTES);
     let (cpu, inbox) = (Arc::clone(&context.node.cpu), Arc::clone(task.inbox()));
     let mut client = Client { task, node: context.node, clock, reader, pending: Some(pending) };
     tokio::select! {
@@ -108,7 +111,7 @@ impl Client {
                 Progress::Runnable => tokio::task::yield_now().await,
                 Progress::Waiting => {
                     if self.transfer().await.is_err() {
-                        self.task.handle_disconnect(self.clock.now().mono);
+                        self.task.handle_disconnect(self.clock.mono());
                     }
                 }
                 Progress::Closed(error) => break error,
@@ -126,10 +129,10 @@ impl Client {
 
     /// Runs the task for at most one [`TURN`].
     fn advance(&mut self) -> Progress {
-        let start = self.clock.now().mono;
+        let start = self.clock.mono();
         let mut progress = self.task.advance(start);
         while progress == Progress::Runnable {
-            let now = self.clock.now().mono;
+            let now = self.clock.mono();
             if now.since(start) >= TURN {
                 break;
             }
@@ -174,7 +177,7 @@ impl Client {
 
     /// Handles this item and all that follow it, so that one response covers them.
     fn handle_inbox(&mut self, first: InboxItem) {
-        let now = self.clock.now().mono;
+        let now = self.clock.mono();
         self.task.handle_item(now, first);
         while let Some(item) = self.task.inbox().take() {
             self.task.handle_item(now, item);

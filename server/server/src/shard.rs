@@ -35,10 +35,11 @@ use fair_queue::FairQueue;
 use meta::MetaHandle;
 use meta_api::MetaResponse;
 use net::peer::{FrameKind, PeerEndpoint, SendOutcome};
-use node::tasks::Inboxes;
+use node::tasks::{Inboxes, ShardCall};
 use node::{ADMIN_OWNER, Input, Node, Output, RelayOutput};
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::task::Waker;
 use std::time::Duration;
 use steps::{Step, StepMonitor};
 use tokio::runtime::Handle;
@@ -82,6 +83,8 @@ pub(crate) struct Shard {
     metrics: Arc<ShardMetrics>,
     write_buffers: FixedMap<ConnId, Arc<WriteBuffer>>,
     inboxes: Inboxes,
+    /// Tasks are woken after the batch, so that each finds all of its events at once.
+    wakers: Vec<Waker>,
     replies: FixedMap<HttpId, oneshot::Sender<HttpResponse>>,
     http_ids: u64,
     outputs: Vec<Output>,
@@ -122,6 +125,7 @@ impl Shard {
             metrics: Arc::clone(&metrics),
             write_buffers: FixedMap::default(),
             inboxes: Inboxes::default(),
+            wakers: Vec::new(),
             replies: FixedMap::default(),
             http_ids: 0,
             outputs: first,
@@ -155,7 +159,7 @@ impl Shard {
             self.siblings.set_active(self.node.is_active());
             let deadline = self.node.next_deadline();
             let has_work = !self.written.is_empty() || !self.fair_queue.is_empty();
-            let is_due = has_work || deadline.is_some_and(|at| at <= self.executors.clock.now().mono);
+            let is_due = has_work || deadline.is_some_and(|at| at <= self.executors.clock.mono());
             if is_due || !inputs.is_empty() {
                 tokio::task::yield_now().await; // Let the connections on this thread run.
             }
@@ -224,7 +228,7 @@ impl Shard {
         {
             self.handle_input(ShardInput::Node(Input::PeerActivity { node }));
         }
-        let is_fair = !self.fair_queue.is_empty() || self.node.broker().is_shared(self.executors.clock.now().mono);
+        let is_fair = !self.fair_queue.is_empty() || self.node.broker().is_shared(self.executors.clock.mono());
         for input in batch.drain(..) {
             let share_of = |conn| self.node.broker().share_of_connection(conn);
             if let Some(input) = if is_fair { self.fair_queue.offer(input, share_of) } else { Some(input) } {
@@ -238,7 +242,7 @@ impl Shard {
     }
 
     fn run_time_slice(&mut self) {
-        let mut before = self.executors.clock.now().mono;
+        let mut before = self.executors.clock.mono();
         let end = before + SLICE;
         while before < end
             && let Some((class, input)) = self.fair_queue.pop()
@@ -280,10 +284,8 @@ impl Shard {
             ShardInput::ApiClientOpened { conn, info, inbox } => self.inboxes.open(conn, info, inbox),
             ShardInput::RemoteOpened { id, owner } => self.inboxes.open_remote(id, owner),
             ShardInput::Requests { conn, requests } => {
-                for request in requests {
-                    self.node.handle(now, Input::Client(ClientInput::Request { conn, request }), &mut self.outputs);
-                }
-                return;
+                let handle = |input| self.node.handle(now, input, &mut self.outputs);
+                return ShardCall::for_each_input(conn, requests, handle);
             }
             ShardInput::JobDone(done, charge) => {
                 charge.into_iter().for_each(|charge| self.node.charge_cpu(now, charge));
@@ -339,6 +341,7 @@ impl Shard {
         }
         self.siblings.flush();
         self.flush_peers();
+        self.wakers.drain(..).for_each(Waker::wake);
         for conn in std::mem::take(&mut self.touched) {
             self.flush(conn);
             self.sends.remove(&conn);
@@ -421,7 +424,7 @@ impl Shard {
         if let ClientEffect::Close { conn, reason } = &effect {
             tracing::debug!(conn = conn.0, "closing connection: {reason}");
         }
-        let Some(effect) = self.inboxes.route(effect) else { return };
+        let Some(effect) = self.inboxes.route(effect, |waker| self.wakers.push(waker)) else { return };
         match effect {
             ClientEffect::Send { conn, bytes } => {
                 let items = self.sends.entry(conn).or_default();

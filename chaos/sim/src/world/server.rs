@@ -255,7 +255,7 @@ impl World {
     }
 
     fn serve_client(&mut self, by: ShardRef, effect: ClientEffect) {
-        let Some(effect) = self.tasks.inboxes(by).route(effect) else { return };
+        let Some(effect) = self.tasks.inboxes(by).route(effect, std::task::Waker::wake) else { return };
         match effect {
             ClientEffect::Send { conn, bytes } => self.send_to_client(conn, bytes),
             ClientEffect::Emit { .. } => unreachable!("events are routed to inboxes"),

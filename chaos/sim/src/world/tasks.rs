@@ -15,7 +15,7 @@ use crate::host::{ShardRef, render_body};
 use crate::queue::{MS, Time};
 use crate::tcp::{Direction, SharedStream};
 use admin::{HttpId, HttpResponse};
-use api::io::{ClientInput, ConnId};
+use api::io::ConnId;
 use base::{Mono, Now, Rng};
 use node::Input;
 use node::tasks::kafka::{RequestMemoryPool, ShareSessions};
@@ -271,10 +271,7 @@ fn deliver_call(world: &mut World, to: ShardRef, call: ShardCall) {
         ShardCall::OpenRemote { id, owner } => tasks.inboxes(to).open_remote(id, owner),
         ShardCall::Close { conn } => tasks.inboxes(to).close(conn),
         ShardCall::Requests { conn, requests } => {
-            for request in requests {
-                world.feed(to, Input::Client(ClientInput::Request { conn, request }));
-            }
-            return;
+            return ShardCall::for_each_input(conn, requests, |input| world.feed(to, input));
         }
         ShardCall::Admin { id, request, inbox } => {
             tasks.last_http_id += 1;

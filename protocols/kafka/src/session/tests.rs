@@ -192,8 +192,12 @@ fn produce(partition: i32) -> Bytes {
 }
 
 fn produce_as(partition: i32, sequence: Option<ProducerSequence>) -> Bytes {
+    produce_value(partition, sequence, b"v")
+}
+
+fn produce_value(partition: i32, sequence: Option<ProducerSequence>, value: &[u8]) -> Bytes {
     let mut batch = Builder::default();
-    batch.push(&Record { offset_delta: 0, timestamp_ms: 1, key: None, value: Some(b"v"), headers: Vec::new() });
+    batch.push(&Record { offset_delta: 0, timestamp_ms: 1, key: None, value: Some(value), headers: Vec::new() });
     let (batch, mut body) =
         (batch.finish(sequence), vec![0xff, 0xff, 0, 1, 0, 0, 0, 0, 0, 0, 0, 1, 0, 1, b't', 0, 0, 0, 1]);
     body.put_i32(partition);
@@ -240,6 +244,34 @@ fn pipelined_requests_are_answered_in_order_also_when_a_producer_is_closed() {
     assert_eq!(receipts(&effects), [(0, Code::NotLeaderOrFollower.code(), -1)]);
     let effects = send(&mut session, &produce(0));
     assert_ne!(open_producer(&mut session, &effects), first);
+}
+
+#[test]
+fn held_requests_start_when_the_window_is_full_or_at_their_deadline() {
+    let (mut session, request) = (active(), produce_value(0, None, &[0; 16_300]));
+    let effects = send(&mut session, &request);
+    let producer_id = open_producer(&mut session, &effects);
+    let confirm = |session: &mut Session, count, now| {
+        let receipt = || ClientEvent::OffsetReceipt { producer_id, offset: Some(0), append_ms: None };
+        (0..count).for_each(|_| session.handle_event(now, receipt()));
+        session.advance(now, true);
+    };
+    let published = |session: &mut Session| {
+        assert!(session.input().1 >= LENGTH_BYTES + request.len());
+        send(session, &request).len()
+    };
+    confirm(&mut session, 1, NOW + Duration::from_millis(4));
+    assert_eq!([(); 5].map(|()| published(&mut session)), [1, 1, 1, 1, 0]);
+    confirm(&mut session, 4, NOW);
+    assert_eq!([(); 4].map(|()| published(&mut session)), [0, 0, 0, 5]);
+    confirm(&mut session, 5, NOW);
+    assert_eq!(published(&mut session), 0);
+
+    // A paused connection must not be left with a deadline in the past.
+    let deadline = session.next_deadline().unwrap();
+    assert!(deadline <= NOW + Duration::from_millis(4) && session.advance(deadline, false).0.is_empty());
+    assert!(session.next_deadline() > Some(deadline));
+    assert!(matches!(session.advance(deadline, true).0[..], [Effect::Request(ClientRequest::Publish(_))]));
 }
 
 #[test]

@@ -29,7 +29,7 @@ pub enum ShardCall {
     Close {
         conn: ConnId,
     },
-    /// Each becomes a [`ClientInput::Request`].
+    /// For [`ShardCall::for_each_input`].
     Requests {
         conn: ConnId,
         requests: Vec<ClientRequest>,
@@ -44,6 +44,14 @@ pub enum ShardCall {
 }
 
 impl ShardCall {
+    /// Passes on the inputs of [`Self::Requests`]. Publishes form one batch; any other request has a step's budget to itself.
+    pub fn for_each_input(conn: ConnId, requests: Vec<ClientRequest>, mut handle: impl FnMut(Input)) {
+        if requests.len() > 1 && requests.iter().all(|request| matches!(request, ClientRequest::Publish(_))) {
+            return handle(Input::Client(ClientInput::Requests { conn, requests }));
+        }
+        requests.into_iter().for_each(|request| handle(Input::Client(ClientInput::Request { conn, request })));
+    }
+
     /// A request on the local or remote session with this index.
     pub(super) fn request(conn: ConnId, index: usize, request: ClientRequest) -> Self {
         match index {

@@ -110,12 +110,20 @@ impl Inbox {
         Arc::default()
     }
 
-    /// Discarded items are dropped after the lock is released, because a [`ShareAckReply`] locks an inbox too.
     pub fn push(&self, item: InboxItem) {
+        if let Some(waker) = self.enqueue(item) {
+            waker.wake();
+        }
+    }
+
+    /// Like [`Self::push`], but the caller wakes the task.
+    ///
+    /// Discarded items are dropped after the lock is released, because a [`ShareAckReply`] locks an inbox too.
+    pub(super) fn enqueue(&self, item: InboxItem) -> Option<Waker> {
         let outlives_close = |item: &InboxItem| matches!(item, InboxItem::SessionEnded(..));
         let mut state = self.lock();
         if state.is_closed && !outlives_close(&item) {
-            return;
+            return None;
         }
         let mut is_full = false;
         if let InboxItem::Event(index, event) = &item {
@@ -133,9 +141,7 @@ impl Inbox {
         let waker = state.waker.take();
         drop(state);
         drop(discarded);
-        if let Some(waker) = waker {
-            waker.wake();
-        }
+        waker
     }
 
     pub fn with_cpu<R>(&self, act: impl FnOnce(&mut TaskCpu) -> R) -> R {

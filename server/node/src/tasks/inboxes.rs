@@ -8,6 +8,7 @@ use api::io::{ClientEffect, ClientInput, ConnId};
 use api::remote::{RemoteEvent, RemoteId, RemoteInput};
 use base::{FixedMap, NodeId};
 use std::sync::Arc;
+use std::task::Waker;
 
 /// The methods that open and close sessions return the input for the shard's node.
 #[derive(Debug, Default)]
@@ -46,9 +47,9 @@ impl Inboxes {
         self.local.len()
     }
 
-    /// Returns the effect unless it is for a task.
+    /// Returns the effect unless it is for a task. `wake` gets the waker of a waiting task, and may defer it.
     #[inline]
-    pub fn route(&self, effect: ClientEffect) -> Option<ClientEffect> {
+    pub fn route(&self, effect: ClientEffect, wake: impl FnOnce(Waker)) -> Option<ClientEffect> {
         let conn = effect.conn();
         let is_task = || self.local.contains_key(&conn);
         let item = match effect {
@@ -58,7 +59,7 @@ impl Inboxes {
             ClientEffect::ResumeReads { .. } if is_task() => InboxItem::Resumed(LOCAL),
             other => return Some(other),
         };
-        self.local.get(&conn)?.push(item);
+        wake(self.local.get(&conn)?.enqueue(item)?);
         None
     }
 

@@ -14,6 +14,7 @@ use super::inbox::{Inbox, InboxItem, LOCAL};
 use crate::route::Input;
 use admin::{HttpRequest, Scheme};
 use api::client::ConnInfo;
+use api::event::ClientEvent;
 use api::io::{BufferReporter, ConnId};
 use api::request::ClientRequest;
 use base::{Mono, earliest};
@@ -62,6 +63,9 @@ pub struct KafkaTask {
     /// These two are collected into one call each.
     requests: Vec<ClientRequest>,
     consumed_bytes: u64,
+    /// The part of `consumed_bytes` that receipts have used.
+    receipt_bytes: u64,
+    deferred_bytes_max: u64,
     output: VecDeque<Bytes>,
     /// The socket has not taken all responses yet.
     is_writing: bool,
@@ -93,12 +97,21 @@ impl KafkaTask {
             calls: Vec::new(),
             requests: Vec::new(),
             consumed_bytes: 0,
+            receipt_bytes: 0,
+            deferred_bytes_max: 0,
             output: VecDeque::new(),
             is_writing: false,
             is_paused: false,
             is_open: false,
             drain: None,
         }
+    }
+
+    /// Receipts may use this much of the connection's window before a call returns it, which wakes the shard.
+    #[must_use]
+    pub fn with_deferred_credit(mut self, bytes_max: u64) -> Self {
+        self.deferred_bytes_max = bytes_max;
+        self
     }
 
     pub fn inbox(&self) -> &Arc<Inbox> {
@@ -135,7 +148,12 @@ impl KafkaTask {
 
     pub fn handle_item(&mut self, now: Mono, item: InboxItem) {
         match item {
-            InboxItem::Event(_, event) => self.session.handle_event(now, event),
+            InboxItem::Event(_, event) => {
+                if matches!(event, ClientEvent::OffsetReceipt { .. }) {
+                    self.receipt_bytes += event.bytes();
+                }
+                self.session.handle_event(now, event);
+            }
             InboxItem::Paused(_) => self.is_paused = true,
             InboxItem::Resumed(_) => self.is_paused = false,
             InboxItem::SessionEnded(_, reason) | InboxItem::Closed(reason) => self.session.close(reason),
@@ -238,7 +256,8 @@ impl KafkaTask {
     }
 
     fn flush(&mut self) {
-        if self.consumed_bytes > 0 {
+        if self.consumed_bytes > self.receipt_bytes.min(self.deferred_bytes_max) {
+            self.receipt_bytes = 0;
             self.calls.push(ShardCall::consumed(self.conn, LOCAL, std::mem::take(&mut self.consumed_bytes)));
         }
         if !self.requests.is_empty() {
