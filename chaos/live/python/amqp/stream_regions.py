@@ -66,21 +66,28 @@ def an_unprotected_replica():
         resume_in_west(regions)
 
 
-def a_standby_that_opens_its_port_late():
-    regions = trimmed_in_east("late", is_from_pulsar=True)
-    east, west = regions.nodes
-    west.kill()
-    port = west.protocol_ports.pop("amqp")
-    del west.ports["amqp"]
-    west.start()
-    url = f"http://127.0.0.1:{east.ports['http']}"
+def protect(regions):
+    url = f"http://127.0.0.1:{regions.east.ports['http']}"
     said = run("geo", "protect", "--namespace", "public/default", "--primary", "east", "--standby", "west", "--admin-url", url)
     assert "no amqp port" in said[1] + said[2], said
     await_copy(regions)
-    west.kill()
-    west.protocol_ports["amqp"] = port
-    west.start()
-    resume_in_west(regions)
+
+
+def a_standby_that_opens_its_port_late():
+    for add in (replicate, protect):
+        regions = trimmed_in_east(f"late-{add.__name__}", is_from_pulsar=True)
+        west = regions.west
+        west.kill()
+        port = west.protocol_ports.pop("amqp")
+        del west.ports["amqp"]
+        west.start()
+        add(regions)
+        west.kill()
+        west.protocol_ports["amqp"] = port
+        west.start()
+        if add is replicate:
+            regions.geo("set-primary", "east")
+        resume_in_west(regions)
 
 
 def an_empty_stream():

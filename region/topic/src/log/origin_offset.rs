@@ -5,6 +5,8 @@
 //! clients may use get them ([`to_keep`]).
 
 use crate::log::TopicLog;
+use base::EntryData;
+use bytes::BytesMut;
 use context::BrokerContext;
 use entry::{EntryFormat, EntryView};
 use tenancy::Publishers;
@@ -27,20 +29,29 @@ pub(crate) fn to_keep(head: &[u8], view: &EntryView, next: u64, log: &TopicLog, 
     let offset = of_head(head)?;
     let is_kept = view.format == EntryFormat::Kafka
         || is_tracked(log, core)
-        || (offset > next && may_become_stream(view, next == 0, log, core));
+        || (offset > next && (is_marked(head) || may_become_stream(next == 0, log, core)));
     is_kept.then_some(offset)
 }
 
-/// A stream's entries can arrive before the state topic, which is not even replicated without a primary region.
-fn may_become_stream(view: &EntryView, is_first: bool, log: &TopicLog, core: &BrokerContext) -> bool {
-    let amqp = Kind::Amqp.name();
-    // The producers of a service have the name of its protocol and a hexadecimal number.
-    let suffix = view.producer_name.strip_prefix(amqp.as_bytes());
-    let is_from_amqp = matches!(suffix, Some([b'-', number @ ..]) if number.iter().all(u8::is_ascii_hexdigit));
-    let has_port = core.options.ports.iter().any(|port| port.starts_with(amqp));
+/// Tells the receiving region to keep a gap before this entry. That region cannot know that the topic may be a stream: entries can
+/// arrive before the state topic, which is not even replicated without a primary region.
+pub(crate) fn mark(data: &mut EntryData) {
+    let Ok(head) = StoredHead::decode(&data.head) else { return };
+    let mut marked = BytesMut::with_capacity(data.head.len() + size_of::<u64>());
+    head.encode_with(StoredHead::txn_of(&data.head), Some(as_key(head.first_index())), &mut marked);
+    *data = EntryData::new(marked.freeze(), data.body.clone());
+}
+
+fn is_marked(head: &[u8]) -> bool {
+    matches!(StoredHead::decode_with_dedup_key(head), Ok((_, Some(key))) if key.producer.is_empty())
+}
+
+/// For entries without a [`mark`]: the namespace may start to use AMQP later, or the origin has an older version.
+fn may_become_stream(is_first: bool, log: &TopicLog, core: &BrokerContext) -> bool {
+    let has_port = core.options.ports.iter().any(|port| port.starts_with(Kind::Amqp.name()));
     let is_standby = (has_port || core.directory.is_protected(log.name.namespace())) && has_one_writer(log, core);
     // A region may get its first entry before the namespace gets a primary.
-    !log.name.is_system() && (is_from_amqp || is_standby || (has_port && is_first))
+    !log.name.is_system() && (is_standby || (has_port && is_first))
 }
 
 pub(crate) fn as_key(offset: u64) -> DedupKey<'static> {

@@ -2,7 +2,7 @@
 
 use crate::TopicEnv;
 use crate::log::TopicLog;
-use crate::log::origin_offset::has_one_writer;
+use crate::log::origin_offset::{self, has_one_writer};
 use crate::replication::links::{OutLink, values};
 use base::{EntryData, Position, RegionName};
 use bytes::BytesMut;
@@ -59,6 +59,10 @@ impl OutLink {
             }
             let keeps_txn = recorded_after.is_some_and(|after| after < entry.position);
             taken.push(to_link_entry(entry, head.as_ref(), is_wanted && origin.is_none(), keeps_txn, log)); // `links` I2
+        }
+        if origin_offset::may_be_stream(log, env.core) {
+            let sent = taken.iter_mut().filter(|entry| entry.forward == Forward::Yes);
+            sent.for_each(|entry| origin_offset::mark(&mut entry.data));
         }
         self.track_awaited(region, log, env);
         if is_blocked {
