@@ -224,7 +224,7 @@ impl DispatchCtx<'_> {
             converted =
                 late::marked(&entry.data, env, mark).map(|data| Entry { position: entry.position, data }).or(converted);
         }
-        if consumer.spec.metadata.contains_key(with_head::CONSUMER_KEY) {
+        if with_head::is_requested(&entry.data.head, |key| consumer.spec.metadata.contains_key(key)) {
             let body = &converted.as_ref().unwrap_or(entry).data.body;
             if let Some(body) = with_head::join(&entry.data.head, origin.map_or("", RegionName::as_str), body) {
                 let data = EntryData::with_checksum(Default::default(), body, 0);

@@ -5,11 +5,18 @@
 
 use base::TxnId;
 use bytes::{Bytes, BytesMut};
-use wire::stored::StoredHead;
+use wire::stored::{EntryFormat, StoredHead};
 
 /// The key of a consumer's metadata that requests this form.
 pub const CONSUMER_KEY: &str = "meridian.entry-head";
+/// Requests it only for Kafka batches, which have no publish time of their own.
+pub const KAFKA_CONSUMER_KEY: &str = "meridian.kafka-entry-head";
 const MAGIC: [u8; 3] = [0xff, b'M', b'H'];
+
+/// Whether a consumer with these metadata keys gets the entry in this form.
+pub fn is_requested(head: &[u8], has_key: impl Fn(&str) -> bool) -> bool {
+    has_key(CONSUMER_KEY) || (EntryFormat::of_head(head) == EntryFormat::Kafka && has_key(KAFKA_CONSUMER_KEY))
+}
 
 /// `None` if the entry has no readable head. `origin` is empty for an entry that was published here.
 pub fn join(head: &[u8], origin: &str, body: &[u8]) -> Option<Bytes> {

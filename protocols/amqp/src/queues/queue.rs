@@ -64,6 +64,8 @@ impl Inherited {
         let is_in_backlog = self.ends.as_ref().is_none_or(|ends| is_through(received.id, ends));
         (is_in_backlog && !base::seeded::is_active("AmqpRedeliveredByPublishTime"))
             || (!received.is_own && received.publish_time_ms <= self.before_ms)
+            // The publish time of a Kafka record is that of its arrival here.
+            || (received.is_replicated && received.message.event_time_ms.is_some_and(|ms| ms <= self.before_ms))
     }
 }
 

@@ -16,7 +16,8 @@ use api::event::{ClientEvent, OwnedDelivery};
 use api::position::StartAt;
 use api::request::{AckRequest, AckedIds, ClientRequest, ONLY_EXISTING, SubscribeRequest};
 use base::{Mono, Position};
-use service::{Blocker, ConsumerId, ConsumerSpec, Event, MessageId, Mode, Received, Stamp};
+use entry::with_head;
+use service::{Blocker, ConsumerId, ConsumerSpec, Event, Kind, MessageId, Mode, Received, Stamp};
 use wire::payload::PayloadView;
 
 pub(super) struct Consumer {
@@ -93,6 +94,8 @@ impl Consumer {
 
     pub(super) fn connect(&mut self, spec: &ConsumerSpec, topic_id: Option<u128>, cx: &mut Context) {
         let shard = Some(cx.config.metadata.shard).filter(|shard| !shard.is_alone() && spec.topic != cx.state_topic);
+        // MQTT's bookmarks need a publish time that is the same in every region.
+        let wants_heads = cx.config.kind == Kind::Amqp;
         self.handle.connect(cx, |id, topic, cx| {
             ClientRequest::Subscribe(Box::new(SubscribeRequest {
                 request_id: id,
@@ -109,6 +112,7 @@ impl Consumer {
                     .then(|| (ONLY_EXISTING.to_owned(), "true".to_owned()))
                     .into_iter()
                     .chain(shard.map(|shard| (MQTT_SHARDS.to_owned(), shard.count.to_string())))
+                    .chain(wants_heads.then(|| (with_head::KAFKA_CONSUMER_KEY.to_owned(), "true".to_owned())))
                     .collect(),
                 start: if spec.start.is_latest(topic_id) { StartAt::Latest } else { StartAt::Earliest },
                 // Without a primary, each region's service needs every message of a log.
@@ -195,6 +199,8 @@ impl Consumer {
         let OwnedDelivery { position, ack_set, origin, body, .. } = entry;
         // After a reconnect, a held entry may come again under an id of a higher generation (ADR 0023).
         let (_, position) = link::cursors::decode_id(position);
+        let (head, inner) = with_head::split(&body).map(|(head, _, inner)| (head, inner)).unzip();
+        let body = inner.unwrap_or(body);
         let (metadata, payload) = PayloadView::parse(&body)
             .map_or_else(|_| (Default::default(), body.clone()), |view| (view.metadata, view.payload));
         self.flow.record(&metadata, &ack_set, body.len());
@@ -211,7 +217,8 @@ impl Consumer {
                 self.held.insert_chunk(position)
             };
         };
-        let (publish_time_ms, is_own) = (metadata.publish_time, metadata.producer_name == cx.producer_name);
+        let (publish_time_ms, is_own) =
+            (unpack::publish_time_ms(&metadata, head), metadata.producer_name == cx.producer_name);
         // A delayed message follows later ones even at its first delivery.
         let is_rewound = Some(position) <= self.newest_before_reconnect && metadata.deliver_at_time.is_none();
         let is_from_service = cx.is_service_producer(&metadata.producer_name);

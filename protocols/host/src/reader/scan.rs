@@ -119,7 +119,8 @@ impl Scan {
         }
         (self.passed, self.start) = (position, Some(StartAt::After(position)));
         let Some((payload, _)) = self.chunks.add(position, &metadata, payload, cx.now.mono) else { return Ok(()) };
-        let (publish_time_ms, is_own) = (metadata.publish_time, metadata.producer_name == cx.producer_name);
+        let (publish_time_ms, is_own) =
+            (unpack::publish_time_ms(&metadata, Some(head)), metadata.producer_name == cx.producer_name);
         let (stamp, is_replicated) =
             (Stamp::new(&metadata.producer_name, metadata.sequence_id), entry.origin.is_some());
         for (index, message) in (0u32..).zip(unpack::messages(metadata, payload)) {

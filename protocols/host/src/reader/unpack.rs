@@ -9,6 +9,7 @@ use entry::compression::{DECOMPRESSED_BYTES_MAX, decompress_for_delivery};
 use service::Message;
 use std::time::Duration;
 use wire::pulsar::{KeyValue, MessageMetadata};
+use wire::stored::{EntryFormat, StoredHead};
 
 /// The chunks of one partition that wait for the rest of their messages. Beyond it, chunks are delivered as messages.
 const CHUNK_BYTES_MAX: usize = 2 * DECOMPRESSED_BYTES_MAX;
@@ -17,6 +18,11 @@ const CHUNK_TIMEOUT: Duration = Duration::from_secs(600);
 
 fn pairs(properties: Vec<KeyValue>) -> Vec<(String, String)> {
     properties.into_iter().map(|pair| (pair.key, pair.value)).collect()
+}
+
+/// A Kafka batch has only the times of its events, from which no TTL may count.
+pub(super) fn publish_time_ms(metadata: &MessageMetadata, head: Option<StoredHead>) -> u64 {
+    head.filter(|head| head.format == EntryFormat::Kafka).map_or(metadata.publish_time, |head| head.broker_timestamp_ms)
 }
 
 /// By batch index; `None` for a message that compaction has removed.
