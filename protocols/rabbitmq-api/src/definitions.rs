@@ -18,6 +18,8 @@ const SECTIONS: [(&str, &str); 5] = [
     ("parameters", "component name"),
 ];
 const GLOBAL_SECTIONS: [&str; 5] = ["vhosts", "users", "permissions", "topic_permissions", "global_parameters"];
+/// The virtual hosts whose [`SECTIONS`] an export lacks, because their services do not run.
+const SUSPENDED: &str = "suspended_vhosts";
 /// These describe the cluster that wrote the file.
 const SOURCE_PARAMETERS: [&str; 4] =
     ["cluster_name", "cluster_tags", "internal_cluster_id", "imported_definition_hash_value"];
@@ -72,7 +74,12 @@ pub(crate) async fn export(session: &Session, only: Option<Vhost>) -> Result<Res
         file.push("global_parameters", &json!({ "name": "cluster_name", "value": session.caller["region"] }))?;
         users::list(session, &mut |user| file.push("users", &user)).await?;
         for vhost in session.vhosts().await? {
-            file.add(session, &vhost, true).await?;
+            match file.add(session, &vhost, true).await {
+                Err(Error { status: 503, reason }) if reason.contains("is suspended") => {
+                    file.push(SUSPENDED, &json!(vhost.name))?;
+                }
+                other => other?,
+            }
             let settings = vhosts::settings(session, &vhost).await?;
             file.push("vhosts", &settings)?;
             for permission in permissions::list(session, &vhost, None).await? {
@@ -174,6 +181,12 @@ impl Import {
         self.causes.extend(
             given.into_iter().filter(|name| !file[*name].is_array()).map(|name| format!("'{name}' must be a list")),
         );
+        for name in items(&file[SUSPENDED]).iter().map(text) {
+            self.warnings.insert(format!(
+                "virtual host '{name:.255}': the file lacks its queues, exchanges, bindings and policies, because its tenant \
+                 was suspended; export it again after `meridian admin tenants resume`"
+            ));
+        }
         for own in items(&file["vhosts"]) {
             let settings = self.note("virtual host", text(&own["name"]), vhosts::parse(own));
             if let Some(part) = self.part(session, &own["name"]) {

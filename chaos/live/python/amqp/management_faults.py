@@ -49,6 +49,10 @@ def an_import_that_fails_late_is_undone(cluster):
     assert "subscriptions" in response.text.lower() and cluster.admin.names("queues", "small/one") == ["q0"]
     must(cluster.any(), "admin", "tenants", "suspend", "small", token=cluster.any().token)
     until("the suspended tenant is left out", lambda: cluster.admin.send("GET", "queues").json() == [])
+    exported = cluster.admin.get("definitions")
+    assert "small/one" in exported["suspended_vhosts"] and "small/one" in [one["name"] for one in exported["vhosts"]], exported
+    response = cluster.admin.post("definitions", status=200, queues=[], suspended_vhosts=exported["suspended_vhosts"])
+    assert "'small/one': the file lacks its queues" in response.text
 
 
 def publish_and_get_count_against_the_role(cluster):
