@@ -1,7 +1,7 @@
 //! The side of shared groups in the shards other than 0: they report their members, and queue what the lender sends for each.
 
 use crate::limits::{Budget, SHARED_WINDOW_MAX};
-use crate::loans::{self, Borrowed, LENDER};
+use crate::loans::{self, Borrowed, BorrowerSweep, LENDER};
 use crate::mapping::Publication;
 use crate::namespace::Namespace;
 use crate::peers::messages::{MemberState, PeerMessage, ToBorrower, ToLender};
@@ -17,14 +17,38 @@ fn send(ns: &mut Namespace, message: ToLender) {
 
 /// The lender has taken back all loans below QoS 2. Their messages are still delivered, but no longer reported.
 pub(crate) fn on_new_link(ns: &mut Namespace) {
-    ns.borrower.loans.retain(|_, borrowed| {
-        borrowed.is_listed = false;
-        borrowed.is_stored
-    });
+    ns.borrower.sweep = Some(BorrowerSweep::UnlistLoans(None));
     ns.queues.watched.clear();
     ns.queues.removed.clear();
     (ns.borrower.has_listed_members, ns.borrower.committing) = (false, 0);
     ns.groups.mark_all_changed();
+}
+
+/// Continues the sweep, until it ends or the budget is used up.
+pub(crate) fn sweep(ns: &mut Namespace, budget: &mut Budget, env: &mut dyn Env) {
+    while budget.remains()
+        && let Some(sweep) = ns.borrower.sweep.take()
+    {
+        budget.spend(1);
+        let (BorrowerSweep::UnlistLoans(last) | BorrowerSweep::RemoveUnlisted(last)) = sweep;
+        let Some((id, borrowed)) = loans::next_after(&mut ns.borrower.loans, last) else { return };
+        ns.borrower.sweep = Some(match sweep {
+            BorrowerSweep::UnlistLoans(_) => {
+                borrowed.is_listed = false;
+                if !borrowed.is_stored {
+                    ns.borrower.loans.remove(&id);
+                }
+                BorrowerSweep::UnlistLoans(Some(id))
+            }
+            BorrowerSweep::RemoveUnlisted(_) => {
+                if !borrowed.is_listed {
+                    ns.borrower.loans.remove(&id);
+                    rows::remove(&loans::loan_key(id), env);
+                }
+                BorrowerSweep::RemoveUnlisted(Some(id))
+            }
+        });
+    }
 }
 
 pub(crate) fn handle(ns: &mut Namespace, message: ToBorrower, budget: &mut Budget, env: &mut dyn Env) {
@@ -39,11 +63,7 @@ pub(crate) fn handle(ns: &mut Namespace, message: ToBorrower, budget: &mut Budge
                 send(ns, ToLender::Return(id));
             }
         }
-        ToBorrower::LoansListed => {
-            for (id, _) in ns.borrower.loans.extract_if(.., |_, borrowed| !borrowed.is_listed) {
-                rows::remove(&loans::loan_key(id), env);
-            }
-        }
+        ToBorrower::LoansListed => ns.borrower.sweep = Some(BorrowerSweep::RemoveUnlisted(None)),
         ToBorrower::Forget(id) => {
             ns.borrower.loans.remove(&id);
             rows::remove(&loans::loan_key(id), env);

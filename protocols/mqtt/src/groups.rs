@@ -28,6 +28,8 @@ type Membership = (u64, Arc<str>);
 struct Memberships {
     all: BTreeSet<Membership>,
     changed: BTreeSet<Membership>,
+    /// All from this one on count as changed.
+    unlisted_from: Option<Membership>,
 }
 
 #[derive(Default)]
@@ -51,13 +53,18 @@ impl Groups {
     }
 
     pub(crate) fn mark_all_changed(&mut self) {
-        if let Some(Memberships { all, changed }) = &mut self.memberships {
-            changed.clone_from(all);
+        if let Some(Memberships { all, changed, unlisted_from }) = &mut self.memberships {
+            changed.clear();
+            *unlisted_from = all.first().cloned();
         }
     }
 
     pub(crate) fn pop_changed(&mut self) -> Option<Membership> {
-        self.memberships.as_mut()?.changed.pop_first()
+        let Memberships { all, changed, unlisted_from } = self.memberships.as_mut()?;
+        let Some(next) = unlisted_from.take() else { return changed.pop_first() };
+        *unlisted_from = all.range((Bound::Excluded(next.clone()), Bound::Unbounded)).next().cloned();
+        changed.remove(&next);
+        Some(next)
     }
 
     pub(crate) fn len(&self) -> usize {

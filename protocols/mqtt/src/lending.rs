@@ -4,7 +4,7 @@
 //! slot, and is lent again to the same member on each new link.
 
 use crate::limits::{Budget, WINDOW_BYTES_MAX};
-use crate::loans::{self, Lent, Member};
+use crate::loans::{self, LenderSweep, Lent, Member};
 use crate::mapping::Publication;
 use crate::namespace::Namespace;
 use crate::peers::messages::{MemberState, PeerMessage, ToBorrower, ToLender};
@@ -16,18 +16,55 @@ use std::sync::Arc;
 
 /// Takes back what was lent on the previous link.
 pub(crate) fn on_new_link(ns: &mut Namespace, shard: u8) {
-    let count = ns.peers.shard.count;
-    for member in ns.lender.members.values_mut().filter(|member| member.state.hash % count == shard) {
-        member.is_listed = false;
+    ns.lender.sweeps.insert(shard, LenderSweep::UnlistMembers(None));
+}
+
+/// Continues a shard's sweep, until it ends or the budget is used up.
+pub(crate) fn sweep(ns: &mut Namespace, shard: u8, budget: &mut Budget, env: &mut dyn Env) {
+    while budget.remains()
+        && let Some(sweep) = ns.lender.sweeps.remove(&shard)
+    {
+        budget.spend(1);
+        let next = sweep_one(ns, shard, sweep, budget, env);
+        ns.lender.sweeps.extend(next.map(|next| (shard, next)));
     }
-    ns.lender.unlisted.retain(|key| ns.lender.members.get(key).is_some_and(|one| one.state.hash % count != shard));
-    let loans = ns.lender.loans.iter().filter(|(_, lent)| lent.shard == shard);
-    for (id, lent) in loans.map(|(id, lent)| (*id, *lent)).collect::<Vec<_>>() {
-        if lent.qos < 2 || send_loan(ns, id, lent).is_none() {
-            end_loan(ns, id, lent.qos == 1);
+}
+
+fn sweep_one(
+    ns: &mut Namespace,
+    shard: u8,
+    sweep: LenderSweep,
+    budget: &mut Budget,
+    env: &mut dyn Env,
+) -> Option<LenderSweep> {
+    let count = ns.peers.shard.count;
+    match sweep {
+        LenderSweep::UnlistMembers(last) => {
+            let Some((key, member)) = loans::next_after(&mut ns.lender.members, last) else {
+                return Some(LenderSweep::RecallLoans(None));
+            };
+            member.is_listed &= member.state.hash % count != shard;
+            Some(LenderSweep::UnlistMembers(Some(key)))
+        }
+        LenderSweep::RecallLoans(last) => {
+            let Some((id, &mut lent)) = loans::next_after(&mut ns.lender.loans, last) else {
+                send_when_durable(ns, shard, ToBorrower::LoansListed);
+                return None;
+            };
+            if lent.shard == shard && (lent.qos < 2 || send_loan(ns, id, lent).is_none()) {
+                end_loan(ns, id, lent.qos == 1);
+            }
+            Some(LenderSweep::RecallLoans(Some(id)))
+        }
+        LenderSweep::RemoveUnlisted(last) => {
+            let ((session, group), member) = loans::next_after(&mut ns.lender.members, last)?;
+            if !member.is_listed && member.state.hash % count == shard {
+                budget.spend_on_indexed_row(ns.groups.get(group).map_or("", |group| &group.name));
+                remove_member(ns, session, group, env);
+            }
+            Some(LenderSweep::RemoveUnlisted(Some((session, group))))
         }
     }
-    send_when_durable(ns, shard, ToBorrower::LoansListed);
 }
 
 pub(crate) fn handle(ns: &mut Namespace, shard: u8, message: ToLender, budget: &mut Budget, env: &mut dyn Env) {
@@ -40,10 +77,7 @@ pub(crate) fn handle(ns: &mut Namespace, shard: u8, message: ToLender, budget: &
                 (None, None) => {}
             }
         }
-        ToLender::MembersListed => {
-            let is_gone = |member: &Member| !member.is_listed && member.state.hash % ns.peers.shard.count == shard;
-            ns.lender.unlisted.extend(ns.lender.members.iter().filter(|(_, one)| is_gone(one)).map(|(key, _)| *key));
-        }
+        ToLender::MembersListed => _ = ns.lender.sweeps.insert(shard, LenderSweep::RemoveUnlisted(None)),
         ToLender::Commit(count) => send_when_durable(ns, shard, ToBorrower::Committed(count)),
         ToLender::Settle(id) => end_loan(ns, id, false),
         ToLender::Return(id) => end_loan(ns, id, true),
@@ -112,21 +146,11 @@ fn remove_member(ns: &mut Namespace, session: u64, group: u64, env: &mut dyn Env
     Some(())
 }
 
-pub(crate) fn remove_unlisted(ns: &mut Namespace, budget: &mut Budget, env: &mut dyn Env) {
-    while budget.remains()
-        && let Some((session, group)) = ns.lender.unlisted.pop()
-    {
-        budget.spend_on_indexed_row(ns.groups.get(group).map_or("", |group| &group.name));
-        if ns.lender.members.get(&(session, group)).is_some_and(|member| !member.is_listed) {
-            remove_member(ns, session, group, env);
-        }
-    }
-}
-
 /// Lends the group's next message. `None` if the member cannot take it.
 pub(crate) fn lend(ns: &mut Namespace, group: u64, session: u64) -> Option<()> {
     let &Member { state, is_listed, loans, loan_bytes } = ns.lender.members.get(&(session, group))?;
     let shard = state.hash % ns.peers.shard.count;
+    let is_listed = is_listed && !matches!(ns.lender.sweeps.get(&shard), Some(LenderSweep::UnlistMembers(_)));
     if !is_listed || !ns.peers.is_open(shard) || loans >= state.loans_max.into() || loan_bytes >= WINDOW_BYTES_MAX {
         return None;
     }

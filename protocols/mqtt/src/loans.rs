@@ -5,7 +5,7 @@ use crate::queues::LoanId;
 use crate::rows::Table;
 use service::ClientId;
 use std::collections::{BTreeMap, VecDeque};
-use std::ops::RangeInclusive;
+use std::ops::{Bound, RangeInclusive};
 
 pub(crate) const LENDER: u8 = 0;
 /// Roughly the memory of a member, with the name of its group, and of a loan.
@@ -43,13 +43,33 @@ pub(crate) struct Lent {
     pub(crate) bytes: usize,
 }
 
+/// A pass in slices after a new link, with the last key that it has visited. The link is not read meanwhile.
+#[derive(Clone, Copy)]
+pub(crate) enum LenderSweep {
+    UnlistMembers(Option<(u64, u64)>),
+    RecallLoans(Option<LoanId>),
+    RemoveUnlisted(Option<(u64, u64)>),
+}
+
+/// Like [`LenderSweep`].
+#[derive(Clone, Copy)]
+pub(crate) enum BorrowerSweep {
+    UnlistLoans(Option<LoanId>),
+    RemoveUnlisted(Option<LoanId>),
+}
+
+pub(crate) fn next_after<K: Ord + Copy, V>(map: &mut BTreeMap<K, V>, last: Option<K>) -> Option<(K, &mut V)> {
+    let start = last.map_or(Bound::Unbounded, Bound::Excluded);
+    map.range_mut((start, Bound::Unbounded)).next().map(|(key, value)| (*key, value))
+}
+
 #[derive(Default)]
 pub(crate) struct Lender {
     /// Those of other shards, by session and group.
     pub(crate) members: BTreeMap<(u64, u64), Member>,
     pub(crate) loans: BTreeMap<LoanId, Lent>,
-    /// Members that their shards no longer have. They are removed in slices.
-    pub(crate) unlisted: Vec<(u64, u64)>,
+    /// By shard.
+    pub(crate) sweeps: BTreeMap<u8, LenderSweep>,
 }
 
 impl Lender {
@@ -89,6 +109,7 @@ pub(crate) struct Borrowed {
 #[derive(Default)]
 pub(crate) struct Borrower {
     pub(crate) loans: BTreeMap<LoanId, Borrowed>,
+    pub(crate) sweep: Option<BorrowerSweep>,
     pub(crate) has_listed_members: bool,
     /// Clients whose SUBACK or UNSUBACK waits for the lender.
     pub(crate) waiters: VecDeque<ClientId>,

@@ -43,13 +43,17 @@ impl Shards {
             if ns.log.is_subscribed && ns.peers.accept(peer) {
                 self.on_new_link(ns, peer);
             }
-            while !self.holds.contains_key(&peer)
-                && let Some(message) = ns.peers.receive(peer, budget)
-            {
+            while !self.holds.contains_key(&peer) {
+                // An unfinished sweep leaves no budget to read the link.
+                if peer == LENDER {
+                    borrowing::sweep(ns, budget, env);
+                } else {
+                    lending::sweep(ns, peer, budget, env);
+                }
+                let Some(message) = ns.peers.receive(peer, budget) else { break };
                 self.handle(ns, peer, message, budget, env);
             }
         }
-        lending::remove_unlisted(ns, budget, env);
         self.has_work = !budget.remains();
     }
 
