@@ -58,7 +58,7 @@ impl Operation {
             (Step::CheckUnused, Ok(stats)) if is_unused(&stats, &cx.producer_name) => Step::DeleteTopic,
             // A partitioned topic has no such stats, and no service has created it.
             (Step::CheckUnused, _) => return Ok(true),
-            (Step::CheckReplication(max), Ok(stats)) if replication_backlog(&stats) > *max => {
+            (Step::CheckReplication(max), Ok(stats)) if is_behind(&stats, *max) => {
                 return Err(unavailable(&self.topic));
             }
             (_, outcome) => return outcome.map(|_| true),
@@ -72,7 +72,10 @@ fn is_unused(stats: &Value, own: &str) -> bool {
         && stats["publishers"].as_array().is_some_and(|all| all.iter().all(|one| one["producerName"] == own))
 }
 
-fn replication_backlog(stats: &Value) -> u64 {
-    let links = stats["replication"].as_object().into_iter().flatten();
-    links.filter_map(|(_, link)| link["replicationBacklog"].as_u64()).max().unwrap_or(0)
+fn is_behind(stats: &Value, backlog_max: u64) -> bool {
+    let mut links = stats["replication"].as_object().into_iter().flatten();
+    // A link that has not started reports no backlog.
+    links.any(|(_, link)| {
+        link["replicationBacklog"].as_u64() > Some(backlog_max) || (backlog_max == 0 && link["connected"] == false)
+    })
 }

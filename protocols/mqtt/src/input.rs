@@ -114,14 +114,10 @@ fn needs_barrier(first_byte: u8) -> bool {
     matches!(first_byte, 0x80..=0x8F | 0xA0..=0xAF) || is_resent_qos_2(first_byte)
 }
 
+/// Such a packet never skips its barrier. Other regions and shards, even those that are added later, have no receipts for this
+/// one's sessions, so they would deliver a second copy.
 fn is_resent_qos_2(first_byte: u8) -> bool {
     matches!(first_byte, 0x3C | 0x3D)
-}
-
-/// Whether a packet may only be processed after its barrier. Other regions and shards have no receipts for this one's
-/// sessions, so they would deliver a second copy of a QoS 2 message.
-fn never_skips_barrier(first_byte: u8, env: &dyn Env) -> bool {
-    is_resent_qos_2(first_byte) && ((env.is_replicated() && !env.has_primary()) || !env.metadata().shard.is_alone())
 }
 
 fn step(
@@ -141,7 +137,7 @@ fn step(
             if until > env.now().mono {
                 return Ok(Status::Waiting);
             }
-            if waiter.is_some() && input.buffer.first().is_some_and(|byte| never_skips_barrier(*byte, env)) {
+            if waiter.is_some() && input.buffer.first().is_some_and(|byte| is_resent_qos_2(*byte)) {
                 let text = "a resent QoS 2 message has waited too long for earlier messages to be routed: reconnect";
                 interrupt(ns, client, text.to_owned(), env);
                 return Ok(Status::Waiting);
@@ -165,9 +161,9 @@ fn step(
     };
     let size = frame.size;
     let lacks_barrier =
-        input.ordered_bytes < size || (input.has_barrier_timed_out && never_skips_barrier(frame.first_byte, env));
+        input.ordered_bytes < size || (input.has_barrier_timed_out && is_resent_qos_2(frame.first_byte));
     if may_wait && needs_barrier(frame.first_byte) && lacks_barrier {
-        let is_required = never_skips_barrier(frame.first_byte, env);
+        let is_required = is_resent_qos_2(frame.first_byte);
         let timeout = if is_required { REQUIRED_BARRIER_TIMEOUT } else { BARRIER_TIMEOUT };
         input.has_barrier_timed_out = false;
         input.ordered_bytes = input.buffer.len();

@@ -36,6 +36,8 @@ impl Recovery {
                 ns.log.positions = checkpoint.positions;
             } else {
                 ns.log.bookmarks.values_mut().for_each(|bookmark| bookmark.topic_id = None);
+                // A later split must see that this region has served the sessions.
+                ns.checkpoints.schedule(env.now().mono);
             }
             ns.log.open(env);
         }

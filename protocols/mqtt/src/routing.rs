@@ -185,8 +185,9 @@ fn lacks_memory(ns: &Namespace, env: &dyn Env) -> bool {
 
 /// Returns false for a further copy of a QoS 2 message.
 fn record_receipt(ns: &mut Namespace, origin: Origin, received: &Received) -> bool {
-    let is_numbered = origin.packet_id != 0 && received.is_from_service && !ns.peers.shard.is_alone();
-    if is_numbered && !ns.receipts.sequences.record(received) {
+    let is_numbered = origin.packet_id != 0 && received.is_from_service;
+    // A single shard has all receipts. It records the sequence ids for the shards that may be added.
+    if is_numbered && !ns.receipts.sequences.record(received) && !ns.peers.shard.is_alone() {
         return false;
     }
     // In the other cases, no PUBREL separates two uses of a packet identifier.

@@ -2,7 +2,9 @@
 //!
 //! A new shard copies its rows from its parent, which changes nothing until all of its new children run. The row [`COUNT_KEY`] has the
 //! number of shards that a state is divided for. Writing it commits a copy in the child, and the split in the parent.
+//! In the child, a flag follows the number until the standby regions have the copy.
 
+use crate::checkpoints::{self, Checkpoint};
 use crate::limits::{Budget, SESSION_STEPS};
 use crate::loans::{self, LENDER};
 use crate::peers::Peers;
@@ -21,8 +23,10 @@ const COUNT_KEY: &[u8] = &[Table::ShardCount as u8];
 /// Lower keys belong to the host.
 const FIRST_KEY: &[u8] = &[1];
 const REMOVALS_PER_SLICE: usize = 2048;
-const REPLICATION_WAIT_MAX: Duration = Duration::from_secs(30);
+/// After this time, a shard reports that it waits for a standby.
+const REPLICATION_PATIENCE: Duration = Duration::from_secs(5);
 const REPLICATION_POLL_INTERVAL: Duration = Duration::from_millis(100);
+const STANDBY_REMEDY: &str = "if a standby is down, start it or remove it from the namespace's clusters";
 
 /// `None` for shard 0.
 pub(crate) fn parent(index: u8) -> Option<u8> {
@@ -39,6 +43,19 @@ fn stored_count(env: &dyn Env) -> Option<u8> {
     env.get(COUNT_KEY).and_then(rows::decode).or_else(|| (env.metadata().shard.index == 0).then_some(1))
 }
 
+fn has_standby(env: &dyn Env) -> bool {
+    env.has_primary() && env.is_replicated()
+}
+
+fn is_copy_unconfirmed(env: &dyn Env) -> bool {
+    matches!(env.get(COUNT_KEY).and_then(rows::decode::<(u8, bool)>), Some((_, true)))
+}
+
+/// Whether the sessions were last served in another region. A failover has then interrupted the split, and that region may be lost.
+fn is_inherited(env: &dyn Env) -> bool {
+    env.get(checkpoints::KEY).and_then(rows::decode::<Checkpoint>).is_none_or(|last| last.region != env.region())
+}
+
 /// State topics are replicated independently, so a standby must have a copy before the parent deletes the original.
 #[derive(Clone, Copy)]
 enum Replication {
@@ -49,8 +66,9 @@ enum Replication {
 
 #[derive(Default)]
 pub(crate) struct Split {
-    /// Of this shard's new copy, with the time at which it runs nevertheless.
-    replication: Option<(Replication, Mono)>,
+    /// Of this shard's new copy.
+    replication: Option<Replication>,
+    warn_at: Option<Mono>,
     /// The rows of an unfinished copy are being removed.
     is_clearing: bool,
     running_children: BTreeSet<u8>,
@@ -58,11 +76,14 @@ pub(crate) struct Split {
 
 impl Split {
     pub(crate) fn start(env: &dyn Env) -> Option<Self> {
-        (stored_count(env) != Some(env.metadata().shard.count)).then(Self::default)
+        let now = env.now().mono;
+        let replication = is_copy_unconfirmed(env).then_some(Replication::CheckAt(now));
+        let split = Self { replication, warn_at: Some(now + REPLICATION_PATIENCE), ..Self::default() };
+        (replication.is_some() || stored_count(env) != Some(env.metadata().shard.count)).then_some(split)
     }
 
     pub(crate) fn observe(&mut self, event: &Event, now: Mono) {
-        let Some((stage, _)) = &mut self.replication else { return };
+        let Some(stage) = &mut self.replication else { return };
         match (*stage, event) {
             (Replication::Storing(own), Event::Durable(version)) if own <= *version => {
                 *stage = Replication::CheckAt(now)
@@ -77,20 +98,21 @@ impl Split {
 
     fn await_replication(&mut self, env: &mut dyn Env) {
         let now = env.now().mono;
-        if self.replication.take_if(|(_, until)| *until <= now).is_some() {
-            env.warn(
-                "a standby region lacks the sessions of this new shard; avoid a failover until it has caught up"
-                    .to_owned(),
-            );
-        } else if self.next_deadline().is_some_and(|at| at <= now)
-            && let Some((stage, _)) = &mut self.replication
-        {
-            *stage = Replication::Checking(env.check_replication());
+        self.replication.take_if(|_| !has_standby(env));
+        if self.replication.is_some() && self.warn_at.take_if(|at| *at <= now).is_some() {
+            let consequence = match self.replication.take_if(|_| is_inherited(env)) {
+                Some(_) => "it starts nevertheless, because this region has taken over".to_owned(),
+                None => format!("clients are refused until it has them; {STANDBY_REMEDY}"),
+            };
+            env.warn(format!("a standby region lacks the sessions of this new shard: {consequence}"));
+        }
+        if matches!(self.replication, Some(Replication::CheckAt(at)) if at <= now) {
+            self.replication = Some(Replication::Checking(env.check_replication()));
         }
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        self.replication.map(|(stage, until)| if let Replication::CheckAt(at) = stage { at } else { until })
+        if let Replication::CheckAt(at) = self.replication? { Some(at) } else { self.warn_at }
     }
 
     /// Returns whether the state can be loaded. The budget is used up if there is more to do now.
@@ -137,10 +159,12 @@ impl Split {
             match next {
                 Some(from) => peers.send(parent, PeerMessage::CopyRows(from)),
                 None => {
-                    let version =
-                        env.update(&[Change::Put(COUNT_KEY, &rows::encode(&as_copied(peers.shard.index).count))]);
-                    let wait = (Replication::Storing(version), env.now().mono + REPLICATION_WAIT_MAX);
-                    self.replication = (env.has_primary() && env.is_replicated()).then_some(wait);
+                    let sessions = [Table::Sessions as u8];
+                    let must_wait = has_standby(env) && env.rows(&sessions, &sessions).next().is_some();
+                    let row = rows::encode(&(as_copied(peers.shard.index).count, must_wait));
+                    let version = env.update(&[Change::Put(COUNT_KEY, &row)]);
+                    self.replication = must_wait.then_some(Replication::Storing(version));
+                    self.warn_at = Some(env.now().mono + REPLICATION_PATIENCE);
                 }
             }
         }
@@ -156,6 +180,10 @@ pub(crate) fn obstacle(peers: &Peers, env: &dyn Env) -> String {
              `meridian admin mqtt set-shards {namespace} --shards {stored}`"
         ),
         (None, Some(error)) => format!("the MQTT shards of {namespace} cannot reach each other: {error}"),
+        (None, None) if has_standby(env) => format!(
+            "the MQTT sessions of {namespace} are being divided among {count} shards, and copied to the standby regions: try \
+             again; {STANDBY_REMEDY}"
+        ),
         (None, None) => format!("the MQTT sessions of {namespace} are being divided among {count} shards: try again"),
     }
 }

@@ -75,6 +75,7 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     timed("mqtt/shard_failures.py", 60),
     // MQTT shards have merged lists, are billed once, and obstruct neither quotas, deletions nor a first primary region.
     timed("mqtt/shard_operations.py", 30),
+    timed("mqtt/shard_raises.py", 45),
     // An outage of one region loses no MQTT message, and a switchover repeats none.
     waiting("mqtt/two_regions.py", 35),
     // Every Kafka topic config is read back as it was set and has its effect, on new and existing topics.
@@ -319,6 +320,7 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     waiting("amqp/durability.py", 30),
     // A consumer resumes a trimmed stream in another region without skipping messages.
     waiting("amqp/stream_regions.py", 20),
+    waiting("amqp/kafka_timestamps.py", 5),
     // Malformed AMQP 0-9-1 and misbehaving clients harm no other client.
     busy("amqp/bad_input.py", 4),
     // `meridian migrate` empties a real RabbitMQ, and copies its definitions and users.

@@ -92,6 +92,6 @@ fn mutated_packets_cause_no_panic_and_leak_nothing() {
         {
             assert_eq!(summary[field], 0, "seed {seed}: {field}");
         }
-        assert_eq!(broker.rows().trim_end_matches('r'), "c", "seed {seed}");
+        assert_eq!(broker.rows().trim_end_matches(['q', 'r']), "c", "seed {seed}");
     }
 }

@@ -171,7 +171,11 @@ fn run(seed: u64, [at_first, shards]: [u8; 2]) {
         assert!(broker.log().subscriptions[&subscription].is_empty(), "seed {seed}");
         // Shards also keep their count, the members of other shards and sequence ids.
         rows.extend(
-            broker.rows().chars().skip(usize::from(index > 0)).filter(|row| shards == 1 || !"hmq".contains(*row)),
+            broker
+                .rows()
+                .chars()
+                .skip(usize::from(index > 0))
+                .filter(|row| *row != 'q' && (shards == 1 || !"hm".contains(*row))),
         );
     }
     rows.sort_unstable();

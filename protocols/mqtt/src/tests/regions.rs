@@ -151,10 +151,9 @@ fn the_late_state_of_a_lost_primary_adds_what_the_current_one_lacks() {
 }
 
 #[test]
-fn a_resent_qos_2_message_is_stored_once_for_other_regions_however_long_routing_takes() {
+fn a_resent_qos_2_message_is_stored_once_for_other_regions_and_later_shards_however_long_routing_takes() {
     for (before, seconds) in [(Vec::new(), 50), (bytes(subscription("other", 1)), 50), (Vec::new(), 100)] {
         let mut broker = Broker::new();
-        (broker.host.env.is_replicated, broker.host.env.has_primary) = (true, false);
         let first = broker.connect(persistent("a"));
         broker.log().is_stalled = true;
         broker.host.send(first, &bytes(message("t", "x", 2)));

@@ -152,17 +152,70 @@ fn a_slow_subscriber_slows_the_publishers_of_other_shards() {
     }
 }
 
-#[test]
-fn a_parent_keeps_its_sessions_until_the_standby_has_the_copy() {
+/// Shard 1 of 2 is new, and its standby is behind.
+fn raised_with_session(client_id: &str) -> Broker {
     let mut broker = Broker::new();
-    broker.connect(persistent("b"));
+    broker.connect(persistent(client_id));
+    broker.elapse(5);
     broker.host.set_shards(2);
-    for is_behind in [true, false] {
-        let env = &mut broker.host.select(1).env;
-        (env.has_primary, env.is_replicated, env.is_standby_behind) = (true, true, is_behind);
-        broker.elapse(10);
+    let env = &mut broker.host.select(1).env;
+    (env.has_primary, env.is_replicated, env.is_standby_behind) = (true, true, true);
+    broker
+}
+
+#[test]
+fn a_parent_keeps_its_sessions_until_the_standby_has_the_copy_also_after_a_restart() {
+    let mut broker = raised_with_session("b");
+    for is_behind in [true, true, false] {
+        broker.host.select(1).env.is_standby_behind = is_behind;
+        broker.elapse(40);
         assert_eq!(broker.on("a").rows().contains('s'), is_behind);
+        broker.host.select(1).crash();
     }
+}
+
+#[test]
+fn a_shard_without_sessions_waits_for_no_standby() {
+    let mut broker = raised_with_session("a");
+    broker.elapse(2);
+    assert_eq!(broker.on("a").get("")["sessions"], 1);
+}
+
+#[test]
+fn a_region_that_takes_over_during_a_raise_does_not_wait_for_the_lost_one() {
+    let mut broker = raised_with_session("b");
+    broker.elapse(10);
+    broker.host.select(1).crash();
+    broker.host.env.region = "west".to_owned();
+    broker.elapse(10);
+    assert_eq!(broker.on("b").get("")["sessions"], 1);
+}
+
+#[test]
+fn a_retry_from_before_a_raise_is_skipped() {
+    let mut broker = Broker::new();
+    let subscriber = broker.subscriber(persistent("a"), "t");
+    let publisher = broker.connect(persistent("b"));
+    broker.host.send(publisher, &bytes(message("t", "1", 2)));
+    assert_eq!(broker.payloads(subscriber), ["1"]);
+    broker.elapse(5);
+    broker.host.set_shards(2);
+    broker.host.select(0).env.topics.repeat_last("mqtt").unwrap();
+    let subscriber = broker.connect(persistent("a"));
+    assert_eq!(broker.payloads(subscriber), NONE);
+}
+
+#[test]
+fn a_new_link_recalls_more_loans_than_fit_in_a_slice() {
+    let mut broker = sharded();
+    let ids = (0..1000).map(|number| format!("m{number}")).filter(|id| service::Shard::of_client("b", 4).serves(id));
+    ids.take(80).for_each(|id| _ = broker.subscriber(clean(&id), GROUP));
+    (0..10_000).for_each(|_| broker.produce("jobs", "x", &[]));
+    broker.elapse(1);
+    let heir = broker.subscriber(clean("a"), GROUP);
+    assert_eq!(broker.payloads(heir), NONE, "all are lent");
+    broker.on("b").host.crash();
+    assert_eq!(broker.on("a").payloads(heir).len(), 10_000);
 }
 
 #[test]

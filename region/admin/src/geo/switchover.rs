@@ -88,7 +88,7 @@ pub(crate) fn drain(context: &Context<'_>, call: Call) -> Next {
     })
 }
 
-pub(super) fn drain_status(
+pub(crate) fn drain_status(
     context: &Context<'_>,
     namespace: NamespaceName,
     then: impl FnOnce(&Context<'_>, DrainStatus) -> Next + Send + 'static,
