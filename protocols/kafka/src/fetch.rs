@@ -10,6 +10,7 @@
 mod reader;
 mod response;
 mod session;
+mod turns;
 
 use crate::errors::Error;
 use crate::frame::{Header, Response};
@@ -17,13 +18,13 @@ use crate::scope::{Scope, is_name_byte};
 use crate::task::{Effect, Output, Tasks};
 use crate::throttle::ThrottleTime;
 use api::offsets::{LogBounds, StoredDelivery};
-use base::{Mono, earliest};
+use base::{FixedMap, Mono, earliest};
 use bytes::Bytes;
 use kafka_protocol::ResponseError as Code;
 use kafka_protocol::messages::FetchRequest;
 use reader::{Reader, Refreshed};
 use response::{FetchResponse, Fetched, Parts};
-use session::FetchSession;
+use session::{FetchSession, Wanted};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -81,11 +82,13 @@ pub(crate) struct Fetcher {
     /// Makes the names of readers unique.
     tag: u64,
     ids: BTreeMap<String, BTreeMap<i32, u64>>,
-    by_id: BTreeMap<u64, Partition>,
+    by_id: FixedMap<u64, Partition>,
     session: FetchSession,
     pub throttle: ThrottleTime,
     waiting: Option<Waiting>,
     sweep_at: Option<Mono>,
+    /// When partitions stop waiting for their turns, unless a response has data before.
+    turn_deadline: Option<Mono>,
 }
 
 impl Fetcher {
@@ -99,7 +102,9 @@ impl Fetcher {
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         earliest(
-            self.waiting.as_ref().and_then(|waiting| earliest(waiting.deadline, waiting.fill_deadline)),
+            self.waiting
+                .as_ref()
+                .and_then(|waiting| earliest(waiting.deadline, earliest(waiting.fill_deadline, self.turn_deadline))),
             self.sweep_at,
         )
     }
@@ -120,8 +125,7 @@ impl Fetcher {
         let refusal = session.update(request, self.tag.wrapping_add(out.next_id())).err();
         if refusal.is_none() {
             for wanted in &mut session.wanted {
-                wanted.reader =
-                    self.reader_at(now, (&wanted.topic, wanted.index), wanted.offset, client_id, scope, out);
+                wanted.reader = self.reader_at(now, wanted, client_id, scope, out);
             }
             self.session = session;
         }
@@ -129,22 +133,19 @@ impl Fetcher {
         let bytes_min = u64::try_from(request.min_bytes).unwrap_or(0).min(MIN_BYTES_MAX);
         let bytes_max = usize::try_from(request.max_bytes).unwrap_or(0).min(RESPONSE_BYTES_MAX);
         let (reads_uncommitted, deadline) = (request.isolation_level == 0, Some(now + wait));
+        if self.start_turns(now, out) {
+            self.turn_deadline.get_or_insert(now + turns::TURN_TIME);
+        }
         self.waiting =
             Some(Waiting { header, bytes_min, bytes_max, reads_uncommitted, refusal, deadline, fill_deadline: None });
         self.sweep_at.get_or_insert(now + IDLE_MAX);
         Ok(())
     }
 
-    fn reader_at(
-        &mut self,
-        now: Mono,
-        (topic, index): (&str, i32),
-        offset: i64,
-        client_id: &[u8],
-        scope: &Scope,
-        out: &mut Output,
-    ) -> u64 {
-        if let Some(id) = self.ids.get(topic).and_then(|ids| ids.get(&index)).copied() {
+    fn reader_at(&mut self, now: Mono, wanted: &Wanted, client_id: &[u8], scope: &Scope, out: &mut Output) -> u64 {
+        let (topic, index, offset) = (&*wanted.topic, wanted.index, wanted.offset);
+        let unchanged = Some(wanted.reader).filter(|id| self.by_id.contains_key(id));
+        if let Some(id) = unchanged.or_else(|| self.ids.get(topic)?.get(&index).copied()) {
             if let Some(Partition { state: State::Open(reader), used_at, .. }) = self.by_id.get_mut(&id)
                 && reader.next.cast_signed() == offset
             {
@@ -179,10 +180,6 @@ impl Fetcher {
 
     fn reader(&mut self, id: u64) -> Option<&mut Reader> {
         if let State::Open(reader) = &mut self.by_id.get_mut(&id)?.state { Some(reader) } else { None }
-    }
-
-    fn share(&self) -> u64 {
-        READ_AHEAD_BYTES / self.by_id.len().max(1) as u64
     }
 
     /// `bytes` is its charge in the window.
@@ -228,13 +225,16 @@ impl Fetcher {
         let named: BTreeSet<_> =
             self.waiting.iter().flat_map(|_| &self.session.wanted).map(|one| &one.reader).collect();
         let removed = self.by_id.iter().filter(|(id, partition)| !named.contains(id) && should_remove(partition));
-        for id in removed.map(|(id, _)| *id).collect::<Vec<_>>() {
+        for id in removed.map(|(id, _)| *id).collect::<BTreeSet<_>>() {
             self.remove(id, out);
         }
     }
 
     /// Writes the response once there is enough data, an error, or the wait is over, and then returns an empty one.
     pub(crate) fn take_response(&mut self, now: Mono, out: &mut Output) -> Option<Response> {
+        if self.is_waiting() && self.turn_deadline.take_if(|at| *at <= now).is_some() {
+            self.skip_turns(out);
+        }
         let share = self.share();
         let waiting = self.waiting.as_mut()?;
         waiting.fill_deadline.take_if(|at| *at <= now);
@@ -248,6 +248,8 @@ impl Fetcher {
                 Some(State::Open(reader))
                     if waiting.fill_deadline.is_some()
                         && reader.is_behind()
+                        && !reader.takes_turns(share)
+                        && available < READ_AHEAD_BYTES
                         && reader.buffered_bytes < share.min(wanted.bytes_max as u64) =>
                 {
                     return None; // I3
@@ -291,6 +293,8 @@ impl Fetcher {
         }
         // They go last, so that the size limit starves no partition.
         self.session.wanted.extend(served);
+        self.turn_deadline.take_if(|_| total > 0);
+        self.start_turns(now, out);
         let code = waiting.refusal.map_or(0, |refusal| refusal.code());
         FetchResponse { throttle_ms: self.throttle.take_ms(), code, session_id: self.session.id, partitions }
     }

@@ -15,6 +15,7 @@ mod buffer_pool;
 mod device;
 mod direct;
 mod error;
+mod extents;
 mod log_files;
 mod open_files;
 mod options;

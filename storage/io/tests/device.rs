@@ -120,6 +120,19 @@ fn names(dir: &Path, prefix: &str) -> usize {
 }
 
 #[test]
+fn short_reads_are_correct_across_extents_and_at_the_end_of_the_log() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut opened = TestDevice::open(dir.path(), DiskOptions { file_bytes: 2560 << 10, ..small() });
+    for end in [100, 200, 300] {
+        (end - 100..end).for_each(|entry| opened.append(entry, 15_000));
+        opened.wait_for(end as usize);
+        for entry in (0..10).flat_map(|first| (first..end).step_by(10)) {
+            opened.assert_reads(entry, 15_000, opened.placements[&entry]);
+        }
+    }
+}
+
+#[test]
 fn acknowledged_records_are_readable_before_and_after_reopening() {
     let dir = tempfile::tempdir().unwrap();
     let mut opened = TestDevice::open(dir.path(), small());

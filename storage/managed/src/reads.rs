@@ -24,7 +24,7 @@ use crate::blocks::Blocks;
 use crate::cache::{EntryCache, cost, take_within};
 use crate::chain::Chain;
 use crate::context::{Context, Fx};
-use crate::reads::fetch::{Fetch, ReadAhead};
+use crate::reads::fetch::{Burst, Fetch, ReadAhead};
 use crate::reads::readers::{ReaderState, Readers};
 use crate::reads::time_lookups::TimeLookups;
 use crate::record::ManagedRecord;
@@ -84,6 +84,7 @@ pub(crate) struct Reads {
     pending: Vec<PendingRead>,
     lookups: TimeLookups,
     blocks: Blocks,
+    burst: Burst,
     next_id: u64,
     /// Entries and bytes fetched since the last `take_fetched`.
     fetched: (u64, u64),
@@ -96,7 +97,9 @@ base::untouched!(Reads);
 impl Reads {
     /// Reads from this rank on; it is in the log and not in the tail ring.
     pub(crate) fn read(&mut self, rank: u64, limits: ReadLimits, scope: &mut ReadScope<'_>) -> Read {
+        self.burst.record_request(scope.now.mono);
         if let Some(read) = self.blocks.get(rank, limits.entries_max, limits.bytes_max) {
+            self.burst.record_served(scope.now.mono, &read.entries);
             if read.past_middle && !limits.is_sparse {
                 self.read_ahead(ReadAhead::after(&read.entries, read.block_end), rank, scope);
             }
@@ -135,7 +138,7 @@ impl Reads {
         if budget < u64::from(scope.cx.options.read_block_bytes) * 2 || !self.blocks.may_read_ahead() {
             return;
         }
-        let (mut rank, mut wanted) = (ahead.rank, ahead.bytes.min(budget / 4));
+        let (mut rank, mut wanted) = (ahead.rank, ahead.bytes.min(budget / 4).min(self.burst.read_ahead_bytes_max()));
         for _ in 0..FETCHES_AHEAD_MAX {
             let gap = self.blocks.gap_within(rank, wanted);
             let Some((gap, held)) = gap.filter(|(gap, _)| *gap >= from && !scope.cache.holds(*gap)) else { break };
@@ -263,6 +266,7 @@ impl Reads {
             }
             let start = usize::try_from(pending.rank - first).unwrap_or(0);
             let result = take_within(entries[start..].iter(), pending.limits.entries_max, pending.limits.bytes_max);
+            self.burst.record_served(scope.now.mono, &result);
             taken_to = taken_to.max(pending.rank + result.len() as u64);
             if (start + result.len()) * 2 >= entries.len() {
                 ahead = Some(ReadAhead::after(&result, end));

@@ -27,6 +27,8 @@ use std::time::Duration;
 use wire::stored::StoredHead;
 
 const PERMITS_MAX: u64 = 50_000;
+/// What a partition with a backlog reads at once, if its share is less (`turns`).
+const TURN_BYTES: u64 = 512 << 10;
 /// How old the bounds may be while the reader is behind or gets messages, and otherwise.
 const ACTIVE_REFRESH: Duration = Duration::from_millis(100);
 const IDLE_REFRESH: Duration = Duration::from_secs(5);
@@ -63,6 +65,12 @@ pub(crate) struct Reader {
     permits: i64,
     /// Of the last delivery; `None` before the first.
     bytes_per_message: Option<u64>,
+    /// The client has received batches from this reader.
+    has_served: bool,
+    /// Orders the turns of a connection.
+    pub last_turn: u64,
+    /// Until then, its permits count against the turns of others.
+    pub turn_until: Mono,
     /// `None` while a refresh is in progress.
     refreshed_at: Option<Mono>,
     end_at_refresh: u64,
@@ -110,6 +118,9 @@ impl Reader {
             delivered: next,
             permits: 0,
             bytes_per_message: None,
+            has_served: false,
+            last_turn: 0,
+            turn_until: Mono::default(),
             refreshed_at: Some(Mono::default()),
             end_at_refresh: bounds.end,
             is_checking_start: false,
@@ -162,8 +173,39 @@ impl Reader {
         self.buffer.push_back(Buffered { delivery, end, bytes });
     }
 
+    /// Estimated from the last delivery.
+    fn backlog_bytes(&self) -> u64 {
+        self.bounds.end.saturating_sub(self.delivered).saturating_mul(self.bytes_per_message.unwrap_or(0))
+    }
+
+    /// What the granted permits are expected to deliver.
+    pub(super) fn requested_bytes(&self) -> u64 {
+        self.backlog_bytes().min(self.permits.max(0).cast_unsigned() * self.bytes_per_message.unwrap_or(0))
+    }
+
+    pub(super) fn takes_turns(&self, share: u64) -> bool {
+        self.has_served && share < TURN_BYTES && self.backlog_bytes() > share
+    }
+
+    pub(super) fn awaits_turn(&self, share: u64) -> bool {
+        self.takes_turns(share) && self.permits <= 0 && self.buffer.is_empty()
+    }
+
+    /// The size of a turn, if a response may have `bytes_max` of this partition. The last turn leaves permits for new records.
+    pub(super) fn turn_bytes(&self, share: u64, bytes_max: u64) -> u64 {
+        let bytes = TURN_BYTES.min(bytes_max.max(share)).min(self.backlog_bytes().saturating_add(share));
+        bytes.max(self.bytes_per_message.unwrap_or(0).min(TURN_BYTES))
+    }
+
+    /// Reads up to `share` bytes ahead, unless the partition takes turns.
+    pub(super) fn read_ahead(&mut self, share: u64, out: &mut Output) {
+        if !self.takes_turns(share) {
+            self.grant(share, out);
+        }
+    }
+
     /// Grants permits to read up to `target` bytes ahead.
-    pub(super) fn read_ahead(&mut self, target: u64, out: &mut Output) {
+    pub(super) fn grant(&mut self, target: u64, out: &mut Output) {
         let room = target.saturating_sub(self.buffered_bytes);
         let wanted = self.bytes_per_message.map_or(1, |size| room.div_ceil(size).min(PERMITS_MAX)).cast_signed();
         if wanted > 0 && self.permits <= wanted / 2 {
@@ -207,6 +249,7 @@ impl Reader {
         }
         if let Some(position) = last {
             self.buffered_bytes -= consumed;
+            self.has_served = true;
             out.effects.push(Effect::Consumed(consumed));
             let acked = AckedIds::Cumulative(AckedId { position, ack_set: Vec::new() });
             out.request(ClientRequest::Ack(AckRequest { consumer_id: self.id, request_id: None, acked, txn: None }));
@@ -217,9 +260,11 @@ impl Reader {
     /// Reads the bounds again if they are old. They are the high watermark, from which clients compute their lag.
     pub(super) fn refresh(&mut self, now: Mono) -> Option<Fallible<Refreshed>> {
         let is_behind = self.is_behind();
-        let is_active = is_behind || self.has_data() || self.bounds.end > self.end_at_refresh;
+        // Without permits, a reader that is behind only waits for its turn.
+        let is_active = (is_behind && self.permits > 0) || self.has_data() || self.bounds.end > self.end_at_refresh;
         self.refreshed_at.take_if(|at| now.since(*at) >= if is_active { ACTIVE_REFRESH } else { IDLE_REFRESH })?;
-        let (consumer_id, may_have_gap) = (self.id, is_behind && self.buffer.is_empty() && self.reads_empty_batches);
+        let (consumer_id, may_have_gap) =
+            (self.id, is_behind && self.permits > 0 && self.buffer.is_empty() && self.reads_empty_batches);
         Some(scope::offsets(self.log.clone(), OffsetQuery::Bounds).and_then(move |offsets| {
             let last = match may_have_gap {
                 true => scope::call(move |request_id| ClientRequest::GetLastMessageId { request_id, consumer_id }),

@@ -1,6 +1,7 @@
 //! A session against scripted broker events.
 
 mod fetch;
+mod fetch_turns;
 mod share;
 
 use super::*;

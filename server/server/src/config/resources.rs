@@ -73,6 +73,7 @@ pub struct Resources {
     /// The part of the entry cache that one topic may use.
     pub topic_cache_bytes: u64,
     pub block_cache_bytes: u64,
+    pub log_extent_bytes: u64,
     pub publish_buffer_bytes: u64,
     pub throttle_queue_bytes: u64,
     /// Per tenant: messages that consumers' sockets have not taken yet.
@@ -80,6 +81,8 @@ pub struct Resources {
     pub key_index_bytes: u64,
     /// Per shard, since a client may connect to each.
     pub connections_max: u64,
+    /// The entry cache without the part that only spare memory adds.
+    needed_cache_bytes: u64,
     bulk_write_percent: u32,
     bulk_read_percent: u32,
 }
@@ -101,6 +104,7 @@ impl Resources {
         let cache_bytes = usize::try_from(self.block_cache_bytes).unwrap_or(usize::MAX) / self.disks;
         DiskOptions {
             cache_bytes,
+            extent_bytes: self.log_extent_bytes / self.disks as u64,
             reader_threads: self.disk_read_threads,
             bulk_write_percent: self.bulk_write_percent,
             bulk_read_percent: self.bulk_read_percent,
@@ -136,7 +140,7 @@ impl Resources {
     }
 
     /// Each memory budget, by its label in the metrics.
-    pub fn budgets(&self) -> [(&'static str, u64); 6] {
+    pub fn budgets(&self) -> [(&'static str, u64); 7] {
         [
             ("entry_cache", self.entry_cache_bytes),
             ("block_cache", self.block_cache_bytes),
@@ -144,6 +148,7 @@ impl Resources {
             ("throttle_queue", self.throttle_queue_bytes),
             ("dispatch_buffer", self.dispatch_buffer_bytes),
             ("key_index", self.key_index_bytes),
+            ("log_extents", self.log_extent_bytes),
         ]
     }
 }
@@ -169,8 +174,10 @@ impl ServerConfig {
         let shards = given.shards.unwrap_or(auto_shards);
         let budget = |mebibytes: usize, fraction: u64| (mebibytes as u64 * MIB).min(limit / fraction);
         let entry_cache = budget(64 * cores.max(shards).max(2), 8).max(CACHE_BYTES_MIN * shards as u64);
-        let entry_cache_bytes = given.entry_cache_bytes.unwrap_or(entry_cache);
-        let shard_cache = entry_cache_bytes / shards as u64;
+        let needed_cache_bytes = given.entry_cache_bytes.unwrap_or(entry_cache);
+        // Spare memory serves more topics, not more of one topic, whose entries are cheap to read from the log.
+        let entry_cache_bytes = given.entry_cache_bytes.unwrap_or(entry_cache.max(limit / 16));
+        let shard_cache = needed_cache_bytes / shards as u64;
         let topic_cache = (shard_cache / 8).clamp(16 * MIB, 64 * MIB).min(shard_cache / 2);
         let block_cache = budget(32 * cores.max(disks).max(2), 16).max(CACHE_BYTES_MIN * disks as u64);
         let publish_buffer = budget(64 * shards, 16).max(PENDING_BYTES_CONN_MAX * shards as u64);
@@ -184,7 +191,9 @@ impl ServerConfig {
             disk_read_threads: given.disk_read_threads.unwrap_or_else(|| (cores / 4).clamp(1, 4)),
             memory_limit_bytes: limit,
             entry_cache_bytes,
-            topic_cache_bytes: given.topic_cache_bytes.unwrap_or(topic_cache).min(shard_cache),
+            topic_cache_bytes: given.topic_cache_bytes.unwrap_or(topic_cache).min(entry_cache_bytes / shards as u64),
+            needed_cache_bytes,
+            log_extent_bytes: limit / 32,
             block_cache_bytes: given.block_cache_bytes.unwrap_or(block_cache),
             publish_buffer_bytes: given.publish_buffer_bytes.unwrap_or(publish_buffer),
             throttle_queue_bytes: budget(256 * shards, 8),
@@ -222,7 +231,7 @@ impl ServerConfig {
         let resources = self.resources();
         let offload = self.offload.driver.as_ref().map_or(0, |_| self.offload.cache.memory_bytes);
         let [entries, blocks, publishes, offload] =
-            [resources.entry_cache_bytes, resources.block_cache_bytes, resources.publish_buffer_bytes, offload]
+            [resources.needed_cache_bytes, resources.block_cache_bytes, resources.publish_buffer_bytes, offload]
                 .map(|bytes| bytes / MIB);
         let limit = resources.memory_limit_bytes / MIB;
         (entries + blocks + publishes + offload > limit * 2 / 3).then(|| {

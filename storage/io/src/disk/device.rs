@@ -5,7 +5,7 @@ use crate::disk::log_files::LogFiles;
 use crate::disk::open_files::OpenFiles;
 use crate::disk::options::DiskOptions;
 use crate::disk::preparer::Preparer;
-use crate::disk::reader::{Reader, block_cache};
+use crate::disk::reader::{ReadCaches, Reader};
 use crate::disk::recovery::recover_log;
 use crate::disk::shared::{ReadJob, Shared};
 use crate::disk::writer::{Writer, nonce};
@@ -96,9 +96,9 @@ impl LogDevice {
         pool: Vec<FileId>,
     ) -> std::io::Result<Self> {
         let mut device = Self { shared: Arc::clone(&shared), writer: None, others: Vec::new() };
-        let cache = block_cache(shared.options.cache_bytes);
+        let caches = Arc::new(ReadCaches::new(&shared.options));
         for _ in 0..shared.options.reader_threads {
-            let reader = Reader::new(Arc::clone(&shared), cache.clone());
+            let reader = Reader::new(Arc::clone(&shared), Arc::clone(&caches));
             device.others.push(Builder::new().name("disk-reader".into()).spawn(move || reader.run())?);
         }
         let preparer = Preparer::new(Arc::clone(&shared), pool);

@@ -15,6 +15,8 @@ pub struct DiskOptions {
     pub bulk_read_percent: u32,
     /// Size of the block cache, bytes.
     pub cache_bytes: usize,
+    /// Memory for ranges of the log that the readers of interleaved ledgers share, bytes.
+    pub extent_bytes: u64,
     /// Number of reader threads; at least 1.
     pub reader_threads: usize,
     /// Freed files that are kept for reuse; more are deleted.
@@ -32,6 +34,7 @@ impl DiskOptions {
             bulk_write_percent: 200,
             bulk_read_percent: 100,
             cache_bytes: 64 << 20,
+            extent_bytes: 64 << 20,
             reader_threads: 1,
             pool_files_max: 4,
             capacity_bytes: None,

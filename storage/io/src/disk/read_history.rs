@@ -10,7 +10,7 @@ use bookie::disk::FileId;
 use std::collections::BTreeMap;
 
 /// Granularity of the history.
-const GRAIN_BYTES: u64 = 64 << 10;
+const GRAIN_BYTES: u64 = 32 << 10;
 /// More than a page cache holds.
 const FILES_MAX: usize = 1024;
 
@@ -25,7 +25,7 @@ impl ReadHistory {
         if self.0.len() >= FILES_MAX && !self.0.contains_key(&file) {
             self.0.pop_first(); // I1
         }
-        let grain = |at: u64| usize::from(u16::try_from(at / GRAIN_BYTES).unwrap_or(u16::MAX));
+        let grain = |at: u64| (at.min(u32::MAX.into()) / GRAIN_BYTES) as usize;
         let (read, end) = (self.0.entry(file).or_default(), grain(offset + len));
         read.resize(read.len().max(end + 1), false);
         let is_first = !read[grain(offset + len / 2)];

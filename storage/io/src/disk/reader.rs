@@ -2,17 +2,19 @@
 //!
 //! A read within one block fetches the whole block, for nearby reads. A longer (catch-up) read fetches exactly its range,
 //! contiguously and without copying; readers that follow each other request the same ranges. The first long read of a range
-//! bypasses all caches (`read_history`). Long reads are paced (`bookie::schedule`), because the disk may serialize requests. A
-//! selective read of an interleaved ledger goes through the page cache, which the interleaved ledgers share.
+//! bypasses all caches (`read_history`). Long reads are paced (`bookie::schedule`), because the disk may serialize requests.
+//! Short reads that crowd in one part of the log share one long request (`extents`); other short reads use the page cache.
 //!
 //! **Invariants**
-//! - I1  the cache holds only ranges that will never be written again.
+//! - I1  the caches hold only ranges that will never be written again.
 
 use crate::disk::buffer_pool::BufferPool;
 use crate::disk::direct;
+use crate::disk::extents::{self, EXTENT_BYTES, Extents, Lookup};
 use crate::disk::log_files::read_block;
+use crate::disk::options::DiskOptions;
 use crate::disk::read_history::ReadHistory;
-use crate::disk::shared::{ReadJob, Shared};
+use crate::disk::shared::{Mailbox, ReadJob, Shared};
 use bookie::disk::{DiskEvent, DiskReadError, FileId, Selection};
 use bookie::layout::RecordLocator;
 use bytes::Bytes;
@@ -24,6 +26,8 @@ use std::sync::Arc;
 
 /// Bytes fetched for a short read.
 const BLOCK_BYTES: u64 = 256 << 10;
+/// From this size, a part of a selective read costs less as a direct request of its own than from an extent.
+const DIRECT_PART_BYTES: u64 = 96 << 10;
 /// Approximate per-entry overhead of the cache, in bytes.
 const CACHE_ENTRY_OVERHEAD: usize = 256;
 
@@ -35,10 +39,10 @@ pub(crate) struct FileRange {
     len: u64,
 }
 
-pub(crate) type BlockCache = Cache<FileRange, Bytes>;
+type BlockCache = Cache<FileRange, Bytes>;
 
 /// A cache of about `bytes`. S3-FIFO is scan-resistant: one pass over an old log does not evict hot blocks.
-pub(crate) fn block_cache(bytes: usize) -> BlockCache {
+fn block_cache(bytes: usize) -> BlockCache {
     CacheBuilder::new(bytes)
         .with_name("log blocks")
         .with_shards(4)
@@ -47,45 +51,68 @@ pub(crate) fn block_cache(bytes: usize) -> BlockCache {
         .build()
 }
 
-pub(crate) struct Reader {
-    shared: Arc<Shared>,
-    cache: BlockCache,
-    history: ReadHistory,
-    locator: RecordLocator,
+/// What the reader threads of a device share.
+pub(crate) struct ReadCaches {
+    blocks: BlockCache,
+    extents: Mailbox<Extents>,
+    history: Mailbox<ReadHistory>,
     buffers: BufferPool,
 }
 
+impl ReadCaches {
+    pub(crate) fn new(options: &DiskOptions) -> Self {
+        Self {
+            blocks: block_cache(options.cache_bytes),
+            extents: Mailbox::new(Extents::new(options.extent_bytes)),
+            history: Mailbox::new(ReadHistory::default()),
+            buffers: BufferPool::default(),
+        }
+    }
+}
+
+pub(crate) struct Reader {
+    shared: Arc<Shared>,
+    caches: Arc<ReadCaches>,
+}
+
 impl Reader {
-    pub(crate) fn new(shared: Arc<Shared>, cache: BlockCache) -> Self {
-        let (history, locator, buffers) = Default::default();
-        Self { shared, cache, history, locator, buffers }
+    pub(crate) fn new(shared: Arc<Shared>, caches: Arc<ReadCaches>) -> Self {
+        Self { shared, caches }
     }
 
-    pub(crate) fn run(mut self) {
+    pub(crate) fn run(self) {
+        let mut locator = RecordLocator::default();
         while let Some(job) = self.next_job() {
-            let outcome = self.read(&job);
+            let outcome = match &job.only {
+                Some(selection) => self.read_selected(&job, selection, &mut locator),
+                None => self.read(&job),
+            };
             self.shared.emit(DiskEvent::Read { id: job.id, outcome });
         }
     }
 
     fn next_job(&self) -> Option<ReadJob> {
-        let mut inbox = self.shared.reader.lock();
         loop {
+            let has_extents = self.caches.extents.lock().expire(self.shared.now());
+            let mut inbox = self.shared.reader.lock();
             if inbox.closing {
                 return None;
             }
             if let Some(job) = inbox.jobs.pop_front() {
                 return Some(job);
             }
-            inbox = self.shared.reader.wait(inbox);
+            let mailbox = &self.shared.reader;
+            drop(if has_extents { mailbox.wait_timeout(inbox, extents::IDLE_MAX) } else { mailbox.wait(inbox) });
         }
     }
 
-    fn read(&mut self, job: &ReadJob) -> Result<Bytes, DiskReadError> {
-        if let Some(selection) = &job.only {
-            return self.read_selected(job, selection);
-        }
+    fn read(&self, job: &ReadJob) -> Result<Bytes, DiskReadError> {
         let requested = FileRange { file: job.file, start: job.offset, len: u64::from(job.len) };
+        if self.shared.open.has(job.file)
+            && let Some(bytes) = self.read_from_extents(requested)
+        {
+            return Ok(Bytes::copy_from_slice(&bytes));
+        }
         let start = job.offset / BLOCK_BYTES * BLOCK_BYTES;
         let block = FileRange { start, len: BLOCK_BYTES, ..requested };
         let within = requested.start + requested.len <= start + BLOCK_BYTES;
@@ -96,51 +123,95 @@ impl Reader {
         Ok(if range == requested { wanted } else { Bytes::copy_from_slice(&wanted) })
     }
 
-    fn read_selected(&mut self, job: &ReadJob, selection: &Selection) -> Result<Bytes, DiskReadError> {
+    fn read_selected(
+        &self,
+        job: &ReadJob,
+        selection: &Selection,
+        locator: &mut RecordLocator,
+    ) -> Result<Bytes, DiskReadError> {
         let file = self.shared.open.get(job.file).map_err(|error| unreadable(job.file, job.offset, &error))?;
         let file = file.ok_or(DiskReadError::NoSuchFile)?;
-        Ok(self.locator.select(job.file, selection, |range| {
-            let len = usize::try_from(range.end - range.start).unwrap_or(0);
+        Ok(locator.select(job.file, selection, |range| {
+            let part = FileRange { file: job.file, start: range.start, len: range.end - range.start };
+            if let Some(bytes) = self.read_from_extents(part).or_else(|| self.read_first_pass(part, DIRECT_PART_BYTES))
+            {
+                return bytes;
+            }
+            let len = usize::try_from(part.len).unwrap_or(0);
             let block = read_buffered(&self.shared, &file, range.start, len, u64::from(job.len));
             block.map_err(|error| unreadable(job.file, range.start, &error)).unwrap_or_default()
         }))
+    }
+
+    /// Reads a short range from the one or two extents that contain it, if they are in memory or worth loading.
+    fn read_from_extents(&self, range: FileRange) -> Option<Bytes> {
+        if range.len > DIRECT_PART_BYTES {
+            return None;
+        }
+        let len = range.len.min(EXTENT_BYTES - range.start % EXTENT_BYTES);
+        let first = self.read_from_extent(FileRange { len, ..range })?;
+        if len == range.len {
+            return Some(first);
+        }
+        let second = self.read_from_extent(FileRange { start: range.start + len, len: range.len - len, ..range })?;
+        Some([first, second].concat().into())
+    }
+
+    fn read_from_extent(&self, range: FileRange) -> Option<Bytes> {
+        let offset = range.start % EXTENT_BYTES;
+        let extent = FileRange { start: range.start - offset, len: EXTENT_BYTES, ..range };
+        let id = self.is_final(extent).then_some((extent.file, extent.start))?; // I1
+        let lookup = self.caches.extents.lock().lookup(self.shared.now(), id, range.len);
+        let bytes = match lookup {
+            Lookup::Hit(bytes) => bytes,
+            Lookup::Load => {
+                self.read_direct(extent).inspect(|bytes| self.caches.extents.lock().insert(id, bytes.clone()))?
+            }
+            Lookup::Miss => return None,
+        };
+        Some(slice(&bytes, offset, offset + range.len))
     }
 
     fn is_final(&self, range: FileRange) -> bool {
         self.shared.is_final(range.file, range.start + range.len)
     }
 
-    fn read_range(&mut self, range: FileRange) -> Result<Bytes, DiskReadError> {
+    fn read_range(&self, range: FileRange) -> Result<Bytes, DiskReadError> {
         let unreadable = |error: io::Error| unreadable(range.file, range.start, &error);
         if !self.shared.open.has(range.file) {
             return Err(DiskReadError::NoSuchFile);
         }
-        if let Some(cached) = self.cache.get(&range) {
+        if let Some(cached) = self.caches.blocks.get(&range) {
             return Ok(cached.value().clone());
         }
         let file = self.shared.open.get(range.file).map_err(unreadable)?.ok_or(DiskReadError::NoSuchFile)?;
         let cacheable = self.is_final(range); // I1; checked before the read.
         let len = usize::try_from(range.len).unwrap_or(usize::MAX);
-        if let Some(bytes) = self.read_first_pass(range, len) {
+        if let Some(bytes) = self.read_first_pass(range, BLOCK_BYTES) {
             return Ok(bytes);
         }
         let bytes = read_buffered(&self.shared, &file, range.start, len, range.len).map_err(unreadable)?;
         if cacheable {
-            self.cache.insert(range, bytes.clone());
+            self.caches.blocks.insert(range, bytes.clone());
         }
         Ok(bytes)
     }
 
-    /// Reads with direct I/O. `None` means: use the page cache. Errors also give `None`; the buffered read reports them.
-    fn read_first_pass(&mut self, range: FileRange, len: usize) -> Option<Bytes> {
-        if range.len <= BLOCK_BYTES || !self.history.record_read(range.file, range.start, range.len) {
-            return None;
-        }
+    /// Reads a range of more than `above_bytes` with direct I/O, unless it was read before.
+    fn read_first_pass(&self, range: FileRange, above_bytes: u64) -> Option<Bytes> {
+        let is_first =
+            range.len > above_bytes && self.caches.history.lock().record_read(range.file, range.start, range.len);
+        is_first.then(|| self.read_direct(range))?
+    }
+
+    /// An error gives `None`; the buffered read that follows reports it.
+    fn read_direct(&self, range: FileRange) -> Option<Bytes> {
+        let len = usize::try_from(range.len).ok()?;
         let read_at = |file: &File, room: &mut [u8], offset| {
             let len = room.len();
             self.shared.paced(|bytes_max| file.read_at(&mut room[..len.min(bytes_max)], offset))
         };
-        direct::read(&self.shared.files.log_path(range.file), range.start, len, &self.buffers, read_at).ok()
+        direct::read(&self.shared.files.log_path(range.file), range.start, len, &self.caches.buffers, read_at).ok()
     }
 }
 

@@ -72,8 +72,14 @@ impl ManagedLedger {
         read_path.read(from, ReadLimits { entries_max, bytes_max, is_sparse: true }, env)
     }
 
-    /// Evicts tail entries that every cursor has acknowledged, keeping `kept_bytes` for new readers.
+    /// Evicts tail entries that every cursor has acknowledged, keeping `kept_bytes` for new readers. A log with a retention and
+    /// no cursor evicts nothing: its readers, such as Kafka's consumers, keep their positions elsewhere.
     pub fn evict_consumed(&mut self, kept_bytes: u64) {
+        let retention = self.cx.options.retention;
+        let retains = retention.bytes != Some(0) && retention.time.is_none_or(|time| !time.is_zero());
+        if retains && self.cursors.set().slowest().is_none() {
+            return;
+        }
         self.read_path.evict_consumed(kept_bytes, self.cursors.set(), &self.chain);
     }
 

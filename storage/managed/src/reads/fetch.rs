@@ -3,12 +3,42 @@
 use crate::Entry;
 use crate::cache::cost;
 use crate::record::ManagedRecord;
-use base::LedgerId;
+use base::{LedgerId, Mono};
 use crypt::KeyParams;
 use std::ops::Range;
+use std::time::Duration;
 
 /// Read-ahead window, in multiples of the reader's last read; capped at a quarter of the budget.
 const READS_AHEAD: u64 = 8;
+
+/// Without a read for this long, a log's readers have paused.
+const PAUSE: Duration = Duration::from_millis(50);
+
+/// What a log's readers have read since they last paused. It limits read-ahead, because a consumer of many partitions reads each
+/// in short bursts, and a full window for all of them would fill the cache long before it is needed.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Burst {
+    served_at: Option<Mono>,
+    /// `None` before the first pause.
+    bytes: Option<u64>,
+}
+
+impl Burst {
+    pub(super) fn record_request(&mut self, now: Mono) {
+        if self.served_at.take_if(|at| now.since(*at) >= PAUSE).is_some() {
+            self.bytes = Some(0);
+        }
+    }
+
+    pub(super) fn record_served(&mut self, now: Mono, entries: &[Entry]) {
+        self.served_at = Some(now);
+        self.bytes = self.bytes.map(|bytes| bytes + entries.iter().map(cost).sum::<u64>());
+    }
+
+    pub(super) fn read_ahead_bytes_max(&self) -> u64 {
+        self.bytes.unwrap_or(u64::MAX)
+    }
+}
 
 /// A reader's read-ahead window.
 #[derive(Clone, Copy, Debug)]

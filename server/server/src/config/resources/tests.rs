@@ -23,7 +23,7 @@ fn standard() -> BrokerOptions {
 
 #[test]
 fn two_cores_get_the_standard_options() {
-    let resources = config(2, 4096, "").unwrap().resources();
+    let resources = config(2, 4096, "memory_limit_bytes=2GiB").unwrap().resources();
     assert_eq!(format!("{:?}", resources.broker_options(standard())), format!("{:?}", standard()));
     assert_eq!(resources.disk_options(), DiskOptions::standard());
     assert_eq!(resources.bookie_options(), BookieOptions::standard());
@@ -50,6 +50,12 @@ fn budgets_are_divided_among_shards_and_disks() {
     let shard = resources.broker_options(standard());
     assert_eq!((shard.cache_bytes_max, shard.pending_bytes_max), (256 * MIB, 64 * MIB));
     assert_eq!(resources.disk_options().cache_bytes, 512 << 20);
+}
+
+#[test]
+fn spare_memory_enlarges_the_entry_cache_and_makes_no_setting_invalid() {
+    let resources = config(2, 65_536, "memory_limit_bytes=32GiB block_cache_bytes=21GiB").unwrap().resources();
+    assert_eq!((resources.entry_cache_bytes, resources.topic_cache_bytes), (2048 * MIB, 16 * MIB));
 }
 
 #[test]

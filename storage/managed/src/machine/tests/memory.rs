@@ -1,7 +1,7 @@
 //! Tests of the tail cache and read-ahead.
 
 use super::fixture::{TestLog, options};
-use crate::{ManagedEffect, ManagedOptions, Read};
+use crate::{ManagedEffect, ManagedOptions, Read, Retention};
 use base::Position;
 
 fn rig(cache_bytes_max: u64) -> TestLog {
@@ -20,6 +20,34 @@ fn the_tail_keeps_what_the_slowest_cursor_still_needs_and_a_little_for_the_next(
     rig.ack_up_to(slow, positions[99]).unwrap();
     rig.log.evict_consumed(1000);
     assert!((1..=1000).contains(&rig.log.read_path().cache_bytes()));
+}
+
+#[test]
+fn without_cursors_only_a_log_with_a_retention_keeps_its_tail() {
+    let evicted = [Retention::NONE, Retention::FOREVER].map(|retention| {
+        let mut rig =
+            TestLog::new(ManagedOptions { retention, cache_bytes_max: 1 << 20, ledger_entries_max: 1000, ..options() });
+        rig.add(0..100);
+        rig.log.evict_consumed(0);
+        rig.log.read_path_mut().take_counts().evicted_entries
+    });
+    assert_eq!(evicted, [100, 0]);
+}
+
+#[test]
+fn less_is_read_ahead_after_a_pause() {
+    let [steady, paused] = [0, 60].map(|pause_ms| {
+        let mut rig = rig(1 << 20);
+        let positions = rig.add(0..300);
+        rig.log.read_path_mut().evict_to(0);
+        for (from, entries_max) in [(0, 1), (1, 10)] {
+            let _ = rig.log.read(rig.now, positions[from], entries_max, 1 << 20, &mut rig.fx);
+            rig.drive();
+            rig.now.mono = rig.now.mono + std::time::Duration::from_millis(pause_ms);
+        }
+        rig.log.read_path_mut().take_counts().miss_entries
+    });
+    assert!(paused * 2 < steady, "{paused} {steady}");
 }
 
 #[test]

@@ -1,0 +1,62 @@
+//! Divides a connection's read-ahead among its partitions.
+//!
+//! Each partition may read an even share ahead. With many partitions that is one batch, and every batch of a backlog would cost
+//! the broker a permit, a read and an acknowledgement. Partitions whose backlog exceeds their share therefore take turns.
+//!
+//! **Invariants**
+//! - I1  a turn starts only while the named partitions have buffered or requested less than [`READ_AHEAD_BYTES`] with it.
+//! - I2  a partition that delivers nothing in its turn, as when it is throttled, delays the others by at most [`TURN_TIME`].
+//! - I3  the partition whose last turn is the oldest is next, in whatever order the client names them.
+
+use super::reader::Reader;
+use super::{Fetcher, Partition, READ_AHEAD_BYTES, State};
+use crate::task::Output;
+use base::Mono;
+use std::time::Duration;
+
+pub(super) const TURN_TIME: Duration = Duration::from_millis(50);
+
+impl Fetcher {
+    pub(super) fn share(&self) -> u64 {
+        READ_AHEAD_BYTES / self.by_id.len().max(1) as u64
+    }
+
+    /// Starts as many turns as fit (I1). Returns whether any partition takes turns.
+    pub(super) fn start_turns(&mut self, now: Mono, out: &mut Output) -> bool {
+        let (share, mut room, mut queue) = (self.share(), READ_AHEAD_BYTES, Vec::new());
+        let mut has_turns = false;
+        for wanted in &self.session.wanted {
+            let Some(Partition { state: State::Open(reader), .. }) = self.by_id.get_mut(&wanted.reader) else {
+                continue;
+            };
+            // Its share grows when other partitions leave.
+            reader.read_ahead(share, out);
+            room = room.saturating_sub(reserved_bytes(now, reader));
+            has_turns |= reader.takes_turns(share);
+            if reader.awaits_turn(share) {
+                queue.push((reader.last_turn, wanted.reader, reader.turn_bytes(share, wanted.bytes_max as u64)));
+            }
+        }
+        queue.sort_unstable(); // I3
+        for (_, id, bytes) in queue {
+            let (Some(rest), Some(reader)) = (room.checked_sub(bytes), self.reader(id)) else { break };
+            (room, reader.last_turn, reader.turn_until) = (rest, out.next_id(), now + TURN_TIME);
+            reader.grant(bytes, out);
+        }
+        has_turns
+    }
+
+    /// Gives every named partition its share, because the turns have not filled a response (I2).
+    pub(super) fn skip_turns(&mut self, out: &mut Output) {
+        let share = self.share();
+        for wanted in &self.session.wanted {
+            if let Some(Partition { state: State::Open(reader), .. }) = self.by_id.get_mut(&wanted.reader) {
+                reader.grant(share, out);
+            }
+        }
+    }
+}
+
+fn reserved_bytes(now: Mono, reader: &Reader) -> u64 {
+    reader.buffered_bytes + if now < reader.turn_until { reader.requested_bytes() } else { 0 }
+}
