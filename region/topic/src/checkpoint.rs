@@ -70,7 +70,7 @@ impl Checkpointing {
                 && path.log.state().observed() > Position::EARLIEST
         };
         if !path.log.state().needs_checkpoint() && !delays_release() {
-            return;
+            return self.shorten_replay(path, env);
         }
         let since = self.saved.unwrap_or(Position::EARLIEST);
         let entries_max = env.core.options.sim_overrides.map(|overrides| overrides.checkpoint_entries);
@@ -83,6 +83,16 @@ impl Checkpointing {
             self.due = checkpoint_delay(&path.log).map(|delay| env.now.mono + delay);
         }
         path.log.schedule_dedup_expiry(env);
+    }
+
+    /// Saves a long replicated log's state even if it is empty: the next owner would search the log for other regions' entries.
+    pub(crate) fn shorten_replay(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
+        let DataPath { log, .. } = path;
+        if !log.settings().remote_regions.is_empty()
+            && log.chain().bytes_after(log.ledger().cursors().durable_checkpoint()) >= BYTES
+        {
+            self.save_checkpoint(path, env);
+        }
     }
 
     /// Saves at once after a topic's first idempotent batch, because only a checkpoint makes the next owner replay the log.

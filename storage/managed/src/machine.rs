@@ -42,7 +42,7 @@ use crate::read_path::{ReadEnv, ReadPath};
 use crate::record::{CreateTxn, ManagedRecord};
 use crate::store::{RecordStore, StoreOutcome};
 use crate::trimmer::Trimmer;
-use crate::{ManagedEffect, ManagedEvent, ManagedOptions, OpenError, OpenMode};
+use crate::{CheckpointRule, ManagedEffect, ManagedEvent, ManagedOptions, OpenError, OpenMode};
 use base::{LedgerId, Mono, NodeId, Now, OwnerId, RequestId, earliest};
 use meta_api::{Compare, MetaResponse, Write};
 use phase::Phase;
@@ -105,10 +105,11 @@ impl ManagedLedger {
     pub fn create_txn(&self) -> CreateTxn {
         let key = self.cx.key.clone();
         let compare = std::iter::once(Compare::Absent { key: key.clone() }).chain(self.cx.options.guard.clone());
-        CreateTxn {
-            compare: compare.collect(),
-            write: Write::Put { key, value: encode_json(&ManagedRecord::created()) },
-        }
+        CreateTxn { compare: compare.collect(), write: Write::Put { key, value: encode_json(&self.first_record()) } }
+    }
+
+    fn first_record(&self) -> ManagedRecord {
+        ManagedRecord { stateless: self.cx.options.checkpoint == CheckpointRule::Unused, ..ManagedRecord::created() }
     }
 
     /// Opens a log whose [`Self::create_txn`] was committed at this version. The caller must discard the effects of
@@ -119,7 +120,7 @@ impl ManagedLedger {
     pub fn open_created(&mut self, now: Now, version: u64, fx: &mut Fx) {
         let Phase::Opening(opening) = &self.phase else { panic!("open_created is called only while opening") };
         let opened = opening.created();
-        self.store = RecordStore::new(ManagedRecord::created(), Some(version));
+        self.store = RecordStore::new(self.first_record(), Some(version));
         self.finish_open(now, Some(opened), fx);
         self.settle(now, fx);
     }

@@ -133,6 +133,9 @@ pub struct ManagedRecord {
     /// Whether every owner so far has metered the log; versions without metering drop this field.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub metered: bool,
+    /// Whether every owner so far has opened the log with `CheckpointRule::Unused`. Older versions drop it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub stateless: bool,
     /// The ledgers beside the chain; never empty.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) attached: Option<Box<Attached>>,
@@ -273,6 +276,7 @@ impl ManagedRecord {
             freed: Position::EARLIEST,
             next_index: 0,
             metered: true,
+            stateless: false,
             attached: None,
             marks: None,
             restored: None,

@@ -101,13 +101,23 @@ pub struct RecordStore {
     postponed: Option<Box<Postponed>>,
     /// Ledgers in the record when this owner read it.
     ledgers_at_open: u32,
+    was_stateless: bool,
 }
 
 impl RecordStore {
     pub(crate) fn new(record: ManagedRecord, version: Option<u64>) -> Self {
         let (ledgers_at_open, removes) = (u32::try_from(record.ledgers.len()).unwrap_or(u32::MAX), Removes::Nothing);
-        let version = version.and_then(NonZeroU64::new);
-        Self { record, version, queued: Vec::new(), in_flight: None, removes, postponed: None, ledgers_at_open }
+        let (version, was_stateless) = (version.and_then(NonZeroU64::new), record.stateless);
+        Self {
+            record,
+            version,
+            queued: Vec::new(),
+            in_flight: None,
+            removes,
+            postponed: None,
+            ledgers_at_open,
+            was_stateless,
+        }
     }
 
     /// Queues a change; `pump` sends it.
@@ -326,6 +336,11 @@ impl RecordStore {
     /// Whether every owner of this log has metered it.
     pub fn is_metered(&self) -> bool {
         self.record.metered
+    }
+
+    /// [`ManagedRecord::stateless`] before this owner's takeover.
+    pub fn was_stateless(&self) -> bool {
+        self.was_stateless
     }
 
     /// The pages of the record, for the open to load them.

@@ -1,12 +1,13 @@
 //! Tests of entries that arrive from another region.
 
-use super::regions::{fixture, from_west, to_west};
-use crate::fixture::clients::earliest;
+use super::regions::{fixture, from_west, replicate, to_west, unreplicated};
+use crate::fixture::clients::{earliest, named};
 use crate::fixture::{TOPIC, TestBroker};
 use api::admin_command::TopicOp;
 use base::{EntryData, LedgerId, Position, TopicName};
 use bytes::Bytes;
 use tenancy::{ClusterData, keys};
+use wire::bookie::BookieRequest;
 use wire::payload::build_body;
 use wire::pulsar::MessageMetadata;
 use wire::pulsar::command_subscribe::SubType;
@@ -138,4 +139,67 @@ fn a_topic_that_closes_ends_the_link_and_a_terminated_one_still_takes_entries() 
     let replies = responses(&mut broker);
     assert!(replies.iter().any(|text| text.starts_with("refused, retry true: the topic is unloaded")), "{replies:?}");
     assert_eq!(read(&mut broker), ["message 1 at 0 w0 from west"]);
+}
+
+/// Connects a producer, and publishes `count` messages of this size.
+fn publish_own(broker: &mut TestBroker, count: u64, bytes: usize) {
+    broker.connect(1);
+    broker.produce(1, named(1, "p"));
+    (0..count).for_each(|sequence| broker.publish(1, sequence, &"x".repeat(bytes)));
+    assert_eq!(broker.lines(1).len() as u64, count + 1);
+}
+
+#[test]
+fn a_log_that_was_never_replicated_is_not_replayed_when_replication_starts() {
+    let mut broker = unreplicated();
+    publish_own(&mut broker, 65, 1 << 20);
+    let own = LedgerId(broker.id(0).ledger_id);
+    broker.topic_op(TopicOp::Unload);
+    for open in ["with the mark", "with the checkpoint"] {
+        broker.restart();
+        broker.hold_storage = true;
+        broker.set_policies(replicate);
+        broker.connect(1);
+        broker.produce(1, named(1, "p"));
+        while broker.lines(1) != ["producer 1 p"] {
+            assert!(!broker.held_storage.is_empty(), "{open}: the topic does not open");
+            for (_, request) in &broker.held_storage {
+                let is_replay =
+                    matches!(request, BookieRequest::Read { ledger, from, .. } if *ledger == own && from.0 < 64);
+                assert!(!is_replay, "replay I4, {open}: {request:?}");
+            }
+            broker.flush_held_storage();
+        }
+        broker.release_storage();
+    }
+}
+
+#[test]
+fn the_watermark_is_found_again_after_a_time_without_replication() {
+    // With deduplication, the topic derives state before replication starts.
+    for deduplication in [false, true] {
+        let mut broker = unreplicated();
+        publish_own(&mut broker, 2, 1);
+        broker.set_policies(|policies| policies.deduplication_enabled = Some(deduplication));
+        broker.set_policies(replicate);
+        assert_eq!(opened(&mut broker), None);
+        entry(&mut broker, -1, 0);
+        broker.restart();
+        broker.set_policies(|_| ());
+        publish_own(&mut broker, 2, 1);
+        broker.set_policies(replicate);
+        broker.sent.clear();
+        assert_eq!(opened(&mut broker), Some(at(0)), "deduplication {deduplication}");
+    }
+}
+
+#[test]
+fn replication_that_starts_while_the_topic_opens_accepts_links() {
+    let mut broker = unreplicated();
+    broker.connect(1);
+    broker.hold_meta = true;
+    broker.produce(1, named(1, "p"));
+    broker.set_policies(replicate);
+    broker.release_meta();
+    assert_eq!(opened(&mut broker), None);
 }

@@ -5,7 +5,7 @@ use crate::fixture::{TestBroker, options};
 use api::io::{BrokerInput, RegionEvent};
 use base::{RegionId, RegionName};
 use std::collections::BTreeSet;
-use tenancy::{ClusterData, keys};
+use tenancy::{ClusterData, Policies, keys};
 use wire::region::RegionFrame;
 
 pub(super) fn west() -> RegionName {
@@ -14,18 +14,28 @@ pub(super) fn west() -> RegionName {
 
 /// A producer on connection 1, and a connection to the other region.
 pub(super) fn fixture() -> TestBroker {
+    let mut broker = unreplicated();
+    broker.set_policies(replicate);
+    broker.handle(BrokerInput::Region(RegionEvent::Up { region: west() }));
+    broker.connect(1);
+    broker.produce(1, named(1, "p"));
+    assert_eq!(broker.lines(1), ["producer 1 p"]);
+    broker
+}
+
+/// A broker that knows both regions.
+pub(super) fn unreplicated() -> TestBroker {
     let east = RegionName::parse("east").unwrap();
     let mut broker = TestBroker::new(options(), |_| ());
     for (name, number) in [(&east, 1), (&west(), 2)] {
         let data = ClusterData { number: Some(RegionId(number)), ..ClusterData::default() };
         broker.put(keys::cluster_key(name), &data);
     }
-    broker.set_policies(|policies| policies.replication_clusters = BTreeSet::from([east, west()]));
-    broker.handle(BrokerInput::Region(RegionEvent::Up { region: west() }));
-    broker.connect(1);
-    broker.produce(1, named(1, "p"));
-    assert_eq!(broker.lines(1), ["producer 1 p"]);
     broker
+}
+
+pub(super) fn replicate(policies: &mut Policies) {
+    policies.replication_clusters = BTreeSet::from([RegionName::parse("east").unwrap(), west()]);
 }
 
 pub(super) fn from_west(broker: &mut TestBroker, frame: RegionFrame) {

@@ -7,6 +7,8 @@
 //!   store. Like trimming, a release waits for open transactions, and for the checkpoint while any state is derived from the log.
 //! - I3  a log without a checkpoint that ends with a batch of an idempotent producer was closed before its first checkpoint was
 //!   durable, and its tail is replayed. Until that checkpoint, no other message follows such a batch.
+//! - I4  a log whose record is `stateless` has no entry of another region, so enabling replication does not replay it. It accepts
+//!   links only after a reopen has cleared that mark.
 
 use crate::TopicEnv;
 use crate::log::requests::{ReadResult, Requester, Ticket};
@@ -100,10 +102,11 @@ impl TopicLog {
         let restored = self.ledger.store().record().restored();
         restored.iter().for_each(|restored| self.state.skip_restored(restored, self.ledger.chain()));
         let until = self.ledger.chain().last_confirmed();
-        let all = had_checkpoint || self.settings.derives_state();
+        let needs_origins = !self.settings.remote_regions.is_empty() && !self.ledger.store().was_stateless(); // I4
+        let all = had_checkpoint || needs_origins || self.is_dedup_enabled();
         let mode = if all { ReplayMode::All } else { ReplayMode::LastOnly };
         let next = match mode {
-            ReplayMode::All if had_checkpoint || !self.settings.remote_regions.is_empty() => {
+            ReplayMode::All if had_checkpoint || needs_origins => {
                 self.ledger.chain().next(self.state.observed()) // I1
             }
             ReplayMode::All => self.replay_start_without_checkpoint(),
@@ -115,6 +118,11 @@ impl TopicLog {
         let replay = Replay { next, until, mode };
         self.phase = Phase::Opening(Opening::Replay(replay));
         self.continue_replay(env)
+    }
+
+    /// Whether replication was enabled after the log began to open (I4).
+    pub(crate) fn must_reopen_to_replicate(&self) -> bool {
+        !self.settings.remote_regions.is_empty() && self.ledger.store().record().stateless
     }
 
     /// Whether only batches of idempotent producers may be added now (I3).

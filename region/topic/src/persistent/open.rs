@@ -146,6 +146,9 @@ impl Topic {
     }
 
     fn become_ready(&mut self, load: SubscriptionLoad, env: &mut TopicEnv<'_>) {
+        if self.path.log.must_reopen_to_replicate() {
+            return self.abort("the topic reopens to start replication".to_owned(), env);
+        }
         env.debug(self.path.log.name(), format_args!("topic loaded"));
         self.path.log.become_ready(env.now);
         self.compaction.open(&mut self.path.log, env);
@@ -167,6 +170,7 @@ impl Topic {
         self.path.replication.replicated.refresh_all_replicated(&self.path.log, &mut self.path.subs, env);
         self.path.replication.replicated.fence_service_acks(&mut self.path.log, &mut self.path.subs, env);
         self.path.reconcile_links(env);
+        self.checkpointing.shorten_replay(&mut self.path, env);
         self.await_commits_after_failover(env);
         self.compaction.consider_compaction(&mut self.path.log, env);
         for call in std::mem::take(&mut self.clients.waiters) {

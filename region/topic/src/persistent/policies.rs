@@ -17,8 +17,9 @@ impl Topic {
             &self.path.log.settings().policies.rates,
             env.core,
         );
-        if self.path.log.is_ready() && !self.path.log.settings().remote_regions.is_empty() && !before.derives_state() {
-            // Reopen, because exact replication needs a replay of the stored entries. In-flight publishes get their receipts as
+        let lacks_origins = !self.path.log.settings().remote_regions.is_empty() && !before.derives_state();
+        if self.path.log.is_ready() && (lacks_origins || self.path.log.must_reopen_to_replicate()) {
+            // Reopen, because exact replication needs the origins of the stored entries. In-flight publishes get their receipts as
             // before: there is no link to wait for yet.
             return self.begin_close(env);
         }

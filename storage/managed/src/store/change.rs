@@ -1,5 +1,6 @@
 //! The changes of a managed ledger's record, and the conditions and writes of each.
 
+use crate::CheckpointRule;
 use crate::context::{Context, encode_json};
 use crate::record::attached::AttachedChange;
 use crate::record::offloaded::OffloadChange;
@@ -89,6 +90,11 @@ pub(super) fn delete_ledger(ledger: LedgerId, writes: &mut Vec<Write>) {
     writes.push(Write::Delete { key: ledger.key() });
 }
 
+fn take_over(cx: &Context, proposed: &mut ManagedRecord) {
+    (proposed.epoch, proposed.serial) = (Epoch(proposed.epoch.0 + 1), 0);
+    proposed.stateless &= cx.options.checkpoint == CheckpointRule::Unused;
+}
+
 /// Applies one change to the proposed record and the transaction.
 pub(super) fn apply_change(
     change: &Change,
@@ -100,7 +106,7 @@ pub(super) fn apply_change(
     match change {
         // Seeded bug (RecordStore I2): opening does not raise the epoch.
         Change::TakeOver if base::seeded::is_active("Managed(TakeoverWithoutEpoch)") => (),
-        Change::TakeOver => (proposed.epoch, proposed.serial) = (Epoch(proposed.epoch.0 + 1), 0),
+        Change::TakeOver => take_over(cx, proposed),
         Change::StartLedger { ledger, metadata, key, start } => {
             put_ledger(*ledger, metadata, compare, writes);
             let (bookies, key, start) = (Box::default(), *key, *start);

@@ -84,6 +84,9 @@ impl Links {
             let reason = format!("namespace {} does not replicate with region {from} here", log.name().namespace());
             return refuse(true, reason);
         }
+        if log.must_reopen_to_replicate() {
+            return refuse(true, "the topic reopens to start replication".to_owned());
+        }
         let mut fx = Effects::new();
         let incarnation = log.record().incarnation;
         let options = ReceiverOptions::standard();
