@@ -39,6 +39,7 @@ pub(crate) fn evaluate(facts: &Facts) -> Vec<Finding> {
     found.extend(volumes(facts));
     found.extend(metadata(facts));
     found.extend(memory(facts));
+    found.extend(shards(facts));
     found.extend(repair(facts));
     found.extend(lag(facts));
     found.extend(failovers(facts));
@@ -207,6 +208,16 @@ fn memory(facts: &Facts) -> Vec<Finding> {
     nodes.sort_by_key(|(free, _)| *free);
     let all = nodes.into_iter().map(|(_, found)| found).enumerate();
     all.filter(|(index, found)| *index == 0 || found.level > Level::Ok).map(|(_, found)| found).collect()
+}
+
+fn shards(facts: &Facts) -> impl Iterator<Item = Finding> {
+    let all = move || samples(facts, "meridian_shard_saturated");
+    all().filter(|(.., saturated)| *saturated > 0).filter_map(move |(id, labels, _)| {
+        let shard: usize = labels.rsplit('"').nth(1)?.parse().ok()?;
+        let remedy = server::saturation_remedy(shard, all().filter(|(node, ..)| *node == id).count());
+        let cause = format!("shard {shard} of node {id} is saturated while other cores are idle");
+        Some(Warning.of("shards", cause).remedy(remedy))
+    })
 }
 
 /// Only the leader reports replica counts.
@@ -418,7 +429,7 @@ mod tests {
     #[rustfmt::skip]
     fn each_fault_of_a_region_has_its_findings_and_no_others() {
         type Row = (fn(&mut Facts), &'static [(Level, &'static str)], &'static str);
-        let rows: [Row; 27] = [
+        let rows: [Row; 29] = [
             (|_| (), &[], ""),
             (|f| drop(f.reports.remove(&3)), &[(Problem, "nodes"), (Warning, "quorum")], "remove-node 3"),
             (|f| f.reports.extend([2, 3].map(|id| (id, Err("refused".into())))), &[(Problem, "nodes"), (Problem, "nodes"), (Problem, "quorum")], "not a majority"),
@@ -431,6 +442,8 @@ mod tests {
             (|f| add_metric(f, "meridian_metadata_size_bytes{} 9e8\nmeridian_metadata_limit_bytes{} 1e9"), &[(Warning, "metadata")], "858 of 953 MiB"),
             (|f| add_metric(f, "meridian_metadata_size_bytes{} 1e9\nmeridian_metadata_limit_bytes{} 1e9"), &[(Problem, "metadata")], "shorten retention"),
             (|f| add_metric(f, "meridian_memory_pressure{} 1\nmeridian_memory_resident_bytes{} 9e8\nmeridian_memory_limit_bytes{} 1e9"), &[(Warning, "memory")], "node 1 uses 858 of 953 MiB"),
+            (|f| add_metric(f, "meridian_shard_saturated{shard=\"0\"} 1"), &[(Warning, "shards")], "with more --shards"),
+            (|f| add_metric(f, "meridian_shard_saturated{shard=\"0\"} 0\nmeridian_shard_saturated{shard=\"1\"} 1"), &[(Warning, "shards")], "shard 1 of node 1"),
             (|f| add_metric(f, "meridian_under_replicated_entries{a=\"b\"} 12"), &[(Warning, "repair")], "12 entries are under-replicated"),
             (|f| add_metric(f, "meridian_repairs_running{a=\"b\"} 4"), &[(Note, "repair")], "is copying 4 ledgers"),
             (|f| add_metric(f, "meridian_entries_below_ack_quorum{a=\"b\"} 1e3"), &[(Problem, "repair")], "1000 entries"),

@@ -66,6 +66,7 @@ pub use config::ServerConfig;
 pub use console_login::{ConsoleLogin, Grant, LoginError};
 pub use http::pages::{PageRequest, Pages};
 pub use listener::Ports;
+pub use metrics::saturation::saturation_remedy;
 
 /// Creates the identity that all nodes of a region share in `dir`, unless it exists.
 ///

@@ -11,6 +11,7 @@
 mod encoding;
 pub(crate) mod metadata;
 mod process;
+pub(crate) mod saturation;
 mod scrape;
 mod shards;
 pub(crate) mod volume;

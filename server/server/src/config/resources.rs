@@ -2,7 +2,7 @@
 //!
 //! **Invariants**
 //! - I1  defaults grow with the cores or shards, and each takes at most a fixed fraction of the memory limit, or its minimum.
-//! - I2  a node whose `[resources]` are all defaults starts on any machine.
+//! - I2  a node whose `[resources]` are all defaults or `auto` starts on any machine.
 
 use super::{ConfigError, ServerConfig};
 use base::SHARDS_MAX;
@@ -220,8 +220,9 @@ impl ServerConfig {
                 return Err(ConfigError::new(&format!("[resources] {key}"), rule));
             }
         }
+        let is_default = ResourcesConfig { shards: given.shards.or(Some(1)), ..*given } == ResourcesConfig::default();
         match self.memory_shortage() {
-            Some(rule) if *given != ResourcesConfig::default() => Err(ConfigError::new("[resources]", rule)),
+            Some(rule) if !is_default => Err(ConfigError::new("[resources]", rule)),
             _ => Ok(()), // I2
         }
     }

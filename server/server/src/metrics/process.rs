@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
 /// The time unit of `/proc` (`USER_HZ`), regardless of the kernel's tick rate.
-const TICKS_PER_SECOND: f64 = 100.0;
+pub(super) const TICKS_PER_SECOND: f64 = 100.0;
 /// Minimum interval for computing rates, except for the first sample.
 const SPAN_S_MIN: f64 = 1.0;
 const SMOOTHING_S: f64 = 60.0;
@@ -94,7 +94,7 @@ fn totals(root: &Path) -> Totals {
     totals
 }
 
-fn cpu_s(root: &Path) -> Option<f64> {
+pub(super) fn cpu_s(root: &Path) -> Option<f64> {
     let stat = read_to_string(root.join("proc/self/stat")).ok()?;
     // User and system time. Fields are counted after the command name, which may contain any character.
     let ticks = stat.rsplit_once(')')?.1.split_whitespace().skip(11).take(2);
