@@ -90,7 +90,7 @@ REFUSED = [
     ({**OPEN, "auth": {"authorization": {"enabled": True}}}, "needs auth.authentication.enabled"),
     ({**GUARDED, "certs": {"internal_issuer": {"enabled": True}}}, "Secret east-tls-broker"),
     ({**OPEN, "broker": {"ports": {"mqttssl": 8883}}}, "broker.ports.mqttssl needs TLS"),
-    ({**IMAGE, "meridian": {"insecure": True, "shards": "auto"}}, "meridian.shards"),
+    ({**IMAGE, "meridian": {"insecure": True, "shards": "many"}}, "meridian.shards"),
     ({**OPEN, "fullnameOverride": "m" * 46}, "set fullnameOverride"),
     ({**WITNESS, "meridian": {"witness": {"enabled": True}, "worker": {"enabled": True}}}, "a witness has no workers"),
     ({**WITNESS, "broker": {"configData": {"tokenAudience": "a"}}}, "put its settings into meridian.config"),

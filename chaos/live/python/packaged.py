@@ -8,6 +8,7 @@ import shutil
 import socket
 import subprocess
 import sys
+import tomllib
 from contextlib import contextmanager
 from pathlib import Path
 
@@ -92,11 +93,28 @@ def unpack(folder):
     said("dpkg-deb", "--raw-extract", package, root)
     assert said(root / "usr/bin/meridian-worker", "--version").split()[1] == run("--version")[1].split()[1]
     said("md5sum", "--check", "--quiet", "DEBIAN/md5sums", cwd=root)
-    assert (root / (root / "DEBIAN/conffiles").read_text().strip("/\n")).is_file()
     assert (root / "usr/share/meridian/haproxy/haproxy.cfg").read_text() == (ROOT / "deploy/haproxy/haproxy.cfg").read_text()
     for script in ("postinst", "prerm", "postrm"):
         said("sh", "-n", root / "DEBIAN" / script)
     return root
+
+
+def check_configuration(root: Path) -> None:
+    """Only a new installation gets the packaged settings."""
+
+    def script(name: str, *words: str) -> None:
+        # With this `getent`, the script creates no user.
+        said("sh", "-c", 'getent() { :; }; . "$0"', root / "DEBIAN" / name, *words, env={**os.environ, "DPKG_ROOT": str(root)})
+
+    config = root / "etc/meridian/meridian.toml"
+    assert not config.exists(), "an upgrade would replace it"
+    config.write_text("[server]")
+    for previous_version in ("", "0.1.0-1"):
+        script("postinst", "configure", previous_version)
+        assert config.read_text() == "[server]"
+    script("postrm", "purge")
+    script("postinst", "configure", "")
+    assert tomllib.loads(config.read_text())["resources"] == {"shards": "auto"}
 
 
 def check_worker(folder: Path, start: list[str]) -> None:
@@ -135,6 +153,7 @@ def main(folder):
         print("NOT RUN: the package needs dpkg-deb and readelf")
         return
     root = unpack(folder)
+    check_configuration(root)
     text = re.sub("(/usr/bin|/etc)/meridian", rf"{root}\g<0>", (root / "lib/systemd/system/meridian.service").read_text())
     unit = dict(re.findall(r"^(\w+)=(.*)$", text, re.MULTILINE))
     assert unit["Type"] == "notify"

@@ -9,8 +9,9 @@ meridian:
   # A Secret with ca.pem, cert.pem and key.pem of `meridian identity create`. Empty: the chart makes one and keeps it, which
   # needs `helm install`; with `helm template` or Argo CD, name one.
   identitySecret: ""
-  # Broker shards per node, 1 to 64. Threads and caches follow broker.resources.limits (docs/guides/sizing.md).
-  shards: 1
+  # Broker shards per node, 1 to 64, or auto: half the CPU limit of broker.resources, or else half its request. Empty: auto for a new
+  # release of `helm install`; 1 for a release of an older chart, and with `helm template` or Argo CD.
+  shards:
   # Volumes per node for the message log, each as in bookkeeper.volumes.ledgers.
   disks: 1
   # With a size, the metadata log gets its own volume. Choose it at the first install.

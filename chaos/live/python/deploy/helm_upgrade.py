@@ -15,6 +15,7 @@ from helm_chart import CHART, HELM, OPEN, helm
 from pods import one
 
 STATEFUL_SET = "/apis/apps/v1/namespaces/default/statefulsets/east-meridian-broker"
+CONFIG_MAP = "/api/v1/namespaces/default/configmaps/east-meridian-broker"
 KINDS = {"v1": ["Secret", "ConfigMap", "Service"], "apps/v1": ["StatefulSet"], "policy/v1": ["PodDisruptionBudget"]}
 
 
@@ -83,6 +84,34 @@ def check_upgrades(kubeconfig: Path) -> None:
     assert "would delete east-meridian-witness" in helm(OPEN, *words).stderr
 
 
+def check_shards(kubeconfig: Path) -> None:
+    def shards(resources: dict[str, Any] | None, *flags: str, **meridian: object) -> int:
+        chosen = OPEN | {"meridian": {"insecure": True, **meridian}, "broker": {"resources": resources}}
+        words = ("template", "east", CHART, "--kubeconfig", kubeconfig, "--dry-run=server", "--disable-openapi-validation")
+        done = helm(chosen, *words, *flags)
+        assert done.returncode == 0, done.stderr
+        objects = [it for it in yaml.safe_load_all(done.stdout) if it]
+        count = tomllib.loads(one(objects, "ConfigMap")["data"]["meridian.toml"]).get("resources", {}).get("shards", 1)
+        ports = one(objects, "Service", "east-meridian-broker-headless")["spec"]["ports"]
+        assert sum(port["name"].startswith("pulsar") for port in ports) == count, ports
+        return count
+
+    large = {"limits": {"cpu": 8, "memory": "16Gi"}}
+    assert shards(None) == 1
+    assert shards(large) == 4
+    assert shards({"limits": {"cpu": 32, "memory": "1Gi"}}) == 3
+    assert shards({"requests": {"cpu": "12500m", "memory": None}}) == 6
+    assert shards(large, identitySecret="own") == 1, "without access to the cluster, it may be an upgrade"
+    Api.documents["/api/v1/namespaces/default/secrets/own"] = {"apiVersion": "v1", "kind": "Secret"}
+    assert shards(large, identitySecret="own") == 4
+    Api.documents[CONFIG_MAP] = rendered(OPEN | {"meridian": {"insecure": True, "shards": 1}}, "ConfigMap")
+    assert shards(large, "--is-upgrade") == 1
+    assert shards(large, "--is-upgrade", shards="auto") == 4
+    Api.documents[CONFIG_MAP] = rendered(OPEN, "ConfigMap")
+    assert shards(large, "--is-upgrade") == 4
+    del Api.documents[CONFIG_MAP]
+
+
 def check_settings() -> None:
     config = {"node": {"watchdog_ms": None}, "auth": {"metrics_roles": ["a", None]}, "tls": None}
     chosen = OPEN | {"meridian": {"insecure": True, "config": config}, "broker": {"configData": {"sizes": [10485760, None, 0]}}}
@@ -103,6 +132,7 @@ def main(folder: Path) -> None:
         contexts = [{"name": "test", "context": {"cluster": "test", "namespace": "default"}}]
         kubeconfig = folder / "kubeconfig"
         kubeconfig.write_text(json.dumps({"clusters": clusters, "contexts": contexts, "current-context": "test"}))
+        check_shards(kubeconfig)
         check_upgrades(kubeconfig)
         server.shutdown()
 

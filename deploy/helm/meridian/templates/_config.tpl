@@ -24,8 +24,8 @@
 {{- end }}
 {{- $all := dict "server" $server "node" $node }}
 {{- /* Defaults are left out, because older images refuse these settings. */}}
-{{- if gt (int .Values.meridian.shards) 1 }}
-{{- $_ := set $all "resources" (dict "shards" (int .Values.meridian.shards)) }}
+{{- if gt (int (include "meridian.shards" .)) 1 }}
+{{- $_ := set $all "resources" (dict "shards" (int (include "meridian.shards" .))) }}
 {{- $_ := set $server "shard_port_base" ($ports.shardBase | default 6700) }}
 {{- end }}
 {{- with include "meridian.storage" . | fromYaml }}{{ $_ := set $all "storage" . }}{{ end }}

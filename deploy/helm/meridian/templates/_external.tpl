@@ -20,7 +20,7 @@
 
 {{/* The listener's entries, by name in broker.ports. Each block has room for 64 shards, so a new shard count moves no port. */}}
 {{- define "meridian.externalEntries" -}}
-{{- $shards := int .Values.meridian.shards }}
+{{- $shards := int (include "meridian.shards" .) }}
 {{- $all := dict }}
 {{- $_ := set $all "pulsar" (dict "scheme" "pulsar" "port" 7000 "count" $shards) }}
 {{- $_ := set $all "pulsarssl" (dict "scheme" "pulsar+ssl" "port" 7100 "count" $shards) }}

@@ -84,7 +84,7 @@ component: {{ include "meridian.component" . | quote }}
 {{/* The ports of the shards after the first, by name. Clients reach them through the pods' own names. */}}
 {{- define "meridian.shardPorts" -}}
 {{- $open := include "meridian.ports" . | splitList " " }}
-{{- range $shard := untilStep 1 (int .Values.meridian.shards) 1 }}
+{{- range $shard := untilStep 1 (int (include "meridian.shards" .)) 1 }}
 {{- range $offset, $name := list "pulsar" "pulsarssl" "kafka" "kafkassl" }}
 {{- if has $name $open }}
 {{ $name }}-{{ $shard }}: {{ add ($.Values.broker.ports.shardBase | default 6700) (mul 4 (sub $shard 1)) $offset }}

@@ -13,7 +13,8 @@
 {{- fail "broker.storageOffload.bucket must name the bucket, container or directory of the driver" }}
 {{- end }}
 {{- range $key, $count := pick .Values.meridian "shards" "disks" }}
-{{- if or (lt (int $count) 1) (gt (int $count) 64) }}
+{{- $isDerived := and (eq $key "shards") (or (kindIs "invalid" $count) (eq (toString $count) "auto")) }}
+{{- if and (not $isDerived) (or (lt (int $count) 1) (gt (int $count) 64)) }}
 {{- fail (printf "meridian.%s: the chart declares ports and volumes for a fixed count; use 1 to 64" $key) }}
 {{- end }}
 {{- end }}

@@ -4,6 +4,10 @@ metadata:
   name: {{ include "meridian.broker" . }}
   namespace: {{ include "meridian.namespace" . | quote }}
   labels: {{- include "meridian.labels" . | nindent 4 }}
+  {{- if include "meridian.autoShards" . }}
+  annotations:
+    meridian/auto-shards: "true"
+  {{- end }}
 data:
   meridian.toml: |
     {{- include "meridian.toml" . | trim | nindent 4 }}
