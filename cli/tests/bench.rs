@@ -146,13 +146,26 @@ fn all_rows_are_measured_against_baselines_and_goals() {
     let (end, raw) = Run::start("all --rounds 1 --seconds 0.3 --backlog-mib 8 --volume-mib 2 --topics 50").succeeds();
     let rows = raw["rows"].as_object().unwrap();
     let names: Vec<_> = rows.keys().collect();
-    assert_eq!(names, ["catch-up", "fan-out", "unbatched", "publish", "latency", "three-nodes", "many-topics"]);
+    assert_eq!(
+        names,
+        [
+            "catch-up",
+            "catch-up-interleaved",
+            "fan-out",
+            "unbatched",
+            "publish",
+            "latency",
+            "three-nodes",
+            "many-topics"
+        ]
+    );
     for metric in rows.values().flat_map(|row| row["figures"].as_array().unwrap()) {
         assert!(metric["medians"]["meridian"].is_number() || metric["field"] == "/direct_read_mb_per_s", "{metric}");
         assert_eq!(metric["goal"].is_object(), metric["met"].is_boolean(), "{metric}");
         assert!(end.stdout.contains(metric["figure"].as_str().unwrap()), "{metric}");
     }
     assert_eq!(rows["catch-up"]["rounds"][0]["payload_bytes"], 8 << 20);
+    assert_eq!(rows["catch-up-interleaved"]["rounds"][0]["messages"], 200 * 3 * 16);
     assert_eq!(rows["fan-out"]["rounds"][0]["payload_bytes"], 20 << 20);
     assert!(end.stdout.contains("≤ 1024: met"), "{}", end.stdout);
 }
@@ -279,11 +292,12 @@ fn absurd_arguments_are_refused() {
 fn isolation_measures_every_aggressor_beside_its_control_and_only_on_servers_of_its_own() {
     let dir = tempfile::tempdir().unwrap();
     let chart = dir.path().join("chart.svg");
-    let args = format!("isolation --rounds 1 --seconds 0.2 --backlog-mib 4 --chart {}", chart.display());
+    let args =
+        format!("isolation --rounds 1 --seconds 0.2 --backlog-mib 4 --remote-disk . --chart {}", chart.display());
     let (end, raw) = Run::start(&args).succeeds();
     let chart = std::fs::read_to_string(chart).unwrap();
     let rows = raw["rows"].as_object().unwrap();
-    assert_eq!(rows.len(), 11, "{}", end.stdout);
+    assert_eq!(rows.len(), 12, "{}", end.stdout);
     for (name, row) in rows {
         for phase in ["alone", "again", "beside", "control"] {
             let stats = &row["rounds"][0][phase];
@@ -293,6 +307,8 @@ fn isolation_measures_every_aggressor_beside_its_control_and_only_on_servers_of_
             );
         }
         assert!(end.stdout.contains(name) && row["rounds"][0]["ratio_receipt"].as_f64() > Some(0.0), "{name}");
+        let ratio = row["rounds"][0]["ratio_receipt"].as_f64().unwrap();
+        assert!(end.stdout.contains(&format!("{name}, all rounds: receipt p99 ÷ alone {ratio:.2},")), "{}", end.stdout);
         assert!(chart.contains(&format!(">{name}<")) && !chart.contains("NaN"), "{chart}");
     }
     assert!(rows["replication-backlog"]["rounds"][0]["backlog_left"].is_u64());

@@ -47,6 +47,7 @@ pub(super) fn run(args: &AllArgs) -> Result<(), Failure> {
 fn row(name: RowName, args: &AllArgs) -> Result<Row, Failure> {
     Ok(match name {
         RowName::CatchUp => catch_up::row(ConsumerLoad::DEFAULT, args.backlog_mib, args.seconds * 2 / 3)?,
+        RowName::CatchUpInterleaved => catch_up::interleaved(args.backlog_mib, args.seconds * 2 / 3)?,
         RowName::FanOut => fan_out::row(ConsumerLoad::DEFAULT, args.volume_mib, SUBSCRIPTIONS)?,
         RowName::Unbatched => throughput::unbatched(Load::unbatched(args.seconds).up_to(STORED_BYTES_MAX)),
         RowName::Publish => throughput::batched(Load::batched(args.seconds).up_to(STORED_BYTES_MAX)),

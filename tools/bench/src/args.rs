@@ -96,6 +96,7 @@ pub(super) struct Compared {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub(super) enum RowName {
     CatchUp,
+    CatchUpInterleaved,
     FanOut,
     Unbatched,
     Publish,
@@ -287,6 +288,9 @@ pub(super) struct IsolationArgs {
     /// MiB that the cold catch-up reads: several times the server's caches. The replication backlog is three times this
     #[arg(long, value_name = "N", default_value_t = 512, value_parser = mebibytes)]
     pub(super) backlog_mib: u64,
+    /// Also run replication-backlog with the second region's data in this directory, on another disk or a tmpfs
+    #[arg(long, value_name = "DIR")]
+    pub(super) remote_disk: Option<PathBuf>,
     /// Also draw the medians as an SVG chart
     #[arg(long, value_name = "FILE")]
     pub(super) chart: Option<PathBuf>,

@@ -5,7 +5,7 @@ use super::sides::Target;
 use client::clock;
 use client::error::ClientError;
 use client::exit::Failure;
-use client::pulsar::EntryConsumer;
+use client::pulsar::{Client, EntryConsumer};
 use std::time::{Duration, Instant};
 use wire::pulsar::command_ack::AckType;
 use wire::pulsar::command_subscribe::{InitialPosition, SubType};
@@ -26,8 +26,18 @@ pub(super) struct Drain {
 impl Drain {
     /// Subscribes to an existing topic at its start, without sending permits.
     pub(super) async fn open(target: &Target, topic: &str, subscription: &str) -> Result<Self, Failure> {
+        Self::open_with(&target.client(), target, topic, subscription).await
+    }
+
+    /// Like `open`, on the connections of `client`.
+    pub(super) async fn open_with(
+        client: &Client,
+        target: &Target,
+        topic: &str,
+        subscription: &str,
+    ) -> Result<Self, Failure> {
         let failed = |error| target.failed(&format!("while subscribing to {topic}"), error);
-        let connection = target.client().owner(topic).await.map_err(failed)?;
+        let connection = client.owner(topic).await.map_err(failed)?;
         let subscribe = CommandSubscribe {
             topic: topic.to_owned(),
             subscription: subscription.to_owned(),

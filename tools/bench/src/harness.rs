@@ -22,6 +22,8 @@ pub(super) struct Harness {
     probe: Option<ProbeFile>,
     /// Created on first use.
     pub(super) scratch: PathBuf,
+    /// The same on the disk of a second region.
+    pub(super) remote_scratch: Option<PathBuf>,
     /// A name that no earlier run used.
     pub(super) topic: String,
     /// How long a server may stall.
@@ -32,6 +34,10 @@ impl Harness {
     /// # Errors
     /// If the output file could not be written later, or threads cannot be started.
     pub(super) fn new(common: &Common) -> Result<Self, Failure> {
+        Self::with_remote_disk(common, None)
+    }
+
+    pub(super) fn with_remote_disk(common: &Common, remote_disk: Option<&Path>) -> Result<Self, Failure> {
         let out = &common.out;
         let is_dir = |path: &Path| path.as_os_str().is_empty() || path.is_dir() || common.disk.starts_with(path);
         if out.is_dir() || !out.parent().is_some_and(is_dir) {
@@ -43,10 +49,13 @@ impl Harness {
         raise_open_file_limit();
         let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build();
         let runtime = runtime.map_err(|error| Failure::io("cannot start threads", error))?;
-        let scratch = common.disk.join(format!("meridian-bench-{}-{}", std::process::id(), clock::wall_ms()));
-        let scratch = std::path::absolute(scratch).map_err(|error| Failure::io("cannot find --disk", error))?;
+        let scratch_in = |disk: &Path| {
+            std::path::absolute(disk.join(format!("meridian-bench-{}-{}", std::process::id(), clock::wall_ms())))
+                .map_err(|error| Failure::io(format!("cannot find {}", disk.display()), error))
+        };
+        let (scratch, remote_scratch) = (scratch_in(&common.disk)?, remote_disk.map(scratch_in).transpose()?);
         let topic = format!("{}-{}", full_topic(&common.topic), clock::wall_ms());
-        let harness = Self { runtime, probe: None, scratch, topic, timeout: common.timeout };
+        let harness = Self { runtime, probe: None, scratch, remote_scratch, topic, timeout: common.timeout };
         for kind in [SignalKind::interrupt(), SignalKind::terminate()] {
             harness.exit_on(kind).map_err(|error| Failure::io("cannot catch signals", error))?;
         }
@@ -78,12 +87,12 @@ impl Harness {
     /// On this signal, kills the children, removes the scratch directory and exits.
     fn exit_on(&self, kind: SignalKind) -> io::Result<()> {
         let _inside = self.runtime.enter();
-        let (mut signals, scratch) = (signal(kind)?, self.scratch.clone());
+        let (mut signals, scratch, remote) = (signal(kind)?, self.scratch.clone(), self.remote_scratch.clone());
         self.runtime.spawn(async move {
             if signals.recv().await.is_some() {
                 let _guard = child::kill_all();
                 term::error_line("meridian: interrupted: the run ends without results");
-                remove(&scratch);
+                remote.iter().chain([&scratch]).for_each(|dir| remove(dir));
                 std::process::exit(128 + kind.as_raw_value());
             }
         });
@@ -94,7 +103,7 @@ impl Harness {
 impl Drop for Harness {
     fn drop(&mut self) {
         let _uninterrupted = child::children();
-        remove(&self.scratch);
+        self.remote_scratch.iter().chain([&self.scratch]).for_each(|dir| remove(dir));
     }
 }
 

@@ -7,6 +7,7 @@
 mod aggressor;
 mod chart;
 mod fixture;
+mod pooled;
 mod victim;
 
 use crate::args::Aggressor;
@@ -14,7 +15,7 @@ use crate::args::Aggressor;
 use super::args::IsolationArgs;
 use super::harness::Harness;
 use super::local_region::LocalRegion;
-use super::process::{measure_usage, wait_until_idle};
+use super::process::{measure_usage, stolen_seconds, wait_until_idle};
 use super::report::{emit_report, machine, mb_per_s, median, to_f64};
 use super::row::{Measure, Metric, Row};
 use super::sides::{Servers, Side, Target};
@@ -35,8 +36,9 @@ const CONTROL_MIN: f64 = 3.0;
 /// The aggressor's clients simulate other machines, so their threads yield to the victim's and the server's.
 const NICENESS: i32 = 19;
 
-const fn metrics(ratio_max: f64) -> [Metric; 9] {
+const fn metrics(ratio_max: f64) -> [Metric; 12] {
     [
+        Metric::new("messages per p99", "/beside/receipt/count").at_least(1000.0),
         Metric::new("receipt p99 alone, µs", "/baseline/receipt/p99"),
         Metric::new("alone again ÷ alone", "/noise_receipt"),
         Metric::new("receipt p99 ÷ alone", "/ratio_receipt").at_most(ratio_max),
@@ -44,6 +46,8 @@ const fn metrics(ratio_max: f64) -> [Metric; 9] {
         Metric::new("throughput kept", "/throughput_kept").at_least(0.98),
         Metric::new("disk writes, aggressor alone, MB/s", "/written_mb_per_s/aggressor_alone"),
         Metric::new("disk writes, both, MB/s", "/written_mb_per_s/both"),
+        Metric::new("disk reads, both, MB/s", "/read_mb_per_s"),
+        Metric::new("cores withheld by the hypervisor", "/stolen_cores"),
         Metric::new("control: receipt p99 ÷ alone", "/control_ratio_receipt").at_least(CONTROL_MIN),
         Metric::new("control: delivery p99 ÷ alone", "/control_ratio_delivery"),
     ]
@@ -62,9 +66,13 @@ pub(super) fn run(args: &IsolationArgs) -> Result<(), Failure> {
         (false, None) => {
             let all = Aggressor::value_variants().iter();
             let wanted = all.filter(|one| args.aggressors.is_empty() || args.aggressors.contains(one));
-            (Side::of_this_binary()?, wanted.map(|aggressor| own_row(*aggressor, args)).collect())
+            let apart = args
+                .remote_disk
+                .iter()
+                .map(|_| Row { name: "replication-two-disks", ..own_row(Aggressor::ReplicationBacklog, true, args) });
+            (Side::of_this_binary()?, wanted.map(|aggressor| own_row(*aggressor, false, args)).chain(apart).collect())
         }
-        (true, Some(url)) if args.aggressors == [Aggressor::PublishFlood] => {
+        (true, Some(url)) if args.aggressors == [Aggressor::PublishFlood] && args.remote_disk.is_none() => {
             let servers = Servers::Running(Target::from_args(&args.common)?);
             (Side { name: "server".to_owned(), servers }, vec![flood_row(url.clone(), args)])
         }
@@ -75,7 +83,7 @@ pub(super) fn run(args: &IsolationArgs) -> Result<(), Failure> {
             ));
         }
     };
-    let (mut harness, sides) = (Harness::new(&args.common)?, [side]);
+    let (mut harness, sides) = (Harness::with_remote_disk(&args.common, args.remote_disk.as_deref())?, [side]);
     let mut measured = Vec::new();
     for row in &rows {
         measured.push(series::measure(&mut harness, row, &sides, args.rounds)?);
@@ -83,7 +91,8 @@ pub(super) fn run(args: &IsolationArgs) -> Result<(), Failure> {
     let raw: Map<String, Value> = measured.iter().map(|one| (one.row.name.to_owned(), one.json())).collect();
     let caveat = "An aggressor whose control is not met does no harm even without limits here: its row proves nothing.";
     let report = json!({ "scenario": "isolation", "machine": machine(), "rows": raw });
-    emit_report(&format!("{}\n{caveat}", table::render(&measured)), &args.common, &report)?;
+    let pooled = measured.iter().map(pooled::line).collect::<Vec<_>>().join("\n");
+    emit_report(&format!("{}\n{pooled}\n{caveat}", table::render(&measured)), &args.common, &report)?;
     let Some(path) = &args.chart else { return Ok(()) };
     let chart = chart::svg(&measured.iter().map(bars).collect::<Vec<_>>());
     std::fs::write(path, chart).map_err(|error| Failure::io(format!("cannot write {}", path.display()), error))?;
@@ -111,11 +120,13 @@ struct RunSpec {
     backlog_mib: u64,
 }
 
-fn own_row(aggressor: Aggressor, args: &IsolationArgs) -> Row {
+fn own_row(aggressor: Aggressor, uses_remote_disk: bool, args: &IsolationArgs) -> Row {
     let spec = RunSpec { aggressor, duration: args.seconds, backlog_mib: args.backlog_mib };
     let round = move |harness: &Harness, region: &mut LocalRegion| {
         let mut fixture = harness.block_on(Fixture::set_up(region.target()?, region.admin()?, Limits::OfTenant))?;
-        let remote = (aggressor == Aggressor::ReplicationBacklog).then(|| region.start_remote(harness)).transpose()?;
+        let scratch = harness.remote_scratch.as_ref().filter(|_| uses_remote_disk).unwrap_or(&harness.scratch);
+        let remote =
+            (aggressor == Aggressor::ReplicationBacklog).then(|| region.start_remote(harness, scratch)).transpose()?;
         if let Some(remote) = &remote {
             harness.block_on(fixture.join(remote))?;
         }
@@ -140,7 +151,7 @@ impl RunSpec {
         });
         let metrics = match self.aggressor {
             Aggressor::OneConnection => ON_ONE_CONNECTION,
-            Aggressor::UnlimitedFlood | Aggressor::HugeMessages => BESIDE_BULK_WRITES,
+            Aggressor::UnlimitedFlood | Aggressor::HugeMessages | Aggressor::ReplicationBacklog => BESIDE_BULK_WRITES,
             _ => METRICS,
         };
         Row { name: self.aggressor.name(), settings, metrics, measure }
@@ -152,7 +163,7 @@ impl RunSpec {
         let alone = self.measure_victim(fixture, &run_name("alone"), None)?;
         let again = self.measure_victim(fixture, &run_name("again"), None)?;
         harness.block_on(fixture.limit(self.aggressor))?;
-        let (beside, written) = self.measure_under_load(fixture, &run_name("limited"))?;
+        let (beside, [aggressor_alone, both]) = self.measure_under_load(fixture, &run_name("limited"))?;
         harness.block_on(fixture.lift_limits())?;
         let (control, _) = self.measure_under_load(fixture, &run_name("control"))?;
         // The better run counts, so that a disk stall cannot improve the ratios.
@@ -166,7 +177,8 @@ impl RunSpec {
             "throughput_kept": to_f64(beside.in_time) / to_f64(baseline.in_time.max(1)),
             "control_ratio_receipt": control.receipt.ratio_to(&baseline.receipt, 0.99),
             "control_ratio_delivery": control.delivery.ratio_to(&baseline.delivery, 0.99),
-            "written_mb_per_s": written,
+            "written_mb_per_s": { "aggressor_alone": aggressor_alone.written, "both": both.written },
+            "read_mb_per_s": both.read, "stolen_cores": both.stolen_cores,
             "backlog_left": harness.block_on(fixture.backlog_left())?,
         }))
     }
@@ -176,8 +188,8 @@ impl RunSpec {
         runtime::block_on(victim::measure(fixture, run, self.duration, companion))
     }
 
-    /// Also returns the server's write rates without and with the victim.
-    fn measure_under_load(self, fixture: &Fixture, run: &str) -> Result<(VictimStats, Value), Failure> {
+    /// Also returns the rates without and with the victim.
+    fn measure_under_load(self, fixture: &Fixture, run: &str) -> Result<(VictimStats, [Rates; 2]), Failure> {
         let mut threads = tokio::runtime::Builder::new_multi_thread();
         // On Linux, niceness is per thread. If this fails, the victim only sees more interference.
         threads.worker_threads(2).enable_all().on_thread_start(|| _ = rustix::process::nice(NICENESS));
@@ -185,29 +197,35 @@ impl RunSpec {
         let mut attackers = threads.block_on(async { self.aggressor.attack(&fixture.target, run, self.backlog_mib) });
         let half = WARMUP.min(self.duration) / 2;
         clock::sleep(half);
-        let ((), aggressor_alone) = with_write_rate(fixture, || {
+        let ((), aggressor_alone) = with_rates(fixture, || {
             clock::sleep(half);
             Ok(())
         })?;
         let companion = (self.aggressor == Aggressor::OneConnection).then(|| aggressor::topic(run));
-        let (stats, both) = with_write_rate(fixture, || self.measure_victim(fixture, run, companion.as_deref()))?;
+        let (stats, both) = with_rates(fixture, || self.measure_victim(fixture, run, companion.as_deref()))?;
         if let Some(ended) = attackers.try_join_next() {
             ended.map_err(|error| Failure::io("an aggressor failed", error))??;
             return Err(Failure::refused(format!("the aggressor {} ended before the victim", self.aggressor.name())));
         }
         threads.block_on(attackers.shutdown());
-        Ok((stats, json!({ "aggressor_alone": aggressor_alone, "both": both })))
+        Ok((stats, [aggressor_alone, both]))
     }
 }
 
-/// Calls `run`, and returns the MB/s that the server wrote meanwhile, if its processes are known.
-fn with_write_rate<T>(
-    fixture: &Fixture,
-    run: impl FnOnce() -> Result<T, Failure>,
-) -> Result<(T, Option<f64>), Failure> {
-    let start = clock::now();
+/// The server's disk traffic in MB/s, if its processes are known, and the machine's steal time.
+struct Rates {
+    written: Option<f64>,
+    read: Option<f64>,
+    stolen_cores: f64,
+}
+
+fn with_rates<T>(fixture: &Fixture, run: impl FnOnce() -> Result<T, Failure>) -> Result<(T, Rates), Failure> {
+    let (start, stolen) = (clock::now(), stolen_seconds());
     let (result, used) = measure_usage(&fixture.target.pids, run)?;
-    Ok((result, used.map(|used| mb_per_s(used.written_bytes, start.elapsed()))))
+    let took = start.elapsed();
+    let (written, read) =
+        used.map(|used| (mb_per_s(used.written_bytes, took), mb_per_s(used.read_bytes, took))).unzip();
+    Ok((result, Rates { written, read, stolen_cores: (stolen_seconds() - stolen) / took.as_secs_f64() }))
 }
 
 /// A name that no earlier round used.

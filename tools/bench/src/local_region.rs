@@ -39,21 +39,22 @@ pub(super) struct LocalRegion {
 impl LocalRegion {
     /// Starts `count` nodes and waits until they have made their first files.
     pub(super) fn start(harness: &Harness, binary: &Path, count: usize) -> Result<Self, Failure> {
-        Self::start_as((REGION, 1), harness, binary, count)
+        Self::start_as((REGION, 1), harness, &harness.scratch, binary, count)
     }
 
     /// Starts a second, single-node region that is not yet peered with this one.
-    pub(super) fn start_remote(&self, harness: &Harness) -> Result<Self, Failure> {
-        Self::start_as((REMOTE_REGION, 2), harness, &self.binary, 1)
+    pub(super) fn start_remote(&self, harness: &Harness, scratch: &Path) -> Result<Self, Failure> {
+        Self::start_as((REMOTE_REGION, 2), harness, scratch, &self.binary, 1)
     }
 
     fn start_as(
         (name, number): (&'static str, u8),
         harness: &Harness,
+        scratch: &Path,
         binary: &Path,
         count: usize,
     ) -> Result<Self, Failure> {
-        let (binary, dir) = (binary.to_owned(), harness.scratch.join(format!("region-{name}")));
+        let (binary, dir) = (binary.to_owned(), scratch.join(format!("region-{name}")));
         let node_dirs = (0..count).map(|node| dir.join(format!("node-{node}"))).collect();
         let mut region = Self {
             name,

@@ -28,7 +28,7 @@ pub(super) struct Usage {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct UsageDelta {
     pub(super) cpu_s: f64,
-    read_bytes: u64,
+    pub(super) read_bytes: u64,
     pub(super) written_bytes: u64,
     pub(super) rss_bytes: u64,
 }
@@ -104,6 +104,12 @@ impl UsageDelta {
             "rss_bytes": self.rss_bytes,
         })
     }
+}
+
+/// The seconds for which a hypervisor has withheld this machine's cores, summed over them.
+pub(super) fn stolen_seconds() -> f64 {
+    let stat = std::fs::read_to_string("/proc/stat").unwrap_or_default();
+    to_f64(stat.split_whitespace().nth(8).and_then(|ticks| ticks.parse().ok()).unwrap_or(0)) / TICKS_PER_SECOND
 }
 
 /// User and system time. The name in the second field is arbitrary, so fields are counted after its last parenthesis.

@@ -195,7 +195,7 @@ impl Publisher {
         Ok(Self {
             target: target.clone(),
             producer,
-            bodies: (0..BODIES).map(|_| body(load, &mut rng)).collect(),
+            bodies: (0..load.batches_max.max(1)).take(BODIES).map(|_| body(load, &mut rng)).collect(),
             load,
             windows: Vec::new(),
             pending: VecDeque::new(),

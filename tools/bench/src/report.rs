@@ -27,6 +27,13 @@ impl Latencies {
         let _ = self.0.add(&others.0);
     }
 
+    /// Adds the buckets of [`Self::json`].
+    pub(super) fn add_json(&mut self, others: &Value) {
+        for bucket in others["buckets"].as_array().into_iter().flatten() {
+            self.0.saturating_record_n(bucket[0].as_u64().unwrap_or(0), bucket[1].as_u64().unwrap_or(0));
+        }
+    }
+
     pub(super) fn count(&self) -> u64 {
         self.0.len()
     }

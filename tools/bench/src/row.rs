@@ -10,6 +10,8 @@ use serde_json::Value;
 type Round = Box<dyn Fn(&mut Harness, &Target) -> Result<Value, Failure>>;
 /// One round that kills and restarts its server.
 type OwnRound = Box<dyn Fn(&Harness, &mut LocalRegion) -> Result<Value, Failure>>;
+/// One round against any server, which it restarts if the server was started for it.
+type ColdRound = Box<dyn Fn(&Harness, &Target, Option<&mut LocalRegion>) -> Result<Value, Failure>>;
 
 pub(super) struct Row {
     pub(super) name: &'static str,
@@ -21,6 +23,7 @@ pub(super) struct Row {
 /// A round, by the kind of server that it needs.
 pub(super) enum Measure {
     AnyServer(Round),
+    Cold(ColdRound),
     ThreeNodes(Round),
     OwnNode(OwnRound),
 }

@@ -28,7 +28,7 @@ pub(super) fn run_one(row: &Row, servers: &Compared, rounds: u32) -> Result<(), 
 pub(super) fn skip_reason(row: &Row, side: &Side) -> Option<&'static str> {
     let Servers::Running(target) = &side.servers else { return None };
     match row.measure {
-        Measure::AnyServer(_) => None,
+        Measure::AnyServer(_) | Measure::Cold(_) => None,
         Measure::ThreeNodes(_) => (target.url.each().count() < 3).then_some("it needs a URL that names three servers"),
         Measure::OwnNode(_) => Some("it kills its server, and so needs one that is started for it"),
     }
@@ -84,12 +84,17 @@ fn round(harness: &mut Harness, row: &Row, side: &Side) -> Result<Value, Failure
             let raw = round(harness, target)?;
             harness.block_on(target.check_alive()).map(|()| raw)
         }
+        (Servers::Running(target), Measure::Cold(round)) => {
+            let raw = round(harness, target, None)?;
+            harness.block_on(target.check_alive()).map(|()| raw)
+        }
         (Servers::Running(_), Measure::OwnNode(_)) => unreachable!("skipped sides are not scheduled"),
         (Servers::Own(binary), measure) => {
             let nodes = if matches!(measure, Measure::ThreeNodes(_)) { 3 } else { 1 };
             let mut region = LocalRegion::start(harness, binary, nodes)?;
             let raw = match measure {
                 Measure::AnyServer(round) | Measure::ThreeNodes(round) => round(harness, &region.target()?),
+                Measure::Cold(round) => round(harness, &region.target()?, Some(&mut region)),
                 Measure::OwnNode(round) => round(harness, &mut region),
             };
             raw.map_err(|failure| failure.hint(&region.last_log_lines()))
