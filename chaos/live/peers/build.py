@@ -48,6 +48,13 @@ def omb_command(checkout: Path, folder: Path) -> list[str]:
     return ["java", *JVM, "-Xms2g", "-Xmx2g", "-cp", classes, "io.openmessaging.benchmark.Benchmark"]
 
 
+def kafka_command(folder: Path) -> list[str]:
+    """A JVM with Kafka's broker, its tools and `ToolRunner`, and the heap of Kafka's start script. Append the main class."""
+    made = folder.resolve() / "kafka-defaults"
+    _compile(JAVA / "defaults" / "pom.xml", [JAVA / "defaults" / "ToolRunner.java"], made, "-proc:none")
+    return ["java", "-Xms1g", "-Xmx1g", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-cp", f"{made}:{made}/*"]
+
+
 def _java(pom: Path, source: Path, made: Path) -> list[str]:
     _compile(pom, [JAVA / "driver" / "Driver.java", source], made, "-proc:none", "-Xlint:all,-classfile", "-Werror")
     return ["java", *JVM, "-cp", f"{made}:{made}/*", source.stem]

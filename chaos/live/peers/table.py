@@ -15,11 +15,11 @@ def markdown(record: Record) -> str:
         f"Median (least to most) of {record.rounds} rounds; in bold, how many times better {record.servers[0]} is.",
         COLD_NOTE,
         "",
-        *_table(["what", "client", *record.servers], _figures(record)),
+        *table_lines(["what", "client", *record.servers], _figures(record)),
         "",
         "CPU seconds per million messages, and the cores that were busy:",
         "",
-        *_table(
+        *table_lines(
             ["row", "client", "server", "server CPU", "client CPU", "busiest client thread", "machine", "client is the limit"],
             _costs(record),
         ),
@@ -27,7 +27,7 @@ def markdown(record: Record) -> str:
     return "\n".join(lines) + "\n"
 
 
-def _table(heads: Sequence[str], rows: Iterator[list[str]]) -> list[str]:
+def table_lines(heads: Sequence[str], rows: Iterator[list[str]]) -> list[str]:
     return [f"| {' | '.join(cells)} |" for cells in (heads, ["---"] * len(heads), *rows)]
 
 

@@ -1,0 +1,1 @@
+"""Kafka's own performance tools against Meridian and Kafka, with default settings."""
