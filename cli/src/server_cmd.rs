@@ -34,6 +34,9 @@ pub(crate) struct ServerArgs {
     /// Start without this disk, which is gone for good; may be repeated
     #[arg(long, value_name = "ID")]
     lost_disk: Vec<String>,
+    /// Acknowledge messages before their fsync, unless a policy says otherwise; a power loss can lose them
+    #[arg(long)]
+    write_caching: bool,
     /// Broker shards, each with its own thread; auto = half the cores [default: 1]
     #[arg(long, value_name = "N|auto")]
     shards: Option<String>,
@@ -320,6 +323,7 @@ impl ServerArgs {
             ("--log-dir", "storage", "log_dirs", list(&self.log_dir)),
             ("--metadata-dir", "storage", "metadata_dir", self.metadata_dir.clone()),
             ("--lost-disk", "storage", "lost_disks", list(&self.lost_disk)),
+            ("--write-caching", "storage", "write_caching", switch(self.write_caching)),
             ("--shards", "resources", "shards", self.shards.clone()),
             ("--memory-limit", "resources", "memory_limit_bytes", self.memory_limit.clone()),
             ("--region", "server", "region", self.region.clone()),

@@ -24,6 +24,7 @@ pub struct BrokerDefaults {
     pub backlog_by_bytes: BacklogQuota,
     pub backlog_by_age: BacklogQuota,
     pub deduplication_enabled: bool,
+    pub write_caching: bool,
     /// Seconds after a change until deduplication state is snapshotted; 0: by entry count only.
     pub deduplication_snapshot_interval_s: u32,
     /// Entries after which deduplication state is always snapshotted.
@@ -148,6 +149,7 @@ impl BrokerDefaults {
             backlog_by_bytes: BacklogQuota::default(),
             backlog_by_age: BacklogQuota::default(),
             deduplication_enabled: false,
+            write_caching: false,
             deduplication_snapshot_interval_s: 30,
             deduplication_entries_interval: 20_000,
             deduplication_inactivity_minutes: 360,

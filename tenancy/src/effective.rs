@@ -62,6 +62,8 @@ pub struct EffectivePolicies {
     pub is_protected: bool,
     /// What other regions must have stored before a producer gets its receipt.
     pub geo_durability: GeoDurability,
+    /// A receipt may precede the fsync. Kafka's `write.caching` overrides it.
+    pub write_caching: bool,
 }
 
 /// Rate limits of the topic, its namespace and its tenant.
@@ -193,6 +195,7 @@ impl EffectivePolicies {
             replication_clusters: replication_clusters(namespace, topic),
             replicate_subscription_state: topic.replicate_subscription_state.or(namespace.replicate_subscription_state),
             is_protected: false,
+            write_caching: namespace.write_caching.unwrap_or(defaults.write_caching),
             geo_durability: pick(topic.geo_durability, namespace.geo_durability, GeoDurability::Async),
         }
     }

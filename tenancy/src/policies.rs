@@ -140,6 +140,9 @@ pub struct Policies {
     /// What other regions must have stored before a producer gets its receipt; Meridian extension.
     #[serde(rename = "geoDurability", skip_serializing_if = "Option::is_none")]
     pub geo_durability: Option<GeoDurability>,
+    /// Whether a receipt may precede the fsync; Meridian extension.
+    #[serde(rename = "writeCaching", skip_serializing_if = "Option::is_none")]
+    pub write_caching: Option<bool>,
     /// Grants by MQTT topic filter; Meridian extension.
     #[serde(rename = "mqttPermissions", deserialize_with = "lenient::or_default")]
     #[serde(skip_serializing_if = "FilterGrants::is_empty")]

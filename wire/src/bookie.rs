@@ -14,7 +14,10 @@ use base::{EntryData, EntryId, LedgerId, RequestId};
 pub enum BookieRequest {
     /// Store one entry durably. `lac` is the writer's last confirmed entry at this moment.
     /// `recovery` adds pass a fence: only the node that fenced the ledger may send them.
-    Add { id: RequestId, ledger: LedgerId, entry: EntryId, lac: EntryId, recovery: bool, data: EntryData },
+    /// A `cached` add may wait for the periodic fsync, and may get [`AddOutcome::Written`] before its final response.
+    Add { id: RequestId, ledger: LedgerId, entry: EntryId, lac: EntryId, recovery: bool, cached: bool, data: EntryData },
+    /// Start the fsync of the ledger's cached adds now. It has no response of its own.
+    Sync { id: RequestId, ledger: LedgerId },
     /// Read consecutive entries from `from`, at most `entries_max` and about `bytes_max` (at least one entry when it exists).
     /// With `fence` the ledger is fenced durably before the response.
     Read { id: RequestId, ledger: LedgerId, from: EntryId, entries_max: u32, bytes_max: u32, fence: bool },
@@ -35,6 +38,7 @@ impl BookieRequest {
     pub fn id(&self) -> RequestId {
         match self {
             Self::Add { id, .. }
+            | Self::Sync { id, .. }
             | Self::Read { id, .. }
             | Self::ReadLac { id, .. }
             | Self::Delete { id, .. }
@@ -48,6 +52,7 @@ impl BookieRequest {
     pub fn set_id(&mut self, new: RequestId) {
         match self {
             Self::Add { id, .. }
+            | Self::Sync { id, .. }
             | Self::Read { id, .. }
             | Self::ReadLac { id, .. }
             | Self::Delete { id, .. }
@@ -158,6 +163,8 @@ pub struct LimboLedger {
 pub enum AddOutcome {
     /// On disk (fdatasync returned) before this response was sent.
     Stored,
+    /// In the page cache: it survives the process, but not a power loss. Another response follows.
+    Written,
     /// Another node has fenced the ledger; whether the entry is stored is unknown to the writer.
     Fenced,
     /// The bookie takes no writes now (disk full).
@@ -175,6 +182,8 @@ pub enum ReadOutcome {
     NoSuchEntry,
     /// Explicit negative: the bookie never saw the ledger.
     NoSuchLedger,
+    /// For a recovery: the bookie never fsynced the entry, but may have had it in its page cache at a power loss.
+    NotSynced,
     /// Corruption, overload or limbo: the entry may or may not exist.
     Unknown,
 }

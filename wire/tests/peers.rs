@@ -182,6 +182,7 @@ fn bookie_requests() -> Vec<(&'static str, BookieRequest)> {
         entry: EntryId(entry),
         lac: EntryId(lac),
         recovery,
+        cached: false,
         data,
     };
     let read = |from, entries_max, bytes_max, fence| BookieRequest::Read {

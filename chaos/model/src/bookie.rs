@@ -32,7 +32,7 @@ impl ModelBookie {
     /// Executes a request and returns the response.
     pub fn handle(&mut self, request: BookieRequest) -> BookieResponse {
         match request {
-            BookieRequest::Add { id, ledger, entry, lac, recovery, data } => {
+            BookieRequest::Add { id, ledger, entry, lac, recovery, data, .. } => {
                 let outcome = self.add(entry, lac, recovery, data);
                 BookieResponse::Added { id, ledger, entry, outcome }
             }
@@ -45,6 +45,7 @@ impl ModelBookie {
                 BookieResponse::Lac { id, ledger, outcome: self.lac() }
             }
             BookieRequest::Delete { id, ledger } => BookieResponse::Deleted { id, ledger },
+            BookieRequest::Sync { .. } => unreachable!("no add is cached"),
             BookieRequest::Repaired { .. } | BookieRequest::Limbo { .. } | BookieRequest::Missing { .. } => {
                 unreachable!("nothing repairs in this model")
             }

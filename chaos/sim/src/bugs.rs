@@ -64,6 +64,8 @@ pub enum Bug {
     TransactionsReplicatedInPart,
     /// Automatic failover: a bug in the lease or its use, by its name for `base::seeded`.
     Lease(&'static str),
+    /// Write caching: a bug by its name for `base::seeded`, and the kind of run that shows it.
+    Caching(&'static str, Kind),
     /// Recovery: a broker takes a producer that reconnects for a new one, and so drops sequence ids that it reuses.
     ReconnectUnnoticed,
     /// Recovery: ledger ids do not follow the clock, so a restored region uses them again.
@@ -193,6 +195,9 @@ impl Bug {
     /// Bugs that are searched for in runs where a region fails and recovers.
     pub const RECOVERY: [Self; 2] = [Self::ReconnectUnnoticed, Self::LedgerIdsReused];
 
+    /// A bookie denies what it lost with its power; a cursor is stored before the entries that it covers.
+    pub const CACHING: [Self; 2] =
+        [Self::Caching("PowerLossUnnoticed", Kind::Caching), Self::Caching("CursorAheadOfFsync", Kind::PowerLoss)];
     /// Bugs that are searched for in runs with tiered storage.
     pub const OFFLOAD: [Self; 7] = [
         Self::VerificationSkipped,
@@ -223,6 +228,7 @@ impl Bug {
             .chain(PRIMARY)
             .chain(Self::PROTECTED)
             .chain(Self::LEASE)
+            .chain(Self::CACHING)
             .chain(Self::RECOVERY)
             .chain(Self::OFFLOAD)
             .chain(Self::SCALE.map(|(bug, _)| bug))
@@ -241,6 +247,7 @@ impl Bug {
             Self::Named(bug) => Kind::Workload(bug.workload),
             Self::TransactionsReplicatedInPart => Kind::Workload(Workload::Kafka),
             Self::Lease(_) => Kind::Lease,
+            Self::Caching(_, kind) => kind,
             _ if CLUSTER.contains(&self) => Kind::Takeover,
             _ if GEO.contains(&self) => Kind::Geo,
             _ if PRIMARY.contains(&self) => Kind::Primary,
@@ -274,7 +281,7 @@ impl Bug {
     pub(crate) fn switch(self) -> Option<&'static str> {
         match self {
             Self::Named(bug) => Some(bug.name),
-            Self::Managed(name) | Self::Link(name) | Self::Lease(name) => Some(name),
+            Self::Managed(name) | Self::Link(name) | Self::Lease(name) | Self::Caching(name, _) => Some(name),
             Self::AcksOvertakeOutput => Some("AcksOvertakeOutput"),
             Self::OriginsUnordered => Some("OriginsUnordered"),
             Self::TransactionsReplicatedInPart => Some("TransactionsReplicatedInPart"),

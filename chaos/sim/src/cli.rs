@@ -115,6 +115,8 @@ impl Runner<'_> {
             (Kind::Resubscribe, seeds / 20),
             (Kind::Recreate, seeds / 20),
             (Kind::RoleQuota, seeds / 20),
+            (Kind::Caching, seeds / 20),
+            (Kind::PowerLoss, seeds / 20),
             (Kind::Geo, geo_seeds),
             (Kind::Primary, geo_seeds / 2),
             (Kind::Protected, geo_seeds / 2),

@@ -7,15 +7,18 @@
 //! - I1  `Appended` is reported only for plans that are durable (except with [`Bug::AckBeforeSync`]).
 //! - I2  after a crash the files hold every finished plan, and of an unfinished one any subset of its sectors.
 
+mod cache;
+
 use crate::bugs::Bug;
 use base::{Mono, Rng};
 use bookie::RecoveredLog;
 use bookie::disk::{DiskEvent, DiskOp, DiskReadError, FileId};
 use bookie::layout::{
-    GroupWriter, LayoutOptions, LogBytes, NextWrite, RecordLocator, RecoverError, WritePlan, recover,
+    BootTag, GroupWriter, LayoutOptions, LogBytes, NextWrite, RecordLocator, RecoverError, WritePlan, recover,
 };
 use bookie::schedule::AppendScheduler;
 use bytes::Bytes;
+use cache::PageCache;
 use std::collections::BTreeMap;
 
 /// Contents of log files by id.
@@ -31,6 +34,7 @@ const SMALL_WRITE_BYTES: u64 = 200;
 pub struct DiskImage {
     pub files: Files,
     nonce: u64,
+    power_losses: u64,
 }
 
 /// One log device while its process runs.
@@ -42,6 +46,8 @@ pub struct SimDisk {
     scheduler: Option<AppendScheduler>,
     pool: Vec<Vec<u8>>,
     writing: Option<WritePlan>,
+    /// With write caching, it takes the place of `writing`.
+    cache: Option<PageCache>,
     bug: Option<Bug>,
 }
 
@@ -59,13 +65,15 @@ impl SimDisk {
             image.files.iter().map(|(id, b)| (*id, Bytes::copy_from_slice(b))).collect();
         let sources: BTreeMap<FileId, &dyn LogBytes> = bytes.iter().map(|(id, b)| (*id, b as &dyn LogBytes)).collect();
         let mut recovery = recover(&sources, options)?;
+        recovery.set_boot(BootTag::of(&image.power_losses.to_le_bytes()));
         image.nonce += 1000;
         if let Some(spare) = recovery.spare {
             image.nonce += 1;
             recovery.writer.add_file(spare, image.nonce);
         }
         let pool = recovery.unused.iter().filter_map(|file| image.files.remove(file)).collect();
-        let disk = Self { image, options, writer: recovery.writer, scheduler: None, pool, writing: None, bug };
+        let disk =
+            Self { image, options, writer: recovery.writer, scheduler: None, pool, writing: None, cache: None, bug };
         Ok((disk, recovery.log))
     }
 
@@ -85,6 +93,7 @@ impl SimDisk {
                 Some(scheduler) => scheduler.push(now, id, record),
                 None => self.writer.push(id, record),
             },
+            DiskOp::Sync => self.cache.iter_mut().for_each(|cache| cache.expedite(now)),
             DiskOp::Free { file } => self.writer.free(file),
             DiskOp::Read { .. } => (),
         }
@@ -126,11 +135,15 @@ impl SimDisk {
     /// Makes the write in progress durable.
     pub fn finish_write(&mut self) -> Option<DiskEvent> {
         let plan = self.writing.take()?;
-        self.put(&plan, |_| true);
+        self.persist(&plan);
+        (self.bug != Some(Bug::AckBeforeSync)).then_some(DiskEvent::Appended { done: plan.placements }) // I1
+    }
+
+    fn persist(&mut self, plan: &WritePlan) {
+        self.put(plan, |_| true);
         for file in &plan.freed {
             self.pool.extend(self.image.files.remove(file));
         }
-        (self.bug != Some(Bug::AckBeforeSync)).then_some(DiskEvent::Appended { done: plan.placements }) // I1
     }
 
     fn put(&mut self, plan: &WritePlan, mut keep: impl FnMut(usize) -> bool) {
@@ -177,6 +190,7 @@ impl SimDisk {
 
     /// The process dies (I2).
     pub fn crash(mut self, rng: &mut Rng) -> DiskImage {
+        self.persist_cache(|| true);
         if let Some(plan) = self.writing.take() {
             match rng.below(3) {
                 0 => (),

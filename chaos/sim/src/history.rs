@@ -12,7 +12,7 @@ use api::usage::Usage;
 use base::{LedgerId, NodeId, OwnerId, Position};
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 
 /// One message: who published it, and its number there, from 0.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -293,6 +293,8 @@ pub struct History {
     /// Acknowledgements of the subscriptions that move, in worlds that may lose a region.
     pub ack_sent: Vec<AckSent>,
     pub lost: Vec<Lost>,
+    /// The regions that lost power, each with the times of the receipts that this may have broken.
+    pub power_losses: Vec<(usize, RangeInclusive<Time>)>,
     /// The namespace has a primary region, which alone serves producers and replicated subscriptions.
     pub has_primary: bool,
     /// The namespace is protected, and its primary changes only by switchovers and after the loss of a region.
@@ -359,6 +361,13 @@ impl History {
     pub fn may_be_lost(&self, acked: &Acked) -> bool {
         !(self.lost.is_empty() || self.is_leased && self.is_sync)
             && self.origin_of(acked).is_none_or(|origin| self.is_lost(origin))
+    }
+
+    /// Whether a power loss followed the receipt before its fsync had to be complete.
+    pub fn was_unsynced(&self, acked: &Acked) -> bool {
+        self.power_losses
+            .iter()
+            .any(|(region, times)| self.origin_of(acked) == Some(*region) && times.contains(&acked.at))
     }
 
     /// Whether a region is gone, with all that only it had.

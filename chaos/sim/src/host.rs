@@ -78,6 +78,8 @@ pub(crate) struct Host {
     wall_offset_ms: i64,
     /// Until when the disk is slow.
     pub(crate) slow_until: Time,
+    /// The hosts that lose power during one of its next fsyncs.
+    pub(crate) armed_power_loss: Vec<usize>,
     /// Counts the starts of the process.
     pub(crate) boot: u64,
     /// The process is there, but has no metadata yet.
@@ -141,6 +143,7 @@ impl Host {
             clocks: options.clocks[index],
             wall_offset_ms: 0,
             slow_until: 0,
+            armed_power_loss: Vec::new(),
             boot: 0,
             booting: false,
             is_lost: false,
@@ -246,6 +249,9 @@ impl Host {
             .map_err(|error| StartError::Log(error.to_string()))?;
         if options.scale.is_some() {
             devices.iter_mut().flatten().for_each(SimDisk::enable_scheduling);
+        }
+        if let Some(caching) = options.caching {
+            devices.iter_mut().flatten().for_each(|device| device.enable_caching(caching.interval));
         }
         let mut listing = region.list_ledgers((bug == Some(Bug::StaleReads)).then_some(self.last_synced_at));
         if bug == Some(Bug::OrphansByMistake) {

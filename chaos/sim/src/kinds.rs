@@ -24,6 +24,8 @@ pub enum Kind {
     Mixed,
     Memory,
     RoleQuota,
+    Caching,
+    PowerLoss,
 }
 
 impl Kind {
@@ -33,7 +35,7 @@ impl Kind {
         all.extend([Self::Recovery, Self::Offload, Self::FailingStore]);
         all.extend(Variant::ALL.map(Self::Variant));
         all.extend(Workload::ALL.map(Self::Workload));
-        all.extend([Self::Mixed, Self::Memory, Self::RoleQuota]);
+        all.extend([Self::Mixed, Self::Memory, Self::RoleQuota, Self::Caching, Self::PowerLoss]);
         all
     }
 
@@ -59,6 +61,8 @@ impl Kind {
             Self::Mixed => "mixed",
             Self::Memory => "memory",
             Self::RoleQuota => "role-quota",
+            Self::Caching => "caching",
+            Self::PowerLoss => "power-loss",
         }
     }
 
@@ -95,6 +99,8 @@ impl Kind {
             Self::Mixed => Options::of_mixed_seed(seed, pins),
             Self::Memory => Options::of_memory_seed(seed, pins),
             Self::RoleQuota => Options::of_role_quota_seed(seed),
+            Self::Caching => Options::of_caching_seed(seed),
+            Self::PowerLoss => Options::of_power_loss_seed(seed),
         };
         let topology = pins.topology.unwrap_or(options.geo.shape);
         options.with_shape(topology)

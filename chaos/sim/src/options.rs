@@ -1,5 +1,6 @@
 //! Run options derived from a seed: workload, delays and faults.
 
+mod caching;
 mod composition;
 mod geo;
 mod limits;
@@ -9,6 +10,7 @@ mod recovery;
 mod scale;
 mod workload;
 
+pub use caching::Caching;
 pub use composition::{Composition, Geography, Pins, Support};
 pub use geo::{GeoOptions, REGIONS_MAX, Topology};
 pub(crate) use limits::MEMORY_QUOTA_BYTES;
@@ -57,6 +59,7 @@ pub struct Options {
     /// Publish quota of the namespace in each region, messages per second.
     pub quota: Option<u32>,
     pub tenant_limit: Option<TenantLimit>,
+    pub caching: Option<Caching>,
     /// Every second topic belongs to another tenant, and the two share a write window of this many bytes.
     pub shared_window: Option<u64>,
     /// Bytes of one log file.
@@ -167,6 +170,7 @@ impl Options {
             link_delay: rng.range(1, 150) * MS,
             quota,
             tenant_limit: None,
+            caching: None,
             shared_window: None,
             file_bytes: *rng.pick(&[64 << 10, 256 << 10, 1 << 20]).unwrap_or(&(64 << 10)),
             ledger_entries: *rng.pick(&[5, 20, 60, 1000]).unwrap_or(&20),
@@ -411,6 +415,9 @@ impl Options {
         let ms = |time: Time| time / MS;
         if let Some(bytes) = self.shared_window {
             write!(f, " shared-window={bytes}")?;
+        }
+        if let Some(caching) = self.caching {
+            write!(f, ", {caching:?}")?;
         }
         if let Some(limit) = self.tenant_limit {
             write!(f, " limit={limit:?}")?;

@@ -150,6 +150,7 @@ impl Region {
                 .map(|_| GeoDurability::Sync { regions: 1 }),
             bundles: if options.scale.is_some() { Bundles::even(16) } else { Bundles::default() },
             retention: options.keeps_all().then_some(KEEP_ALL),
+            write_caching: options.caching.map(|_| true),
             deduplication_enabled: Some(bug != Some(Bug::DeduplicationOff)),
             namespace_publish_rate: rate
                 .map(|rate| PublishRate { publish_throttling_rate_in_msg: rate, ..PublishRate::default() }),

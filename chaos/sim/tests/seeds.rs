@@ -251,6 +251,8 @@ fn rules_broken_by(bug: Bug) -> &'static [&'static str] {
         Bug::AcksOvertakeOutput => &["P1:"],
         Bug::OriginsUnordered => &["P2:"],
         Bug::Lease(_) => &["F5:"],
+        Bug::Caching(_, Kind::Caching) => &["B1:"],
+        Bug::Caching(..) => &["W2:"],
         Bug::TransactionsReplicatedInPart => &["was shown without record"],
         _ => &[],
     }
@@ -296,6 +298,13 @@ fn each_io_layer_bug_is_caught() {
 #[test]
 fn each_bug_of_protected_namespaces_is_caught_by_a_seed_that_passes_without_it() {
     for bug in Bug::PROTECTED.into_iter().chain(Bug::LEASE) {
+        assert_passes(bug.kind().options(assert_caught(bug, SEEDS_TO_CATCH)), bug.kind().name());
+    }
+}
+
+#[test]
+fn each_bug_of_write_caching_is_caught_by_a_seed_that_passes_without_it() {
+    for bug in Bug::CACHING {
         assert_passes(bug.kind().options(assert_caught(bug, SEEDS_TO_CATCH)), bug.kind().name());
     }
 }

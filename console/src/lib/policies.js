@@ -132,6 +132,12 @@ export const POLICIES = {
       fields: [flag("State")],
     },
     {
+      title: "Write caching",
+      about: "Messages are acknowledged before their fsync. A power loss can lose the newest ones.",
+      namespace: ["writeCaching", "writeCaching"],
+      fields: [flag("State")],
+    },
+    {
       title: "Compaction threshold",
       about: "A topic is compacted when it has grown by this size.",
       namespace: ["compactionThreshold", "compaction_threshold"],

@@ -137,7 +137,7 @@ impl Broker {
 
 fn stored_in(response: &BookieResponse) -> Option<LedgerId> {
     match response {
-        BookieResponse::Added { ledger, outcome: AddOutcome::Stored, .. } => Some(*ledger),
+        BookieResponse::Added { ledger, outcome: AddOutcome::Stored | AddOutcome::Written, .. } => Some(*ledger),
         _ => None,
     }
 }

@@ -246,6 +246,11 @@ impl BrokerContext {
         self.is_known_by_all_nodes(16)
     }
 
+    /// The same for data format 17: write caching.
+    pub fn is_format_17_enabled(&self) -> bool {
+        self.is_known_by_all_nodes(17)
+    }
+
     pub(crate) fn is_known_by_all_nodes(&self, format: u32) -> bool {
         self.cluster.view().into_iter().flat_map(View::nodes).all(|(_, record, _)| record.newest_format >= Some(format))
     }

@@ -4,6 +4,7 @@
 //! It calls no component. Where it cannot continue, it returns the reason to its caller.
 
 pub(crate) mod appends;
+mod caching;
 mod compacted;
 pub mod dedup;
 mod dispatch_rates;
@@ -40,7 +41,7 @@ use crate::settings::{TopicSettings, log_retention};
 use api::admin_command::MessageIdView;
 use api::event::{BrokerError, ErrorCode};
 use base::lazy_box::LazyBox;
-use base::{Effects, LedgerId, Mono, NodeId, Now, OwnerId, Position, RequestId, Rng, TopicName};
+use base::{Effects, LedgerId, Mono, Now, OwnerId, Position, RequestId, Rng, TopicName};
 use managed::{CheckpointRule, CursorId, ManagedEffect, ManagedLedger, OpenMode};
 use meta_api::MetaResponse;
 use offload::{OffloadRequest, OffloadResult, TopicDescription};
@@ -52,7 +53,6 @@ use storage_index::delay::DelayIndex;
 use subscription::env::{StorageRequests, SubId};
 use subscription::outflow::Outflow;
 use txn::participant::Participant;
-use wire::bookie::BookieResponse;
 
 /// A topic's log, with the state that is derived from it or needed to use it.
 pub struct TopicLog {
@@ -81,6 +81,8 @@ pub struct TopicLog {
     is_indexing_delays: bool,
     txns: LazyBox<Participant>,
     awaits_commits: bool,
+    /// It was loaded after a power loss that may have shortened it.
+    was_truncated: bool,
     kafka: kafka::KafkaReaders,
     requests: StorageRequests,
     /// The pending requests of components other than subscriptions, which `requests` has.
@@ -130,6 +132,7 @@ impl TopicLog {
             is_indexing_delays: false,
             txns: LazyBox::default(),
             awaits_commits: false,
+            was_truncated: false,
             kafka: kafka::KafkaReaders::default(),
             requests: StorageRequests::default(),
             requesters: LazyBox::default(),
@@ -378,12 +381,6 @@ impl TopicLog {
         self.ledger.context_mut().set_replication(self.settings.replication(env.core));
         self.ledger.context_mut().set_zones(env.core.zones_of(self.name.namespace()));
         self.ledger.set_bookies(env.now, env.core.bookies.clone(), &mut self.ledger_fx);
-    }
-
-    pub fn handle_bookie(&mut self, from: NodeId, response: BookieResponse, env: &mut TopicEnv<'_>) {
-        if !self.is_gone() {
-            self.ledger.handle_bookie(env.now, from, response, &mut self.ledger_fx);
-        }
     }
 
     pub fn handle_offload(&mut self, id: RequestId, result: OffloadResult, env: &mut TopicEnv<'_>) {

@@ -26,6 +26,35 @@ pub struct TopicSettings {
     /// Set if a Kafka client has created or configured the topic.
     pub kafka: Option<KafkaLog>,
     pub is_protected_primary: bool,
+    /// `None`: every receipt follows an fsync.
+    pub caching: Option<WriteCaching>,
+}
+
+/// How a topic with write caching follows Kafka's `flush.messages` and `flush.ms`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct WriteCaching {
+    pub flush_messages: u64,
+    /// The fsync starts right after the write.
+    pub is_eager: bool,
+}
+
+impl WriteCaching {
+    /// No node has a longer fsync interval.
+    const INTERVAL_MS_MAX: u64 = 1000;
+
+    fn of(name: &TopicName, policy: bool, kafka: KafkaLog) -> Option<Self> {
+        if !kafka.write_caching.unwrap_or(policy) || kafka.flush_ms == Some(0) {
+            return None;
+        }
+        let is_state =
+            name.is_system() || tenancy::ServiceTopic::is_internal(name) || tenancy::FunctionTopic::of(name).is_some();
+        // Pulsar's clients move messages to these topics, and then acknowledge the originals.
+        let has_moved_messages = ["-DLQ", "-RETRY"].iter().any(|suffix| name.partitioned().local().ends_with(suffix));
+        (!is_state && !has_moved_messages).then(|| Self {
+            flush_messages: kafka.flush_messages.unwrap_or(u64::MAX).max(1),
+            is_eager: kafka.flush_ms.is_some_and(|ms| ms < Self::INTERVAL_MS_MAX),
+        })
+    }
 }
 
 /// Shares one settings instance among the topics of a namespace that have no topic-level policies.
@@ -96,7 +125,8 @@ impl TopicSettings {
         if let Some(kafka) = kafka {
             raise_quorums(&mut policies.storage.persistence, kafka.replicas.into());
         }
-        Self { policies, remote_regions, kafka, is_protected_primary: core.orders_progress(name.namespace()) }
+        let caching = WriteCaching::of(name, policies.write_caching, kafka.unwrap_or_default());
+        Self { policies, remote_regions, kafka, caching, is_protected_primary: core.orders_progress(name.namespace()) }
     }
 
     pub(crate) fn kafka_cleanup(&self) -> Option<KafkaCleanup> {

@@ -37,7 +37,10 @@ impl PeerRequests {
             BookieRequest::Read { ledger, .. } => RequestKind::Read(*ledger),
             BookieRequest::ReadLac { ledger, .. } => RequestKind::Lac(*ledger),
             BookieRequest::Missing { ledger, range, .. } => RequestKind::Missing(*ledger, range.first),
-            BookieRequest::Delete { .. } | BookieRequest::Repaired { .. } | BookieRequest::Limbo { .. } => return,
+            BookieRequest::Delete { .. }
+            | BookieRequest::Repaired { .. }
+            | BookieRequest::Sync { .. }
+            | BookieRequest::Limbo { .. } => return,
         };
         let requests = self.by_node.entry(to).or_default();
         if requests.len() < REQUESTS_MAX {
@@ -82,7 +85,15 @@ mod tests {
 
     fn add(seq: u64) -> BookieRequest {
         let (id, ledger, entry) = (RequestId::new(OwnerId(20), seq), LedgerId(7), EntryId(3));
-        BookieRequest::Add { id, ledger, entry, lac: EntryId::NONE, recovery: false, data: EntryData::default() }
+        BookieRequest::Add {
+            id,
+            ledger,
+            entry,
+            lac: EntryId::NONE,
+            recovery: false,
+            cached: false,
+            data: EntryData::default(),
+        }
     }
 
     #[test]

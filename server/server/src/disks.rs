@@ -25,6 +25,7 @@ use std::fs::File;
 use std::sync::mpsc::{SyncSender, sync_channel};
 use std::sync::{Arc, Mutex};
 use std::thread::{Builder, JoinHandle};
+use std::time::Duration;
 use storage_io::disk::{DiskOptions, LogDevice};
 
 /// What the devices found when they were opened.
@@ -57,7 +58,8 @@ impl Disks {
         layout: Layout,
         notify: impl Fn(DiskInput) + Send + Sync + 'static,
     ) -> Result<(Self, Logs), BootError> {
-        let options = config.resources().disk_options();
+        let sync_interval = Duration::from_millis(config.storage.fsync_interval_ms);
+        let options = DiskOptions { sync_interval, ..config.resources().disk_options() };
         if let Some((manifest, locks)) = layout.apply(&config.data)? {
             let may_survive = config.node.is_multi_node() && config.log_dirs().len() > 1;
             let (data, manifest) = (config.data.clone(), Mutex::new(manifest));
@@ -127,7 +129,7 @@ impl Disks {
         if disk.role == Role::Log {
             let opened = LogDevice::open(
                 &disk.path,
-                options.clone(),
+                DiskOptions { trusts_page_cache: !disk.has_failed, ..options.clone() },
                 move |event| (events.notify)(DiskInput::Event { disk: DiskId(at), event }),
                 move |error| failures.fail(at, &error),
             );
@@ -141,6 +143,11 @@ impl Disks {
         self.threads.push(thread.map_err(|error| error.to_string())?);
         slot.watcher = Some(watcher);
         Ok((slot, log))
+    }
+
+    /// See [`LogDevice::before_caching`].
+    pub(crate) fn before_caching(&self, hook: impl Fn() -> std::io::Result<()> + Clone + Send + Sync + 'static) {
+        self.slots.iter().flat_map(|slot| &slot.device).for_each(|device| device.before_caching(hook.clone()));
     }
 
     /// Never waits for a disk, and wakes each writer only once.

@@ -18,6 +18,8 @@ pub struct ReadId(pub u64);
 pub enum DiskOp {
     /// Make the record durable, after every earlier append of its ledger.
     Append { id: AppendId, record: Record },
+    /// Fsync the cached entries that were appended so far, without waiting for the interval.
+    Sync,
     /// Read `len` bytes of a file; the result is shorter at the end of the written data. With `only`, return just the selected
     /// records of that range ([`crate::layout::RecordLocator::select`]).
     Read { id: ReadId, file: FileId, offset: u64, len: u32, only: Option<Box<Selection>> },
@@ -28,6 +30,10 @@ pub enum DiskOp {
 /// A completion or notification from the device.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DiskEvent {
+    /// These cached entries are in the page cache. `Appended` follows.
+    Written {
+        ids: Vec<AppendId>,
+    },
     /// These records are durable (fdatasync returned); listed in log order.
     Appended {
         done: Vec<(AppendId, Placement)>,

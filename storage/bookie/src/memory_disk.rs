@@ -38,6 +38,7 @@ pub(crate) fn recover_files(files: &Files, options: LayoutOptions) -> Recovery {
 impl MemoryDisk {
     pub(crate) fn open(mut files: Files, options: LayoutOptions, nonce: u64) -> (Self, RecoveredLog) {
         let mut recovery = recover_files(&files, options);
+        recovery.set_boot(crate::layout::BootTag::of(&nonce.to_le_bytes()));
         let mut nonce = nonce;
         if let Some(spare) = recovery.spare {
             nonce += 1;
@@ -68,6 +69,7 @@ impl MemoryDisk {
     pub(crate) fn submit(&mut self, op: DiskOp) {
         match op {
             DiskOp::Append { id, record } => self.scheduler.push(self.now(), id, record),
+            DiskOp::Sync => (),
             DiskOp::Free { file } => self.writer.free(file),
             DiskOp::Read { .. } => self.reads.push_back(op),
         }

@@ -7,11 +7,13 @@
 mod appends;
 mod cost;
 mod reads;
+mod syncs;
 #[cfg(test)]
 mod tests;
 
 pub use appends::AppendScheduler;
 pub use reads::ReadPacer;
+pub use syncs::SyncQueue;
 
 /// A write of up to this many bytes takes little longer than its fsync.
 pub const SMALL_WRITE_BYTES: u64 = 32 << 10;

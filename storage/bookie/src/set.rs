@@ -193,6 +193,7 @@ impl DiskSet {
                 let longest = self.disks.parts(ledger).max_by_key(|(_, part)| part.last_entry(ledger));
                 Ok(longest.map_or_else(|| self.disks.home(ledger), |(disk, _)| disk))
             }
+            BookieRequest::Sync { ledger, .. } => Ok(self.disks.home(ledger)),
             BookieRequest::Delete { ledger, .. } => {
                 // The request then waits for the home's tombstone.
                 let home = self.disks.home(ledger);

@@ -4,6 +4,7 @@
 //! this crate has only the files and threads:
 //!
 //! - the *writer* takes the next group from `bookie::schedule`, writes it with direct I/O, calls fdatasync, and acknowledges;
+//! - with write caching, the writer writes to the page cache instead, and the *syncer* calls fdatasync and acknowledges;
 //! - the *files* thread keeps one preallocated file ready, recycles freed ones and monitors free space;
 //! - *readers* read blocks through a bounded cache.
 //!
@@ -11,6 +12,7 @@
 //!
 //! **Tests**  `tests/device.rs` on real files; `examples/throughput.rs` is a benchmark.
 
+mod boot;
 mod buffer_pool;
 mod device;
 mod direct;
@@ -26,6 +28,7 @@ mod reader;
 mod recovery;
 mod recycling;
 mod shared;
+mod syncer;
 mod writer;
 
 pub use device::LogDevice;

@@ -30,6 +30,7 @@ struct TestDevice {
     /// The appends acknowledged so far.
     placements: BTreeMap<i64, Placement>,
     order: Vec<AppendId>,
+    written: Vec<AppendId>,
     free_bytes: u64,
 }
 
@@ -39,7 +40,7 @@ impl TestDevice {
         let (sender, events) = sync_channel(100_000);
         let fatal = |error: std::io::Error| panic!("the device failed: {error}");
         let (device, log) = LogDevice::open(dir, options, move |event| drop(sender.send(event)), fatal).unwrap();
-        Self { device, log, events, placements: BTreeMap::new(), order: Vec::new(), free_bytes: 0 }
+        Self { device, log, events, placements: BTreeMap::new(), order: Vec::new(), written: Vec::new(), free_bytes: 0 }
     }
 
     fn append(&self, entry: i64, len: usize) {
@@ -62,6 +63,7 @@ impl TestDevice {
                 }
             }
             DiskEvent::Space { free_bytes, .. } => self.free_bytes = free_bytes,
+            DiskEvent::Written { ids } => self.written.extend(ids),
             DiskEvent::Read { .. } => panic!("unexpected read event"),
         }
     }
@@ -395,4 +397,30 @@ fn options_that_cannot_work_and_unknown_formats_are_refused() {
     file.write_all_at(&header, 0).unwrap();
     let refused = open(small()).unwrap_err();
     assert!(matches!(refused, OpenError::Format(_)), "{refused}");
+}
+
+#[test]
+fn cached_entries_are_reported_before_their_fsync_which_a_request_or_another_record_starts() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut opened = TestDevice::open(dir.path(), DiskOptions { sync_interval: 10 * TIMEOUT, ..small() });
+    let cache = |opened: &mut TestDevice, entry: i64| {
+        let record = entry_record(LedgerId(1), EntryId(entry), EntryId::NONE, EntryData::default());
+        let (id, record) = (AppendId(entry as u64), bookie::layout::with_cached(record, true));
+        opened.device.submit(DiskOp::Append { id, record });
+        while !opened.written.contains(&id) && !opened.order.contains(&id) {
+            assert!(opened.poll_event(TIMEOUT));
+        }
+    };
+    (0..3).for_each(|entry| cache(&mut opened, entry));
+    assert_eq!((opened.written.len(), opened.order.len(), opened.device.syncs()), (2, 1, 1));
+    opened.append(3, 10);
+    opened.wait_for(4);
+    assert_eq!(opened.device.syncs(), 2);
+    cache(&mut opened, 4);
+    opened.device.submit(DiskOp::Sync);
+    opened.wait_for(5);
+    (5..200).for_each(|entry| cache(&mut opened, entry));
+    drop(opened);
+    let rebooted = TestDevice::open(dir.path(), DiskOptions { trusts_page_cache: false, ..small() });
+    assert_eq!((rebooted.indexed(), rebooted.log.has_lost_cache), ((0..200).collect(), false));
 }

@@ -53,6 +53,9 @@ pub struct LedgerMetadata {
     /// entries of their slots. Cleared once each bookie has been checked.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unchecked: bool,
+    /// A recovery closed it after a power loss, perhaps before entries that were confirmed with write caching.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub truncated: bool,
 }
 
 /// A metadata record that violates an invariant: corrupt, or written by other software.
@@ -84,7 +87,8 @@ impl LedgerMetadata {
     /// [`MetadataError::FragmentBookies`] unless there are exactly `ensemble` different bookies.
     pub fn new(replication: ReplicationConfig, bookies: Vec<NodeId>, created_ms: u64) -> Result<Self, MetadataError> {
         let fragments = vec![Fragment { first_entry: EntryId(0), bookies }];
-        let metadata = Self { state: LedgerState::Open, replication, fragments, created_ms, unchecked: false };
+        let metadata =
+            Self { state: LedgerState::Open, replication, fragments, created_ms, unchecked: false, truncated: false };
         metadata.check()?;
         Ok(metadata)
     }
@@ -141,6 +145,7 @@ impl LedgerMetadata {
             fragments,
             created_ms,
             unchecked: false,
+            truncated: false,
         } = self
         else {
             return Form::Named(self);

@@ -3,7 +3,7 @@
 //! **Invariants**
 //! - I1  ids are dense: entry `first + i` is at index `i`.
 //! - I2  an acknowledgement counts only from a slot of the entry's own write set, and once.
-//! - I3  entries leave at the front, in order, and only with an ack quorum.
+//! - I3  entries leave at the front, in order, and only with an ack quorum; `writer/caching.rs` has the exception.
 //! - I4  `bytes` is the sum over the entries held.
 //! - I5  an empty window keeps capacity for at most [`IDLE_CAPACITY_MAX`] entries, so an idle ledger is small.
 
@@ -24,6 +24,9 @@ pub(crate) struct PendingAdd {
     /// When the entry is resent to the slots that have not acknowledged it.
     pub(crate) deadline: Mono,
     acked: SlotSet,
+    /// The slots that have it in their page cache.
+    written: SlotSet,
+    cached: bool,
 }
 
 impl PendingAdd {
@@ -65,7 +68,14 @@ impl PendingAdds {
     pub(crate) fn push(&mut self, ctx: u64, data: EntryData, deadline: Mono) -> EntryId {
         let entry = self.end();
         self.bytes += data.len();
-        self.entries.push_back(PendingAdd { ctx, data, deadline, acked: SlotSet::EMPTY });
+        self.entries.push_back(PendingAdd {
+            ctx,
+            data,
+            deadline,
+            acked: SlotSet::EMPTY,
+            written: SlotSet::EMPTY,
+            cached: false,
+        });
         assert!(self.end() == entry.next(), "PendingAdds I1: {entry} is followed by {}", self.end());
         entry
     }
@@ -80,18 +90,39 @@ impl PendingAdds {
         }
     }
 
+    /// Lets the last entry be confirmed before it is durable.
+    pub(crate) fn set_cached(&mut self, cached: bool) {
+        if let Some(add) = self.entries.back_mut() {
+            add.cached = cached;
+        }
+    }
+
+    pub(crate) fn record_written(&mut self, entry: EntryId, slot: u32) {
+        if let Some(index) = self.index_of(entry).filter(|_| self.replication.write_set(entry).contains(slot)) {
+            self.entries[index].written.insert(slot);
+        }
+    }
+
+    /// The context of the cached entry at `index`, if enough slots have it in their page cache or on disk.
+    pub(crate) fn written_ctx(&self, index: usize) -> Option<u64> {
+        let add = self.entries.get(index).filter(|add| add.cached)?;
+        (add.written.union(add.acked).count() >= u32::from(self.acks)).then_some(add.ctx)
+    }
+
     /// Discards the acks of slots whose bookies are being replaced.
     pub(crate) fn forget_acks(&mut self, slots: SlotSet) {
         for add in &mut self.entries {
             add.acked = add.acked.without(slots);
+            add.written = add.written.without(slots);
         }
     }
 
     /// Takes the first entry out if its ack quorum is reached (I3).
     pub(crate) fn take_confirmed(&mut self) -> Option<(EntryId, PendingAdd)> {
-        if !self.front_is_confirmed() {
-            return None;
-        }
+        if self.front_is_confirmed() { self.take_first() } else { None }
+    }
+
+    pub(crate) fn take_first(&mut self) -> Option<(EntryId, PendingAdd)> {
         let add = self.entries.pop_front()?;
         assert!(self.bytes >= add.data.len(), "PendingAdds I4: {} >= {}", self.bytes, add.data.len());
         self.bytes -= add.data.len();

@@ -362,7 +362,7 @@ impl Copying {
         let length = bytes + bytes.checked_div(read).unwrap_or(0).saturating_mul(unread);
         let closed = self.write_back.metadata().closed_at(last_entry, length);
         // If the ack quorum equals the write quorum, no replica can be missing.
-        let unchecked = last_entry >= EntryId(0) && closed.replication.vacancies_max() > 0;
-        LedgerMetadata { unchecked, ..closed }
+        let unchecked = last_entry >= EntryId(0) && (closed.unchecked || closed.replication.vacancies_max() > 0);
+        LedgerMetadata { unchecked, truncated: self.reads.is_truncated, ..closed }
     }
 }

@@ -22,6 +22,7 @@
 //!
 //! **Tests**  `writer/tests.rs`; the simulator in `tests/`.
 
+mod caching;
 mod change;
 mod slots;
 #[cfg(test)]
@@ -35,6 +36,7 @@ use crate::{
     VersionedMetadata, Zones,
 };
 use base::{Effects, EntryData, EntryId, LedgerId, Mono, NodeId, Now, RequestId, earliest};
+use caching::Caching;
 use change::EnsembleChange;
 use slots::SlotMonitor;
 use std::time::Duration;
@@ -60,7 +62,8 @@ pub struct WriterOptions {
 /// An event for the writer's owner.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum WriterEvent {
-    /// The entry is durable on its ack quorum, and so are all before it. Strictly in entry order.
+    /// The entry is durable on its ack quorum, and so are all before it. Strictly in entry order. A cached entry is only
+    /// written there, and durable once [`LedgerWriter::last_confirmed`] covers it.
     Confirmed { ctx: u64, entry: EntryId },
     /// Another node has taken the ledger over; nothing more will be confirmed. Whether the pending adds are in the ledger is
     /// unknown until the recovery's result is read; `unknown` lists their `ctx` in entry order.
@@ -106,6 +109,7 @@ pub struct LedgerWriter {
     placement: Placement,
     phase: Phase,
     pending: PendingAdds,
+    caching: Caching,
     slots: SlotMonitor,
     change: Option<Box<EnsembleChange>>,
     /// When an unavailable bookie is replaced if no add triggers that earlier.
@@ -141,6 +145,7 @@ impl LedgerWriter {
             options,
             placement,
             phase: Phase::Open,
+            caching: Caching::new(),
             change: None,
             replace_at: None,
             close_by: None,
@@ -159,14 +164,30 @@ impl LedgerWriter {
         data: EntryData,
         fx: &mut WriterEffects,
     ) -> Result<EntryId, AddError> {
+        self.add(now, ctx, data, false, fx)
+    }
+
+    /// Like [`Self::add_entry`]. A `cached` entry may be confirmed before its fsync.
+    ///
+    /// # Errors
+    /// [`AddError`]; then nothing was sent.
+    pub fn add(
+        &mut self,
+        now: Now,
+        ctx: u64,
+        data: EntryData,
+        cached: bool,
+        fx: &mut WriterEffects,
+    ) -> Result<EntryId, AddError> {
         self.check_add(data.len())?;
         let expected = self.last_added().next();
         let entry = self.pending.push(ctx, data.clone(), now.mono + self.options.add_timeout);
+        self.pending.set_cached(cached && entry > EntryId(0)); // `caching` I1
         assert!(entry == expected, "LedgerWriter I2: {entry} follows {expected}");
         let within = self.pending.len() <= self.options.pending_adds_max || self.pending.len() == 1;
         assert!(within, "LedgerWriter I6: {} pending adds", self.pending.len());
         let slots = self.metadata.replication.write_set(entry).without(self.masked());
-        self.send_adds(now, entry, &data, slots, fx);
+        self.send_adds(now, entry, &data, slots, cached && self.may_cache(), fx);
         if self.replace_at.is_some() {
             self.start_change(now, fx);
         }
@@ -202,6 +223,7 @@ impl LedgerWriter {
         let slot = self.slot_of(from); // None: a bookie that was replaced meanwhile.
         match (outcome, slot) {
             (AddOutcome::Stored, Some(slot)) => self.record_stored(now, slot, *entry, fx),
+            (AddOutcome::Written, Some(slot)) => self.record_written(now, slot, *entry, fx),
             // Seeded bug (B1): the writer counts a `Fenced` response as an ack.
             (AddOutcome::Fenced, Some(slot)) if base::seeded::is_active("Ledger(AnyAnswerCountsAsAck)") => {
                 self.record_stored(now, slot, *entry, fx);
@@ -212,7 +234,7 @@ impl LedgerWriter {
                 self.start_change(now, fx);
             }
             // Unknown: the deadline sends the entry again or replaces the bookie.
-            (AddOutcome::Unknown, _) | (AddOutcome::Stored | AddOutcome::ReadOnly, None) => (),
+            (AddOutcome::Unknown, _) | (AddOutcome::Stored | AddOutcome::Written | AddOutcome::ReadOnly, None) => (),
         }
     }
 
@@ -259,6 +281,7 @@ impl LedgerWriter {
             Phase::Open => self.phase = Phase::Draining,
             Phase::Draining | Phase::Closing(_) | Phase::Closed | Phase::Fenced => return,
         }
+        self.send_sync(fx);
         self.close_when_drained(now, fx);
     }
 
@@ -309,7 +332,7 @@ impl LedgerWriter {
         self.ledger
     }
 
-    /// The highest confirmed entry (LAC).
+    /// The highest entry that is confirmed and durable (LAC).
     pub fn last_confirmed(&self) -> EntryId {
         self.pending.first().previous()
     }
@@ -364,22 +387,7 @@ impl LedgerWriter {
         }
         self.slots.record_acked(now.mono, slot, entry);
         self.pending.record_ack(entry, slot);
-        self.advance_lac(now, fx);
-    }
-
-    fn advance_lac(&mut self, now: Now, fx: &mut WriterEffects) {
-        let before = self.last_confirmed();
-        while let Some((entry, add)) = self.pending.take_confirmed() {
-            self.length += u64::try_from(add.data.len()).unwrap_or(u64::MAX);
-            let missing = self.metadata.replication.write_set(entry).without(add.acked());
-            self.slots.record_confirmed(entry, missing.without(self.metadata.last_fragment().vacant()));
-            if let Some(change) = &mut self.change {
-                change.keep(entry, add.data);
-            }
-            fx.push(LedgerEffect::Event(WriterEvent::Confirmed { ctx: add.ctx, entry }));
-        }
-        assert!(self.last_confirmed() >= before, "LedgerWriter I3: the LAC only grows from {before}");
-        self.close_when_drained(now, fx);
+        self.advance_lac(now, fx); // I3
     }
 
     fn close_when_drained(&mut self, now: Now, fx: &mut WriterEffects) {
@@ -438,7 +446,7 @@ impl LedgerWriter {
     fn become_fenced(&mut self, fx: &mut WriterEffects) {
         self.phase = Phase::Fenced;
         self.change = None;
-        let unknown = self.pending.abandon();
+        let unknown = self.pending.abandon().split_off(std::mem::take(&mut self.caching.unsynced) as usize);
         assert!(self.pending.is_empty(), "LedgerWriter I4: nothing is pending after a fence");
         fx.push(LedgerEffect::Event(WriterEvent::Fenced { unknown }));
     }
@@ -453,18 +461,27 @@ impl LedgerWriter {
             .map(|(entry, add, missing)| (entry, add.data.clone(), missing.intersection(slots)));
         let missing: Vec<_> = missing.filter(|(_, _, slots)| !slots.is_empty()).collect();
         for (entry, data, slots) in missing {
-            self.send_adds(now, entry, &data, slots, fx);
+            self.send_adds(now, entry, &data, slots, false, fx);
         }
     }
 
-    fn send_adds(&mut self, now: Now, entry: EntryId, data: &EntryData, slots: SlotSet, fx: &mut WriterEffects) {
+    fn send_adds(
+        &mut self,
+        now: Now,
+        entry: EntryId,
+        data: &EntryData,
+        slots: SlotSet,
+        cached: bool,
+        fx: &mut WriterEffects,
+    ) {
         let (ledger, lac) = (self.ledger, self.last_confirmed());
+        self.caching.is_used |= cached;
         assert!(slots.intersection(self.masked()).is_empty(), "LedgerWriter I7: no add to a bookie being replaced");
         for (&to, slot) in self.metadata.last_fragment().bookies.iter().zip(0..) {
             if to != VACANT && slots.contains(slot) {
                 self.slots.record_sent(now.mono, slot, entry);
                 let (id, data) = (self.ids.allocate(), data.clone());
-                let request = BookieRequest::Add { id, ledger, entry, lac, recovery: false, data };
+                let request = BookieRequest::Add { id, ledger, entry, lac, recovery: false, cached, data };
                 fx.push(LedgerEffect::Bookie { to, request });
             }
         }

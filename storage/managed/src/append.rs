@@ -18,7 +18,7 @@ use crate::context::{Context, Fx, relay_all};
 use crate::record::{LedgerRecord, LedgerStart};
 use crate::store::{Change, RecordStore};
 use crate::{AddRejected, ManagedEffect};
-use base::{Effects, EntryData, EntryId, LedgerId, Mono, NodeId, Now, RequestId};
+use base::{Effects, EntryData, EntryId, LedgerId, Mono, NodeId, Now, Position, RequestId};
 use crypt::LedgerCipher;
 use ledger::{LedgerMetadata, LedgerWriter, MetadataOutcome, VersionedMetadata, WriterEffects, WriterEvent};
 use std::collections::VecDeque;
@@ -31,6 +31,7 @@ use wire::stored::StoredHead;
 pub(crate) struct PendingAdd {
     pub(crate) ctx: u64,
     pub(crate) data: EntryData,
+    cached: bool,
 }
 
 /// The ledger that is written.
@@ -83,14 +84,14 @@ impl Appender {
     }
 
     /// Queues one add; `flush` sends it.
-    pub(crate) fn add(&mut self, ctx: u64, data: EntryData, cx: &Context) -> Result<(), AddRejected> {
+    pub(crate) fn add(&mut self, ctx: u64, data: EntryData, cached: bool, cx: &Context) -> Result<(), AddRejected> {
         let (pending, bytes) = (self.pending(), self.bytes + data.len() as u64);
         let (pending_max, bytes_max) = (cx.options.pending_adds_max, cx.options.pending_bytes_max);
         if pending > 0 && (pending >= pending_max || bytes > bytes_max) {
             return Err(AddRejected::Busy { pending, bytes: self.bytes, pending_max, bytes_max });
         }
         self.bytes = bytes;
-        self.queued.push_back(PendingAdd { ctx, data });
+        self.queued.push_back(PendingAdd { ctx, data, cached });
         Ok(())
     }
 
@@ -116,7 +117,7 @@ impl Appender {
             let next = EntryId(current.entries.cast_signed());
             let stored =
                 current.cipher.as_ref().map_or_else(|| add.data.clone(), |cipher| cipher.encrypt(next, &add.data));
-            match current.writer.add_entry(now, add.ctx, stored, &mut inner) {
+            match current.writer.add(now, add.ctx, stored, add.cached, &mut inner) {
                 Ok(entry) => {
                     assert!(entry == next, "Appender I1: entry {entry} is the next, {next}");
                     current.entries += 1;
@@ -329,7 +330,25 @@ impl Appender {
         self.current()?.writer.next_deadline()
     }
 
+    /// Has the cached entries fsynced now. See [`LedgerWriter::pause_caching`] for `pauses`.
+    pub(crate) fn sync(&mut self, pauses: bool, fx: &mut Fx) {
+        let Some(CurrentLedger { writer, .. }) = self.current_mut() else { return };
+        let mut inner = Effects::new();
+        if pauses {
+            writer.pause_caching(&mut inner)
+        } else {
+            writer.request_sync(&mut inner)
+        }
+        relay_all(&mut inner, fx);
+    }
+
     // ---- getters ----
+
+    /// The first readable entry that a power loss could take away.
+    pub fn first_unsynced(&self) -> Option<Position> {
+        let writer = &self.current()?.writer;
+        writer.has_unsynced().then(|| Position { ledger: writer.ledger(), entry: writer.last_confirmed().next() })
+    }
 
     /// Adds accepted and not yet persisted.
     pub fn pending(&self) -> usize {

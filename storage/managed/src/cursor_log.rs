@@ -20,6 +20,7 @@ mod outcome;
 mod phase;
 
 pub(crate) use outcome::LogOutcome;
+pub(crate) use phase::Unsynced;
 
 use crate::context::{Context, Fx, relay_all};
 use crate::cursor_record::CursorOp;
@@ -27,7 +28,7 @@ use crate::cursor_set::CursorSet;
 use crate::durable_mark::DurableMark;
 use crate::owner_records::PURGE_DELAY;
 use crate::pending_ops::{CommitGroup, PendingOps, Waiter};
-use crate::roll::{RECORD, Roll, RollTarget, SNAPSHOT, SnapshotLedger};
+use crate::roll::{Roll, RollTarget, SNAPSHOT, SnapshotLedger};
 use crate::store::RecordStore;
 use crate::summary::{SUMMARY_BYTES_MAX, last_summary_entry, summary};
 use crate::{Checkpoint, CursorId};
@@ -155,11 +156,15 @@ impl CursorLog {
     pub(crate) fn pump(
         &mut self,
         now: Now,
+        unsynced: Unsynced,
         cx: &mut Context,
         store: &mut RecordStore,
         cursors: &mut CursorSet,
         fx: &mut Fx,
     ) -> Vec<LogOutcome> {
+        if let Phase::Open(writing) = &mut self.phase {
+            writing.release(now, unsynced, fx);
+        }
         let grown = self.written_bytes > self.roll_bytes.max(cx.options.cursor_log_bytes_max);
         let plain_max = cx.options.cursor_plain_max;
         let needs_roll = match &self.phase {
@@ -181,11 +186,18 @@ impl CursorLog {
         if self.roll.as_ref().is_some_and(|roll| roll.is_registered()) {
             return self.fill_next(now, cx, store, cursors, fx);
         }
-        self.write_record(now, cx, cursors, fx)
+        self.write_record(now, unsynced, cx, cursors, fx)
     }
 
     /// Writes the pending operations as one record (I4).
-    fn write_record(&mut self, now: Now, cx: &Context, cursors: &mut CursorSet, fx: &mut Fx) -> Vec<LogOutcome> {
+    fn write_record(
+        &mut self,
+        now: Now,
+        unsynced: Unsynced,
+        cx: &Context,
+        cursors: &mut CursorSet,
+        fx: &mut Fx,
+    ) -> Vec<LogOutcome> {
         if self.pending.is_empty() || self.roll.as_ref().is_some_and(|roll| roll.holds_records()) {
             return Vec::new();
         }
@@ -203,18 +215,14 @@ impl CursorLog {
         let head = if is_due { summary(cursors, self.checkpoint.as_ref()) } else { Some(Bytes::new()) };
         // An oversized summary still counts as written, so that the roll bounds the replay length.
         self.written_bytes += (record.len() + head.as_ref().map_or(SUMMARY_BYTES_MAX, Bytes::len)) as u64;
-        let mut inner = Effects::new();
-        // A rejected add means that the writer was fenced: its event stops this log, and the group never completes (I1).
-        let _ = writing.writer.add_entry(now, RECORD, EntryData::new(head.unwrap_or_default(), record), &mut inner);
+        writing.write(now, EntryData::new(head.unwrap_or_default(), record), unsynced, fx);
         // Seeded bug (CursorLog I1): a cursor operation completes before its record is durable.
         if base::seeded::is_active("Managed(CursorDoneBeforeDurable)") {
             writing.group = Some(CommitGroup::default());
-            let mut outcomes = vec![LogOutcome::Durable(group)];
-            outcomes.extend(self.handle_events(relay_all(&mut inner, fx)));
-            return outcomes;
+            return vec![LogOutcome::Durable(group)];
         }
         writing.group = Some(group);
-        self.handle_events(relay_all(&mut inner, fx))
+        Vec::new()
     }
 
     /// Writes a snapshot to the registered next ledger once no record is in flight (I2, I4).
@@ -459,6 +467,10 @@ impl CursorLog {
             Phase::Open(writing) | Phase::Closing(writing) => Some(of(&writing.writer)),
         };
         present.into_iter().chain(self.roll.as_ref().and_then(|roll| roll.writer()).map(of))
+    }
+
+    pub(crate) fn awaits_sync(&self) -> bool {
+        matches!(&self.phase, Phase::Open(writing) if writing.held.is_some())
     }
 
     pub(crate) fn open_writer(&self) -> Option<&LedgerWriter> {

@@ -10,7 +10,7 @@ use crate::annotation::{ANNOTATION_CURSOR, Annotation};
 use crate::barrier::Barrier;
 use crate::chain::Chain;
 use crate::context::{Context, Fx};
-use crate::cursor_log::{CursorLog, LogOutcome};
+use crate::cursor_log::{CursorLog, LogOutcome, Unsynced};
 use crate::cursor_record::{CursorOp, RecordWriter};
 use crate::cursor_set::CursorSet;
 use crate::pending_ops::{CommitGroup, Waiter};
@@ -350,8 +350,15 @@ impl Cursors {
     }
 
     /// Starts the cursor log's next write, unless records are held back.
-    pub(crate) fn pump(&mut self, now: Now, cx: &mut Context, store: &mut RecordStore, fx: &mut Fx) -> Vec<LogOutcome> {
-        if self.holds_records { Vec::new() } else { self.log.pump(now, cx, store, &mut self.set, fx) }
+    pub(crate) fn pump(
+        &mut self,
+        now: Now,
+        unsynced: Unsynced,
+        cx: &mut Context,
+        store: &mut RecordStore,
+        fx: &mut Fx,
+    ) -> Vec<LogOutcome> {
+        if self.holds_records { Vec::new() } else { self.log.pump(now, unsynced, cx, store, &mut self.set, fx) }
     }
 
     /// Completes the requests of a durable record.

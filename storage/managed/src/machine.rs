@@ -9,6 +9,7 @@
 //! - I1  an entry becomes readable, and is reported, only when it is confirmed; reports come in the order of the adds.
 //! - I2  after Stopped no event is emitted and no request is sent.
 //! - I3  when fenced, every pending add and cursor operation completes as unknown, exactly once.
+//! - I4  neither the record nor the cursor ledger refers to a cached entry that is not durable.
 //!
 //! **Out of scope**  The components, which own the state: `chain`, `store`, `append`, `read_path`, `cursors`, `trimmer`,
 //! `attachments`, `offloading`, `deletion`; opening (`open`) and removal (`removal`). The owner's requests by subject:
@@ -266,7 +267,11 @@ impl ManagedLedger {
             self.handle_writer(now, events, fx);
         }
         if self.phase.is_running() {
-            let outcomes = self.cursors.pump(now, &mut self.cx, &mut self.store, fx);
+            let unsynced = self.appender.first_unsynced().map(|first| (first, self.chain.last_confirmed()));
+            let outcomes = self.cursors.pump(now, unsynced, &mut self.cx, &mut self.store, fx); // I4
+            if unsynced.is_some() && self.cursors.log.awaits_sync() {
+                self.request_sync(fx);
+            }
             self.handle_log(now, outcomes, fx);
         }
         match &mut self.phase {
@@ -287,7 +292,7 @@ impl ManagedLedger {
             Phase::Opening(_) | Phase::Closing { .. } | Phase::Stopped(_) => (),
         }
         if !matches!(self.phase, Phase::Stopped(_)) {
-            self.store.pump(now, &mut self.cx, fx);
+            self.pump_store(now, fx);
         }
     }
 

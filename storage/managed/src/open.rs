@@ -335,7 +335,10 @@ impl Opening {
             let (ledger, role, metadata) = recovery.finish();
             match (role, metadata) {
                 (Role::Message, Some(metadata)) => {
-                    store.change(Change::EndLedger { record: self.closed_record(ledger, &metadata, now) })
+                    store.change(Change::EndLedger { record: self.closed_record(ledger, &metadata, now) });
+                    if metadata.truncated {
+                        store.change(Change::MarkTruncated);
+                    }
                 }
                 (Role::Cursors, Some(metadata)) => self.cursors = Some((ledger, metadata)),
                 (Role::Abandoned, metadata) => {

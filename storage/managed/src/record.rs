@@ -136,6 +136,9 @@ pub struct ManagedRecord {
     /// Whether every owner so far has opened the log with `CheckpointRule::Unused`. Older versions drop it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub stateless: bool,
+    /// A power loss may have taken confirmed entries from the end of the last closed ledger.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub truncated: bool,
     /// The ledgers beside the chain; never empty.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) attached: Option<Box<Attached>>,
@@ -277,6 +280,7 @@ impl ManagedRecord {
             next_index: 0,
             metered: true,
             stateless: false,
+            truncated: false,
             attached: None,
             marks: None,
             restored: None,

@@ -40,6 +40,7 @@ impl Removal {
             | Change::Attached(_)
             | Change::Offload(_)
             | Change::EndLedger { .. }
+            | Change::MarkTruncated
             | Change::SwitchCursorLedger
             | Change::DropNextCursorLedger => Vec::new(),
         }

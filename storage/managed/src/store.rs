@@ -131,9 +131,13 @@ impl RecordStore {
         self.postponed = None;
     }
 
+    pub(crate) fn can_send(&self) -> bool {
+        self.in_flight.is_none() && !self.queued.is_empty()
+    }
+
     /// Sends the queued changes, unless a transaction is in flight.
     pub(crate) fn pump(&mut self, now: Now, cx: &mut Context, fx: &mut Fx) {
-        if self.in_flight.is_some() || self.queued.is_empty() {
+        if !self.can_send() {
             return;
         }
         let changes = std::mem::take(&mut self.queued);

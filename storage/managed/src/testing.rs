@@ -66,6 +66,8 @@ pub struct Storage {
     pub is_full: bool,
     /// Read requests to bookies so far.
     pub reads: u64,
+    /// Adds with write caching so far.
+    pub cached_adds: u64,
     pub objects: MemoryStore,
     last_ledger: u64,
 }
@@ -80,6 +82,7 @@ impl Storage {
             admission: Admission::default(),
             is_full: false,
             reads: 0,
+            cached_adds: 0,
             objects: MemoryStore::default(),
             last_ledger: 0,
         }
@@ -122,6 +125,7 @@ impl Storage {
                 StorageResponse::Bookie { from: to, response }
             }
             ManagedEffect::Bookie { to, request } => {
+                self.cached_adds += u64::from(matches!(request, BookieRequest::Add { cached: true, .. }));
                 self.reads += u64::from(matches!(request, BookieRequest::Read { .. }));
                 let response = self.bookies.entry(to).or_default().handle(request);
                 StorageResponse::Bookie { from: to, response }
@@ -174,7 +178,7 @@ struct Replica {
 impl Bookie {
     fn handle(&mut self, request: BookieRequest) -> BookieResponse {
         match request {
-            BookieRequest::Add { id, ledger, entry, lac, recovery, data } => {
+            BookieRequest::Add { id, ledger, entry, lac, recovery, data, .. } => {
                 let replica = self.ledgers.entry(ledger).or_default();
                 let refused = replica.fenced && !recovery;
                 if !refused {
@@ -201,6 +205,8 @@ impl Bookie {
                 self.ledgers.remove(&ledger);
                 BookieResponse::Deleted { id, ledger }
             }
+            // Every effect needs a response here, and a log ignores this one.
+            BookieRequest::Sync { id, ledger } => BookieResponse::Lac { id, ledger, outcome: LacOutcome::Unknown },
             BookieRequest::Repaired { .. } | BookieRequest::Limbo { .. } | BookieRequest::Missing { .. } => {
                 unreachable!("a managed ledger repairs nothing")
             }

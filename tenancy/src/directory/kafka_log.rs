@@ -36,6 +36,9 @@ pub struct KafkaLog {
     pub replicas: u16,
     /// `min.insync.replicas`. As in Kafka, it is at most the replication factor.
     pub min_insync: u16,
+    pub write_caching: Option<bool>,
+    pub flush_messages: Option<u64>,
+    pub flush_ms: Option<u64>,
     /// See [`KAFKA_INHERITED_PREFIX`].
     pub inherited_ms: Option<u64>,
     pub inherited_bytes: Option<u64>,
@@ -62,6 +65,9 @@ impl KafkaLog {
             limits_batches: text(KAFKA_POLICY_CONFIGS).split(',').any(|name| name == "max.message.bytes"),
             replicas,
             min_insync: min_insync.min(replicas),
+            write_caching: text("kafka.write.caching").parse().ok(),
+            flush_messages: number("kafka.flush.messages"),
+            flush_ms: number("kafka.flush.ms"),
             inherited_ms: number("kafka.inherited.retention.ms"),
             inherited_bytes: number("kafka.inherited.retention.bytes"),
         })

@@ -20,6 +20,8 @@ mod kind {
     pub(super) const REPAIRED: u8 = 5;
     pub(super) const LIMBO: u8 = 6;
     pub(super) const MISSING: u8 = 7;
+    pub(super) const CACHED_ADD: u8 = 8;
+    pub(super) const SYNC: u8 = 9;
     pub(super) const ADDED: u8 = 129;
     pub(super) const READ_DONE: u8 = 130;
     pub(super) const LAC: u8 = 131;
@@ -37,6 +39,8 @@ mod outcome {
     pub(super) const READ_ONLY: u8 = 3;
     pub(super) const NO_SUCH_ENTRY: u8 = 4;
     pub(super) const NO_SUCH_LEDGER: u8 = 5;
+    pub(super) const WRITTEN: u8 = 6;
+    pub(super) const NOT_SYNCED: u8 = 7;
 }
 
 /// Initial capacity for the fields of a frame and the head of one entry, in bytes.
@@ -45,7 +49,9 @@ const FIELDS_CAPACITY: usize = 128;
 /// Appends a whole frame, length first; an entry's body is a separate buffer, not copied.
 pub fn encode_request(request: &BookieRequest, out: &mut Vec<Bytes>) {
     let kind = match request {
-        BookieRequest::Add { .. } => kind::ADD,
+        BookieRequest::Add { cached: false, .. } => kind::ADD,
+        BookieRequest::Add { cached: true, .. } => kind::CACHED_ADD,
+        BookieRequest::Sync { .. } => kind::SYNC,
         BookieRequest::Read { .. } => kind::READ,
         BookieRequest::ReadLac { .. } => kind::READ_LAC,
         BookieRequest::Delete { .. } => kind::DELETE,
@@ -56,7 +62,7 @@ pub fn encode_request(request: &BookieRequest, out: &mut Vec<Bytes>) {
     let mut writer = FrameWriter::new(kind, FIELDS_CAPACITY, out);
     writer.put_request_id(request.id());
     match request {
-        BookieRequest::Add { id: _, ledger, entry, lac, recovery, data } => {
+        BookieRequest::Add { id: _, ledger, entry, lac, recovery, cached: _, data } => {
             writer.put_u64(ledger.0);
             writer.put_entry_id(*entry);
             writer.put_entry_id(*lac);
@@ -74,7 +80,9 @@ pub fn encode_request(request: &BookieRequest, out: &mut Vec<Bytes>) {
             writer.put_u64(ledger.0);
             writer.put_flag(*fence);
         }
-        BookieRequest::Delete { id: _, ledger } | BookieRequest::Limbo { id: _, after: ledger } => {
+        BookieRequest::Delete { id: _, ledger }
+        | BookieRequest::Sync { id: _, ledger }
+        | BookieRequest::Limbo { id: _, after: ledger } => {
             writer.put_u64(ledger.0);
         }
         BookieRequest::Repaired { id: _, ledger, loss } => {
@@ -108,6 +116,7 @@ pub fn encode_response(response: &BookieResponse, out: &mut Vec<Bytes>) {
             writer.put_entry_id(*entry);
             writer.put_u8(match outcome {
                 AddOutcome::Stored => outcome::DONE,
+                AddOutcome::Written => outcome::WRITTEN,
                 AddOutcome::Fenced => outcome::FENCED,
                 AddOutcome::ReadOnly => outcome::READ_ONLY,
                 AddOutcome::Unknown => outcome::UNKNOWN,
@@ -186,6 +195,7 @@ fn put_read_outcome(outcome: &ReadOutcome, writer: &mut FrameWriter<'_>) {
         }
         ReadOutcome::NoSuchEntry => writer.put_u8(outcome::NO_SUCH_ENTRY),
         ReadOutcome::NoSuchLedger => writer.put_u8(outcome::NO_SUCH_LEDGER),
+        ReadOutcome::NotSynced => writer.put_u8(outcome::NOT_SYNCED),
         ReadOutcome::Unknown => writer.put_u8(outcome::UNKNOWN),
     }
 }
@@ -201,12 +211,13 @@ pub fn decode_request(frame: &Bytes) -> Result<BookieRequest, PeerFrameError> {
     let id = peer::take_request_id(fields)?;
     let ledger = LedgerId(fields.try_get_u64()?);
     let request = match kind {
-        kind::ADD => BookieRequest::Add {
+        kind::ADD | kind::CACHED_ADD => BookieRequest::Add {
             id,
             ledger,
             entry: peer::take_entry_id(fields)?,
             lac: peer::take_entry_id(fields)?,
             recovery: peer::take_flag(fields)?,
+            cached: kind == kind::CACHED_ADD,
             data: peer::take_entry_unverified(&mut rest)?,
         },
         kind::READ => BookieRequest::Read {
@@ -218,6 +229,7 @@ pub fn decode_request(frame: &Bytes) -> Result<BookieRequest, PeerFrameError> {
             fence: peer::take_flag(fields)?,
         },
         kind::READ_LAC => BookieRequest::ReadLac { id, ledger, fence: peer::take_flag(fields)? },
+        kind::SYNC => BookieRequest::Sync { id, ledger },
         kind::DELETE => BookieRequest::Delete { id, ledger },
         kind::REPAIRED => BookieRequest::Repaired { id, ledger, loss: fields.try_get_u32()? },
         kind::LIMBO => BookieRequest::Limbo { id, after: ledger },
@@ -286,6 +298,7 @@ fn take_limbo(count: u64, fields: &mut Bytes) -> Result<LimboStatus, PeerFrameEr
 fn take_add_outcome(fields: &mut Bytes) -> Result<AddOutcome, PeerFrameError> {
     match fields.try_get_u8()? {
         outcome::DONE => Ok(AddOutcome::Stored),
+        outcome::WRITTEN => Ok(AddOutcome::Written),
         outcome::FENCED => Ok(AddOutcome::Fenced),
         outcome::READ_ONLY => Ok(AddOutcome::ReadOnly),
         outcome::UNKNOWN => Ok(AddOutcome::Unknown),
@@ -308,6 +321,7 @@ fn take_read_outcome(rest: &mut FrameReader) -> Result<ReadOutcome, PeerFrameErr
             }
             Ok(ReadOutcome::Entries(entries))
         }
+        outcome::NOT_SYNCED => Ok(ReadOutcome::NotSynced),
         outcome::NO_SUCH_ENTRY => Ok(ReadOutcome::NoSuchEntry),
         outcome::NO_SUCH_LEDGER => Ok(ReadOutcome::NoSuchLedger),
         outcome::UNKNOWN => Ok(ReadOutcome::Unknown),

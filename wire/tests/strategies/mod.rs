@@ -176,7 +176,15 @@ pub(crate) fn request() -> impl Strategy<Value = BookieRequest> {
     let ids = request_and_ledger;
     prop_oneof![
         (ids(), entry_id(), entry_id(), any::<bool>(), entry_data()).prop_map(
-            |((id, ledger), entry, lac, recovery, data)| BookieRequest::Add { id, ledger, entry, lac, recovery, data }
+            |((id, ledger), entry, lac, recovery, data)| BookieRequest::Add {
+                id,
+                ledger,
+                entry,
+                lac,
+                recovery,
+                cached: entry.0 % 2 == 0,
+                data
+            }
         ),
         (ids(), entry_id(), any::<u32>(), any::<u32>(), any::<bool>()).prop_map(
             |((id, ledger), from, entries_max, bytes_max, fence)| BookieRequest::Read {
@@ -192,6 +200,7 @@ pub(crate) fn request() -> impl Strategy<Value = BookieRequest> {
         ids().prop_map(|(id, ledger)| BookieRequest::Delete { id, ledger }),
         (ids(), any::<u32>()).prop_map(|((id, ledger), loss)| BookieRequest::Repaired { id, ledger, loss }),
         ids().prop_map(|(id, after)| BookieRequest::Limbo { id, after }),
+        ids().prop_map(|(id, ledger)| BookieRequest::Sync { id, ledger }),
         (ids(), range()).prop_map(|((id, ledger), range)| BookieRequest::Missing { id, ledger, range }),
     ]
 }
@@ -203,12 +212,14 @@ pub(crate) fn response() -> impl Strategy<Value = BookieResponse> {
         Just(AddOutcome::Stored),
         Just(AddOutcome::Fenced),
         Just(AddOutcome::ReadOnly),
+        Just(AddOutcome::Written),
         Just(AddOutcome::Unknown)
     ];
     let read = prop_oneof![
         vec(entry, 0..5).prop_map(ReadOutcome::Entries),
         Just(ReadOutcome::NoSuchEntry),
         Just(ReadOutcome::NoSuchLedger),
+        Just(ReadOutcome::NotSynced),
         Just(ReadOutcome::Unknown)
     ];
     let lac = prop_oneof![

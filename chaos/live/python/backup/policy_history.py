@@ -73,6 +73,7 @@ OF_NAMESPACE = OF_BOTH | {
     "subscriptionAuthMode": ["Prefix", "None"],
     "schemaAutoUpdateCompatibilityStrategy": ["AutoUpdateDisabled", "Backward"],
     "isAllowAutoUpdateSchema": [False, True],
+    "writeCaching": FLAG,
     "antiAffinity": ["apart"],
     "bookieAffinity": [{"bookkeeperAffinityGroupPrimary": "default", "bookkeeperAffinityGroupSecondary": "spare"}],
     "offloadThreshold": [-2],

@@ -148,6 +148,9 @@ CONFIGS = {
     "retention.ms": ("1000", all_records_expire),
     "segment.bytes": ("1048576", old_segments_are_deleted, BY_SIZE),
     "segment.ms": ("1000", tested_in("region/broker/src/topic_tests/kafka_produce/configs.rs")),
+    "flush.messages": ("5", tested_in("chaos/live/python/storage/write_caching.py")),
+    "flush.ms": ("5", tested_in("chaos/live/python/storage/write_caching.py")),
+    "write.caching": ("true", tested_in("chaos/live/python/storage/write_caching.py")),
 }
 WITHOUT_EFFECT = {
     "compression.gzip.level": "5",
@@ -155,8 +158,6 @@ WITHOUT_EFFECT = {
     "compression.type": "zstd",
     "compression.zstd.level": "5",
     "file.delete.delay.ms": "5",
-    "flush.messages": "5",
-    "flush.ms": "5",
     "follower.replication.throttled.replicas": "0:1,1:2",
     "index.interval.bytes": "5",
     "leader.replication.throttled.replicas": "*",

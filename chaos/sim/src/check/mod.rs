@@ -10,6 +10,7 @@ mod loads;
 mod moved;
 pub(crate) mod offload;
 mod owners;
+mod power_loss;
 mod primary;
 mod protected;
 mod quota;
@@ -128,6 +129,11 @@ pub fn check(history: &History) -> Vec<Violation> {
     let fatal: Vec<Violation> = offload.chain(bookie).chain(gateway).collect();
     if !fatal.is_empty() {
         return fatal;
+    }
+    if let Some(step) = history.read_back.filter(|_| !history.power_losses.is_empty()) {
+        let mut found = Vec::new();
+        let rest = power_loss::without_lost(history, step, &mut found);
+        return [found, check(&rest)].concat();
     }
     let mut found = if history.is_recovery { check_recovery(history) } else { Vec::new() };
     let checks: [fn(&History, &mut Vec<Violation>); _] = [

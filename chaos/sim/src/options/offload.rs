@@ -108,6 +108,8 @@ impl Options {
 
     /// Whether the audit subscriptions acknowledge nothing, and read everything again after a crash of all nodes.
     pub(crate) fn reads_back(&self) -> bool {
-        self.cluster.takeovers.is_some() || self.offload.is_some_and(|offload| offload.reads_back)
+        self.cluster.takeovers.is_some()
+            || self.loses_cached_writes()
+            || self.offload.is_some_and(|offload| offload.reads_back)
     }
 }

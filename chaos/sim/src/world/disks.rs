@@ -60,7 +60,61 @@ fn done_at(world: &mut World, host: usize) -> Time {
     world.now + 1 + world.rng.disk.below(longest)
 }
 
+/// Fills the page cache, and starts or plans its fsync.
+pub(super) fn advance_cache(world: &mut World, by: ShardRef, disk: DiskId) {
+    let now = Mono(world.now);
+    while let Some(event) = device(world, by, disk).and_then(|device| device.write_cached(now)) {
+        world.feed(by, input(disk, event));
+    }
+    match device(world, by, disk).map(|device| device.begin_sync(now)) {
+        Some(Ok(())) => {
+            let at = done_at(world, by.host);
+            world.queue.schedule(at, Event::DiskWritten { by, disk });
+        }
+        Some(Err(Some(due))) => world.queue.schedule(due.0, Event::DiskDue { by, disk }),
+        Some(Err(None)) | None => (),
+    }
+}
+
+pub(super) fn plan_power_losses(world: &mut World, until: Time) {
+    let Some(caching) = world.options.caching else { return };
+    let mut rng = world.seed.fork("power losses");
+    let targets: Vec<Vec<usize>> = match caching.hits_region {
+        true => (0..world.regions.len()).map(|region| world.hosts_of(region)).collect(),
+        false => world.probes.hosts().into_iter().map(|host| vec![host]).collect(),
+    };
+    for hosts in targets {
+        for _ in 0..rng.range(1, 3) {
+            world
+                .queue
+                .schedule(rng.range(world.now, until), Event::Fault(Fault::ArmPowerLoss { hosts: hosts.clone() }));
+        }
+    }
+}
+
+/// An armed power loss strikes just before one of the next fsyncs ends, when there is most to lose.
+fn lose_power_if_armed(world: &mut World, host: usize) {
+    let Some(caching) = world.options.caching.filter(|_| matches!(world.phase, Phase::Faults { .. })) else { return };
+    if world.hosts[host].armed_power_loss.is_empty() || !world.rng.disk.percent(30) {
+        return;
+    }
+    world.trace.record(world.now, format_args!("power loss at host {host}"));
+    if caching.hits_region {
+        let since = world.now.saturating_sub(caching.interval + 2 * world.options.disk_delay + MS);
+        world.history.power_losses.push((world.hosts[host].region, since..=world.now));
+    }
+    for host in std::mem::take(&mut world.hosts[host].armed_power_loss) {
+        let devices = world.hosts[host].process.iter_mut().flat_map(|process| process.devices.iter_mut().flatten());
+        devices.for_each(|device| device.lose_power(&mut world.rng.disk));
+        let down_for = world.rng.nemesis.range(10 * MS, 2 * SECOND);
+        world.on_fault(Fault::Crash { host, down_for });
+    }
+}
+
 fn begin_write(world: &mut World, by: ShardRef, disk: DiskId) {
+    if world.options.caching.is_some() {
+        return world.queue.schedule(world.now + 1, Event::DiskDue { by, disk });
+    }
     let now = Mono(world.now);
     let Some(device) = device(world, by, disk) else { return };
     let Some(early) = device.begin_write(now) else { return };
@@ -75,7 +129,10 @@ fn begin_write(world: &mut World, by: ShardRef, disk: DiskId) {
 }
 
 pub(super) fn on_written(world: &mut World, by: ShardRef, disk: DiskId) {
-    if let Some(event) = device(world, by, disk).and_then(SimDisk::finish_write) {
+    lose_power_if_armed(world, by.host);
+    if let Some(event) =
+        device(world, by, disk).and_then(|device| device.finish_sync().or_else(|| device.finish_write()))
+    {
         world.feed(by, input(disk, event));
     }
     begin_write(world, by, disk);

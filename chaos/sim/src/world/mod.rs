@@ -80,6 +80,11 @@ enum Event {
     },
     Timer(ShardRef),
     EndStall(ShardRef),
+    /// A device with write caching may have work.
+    DiskDue {
+        by: ShardRef,
+        disk: DiskId,
+    },
     DiskWritten {
         by: ShardRef,
         disk: DiskId,
@@ -418,6 +423,7 @@ impl World {
             Event::Timer(shard) => self.on_timer(shard),
             Event::EndStall(shard) => shards::end_stall(self, shard),
             Event::DiskWritten { by, disk } => disks::on_written(self, by, disk),
+            Event::DiskDue { by, disk } => disks::advance_cache(self, by, disk),
             Event::DiskRead { by, disk, op } => disks::on_read(self, by, disk, &op),
             Event::ProbeTick => probes::on_tick(self),
             Event::Start { host } => self.start_host(host),

@@ -28,6 +28,10 @@ pub enum Fault {
         host: usize,
         down_for: Time,
     },
+    /// These hosts are to lose power together.
+    ArmPowerLoss {
+        hosts: Vec<usize>,
+    },
     Restart {
         host: usize,
     },
@@ -218,6 +222,7 @@ impl World {
         self.plan_deletions(from, until);
         shards::plan_stalls(self, until);
         disks::plan_faults(self, until);
+        disks::plan_power_losses(self, until);
         gateways::plan_elections(self, until);
         repair::plan_loss(self, until);
     }
@@ -256,6 +261,7 @@ impl World {
                 self.crash(host);
                 self.queue.schedule(self.now + down_for, Event::Fault(Fault::Restart { host })); // I1
             }
+            Fault::ArmPowerLoss { hosts } => self.hosts[hosts[0]].armed_power_loss.clone_from(&hosts),
             Fault::Restart { host } => self.start_host(host),
             Fault::Freeze { host, for_time } => self.freeze(host, for_time),
             // The process that was frozen has crashed. A pause of its successor lasts for its own time.

@@ -54,6 +54,8 @@ impl World {
             // Applications read back by themselves, and their history does not show usage.
             Phase::Healed { .. } if is_done && self.options.has_apps() => finish(self),
             Phase::Healed { .. } if is_done && self.options.reads_back() => self.begin_read_back(),
+            // Usage may or may not include the lost messages.
+            Phase::ReadBack { .. } if is_done && self.options.loses_cached_writes() => finish(self),
             Phase::Healed { .. } if is_done && self.late.has_movers() => {
                 self.begin_moving();
                 self.trace.record(self.now, format_args!("phase moving"));

@@ -4,7 +4,7 @@
 //! and probes it with requests that change nothing if it is correct.
 //!
 //! **Invariants** checked
-//! - B1  a bookie never denies an entry that it has stored, while the metadata assigns that entry to it.
+//! - B1  a bookie never denies an entry that it has stored or cached, while the metadata assigns that entry to it.
 //! - B2  a bookie that has confirmed a fence stores no later add without the recovery flag.
 
 use super::nemesis::one_of;
@@ -53,9 +53,9 @@ impl Probes {
     }
 }
 
-/// Chooses the host of each region whose disks fail.
+/// Chooses the host of each region whose disks or power fail.
 pub(super) fn start(world: &mut World) {
-    if world.options.scale.is_some_and(|scale| scale.disk_faults > 0) {
+    if world.options.scale.is_some_and(|scale| scale.disk_faults > 0) || world.options.has_node_power_losses() {
         let mut rng: Rng = world.seed.fork("probes");
         for region in 0..world.regions.len() {
             let hosts = world.hosts_of(region);
@@ -92,7 +92,7 @@ pub(super) fn probe(world: &mut World, index: usize) {
     });
     let adds = promises.fenced.iter().map(|&ledger| {
         let (entry, data) = (UNUSED_ENTRY, EntryData::new(Bytes::new(), Bytes::from_static(b"probe")));
-        BookieRequest::Add { id: id(entry), ledger, entry, lac: EntryId::NONE, recovery: false, data }
+        BookieRequest::Add { id: id(entry), ledger, entry, lac: EntryId::NONE, recovery: false, cached: false, data }
     });
     let (to, requests) = (host.shard(0), reads.chain(adds).collect::<Vec<_>>());
     for request in requests {
@@ -106,7 +106,7 @@ pub(super) fn record_response(world: &mut World, by: ShardRef, to: NodeId, respo
     }
     let Some(promises) = world.probes.0.get_mut(&by.host) else { return };
     match *response {
-        BookieResponse::Added { ledger, entry, outcome: AddOutcome::Stored, .. }
+        BookieResponse::Added { ledger, entry, outcome: AddOutcome::Stored | AddOutcome::Written, .. }
             if !promises.in_limbo.contains(&ledger) =>
         {
             promises.stored.insert(ledger, entry);

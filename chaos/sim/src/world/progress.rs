@@ -102,6 +102,9 @@ impl World {
         let reads_back = matches!(self.phase, Phase::ReadBack { .. });
         let subs = self.history.subs.iter().filter(|sub| !self.lost.contains(&sub.region));
         subs.filter(|sub| !reads_back || sub.name == AUDIT).find_map(|sub| {
+            if self.options.loses_cached_writes() {
+                return self.missing_synced(sub);
+            }
             let plans = self.history.producers.iter().enumerate();
             let plans = plans.filter(|(_, plan)| plan.reaches(sub.region, &sub.topic));
             let of_lost = |plan: &ProducerPlan| {
@@ -114,6 +117,19 @@ impl World {
             let missing = usize::try_from(wanted).unwrap_or(usize::MAX).saturating_sub(have);
             (missing > 0).then(|| (sub.clone(), missing))
         })
+    }
+
+    /// Counts the messages that a power loss cannot have taken. The others get a fixed time to arrive.
+    fn missing_synced(&self, sub: &SubKey) -> Option<(SubKey, usize)> {
+        let (history, got) = (&self.history, self.progress.got.get(sub));
+        let owed = history.acked.iter().filter(|acked| {
+            history.producers[acked.producer].reaches(sub.region, &sub.topic) && !history.was_unsynced(acked)
+        });
+        let owed = owed.map(|acked| Message { producer: acked.producer, number: acked.last });
+        let missing = owed.filter(|message| !got.is_some_and(|got| got.contains(message))).count();
+        let is_early =
+            matches!(self.phase, Phase::Healed { since } | Phase::ReadBack { since } if self.now < since + 40 * SECOND);
+        (missing > 0 || is_early).then(|| (sub.clone(), missing))
     }
 
     /// How many messages of a lost region's producer must reach a subscription: those in its region or, with backfill, those in

@@ -342,7 +342,7 @@ fn digest_pieces(pieces: &[Bytes]) -> u64 {
 }
 
 fn describe_request(request: &BookieRequest) -> String {
-    if let BookieRequest::Add { id, ledger, entry, lac, recovery, data } = request {
+    if let BookieRequest::Add { id, ledger, entry, lac, recovery, data, .. } = request {
         return format!("add {id:?} {ledger} {entry} lac {lac} recovery {recovery} {:x}", digest(&data.head));
     }
     format!("{request:?}")

@@ -157,6 +157,7 @@ const OF_NAMESPACES: &[Policy] = policies! {
     "message-ttl" POST "messageTTL" [TTL] "the seconds after which unacknowledged messages expire" "--messageTTL 12h";
     "subscription-expiration-time" POST "subscriptionExpirationTime" [EXPIRY] "the minutes after which an unused subscription is deleted" "--time 7d";
     "deduplication" POST "deduplication" SWITCH "whether messages are deduplicated" "--enable";
+    "write-caching" POST "writeCaching" SWITCH "whether a publish is acknowledged before its fsync" "--enable";
     "auto-topic-creation" POST "autoTopicCreation" AUTO_TOPIC "whether topics are created automatically" "--enable --type partitioned -n 4";
     "namespace-publish-rate" POST "namespacePublishRate" PUBLISH "the publish rate limit of the whole namespace" "-b 50M";
     "namespace-dispatch-rate" POST "namespaceDispatchRate" DISPATCH "the dispatch rate limit of the whole namespace" "-bd 100M";

@@ -11,6 +11,8 @@ pub(crate) const MAX_MESSAGE_BYTES: &str = "max.message.bytes";
 pub(crate) const RETENTION_BYTES: &str = "retention.bytes";
 pub(crate) const RETENTION_MS: &str = "retention.ms";
 
+/// Redpanda's name; Kafka has no such config.
+pub(crate) const WRITE_CACHING: &str = "write.caching";
 /// Stored like a config, but set and shown by other requests.
 const REPLICATION_FACTOR: &str = "replication.factor";
 
@@ -26,7 +28,7 @@ enum Values {
     Replicas,
 }
 
-const NEVER: &str = "9223372036854775807";
+pub(crate) const NEVER: &str = "9223372036854775807";
 const FLAG: Values = Values::OneOf(&["true", "false"]);
 
 /// Name, default and values of every topic config of Kafka 4.3. `chaos/live/python/kafka/topic_configs.py` checks the effect of each.
@@ -64,6 +66,7 @@ const SETTINGS: &[(&str, &str, Values)] = &[
     ("segment.jitter.ms", "0", Values::From(0)),
     ("segment.ms", "604800000", Values::From(1)),
     ("unclean.leader.election.enable", "false", FLAG),
+    (WRITE_CACHING, "false", FLAG),
 ];
 
 /// The value of a config for one topic.

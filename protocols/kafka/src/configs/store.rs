@@ -7,7 +7,8 @@
 //! that a tool which compares configs sees no difference.
 
 use crate::configs::settings::{
-    CLEANUP_POLICY, Changes, Config, MAX_MESSAGE_BYTES, RETENTION_BYTES, RETENTION_MS, with_defaults,
+    CLEANUP_POLICY, Changes, Config, MAX_MESSAGE_BYTES, NEVER, RETENTION_BYTES, RETENTION_MS, WRITE_CACHING,
+    with_defaults,
 };
 use crate::scope::{Fallible, Scope};
 use crate::task::AdminMethod::{Delete, Get, Post, Put};
@@ -57,8 +58,12 @@ fn call(scope: &Scope, topic: &TopicName, (method, target, body): AdminCall) -> 
 }
 
 pub(crate) fn load(scope: &Scope, topic: &TopicName) -> Fallible<Vec<Config>> {
-    let targets =
-        ["/properties", "/retention?applied=true", "/compactionThreshold?applied=true", "/maxMessageSize?applied=true"];
+    let targets = [
+        "/properties?kafkaInherited=true",
+        "/retention?applied=true",
+        "/compactionThreshold?applied=true",
+        "/maxMessageSize?applied=true",
+    ];
     Task::all(targets.map(|target| call(scope, topic, (Get, target, Value::Null)))).map(|replies| {
         let replies: Vec<_> = replies.into_iter().collect::<Result<_, _>>()?;
         let [properties, retention, threshold, size] = replies.try_into().unwrap_or_default();
@@ -79,6 +84,8 @@ fn described(properties: &Properties, retention: Retention, is_compacted: bool, 
         RETENTION_MS => retention.ms().is_none_or(|ms| Some(ms) > KAFKA_RETENTION.ms()),
         _ => false,
     };
+    let is_cached =
+        properties.value(WRITE_CACHING).or_else(|| properties.value("inherited.write.caching")) == Some("true");
     for Config { name, value, is_own } in &mut configs {
         match *name {
             RETENTION_MS | RETENTION_BYTES => {
@@ -89,6 +96,9 @@ fn described(properties: &Properties, retention: Retention, is_compacted: bool, 
                     *value = shown.to_string();
                 }
             }
+            WRITE_CACHING => *value = is_cached.to_string(),
+            "flush.messages" if is_cached && !*is_own => *value = NEVER.to_owned(),
+            "flush.ms" if is_cached && !*is_own => *value = "1000".to_owned(),
             MAX_MESSAGE_BYTES if size.is_number() => *value = size.to_string(),
             CLEANUP_POLICY if is_compacted != value.contains("compact") => {
                 *value = if is_compacted { "compact" } else { "delete" }.to_owned();

@@ -4,8 +4,8 @@
 
 use super::number;
 use api::stats::{
-    CompactionMetrics, Counters, DelayMetrics, OffloadMetrics, ReplicatorStats, SubscriptionMetrics, TopicMetrics,
-    TransactionCounts,
+    CachingMetrics, CompactionMetrics, Counters, DelayMetrics, OffloadMetrics, ReplicatorStats, SubscriptionMetrics,
+    TopicMetrics, TransactionCounts,
 };
 
 /// One metric family; its series differ only in labels and values.
@@ -105,6 +105,12 @@ pub(super) const COMPACTION: &[Column<CompactionMetrics>] = &[
     sum("pulsar_compaction_compacted_entries_count", "Entries of the compacted log.", |own| number(own.entries)),
     sum("pulsar_compaction_compacted_entries_size", "Bytes of the compacted log.", |own| number(own.bytes)),
     sum("meridian_key_index_memory_bytes", "Memory of the key index.", |own| number(own.index_memory_bytes)),
+];
+
+#[rustfmt::skip]
+pub(super) const CACHING: &[Column<CachingMetrics>] = &[
+    sum("meridian_unsynced_entries", "Acknowledged entries that are not fsynced yet.", |own| number(own.unsynced_entries)),
+    sum("meridian_topics_truncated", "Topics loaded after a power loss that may have shortened them.", |own| f64::from(own.was_truncated)),
 ];
 
 #[rustfmt::skip]

@@ -10,8 +10,8 @@
 //! **Out of scope**  The metric definitions (`columns`, `node`), the text format (`text`).
 
 use super::columns::{
-    BACKLOG, COMPACTION, CONSUMER, COUNTERS, DELAYS, DROPS, LAG, OFFLOAD, REPAIRS, REPLICATION, SUBSCRIPTION, TOPIC,
-    TRANSACTIONS,
+    BACKLOG, CACHING, COMPACTION, CONSUMER, COUNTERS, DELAYS, DROPS, LAG, OFFLOAD, REPAIRS, REPLICATION, SUBSCRIPTION,
+    TOPIC, TRANSACTIONS,
 };
 use super::node;
 use super::process::ProcessUsage;
@@ -19,8 +19,8 @@ use super::snapshot::MetricsSnapshot;
 use super::text::{Families, Labels, Table};
 use api::stats::drops::DropReason;
 use api::stats::{
-    CompactionMetrics, Counters, DelayMetrics, FeatureMetrics, MetricsOptions, OffloadMetrics, ReplicatorStats,
-    SubscriptionMetrics, TopicMetrics, TransactionCounts,
+    CachingMetrics, CompactionMetrics, Counters, DelayMetrics, FeatureMetrics, MetricsOptions, OffloadMetrics,
+    ReplicatorStats, SubscriptionMetrics, TopicMetrics, TransactionCounts,
 };
 use base::NamespaceName;
 use std::cmp::Reverse;
@@ -167,6 +167,7 @@ fn series_of_common(topics: &[&TopicMetrics], counters: &Counters) -> usize {
     let features = if_used(|own| own.transactions.is_some(), TRANSACTIONS.len())
         + if_used(|own| own.compaction.is_some(), COMPACTION.len())
         + if_used(|own| own.delays.is_some(), DELAYS.len())
+        + if_used(|own| own.caching.is_some(), CACHING.len())
         + if_used(|own| own.offload.is_some(), OFFLOAD.len());
     features + TOPIC.len() + BACKLOG.len() + COUNTERS.len() + counters.drops.iter().filter(|count| **count > 0).count()
 }
@@ -195,6 +196,7 @@ struct Tables {
     transactions: Table<TransactionCounts>,
     compaction: Table<CompactionMetrics>,
     delays: Table<DelayMetrics>,
+    caching: Table<CachingMetrics>,
     offload: Table<OffloadMetrics>,
     subscriptions: Table<SubscriptionMetrics>,
     consumers: Table<f64>,
@@ -213,6 +215,7 @@ impl Tables {
             transactions: Table::new(TRANSACTIONS),
             compaction: Table::new(COMPACTION),
             delays: Table::new(DELAYS),
+            caching: Table::new(CACHING),
             offload: Table::new(OFFLOAD),
             subscriptions: Table::new(SUBSCRIPTION),
             consumers: Table::new(CONSUMER),
@@ -262,6 +265,7 @@ impl Tables {
         self.transactions.add(labels, features_of(topics).flat_map(|own| &own.transactions));
         self.compaction.add(labels, features_of(topics).flat_map(|own| &own.compaction));
         self.delays.add(labels, features_of(topics).flat_map(|own| &own.delays));
+        self.caching.add(labels, features_of(topics).flat_map(|own| &own.caching));
         self.offload.add(labels, features_of(topics).flat_map(|own| &own.offload));
         for (reason, count) in DropReason::ALL.iter().zip(&counters.drops).filter(|(_, count)| **count > 0) {
             self.drops.add(&labels.and("reason", reason.name()), [count]);
@@ -276,6 +280,7 @@ impl Tables {
         families.add_table(self.transactions);
         families.add_table(self.compaction);
         families.add_table(self.delays);
+        families.add_table(self.caching);
         families.add_table(self.offload);
         families.add_table(self.subscriptions);
         families.add_table(self.consumers);

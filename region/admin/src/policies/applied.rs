@@ -130,6 +130,7 @@ impl<'a> Inherited<'a> {
             "subscriptionTypesEnabled" => json!(self.effective.subscription_types_enabled),
             "entryFilters" => json!(tenancy::EntryFilters::default()),
             "dispatcherPauseOnAckStatePersistent" => json!(false),
+            "writeCaching" => json!(defaults.write_caching),
             "geoDurability" => json!(GeoDurability::Async),
             _ => return None,
         })

@@ -64,6 +64,7 @@ pub(crate) const TABLE: &[Policy] = policies! {
     Post "entryFilters" Field "entryFilters" Shape::Object;
     Post "migration" Field "migrated" Shape::Flag;
     Post "replicateSubscriptionState" Field "replicate_subscription_state" Shape::Flag;
+    Post "writeCaching" Field "writeCaching" Shape::Flag;
     Post "geoDurability" Field "geoDurability" Shape::Object;
     Post "dispatcherPauseOnAckStatePersistent" Field "dispatcherPauseOnAckStatePersistentEnabled" Shape::Flag;
     Post "allowedTopicPropertyKeysForMetrics" Field "allowed_topic_property_keys_for_metrics" Shape::List;
@@ -151,6 +152,9 @@ fn replace(
     *policies = policy.replaced(policies, cluster, value)?;
     match policy.path {
         "retention" => backlog_quota::check_retention("namespace", policies.retention, &policies.backlog_quotas),
+        "writeCaching" if policies.write_caching == Some(true) && !context.core.is_format_17_enabled() => Err(
+            ApiError::bad_value(format!("write caching needs data format 17: upgrade every node of region {cluster}")),
+        ),
         "geoDurability" => check_durability(context, policies),
         "dispatchRate" => {
             // Otherwise the value under the legacy field name would apply.

@@ -28,9 +28,15 @@ pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
         Some(_) => keys::partitioned_key(&topic),
         None => keys::topic_key(&topic),
     };
+    // Kafka's DescribeConfigs shows it to clients that may not read the namespace's policies.
+    let inherits_caching = call.flag("kafkaInherited")
+        && context.directory().effective(&topic).is_some_and(|policies| policies.write_caching);
     get_record(key.clone(), move |_, found| {
         // A partition that is not created yet has no record.
-        let record: Record = decode_or_default(found.as_ref().map(|found| &found.value[..]), &key)?;
+        let mut record: Record = decode_or_default(found.as_ref().map(|found| &found.value[..]), &key)?;
+        if inherits_caching {
+            record.properties.insert(format!("{}write.caching", tenancy::KAFKA_INHERITED_PREFIX), "true".to_owned());
+        }
         Ok(Step::Reply(json(&record.properties)))
     })
 }

@@ -52,6 +52,15 @@ pub struct FeatureMetrics {
     pub compaction: Option<CompactionMetrics>,
     pub delays: Option<DelayMetrics>,
     pub offload: Option<OffloadMetrics>,
+    pub caching: Option<CachingMetrics>,
+}
+
+/// Write caching.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct CachingMetrics {
+    pub unsynced_entries: u64,
+    /// The topic was loaded after a power loss that may have shortened it.
+    pub was_truncated: bool,
 }
 
 /// Uploads to tiered storage, and reads from it. Rates are in bytes per second.

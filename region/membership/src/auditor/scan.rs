@@ -76,7 +76,7 @@ pub(super) fn read_page(
     for (key, value) in items {
         let Some(Key::Ledger(ledger)) = Key::parse(key) else { continue };
         let Some(metadata) = decode(value) else { continue };
-        if metadata.metadata.unchecked && found.unchecked.len() < ledgers_max {
+        if metadata.metadata.unchecked && metadata.metadata.closed().is_some() && found.unchecked.len() < ledgers_max {
             found.unchecked.insert(ledger, metadata.metadata.bookies());
         }
         let report = UnderReplication::find([(ledger, &metadata.metadata)], alive);

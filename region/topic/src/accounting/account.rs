@@ -141,7 +141,9 @@ impl Account {
             None if log.ledger().store().is_metered() => UsageMark::default(),
             None => UsageMark { position: last, ..UsageMark::default() },
         };
-        if mark.position > last {
+        if mark.position > last && mark.position.ledger == last.ledger {
+            mark.position = last; // A power loss has taken entries that were counted.
+        } else if mark.position > last {
             mark.position = Position::EARLIEST; // The mark belongs to an earlier log of this name.
         }
         // Restored entries are stored bytes, but no traffic.

@@ -15,7 +15,11 @@ use base::{Effects, Entry, Mono, Now, Position, RegionName, RequestId};
 use context::outbox::TopicEvent;
 use link::{BackfillRetention, LinkAlarm, LinkEffect, LinkOptions, LinkResume, LinkSender, ReadFailed};
 use managed::CursorError;
+use std::time::Duration;
 use wire::region::RegionFrame;
+
+/// How often a link checks whether its next entry, a cached one, has become durable.
+const FSYNC_RETRY_INTERVAL: Duration = Duration::from_millis(2);
 
 impl DataPath {
     /// Starts and stops links to match the policies.
@@ -182,6 +186,10 @@ impl DataPath {
         let Some(link) = replication.links.out.get_mut(region) else { return };
         let allowed = match for_acks.or_else(|| StateOrder::check(&mut link.order, region, wanted.from, log, env)) {
             Some(until) => Err(until),
+            None if wanted.from >= log.first_unsynced() => {
+                log.request_sync();
+                Err(env.now.mono + FSYNC_RETRY_INTERVAL)
+            }
             None => limit_read(region, wanted, log, env),
         };
         match allowed.map(|read| values::read(Requester::Link, read, link.copying.is_some(), env.now, log)) {

@@ -32,12 +32,13 @@ impl TopicLog {
         data: EntryData,
         head: &StoredHead,
         txn: Option<TxnId>,
+        cached: bool,
     ) -> Result<(), AddRejected> {
         if let Some(txn) = txn {
             let (txns, last) = (self.txns.or_default(), self.ledger.chain().last_confirmed());
             if head.origin.is_some() { txns.begin_replicated_append(last) } else { txns.begin_append(txn, last) }
         }
-        self.ledger.add(now, ctx, data, &mut self.ledger_fx)
+        self.ledger.append(now, ctx, data, cached, &mut self.ledger_fx)
     }
 
     /// Updates all derived state for an entry that has become durable.

@@ -177,9 +177,14 @@ impl Idempotence {
     pub(crate) fn observe_failover(&mut self, term: u64) {
         if term != self.failover_term {
             self.failover_term = term;
-            self.is_failover_unsaved = true;
-            self.stored.values_mut().for_each(|stored| stored.precedes_failover = true);
+            self.allow_gaps();
         }
+    }
+
+    /// Lets each known producer continue once after batches that a failover or a power loss has taken.
+    pub(crate) fn allow_gaps(&mut self) {
+        self.is_failover_unsaved = true;
+        self.stored.values_mut().for_each(|stored| stored.precedes_failover = true);
     }
 
     /// Whether a checkpoint is needed now, so that the next owner does not apply the same failover again.

@@ -11,7 +11,7 @@ use api::admin_command::TopicOp;
 use api::group_admin::KafkaOp;
 use api::io::AdminId;
 use api::job::JobDone;
-use api::stats::{CompactionMetrics, DelayMetrics, FeatureMetrics, OffloadMetrics, TransactionCounts};
+use api::stats::{CachingMetrics, CompactionMetrics, DelayMetrics, FeatureMetrics, OffloadMetrics, TransactionCounts};
 use base::{Mono, earliest};
 
 impl Topic {
@@ -29,7 +29,14 @@ impl Topic {
         };
         let delays = self.path.log.delays().as_used();
         let transactions = crate::stats::transaction_counts(&self.path.log);
+        let log = &self.path.log;
+        let unsynced = log.ledger().appender().first_unsynced();
+        let caching = CachingMetrics {
+            unsynced_entries: unsynced.map_or(0, |first| log.chain().entries_after(first) + 1),
+            was_truncated: log.was_truncated(),
+        };
         let features = FeatureMetrics {
+            caching: (log.settings().caching.is_some() || caching.was_truncated).then_some(caching),
             transactions: Some(transactions).filter(|counts| *counts != TransactionCounts::default()),
             compaction: Some(compaction).filter(|metrics| *metrics != CompactionMetrics::default()),
             delays: delays.map(|index| DelayMetrics { pending: index.held().len(), index_memory_bytes: index.bytes() }),

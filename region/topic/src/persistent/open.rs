@@ -151,6 +151,7 @@ impl Topic {
         }
         env.debug(self.path.log.name(), format_args!("topic loaded"));
         self.path.log.become_ready(env.now);
+        self.path.log.resume_after_power_loss(env);
         self.compaction.open(&mut self.path.log, env);
         self.account.open_account(&mut self.path.log, env);
         self.path.publishing.queue = PublishQueue::after(self.path.log.state().next_index, self.path.log.state().last);

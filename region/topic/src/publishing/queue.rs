@@ -230,7 +230,7 @@ impl PublishQueue {
     ) -> Result<(), String> {
         let NewEntry { format, messages, body, batch_index, sequence, traced, txn, origin_offset, .. } = entry;
         // A replicated or imported entry keeps its offset, which may leave a gap.
-        let kept_offset = origin_offset.or(entry.imported_offset);
+        let (kept_offset, end) = (origin_offset.or(entry.imported_offset), self.next_index);
         self.next_index = self.next_index.max(kept_offset.unwrap_or_else(|| origin_offset::lowest_own(log, env.core)));
         let index = self.next_index + u64::from(messages) - 1;
         // An imported entry keeps its publish time, unless that is in the future.
@@ -253,7 +253,10 @@ impl PublishQueue {
             Source::Kafka { .. } => kafka::verified_entry(encoded, body),
             _ => EntryData::new(encoded, body),
         };
-        if let Err(refused) = log.add(env.now, ctx, data, &head, txn) {
+        // A coordinator, another region or an importer records that the other entries are stored.
+        let is_ordinary = txn.is_none() && origin.is_none() && entry.imported_ms.is_none() && kept_offset.is_none();
+        let cached = is_ordinary && log.may_cache(&head, &data.body, end, env.core);
+        if let Err(refused) = log.add(env.now, ctx, data, &head, txn, cached) {
             // The log's limits exceed what clients and other regions can have pending, so the log has stopped. Clients reconnect
             // and resend; none of these messages got a response.
             release(&source, bytes, env);

@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 use std::fs::File;
 use std::io::Write;
 use std::path::Path;
+use std::sync::Mutex;
 use std::{fs, io};
 
 const FILE: &str = "format.json";
@@ -21,6 +22,8 @@ const FILE: &str = "format.json";
 const FORMAT: u32 = entry::DATA_FORMAT_NEWEST;
 /// The format of a node with other directories than `log/` and `meta/`.
 pub(super) const LABELLED_DISKS: u32 = 10;
+/// The format of a node whose log has had cached entries.
+const WRITE_CACHING: u32 = 17;
 /// The format that a version must know to open the directory, until the operator raises `data_format`. Format 4 does not count: its
 /// records are rare, older versions refuse each of them, and a higher number would prevent every rollback.
 const FORMAT_REQUIRED: u32 = 3;
@@ -92,6 +95,13 @@ pub(super) fn update(data: &Path, data_format: u32) -> Result<(), BootError> {
         }
         written => written.map_err(io_error(format!("write {}", path.display()))),
     }
+}
+
+/// Raises the format for write caching. The threads of several disks may call it at once.
+pub(super) fn require_write_caching(data: &Path) -> io::Result<()> {
+    static UPDATING: Mutex<()> = Mutex::new(());
+    let _guard = UPDATING.lock();
+    update(data, WRITE_CACHING).map_err(|error| io::Error::other(error.to_string()))
 }
 
 fn write(path: &Path, contents: &FormatFile) -> io::Result<()> {

@@ -53,6 +53,8 @@ pub(super) fn open_log(
     }
     let notify = move |input| node.send_blocking(ShardInput::Node(Input::Disk(input)));
     let (disks, logs) = Disks::open(config, layout, notify)?;
+    let data = config.data.clone();
+    disks.before_caching(move || format::require_write_caching(&data));
     if !config.node.is_multi_node() {
         let ledgers = match &logs {
             Logs::Default(log) => data_dir::count_ledgers(log),

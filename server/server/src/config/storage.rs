@@ -11,18 +11,20 @@ pub struct StorageConfig {
     pub metadata_dir: Option<PathBuf>,
     pub lost_disks: Vec<String>,
     pub unclean_recovery: bool,
+    pub fsync_interval_ms: u64,
     pub bulk_write_percent: u32,
     pub bulk_read_percent: u32,
 }
 
 impl Default for StorageConfig {
     fn default() -> Self {
-        let DiskOptions { bulk_write_percent, bulk_read_percent, .. } = DiskOptions::standard();
+        let DiskOptions { bulk_write_percent, bulk_read_percent, sync_interval, .. } = DiskOptions::standard();
         Self {
             log_dirs: Vec::new(),
             metadata_dir: None,
             lost_disks: Vec::new(),
             unclean_recovery: false,
+            fsync_interval_ms: sync_interval.as_millis() as u64,
             bulk_write_percent,
             bulk_read_percent,
         }

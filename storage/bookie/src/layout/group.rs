@@ -7,7 +7,7 @@
 //! |---|---|
 //! | 0–3 | magic `MGRP` |
 //! | 4 | format, 1 (magic and the last checksum have the same offsets in every format) |
-//! | 5–7 | zero |
+//! | 5–7 | boot tag; zero without write caching |
 //! | 8–15 | file |
 //! | 16–23 | offset of this group in the file |
 //! | 24–31 | sequence number of the group in the whole log |
@@ -16,12 +16,13 @@
 //! | 44–47 | bytes of records |
 //! | 48–51 | number of records |
 //! | 52–55 | CRC32C of all record headers, concatenated |
-//! | 56–59 | zero |
+//! | 56–59 | bytes before this group that were not durable when it was written; zero without write caching |
 //! | 60–63 | CRC32C of bytes 0–59 |
 //!
-//! A group is written only after its predecessor is durable, so a readable group proves that all earlier ones were once complete.
+//! A readable group proves that all earlier ones, except those unsynced bytes, were once complete.
 //! A bad group followed by a valid one is corruption; a bad group at the end is a torn write.
 
+use super::caching::BootTag;
 use super::record::{u32_at, u64_at};
 use super::types::FileId;
 
@@ -45,6 +46,8 @@ pub(crate) struct GroupHeader {
     pub(crate) records_len: u32,
     pub(crate) record_count: u32,
     pub(crate) records_crc: u32,
+    pub(crate) boot: BootTag,
+    pub(crate) unsynced_len: u32,
 }
 
 impl GroupHeader {
@@ -53,6 +56,7 @@ impl GroupHeader {
         let mut out = [0; GROUP_HEADER_BYTES];
         out[0..4].copy_from_slice(&MAGIC);
         out[4] = FORMAT;
+        out[5..8].copy_from_slice(&self.boot.0);
         out[8..16].copy_from_slice(&self.file.0.to_le_bytes());
         out[16..24].copy_from_slice(&self.offset.to_le_bytes());
         out[24..32].copy_from_slice(&self.seq.to_le_bytes());
@@ -61,6 +65,7 @@ impl GroupHeader {
         out[44..48].copy_from_slice(&self.records_len.to_le_bytes());
         out[48..52].copy_from_slice(&self.record_count.to_le_bytes());
         out[52..56].copy_from_slice(&self.records_crc.to_le_bytes());
+        out[56..60].copy_from_slice(&self.unsynced_len.to_le_bytes());
         let crc = crc32c::crc32c(&out[..60]);
         out[60..64].copy_from_slice(&crc.to_le_bytes());
         (out, crc)
@@ -82,6 +87,8 @@ impl GroupHeader {
             records_len: u32_at(bytes, 44),
             record_count: u32_at(bytes, 48),
             records_crc: u32_at(bytes, 52),
+            boot: BootTag([bytes[5], bytes[6], bytes[7]]),
+            unsynced_len: u32_at(bytes, 56),
         };
         Some((header, crc))
     }

@@ -26,6 +26,9 @@ const LEDGER_BYTES: usize = 24;
 const RUN_BYTES: usize = 24;
 const DELETED_BYTES: usize = 8;
 const LOSS_BYTES: usize = 24;
+/// Flags in a ledger's count of runs, from data format 17 on.
+const CACHED: u32 = 1 << 31;
+const POWER_LOSS: u32 = 1 << 30;
 /// The most that one record can add to the footer.
 pub(crate) const FOOTER_BYTES_PER_RECORD: usize = LEDGER_BYTES + RUN_BYTES;
 
@@ -46,6 +49,8 @@ pub struct FileRun {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LedgerInFile {
     pub fenced: bool,
+    /// An entry was added with write caching.
+    pub cached: bool,
     pub mark: Option<LimboMark>,
     /// The highest LAC carried by an entry in this file.
     pub lac: EntryId,
@@ -88,7 +93,13 @@ impl FileIndex {
     }
 
     fn ledger(&mut self, ledger: LedgerId) -> &mut LedgerInFile {
-        let fresh = || LedgerInFile { fenced: false, mark: None, lac: EntryId::NONE, runs: Vec::with_capacity(1) };
+        let fresh = || LedgerInFile {
+            fenced: false,
+            cached: false,
+            mark: None,
+            lac: EntryId::NONE,
+            runs: Vec::with_capacity(1),
+        };
         self.ledgers.entry(ledger).or_insert_with(fresh)
     }
 
@@ -98,6 +109,7 @@ impl FileIndex {
         };
         let ledger = self.ledger(view.ledger);
         ledger.lac = ledger.lac.max(view.lac);
+        ledger.cached |= view.cached;
         let grown = ledger.runs.last_mut().is_some_and(|run| run.try_extend(view.entry, offset, len));
         if !grown {
             ledger.runs.push(FileRun { first: view.entry, count: 1, offset, span: len, bytes: len });
@@ -132,7 +144,8 @@ impl FileIndex {
             out.put_u64_le(id.0);
             out.put_i64_le(ledger.lac.0);
             out.put_u32_le(encode_flags(ledger));
-            out.put_u32_le(count(ledger.runs.len()));
+            let power_loss = ledger.mark.filter(|mark| mark.loss == 0).map_or(0, |_| POWER_LOSS);
+            out.put_u32_le(count(ledger.runs.len()) | power_loss | if ledger.cached { CACHED } else { 0 });
             for run in &ledger.runs {
                 out.put_i64_le(run.first.0);
                 out.put_u32_le(run.count);
@@ -164,11 +177,13 @@ impl FileIndex {
         }
         for _ in 0..ledgers {
             let raw = cursor.take(LEDGER_BYTES)?;
-            let runs = usize::try_from(u32_at(raw, 20)).ok()?;
+            let counted = u32_at(raw, 20);
+            let runs = usize::try_from(counted & !(CACHED | POWER_LOSS)).ok()?;
             let raw_runs = cursor.take(runs.checked_mul(RUN_BYTES)?)?;
-            let (fenced, mark) = decode_flags(u32_at(raw, 16));
+            let (fenced, mark) = decode_flags(u32_at(raw, 16), counted & POWER_LOSS != 0);
             let ledger = LedgerInFile {
                 fenced,
+                cached: counted & CACHED != 0,
                 mark,
                 lac: EntryId(i64_at(raw, 8)),
                 runs: raw_runs.chunks_exact(RUN_BYTES).map(decode_run).collect(),
@@ -201,9 +216,9 @@ fn encode_flags(ledger: &LedgerInFile) -> u32 {
     mark | u32::from(ledger.fenced)
 }
 
-fn decode_flags(flags: u32) -> (bool, Option<LimboMark>) {
+fn decode_flags(flags: u32, has_power_loss: bool) -> (bool, Option<LimboMark>) {
     let mark = LimboMark { loss: flags >> 2, repaired: flags & 2 != 0 };
-    (flags & 1 != 0, (mark.loss > 0).then_some(mark))
+    (flags & 1 != 0, (mark.loss > 0 || has_power_loss).then_some(mark))
 }
 
 fn decode_run(raw: &[u8]) -> FileRun {

@@ -11,12 +11,16 @@
 //! `Unknown`. Otherwise unidentified records are lost and the bookie enters limbo: it serves what it has and gives no negative
 //! responses.
 //!
+//! With write caching, a group names the bytes before it that were not durable yet, and proves only the others (`caching`).
+//!
 //! **Out of scope**  Corruption in the very last group, which looks like a torn write. Other replicas repair it.
 //!
 //! **Tests**  `layout/tests` (random records, truncation and bit flips at every granularity).
 
+mod caching;
 mod check;
 mod collect;
+mod files_list;
 mod group;
 mod index;
 mod read_ahead;
@@ -28,6 +32,7 @@ mod sliced;
 pub(crate) mod types;
 mod writer;
 
+pub use caching::{BootTag, SyncRule};
 pub(crate) use check::{GroupCheck, check_group};
 pub(crate) use collect::entry_data;
 pub use collect::{Collected, RecordScanner, ScanStep, collect};
@@ -36,7 +41,7 @@ pub use index::{CHUNK_BYTES, FileIndex, FileRun, LedgerInFile};
 pub use read_ahead::LogBytes;
 pub use record::{
     LimboMark, Loss, RECORD_HEADER_BYTES, RecordHeader, RecordKind, RecordView, delete_record, entry_record,
-    fence_record, loss_record, mark_record, relocated_record,
+    fence_record, loss_record, mark_record, relocated_record, with_cached,
 };
 pub use recover::{LostRange, RecoverError, RecoveredFile, RecoveredLog, Recovery, recover};
 pub use scan::{DamageReport, ScanOutcome, TornTail, scan};

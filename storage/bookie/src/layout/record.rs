@@ -5,7 +5,7 @@
 //! | bytes | field |
 //! |---|---|
 //! | 0 | kind |
-//! | 1 | zero |
+//! | 1 | 1 for an entry that was added with write caching (data format 17), else zero |
 //! | 2–3 | length of the head |
 //! | 4–7 | length of the body |
 //! | 8–15 | ledger |
@@ -109,10 +109,22 @@ pub struct LimboMark {
     pub repaired: bool,
 }
 
+impl LimboMark {
+    /// The ledger has lost at most entries that were never fsynced. The mark of any other loss replaces it.
+    pub const POWER_LOSS: Self = Self { loss: 0, repaired: false };
+
+    /// The loss number in the bookie protocol, where 0 stands for a ledger without a mark.
+    pub(crate) fn reported_loss(self) -> u32 {
+        if self.loss == 0 { u32::MAX } else { self.loss }
+    }
+}
+
 /// A decoded record header with a valid checksum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RecordView {
     pub kind: RecordKind,
+    /// The entry was added with write caching.
+    pub cached: bool,
     pub ledger: LedgerId,
     pub entry: EntryId,
     pub lac: EntryId,
@@ -125,11 +137,12 @@ impl RecordView {
     /// Decodes a header; `None` if it is invalid or corrupt.
     pub fn decode(header: &RecordHeader) -> Option<Self> {
         let stated = u32_at(header, 36);
-        if header[1] != 0 || crc32c::crc32c(&header[..36]) != stated {
+        if header[1] > 1 || crc32c::crc32c(&header[..36]) != stated {
             return None;
         }
         Some(Self {
             kind: RecordKind::from_code(header[0])?,
+            cached: header[1] == 1,
             ledger: LedgerId(u64_at(header, 8)),
             entry: EntryId(i64_at(header, 16)),
             lac: EntryId(i64_at(header, 24)),
@@ -159,6 +172,11 @@ impl RecordView {
         matches!(self.kind, RecordKind::Entry | RecordKind::Relocated)
     }
 
+    /// Whether the record may wait for the periodic fsync.
+    pub(crate) fn defers_sync(&self) -> bool {
+        self.cached && self.kind == RecordKind::Entry
+    }
+
     /// Decodes a `Loss` record.
     pub(crate) fn loss(&self) -> Loss {
         let up_to = u64::try_from(self.lac.0).unwrap_or(0);
@@ -184,6 +202,16 @@ impl RecordView {
 /// An entry as its writer sent it.
 pub fn entry_record(ledger: LedgerId, entry: EntryId, lac: EntryId, data: EntryData) -> Record {
     build(RecordKind::Entry, ledger, entry, lac, data)
+}
+
+/// Sets [`RecordView::cached`] if `cached` is true.
+pub fn with_cached(mut record: Record, cached: bool) -> Record {
+    if cached {
+        record.header[1] = 1;
+        let header_crc = crc32c::crc32c(&record.header[..36]);
+        record.header[36..40].copy_from_slice(&header_crc.to_le_bytes());
+    }
+    record
 }
 
 /// An entry that the cleaner is moving to a newer file.

@@ -6,6 +6,7 @@
 //!
 //! **Out of scope**  Applying the indexes (`Bookie`), opening files and fsyncing the tail (the device).
 
+use super::caching::BootTag;
 use super::read_ahead::LogBytes;
 use super::record::Loss;
 use super::scan::{DamageReport, ScanOutcome, TornTail, read_footer, scan, scan_among};
@@ -26,6 +27,8 @@ pub struct RecoveredLog {
     pub damage: Vec<DamageReport>,
     /// Losses of unidentified records that no loss record accounts for yet.
     pub lost: Vec<LostRange>,
+    /// Cached entries that were not fsynced may be gone; see [`Recovery::set_boot`].
+    pub has_lost_cache: bool,
 }
 
 /// One log file in use.
@@ -57,6 +60,14 @@ pub struct Recovery {
     pub spare: Option<FileId>,
     /// Files that can be recycled.
     pub unused: Vec<FileId>,
+}
+
+impl Recovery {
+    /// Names the present boot. A device must call it if it reports entries before their fsync.
+    pub fn set_boot(&mut self, boot: BootTag) {
+        self.writer.caching.boot = boot;
+        self.log.has_lost_cache = ![BootTag::default(), boot].contains(&self.writer.caching.tag);
+    }
 }
 
 /// A fatal error while opening a log.
@@ -164,7 +175,9 @@ impl RecoveryBuilder<'_> {
         });
         let (seq, prev_crc) = outcome.last.unwrap_or((outcome.seq_max, 0));
         let sealed = std::mem::take(&mut self.sealed);
-        self.finish(Some(tail), spare, Resume { current, next_file_id, sealed, seq, prev_crc })
+        let mut recovery = self.finish(Some(tail), spare, Resume { current, next_file_id, sealed, seq, prev_crc });
+        recovery.writer.caching.tag = outcome.boot;
+        recovery
     }
 
     /// A blank file is reused only if it has its full size: a truncated one may have contained data.

@@ -2,18 +2,19 @@
 //!
 //! **Invariants**
 //! - I1  only groups of this file incarnation are indexed: header, position, nonce and checksums must match.
-//! - I2  a bad group is truncated only if no later group of this incarnation follows.
+//! - I2  a bad group is truncated only if no later group of this incarnation proves that it was durable.
 //! - I3  durable records that can no longer be identified are reported as lost, never skipped silently.
 //!
 //! **Out of scope**  Combining the results of several files (`recover`).
 
 use super::FooterRef;
+use super::caching::BootTag;
+use super::files_list::FilesList;
 use super::group::{GROUP_ALIGN, GROUP_HEADER_BYTES, GroupHeader};
 use super::index::FileIndex;
 use super::read_ahead::{LogBytes, ReadAhead};
 use super::record::{RECORD_HEADER_BYTES, RecordHeader, RecordKind, RecordView};
 use super::types::FileId;
-use super::writer::FilesList;
 use bytes::Bytes;
 use std::fmt;
 
@@ -52,6 +53,8 @@ pub struct ScanOutcome {
     /// The highest sequence number seen, including unreadable groups; 0 = none.
     pub seq_max: u64,
     pub nonce: u64,
+    /// The tag of the last group.
+    pub boot: BootTag,
     pub torn: Option<TornTail>,
     pub damage: Vec<DamageReport>,
     /// Unidentified records below this offset are lost; 0 = none.
@@ -78,6 +81,7 @@ pub(super) fn scan_among(file: FileId, bytes: &dyn LogBytes, exists: impl Fn(Fil
             last: None,
             seq_max: 0,
             nonce: 0,
+            boot: BootTag::default(),
             torn: None,
             damage: Vec::new(),
             lost_up_to: 0,
@@ -187,10 +191,13 @@ impl Scanner<'_> {
         self.out.damage.push(DamageReport { file: self.file, offset, reason });
     }
 
+    fn follows(&self, header: &GroupHeader) -> bool {
+        self.out.last.is_none_or(|(seq, crc)| header.seq == seq + 1 && header.prev_crc == crc)
+    }
+
     /// If adjacent groups are not consecutive, the groups between them are lost (I3).
     fn check_chain(&mut self, header: &GroupHeader) {
-        let follows = self.out.last.is_none_or(|(seq, crc)| header.seq == seq + 1 && header.prev_crc == crc);
-        if !follows {
+        if !self.follows(header) {
             self.report(header.offset, "gap in the group sequence; the missing records are lost on this bookie");
             self.out.lost_up_to = header.offset;
         }
@@ -219,6 +226,7 @@ impl Scanner<'_> {
             }
         }
         self.out.nonce = header.nonce;
+        self.out.boot = header.boot;
         self.out.last = Some((header.seq, crc));
         self.out.end = header.offset + header.footprint();
     }
@@ -239,6 +247,10 @@ impl Scanner<'_> {
         let Some((header, crc)) = self.header_at(at) else {
             return GroupStatus::NoHeader;
         };
+        // An unsynced group that outlived its predecessor in a power loss stays in the file until it is overwritten.
+        if header.unsynced_len > 0 && !self.follows(&header) {
+            return GroupStatus::NoHeader;
+        }
         let Ok(records_len) = usize::try_from(header.records_len) else {
             return GroupStatus::BadRecords;
         };
@@ -260,16 +272,19 @@ impl Scanner<'_> {
         padding.is_none_or(|padding| padding.iter().all(|byte| *byte == 0))
     }
 
-    /// The next group of this file incarnation after a bad offset.
+    /// The next group of this file incarnation after a bad offset, if any group proves that this offset was durable.
     fn later_group(&mut self, bad: u64) -> Option<u64> {
         let seq = self.out.last.map_or(0, |(seq, _)| seq);
-        let mut at = bad + GROUP_ALIGN;
+        let (mut at, mut next) = (bad + GROUP_ALIGN, None);
         while at < self.window.size() {
             if at.is_multiple_of(HOLE_CHECK_BYTES) {
                 at = at.max(self.window.next_written(at) / GROUP_ALIGN * GROUP_ALIGN);
             }
-            if self.header_at(at).is_some_and(|(header, _)| header.seq > seq) {
-                return Some(at);
+            if let Some((header, _)) = self.header_at(at).filter(|(header, _)| header.seq > seq) {
+                next = next.or(Some(at));
+                if at - bad > u64::from(header.unsynced_len) {
+                    return next;
+                }
             }
             at += GROUP_ALIGN;
         }

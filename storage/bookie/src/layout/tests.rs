@@ -303,6 +303,8 @@ fn a_group_forged_inside_an_entry_is_ignored() {
     let group_offset = 4096;
     let forged_at = group_offset + 2 * GROUP_ALIGN;
     let forged = group::GroupHeader {
+        boot: BootTag::default(),
+        unsynced_len: 0,
         file: FileId(1),
         offset: forged_at,
         seq: 3,
@@ -332,8 +334,22 @@ fn a_group_forged_in_the_stale_content_of_a_spare_file_is_ignored() {
     let mut written = write(&[vec![(1, 10)]], OPTIONS);
     let mut spare = written.disk.files[&FileId(1)].clone();
     let (real, _) = group::GroupHeader::decode(&spare).unwrap();
-    let empty = group::GroupHeader { records_len: 0, record_count: 0, records_crc: 0, ..real };
-    let forged = group::GroupHeader { file: FileId(2), offset: 8192, nonce: 12345, ..empty };
+    let empty = group::GroupHeader {
+        boot: BootTag::default(),
+        unsynced_len: 0,
+        records_len: 0,
+        record_count: 0,
+        records_crc: 0,
+        ..real
+    };
+    let forged = group::GroupHeader {
+        boot: BootTag::default(),
+        unsynced_len: 0,
+        file: FileId(2),
+        offset: 8192,
+        nonce: 12345,
+        ..empty
+    };
     // A spare file has the content of a file that no longer exists.
     spare[..GROUP_HEADER_BYTES].copy_from_slice(&group::GroupHeader { file: FileId(0), ..real }.encode().0);
     spare[8192..][..GROUP_HEADER_BYTES].copy_from_slice(&forged.encode().0);
@@ -397,6 +413,8 @@ fn the_bytes_of_records_and_groups_are_pinned() {
     let hex = |bytes: &[u8]| bytes.iter().map(|b| format!("{b:02x}")).collect::<String>();
     assert_eq!(hex(&record.header), "01000200040000000201000000000000030000000000000002000000000000002dca381e7955403b");
     let header = group::GroupHeader {
+        boot: BootTag::default(),
+        unsynced_len: 0,
         file: FileId(7),
         offset: 4096,
         seq: 5,

@@ -6,7 +6,7 @@
 //! **States**  no file → (`add_file`, first work) → file open → (full) footer written → next file open → …
 //!
 //! **Invariants**
-//! - I1  each plan is durable before the next is written, so a later group proves that the earlier ones were complete.
+//! - I1  each plan is durable before the next is written, except after [`GroupWriter::set_unsynced_from`].
 //! - I2  records keep the order in which they were pushed, except that later ones may overtake a sliced one (`sliced`).
 //! - I3  an open file always has space for its footer.
 //! - I4  a file is sealed only when the next one is ready, and records its id, so a missing successor is detected.
@@ -18,6 +18,8 @@
 //!
 //! **Tests**  `layout/tests`.
 
+use super::caching::{Caching, SyncRule};
+use super::files_list::FilesList;
 use super::group::{GROUP_ALIGN, GROUP_HEADER_BYTES, GroupHeader, group_footprint};
 use super::index::{FOOTER_BYTES_PER_RECORD, FileIndex};
 use super::record::{self, RECORD_HEADER_BYTES, RecordView};
@@ -50,6 +52,9 @@ pub struct WritePlan {
     pub placements: Vec<(AppendId, Placement)>,
     /// Files that can be recycled once this plan is durable.
     pub freed: Vec<FileId>,
+    /// The appends among `placements` that use write caching.
+    pub cached: Vec<AppendId>,
+    pub sync: SyncRule,
 }
 
 impl WritePlan {
@@ -109,6 +114,7 @@ pub struct GroupWriter {
     sealed: BTreeMap<FileId, FooterRef>,
     seq: u64,
     prev_crc: u32,
+    pub(super) caching: Caching,
 }
 
 /// The writer state recovered from an existing log.
@@ -135,6 +141,7 @@ impl GroupWriter {
             sealed: resume.sealed,
             seq: resume.seq,
             prev_crc: resume.prev_crc,
+            caching: Caching::default(),
         }
     }
 
@@ -179,6 +186,12 @@ impl GroupWriter {
     /// Requests a final empty group after everything queued, which proves that the previous group was complete.
     pub fn close(&mut self) {
         self.closing = true;
+        self.caching.close();
+    }
+
+    /// Sets the offset of the first plan that is not durable yet. A device with write caching calls it before each plan.
+    pub fn set_unsynced_from(&mut self, offset: Option<u64>) {
+        self.caching.unsynced_from = offset;
     }
 
     /// The id that the next file must have; `None` if the writer already has one.
@@ -253,8 +266,8 @@ impl GroupWriter {
             if count > 0 {
                 return Some(WritePlan { slice, ..self.group(count) });
             }
-            let (buffers, placements, freed) = Default::default();
-            return Some(WritePlan { file, offset, buffers, slice, end: offset, placements, freed });
+            let ((buffers, placements, freed, cached), sync) = (Default::default(), SyncRule::Immediate);
+            return Some(WritePlan { file, offset, buffers, slice, end: offset, placements, freed, cached, sync });
         }
         let SlicedRecord { id, record, written, .. } = self.sliced.take()?;
         let ((count, queued), gap) = (if fits_gap { (count, queued) } else { (0, 0) }, start - offset);
@@ -326,7 +339,7 @@ impl GroupWriter {
         assert!(plan.len() == footer.len, "GroupWriter I3: the footer is as long as was planned");
         self.sealed.insert(file, footer);
         self.current = None;
-        plan
+        WritePlan { sync: SyncRule::Barrier, ..plan }
     }
 
     fn lay_out(&mut self, records: Vec<(Option<AppendId>, Record)>) -> WritePlan {
@@ -335,12 +348,14 @@ impl GroupWriter {
         };
         let mut placements = Vec::with_capacity(records.len());
         let (mut records_len, mut records_crc) = (0u64, 0);
+        let (mut cached, mut sync) = (Vec::new(), Caching::initial_rule(open.offset));
         for (id, record) in &records {
             let offset = open.offset + GROUP_HEADER_BYTES as u64 + records_len;
             let Some(view) = RecordView::decode(&record.header) else {
                 panic!("GroupWriter: a record that was built here can be read");
             };
             open.index.apply(&view, offset);
+            sync = sync.max(self.caching.admit(*id, &view, &mut cached));
             if let Some(id) = id {
                 placements.push((*id, Placement { file: open.file, offset, len: to_u32(record.len() as u64) }));
             }
@@ -357,6 +372,8 @@ impl GroupWriter {
             records_len: to_u32(records_len),
             record_count: to_u32(records.len() as u64),
             records_crc,
+            boot: self.caching.tag,
+            unsynced_len: self.caching.unsynced_from.map_or(0, |from| to_u32(open.offset - from)),
         };
         let (encoded, crc) = header.encode();
         let buffers = gather(&encoded, records, header.footprint());
@@ -364,7 +381,8 @@ impl GroupWriter {
         self.prev_crc = crc;
         open.offset += header.footprint();
         assert!(open.offset <= open.file_bytes, "GroupWriter I3: a group ends within its file");
-        WritePlan { file: open.file, offset, buffers, slice: None, end: open.offset, placements, freed: Vec::new() }
+        let (file, end) = (open.file, open.offset);
+        WritePlan { file, offset, buffers, slice: None, end, placements, freed: Vec::new(), cached, sync }
     }
 }
 
@@ -422,42 +440,4 @@ fn gather(header: &[u8], records: Vec<(Option<AppendId>, Record)>, footprint: u6
 fn small_len(record: &Record) -> usize {
     let body = if record.body.len() <= COPY_BODY_BYTES_MAX { record.body.len() } else { 0 };
     RECORD_HEADER_BYTES + record.head.len() + body
-}
-
-/// The body of a file's first record: how large the file is, and which older files are in use.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct FilesList {
-    pub(crate) file_bytes: u64,
-    pub(crate) sealed: BTreeMap<FileId, FooterRef>,
-}
-
-impl FilesList {
-    const FILE_BYTES: usize = 24;
-
-    fn encoded_len(files: usize) -> usize {
-        8 + files * Self::FILE_BYTES
-    }
-
-    fn encode(&self) -> Bytes {
-        let mut out = Vec::with_capacity(Self::encoded_len(self.sealed.len()));
-        out.extend_from_slice(&self.file_bytes.to_le_bytes());
-        for (file, footer) in &self.sealed {
-            out.extend_from_slice(&file.0.to_le_bytes());
-            out.extend_from_slice(&footer.offset.to_le_bytes());
-            out.extend_from_slice(&footer.len.to_le_bytes());
-        }
-        Bytes::from(out)
-    }
-
-    pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
-        let (size, files) = bytes.split_at_checked(8)?;
-        if files.len() % Self::FILE_BYTES != 0 {
-            return None;
-        }
-        let sealed = files.chunks_exact(Self::FILE_BYTES).map(|raw| {
-            let footer = FooterRef { offset: record::u64_at(raw, 8), len: record::u64_at(raw, 16) };
-            (FileId(record::u64_at(raw, 0)), footer)
-        });
-        Some(Self { file_bytes: record::u64_at(size, 0), sealed: sealed.collect() })
-    }
 }

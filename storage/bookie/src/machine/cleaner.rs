@@ -143,7 +143,8 @@ impl Bookie {
                     return;
                 }
                 let data = layout::entry_data(view, content);
-                let record = layout::relocated_record(ledger, view.entry, view.lac, data);
+                let record =
+                    layout::with_cached(layout::relocated_record(ledger, view.entry, view.lac, data), view.cached);
                 (AppendOp::MovedEntry { ledger, entry: view.entry, from: file }, record)
             }
             RecordKind::Fence if self.index.is_fence_in(ledger, file) => {

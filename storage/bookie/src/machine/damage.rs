@@ -16,6 +16,7 @@
 
 use super::files::FileNo;
 use super::{Bookie, Fx, respond};
+use crate::layout::LimboMark;
 use base::{EntryId, LedgerId, NodeId, RequestId};
 use std::collections::BTreeSet;
 use wire::bookie::{BookieResponse, EntryRange, LimboLedger, LimboStatus};
@@ -98,7 +99,8 @@ impl Bookie {
             LimboStatus::Unmeasured
         } else {
             let above = self.incomplete_ledgers().into_iter().filter(|ledger| *ledger > after);
-            let loss = |ledger| self.index.mark(ledger).filter(|mark| !mark.repaired).map_or(0, |mark| mark.loss);
+            let loss =
+                |ledger| self.index.mark(ledger).filter(|mark| !mark.repaired).map_or(0, LimboMark::reported_loss);
             limbo_page(above.map(|ledger| LimboLedger { ledger, loss: loss(ledger) }))
         };
         respond(to, BookieResponse::Limbo { id, status }, fx);

@@ -30,6 +30,8 @@ pub(crate) struct Ledger {
     pub(crate) mark: Option<(LimboMark, FileNo)>,
     /// Found at boot and not written to since.
     pub(crate) untouched: bool,
+    /// A durable entry was added with write caching.
+    pub(crate) cached: bool,
 }
 
 /// A deleted ledger that may still have records in files `first..=last`.
@@ -64,6 +66,7 @@ impl Index {
             let files = &mut self.files;
             let ledger = self.ledgers.entry(id).or_insert_with(|| Ledger::new(true));
             ledger.lac = ledger.lac.max(found.lac);
+            ledger.cached |= found.cached;
             for run in &found.runs {
                 ledger.runs.insert(Run::from_file(file, run), files);
             }
@@ -115,6 +118,12 @@ impl Index {
         ledger.lac = ledger.lac.max(lac);
         ledger.runs.record(entry, placement, &mut self.files);
         true
+    }
+
+    pub(crate) fn set_cached(&mut self, id: LedgerId) {
+        if let Some(ledger) = self.ledgers.get_mut(&id) {
+            ledger.cached = true;
+        }
     }
 
     /// Indexes a relocated entry, unless the entry is no longer live in file `from`.
@@ -274,6 +283,6 @@ impl Index {
 
 impl Ledger {
     fn new(untouched: bool) -> Self {
-        Self { runs: RunList::default(), lac: EntryId::NONE, fence: None, mark: None, untouched }
+        Self { runs: RunList::default(), lac: EntryId::NONE, fence: None, mark: None, untouched, cached: false }
     }
 }

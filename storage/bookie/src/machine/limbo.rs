@@ -30,6 +30,8 @@ pub(super) struct LimboState {
     unmeasured: Vec<Loss>,
     pub(super) measuring: bool,
     pub(super) marks_in_flight: usize,
+    /// The ledgers whose [`LimboMark::POWER_LOSS`] is only in memory.
+    pub(super) unwritten_marks: Vec<LedgerId>,
     /// A whole-disk loss that is not durable yet, and whether its append is in flight.
     unrecorded: Option<(Loss, bool)>,
 }
@@ -57,7 +59,7 @@ impl LimboState {
 
     /// Whether a loss record must be written as soon as possible.
     pub(super) fn needs_write(&self) -> bool {
-        matches!(self.unrecorded, Some((_, false)))
+        matches!(self.unrecorded, Some((_, false))) || !self.unwritten_marks.is_empty()
     }
 }
 
@@ -73,8 +75,11 @@ impl Bookie {
         self.limbo.is_global() || self.index.mark(ledger).is_some_and(|mark| !mark.repaired)
     }
 
-    /// Records a whole-disk loss before anything else is written.
+    /// Records a whole-disk loss or a power loss before anything else is written.
     pub(super) fn record_start(&mut self, fx: &mut Fx) {
+        while let Some(ledger) = self.limbo.unwritten_marks.pop() {
+            self.append_mark(ledger, LimboMark::POWER_LOSS, None, fx);
+        }
         if let Some((loss, in_flight @ false)) = &mut self.limbo.unrecorded {
             *in_flight = true;
             let loss = *loss;
@@ -127,7 +132,10 @@ impl Bookie {
         match self.index.mark(ledger).filter(|mark| !mark.repaired) {
             // I2: the repair covers neither later losses nor damage found since.
             Some(mark)
-                if mark.loss == loss && has_capacity && !self.limbo.is_global() && !self.damaged.has_ledger(ledger) =>
+                if mark.reported_loss() == loss
+                    && has_capacity
+                    && !self.limbo.is_global()
+                    && !self.damaged.has_ledger(ledger) =>
             {
                 let mark = LimboMark { repaired: true, ..mark };
                 let waiting = Waiter::Repaired { to, id, ledger };

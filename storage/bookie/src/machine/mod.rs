@@ -21,6 +21,7 @@
 //!
 //! **Tests**  `machine/tests` against a reference model with a small disk; `chaos/sim` with a faulty one.
 
+mod caching;
 mod cleaner;
 mod damage;
 mod files;
@@ -84,6 +85,7 @@ struct Add {
     entry: EntryId,
     lac: EntryId,
     recovery: bool,
+    cached: bool,
     data: EntryData,
 }
 
@@ -112,6 +114,9 @@ impl Bookie {
             index,
             stats,
         };
+        if log.has_lost_cache && !base::seeded::is_active("PowerLossUnnoticed") {
+            bookie.limbo.unwritten_marks = caching::mark_power_loss(&mut bookie.index);
+        }
         for report in &log.damage {
             bookie.record_damage(file_no(report.file), report.offset, report.offset + 1);
         }
@@ -122,9 +127,10 @@ impl Bookie {
     pub fn handle_request(&mut self, _now: Now, from: NodeId, request: BookieRequest, fx: &mut Fx) {
         self.record_start(fx);
         match request {
-            BookieRequest::Add { id, ledger, entry, lac, recovery, data } => {
-                self.add(from, Add { id, ledger, entry, lac, recovery, data }, fx);
+            BookieRequest::Add { id, ledger, entry, lac, recovery, cached, data } => {
+                self.add(from, Add { id, ledger, entry, lac, recovery, cached, data }, fx);
             }
+            BookieRequest::Sync { ledger, .. } => self.sync(ledger, fx),
             BookieRequest::Read { id, ledger, from: entry, entries_max, bytes_max, fence } => {
                 let params = ReadParams { fence, id, ledger, from: entry, entries_max, bytes_max };
                 if fence {
@@ -153,6 +159,7 @@ impl Bookie {
     /// Handles an event from the device.
     pub fn handle_disk(&mut self, now: Now, event: DiskEvent, fx: &mut Fx) {
         match event {
+            DiskEvent::Written { ids } => ids.into_iter().for_each(|id| self.on_written(id, fx)),
             DiskEvent::Appended { done } => {
                 for (id, placement) in done {
                     self.on_appended(now, id, placement, fx);
@@ -250,11 +257,12 @@ impl Bookie {
                 match outcome {
                     AddOutcome::Fenced => self.stats.adds_fenced_total += 1,
                     AddOutcome::Unknown => self.stats.overloaded_total += 1,
-                    AddOutcome::Stored | AddOutcome::ReadOnly => (),
+                    AddOutcome::Stored | AddOutcome::Written | AddOutcome::ReadOnly => (),
                 }
                 respond(to, response(outcome), fx);
             }
             Ok(Some(append)) => {
+                self.sync(ledger, fx);
                 if !self.pending.join(append, Waiter::Add { to, id }) {
                     self.stats.overloaded_total += 1;
                     respond(to, response(AddOutcome::Unknown), fx);
@@ -264,9 +272,13 @@ impl Bookie {
                 let bytes = add.data.len() as u64;
                 self.stats.entries_added_total += 1;
                 self.stats.bytes_added_total += bytes;
-                let record = layout::entry_record(ledger, entry, add.lac, add.data);
-                let op = AppendOp::Entry { ledger, entry, lac: add.lac };
+                let cached = add.cached && self.limbo.marks_in_flight == 0; // `caching` I2
+                let record = layout::with_cached(layout::entry_record(ledger, entry, add.lac, add.data), cached);
+                let op = AppendOp::Entry { ledger, entry, lac: add.lac, cached };
                 self.append(op, record, Some(Waiter::Add { to, id }), fx);
+                if cached && !self.is_cached(ledger) {
+                    fx.push(BookieEffect::Disk(DiskOp::Sync)); // `caching` I1
+                }
             }
         }
     }
@@ -365,8 +377,11 @@ impl Bookie {
         self.index.files.record_written(placement);
         let file = file_no(placement.file);
         match done.op {
-            AppendOp::Entry { ledger, entry, lac } => {
+            AppendOp::Entry { ledger, entry, lac, cached } => {
                 let kept = self.index.apply_entry(ledger, entry, lac, placement);
+                if cached {
+                    self.index.set_cached(ledger);
+                }
                 self.clear_damage(ledger, entry);
                 let outcome = if kept { AddOutcome::Stored } else { AddOutcome::Fenced };
                 for waiter in done.waiters() {

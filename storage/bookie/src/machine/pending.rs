@@ -42,6 +42,7 @@ pub(crate) enum AppendOp {
         ledger: LedgerId,
         entry: EntryId,
         lac: EntryId,
+        cached: bool,
     },
     Fence {
         ledger: LedgerId,
@@ -195,6 +196,12 @@ impl Pending {
     pub(crate) fn entry(&self, ledger: LedgerId, entry: EntryId) -> Option<AppendId> {
         let entries = self.entries.get(&ledger)?;
         search(entries, entry).ok().map(|at| entries[at].1)
+    }
+
+    /// An append in flight, and the request that began it.
+    pub(crate) fn get(&self, id: AppendId) -> Option<(AppendOp, Waiter)> {
+        let append = self.appends[self.index_of(id)?].as_ref()?;
+        Some((append.op, append.first?))
     }
 
     fn index_of(&self, id: AppendId) -> Option<usize> {

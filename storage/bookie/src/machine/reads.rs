@@ -85,6 +85,7 @@ impl Bookie {
             return self.start_read(InFlightRead { to, params, span, attempt }, fx);
         }
         if let Some(append) = self.pending.entry(ledger, params.from) {
+            self.sync(ledger, fx);
             // The entry is in flight, so a negative response would soon be wrong (I3).
             if !self.pending.join(append, Waiter::Read { to, params }) {
                 self.stats.overloaded_total += 1;
@@ -93,7 +94,9 @@ impl Bookie {
             return;
         }
         let accepts_loss = params.fence && self.options.unclean_recovery;
+        let has_lost_cache = !self.limbo.is_global() && self.index.mark(ledger) == Some(layout::LimboMark::POWER_LOSS);
         let outcome = match known {
+            _ if has_lost_cache && params.fence && !accepts_loss => ReadOutcome::NotSynced,
             _ if self.may_have_lost(ledger) && !accepts_loss && !self.index.is_deleted(ledger) => ReadOutcome::Unknown,
             Some(_) => ReadOutcome::NoSuchEntry,
             None if self.pending.has_ledger(ledger) => ReadOutcome::NoSuchEntry,

@@ -68,7 +68,7 @@ impl AppendScheduler {
     /// # Panics
     /// If `layout` did not build the record.
     pub fn push(&mut self, now: Mono, id: AppendId, record: Record) {
-        let Some(RecordView { kind, ledger, .. }) = RecordView::decode(&record.header) else {
+        let Some(RecordView { kind, ledger, cached, .. }) = RecordView::decode(&record.header) else {
             panic!("AppendScheduler: a record that was built here can be read");
         };
         self.decay(now);
@@ -79,7 +79,7 @@ impl AppendScheduler {
         let may_overtake = kind == RecordKind::Entry && activity.last_bulk.max(self.last_loss) <= self.bulk_ordered; // I1
         if !is_light {
             self.quiet_topic.take_if(|(quiet, _)| *quiet == ledger);
-        } else if kind == RecordKind::Entry && !activity.is_auxiliary {
+        } else if kind == RecordKind::Entry && !activity.is_auxiliary && !cached {
             self.quiet_topic = Some((ledger, now + HOLD));
         }
         if is_light && may_overtake && self.bulk_percent > 0 {

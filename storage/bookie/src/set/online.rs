@@ -111,7 +111,7 @@ impl OnlineDisks {
         let reported = self.iter().flat_map(|(_, bookie)| bookie.member().incomplete_ledgers());
         let reported: BTreeSet<LedgerId> = reported.filter(|ledger| *ledger > after).collect();
         limbo_page(reported.into_iter().filter_map(|ledger| {
-            let loss = self.newest_mark(ledger).filter(|mark| !mark.repaired).map_or(0, |mark| mark.loss);
+            let loss = self.newest_mark(ledger).filter(|mark| !mark.repaired).map_or(0, LimboMark::reported_loss);
             let is_incomplete = loss > 0 || self.parts(ledger).any(|(_, part)| part.has_damage(ledger));
             is_incomplete.then_some(LimboLedger { ledger, loss })
         }))

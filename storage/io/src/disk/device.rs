@@ -9,6 +9,7 @@ use crate::disk::reader::{ReadCaches, Reader};
 use crate::disk::recovery::recover_log;
 use crate::disk::shared::{ReadJob, Shared};
 use crate::disk::writer::{Writer, nonce};
+use crate::disk::{boot, syncer};
 use bookie::RecoveredLog;
 use bookie::disk::{DiskEvent, DiskOp, FileId};
 use bookie::layout::Recovery;
@@ -60,7 +61,8 @@ impl LogDevice {
                 let _ = fadvise(&handle, 0, None, Advice::DontNeed);
             }
         }
-        let recovery = recover_log(&options, &listing, &open)?;
+        let mut recovery = recover_log(&options, &listing, &open)?;
+        recovery.set_boot(boot::tag(dir, options.trusts_page_cache));
         open.advise(Advice::Normal);
         report(dir, &recovery);
         let mut writing = BTreeMap::new();
@@ -103,15 +105,24 @@ impl LogDevice {
         }
         let preparer = Preparer::new(Arc::clone(&shared), pool);
         device.others.push(Builder::new().name("disk-files".into()).spawn(move || preparer.run())?);
+        let syncing = Arc::clone(&shared);
+        device.others.push(Builder::new().name("disk-syncer".into()).spawn(move || syncer::run(&syncing))?);
         let writer = Writer::new(shared, groups, writing);
         device.writer = Some(Builder::new().name("disk-writer".into()).spawn(move || writer.run())?);
         Ok(device)
     }
 
+    /// Has `hook` called before the first cached entry is written, which older versions cannot read. Its error fails the device.
+    pub fn before_caching(&self, hook: impl Fn() -> std::io::Result<()> + Send + Sync + 'static) {
+        self.shared.before_caching.get_or_init(|| Box::new(hook));
+    }
+
     /// Submits one operation without blocking on the disk. The appends of a ledger keep their order.
     pub fn submit(&self, op: DiskOp) {
         match op {
-            DiskOp::Append { .. } | DiskOp::Free { .. } => self.shared.writer.update(|inbox| inbox.ops.push_back(op)),
+            DiskOp::Append { .. } | DiskOp::Sync | DiskOp::Free { .. } => {
+                self.shared.writer.update(|inbox| inbox.ops.push_back(op))
+            }
             DiskOp::Read { id, file, offset, len, only } => {
                 self.shared.reader.update(|inbox| inbox.jobs.push_back(ReadJob { id, file, offset, len, only }));
             }
@@ -145,6 +156,7 @@ impl Drop for LogDevice {
         {
             tracing::error!("the log writer panicked");
         }
+        self.shared.syncer.update(|inbox| inbox.closing = true);
         self.shared.preparer.update(|inbox| inbox.closing = true);
         self.shared.reader.update(|inbox| inbox.closing = true);
         for thread in self.others.drain(..) {
@@ -165,6 +177,9 @@ fn report(dir: &Path, recovery: &Recovery) {
     let dir = dir.display();
     for damage in &recovery.log.damage {
         tracing::error!(%dir, "{damage}; affected entries read as unknown until they are repaired from other replicas");
+    }
+    if recovery.log.has_lost_cache {
+        tracing::info!(%dir, "the page cache was lost after the last use of write caching; affected ledgers are checked");
     }
     if let Some(torn) = recovery.log.torn {
         tracing::info!(%dir, file = torn.file.0, offset = torn.offset, "truncated a torn write left by the last crash");

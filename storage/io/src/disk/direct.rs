@@ -10,6 +10,7 @@
 //! **Out of scope**  Fsync, which is still needed: direct I/O does not bypass the disk's own cache.
 
 use crate::disk::buffer_pool::BufferPool;
+use crate::disk::log_files::LogFiles;
 use bookie::disk::FileId;
 use bookie::layout::{GROUP_ALIGN, WritePlan};
 use bytes::Bytes;
@@ -125,16 +126,16 @@ impl DirectWriter {
         Self { open: None, buffer: AlignedBuffer::new(), unsupported: false }
     }
 
-    /// Writes a plan to the file at `path`. Returns false if direct I/O is unavailable; the caller must then write the whole plan
+    /// Writes a plan to its file. Returns false if direct I/O is unavailable; the caller must then write the whole plan
     /// with buffered I/O, which overwrites any partial write.
     ///
     /// # Errors
     /// If opening or writing fails.
-    pub(crate) fn write(&mut self, path: &Path, plan: &WritePlan) -> io::Result<bool> {
+    pub(crate) fn write(&mut self, log: &LogFiles, plan: &WritePlan) -> io::Result<bool> {
         if self.unsupported {
             return Ok(false);
         }
-        match self.try_write(path, plan) {
+        match self.try_write(log, plan) {
             // Out of descriptors: write this group through the buffered handle, and retry with the next.
             Err(error) if files::is_out_of_files(&error) => Ok(false),
             Err(error) if is_unsupported(&error) => {
@@ -146,10 +147,10 @@ impl DirectWriter {
         }
     }
 
-    fn try_write(&mut self, path: &Path, plan: &WritePlan) -> io::Result<bool> {
+    fn try_write(&mut self, log: &LogFiles, plan: &WritePlan) -> io::Result<bool> {
         if self.open.as_ref().is_none_or(|(file, _)| *file != plan.file) {
             self.open = None; // Close first, in case descriptors are exhausted.
-            self.open = open(path)?.map(|opened| (plan.file, opened));
+            self.open = open(&log.log_path(plan.file))?.map(|opened| (plan.file, opened));
         }
         let Some((_, file)) = &self.open else {
             self.unsupported = true;

@@ -1,6 +1,7 @@
 //! Log device options.
 
 use bookie::layout::LayoutOptions;
+use std::time::Duration;
 
 /// Sizes and bounds of one log device.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -13,6 +14,10 @@ pub struct DiskOptions {
     pub bulk_write_percent: u32,
     /// Long reads are paced while they lengthen small group commits by more than this percentage; 0 = never.
     pub bulk_read_percent: u32,
+    /// How long a cached entry may wait for the start of its fsync.
+    pub sync_interval: Duration,
+    /// False if cached entries may have been lost without a reboot, because the disk has failed before.
+    pub trusts_page_cache: bool,
     /// Size of the block cache, bytes.
     pub cache_bytes: usize,
     /// Memory for ranges of the log that the readers of interleaved ledgers share, bytes.
@@ -33,6 +38,8 @@ impl DiskOptions {
             group_bytes_max: 8 << 20,
             bulk_write_percent: 200,
             bulk_read_percent: 100,
+            sync_interval: Duration::from_millis(100),
+            trusts_page_cache: true,
             cache_bytes: 64 << 20,
             extent_bytes: 64 << 20,
             reader_threads: 1,

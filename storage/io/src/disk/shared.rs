@@ -4,17 +4,19 @@
 //! - I1  no lock is held while an event is emitted or a file is read, written or fsynced.
 //! - I2  after a failed write or fsync nothing more is acknowledged, and `fatal` is called once.
 
+use crate::disk::boot;
 use crate::disk::log_files::LogFiles;
 use crate::disk::open_files::OpenFiles;
 use crate::disk::options::DiskOptions;
 use base::Mono;
 use bookie::disk::{DiskEvent, DiskOp, FileId, ReadId};
-use bookie::schedule::ReadPacer;
+use bookie::layout::WritePlan;
+use bookie::schedule::{ReadPacer, SyncQueue};
 use std::collections::VecDeque;
 use std::fs::File;
 use std::io;
-use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
 /// Mean group size above which disk bandwidth matters more than fsync latency.
@@ -25,13 +27,13 @@ pub(crate) const LARGE_GROUP_BYTES: u64 = 128 << 10;
 pub(crate) struct Mailbox<T> {
     value: Mutex<T>,
     condvar: Condvar,
-    /// The number of waiting threads; changed only under the lock.
-    sleeping: AtomicUsize,
+    /// A thread has begun to wait since the last notification; changed only under the lock.
+    sleeping: AtomicBool,
 }
 
 impl<T> Mailbox<T> {
     pub(crate) fn new(value: T) -> Self {
-        Self { value: Mutex::new(value), condvar: Condvar::new(), sleeping: AtomicUsize::new(0) }
+        Self { value: Mutex::new(value), condvar: Condvar::new(), sleeping: AtomicBool::new(false) }
     }
 
     pub(crate) fn lock(&self) -> MutexGuard<'_, T> {
@@ -40,9 +42,17 @@ impl<T> Mailbox<T> {
 
     /// Changes the value and wakes all waiting threads.
     pub(crate) fn update(&self, change: impl FnOnce(&mut T)) {
+        self.update_if(|value| {
+            change(value);
+            true
+        });
+    }
+
+    /// Changes the value, and wakes all waiting threads if `change` returns true.
+    pub(crate) fn update_if(&self, change: impl FnOnce(&mut T) -> bool) {
         let mut value = self.lock();
-        change(&mut value);
-        let sleeping = self.sleeping.load(Ordering::Relaxed) > 0;
+        // Threads that were notified and have not run yet need no second system call.
+        let sleeping = change(&mut value) && self.sleeping.swap(false, Ordering::Relaxed);
         drop(value); // I1
         if sleeping {
             self.condvar.notify_all();
@@ -50,17 +60,13 @@ impl<T> Mailbox<T> {
     }
 
     pub(crate) fn wait<'a>(&self, guard: MutexGuard<'a, T>) -> MutexGuard<'a, T> {
-        self.sleeping.fetch_add(1, Ordering::Relaxed);
-        let guard = self.condvar.wait(guard).unwrap_or_else(PoisonError::into_inner);
-        self.sleeping.fetch_sub(1, Ordering::Relaxed);
-        guard
+        self.sleeping.store(true, Ordering::Relaxed);
+        self.condvar.wait(guard).unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(crate) fn wait_timeout<'a>(&self, guard: MutexGuard<'a, T>, time: Duration) -> MutexGuard<'a, T> {
-        self.sleeping.fetch_add(1, Ordering::Relaxed);
-        let guard = self.condvar.wait_timeout(guard, time).unwrap_or_else(PoisonError::into_inner).0;
-        self.sleeping.fetch_sub(1, Ordering::Relaxed);
-        guard
+        self.sleeping.store(true, Ordering::Relaxed);
+        self.condvar.wait_timeout(guard, time).unwrap_or_else(PoisonError::into_inner).0
     }
 }
 
@@ -71,6 +77,15 @@ pub(crate) struct WriterInbox {
     pub(crate) ops: VecDeque<DiskOp>,
     /// The next file, prepared.
     pub(crate) prepared: Option<(FileId, Arc<File>)>,
+    pub(crate) closing: bool,
+}
+
+/// The syncer thread's queue.
+#[derive(Debug)]
+pub(crate) struct SyncerInbox {
+    pub(crate) queue: SyncQueue,
+    /// The file of the plans that wait.
+    pub(crate) file: Option<Arc<File>>,
     pub(crate) closing: bool,
 }
 
@@ -101,12 +116,17 @@ pub(crate) struct ReaderInbox {
     pub(crate) closing: bool,
 }
 
+type CachingHook = Box<dyn Fn() -> io::Result<()> + Send + Sync>;
 type Fatal = Box<dyn FnOnce(io::Error) + Send>;
 
 pub(crate) struct Shared {
     pub(crate) options: DiskOptions,
     pub(crate) files: LogFiles,
     pub(crate) writer: Mailbox<WriterInbox>,
+    pub(crate) syncer: Mailbox<SyncerInbox>,
+    pub(crate) before_caching: OnceLock<CachingHook>,
+    /// A cached entry was written since the device was opened.
+    pub(crate) has_cached: AtomicBool,
     pub(crate) preparer: Mailbox<FilesInbox>,
     pub(crate) reader: Mailbox<ReaderInbox>,
     pub(crate) pacer: Mailbox<ReadPacer>,
@@ -141,6 +161,13 @@ impl Shared {
     ) -> Self {
         Self {
             pacer: Mailbox::new(ReadPacer::new(options.bulk_read_percent)),
+            syncer: Mailbox::new(SyncerInbox {
+                queue: SyncQueue::new(options.sync_interval),
+                file: None,
+                closing: false,
+            }),
+            before_caching: OnceLock::new(),
+            has_cached: AtomicBool::new(false),
             opened_at: Instant::now(),
             options,
             files,
@@ -185,9 +212,26 @@ impl Shared {
         (self.events)(event);
     }
 
+    /// Acknowledges durable plans, and releases the files that they freed.
+    pub(crate) fn acknowledge(&self, plans: impl IntoIterator<Item = WritePlan>) {
+        let mut done = Vec::new();
+        for plan in plans {
+            self.advance_frontier(plan.file, plan.end);
+            if !plan.freed.is_empty() {
+                plan.freed.iter().for_each(|file| self.open.remove(*file));
+                self.preparer.update(|inbox| inbox.freed.extend(plan.freed));
+            }
+            if done.is_empty() { done = plan.placements } else { done.extend(plan.placements) }
+        }
+        if !done.is_empty() {
+            self.emit(DiskEvent::Appended { done });
+        }
+    }
+
     /// Fails the device: nothing more is acknowledged, and the owner is notified once (I2).
     pub(crate) fn fail(&self, what: &'static str, file: FileId, error: io::Error) {
         self.failed.store(true, Ordering::SeqCst);
+        self.syncer.update(|inbox| inbox.closing = true);
         let fatal = self.fatal.lock().unwrap_or_else(PoisonError::into_inner).take();
         if let Some(fatal) = fatal {
             let error_text = files::explain(&error);
@@ -197,6 +241,9 @@ impl Shared {
                 error = error_text,
                 "the log device failed; what is on disk is unknown until restart"
             );
+            if self.has_cached.load(Ordering::Relaxed) {
+                boot::invalidate(self.files.dir());
+            }
             fatal(error);
         }
     }

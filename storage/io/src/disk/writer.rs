@@ -3,14 +3,17 @@
 //! There is no timer or delay: the next group accumulates while the current fsync runs. It is planned only after the previous one
 //! is durable, because a later group proves the earlier one complete (`bookie::layout`).
 //!
+//! While write caching is in use, all groups go to the page cache instead, and the syncer makes them durable.
+//!
 //! **Invariants**
 //! - I1  an append is acknowledged only after the fdatasync that covers it returned.
 //! - I2  a freed file is reused only after the record that frees it is durable.
 
 use crate::disk::direct::DirectWriter;
-use crate::disk::shared::Shared;
+use crate::disk::shared::{LARGE_GROUP_BYTES, Shared};
+use base::Mono;
 use bookie::disk::{DiskEvent, DiskOp, FileId};
-use bookie::layout::{GroupWriter, NextWrite, WritePlan};
+use bookie::layout::{GroupWriter, NextWrite, SyncRule, WritePlan};
 use bookie::schedule::{AppendScheduler, SMALL_WRITE_BYTES};
 use bytes::Bytes;
 use rustix::io::pwritev;
@@ -20,9 +23,15 @@ use std::hash::{BuildHasher, RandomState};
 use std::io::{self, IoSlice};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 /// Buffers that one system call takes (the kernel's `IOV_MAX`).
 const BUFFERS_MAX: usize = 1024;
+/// For this long after a cached entry, the writer leaves every fsync to the syncer, so that the next one does not wait for it.
+const CACHING_HOLD: Duration = Duration::from_secs(1);
+
+/// The error names the operation that failed.
+type Outcome = Result<(), (&'static str, io::Error)>;
 
 pub(crate) struct Writer {
     shared: Arc<Shared>,
@@ -35,6 +44,11 @@ pub(crate) struct Writer {
     files: BTreeMap<FileId, Arc<File>>,
     /// The file last requested from the files thread.
     requested: Option<FileId>,
+    caching_until: Mono,
+    /// The syncer had plans when the writer last looked.
+    has_unsynced: bool,
+    /// [`DiskOp::Sync`] applies to the queued appends.
+    is_sync_requested: bool,
     /// The device is being dropped.
     closing: bool,
     /// The final, empty group was requested.
@@ -55,6 +69,9 @@ impl Writer {
             batch: VecDeque::new(),
             files,
             requested: None,
+            caching_until: Mono(0),
+            has_unsynced: false,
+            is_sync_requested: false,
             closing: false,
             closed: false,
         }
@@ -64,27 +81,32 @@ impl Writer {
         self.publish_free_bytes();
         loop {
             self.request_file();
+            self.await_syncer(false);
+            if self.shared.has_failed() {
+                return;
+            }
             match self.scheduler.next_write(self.shared.now(), &mut self.groups) {
                 NextWrite::Write(plan) => {
                     self.commit(plan);
                     self.take_queued();
                 }
-                NextWrite::Idle if self.closed => return,
+                NextWrite::Idle if self.closed => return self.await_syncer(true),
                 NextWrite::Idle if self.closing => {
-                    self.closed = true;
+                    self.await_syncer(true);
+                    (self.closed, self.caching_until) = (true, Mono(0));
                     self.groups.close();
                 }
-                NextWrite::Idle => self.wait_for_work(),
-                NextWrite::NeedFile if self.closing => return,
+                NextWrite::Idle => {
+                    self.is_sync_requested = false;
+                    self.wait_for_work();
+                }
+                NextWrite::NeedFile if self.closing => return self.await_syncer(true),
                 NextWrite::NeedFile => {
                     self.shared.writer_blocked.store(true, Ordering::Relaxed);
                     self.shared.preparer.update(|inbox| inbox.zeros_due = true);
                     self.wait_for_work(); // A new file, or a free that provides one.
                     self.shared.writer_blocked.store(false, Ordering::Relaxed);
                 }
-            }
-            if self.shared.has_failed() {
-                return;
             }
         }
     }
@@ -118,6 +140,10 @@ impl Writer {
         for op in self.batch.drain(..) {
             match op {
                 DiskOp::Append { id, record } => self.scheduler.push(now, id, record),
+                DiskOp::Sync => {
+                    self.is_sync_requested = true;
+                    self.shared.syncer.update(|inbox| inbox.queue.expedite(now));
+                }
                 DiskOp::Free { file } => self.groups.free(file),
                 DiskOp::Read { .. } => unreachable!("LogDevice: reads go to the readers"),
             }
@@ -130,52 +156,107 @@ impl Writer {
         self.closing = closing;
     }
 
-    /// Makes a plan durable and reports its duration to the scheduler and the pacer, or fails the device.
+    /// Waits until the syncer has room for a plan or, with `drains`, until all plans are durable.
+    fn await_syncer(&mut self, drains: bool) {
+        if !self.has_unsynced {
+            return;
+        }
+        if drains {
+            self.shared.syncer.update(|inbox| inbox.queue.expedite(Mono(0)));
+        }
+        let mut inbox = self.shared.syncer.lock();
+        let was_full = inbox.queue.is_full();
+        while !inbox.closing && (inbox.queue.is_full() || (drains && inbox.queue.unsynced_from().is_some())) {
+            inbox = self.shared.syncer.wait(inbox);
+        }
+        self.has_unsynced = inbox.queue.unsynced_from().is_some();
+        self.groups.set_unsynced_from(inbox.queue.unsynced_from());
+        drop(inbox);
+        if was_full {
+            self.take_queued();
+        }
+    }
+
+    /// Executes a plan, or fails the device.
     fn commit(&mut self, plan: WritePlan) {
-        let (start, bytes) = (self.shared.now(), plan.len());
-        if self.scheduler.has_quiet_topic(start) {
-            self.shared.pacer.lock().begin_commit(start, bytes);
+        let (start, id, bytes) = (self.shared.now(), plan.file, plan.len());
+        self.files.retain(|file, _| *file >= id); // Earlier files are sealed.
+        if !plan.cached.is_empty() {
+            self.caching_until = start + CACHING_HOLD;
+        }
+        let is_quiet = self.scheduler.has_quiet_topic(start);
+        if is_quiet {
             self.shared.quiet_write_at.store(start.0, Ordering::Relaxed);
         }
-        let result = self.execute(&plan);
-        let end = self.shared.now();
+        self.publish_free_bytes();
+        let result = match self.files.get(&id).cloned() {
+            None => Err(("find", io::ErrorKind::NotFound.into())),
+            Some(file) if self.has_unsynced || start < self.caching_until => {
+                self.write_cached(start, file, plan, is_quiet)
+            }
+            Some(file) => self.write_durably(start, &file, plan, is_quiet),
+        };
         match result {
-            Ok(()) => self.acknowledge(plan),
-            Err((what, error)) => self.shared.fail(what, plan.file, error),
+            Ok(()) => self.pace_preparer(bytes),
+            Err((what, error)) => self.shared.fail(what, id, error),
+        }
+    }
+
+    /// Writes a plan to the page cache, and hands it to the syncer.
+    fn write_cached(&mut self, now: Mono, file: Arc<File>, mut plan: WritePlan, is_quiet: bool) -> Outcome {
+        if !self.shared.has_cached.swap(true, Ordering::Relaxed)
+            && let Some(hook) = self.shared.before_caching.get()
+        {
+            hook().map_err(|error| ("raise the data format", error))?;
+        }
+        write_buffered(&file, &plan)?;
+        if plan.sync != SyncRule::Barrier && !plan.cached.is_empty() {
+            self.shared.emit(DiskEvent::Written { ids: std::mem::take(&mut plan.cached) });
+        }
+        if self.is_sync_requested {
+            plan.sync = plan.sync.max(SyncRule::Immediate);
+        }
+        self.has_unsynced = true;
+        self.shared.syncer.update_if(|inbox| {
+            let due = inbox.queue.due();
+            inbox.file = Some(file);
+            inbox.queue.push(now, plan, is_quiet);
+            inbox.queue.due() != due
+        });
+        Ok(())
+    }
+
+    /// Makes a plan durable, and reports its duration to the scheduler and the pacer.
+    fn write_durably(&mut self, start: Mono, file: &File, plan: WritePlan, is_quiet: bool) -> Outcome {
+        let bytes = plan.len();
+        if is_quiet {
+            self.shared.pacer.lock().begin_commit(start, bytes);
+        }
+        let result = self.write_and_sync(file, &plan);
+        let end = self.shared.now();
+        if result.is_ok() {
+            self.shared.acknowledge([plan]); // I1, I2
         }
         self.scheduler.record_commit(bytes, end.since(start));
         self.shared.pacer.update(|pacer| pacer.end_commit(end));
+        result
     }
 
-    fn execute(&mut self, plan: &WritePlan) -> Result<(), (&'static str, io::Error)> {
-        self.files.retain(|file, _| *file >= plan.file); // Earlier files are sealed.
-        let Some(file) = self.files.get(&plan.file) else {
-            return Err(("find", io::ErrorKind::NotFound.into()));
-        };
-        let path = self.shared.files.log_path(plan.file);
-        if !self.direct.write(&path, plan).map_err(|error| ("write", error))? {
-            plan.writes()
-                .try_for_each(|(at, buffers)| write_buffers(file, at, buffers))
-                .map_err(|error| ("write", error))?;
+    fn write_and_sync(&mut self, file: &File, plan: &WritePlan) -> Outcome {
+        if !self.direct.write(&self.shared.files, plan).map_err(|error| ("write", error))? {
+            write_buffered(file, plan)?;
         }
         file.sync_data().map_err(|error| ("fdatasync", error))?;
         self.shared.syncs.fetch_add(1, Ordering::Relaxed);
         Ok(())
     }
 
-    /// Acknowledges a durable plan (I1) and releases the files that it freed (I2).
-    fn acknowledge(&mut self, plan: WritePlan) {
+    /// Tells the files thread about a group of `bytes`.
+    fn pace_preparer(&self, bytes: u64) {
+        // Zeros shorten only the fsyncs of small groups, and cached groups share theirs.
+        let bytes = if self.has_unsynced { 2 * LARGE_GROUP_BYTES } else { bytes };
         let mean = self.shared.group_bytes.load(Ordering::Relaxed);
-        self.shared.group_bytes.store((mean * 7 + plan.len()) / 8, Ordering::Relaxed);
-        self.shared.advance_frontier(plan.file, plan.end);
-        self.publish_free_bytes();
-        if !plan.freed.is_empty() {
-            plan.freed.iter().for_each(|file| self.shared.open.remove(*file));
-            self.shared.preparer.update(|inbox| inbox.freed.extend(plan.freed));
-        }
-        if !plan.placements.is_empty() {
-            self.shared.emit(DiskEvent::Appended { done: plan.placements });
-        }
+        self.shared.group_bytes.store((mean * 7 + bytes) / 8, Ordering::Relaxed);
         if self.shared.free_bytes.load(Ordering::Relaxed) < self.shared.zeros_below.load(Ordering::Relaxed) {
             self.shared.zeros_below.store(0, Ordering::Relaxed);
             self.shared.preparer.update(|inbox| inbox.zeros_due = true);
@@ -187,6 +268,10 @@ impl Writer {
         let next = if self.groups.wants_file().is_none() { self.shared.options.file_bytes } else { 0 };
         self.shared.free_bytes.store(current + next, Ordering::Relaxed);
     }
+}
+
+fn write_buffered(file: &File, plan: &WritePlan) -> Outcome {
+    plan.writes().try_for_each(|(at, buffers)| write_buffers(file, at, buffers)).map_err(|error| ("write", error))
 }
 
 /// Writes all buffers with vectored I/O, without copying.

@@ -11,6 +11,7 @@
 //! - I3  reads go to the ensemble that the writer wrote to, and they fence (B3).
 //! - I4  responses kept in memory ≤ `window_entries` per slot, all at or above `next`.
 //! - I5  a vacant slot denies every entry: the writer counted no ack from it.
+//! - I6  `NotSynced` denies an entry only if it is on no slot that responds, and either all respond or an ack quorum has lost power.
 //!
 //! **Tests**  the table below; the simulator in `tests/`.
 
@@ -41,6 +42,7 @@ struct InFlightRead {
 #[derive(Clone, Debug, Hash)]
 struct EntryResponses {
     tally: ReadTally,
+    not_synced: SlotSet,
     data: Option<EntryData>,
 }
 
@@ -58,6 +60,10 @@ pub(super) struct TailReads {
     /// Slots whose last read timed out or was inconclusive.
     unresponsive: SlotSet,
     vacant: SlotSet,
+    /// Slots that have responded `NotSynced` for any entry.
+    power_lost: SlotSet,
+    /// The end was found by I6.
+    pub(super) is_truncated: bool,
 }
 
 impl TailReads {
@@ -71,13 +77,26 @@ impl TailReads {
         let in_flight = vec![None; bookies.len()];
         let (responses, unresponsive) = (BTreeMap::new(), SlotSet::EMPTY);
         let vacant = (0..).zip(&bookies).filter(|(_, node)| **node == VACANT).map(|(slot, _)| slot).collect();
-        Self { ledger, replication, options, bookies, next, responses, in_flight, unresponsive, vacant }
+        Self {
+            ledger,
+            replication,
+            options,
+            bookies,
+            next,
+            responses,
+            in_flight,
+            unresponsive,
+            vacant,
+            power_lost: SlotSet::EMPTY,
+            is_truncated: false,
+        }
     }
 
     /// Sends reads for the next entry to the undecided slots without a read in flight; to unresponsive ones only on `retry`.
     pub(super) fn send_reads(&mut self, retry: RetryUnresponsive, ids: &mut RequestIds, fx: &mut RecoveryEffects) {
         let from = self.next;
-        let mut slots = self.responses_for(from).tally.unanswered();
+        let responses = self.responses_for(from);
+        let mut slots = responses.tally.unanswered().without(responses.not_synced);
         match retry {
             RetryUnresponsive::No => slots = slots.without(self.unresponsive),
             RetryUnresponsive::Yes => (),
@@ -118,6 +137,13 @@ impl TailReads {
                 true
             }
             ReadOutcome::NoSuchEntry | ReadOutcome::NoSuchLedger => true, // Decided meanwhile.
+            ReadOutcome::NotSynced => {
+                self.power_lost.insert(slot);
+                if read.from >= self.next {
+                    self.responses_for(read.from).not_synced.insert(slot);
+                }
+                true
+            }
             ReadOutcome::Entries(_) | ReadOutcome::Unknown => {
                 self.mark_unresponsive(slot, read.from); // I2
                 false
@@ -137,7 +163,11 @@ impl TailReads {
 
     /// Decides the next entry if its responses allow it.
     pub(super) fn take_next(&mut self) -> TailStep {
-        let unresponsive = self.unresponsive;
+        if self.is_lost_with_power() {
+            self.is_truncated = true;
+            return TailStep::End;
+        }
+        let unresponsive = self.unresponsive.union(self.power_lost);
         let responses = self.responses_for(self.next);
         let tally = responses.tally;
         let alone = tally.has_positive() && tally.unanswered().without(unresponsive).is_empty();
@@ -152,6 +182,18 @@ impl TailReads {
                 TailStep::Entry(data.unwrap_or_default())
             }
         }
+    }
+
+    /// Whether the next entry was never durable on an ack quorum, and waiting for it is in vain (I6).
+    fn is_lost_with_power(&mut self) -> bool {
+        let EntryResponses { mut tally, not_synced, .. } = *self.responses_for(self.next);
+        if tally.has_positive() || tally.recoverability() != Recoverability::Unknown {
+            return false;
+        }
+        not_synced.iter().for_each(|slot| tally.record_negative(slot));
+        let is_quorum_lost = not_synced.count() >= self.replication.ack_quorum();
+        let awaited = tally.unanswered().without(if is_quorum_lost { self.unresponsive } else { SlotSet::EMPTY });
+        awaited.is_empty() && tally.recoverability() == Recoverability::Unrecoverable
     }
 
     /// Reads from other bookies from now on; only a seeded bug does so.
@@ -184,7 +226,7 @@ impl TailReads {
         self.responses.entry(entry).or_insert_with(|| {
             let mut tally = ReadTally::new(replication, replication.write_set(entry));
             vacant.iter().for_each(|slot| tally.record_negative(slot)); // I5
-            EntryResponses { tally, data: None }
+            EntryResponses { tally, not_synced: SlotSet::EMPTY, data: None }
         })
     }
 }

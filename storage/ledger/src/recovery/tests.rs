@@ -401,3 +401,25 @@ fn a_vacant_slot_counts_as_fenced_and_an_unavailable_bookie_is_replaced_at_once(
     assert!(setup.seen().contains(&closed(0, 10)), "the vacant slot and bookie 2 deny entry 1");
     assert_eq!(setup.recovery.metadata().replication, replication);
 }
+
+#[test]
+fn i6_a_bookie_that_lost_power_denies_an_entry_only_if_waiting_is_in_vain() {
+    use ReadOutcome::{NoSuchEntry, NotSynced, Unknown};
+    let cases = [
+        ([NotSynced, NoSuchEntry, NoSuchEntry], Some(false)),
+        ([NotSynced, NoSuchEntry, Unknown], None),
+        ([NotSynced, NotSynced, entries(1..2)], None),
+        ([NotSynced, NotSynced, NoSuchEntry], Some(true)),
+        ([NotSynced, NotSynced, Unknown], Some(true)),
+    ];
+    for (outcomes, truncated) in cases {
+        let mut setup = Setup::new(3, 3, 2, 0).fenced(&[1, 2], 0);
+        setup.seen();
+        (1..).zip(&outcomes).for_each(|(from, outcome)| setup.read(from, outcome.clone()));
+        let found = setup.seen().contains(&closed(0, 0)).then(|| {
+            setup.respond_store(MetadataOutcome::Committed { version: 3 });
+            setup.recovery.metadata().truncated
+        });
+        assert_eq!(found, truncated, "{outcomes:?}");
+    }
+}

@@ -66,7 +66,7 @@ impl WriteBack {
                 false
             }
             // A concurrent recovery fenced after us, or the outcome is unknown: the timeout retries.
-            AddOutcome::Fenced | AddOutcome::Unknown => false,
+            AddOutcome::Fenced | AddOutcome::Unknown | AddOutcome::Written => false,
         }
     }
 
@@ -156,7 +156,7 @@ impl WriteBack {
                 let (id, data) = (ids.allocate(), data.clone());
                 fx.push(LedgerEffect::Bookie {
                     to,
-                    request: BookieRequest::Add { id, ledger, entry, lac, recovery: true, data },
+                    request: BookieRequest::Add { id, ledger, entry, lac, recovery: true, cached: false, data },
                 });
             }
         }

@@ -293,7 +293,7 @@ impl FragmentCopy {
             }
             AddOutcome::ReadOnly => Err(from),
             // Unknown outcome, or deleted on that bookie (the metadata will show it): the timeout retries.
-            AddOutcome::Unknown | AddOutcome::Fenced => Ok(None),
+            AddOutcome::Unknown | AddOutcome::Fenced | AddOutcome::Written => Ok(None),
         }
     }
 
@@ -336,7 +336,7 @@ impl FragmentCopy {
             let (id, ledger, data) = (ids.allocate(), self.ledger, data.clone());
             // Everything below a settled entry is confirmed.
             let (entry, lac) = (*entry, entry.previous());
-            let request = BookieRequest::Add { id, ledger, entry, lac, recovery: true, data };
+            let request = BookieRequest::Add { id, ledger, entry, lac, recovery: true, cached: false, data };
             fx.push(LedgerEffect::Bookie { to: *to, request });
         }
         missing.front().map(|write| write.to)

@@ -157,7 +157,7 @@ fn respond(
     lifted: &mut Vec<NodeId>,
 ) -> Option<BookieResponse> {
     Some(match request {
-        BookieRequest::Add { id, ledger, entry, lac, recovery, data } => {
+        BookieRequest::Add { id, ledger, entry, lac, recovery, data, .. } => {
             assert!(recovery && lac == entry.previous(), "a copy of a confirmed entry passes every fence");
             if outcome == AddOutcome::Stored {
                 held.insert(entry, data);
@@ -196,7 +196,10 @@ fn respond(
             }
             BookieResponse::Missing { id, ledger, until, ranges }
         }
-        BookieRequest::ReadLac { .. } | BookieRequest::Delete { .. } | BookieRequest::Limbo { .. } => {
+        BookieRequest::ReadLac { .. }
+        | BookieRequest::Delete { .. }
+        | BookieRequest::Sync { .. }
+        | BookieRequest::Limbo { .. } => {
             panic!("a repair does not ask this")
         }
     })

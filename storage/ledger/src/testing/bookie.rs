@@ -31,6 +31,7 @@ impl ModelBookie {
             BookieRequest::Read { fence, .. } | BookieRequest::ReadLac { fence, .. } => *fence,
             BookieRequest::Delete { .. }
             | BookieRequest::Repaired { .. }
+            | BookieRequest::Sync { .. }
             | BookieRequest::Limbo { .. }
             | BookieRequest::Missing { .. } => false,
         };
@@ -81,7 +82,7 @@ impl ModelBookie {
 
     fn apply(&mut self, request: BookieRequest) -> BookieResponse {
         match request {
-            BookieRequest::Add { id, ledger, entry, lac, recovery, data } => {
+            BookieRequest::Add { id, ledger, entry, lac, recovery, data, .. } => {
                 let outcome = self.add(entry, lac, recovery, data);
                 BookieResponse::Added { id, ledger, entry, outcome }
             }
@@ -91,6 +92,7 @@ impl ModelBookie {
             }
             BookieRequest::Delete { .. }
             | BookieRequest::Repaired { .. }
+            | BookieRequest::Sync { .. }
             | BookieRequest::Limbo { .. }
             | BookieRequest::Missing { .. } => self.respond(request),
         }
@@ -126,6 +128,7 @@ impl ModelBookie {
             BookieRequest::Missing { id, ledger, range } => {
                 BookieResponse::Missing { id, ledger, until: range.end, ranges: self.missing(range) }
             }
+            BookieRequest::Sync { .. } => unreachable!("no add is cached"),
             BookieRequest::Limbo { .. } => unreachable!("only the auditor sends Limbo requests"),
             BookieRequest::Add { id, ledger, entry, .. } => {
                 BookieResponse::Added { id, ledger, entry, outcome: AddOutcome::Unknown }

@@ -74,6 +74,9 @@ impl LedgerWriter {
         let changed = self.placement.replace_suspects(ensemble, self.slots.suspects(), self.metadata.replication);
         let Some((bookies, replaced)) = changed else { return };
         self.replace_at = None;
+        if !self.settle_unsynced(fx) {
+            return;
+        }
         let start = self.pending.first();
         assert!(start == self.last_confirmed().next(), "EnsembleChange I1: the new ensemble starts at LAC + 1");
         // Seeded bug (B7): the new ensemble starts at the LAC instead of LAC + 1.
@@ -97,6 +100,7 @@ impl LedgerWriter {
     /// The metadata with the `leaving` slots vacated for the entries that were confirmed without their ack (I3).
     pub(super) fn with_unacked_vacated(&self, leaving: SlotSet) -> LedgerMetadata {
         let mut metadata = self.metadata.clone();
+        metadata.unchecked |= self.caching.lacks_replicas;
         for (node, slot) in self.metadata.last_fragment().bookies.iter().zip(0..) {
             for (from, to) in self.slots.unacked(slot).filter(|_| leaving.contains(slot)) {
                 metadata = metadata.with_vacated(*node, from, to.next());
@@ -202,7 +206,7 @@ impl LedgerWriter {
         for (entry, data) in kept {
             assert!(entry >= start, "EnsembleChange I4: {entry} is in the fragment that begins at {start}");
             let newcomers = self.metadata.replication.write_set(entry).intersection(replaced);
-            self.send_adds(now, entry, &data, newcomers, fx);
+            self.send_adds(now, entry, &data, newcomers, false, fx);
         }
         self.check_availability(now);
         self.start_change(now, fx); // Others may have become suspects meanwhile.

@@ -1,5 +1,6 @@
 //! Table-driven tests of the writer, and a property test against a naive model of the LAC.
 
+mod caching;
 mod replicas;
 
 use super::*;
@@ -29,6 +30,7 @@ enum Seen {
     Add { to: u64, entry: i64, lac: i64 },
     Cas { version: u64, metadata: LedgerMetadata },
     Read,
+    Sync,
     Event(WriterEvent),
 }
 
@@ -82,6 +84,7 @@ impl Setup {
             LedgerEffect::Bookie { to, request: BookieRequest::Add { entry, lac, .. } } => {
                 Seen::Add { to: to.0, entry: entry.0, lac: lac.0 }
             }
+            LedgerEffect::Bookie { request: BookieRequest::Sync { .. }, .. } => Seen::Sync,
             LedgerEffect::Bookie { .. } => panic!("a writer only adds"),
             LedgerEffect::CasMetadata { version, metadata, .. } => Seen::Cas { version, metadata },
             LedgerEffect::ReadMetadata { .. } => Seen::Read,
@@ -93,7 +96,7 @@ impl Setup {
     fn confirmed(&mut self) -> Vec<u64> {
         let ctx = |seen| match seen {
             Seen::Event(WriterEvent::Confirmed { ctx, .. }) => Some(ctx),
-            Seen::Event(_) | Seen::Add { .. } | Seen::Cas { .. } | Seen::Read => None,
+            Seen::Event(_) | Seen::Add { .. } | Seen::Cas { .. } | Seen::Sync | Seen::Read => None,
         };
         self.seen().into_iter().filter_map(ctx).collect()
     }

@@ -16,12 +16,41 @@ impl ManagedLedger {
     /// # Errors
     /// [`AddRejected`]: nothing was written and no event follows.
     pub fn add(&mut self, now: Now, ctx: u64, data: EntryData, fx: &mut Fx) -> Result<(), AddRejected> {
+        self.append(now, ctx, data, false, fx)
+    }
+
+    /// Like [`Self::add`]. A `cached` entry may be reported and read before its fsync.
+    ///
+    /// # Errors
+    /// [`AddRejected`]: nothing was written and no event follows.
+    pub fn append(
+        &mut self,
+        now: Now,
+        ctx: u64,
+        data: EntryData,
+        cached: bool,
+        fx: &mut Fx,
+    ) -> Result<(), AddRejected> {
         let Phase::Open = self.phase else { return Err(AddRejected::NotOpen { state: self.phase.name() }) };
-        self.appender.add(ctx, data, &self.cx)?;
+        self.appender.add(ctx, data, cached, &self.cx)?;
         let events = self.appender.flush(now, &mut self.cx, &mut self.store, fx);
         self.handle_writer(now, events, fx);
-        self.store.pump(now, &mut self.cx, fx);
+        self.pump_store(now, fx);
         Ok(())
+    }
+
+    /// Starts the fsync of the cached entries. Call it after each input while waiting for [`crate::Appender::first_unsynced`].
+    pub fn request_sync(&mut self, fx: &mut Fx) {
+        self.appender.sync(false, fx);
+    }
+
+    /// Sends the changes of the record once all entries that they may refer to are durable (I4).
+    pub(super) fn pump_store(&mut self, now: Now, fx: &mut Fx) {
+        if self.store.can_send() && self.appender.first_unsynced().is_some() {
+            self.appender.sync(true, fx);
+        } else {
+            self.store.pump(now, &mut self.cx, fx);
+        }
     }
 
     pub(super) fn handle_writer(&mut self, now: Now, events: Vec<WriterEvent>, fx: &mut Fx) {

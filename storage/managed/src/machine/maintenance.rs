@@ -185,7 +185,7 @@ impl ManagedLedger {
                 self.with_attachments(now, fx, |attachments, env| attachments.handle_change(change, Ok(version), env));
             }
             Change::Offload(change) => self.handle_offload_change(now, &change, fx),
-            Change::TakeOver | Change::DropNextCursorLedger | Change::Remove => (),
+            Change::TakeOver | Change::MarkTruncated | Change::DropNextCursorLedger | Change::Remove => (),
         }
     }
 

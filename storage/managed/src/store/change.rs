@@ -19,6 +19,8 @@ pub(crate) enum Change {
     StartLedger { ledger: LedgerId, metadata: LedgerMetadata, key: Option<KeyParams>, start: Option<LedgerStart> },
     /// A ledger of the chain is closed; an empty one leaves the chain. It keeps the key and the start that it began with.
     EndLedger { record: LedgerRecord },
+    /// Sets [`ManagedRecord::truncated`], after the `EndLedger` of that ledger.
+    MarkTruncated,
     /// Registers the first cursor ledger, which is usable immediately because there is no earlier state.
     FirstCursorLedger { ledger: LedgerId, metadata: LedgerMetadata },
     /// A cursor ledger that will be filled with a snapshot.
@@ -72,6 +74,7 @@ fn free_ledgers(
 
 fn end_ledger(record: &LedgerRecord, cx: &Context, proposed: &mut ManagedRecord, writes: &mut Vec<Write>) {
     let Some(before) = proposed.ledger(record.id).cloned() else { return };
+    proposed.truncated &= before.closed_ms.is_some();
     let record = LedgerRecord { key: before.key, start: before.start, ..record.clone() };
     proposed.marks.iter_mut().for_each(|marks| marks.offloaded.resize(&before, record.plain_bytes()));
     match proposed.ledgers.iter_mut().rfind(|ledger| ledger.id == record.id) {
@@ -126,6 +129,7 @@ pub(super) fn apply_change(
             delete_ledger(record.id, writes);
         }
         Change::EndLedger { record } => end_ledger(record, cx, proposed, writes),
+        Change::MarkTruncated => proposed.truncated = true,
         Change::FirstCursorLedger { ledger, metadata } => {
             assert!(proposed.cursor_ledger.is_none(), "CursorLog I3: a cursor ledger is replaced only by a snapshot");
             put_ledger(*ledger, metadata, compare, writes);

@@ -183,6 +183,7 @@ const OF_BOTH: &[Key] = keys! {
 const OF_NAMESPACE: &[Key] = keys! {
     "allowedClusters" NAMES;
     "deduplication" Flag;
+    "writeCaching" Flag;
     "autoTopicCreation" Checked(|value| to_validation(typed::<AutoTopicCreation>(value)?.check()), &record! {
         "allowAutoTopicCreation" Flag => Fault;
         "topicType" Word("non-partitioned partitioned") => Blank("\"\"");

@@ -55,6 +55,7 @@ const CASES: &[Case] = &[
          brokerDeleteInactiveTopicsMode=delete_when_subscriptions_caught_up", topic_is_deleted),
     ("compactionThreshold", "namespace.compaction_threshold topic.compactionThresholdBytes", "500", "brokerServiceCompactionThresholdInBytes=500", topic_is_compacted),
     ("deduplication", "namespace.deduplicationEnabled topic.deduplicationEnabled", "true", "", duplicate_is_dropped),
+    ("writeCaching", "namespace.writeCaching", "true", "", add_is_cached),
     ("delayedDelivery", DELAYS, r#"{"active":false}"#, "delayedDeliveryEnabled=false", delay_is_ignored),
     ("delayedDelivery", DELAYS, r#"{"active":true,"maxDeliveryDelayInMillis":5000}"#, "delayedDeliveryMaxDelayInMillis=5000", long_delay_is_refused),
     ("maxMessageSize", "topic.maxMessageSize tenant.maxMessageSize", "1000", "", large_message_is_refused),

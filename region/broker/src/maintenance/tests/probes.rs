@@ -78,6 +78,12 @@ pub(super) fn duplicate_is_dropped(broker: &mut TestBroker) -> bool {
     broker.lines(2).len() == 1
 }
 
+pub(super) fn add_is_cached(broker: &mut TestBroker) -> bool {
+    publish(broker, 1);
+    publish(broker, 2);
+    broker.storage.cached_adds > 0
+}
+
 fn delay(broker: &mut TestBroker, ms: u64) {
     let (publish_time, deliver_at_time) = (broker.now.wall_ms, i64::try_from(broker.now.wall_ms + ms).ok());
     broker.send(1, ms, MessageMetadata { publish_time, deliver_at_time, ..MessageMetadata::default() }, b"x");

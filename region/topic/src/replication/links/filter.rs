@@ -36,6 +36,7 @@ impl OutLink {
                 && !base::seeded::is_active("TransactionsReplicatedInPart")
         });
         let open = log.txns().as_used().and_then(|txns| txns.first_open()).unwrap_or(Position::LATEST);
+        let open = open.min(log.first_unsynced());
         for entry in entries.into_iter().take_while(|entry| entry.position < open) {
             let head = StoredHead::decode(&entry.data.head).ok();
             let origin = head.as_ref().and_then(|head| head.origin);

@@ -14,11 +14,20 @@ pub(super) const ROWS: &[Setting] = settings! {
     "storage" "lost_disks" "" (list config.storage.lost_disks)
     /// Lets open ledgers be closed without the entries that this node has lost. Can drop acknowledged messages.
     "storage" "unclean_recovery" "" (flag config.storage.unclean_recovery)
+    /// Acknowledge messages before their fsync, unless a policy says otherwise. A power loss can lose them.
+    "storage" "write_caching" "" (flag config.topics.write_caching)
+    /// With write caching, the longest time from a write to the start of its fsync: 1 to 1000.
+    "storage" "fsync_interval_ms" "" (fsync_interval config.storage.fsync_interval_ms)
     /// While small writes wait, bulk writes may lengthen an fsync by this percentage; 0 disables write scheduling.
     "storage" "bulk_write_percent" "" (percent config.storage.bulk_write_percent)
     /// Long reads are paced while they lengthen small writes by more than this percentage; 0 disables pacing.
     "storage" "bulk_read_percent" "" (percent config.storage.bulk_read_percent)
 };
+
+fn fsync_interval(value: &str) -> Result<u64, String> {
+    let millis = value.parse().ok().filter(|millis| (1..=1000).contains(millis));
+    millis.ok_or_else(|| format!("'{value}' is not a valid fsync interval: use 1 to 1000 milliseconds"))
+}
 
 fn percent(value: &str) -> Result<u32, String> {
     let percent = value.parse().ok().filter(|percent| *percent <= 10_000);

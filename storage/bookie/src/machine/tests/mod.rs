@@ -1,5 +1,6 @@
 //! Bookie tests on an in-memory disk: individual rules, damage, space, and random histories against a model.
 
+mod caching;
 mod damage;
 mod interleaved;
 mod limbo;
@@ -196,13 +197,13 @@ impl TestBookie {
     fn send_add(&mut self, ledger: u64, entry: i64, len: usize) -> RequestId {
         let (id, data) = (self.id(), data(ledger, entry, len));
         let (ledger, entry, lac) = (LedgerId(ledger), EntryId(entry), EntryId(entry - 1));
-        self.send(BookieRequest::Add { id, ledger, entry, lac, recovery: false, data })
+        self.send(BookieRequest::Add { id, ledger, entry, lac, recovery: false, cached: false, data })
     }
 
     fn send_recovery_add(&mut self, ledger: u64, entry: i64, len: usize) -> RequestId {
         let (id, data) = (self.id(), data(ledger, entry, len));
         let (ledger, entry, lac) = (LedgerId(ledger), EntryId(entry), EntryId(entry - 1));
-        self.send(BookieRequest::Add { id, ledger, entry, lac, recovery: true, data })
+        self.send(BookieRequest::Add { id, ledger, entry, lac, recovery: true, cached: false, data })
     }
 
     fn send_read(&mut self, ledger: u64, from: i64, entries_max: u32, fence: bool) -> RequestId {

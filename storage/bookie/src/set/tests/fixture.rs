@@ -150,7 +150,7 @@ impl TestNode {
         let (ledger, entry) = (LedgerId(ledger), EntryId(entry));
         let data = EntryData::new(Bytes::new(), Bytes::from_static(&[7; 1000]));
         self.known.insert(ledger);
-        self.send(BookieRequest::Add { id: ID, ledger, entry, lac: entry.previous(), recovery, data });
+        self.send(BookieRequest::Add { id: ID, ledger, entry, lac: entry.previous(), recovery, cached: false, data });
     }
 
     pub(super) fn send_fence(&mut self, ledger: u64) {
