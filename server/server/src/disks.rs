@@ -59,7 +59,8 @@ impl Disks {
         notify: impl Fn(DiskInput) + Send + Sync + 'static,
     ) -> Result<(Self, Logs), BootError> {
         let sync_interval = Duration::from_millis(config.storage.fsync_interval_ms);
-        let options = DiskOptions { sync_interval, ..config.resources().disk_options() };
+        let options =
+            DiskOptions { sync_interval, spare_files: config.storage.spare_files, ..config.resources().disk_options() };
         if let Some((manifest, locks)) = layout.apply(&config.data)? {
             let may_survive = config.node.is_multi_node() && config.log_dirs().len() > 1;
             let (data, manifest) = (config.data.clone(), Mutex::new(manifest));

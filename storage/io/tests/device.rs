@@ -424,3 +424,18 @@ fn cached_entries_are_reported_before_their_fsync_which_a_request_or_another_rec
     let rebooted = TestDevice::open(dir.path(), DiskOptions { trusts_page_cache: false, ..small() });
     assert_eq!((rebooted.indexed(), rebooted.log.has_lost_cache), ((0..200).collect(), false));
 }
+
+#[test]
+fn an_idle_device_prepares_spare_files_which_the_log_then_uses() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut opened = TestDevice::open(dir.path(), DiskOptions { spare_files: 2, ..small() });
+    let is_ready = (0..3000).any(|_| !opened.poll_event(Duration::from_millis(10)) && names(dir.path(), "free-") == 2);
+    assert!(is_ready);
+    drop(opened);
+    let mut opened = TestDevice::open(dir.path(), small());
+    (0..16).for_each(|entry| opened.append(entry, 60_000));
+    opened.wait_for(16);
+    drop(opened);
+    let reopened = TestDevice::open(dir.path(), small());
+    assert_eq!((reopened.indexed().len(), reopened.log.damage.len(), names(dir.path(), "free-")), (16, 0, 0));
+}

@@ -12,6 +12,7 @@ pub struct StorageConfig {
     pub lost_disks: Vec<String>,
     pub unclean_recovery: bool,
     pub fsync_interval_ms: u64,
+    pub spare_files: usize,
     pub bulk_write_percent: u32,
     pub bulk_read_percent: u32,
 }
@@ -24,6 +25,7 @@ impl Default for StorageConfig {
             metadata_dir: None,
             lost_disks: Vec::new(),
             unclean_recovery: false,
+            spare_files: 0,
             fsync_interval_ms: sync_interval.as_millis() as u64,
             bulk_write_percent,
             bulk_read_percent,

@@ -3,7 +3,7 @@
 //! | name | what it is |
 //! |---|---|
 //! | `log-<id>` | a log file in use |
-//! | `free-<id>` | a freed file with stale content, kept for reuse |
+//! | `free-<id>` | a freed file with stale content, or a zero-filled spare one, kept for reuse |
 //! | `new-<id>` | a file being preallocated, or left over from a crash |
 
 use bookie::disk::FileId;
@@ -58,7 +58,7 @@ impl LogFiles {
         self.file_bytes
     }
 
-    fn free_path(&self, file: FileId) -> PathBuf {
+    pub(crate) fn free_path(&self, file: FileId) -> PathBuf {
         self.dir.join(format!("free-{:010}", file.0))
     }
 

@@ -24,8 +24,10 @@ pub struct DiskOptions {
     pub extent_bytes: u64,
     /// Number of reader threads; at least 1.
     pub reader_threads: usize,
-    /// Freed files that are kept for reuse; more are deleted.
+    /// Freed files that are kept for reuse. A busy writer keeps more.
     pub pool_files_max: usize,
+    /// Files that are kept ready for a burst. Missing ones are zero-filled while no bulk is written.
+    pub spare_files: usize,
     /// Limit on the total size of all files, bytes; `None` = limited only by the volume.
     pub capacity_bytes: Option<u64>,
 }
@@ -44,6 +46,7 @@ impl DiskOptions {
             extent_bytes: 64 << 20,
             reader_threads: 1,
             pool_files_max: 4,
+            spare_files: 0,
             capacity_bytes: None,
         }
     }

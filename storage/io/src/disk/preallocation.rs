@@ -96,6 +96,16 @@ impl Preallocation {
         Ok(())
     }
 
+    /// Renames the zero-filled file into the pool.
+    ///
+    /// # Errors
+    /// If the rename fails.
+    pub(crate) fn finish_spare(mut self, files: &LogFiles) -> io::Result<FileId> {
+        std::fs::rename(&self.path, files.free_path(self.file))?;
+        self.renamed = true;
+        Ok(self.file)
+    }
+
     /// Durably renames the file into the log.
     ///
     /// # Errors

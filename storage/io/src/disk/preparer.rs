@@ -6,9 +6,13 @@
 //! would delay its fsyncs. The writer triggers each step right after a group, so that at a moderate rate the step finishes before
 //! the next group.
 //!
+//! Large groups still gain about a quarter from written blocks. They get them from recycled files, and from spare files, which are
+//! zero-filled between bursts if the operator has asked for them.
+//!
 //! **Invariants**
 //! - I1  a full volume, an exhausted quota and descriptor exhaustion are retried; none of them is fatal.
 
+use crate::disk::options::DiskOptions;
 use crate::disk::preallocation::Preallocation;
 use crate::disk::recycling::RecyclePool;
 use crate::disk::shared::{LARGE_GROUP_BYTES, Shared};
@@ -28,6 +32,8 @@ const FILL_SLACK_BYTES: u64 = 1 << 20;
 const SPACE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// With free space for fewer files than this, surplus files are deleted immediately.
 const AMPLE_FILES: u64 = 16;
+/// Spare files are zero-filled only this long after the last large group.
+const BULK_PAUSE: Duration = Duration::from_secs(1);
 /// Smaller changes of free space are not reported.
 const SPACE_STEP_BYTES: u64 = 1 << 20;
 
@@ -45,6 +51,8 @@ pub(crate) struct Preparer {
     shared: Arc<Shared>,
     pool: RecyclePool,
     new_file: Option<Preallocation>,
+    /// The spare file that is being zero-filled.
+    spare: Option<Preallocation>,
     reported: Option<(u64, u64)>,
     /// The requested file cannot be created at the moment, regardless of the volume's reported free space.
     blocked: bool,
@@ -53,7 +61,7 @@ pub(crate) struct Preparer {
 impl Preparer {
     pub(crate) fn new(shared: Arc<Shared>, pool: Vec<FileId>) -> Self {
         let pool = RecyclePool::new(pool, shared.options.pool_files_max);
-        Self { shared, pool, new_file: None, reported: None, blocked: false }
+        Self { shared, pool, new_file: None, spare: None, reported: None, blocked: false }
     }
 
     pub(crate) fn run(mut self) {
@@ -67,6 +75,7 @@ impl Preparer {
             let pause = match self.fill_action() {
                 Some(FillAction::Write | FillAction::Stop) => Duration::ZERO,
                 Some(FillAction::Wait) | None if self.pool.has_surplus() => self.truncation_delay(),
+                Some(FillAction::Wait) | None if self.spare.is_some() => self.spare_delay(),
                 Some(FillAction::Wait) | None => SPACE_CHECK_INTERVAL,
             };
             let has_work = inbox.requested.is_some() || !inbox.freed.is_empty() || inbox.zeros_due || inbox.closing;
@@ -80,6 +89,7 @@ impl Preparer {
             }
             if let Some(next) = inbox.requested.take() {
                 wanted = Some(next);
+                self.pool.record_demand(self.shared.now());
             }
         }
     }
@@ -90,14 +100,7 @@ impl Preparer {
         for file in freed {
             self.recycle(file).map_err(|error| (file, error))?;
         }
-        if self.pool.has_surplus() {
-            let free_bytes = self.shared.files.volume_space().map_or(0, |(free, _)| free).min(self.capacity_left());
-            let low_space = self.blocked || free_bytes < AMPLE_FILES * self.shared.options.file_bytes;
-            if low_space || self.truncation_delay().is_zero() {
-                self.pool.release_surplus(&self.shared.files, low_space)?;
-                self.pool.last_step = self.shared.now();
-            }
-        }
+        self.maintain_pool()?;
         let Some(file) = *wanted else {
             return Ok(());
         };
@@ -125,6 +128,48 @@ impl Preparer {
             }
             Err(error) => Err((file, error)),
         }
+    }
+
+    /// Shrinks the pool, or adds spare files to it, by one step.
+    fn maintain_pool(&mut self) -> Result<(), (FileId, io::Error)> {
+        let (now, DiskOptions { file_bytes, pool_files_max, spare_files, .. }) =
+            (self.shared.now(), self.shared.options.clone());
+        let free_files =
+            self.shared.files.volume_space().map_or(0, |(free, _)| free).min(self.capacity_left()) / file_bytes;
+        let low_space = self.blocked || free_files < AMPLE_FILES;
+        self.pool.resize(now, pool_files_max.max(if low_space { 0 } else { spare_files }), low_space);
+        if self.pool.has_surplus() && (low_space || self.truncation_delay().is_zero()) {
+            self.pool.release_surplus(&self.shared.files, low_space)?;
+            self.pool.last_step = self.shared.now();
+        }
+        // The file in progress has its space already, and must not be dropped for having taken it.
+        let has_room = !low_space && (self.spare.is_some() || free_files >= 2 * AMPLE_FILES);
+        if !has_room || self.pool.count() >= spare_files as u64 {
+            self.spare = None;
+        } else if self.spare_delay().is_zero()
+            && let Err(error) = self.fill_spare()
+        {
+            tracing::warn!("cannot prepare a spare log file; retrying: {}", files::explain(&error));
+        }
+        Ok(())
+    }
+
+    fn fill_spare(&mut self) -> io::Result<()> {
+        let files = &self.shared.files;
+        let mut spare = self.spare.take().map_or_else(|| Preallocation::begin(files, self.pool.spare_id()), Ok)?;
+        spare.step()?;
+        self.pool.last_step = self.shared.now();
+        if spare.is_zeroed() {
+            self.pool.push(spare.finish_spare(files)?)
+        } else {
+            self.spare = Some(spare)
+        }
+        Ok(())
+    }
+
+    fn spare_delay(&self) -> Duration {
+        let idle_at = Mono(self.shared.bulk_write_at.load(Ordering::Relaxed)) + BULK_PAUSE;
+        self.truncation_delay().max(idle_at.since(self.shared.now()))
     }
 
     fn truncation_delay(&self) -> Duration {

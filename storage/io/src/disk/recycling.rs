@@ -4,12 +4,16 @@
 //! size are therefore truncated in steps. A file can still be recycled until its truncation starts. Even a step
 //! delays small writes, so steps are rare while a quiet topic is being written, unless the surplus nears its limit.
 //!
+//! Files are freed in bursts, a ledger at a time. So the pool grows by the number of files that the writer has taken recently, and a
+//! busy log allocates no blocks while it is trimmed as fast as it is written.
+//!
 //! **Invariants**
 //! - I1  at most [`SURPLUS_FILES_MAX`] files wait for deletion, and none while space is low.
 
 use crate::disk::log_files::LogFiles;
 use base::Mono;
 use bookie::disk::FileId;
+use std::collections::VecDeque;
 use std::io;
 use std::time::Duration;
 
@@ -19,12 +23,17 @@ const STEP_INTERVAL: Duration = Duration::from_millis(5);
 /// The interval beside a quiet topic.
 const SLOW_STEP_INTERVAL: Duration = Duration::from_millis(250);
 const SURPLUS_FILES_MAX: usize = 64;
+/// For how long a file that the writer has taken enlarges the pool, and by how many at most.
+const DEMAND_WINDOW: Duration = Duration::from_secs(10);
+const DEMAND_FILES_MAX: usize = 32;
 
 /// Freed files that wait to be recycled or deleted.
 #[derive(Debug)]
 pub(crate) struct RecyclePool {
     intact: Vec<FileId>,
     kept_max: usize,
+    /// When the writer took its recent files.
+    taken_at: VecDeque<Mono>,
     shrinking: Option<FileId>,
     /// When the last step ended.
     pub(crate) last_step: Mono,
@@ -32,7 +41,7 @@ pub(crate) struct RecyclePool {
 
 impl RecyclePool {
     pub(crate) fn new(intact: Vec<FileId>, kept_max: usize) -> Self {
-        Self { intact, kept_max, shrinking: None, last_step: Mono(0) }
+        Self { intact, kept_max, taken_at: VecDeque::new(), shrinking: None, last_step: Mono(0) }
     }
 
     pub(crate) fn push(&mut self, file: FileId) {
@@ -42,6 +51,22 @@ impl RecyclePool {
     /// Takes a file for recycling.
     pub(crate) fn pop(&mut self) -> Option<FileId> {
         self.intact.pop()
+    }
+
+    pub(crate) fn record_demand(&mut self, now: Mono) {
+        self.taken_at.truncate(DEMAND_FILES_MAX - 1);
+        self.taken_at.push_front(now);
+    }
+
+    /// Sets the pool's size to `files` and the recent demand, which is forgotten if space is low.
+    pub(crate) fn resize(&mut self, now: Mono, files: usize, low_space: bool) {
+        self.taken_at.retain(|at| !low_space && now.since(*at) < DEMAND_WINDOW);
+        self.kept_max = files + self.taken_at.len();
+    }
+
+    /// A name for a file that enters the pool without having been in the log.
+    pub(crate) fn spare_id(&self) -> FileId {
+        FileId(self.intact.iter().chain(&self.shrinking).map(|file| file.0).fold(1 << 62, u64::max) + 1)
     }
 
     /// The number of recyclable files.
@@ -78,6 +103,18 @@ impl RecyclePool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_busy_writer_enlarges_the_pool_until_it_pauses_or_space_is_low() {
+        for (now, low_space, has_surplus) in
+            [(Mono(1), false, false), (Mono(1), true, true), (Mono(0) + DEMAND_WINDOW, false, true)]
+        {
+            let mut freed = RecyclePool::new((0..10).map(FileId).collect(), 2);
+            (0..8).for_each(|_| freed.record_demand(Mono(0)));
+            freed.resize(now, 2, low_space);
+            assert_eq!(freed.has_surplus(), has_surplus);
+        }
+    }
 
     #[test]
     fn steps_are_rare_beside_a_quiet_topic_unless_the_surplus_is_large() {

@@ -142,6 +142,8 @@ pub(crate) struct Shared {
     pub(crate) group_bytes: AtomicU64,
     /// The start of the last commit beside a quiet topic, as a [`Mono`].
     pub(crate) quiet_write_at: AtomicU64,
+    /// The end of the last large group, as a [`Mono`].
+    pub(crate) bulk_write_at: AtomicU64,
     /// The writer has work and no file for it.
     pub(crate) writer_blocked: AtomicBool,
     pub(crate) syncs: AtomicU64,
@@ -180,6 +182,7 @@ impl Shared {
             zeros_below: AtomicU64::new(0),
             group_bytes: AtomicU64::new(0),
             quiet_write_at: AtomicU64::new(0),
+            bulk_write_at: AtomicU64::new(0),
             writer_blocked: AtomicBool::new(false),
             syncs: AtomicU64::new(0),
             events,

@@ -253,6 +253,9 @@ impl Writer {
 
     /// Tells the files thread about a group of `bytes`.
     fn pace_preparer(&self, bytes: u64) {
+        if bytes >= LARGE_GROUP_BYTES {
+            self.shared.bulk_write_at.store(self.shared.now().0, Ordering::Relaxed);
+        }
         // Zeros shorten only the fsyncs of small groups, and cached groups share theirs.
         let bytes = if self.has_unsynced { 2 * LARGE_GROUP_BYTES } else { bytes };
         let mean = self.shared.group_bytes.load(Ordering::Relaxed);

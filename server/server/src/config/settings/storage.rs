@@ -1,6 +1,6 @@
 //! `[storage]`: the node's disks.
 
-use super::value::{flag, list, plain_path};
+use super::value::{flag, list, number, plain_path};
 use super::{Setting, settings};
 
 #[rustfmt::skip]
@@ -18,6 +18,8 @@ pub(super) const ROWS: &[Setting] = settings! {
     "storage" "write_caching" "" (flag config.topics.write_caching)
     /// With write caching, the longest time from a write to the start of its fsync: 1 to 1000.
     "storage" "fsync_interval_ms" "" (fsync_interval config.storage.fsync_interval_ms)
+    /// Log files of 64 MiB that each disk keeps zero-filled, so that a burst does not wait for block allocation.
+    "storage" "spare_files" "" (number config.storage.spare_files)
     /// While small writes wait, bulk writes may lengthen an fsync by this percentage; 0 disables write scheduling.
     "storage" "bulk_write_percent" "" (percent config.storage.bulk_write_percent)
     /// Long reads are paced while they lengthen small writes by more than this percentage; 0 disables pacing.
