@@ -302,6 +302,8 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     waiting("storage/failed_disk.py", 50),
     // Topics whose open ledgers have lost too many replicas return only with unclean recovery.
     waiting("storage/unclean_recovery.py", 15),
+    // Three nodes with write caching survive a power loss of one node, and of all.
+    waiting("storage/write_caching_cluster.py", 45),
     // A single node gains disks, continues beside a full one, and waits for a missing one.
     waiting("storage/single_node_disks.py", 18),
     // The console shows and does everything in a real browser.
