@@ -47,7 +47,10 @@ def settings():
     assert data_format() < 17
     clients.create("inherits")
     assert result(clients.admin.describe_configs([ConfigResource("topic", "inherits")]))["write.caching"].value == "true"
-    until("a receipt precedes its fsync", lambda: clients.send("inherits", values(1)) and metric([node], "meridian_unsynced_entries"))
+    until(
+        "a receipt precedes its fsync",
+        lambda: clients.send("inherits", values(1)) and metric([node], "meridian_unsynced_entries"),
+    )
     until("the fsync follows", lambda: metric([node], "meridian_unsynced_entries") == 0)
     assert data_format() == 17
     admin("namespaces", "remove-write-caching", "public/default")

@@ -29,7 +29,7 @@ def check(cluster, without_power):
     client = cluster.client()
     client.create_producer(topic).send(b"new")
     expected = [*kept, *([] if without_power == 3 else [tail]), b"new"]
-    assert [message.data() for message in drain(client, topic, len(expected))] == expected
+    assert [text.encode() for text in drain(client, topic, len(expected))] == expected
     assert any(f"{topic} uses write caching" in node.logged() for node in cluster.nodes) == (without_power == 3)
     client.close()
 
