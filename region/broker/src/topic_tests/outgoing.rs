@@ -1,6 +1,6 @@
 //! Tests of entries that are sent to another region.
 
-use super::regions::{fixture, from_west, to_west, west};
+use super::regions::{fixture, from_west, replicate, to_west, west};
 use crate::fixture::{TOPIC, TestBroker};
 use api::admin_command::{AdminReply, FailureKind, Force, TopicOp};
 use api::io::{BrokerInput, RegionEvent};
@@ -125,6 +125,28 @@ fn a_topic_its_namespace_and_its_tenant_send_no_faster_than_their_policies_say()
             assert_eq!(sent + entries(&mut broker).len(), 45, "{level}: without a limit the rest goes at once");
         }
     }
+}
+
+#[test]
+fn a_backlog_under_a_byte_rate_is_sent_in_small_steps_at_that_rate() {
+    let mut broker = fixture();
+    (0..40).for_each(|sequence| broker.publish(1, sequence, &"x".repeat(50_000)));
+    let rate = DispatchRate { dispatch_throttling_rate_in_byte: 20_000_000, ..DispatchRate::default() };
+    broker.set_policies(|policies| {
+        replicate(policies);
+        policies.namespace_replication_rate = Some(rate);
+    });
+    let (link, mut total) = (open(&mut broker, None), 0);
+    for _ in 0..50 {
+        let sent = entries(&mut broker);
+        assert!(sent.len() <= 2, "{} entries in one millisecond", sent.len());
+        total += sent.len();
+        for (_, position) in sent {
+            from_west(&mut broker, RegionFrame::Ack { link, position, credit_bytes: 1 << 20 });
+        }
+        broker.advance(Duration::from_millis(1));
+    }
+    assert!((19..=22).contains(&total), "{total} entries in 50 ms");
 }
 
 #[test]

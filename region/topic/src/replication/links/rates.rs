@@ -35,8 +35,14 @@ pub(crate) fn limit_read(
     }
     let burst = limit.burst();
     read.entries_max = read.entries_max.min(burst.messages.and_then(|max| max.try_into().ok()).unwrap_or(u32::MAX));
-    read.bytes_max = read.bytes_max.min(burst.bytes.unwrap_or(u64::MAX));
+    read.bytes_max = read.bytes_max.min(burst.bytes.map_or(u64::MAX, step_bytes));
     Ok(read)
+}
+
+/// The part of a burst that is read at once. Compressing and encrypting all of a large one would hold a core for milliseconds,
+/// which other tenants' messages may have to wait for.
+fn step_bytes(burst: u64) -> u64 {
+    (burst / 4).max(burst.min(64 << 10))
 }
 
 fn replication_path(now: Mono, log: &mut TopicLog) -> PathRates {
