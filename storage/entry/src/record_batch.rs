@@ -225,7 +225,10 @@ impl<'a> Batch<'a> {
     pub fn for_each<'r>(&self, mut records: &'r [u8], mut visit: impl FnMut(Record<'r>)) -> Result<(), EntryError> {
         let (mut next_delta, mut headers_left) = (0, HEADERS_MAX); // I2
         for _ in 0..self.count {
-            let mut record = record::take(&mut records, self.base_timestamp_ms, headers_left)?;
+            let Some((mut record, headers)) = record::take_start(&mut records, self.base_timestamp_ms) else {
+                return Err(record::MALFORMED);
+            };
+            record::read_headers(&mut record, headers, headers_left)?;
             if !(next_delta..self.offsets).contains(&record.offset_delta) {
                 return Err(EntryError::InvalidBatch("its offset deltas do not ascend from 0 to the last")); // I3
             }

@@ -6,7 +6,7 @@
 use super::HEADERS_MAX;
 use crate::error::EntryError;
 
-const MALFORMED: EntryError = EntryError::InvalidBatch("a record is malformed or missing");
+pub(super) const MALFORMED: EntryError = EntryError::InvalidBatch("a record is malformed or missing");
 /// Varints of 32 and 64 bits have at most this many bytes. Clients fail on longer ones.
 const INT_BYTES: u32 = 5;
 const LONG_BYTES: u32 = 10;
@@ -24,10 +24,13 @@ pub struct Record<'a> {
     pub headers: Vec<(&'a [u8], Option<&'a [u8]>)>,
 }
 
-/// Reads the next record, which may have `headers_max` headers.
+/// Completes the record of [`take_start`] in place: moving it through a `Result` costs as much as parsing it.
 #[inline(always)]
-pub(super) fn take<'a>(rest: &mut &'a [u8], base_ms: i64, headers_max: usize) -> Result<Record<'a>, EntryError> {
-    let Some((mut record, mut fields)) = take_start(rest, base_ms) else { return Err(MALFORMED) };
+pub(super) fn read_headers<'a>(
+    record: &mut Record<'a>,
+    mut fields: &'a [u8],
+    headers_max: usize,
+) -> Result<(), EntryError> {
     let Some(headers) = take_count(&mut fields) else { return Err(MALFORMED) };
     if headers as usize > headers_max {
         return Err(EntryError::BatchTooLarge { max: HEADERS_MAX, unit: "headers" });
@@ -38,7 +41,7 @@ pub(super) fn take<'a>(rest: &mut &'a [u8], base_ms: i64, headers_max: usize) ->
         };
         record.headers.push((name, value));
     }
-    if fields.is_empty() { Ok(record) } else { Err(MALFORMED) }
+    if fields.is_empty() { Ok(()) } else { Err(MALFORMED) }
 }
 
 pub(super) fn first_key(mut records: &[u8]) -> Option<&[u8]> {
@@ -47,7 +50,7 @@ pub(super) fn first_key(mut records: &[u8]) -> Option<&[u8]> {
 
 /// A record without its headers, and their bytes.
 #[inline(always)]
-fn take_start<'a>(rest: &mut &'a [u8], base_ms: i64) -> Option<(Record<'a>, &'a [u8])> {
+pub(super) fn take_start<'a>(rest: &mut &'a [u8], base_ms: i64) -> Option<(Record<'a>, &'a [u8])> {
     let mut fields = take_bytes(rest)??.get(1..)?;
     let timestamp_ms = base_ms.wrapping_add(take_varint(&mut fields, LONG_BYTES)?);
     let (offset_delta, key, value) = (take_count(&mut fields)?, take_bytes(&mut fields)?, take_bytes(&mut fields)?);
