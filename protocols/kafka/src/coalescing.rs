@@ -5,7 +5,8 @@
 //!
 //! **Invariants**
 //! - I1  requests are held only for a client that has filled its window, and has not let a hold expire since.
-//! - I2  a hold lasts no longer than the connection's requests take, and at most [`HOLD_MAX`].
+//! - I2  a hold lasts at most twice as long as the connection's requests take, which is what missing an fsync costs, and at most
+//!   [`HOLD_MAX`].
 //! - I3  holds that expire become exponentially rarer.
 
 use crate::frame::LENGTH_BYTES;
@@ -19,10 +20,12 @@ use std::time::Duration;
 const WINDOW: usize = 5;
 /// About one full batch. Clients that send less want low latency, and larger requests gain little.
 const REQUEST_BYTES: Range<usize> = 8 << 10..17 << 10;
+/// One read takes a whole window.
+pub(crate) const WINDOW_BYTES: usize = WINDOW * REQUEST_BYTES.end;
 /// The default of `linger.ms`.
 const HOLD_MAX: Duration = Duration::from_millis(5);
 /// In requests.
-const BACKOFF_MAX: usize = 1_024;
+const BACKOFF_MAX: usize = 256;
 
 #[derive(Default)]
 pub(crate) struct Coalescer {
@@ -44,11 +47,6 @@ impl Coalescer {
         self.held_until
     }
 
-    /// The input that the connection must be able to buffer.
-    pub(crate) fn buffer_bytes(&self) -> usize {
-        if self.is_saturated { WINDOW * REQUEST_BYTES.end } else { 0 }
-    }
-
     /// Whether the complete request at the front of `input` starts now, behind `in_progress` others.
     pub(crate) fn admit(&mut self, now: Mono, input: &[u8], in_progress: usize) -> bool {
         let (buffered, may_grow) = count_requests(input);
@@ -59,11 +57,11 @@ impl Coalescer {
                 self.is_saturated = in_flight == WINDOW; // I1
             }
             if self.is_saturated && may_grow && buffered < WINDOW && !self.response_time.is_zero() {
-                self.held_until.get_or_insert(now + self.response_time); // I2
+                self.held_until.get_or_insert(now + HOLD_MAX.min(self.response_time * 2)); // I2
                 return false;
             }
             if buffered == WINDOW {
-                self.backoff /= 2;
+                self.backoff /= 4;
             }
             self.release(buffered.max(1));
         }
@@ -151,7 +149,7 @@ mod tests {
         for time in [HOLD_MAX / 10, HOLD_MAX * 10] {
             let mut coalescer = with_response_time(time);
             assert!(!coalescer.admit(NOW, &one, 4) && !coalescer.admit(NOW + HOLD_MAX / 20, &one, 0));
-            assert!(coalescer.deadline().unwrap() <= NOW + time.min(HOLD_MAX), "Coalescer I2");
+            assert!(coalescer.deadline().unwrap() <= NOW + HOLD_MAX.min(time * 2), "Coalescer I2");
             assert!(coalescer.admit(NOW, &[one.clone(), requests(1, 100)].concat(), 0));
             assert!(coalescer.admit(NOW, &requests(1, 100), 1) && !coalescer.admit(NOW, &one, 2));
             coalescer.disable();
@@ -166,6 +164,6 @@ mod tests {
             holds += usize::from(!coalescer.admit(NOW, &one, 4));
             coalescer.expire(NOW + HOLD_MAX);
         }
-        assert!((10..20).contains(&holds), "Coalescer I3: {holds}");
+        assert!((40..50).contains(&holds), "Coalescer I3: {holds}");
     }
 }

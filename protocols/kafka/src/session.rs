@@ -10,7 +10,7 @@
 #[cfg(test)]
 mod tests;
 
-use crate::coalescing::Coalescer;
+use crate::coalescing::{self, Coalescer};
 use crate::dispatch::{Dispatcher, api_versions};
 use crate::errors::{self, Error};
 use crate::forwarded::ForwardedAck;
@@ -123,7 +123,8 @@ impl Session {
     pub fn input(&mut self) -> (&mut BytesMut, usize) {
         let frame_bytes = self.next_length().filter(|length| *length <= self.request_bytes_max()).unwrap_or(0);
         let extra = if OWN_BUFFER_BYTES.contains(&frame_bytes) { LENGTH_BYTES } else { READ_AHEAD_BYTES };
-        let room = (frame_bytes + extra).max(self.coalescer.buffer_bytes()).saturating_sub(self.input.len());
+        let window = if self.is_authenticated() { coalescing::WINDOW_BYTES } else { 0 };
+        let room = (frame_bytes + extra).max(window).saturating_sub(self.input.len());
         (&mut self.input, room)
     }
 
