@@ -1,14 +1,16 @@
-"""Writes the test data of format 17 into OUT: what `kept.py` writes, with write caching and after a power loss that took nothing."""
+"""Writes the test data of format 17 into OUT: what `kept.py` writes, with write caching and after a power loss."""
 
 import os
 
 from cluster import Cluster
 from formats.with_kafka import write_test_data
-from kept import fill
+from kept import COPIED, fill
 from storage.power_loss import lose_power
 
 
 def restart_without_cache(region, _held):
+    # Its replication backlog is compared, and would include the gap in its offsets.
+    region.http("PUT", f"/admin/v2/{COPIED.replace('://', '/')}/unload")
     nodes = region.nodes if isinstance(region, Cluster) else [region]
     for node in nodes:
         node.process.kill()
