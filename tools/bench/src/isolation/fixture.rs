@@ -7,7 +7,9 @@ use crate::sides::Target;
 use client::exit::Failure;
 use client::http::HttpClient;
 use serde_json::{Value, json};
+use std::time::Duration;
 
+const REOPEN_WAIT: Duration = Duration::from_secs(1);
 const TENANTS: [&str; 2] = [victim::TENANT, aggressor::TENANT];
 
 /// The kind of limits that the server supports.
@@ -77,7 +79,17 @@ impl Fixture {
             Limits::OfTenant => self.set_quota(aggressor::TENANT, aggressor.quota()).await?,
             Limits::OfTopics => self.post(&rate_path(), &aggressor.rate_of_each_topic()).await?,
         }
-        if self.remote.is_some() { self.replicate(aggressor::TENANT).await } else { Ok(()) }
+        if self.remote.is_some() {
+            self.replicate(aggressor::TENANT).await?;
+            // The topic closes to start replication, and a request reopens it. A slow open is part of the measured load.
+            let reopened = async {
+                while !self.backlog_left().await.is_ok_and(|left| left.is_u64()) {
+                    tokio::time::sleep(REOPEN_WAIT / 20).await;
+                }
+            };
+            let _ = tokio::time::timeout(REOPEN_WAIT, Box::pin(reopened)).await;
+        }
+        Ok(())
     }
 
     /// Removes all protection of the victim.
