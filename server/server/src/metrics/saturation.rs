@@ -9,8 +9,8 @@ use tokio::time::Instant;
 
 const WINDOW: Duration = Duration::from_secs(30);
 /// A shard's busy share and the idle cores at which a report starts, and the lower ones at which it continues.
-const STARTS: (f64, f64) = (0.9, 0.75);
-const CONTINUES: (f64, f64) = (0.8, 0.5);
+const STARTS: (f64, f64) = (0.8, 0.75);
+const CONTINUES: (f64, f64) = (0.7, 0.5);
 
 /// What relieves a saturated shard, on a node that has `shards`.
 pub fn saturation_remedy(shard: usize, shards: usize) -> &'static str {
@@ -91,11 +91,11 @@ mod tests {
         let before = Sample { at: Instant::now(), busy: vec![0.0; 2], process: 0.0, machine_idle: 0.0 };
         let mut saturated = [false; 2];
         for (case, busy, process, machine_idle, expected) in [
-            ("below the threshold", 0.85, 1.5, 2.5, false),
+            ("below the threshold", 0.75, 1.5, 2.5, false),
             ("other processes use the cores", 1.0, 1.5, 0.2, false),
             ("at the CPU limit", 1.0, 3.8, 60.0, false),
             ("saturated", 0.95, 1.5, 2.5, true),
-            ("slightly less load", 0.85, 1.5, 2.5, true),
+            ("slightly less load", 0.75, 1.5, 2.5, true),
             ("relieved", 0.5, 1.5, 2.5, false),
         ] {
             let now = Sample { at: before.at + Duration::from_secs(1), busy: vec![0.1, busy], process, machine_idle };
