@@ -168,7 +168,7 @@ impl Client {
         let (input, room) = self.task.input();
         let room = room.min(READ_BYTES_MAX);
         input.reserve(room);
-        match self.reader.try_read(&mut input.limit(room)) {
+        match self.reader.try_read_burst(&mut input.limit(room)) {
             Ok(0) => Err(io::ErrorKind::UnexpectedEof.into()),
             Err(error) if error.kind() != io::ErrorKind::WouldBlock => Err(error),
             Ok(_) | Err(_) => Ok(()),

@@ -142,7 +142,7 @@ impl SocketReader {
     /// `WouldBlock` when no data is available, `UnexpectedEof` on a close without close_notify, else as [`Socket::decrypt`].
     pub fn try_read(&mut self, out: &mut impl BufMut) -> io::Result<usize> {
         if self.reads_plaintext {
-            return nonzero_read(read_available(&self.socket.tcp, out)?);
+            return nonzero_read(self.socket.tcp.try_read_buf(out)?);
         }
         loop {
             if let Some(read) = self.decrypt_staged(out)? {
@@ -150,6 +150,15 @@ impl SocketReader {
             }
             self.fill()?;
         }
+    }
+
+    /// Like [`Self::try_read`], for a peer that waits for responses: after a short read, the next waits for the socket. The reader
+    /// of a continuous stream would sleep more often with this.
+    ///
+    /// # Errors
+    /// As [`Self::try_read`].
+    pub fn try_read_burst(&mut self, out: &mut impl BufMut) -> io::Result<usize> {
+        if self.reads_plaintext { nonzero_read(read_available(&self.socket.tcp, out)?) } else { self.try_read(out) }
     }
 
     /// Decrypts staged records; `None` if more input is needed.
