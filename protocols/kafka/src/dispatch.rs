@@ -121,7 +121,7 @@ impl Dispatcher {
             ClientEvent::ConsumerClosed { consumer_id } if self.share.owns(consumer_id) => {
                 self.share.remove(consumer_id, out)
             }
-            ClientEvent::Stored(delivery) => self.fetcher.handle_delivery(delivery, bytes, out),
+            ClientEvent::Stored(delivery) => self.fetcher.handle_delivery(now, delivery, bytes, out),
             ClientEvent::ConsumerClosed { consumer_id } => self.fetcher.remove(consumer_id, out),
             ClientEvent::OffsetReceipt { producer_id, offset, append_ms } => {
                 self.producers.handle_outcome(producer_id, Ok(Receipt { offset, append_ms }))

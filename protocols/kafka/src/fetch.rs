@@ -89,6 +89,8 @@ pub(crate) struct Fetcher {
     sweep_at: Option<Mono>,
     /// When partitions stop waiting for their turns, unless a response has data before.
     turn_deadline: Option<Mono>,
+    /// New readers wait for turns, which start once all are open.
+    has_new_turns: bool,
 }
 
 impl Fetcher {
@@ -183,10 +185,10 @@ impl Fetcher {
     }
 
     /// `bytes` is its charge in the window.
-    pub(crate) fn handle_delivery(&mut self, delivery: Box<StoredDelivery>, bytes: u64, out: &mut Output) {
+    pub(crate) fn handle_delivery(&mut self, now: Mono, delivery: Box<StoredDelivery>, bytes: u64, out: &mut Output) {
         let share = self.share();
         let Some(reader) = self.reader(delivery.consumer_id) else { return out.effects.push(Effect::Consumed(bytes)) };
-        reader.push(delivery, bytes, out); // I1
+        reader.push(now, delivery, bytes, out); // I1
         reader.read_ahead(share, out);
     }
 
@@ -202,7 +204,8 @@ impl Fetcher {
                 }
                 Finished::Opened(id, opened) => match (self.by_id.get_mut(&id), opened) {
                     (Some(partition), Ok(mut reader)) => {
-                        reader.read_ahead(share, out);
+                        reader.start(now, share, out);
+                        self.has_new_turns |= reader.may_wait;
                         if let Some(waiting) = self.waiting.as_mut().filter(|_| reader.is_behind()) {
                             waiting.fill_deadline = Some(now + FILL_TIME);
                         }
@@ -247,8 +250,8 @@ impl Fetcher {
                 Some(State::Open(reader)) if reader.is_out_of_range() => is_due = true,
                 Some(State::Open(reader))
                     if waiting.fill_deadline.is_some()
-                        && reader.is_behind()
-                        && !reader.takes_turns(share)
+                        && !self.has_new_turns
+                        && reader.requested_bytes() > 0
                         && available < READ_AHEAD_BYTES
                         && reader.buffered_bytes < share.min(wanted.bytes_max as u64) =>
                 {
@@ -257,6 +260,11 @@ impl Fetcher {
                 Some(State::Open(reader)) => available += reader.buffered_bytes + u64::from(reader.has_data()),
                 Some(State::Failed(_)) | None => is_due = true,
             }
+        }
+        if std::mem::take(&mut self.has_new_turns) {
+            self.start_turns(now, out);
+            self.turn_deadline = Some(now + turns::TURN_TIME);
+            return self.take_response(now, out);
         }
         if is_due || available >= waiting.bytes_min {
             let waiting = self.waiting.take()?;
@@ -307,7 +315,7 @@ impl Fetcher {
         waiting: &Waiting,
         out: &mut Output,
     ) -> Result<(LogBounds, Parts), Error> {
-        let share = self.share();
+        let (share, partitions) = (self.share(), self.by_id.len());
         let reader = match self.by_id.get_mut(&id).map(|partition| &mut partition.state) {
             Some(State::Open(reader)) => reader,
             Some(State::Failed(error)) => return Err(error.clone()),
@@ -315,7 +323,7 @@ impl Fetcher {
         };
         let records = reader.take(room, is_first, out)?;
         reader.read_ahead(share, out);
-        if let Some(refresh) = reader.refresh(now) {
+        if let Some(refresh) = reader.refresh(now, partitions) {
             self.tasks.start(refresh.map(move |refreshed| Finished::Refreshed(id, refreshed.ok())), out);
         }
         Ok((reader.watermarks(waiting.reads_uncommitted), records))

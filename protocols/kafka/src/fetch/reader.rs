@@ -26,9 +26,15 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 use wire::stored::StoredHead;
 
+/// What is copied of a batch that needs no conversion.
+const BATCH_HEADER_BYTES: usize = 61;
 const PERMITS_MAX: u64 = 50_000;
 /// What a partition with a backlog reads at once, if its share is less (`turns`).
 const TURN_BYTES: u64 = 512 << 10;
+/// Assumed before the first delivery. With a smaller share, new readers take turns too.
+const UNKNOWN_MESSAGE_BYTES: u64 = 32 << 10;
+/// With many partitions, refreshes are this far apart on average.
+const REFRESH_SPACING: Duration = Duration::from_millis(2);
 /// How old the bounds may be while the reader is behind or gets messages, and otherwise.
 const ACTIVE_REFRESH: Duration = Duration::from_millis(100);
 const IDLE_REFRESH: Duration = Duration::from_secs(5);
@@ -63,10 +69,10 @@ pub(crate) struct Reader {
     delivered: u64,
     /// Granted and not used yet. A large batch makes it negative.
     permits: i64,
-    /// Of the last delivery; `None` before the first.
-    bytes_per_message: Option<u64>,
-    /// The client has received batches from this reader.
-    has_served: bool,
+    /// Of the last delivery, or before the first, that of another partition of the topic.
+    pub bytes_per_message: Option<u64>,
+    /// It may wait for a turn: the client has received batches from it, or it is one of many new readers.
+    pub may_wait: bool,
     /// Orders the turns of a connection.
     pub last_turn: u64,
     /// Until then, its permits count against the turns of others.
@@ -74,6 +80,9 @@ pub(crate) struct Reader {
     /// `None` while a refresh is in progress.
     refreshed_at: Option<Mono>,
     end_at_refresh: u64,
+    opened_at: Mono,
+    /// When a delivery last showed the start of the log.
+    start_seen_at: Mono,
     /// The response waits for the refresh in progress.
     pub is_checking_start: bool,
     pub reads_empty_batches: bool,
@@ -118,14 +127,21 @@ impl Reader {
             delivered: next,
             permits: 0,
             bytes_per_message: None,
-            has_served: false,
+            may_wait: false,
             last_turn: 0,
             turn_until: Mono::default(),
             refreshed_at: Some(Mono::default()),
             end_at_refresh: bounds.end,
+            opened_at: Mono::default(),
+            start_seen_at: Mono::default(),
             is_checking_start: false,
             reads_empty_batches: false,
         }
+    }
+
+    pub(super) fn start(&mut self, now: Mono, share: u64, out: &mut Output) {
+        (self.opened_at, self.may_wait) = (now, share < UNKNOWN_MESSAGE_BYTES && self.is_behind());
+        self.read_ahead(share, out);
     }
 
     pub(super) fn close(self, out: &mut Output) {
@@ -158,8 +174,11 @@ impl Reader {
         self.delivered < self.bounds.end
     }
 
-    pub(super) fn push(&mut self, delivery: Box<StoredDelivery>, bytes: u64, out: &mut Output) {
+    pub(super) fn push(&mut self, now: Mono, delivery: Box<StoredDelivery>, bytes: u64, out: &mut Output) {
         self.permits -= i64::from(delivery.permits);
+        // The one entry that shows the size is not enough for a first response.
+        self.may_wait &= self.bytes_per_message.is_some();
+        self.start_seen_at = now;
         self.bytes_per_message = Some(bytes.div_ceil(delivery.permits.max(1).into()));
         self.position = self.position.max(delivery.position);
         self.bounds.start = self.bounds.start.max(delivery.log_start);
@@ -175,16 +194,20 @@ impl Reader {
 
     /// Estimated from the last delivery.
     fn backlog_bytes(&self) -> u64 {
-        self.bounds.end.saturating_sub(self.delivered).saturating_mul(self.bytes_per_message.unwrap_or(0))
+        self.bounds
+            .end
+            .saturating_sub(self.delivered)
+            .saturating_mul(self.bytes_per_message.unwrap_or(UNKNOWN_MESSAGE_BYTES))
     }
 
     /// What the granted permits are expected to deliver.
     pub(super) fn requested_bytes(&self) -> u64 {
-        self.backlog_bytes().min(self.permits.max(0).cast_unsigned() * self.bytes_per_message.unwrap_or(0))
+        self.backlog_bytes()
+            .min(self.permits.max(0).cast_unsigned() * self.bytes_per_message.unwrap_or(UNKNOWN_MESSAGE_BYTES))
     }
 
     pub(super) fn takes_turns(&self, share: u64) -> bool {
-        self.has_served && share < TURN_BYTES && self.backlog_bytes() > share
+        self.may_wait && share < TURN_BYTES && self.backlog_bytes() > share
     }
 
     pub(super) fn awaits_turn(&self, share: u64) -> bool {
@@ -193,8 +216,9 @@ impl Reader {
 
     /// The size of a turn, if a response may have `bytes_max` of this partition. The last turn leaves permits for new records.
     pub(super) fn turn_bytes(&self, share: u64, bytes_max: u64) -> u64 {
+        let Some(size) = self.bytes_per_message else { return UNKNOWN_MESSAGE_BYTES };
         let bytes = TURN_BYTES.min(bytes_max.max(share)).min(self.backlog_bytes().saturating_add(share));
-        bytes.max(self.bytes_per_message.unwrap_or(0).min(TURN_BYTES))
+        bytes.max(size.min(TURN_BYTES))
     }
 
     /// Reads up to `share` bytes ahead, unless the partition takes turns.
@@ -221,6 +245,7 @@ impl Reader {
             return Err(Error::new(Code::OffsetOutOfRange, ""));
         }
         let (mut records, mut consumed, mut last) = (Parts::default(), 0, None);
+        records.tail.reserve(self.buffer.len().min(bytes_max / BATCH_HEADER_BYTES) * BATCH_HEADER_BYTES);
         while let Some(Buffered { delivery, end, bytes }) = self.buffer.front() {
             let before = records.len();
             // Conversion may enlarge the last batch beyond the limit. It is sent, or every fetch would convert it again.
@@ -249,7 +274,7 @@ impl Reader {
         }
         if let Some(position) = last {
             self.buffered_bytes -= consumed;
-            self.has_served = true;
+            self.may_wait = true;
             out.effects.push(Effect::Consumed(consumed));
             let acked = AckedIds::Cumulative(AckedId { position, ack_set: Vec::new() });
             out.request(ClientRequest::Ack(AckRequest { consumer_id: self.id, request_id: None, acked, txn: None }));
@@ -258,7 +283,11 @@ impl Reader {
     }
 
     /// Reads the bounds again if they are old. They are the high watermark, from which clients compute their lag.
-    pub(super) fn refresh(&mut self, now: Mono) -> Option<Fallible<Refreshed>> {
+    pub(super) fn refresh(&mut self, now: Mono, partitions: usize) -> Option<Fallible<Refreshed>> {
+        let round = IDLE_REFRESH.min(REFRESH_SPACING * u32::try_from(partitions).unwrap_or(u32::MAX));
+        if round > ACTIVE_REFRESH && now.since(self.refreshed_at?.max(self.opened_at)) < round {
+            return None;
+        }
         let is_behind = self.is_behind();
         // Without permits, a reader that is behind only waits for its turn.
         let is_active = (is_behind && self.permits > 0) || self.has_data() || self.bounds.end > self.end_at_refresh;
@@ -280,7 +309,8 @@ impl Reader {
 
     /// Like [`Self::refresh`], before a fetch gets entries that have waited: they may have been deleted meanwhile (I3).
     pub(super) fn check_start(&mut self, now: Mono) -> Option<Fallible<Refreshed>> {
-        self.has_data().then(|| self.refresh(now))?.inspect(|_| self.is_checking_start = true)
+        let has_waited = self.has_data() && now.since(self.start_seen_at) >= ACTIVE_REFRESH;
+        has_waited.then(|| self.refresh(now, 1))?.inspect(|_| self.is_checking_start = true)
     }
 
     pub(super) fn handle_refreshed(&mut self, now: Mono, refreshed: Option<Refreshed>) {

@@ -32,6 +32,15 @@ impl Parts {
         self.done.extend([self.tail.split().freeze(), part]);
     }
 
+    fn append(&mut self, mut other: Self) {
+        if !other.done.is_empty() {
+            self.done_bytes = self.len() + other.done_bytes;
+            self.done.push(self.tail.split().freeze());
+            self.done.append(&mut other.done);
+        }
+        self.push(other.tail.freeze());
+    }
+
     fn finish(self) -> impl Iterator<Item = Bytes> {
         self.done.into_iter().chain([self.tail.freeze()]).filter(|part| !part.is_empty())
     }
@@ -118,7 +127,7 @@ impl Writer {
             self.out.tail.put_i32(-1); // No preferred read replica.
         }
         self.length(records.len(), 4);
-        records.finish().for_each(|part| self.out.push(part));
+        self.out.append(records);
         self.end_struct();
     }
 }

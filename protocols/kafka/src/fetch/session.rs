@@ -6,7 +6,7 @@ use crate::layout::ITEMS_MAX;
 use api::offsets::LogBounds;
 use kafka_protocol::ResponseError as Code;
 use kafka_protocol::messages::FetchRequest;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 const NEW_SESSION: i32 = 0;
@@ -57,7 +57,12 @@ impl FetchSession {
 
     fn apply_changes(&mut self, request: &FetchRequest) {
         let key = |wanted: &Wanted| (wanted.index, Arc::clone(&wanted.topic));
-        let mut places: BTreeMap<_, _> = self.wanted.iter().map(key).zip(0..).collect();
+        // A request usually names few of the session's partitions.
+        let changed = request.topics.iter().flat_map(|topic| &topic.partitions).map(|one| &one.partition);
+        let named: BTreeSet<_> =
+            changed.chain(request.forgotten_topics_data.iter().flat_map(|topic| &topic.partitions)).collect();
+        let known = self.wanted.iter().enumerate().filter(|(_, wanted)| named.contains(&wanted.index));
+        let mut places: BTreeMap<_, _> = known.map(|(place, wanted)| (key(wanted), place)).collect();
         for topic in &request.topics {
             let name: Arc<str> = topic.topic.as_str().into();
             for one in &topic.partitions {
@@ -77,8 +82,8 @@ impl FetchSession {
                 places.remove(&(*index, Arc::clone(&name)));
             }
         }
-        if places.len() < self.wanted.len() {
-            self.wanted.retain(|wanted| places.contains_key(&key(wanted)));
+        if !request.forgotten_topics_data.is_empty() {
+            self.wanted.retain(|wanted| !named.contains(&wanted.index) || places.contains_key(&key(wanted)));
         }
     }
 }

@@ -12,6 +12,8 @@ use super::reader::Reader;
 use super::{Fetcher, Partition, READ_AHEAD_BYTES, State};
 use crate::task::Output;
 use base::Mono;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BinaryHeap};
 use std::time::Duration;
 
 pub(super) const TURN_TIME: Duration = Duration::from_millis(50);
@@ -23,8 +25,8 @@ impl Fetcher {
 
     /// Starts as many turns as fit (I1). Returns whether any partition takes turns.
     pub(super) fn start_turns(&mut self, now: Mono, out: &mut Output) -> bool {
-        let (share, mut room, mut queue) = (self.share(), READ_AHEAD_BYTES, Vec::new());
-        let mut has_turns = false;
+        let (share, mut room, mut queue) = (self.share(), READ_AHEAD_BYTES, BinaryHeap::new());
+        let (mut has_turns, mut sizes) = (false, BTreeMap::new());
         for wanted in &self.session.wanted {
             let Some(Partition { state: State::Open(reader), .. }) = self.by_id.get_mut(&wanted.reader) else {
                 continue;
@@ -34,12 +36,18 @@ impl Fetcher {
             room = room.saturating_sub(reserved_bytes(now, reader));
             has_turns |= reader.takes_turns(share);
             if reader.awaits_turn(share) {
-                queue.push((reader.last_turn, wanted.reader, reader.turn_bytes(share, wanted.bytes_max as u64)));
+                queue.push(Reverse((reader.last_turn, wanted.reader, &wanted.topic, wanted.bytes_max as u64))); // I3
+            }
+            if let Some(size) = reader.bytes_per_message {
+                sizes.entry(&wanted.topic).and_modify(|largest| *largest = size.max(*largest)).or_insert(size);
             }
         }
-        queue.sort_unstable(); // I3
-        for (_, id, bytes) in queue {
-            let (Some(rest), Some(reader)) = (room.checked_sub(bytes), self.reader(id)) else { break };
+        while let Some(Reverse((_, id, topic, bytes_max))) = queue.pop()
+            && let Some(Partition { state: State::Open(reader), .. }) = self.by_id.get_mut(&id)
+        {
+            reader.bytes_per_message = reader.bytes_per_message.or_else(|| sizes.get(topic).copied());
+            let bytes = reader.turn_bytes(share, bytes_max);
+            let Some(rest) = room.checked_sub(bytes) else { break };
             (room, reader.last_turn, reader.turn_until) = (rest, out.next_id(), now + TURN_TIME);
             reader.grant(bytes, out);
         }
