@@ -43,7 +43,9 @@ def retained(node, topic):
 
 
 def is_replicated(node):
-    status = node.http("GET", "/admin/v2/meridian/geo/drain/public/default")
+    code, status = node.ask("GET", "/admin/v2/meridian/geo/drain/public/default")
+    if code == 503:  # a state topic is loaded again after a change of the primary
+        return False
     return status["untold"] == 0 and not any(behind["messages"] for behind in status["behind"].values())
 
 
