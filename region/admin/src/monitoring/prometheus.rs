@@ -26,13 +26,15 @@ impl MetricsAccess {
         let (Self::NodeOpen(roles) | Self::Authenticated(roles)) = self else { return true };
         let is_listed =
             |identity: &Identity| identity.original.as_ref().unwrap_or(&identity.principal).is_listed_in(roles);
-        let is_node_only = call.pattern == "metrics" && call.flag("nodeOnly");
-        is_node_only || call.identity.as_ref().is_some_and(is_listed) || is_operator(context, call)
+        call.identity.as_ref().is_some_and(is_listed) || is_operator(context, call)
     }
 }
 
 /// The response to a caller that may not read the series of all tenants.
 pub(crate) fn restricted(access: &MetricsAccess, call: &Call) -> Next {
+    if call.pattern == "metrics" && call.flag("nodeOnly") {
+        return render(TenantSeries::NotRequested, false, None);
+    }
     if matches!(access, MetricsAccess::NodeOpen(_)) && call.pattern == "metrics" {
         return render(TenantSeries::Hidden, false, None);
     }
@@ -43,7 +45,7 @@ pub(crate) fn restricted(access: &MetricsAccess, call: &Call) -> Next {
 
 pub(crate) fn page(context: &Context<'_>, call: Call) -> Next {
     if call.flag("nodeOnly") {
-        render(TenantSeries::NotRequested, call.flag("standbys") && is_operator(context, &call), None)
+        render(TenantSeries::NotRequested, call.flag("standbys"), None)
     } else {
         super::groups::collect(context, None, |groups| render(TenantSeries::Shown, true, groups))
     }
