@@ -55,6 +55,8 @@ use topic::{Topic, TopicEnv};
 
 /// Topics that may keep their queues' spare capacity for the next message, a few kilobytes each.
 pub(crate) const UNSHRUNK_MAX: usize = 4096;
+/// Entries that were read from the log may take this much of the cache, or eight times a topic's limit if that is more.
+const BLOCK_BYTES_MIN: u64 = 128 << 20;
 /// Topic deadlines handled before yielding to other inputs: about a millisecond of work.
 pub(crate) const DUE_AT_ONCE_MAX: usize = 256;
 
@@ -83,6 +85,8 @@ pub(crate) struct Topics {
     pub(crate) suspended: suspended::SuspendedTopics,
     timers: Timers,
     cache: CacheUsage,
+    /// The part of `cache` that was read from the log.
+    blocks: CacheUsage,
     /// Topics that may hold spare capacity, oldest first.
     unshrunk: VecDeque<OwnerId>,
     pub(crate) ledger_ids: LedgerIds,
@@ -112,6 +116,7 @@ impl Topics {
             suspended: Default::default(),
             timers: Timers::default(),
             cache: CacheUsage::default(),
+            blocks: CacheUsage::default(),
             unshrunk: VecDeque::new(),
             ledger_ids: LedgerIds::new(region),
             last_slot: FIRST_SLOT,
@@ -305,15 +310,25 @@ impl Topics {
         } else {
             self.timers.set(slot, topic.next_deadline());
             let classes = &env.limits.classes;
-            self.cache.record(
-                slot,
-                classes.share(classes.of_topic(slot)),
-                topic.path.log.ledger().read_path().cache_bytes(),
-            );
+            let (share, read_path) = (classes.share(classes.of_topic(slot)), topic.path.log.ledger().read_path());
+            self.cache.record(slot, share, read_path.cache_bytes());
+            self.blocks.record(slot, share, read_path.block_bytes());
             if !std::mem::replace(&mut topic.has_spare_capacity, true) {
                 self.bound_spare_capacity(slot, classes);
             }
+            self.bound_blocks(BLOCK_BYTES_MIN.max(env.core.options.topic_cache_bytes.saturating_mul(8)), classes);
             self.bound_caches(env.core.options.cache_bytes_max);
+        }
+    }
+
+    /// A backlog is read once, so it must neither displace all recent entries nor keep taking fresh memory.
+    fn bound_blocks(&mut self, bytes_max: u64, classes: &SchedulingClasses) {
+        while self.blocks.total() > bytes_max
+            && let Some(slot) = self.blocks.next_victim()
+        {
+            let kept = self.by_slot.get_mut(&slot).map_or(0, |topic| topic.path.log.evict_blocks());
+            self.cache.record(slot, classes.share(classes.of_topic(slot)), kept);
+            self.blocks.forget(slot);
         }
     }
 
@@ -326,6 +341,7 @@ impl Topics {
                 topic.path.log.evict_cache();
             }
             self.cache.forget(slot);
+            self.blocks.forget(slot);
         }
     }
 
@@ -366,6 +382,7 @@ impl Topics {
             env.core.end_topic_creation(topic.path.log.name());
             self.timers.set(slot, None);
             self.cache.forget(slot);
+            self.blocks.forget(slot);
             self.touched.remove(&slot);
             self.links.forget(slot);
             env.limits.detach(slot);

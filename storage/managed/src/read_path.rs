@@ -153,7 +153,8 @@ impl ReadPath {
         self.cache.bytes() + self.block_bytes()
     }
 
-    fn block_bytes(&self) -> u64 {
+    /// The part of [`Self::cache_bytes`] that was read from the log.
+    pub fn block_bytes(&self) -> u64 {
         self.reads.as_used().map_or(0, |reads| reads.blocks().bytes())
     }
 

@@ -131,14 +131,14 @@ impl Reads {
             .then_some(ReadId(self.next_id - 1))
     }
 
-    /// Prefetches the first missing blocks, unless they are in flight, beyond the log, or the budget is too small for two.
+    /// Prefetches the first missing blocks, unless they are in flight, beyond the log, or the budget or burst is less than two.
     /// Nothing before `from` is fetched, or blocks evicted behind the last fetch would be refetched endlessly.
     fn read_ahead(&mut self, ahead: ReadAhead, from: u64, scope: &mut ReadScope<'_>) {
-        let budget = scope.cx.options.cache_bytes_max;
-        if budget < u64::from(scope.cx.options.read_block_bytes) * 2 || !self.blocks.may_read_ahead() {
+        let (budget, burst) = (scope.cx.options.cache_bytes_max, self.burst.read_ahead_bytes_max());
+        if budget.min(burst) < u64::from(scope.cx.options.read_block_bytes) * 2 || !self.blocks.may_read_ahead() {
             return;
         }
-        let (mut rank, mut wanted) = (ahead.rank, ahead.bytes.min(budget / 4).min(self.burst.read_ahead_bytes_max()));
+        let (mut rank, mut wanted) = (ahead.rank, ahead.bytes.min(budget / 4).min(burst));
         for _ in 0..FETCHES_AHEAD_MAX {
             let gap = self.blocks.gap_within(rank, wanted);
             let Some((gap, held)) = gap.filter(|(gap, _)| *gap >= from && !scope.cache.holds(*gap)) else { break };

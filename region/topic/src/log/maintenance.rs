@@ -64,6 +64,13 @@ impl TopicLog {
         self.ledger.read_path_mut().evict_to(0);
     }
 
+    /// Evicts what was read from the log, and returns the bytes of recent entries that stay cached.
+    pub fn evict_blocks(&mut self) -> u64 {
+        let read_path = self.ledger.read_path_mut();
+        read_path.evict_to(read_path.cache_bytes() - read_path.block_bytes());
+        read_path.cache_bytes()
+    }
+
     pub(crate) fn evict_consumed(&mut self) {
         self.ledger.evict_consumed(CONSUMED_BYTES_KEPT);
     }

@@ -176,7 +176,7 @@ impl ServerConfig {
         let entry_cache = budget(64 * cores.max(shards).max(2), 8).max(CACHE_BYTES_MIN * shards as u64);
         let needed_cache_bytes = given.entry_cache_bytes.unwrap_or(entry_cache);
         // Spare memory serves more topics, not more of one topic, whose entries are cheap to read from the log.
-        let entry_cache_bytes = given.entry_cache_bytes.unwrap_or(entry_cache.max(limit / 16));
+        let entry_cache_bytes = given.entry_cache_bytes.unwrap_or_else(|| entry_cache.max(limit / 16));
         let shard_cache = needed_cache_bytes / shards as u64;
         let topic_cache = (shard_cache / 8).clamp(16 * MIB, 64 * MIB).min(shard_cache / 2);
         let block_cache = budget(32 * cores.max(disks).max(2), 16).max(CACHE_BYTES_MIN * disks as u64);
