@@ -87,7 +87,15 @@ impl Node {
     fn add(&mut self, ledger: u64, entry: i64, len: usize) -> RequestId {
         let id = self.id();
         let (ledger, entry, lac) = (LedgerId(ledger), EntryId(entry), EntryId(entry - 1));
-        self.send(BookieRequest::Add { id, ledger, entry, lac, recovery: false, data: data(entry, len) });
+        self.send(BookieRequest::Add {
+            id,
+            ledger,
+            entry,
+            lac,
+            recovery: false,
+            cached: false,
+            data: data(entry, len),
+        });
         id
     }
 
