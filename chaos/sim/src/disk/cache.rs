@@ -57,6 +57,10 @@ impl SimDisk {
         Some(DiskEvent::Appended { done })
     }
 
+    pub(crate) fn has_cached_entries(&self) -> bool {
+        self.cache.iter().flat_map(|cache| &cache.dirty).any(|plan| !plan.cached.is_empty())
+    }
+
     /// Empties the cache; the process must crash next.
     pub(crate) fn lose_power(&mut self, rng: &mut Rng) {
         let kept = *rng.pick(&[0, 0, 50, 95]).unwrap_or(&0);

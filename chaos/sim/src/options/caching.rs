@@ -1,6 +1,6 @@
 //! Options of runs with write caching.
 
-use super::{Options, Pins, Variant, Workload};
+use super::{Options, Pins, Scale, Variant, Workload};
 use crate::queue::{MS, SECOND, Time};
 use base::Rng;
 
@@ -29,7 +29,21 @@ impl Options {
     /// The options of a seed for regions of one or three nodes that lose power.
     pub fn of_power_loss_seed(seed: u64) -> Self {
         let base = if seed.is_multiple_of(2) { Self::of_seed(seed) } else { Self::of_takeover_seed(seed) };
+        // On a single disk, the fsync of a cursor covers the messages anyway.
+        let scale = Scale {
+            variant: Variant::Disks,
+            shards_max: 1,
+            shard_stalls: 0,
+            disks: 3,
+            disk_faults: 0,
+            gateways: (1, 1),
+            has_rollbacks: false,
+            first_region_nodes: base.nodes,
+        };
         let options = Self {
+            scale: Some(scale),
+            // A connected link has each entry fsynced at once.
+            cuts: base.cuts + 1,
             topics: 1,
             messages: 80,
             batch_max: 2,

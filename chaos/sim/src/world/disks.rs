@@ -84,7 +84,7 @@ pub(super) fn plan_power_losses(world: &mut World, until: Time) {
         false => world.probes.hosts().into_iter().map(|host| vec![host]).collect(),
     };
     for hosts in targets {
-        for _ in 0..rng.range(1, 3) {
+        for _ in 0..rng.range(2, 6) {
             world
                 .queue
                 .schedule(rng.range(world.now, until), Event::Fault(Fault::ArmPowerLoss { hosts: hosts.clone() }));
@@ -92,10 +92,10 @@ pub(super) fn plan_power_losses(world: &mut World, until: Time) {
     }
 }
 
-/// An armed power loss strikes just before one of the next fsyncs ends, when there is most to lose.
+/// An armed power loss strikes just before one of the next fsyncs of cached entries ends, when there is most to lose.
 fn lose_power_if_armed(world: &mut World, host: usize) {
     let Some(caching) = world.options.caching.filter(|_| matches!(world.phase, Phase::Faults { .. })) else { return };
-    if world.hosts[host].armed_power_loss.is_empty() || !world.rng.disk.percent(30) {
+    if world.hosts[host].armed_power_loss.is_empty() || !world.rng.disk.percent(50) {
         return;
     }
     world.trace.record(world.now, format_args!("power loss at host {host}"));
@@ -129,7 +129,9 @@ fn begin_write(world: &mut World, by: ShardRef, disk: DiskId) {
 }
 
 pub(super) fn on_written(world: &mut World, by: ShardRef, disk: DiskId) {
-    lose_power_if_armed(world, by.host);
+    if device(world, by, disk).is_some_and(|device| device.has_cached_entries()) {
+        lose_power_if_armed(world, by.host);
+    }
     if let Some(event) =
         device(world, by, disk).and_then(|device| device.finish_sync().or_else(|| device.finish_write()))
     {
