@@ -37,18 +37,20 @@ impl Slot {
 /// The slots of one writer's current ensemble.
 #[derive(Clone, Debug, Hash)]
 pub(super) struct SlotMonitor {
-    slots: Vec<Slot>,
+    slots: Box<[Slot]>,
     suspects: SlotSet,
     /// Slots that are vacant or whose bookies are unavailable.
     absent: SlotSet,
     replication: ReplicationConfig,
-    timeout: Duration,
+    /// Half the size of a `Duration`; every open ledger has it.
+    timeout_ns: u64,
 }
 
 impl SlotMonitor {
     pub(super) fn new(replication: ReplicationConfig, timeout: Duration) -> Self {
         let slots = (0..replication.ensemble()).map(|_| Slot::fresh()).collect();
-        Self { slots, suspects: SlotSet::EMPTY, absent: SlotSet::EMPTY, replication, timeout }
+        let timeout_ns = u64::try_from(timeout.as_nanos()).unwrap_or(u64::MAX);
+        Self { slots, suspects: SlotSet::EMPTY, absent: SlotSet::EMPTY, replication, timeout_ns }
     }
 
     pub(super) fn record_sent(&mut self, now: Mono, slot: u32, entry: EntryId) {
@@ -103,7 +105,7 @@ impl SlotMonitor {
     /// Marks timed-out slots as suspects. Their timer restarts only with the next entry, so that an idle ledger has no deadline.
     pub(super) fn check_timeouts(&mut self, now: Mono) {
         for (slot, index) in self.slots.iter_mut().zip(0..) {
-            if slot.waiting_since.is_some_and(|since| since + self.timeout <= now) {
+            if slot.waiting_since.is_some_and(|since| since + Duration::from_nanos(self.timeout_ns) <= now) {
                 assert!(slot.acked_up_to < slot.sent_up_to, "SlotMonitor I1: slot {index} has an outstanding add");
                 slot.waiting_since = None;
                 self.suspects.insert(index);
@@ -138,7 +140,7 @@ impl SlotMonitor {
 
     pub(super) fn next_deadline(&self) -> Option<Mono> {
         let since = self.slots.iter().fold(None, |first, slot| earliest(first, slot.waiting_since));
-        since.map(|since| since + self.timeout)
+        since.map(|since| since + Duration::from_nanos(self.timeout_ns))
     }
 
     fn slot_mut(&mut self, slot: u32) -> Option<&mut Slot> {
