@@ -109,7 +109,9 @@ pub(super) fn record_response(world: &mut World, by: ShardRef, to: NodeId, respo
         BookieResponse::Added { ledger, entry, outcome: AddOutcome::Stored | AddOutcome::Written, .. }
             if !promises.in_limbo.contains(&ledger) =>
         {
-            promises.stored.insert(ledger, entry);
+            // The fsync of an earlier entry is reported after the write of the one that is at risk.
+            let cached = promises.stored.get(&ledger).copied().filter(|_| world.options.caching.is_some());
+            promises.stored.insert(ledger, cached.map_or(entry, |cached| cached.max(entry)));
         }
         BookieResponse::Read { outcome: ReadOutcome::Unknown, .. }
         | BookieResponse::Lac { outcome: LacOutcome::Unknown, .. } => (),
