@@ -44,7 +44,7 @@ pub const NAMED: &[NamedBug] = &[
     NamedBug { name: "KafkaUnknownTimestampIsLatest", workload: Workload::Kafka, seed: 0 },
     // MQTT
     // A host whose state producer a switchover has closed stops before it learns the reason (1c7c5c64).
-    NamedBug { name: "HostMissesSwitchover", workload: Workload::Mqtt, seed: 42 },
+    NamedBug { name: "HostMissesSwitchover", workload: Workload::Mqtt, seed: 45 },
     // A switchover leaves routed messages unacknowledged, so the next primary routes them again (d112351b).
     NamedBug { name: "MqttSwitchoverKeepsBacklog", workload: Workload::Mqtt, seed: 6 },
     // A retained message from another region replaces a newer one (d112351b).
@@ -54,11 +54,11 @@ pub const NAMED: &[NamedBug] = &[
     // A restart forgets the queued messages.
     NamedBug { name: "MqttQueuesNotRestored", workload: Workload::Mqtt, seed: 1 },
     // A restart forgets the wills.
-    NamedBug { name: "MqttWillsNotRestored", workload: Workload::Mqtt, seed: 1 },
+    NamedBug { name: "MqttWillsNotRestored", workload: Workload::Mqtt, seed: 6 },
     // A reconnecting client gets its unacknowledged messages in reverse order.
     NamedBug { name: "MqttResendsOutOfOrder", workload: Workload::Mqtt, seed: 6 },
     // A restart brings back subscriptions that were removed.
-    NamedBug { name: "MqttUnsubscribeNotStored", workload: Workload::Mqtt, seed: 2 },
+    NamedBug { name: "MqttUnsubscribeNotStored", workload: Workload::Mqtt, seed: 6 },
     // CONNACK does not wait until the session and the will are durable.
     NamedBug { name: "MqttConnackBeforeDurable", workload: Workload::Mqtt, seed: 63 },
     // A restarted shard forgets which QoS 2 messages of shared groups its members have borrowed.
