@@ -13,6 +13,7 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from statistics import median
 from typing import Any
+from unittest.mock import patch
 
 from benchmark_servers import Process, Servers
 
@@ -84,20 +85,26 @@ class Benchmark:
     def load(self, servers: Servers, server: Process, **options: object) -> Load:
         return Load(servers, server, seconds=self.options.seconds, **options)
 
+    def other(self, servers: Servers, protocol: str) -> dict[str, Process]:
+        if not self.options.other:
+            return {}
+        with patch("region.BINARY", str(self.options.other)):
+            return {"other": servers.meridian(protocol)[0]}
+
     def compare(self, row: str, figure: str, loads: dict[str, Load]) -> None:
-        """Runs two loads in ABBA order after a warm-up. The ratio is that of the first to the second."""
+        """Runs the loads in ABBA order after a warm-up. The ratio is that of the first to the second."""
         rounds: dict[str, Rounds] = {name: [] for name in loads}
         for load in loads.values():
             load.run()
         for number in range(self.options.rounds):
             for name in reversed(loads) if number % 2 else loads:
                 rounds[name].append(loads[name].measure())
-        ratio = median(first[figure] / second[figure] for first, second in zip(*rounds.values(), strict=True))
+        ratio = median(first[figure] / second[figure] for first, second, *_ in zip(*rounds.values(), strict=True))
         report(row, {f"{figure}_ratio": round(ratio, 2), **{name: summary(own) for name, own in rounds.items()}})
 
     def confirms(self) -> None:
         with self.servers() as servers:
-            both = {"meridian": servers.meridian("amqp")[0], "rabbitmq": servers.rabbitmq()}
+            both = {"meridian": servers.meridian("amqp")[0], "rabbitmq": servers.rabbitmq(), **self.other(servers, "amqp")}
             for size in (16, 1024):
                 loads = {name: self.load(servers, both[name], mode="amqp", size=size, clients=4, in_flight=256) for name in both}
                 self.compare(f"confirms_{size}_bytes", "per_second", loads)
@@ -105,7 +112,7 @@ class Benchmark:
     def qos1(self) -> None:
         for in_flight in (1, 20):
             with self.servers() as servers:
-                both = {"meridian": servers.meridian("mqtt")[0], "mosquitto": servers.mosquitto()}
+                both = {"meridian": servers.meridian("mqtt")[0], "mosquitto": servers.mosquitto(), **self.other(servers, "mqtt")}
                 loads = {name: self.load(servers, both[name], clients=100, in_flight=in_flight) for name in both}
                 self.compare(f"qos1_{in_flight}_in_flight", "per_second", loads)
 
@@ -157,6 +164,7 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=7, help="after one warm-up (default: 7)")
     parser.add_argument("--seconds", type=float, default=2, help="of each round (default: 2)")
     parser.add_argument("--connections", type=int, default=50_000, help="of the row idle (default: 50000)")
+    parser.add_argument("--other", type=Path, help="a second build of Meridian, for the rows confirms and qos1")
     options = parser.parse_args()
     # Exit through the clean-up, which stops the servers.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
