@@ -184,6 +184,8 @@ pub enum ReadOutcome {
     NoSuchLedger,
     /// For a recovery: the bookie never fsynced the entry, but may have had it in its page cache at a power loss.
     NotSynced,
+    /// For an unclean recovery: a negative, although the bookie may have lost the entry from a ledger with write caching.
+    GivenUp,
     /// Corruption, overload or limbo: the entry may or may not exist.
     Unknown,
 }

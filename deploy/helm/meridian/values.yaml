@@ -10,7 +10,7 @@ meridian:
   # needs `helm install`; with `helm template` or Argo CD, name one.
   identitySecret: ""
   # Broker shards per node, 1 to 64, or auto: half the CPU limit of broker.resources, or else half its request. Empty: auto for a new
-  # release of `helm install`; 1 for a release of an older chart, and with `helm template` or Argo CD.
+  # release of `helm install`; 1 for a release of an older chart, and with `helm template` or Argo CD and an identitySecret.
   shards:
   # Volumes per node for the message log, each as in bookkeeper.volumes.ledgers.
   disks: 1

@@ -184,7 +184,7 @@ impl DiskSet {
             BookieRequest::Read { ledger, from, .. } => {
                 let holders = self.disks.parts(ledger).filter(|(_, part)| part.has_entry(ledger, from));
                 let best = holders.min_by_key(|(_, part)| part.is_damaged(ledger, from));
-                Ok(best.map_or_else(|| self.disks.home(ledger), |(disk, _)| disk))
+                Ok(best.map_or_else(|| marking::disk_for_absent_entry(ledger, &self.disks), |(disk, _)| disk))
             }
             BookieRequest::ReadLac { id, ledger, .. } if self.is_blocked(ledger) => {
                 Err(BookieResponse::Lac { id, ledger, outcome: LacOutcome::Unknown })

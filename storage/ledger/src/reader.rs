@@ -137,7 +137,7 @@ impl LedgerReader {
                 part.take_entries(entries, sent.count)
             }
             ReadOutcome::NoSuchEntry | ReadOutcome::NoSuchLedger => drop(part.denied.insert(sent.slot)),
-            ReadOutcome::Entries(_) | ReadOutcome::NotSynced | ReadOutcome::Unknown => {}
+            ReadOutcome::Entries(_) | ReadOutcome::NotSynced | ReadOutcome::GivenUp | ReadOutcome::Unknown => {}
         }
         if part.may_get_more() {
             self.request_part(now, part, fx);

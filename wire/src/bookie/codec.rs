@@ -41,6 +41,7 @@ mod outcome {
     pub(super) const NO_SUCH_LEDGER: u8 = 5;
     pub(super) const WRITTEN: u8 = 6;
     pub(super) const NOT_SYNCED: u8 = 7;
+    pub(super) const GIVEN_UP: u8 = 8;
 }
 
 /// Initial capacity for the fields of a frame and the head of one entry, in bytes.
@@ -196,6 +197,7 @@ fn put_read_outcome(outcome: &ReadOutcome, writer: &mut FrameWriter<'_>) {
         ReadOutcome::NoSuchEntry => writer.put_u8(outcome::NO_SUCH_ENTRY),
         ReadOutcome::NoSuchLedger => writer.put_u8(outcome::NO_SUCH_LEDGER),
         ReadOutcome::NotSynced => writer.put_u8(outcome::NOT_SYNCED),
+        ReadOutcome::GivenUp => writer.put_u8(outcome::GIVEN_UP),
         ReadOutcome::Unknown => writer.put_u8(outcome::UNKNOWN),
     }
 }
@@ -322,6 +324,7 @@ fn take_read_outcome(rest: &mut FrameReader) -> Result<ReadOutcome, PeerFrameErr
             Ok(ReadOutcome::Entries(entries))
         }
         outcome::NOT_SYNCED => Ok(ReadOutcome::NotSynced),
+        outcome::GIVEN_UP => Ok(ReadOutcome::GivenUp),
         outcome::NO_SUCH_ENTRY => Ok(ReadOutcome::NoSuchEntry),
         outcome::NO_SUCH_LEDGER => Ok(ReadOutcome::NoSuchLedger),
         outcome::UNKNOWN => Ok(ReadOutcome::Unknown),

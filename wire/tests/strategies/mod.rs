@@ -220,6 +220,7 @@ pub(crate) fn response() -> impl Strategy<Value = BookieResponse> {
         Just(ReadOutcome::NoSuchEntry),
         Just(ReadOutcome::NoSuchLedger),
         Just(ReadOutcome::NotSynced),
+        Just(ReadOutcome::GivenUp),
         Just(ReadOutcome::Unknown)
     ];
     let lac = prop_oneof![

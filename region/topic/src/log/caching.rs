@@ -21,7 +21,7 @@ impl TopicLog {
     pub(crate) fn may_cache(&self, head: &StoredHead, body: &[u8], end: u64, core: &BrokerContext) -> bool {
         self.settings.caching.is_some_and(|caching| {
             [OFFSET_BLOCK, caching.flush_messages].iter().all(|block| stays_in_block(end, head.index, *block)) // I1
-&& core.is_format_17_enabled()
+                && core.is_format_17_enabled()
                 && !(head.format == EntryFormat::Pulsar && is_dead_letter(body))
         })
     }
@@ -57,8 +57,9 @@ impl TopicLog {
         self.terminated.iter_mut().for_each(|end| **end = last.min(**end));
         self.was_truncated = true;
         env.out.alarm(format!(
-"topic {} uses write caching, and a power loss may have taken acknowledged messages after {last}; it continues at offset {}",
-self.name, self.state.next_index));
+            "topic {} uses write caching, and a power loss may have taken acknowledged messages after {last}; it continues at offset {}",
+            self.name, self.state.next_index
+        ));
     }
 
     pub(crate) fn was_truncated(&self) -> bool {

@@ -29,6 +29,11 @@ impl<'a> Member<'a> {
         self.0.index.mark(ledger)
     }
 
+    /// Whether the ledger was written here, and lacks only what was not fsynced at a power loss.
+    pub(crate) fn has_lost_only_cache(self, ledger: LedgerId) -> bool {
+        self.0.is_cached(ledger) && self.mark(ledger) == Some(LimboMark::POWER_LOSS)
+    }
+
     pub(crate) fn marks(self) -> impl Iterator<Item = (LedgerId, LimboMark)> + 'a {
         self.0.index.ledgers().filter_map(|(id, ledger)| Some((id, ledger.mark?.0)))
     }

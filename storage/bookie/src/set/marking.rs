@@ -17,6 +17,13 @@ const WHOLE_ON_FAILED_DISK: LimboMark = LimboMark { loss: 1, repaired: false };
 /// Ledgers marked in one step.
 const BATCH_MAX: usize = 4096;
 
+/// The disk that answers a read of an entry that no part has. A failed disk that has returned knows what it had fsynced.
+pub(super) fn disk_for_absent_entry(ledger: LedgerId, disks: &OnlineDisks) -> DiskId {
+    let returned = disks.parts(ledger).find(|(_, part)| part.has_lost_only_cache(ledger));
+    let returned = returned.filter(|_| disks.newest_mark(ledger) == Some(WHOLE_ON_FAILED_DISK));
+    returned.map_or_else(|| disks.home(ledger), |(disk, _)| disk)
+}
+
 #[derive(Debug, Default)]
 pub(super) struct Marking {
     queued: BTreeMap<LedgerId, LimboMark>,
@@ -57,7 +64,9 @@ impl Marking {
         for ledger in known.iter().copied().chain(disks.ledgers()) {
             let mut parts = disks.parts(ledger);
             let is_whole = parts.next().is_some_and(|(disk, part)| {
-                part.mark(ledger).is_none() && !part.has_unmeasured_loss() && !have_failed.contains(&disk)
+                (part.mark(ledger).is_none() || part.has_lost_only_cache(ledger))
+                    && !part.has_unmeasured_loss()
+                    && !have_failed.contains(&disk)
             });
             if !is_whole || parts.next().is_some() {
                 self.queued.insert(ledger, mark);

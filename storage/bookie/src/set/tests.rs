@@ -104,3 +104,36 @@ fn the_failure_of_the_last_disk_stops_the_node() {
     });
     assert_eq!(stopped, [false, false, false, true]);
 }
+
+#[test]
+fn a_power_loss_stays_recoverable_if_another_disk_is_lost_or_its_own_returns() {
+    for has_returned in [false, true] {
+        let (mut node, disk) = filled();
+        let (id, ledger, data) = (fixture::ID, LedgerId(1), base::EntryData::new("h".into(), "b".into()));
+        node.call(BookieRequest::Add {
+            id,
+            ledger,
+            entry: EntryId(1),
+            lac: EntryId(0),
+            recovery: false,
+            cached: true,
+            data,
+        });
+        if has_returned {
+            node.fail(disk);
+            node.settle();
+            node.disks[disk].health = Health::Online;
+        } else {
+            node.replace((disk + 1) % 3, Default::default());
+        }
+        node.restart();
+        let read =
+            node.call(BookieRequest::Read { id, ledger, from: EntryId(2), entries_max: 1, bytes_max: 1, fence: true });
+        assert!(
+            matches!(read, BookieResponse::Read { outcome: ReadOutcome::NotSynced, .. }),
+            "{has_returned}: {read:?}"
+        );
+        node.lift(1);
+        assert_eq!((node.read(1, 2), node.limbo().contains(&1)), (ReadOutcome::NoSuchEntry, false));
+    }
+}

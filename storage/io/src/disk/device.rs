@@ -72,7 +72,7 @@ impl LogDevice {
         }
         // A process crash can leave unsynced groups in the page cache, and recovery has accepted them.
         if let Some(tail) = recovery.tail.and_then(|tail| writing.get(&tail)) {
-            tail.sync_data().map_err(OpenError::io("sync", dir))?;
+            tail.sync_data().inspect_err(|_| boot::invalidate(dir)).map_err(OpenError::io("sync", dir))?;
         }
         let mut pool: Vec<FileId> = listing.free.keys().copied().collect();
         for file in recovery.unused {

@@ -1,10 +1,11 @@
 //! The syncer thread: fsyncs the groups that the writer has left in the page cache, and acknowledges them.
 
 use crate::disk::shared::Shared;
+use bookie::layout::WritePlan;
 use std::sync::atomic::Ordering;
 
 pub(crate) fn run(shared: &Shared) {
-    let mut inbox = shared.syncer.lock();
+    let (mut inbox, mut last_quiet_write) = (shared.syncer.lock(), 0);
     while !inbox.closing {
         let now = shared.now();
         let Some((plans, file)) = inbox.queue.begin_sync(now).and_then(|plans| Some((plans, inbox.file.take()?)))
@@ -16,7 +17,13 @@ pub(crate) fn run(shared: &Shared) {
             continue;
         };
         drop(inbox);
-        if let Err(error) = file.sync_data() {
+        let quiet_write = shared.quiet_write_at.load(Ordering::Relaxed);
+        if std::mem::replace(&mut last_quiet_write, quiet_write) != quiet_write {
+            shared.pacer.lock().begin_commit(now, plans.iter().map(WritePlan::len).sum());
+        }
+        let result = file.sync_data();
+        shared.pacer.update(|pacer| pacer.end_commit(shared.now()));
+        if let Err(error) = result {
             return shared.fail("fdatasync", plans[0].file, error);
         }
         shared.syncs.fetch_add(1, Ordering::Relaxed);

@@ -62,7 +62,7 @@ pub(super) struct TailReads {
     vacant: SlotSet,
     /// Slots that have responded `NotSynced` for any entry.
     power_lost: SlotSet,
-    /// The end was found by I6.
+    /// The end was found by I6, or an unclean recovery has given cached entries up.
     pub(super) is_truncated: bool,
 }
 
@@ -127,16 +127,17 @@ impl TailReads {
         }
         self.in_flight[index] = None;
         self.unresponsive.remove(slot);
+        self.is_truncated |= matches!(outcome, ReadOutcome::GivenUp);
         match outcome {
             ReadOutcome::Entries(entries) if is_consecutive_from(&entries, read.from) => {
                 self.record_entries(slot, entries);
                 true
             }
-            ReadOutcome::NoSuchEntry | ReadOutcome::NoSuchLedger if read.from >= self.next => {
+            ReadOutcome::NoSuchEntry | ReadOutcome::NoSuchLedger | ReadOutcome::GivenUp if read.from >= self.next => {
                 self.responses_for(read.from).tally.record_negative(slot);
                 true
             }
-            ReadOutcome::NoSuchEntry | ReadOutcome::NoSuchLedger => true, // Decided meanwhile.
+            ReadOutcome::NoSuchEntry | ReadOutcome::NoSuchLedger | ReadOutcome::GivenUp => true, // Decided meanwhile.
             ReadOutcome::NotSynced => {
                 self.power_lost.insert(slot);
                 if read.from >= self.next {

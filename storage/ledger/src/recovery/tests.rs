@@ -404,13 +404,14 @@ fn a_vacant_slot_counts_as_fenced_and_an_unavailable_bookie_is_replaced_at_once(
 
 #[test]
 fn i6_a_bookie_that_lost_power_denies_an_entry_only_if_waiting_is_in_vain() {
-    use ReadOutcome::{NoSuchEntry, NotSynced, Unknown};
+    use ReadOutcome::{GivenUp, NoSuchEntry, NotSynced, Unknown};
     let cases = [
         ([NotSynced, NoSuchEntry, NoSuchEntry], Some(false)),
         ([NotSynced, NoSuchEntry, Unknown], None),
         ([NotSynced, NotSynced, entries(1..2)], None),
         ([NotSynced, NotSynced, NoSuchEntry], Some(true)),
         ([NotSynced, NotSynced, Unknown], Some(true)),
+        ([GivenUp, NoSuchEntry, Unknown], Some(true)),
     ];
     for (outcomes, truncated) in cases {
         let mut setup = Setup::new(3, 3, 2, 0).fenced(&[1, 2], 0);

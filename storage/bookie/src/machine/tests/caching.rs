@@ -71,3 +71,13 @@ fn another_loss_replaces_a_power_loss() {
     world.retain(&[1, 2]);
     assert_eq!(recovery_read(&mut world, 1, 1), ReadOutcome::Unknown);
 }
+
+#[test]
+fn an_unclean_recovery_learns_that_cached_entries_may_be_lost() {
+    let mut world = caching().crash();
+    world.bookie.options.unclean_recovery = true;
+    assert_eq!(
+        [1, 2].map(|ledger| recovery_read(&mut world, ledger, 1)),
+        [ReadOutcome::GivenUp, ReadOutcome::NoSuchEntry]
+    );
+}

@@ -183,7 +183,9 @@ impl Model {
                     ReadOutcome::NoSuchEntry | ReadOutcome::NoSuchLedger => {
                         assert!(!was_stored, "{ledger}:{from} was answered Stored and is denied");
                     }
-                    ReadOutcome::NotSynced | ReadOutcome::Unknown => panic!("nothing is damaged or overloaded"),
+                    ReadOutcome::NotSynced | ReadOutcome::GivenUp | ReadOutcome::Unknown => {
+                        panic!("nothing is damaged or overloaded")
+                    }
                 }
             }
             (SentRequest::Lac { ledger, fence, last }, BookieResponse::Lac { outcome, .. }) => {
