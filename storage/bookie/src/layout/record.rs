@@ -112,6 +112,8 @@ pub struct LimboMark {
 impl LimboMark {
     /// The ledger has lost at most entries that were never fsynced. The mark of any other loss replaces it.
     pub const POWER_LOSS: Self = Self { loss: 0, repaired: false };
+    /// A footer keeps these bits of a loss number. Records of older versions can have more.
+    pub(crate) const LOSS_MASK: u32 = u32::MAX >> 2;
 
     /// The loss number in the bookie protocol, where 0 stands for a ledger without a mark.
     pub(crate) fn reported_loss(self) -> u32 {
@@ -185,7 +187,10 @@ impl RecordView {
 
     /// Decodes a `Suspect` or `Repaired` record.
     pub(crate) fn mark(&self) -> LimboMark {
-        LimboMark { loss: u32::try_from(self.entry.0).unwrap_or(0), repaired: self.kind == RecordKind::Repaired }
+        LimboMark {
+            loss: u32::try_from(self.entry.0).unwrap_or(0) & LimboMark::LOSS_MASK,
+            repaired: self.kind == RecordKind::Repaired,
+        }
     }
 
     /// The file that a `Freed` record names.

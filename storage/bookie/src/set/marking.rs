@@ -126,8 +126,26 @@ impl Marking {
 
     /// The clock keeps the numbers of a lost disk from being used again, while a `Repaired` with one of them may be in transit.
     fn next_loss(&mut self, now: Now) -> u32 {
-        let seconds = u32::try_from(now.wall_ms / 1000).unwrap_or(0);
+        let seconds = u32::try_from(now.wall_ms / 1000).unwrap_or(0) & LimboMark::LOSS_MASK;
         self.last_loss = seconds.max(self.last_loss + 1); // I1
         self.last_loss
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::layout::{FileIndex, RecordView, mark_record};
+
+    #[test]
+    fn a_loss_number_is_the_same_in_memory_in_a_record_and_in_a_footer() {
+        let loss = Marking::default().next_loss(Now { wall_ms: 1_800_000_000_000, ..Now::default() });
+        for written in [loss, 1_800_000_000] {
+            let record = mark_record(LedgerId(1), LimboMark { loss: written, repaired: false });
+            let mut index = FileIndex::default();
+            index.apply(&RecordView::decode(&record.header).unwrap(), 0);
+            assert_eq!(index.ledgers[&LedgerId(1)].mark.unwrap().loss, loss);
+            assert_eq!(FileIndex::decode(&index.encode()), Some(index), "I1");
+        }
     }
 }
