@@ -57,7 +57,7 @@ impl Coalescer {
                 self.is_saturated = in_flight == WINDOW; // I1
             }
             if self.is_saturated && may_grow && buffered < WINDOW && !self.response_time.is_zero() {
-                self.held_until.get_or_insert(now + HOLD_MAX.min(self.response_time * 2)); // I2
+                self.held_until.get_or_insert_with(|| now + HOLD_MAX.min(self.response_time * 2)); // I2
                 return false;
             }
             if buffered == WINDOW {

@@ -50,7 +50,7 @@ pub(crate) enum Finished {
 
 enum State {
     Opening,
-    Open(Reader),
+    Open(Box<Reader>),
     /// Until the response has reported it.
     Failed(Error),
 }
@@ -209,7 +209,7 @@ impl Fetcher {
                         if let Some(waiting) = self.waiting.as_mut().filter(|_| reader.is_behind()) {
                             waiting.fill_deadline = Some(now + FILL_TIME);
                         }
-                        partition.state = State::Open(reader);
+                        partition.state = State::Open(Box::new(reader));
                     }
                     (Some(partition), Err(error)) => partition.state = State::Failed(error),
                     (None, Ok(reader)) => reader.close(out),
