@@ -17,21 +17,21 @@ pub const NAMED: &[NamedBug] = &[
     // A failback hands the members of groups over, so that they commit past records that they have dropped.
     NamedBug { name: "KafkaMembersKeptAtFailback", workload: Workload::Kafka, seed: 24 },
     // After a move, TxnOffsetCommit gets an error on which Kafka Streams shuts down.
-    NamedBug { name: "KafkaFatalTxnOffsetError", workload: Workload::Kafka, seed: 51 },
+    NamedBug { name: "KafkaFatalTxnOffsetError", workload: Workload::Kafka, seed: 175 },
     // The last member's LeaveGroup is confirmed before it is stored.
-    NamedBug { name: "KafkaLeaveNotDurable", workload: Workload::Kafka, seed: 40 },
+    NamedBug { name: "KafkaLeaveNotDurable", workload: Workload::Kafka, seed: 93 },
     // The batches behind a producer's failed first batch are stored.
     NamedBug { name: "KafkaFirstBatchOvertaken", workload: Workload::Kafka, seed: 41 },
     // A request that needs more lookups than the quota has always fails.
     NamedBug { name: "KafkaLookupQuotaNotAwaited", workload: Workload::Kafka, seed: 28 },
     // OffsetCommit is confirmed before it is stored.
-    NamedBug { name: "KafkaCommitNotDurable", workload: Workload::Kafka, seed: 21 },
+    NamedBug { name: "KafkaCommitNotDurable", workload: Workload::Kafka, seed: 107 },
     // A member that was removed from its group can still commit.
     NamedBug { name: "KafkaFormerMemberCommits", workload: Workload::Kafka, seed: 7 },
     // OffsetFetch returns an offset of another region's log.
-    NamedBug { name: "KafkaOffsetNotTranslated", workload: Workload::Kafka, seed: 24 },
+    NamedBug { name: "KafkaOffsetNotTranslated", workload: Workload::Kafka, seed: 43 },
     // The offsets of an aborted transaction take effect.
-    NamedBug { name: "KafkaAbortedOffsetsStored", workload: Workload::Kafka, seed: 24 },
+    NamedBug { name: "KafkaAbortedOffsetsStored", workload: Workload::Kafka, seed: 27 },
     // OffsetFetch does not wait for an open transaction.
     NamedBug { name: "KafkaUnstableOffsetsFetched", workload: Workload::Kafka, seed: 7 },
     // An idempotent producer's retry is stored again.
