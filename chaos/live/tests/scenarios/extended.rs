@@ -86,6 +86,7 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     timed("kafka/failover.py", 28),
     // A deletion under Kafka producers leaves no partition that the recreated topic lacks.
     busy("kafka/deletion.py", 10),
+    busy("kafka/many_partitions.py", 15),
     // Running Kafka clients follow a switchover without repeating a record, and a failover without skipping one.
     timed("kafka/regions.py", 60),
     // Groups with Kafka's consumer protocol follow new topics, and keep their assignments when the coordinator is killed.
