@@ -40,7 +40,7 @@ def check_folder(node):
     node.stop()
     written = (data / "format.json").read_text()
     mark = json.loads(written)
-    newest = 14
+    newest = max(int(path.name.split("-")[1]) for path in Path(__file__).resolve().parents[1].glob("data-folders/format-*"))
     assert mark == {"format": 3, "version": own}, f"{mark}: the mark stays at 3 until data_format is raised"
     (data / "format.json").write_text(json.dumps({"format": newest + 1, "version": "9.1.0"}))
     before = contents(data)
