@@ -1,5 +1,6 @@
 //! The log device's handle: open, submit and close.
 
+use crate::disk::boot::CacheToken;
 use crate::disk::error::OpenError;
 use crate::disk::log_files::LogFiles;
 use crate::disk::open_files::OpenFiles;
@@ -8,8 +9,8 @@ use crate::disk::preparer::Preparer;
 use crate::disk::reader::{ReadCaches, Reader};
 use crate::disk::recovery::recover_log;
 use crate::disk::shared::{ReadJob, Shared};
+use crate::disk::syncer;
 use crate::disk::writer::{Writer, nonce};
-use crate::disk::{boot, syncer};
 use bookie::RecoveredLog;
 use bookie::disk::{DiskEvent, DiskOp, FileId};
 use bookie::layout::Recovery;
@@ -62,18 +63,17 @@ impl LogDevice {
             }
         }
         let mut recovery = recover_log(&options, &listing, &open)?;
-        recovery.set_boot(boot::tag(dir, options.trusts_page_cache));
         open.advise(Advice::Normal);
-        report(dir, &recovery);
         let mut writing = BTreeMap::new();
         for file in recovery.tail.into_iter().chain(recovery.spare) {
             let handle = open.get(file).map_err(OpenError::io("open", &files.log_path(file)))?;
             writing.extend(handle.map(|handle| (file, handle)));
         }
         // A process crash can leave unsynced groups in the page cache, and recovery has accepted them.
-        if let Some(tail) = recovery.tail.and_then(|tail| writing.get(&tail)) {
-            tail.sync_data().inspect_err(|_| boot::invalidate(dir)).map_err(OpenError::io("sync", dir))?;
-        }
+        let sync = || recovery.tail.and_then(|tail| writing.get(&tail)).map_or(Ok(()), |tail| tail.sync_data());
+        let token = CacheToken::claim(dir, options.trusts_page_cache, sync).map_err(OpenError::io("sync", dir))?;
+        recovery.set_boot(token.tag(dir));
+        report(dir, &recovery);
         let mut pool: Vec<FileId> = listing.free.keys().copied().collect();
         for file in recovery.unused {
             open.remove(file);
@@ -84,6 +84,7 @@ impl LogDevice {
             groups.add_file(spare, nonce());
         }
         let shared = Arc::new(Shared::new(options, files, open, Box::new(events), Box::new(fatal)));
+        shared.syncer.lock().token = Some(token);
         if let Some(newest) = recovery.log.files.last() {
             shared.advance_frontier(newest.file, newest.used);
         }

@@ -4,7 +4,7 @@
 //! - I1  no lock is held while an event is emitted or a file is read, written or fsynced.
 //! - I2  after a failed write or fsync nothing more is acknowledged, and `fatal` is called once.
 
-use crate::disk::boot;
+use crate::disk::boot::CacheToken;
 use crate::disk::log_files::LogFiles;
 use crate::disk::open_files::OpenFiles;
 use crate::disk::options::DiskOptions;
@@ -86,6 +86,8 @@ pub(crate) struct SyncerInbox {
     pub(crate) queue: SyncQueue,
     /// The file of the plans that wait.
     pub(crate) file: Option<Arc<File>>,
+    /// `None` after a failure.
+    pub(crate) token: Option<CacheToken>,
     pub(crate) closing: bool,
 }
 
@@ -166,6 +168,7 @@ impl Shared {
             syncer: Mailbox::new(SyncerInbox {
                 queue: SyncQueue::new(options.sync_interval),
                 file: None,
+                token: None,
                 closing: false,
             }),
             before_caching: OnceLock::new(),
@@ -234,7 +237,12 @@ impl Shared {
     /// Fails the device: nothing more is acknowledged, and the owner is notified once (I2).
     pub(crate) fn fail(&self, what: &'static str, file: FileId, error: io::Error) {
         self.failed.store(true, Ordering::SeqCst);
-        self.syncer.update(|inbox| inbox.closing = true);
+        self.syncer.update(|inbox| {
+            inbox.closing = true;
+            if let Some(token) = inbox.token.take().filter(|_| self.has_cached.load(Ordering::Relaxed)) {
+                token.revoke();
+            }
+        });
         let fatal = self.fatal.lock().unwrap_or_else(PoisonError::into_inner).take();
         if let Some(fatal) = fatal {
             let error_text = files::explain(&error);
@@ -244,9 +252,6 @@ impl Shared {
                 error = error_text,
                 "the log device failed; what is on disk is unknown until restart"
             );
-            if self.has_cached.load(Ordering::Relaxed) {
-                boot::invalidate(self.files.dir());
-            }
             fatal(error);
         }
     }

@@ -16,6 +16,9 @@ pub(crate) fn run(shared: &Shared) {
             };
             continue;
         };
+        if let Some(token) = &mut inbox.token {
+            token.publish();
+        }
         drop(inbox);
         let quiet_write = shared.quiet_write_at.load(Ordering::Relaxed);
         if std::mem::replace(&mut last_quiet_write, quiet_write) != quiet_write {
