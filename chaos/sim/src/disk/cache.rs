@@ -35,7 +35,7 @@ impl SimDisk {
         let (plan, cache) = (self.next_plan(now)?, self.cache.as_mut()?);
         let ids = if plan.sync == SyncRule::Barrier { Vec::new() } else { plan.cached.clone() };
         cache.dirty.push(plan.clone());
-        cache.queue.push(now, plan, false);
+        cache.queue.push(now, plan, None);
         Some(DiskEvent::Written { ids })
     }
 

@@ -170,6 +170,11 @@ impl GroupWriter {
         !self.has_backlog() || (self.queue.is_empty() && self.current.is_none())
     }
 
+    /// Whether a record that is not sliced waits for its group.
+    pub(crate) fn has_queued(&self) -> bool {
+        !self.queue.is_empty()
+    }
+
     /// Whether a pushed record has no place in the log yet.
     fn has_backlog(&self) -> bool {
         !self.queue.is_empty() || self.sliced.as_ref().is_some_and(|sliced| sliced.offset.is_none())

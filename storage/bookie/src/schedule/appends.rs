@@ -11,7 +11,7 @@
 
 use super::cost::CommitCost;
 use crate::disk::{AppendId, Record};
-use crate::layout::{GroupWriter, LayoutOptions, NextWrite, RecordKind, RecordView};
+use crate::layout::{GroupWriter, LayoutOptions, NextWrite, RecordKind, RecordView, SyncRule};
 use base::{FixedMap, LedgerId, Mono};
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -35,6 +35,14 @@ struct LedgerActivity {
     is_auxiliary: bool,
 }
 
+/// The records that were queued when an fsync was requested.
+#[derive(Clone, Copy, Debug)]
+struct SyncRequest {
+    last_bulk: u64,
+    /// Some are still in the quiet queue.
+    has_quiet: bool,
+}
+
 /// The queue in front of one log's [`GroupWriter`].
 #[derive(Debug, Default)]
 pub struct AppendScheduler {
@@ -53,6 +61,9 @@ pub struct AppendScheduler {
     quiet_topic: Option<(LedgerId, Mono)>,
     cost: CommitCost,
     commits_since_probe: u32,
+    /// The last plan measures the fixed time.
+    is_probing: bool,
+    sync_request: Option<SyncRequest>,
 }
 
 impl AppendScheduler {
@@ -100,19 +111,37 @@ impl AppendScheduler {
 
     /// Gives the writer the records of the next group, and returns [`GroupWriter::next_write`].
     pub fn next_write(&mut self, now: Mono, writer: &mut GroupWriter) -> NextWrite {
+        self.is_probing = false;
+        self.sync_request
+            .take_if(|request| !request.has_quiet && request.last_bulk <= self.bulk_ordered && !writer.has_queued());
         if writer.accepts_records() {
+            self.sync_request.iter_mut().for_each(|request| request.has_quiet = false);
             let quiet_bytes = self.quiet.iter().map(|(_, record)| record.len() as u64).sum();
             self.quiet.drain(..).for_each(|(id, record)| writer.push(id, record));
             if !writer.is_slicing() && !self.bulk.is_empty() {
                 self.release_bulk(now, quiet_bytes, writer);
             }
         }
-        let next = writer.next_write();
+        let mut next = writer.next_write();
+        if let (NextWrite::Write(plan), Some(_)) = (&mut next, self.sync_request) {
+            plan.sync = plan.sync.max(SyncRule::Immediate);
+        }
         self.bulk_ordered = self.bulk_pushed - self.bulk.len() as u64 - u64::from(writer.is_slicing());
         next
     }
 
-    /// Records how long the write and fsync of a plan took.
+    /// Has the records that are queued now fsynced as soon as they are written.
+    pub fn request_sync(&mut self) {
+        self.sync_request = Some(SyncRequest { last_bulk: self.bulk_pushed, has_quiet: !self.quiet.is_empty() });
+    }
+
+    /// With write caching, the unsynced bytes at which the next plan must wait, because a quiet topic's fsync would cover them.
+    pub fn unsynced_bytes_max(&self, now: Mono) -> Option<u64> {
+        (self.bulk_percent > 0 && self.has_quiet_topic(now))
+            .then(|| if self.is_probing { 0 } else { self.bulk_bytes_max(0) })
+    }
+
+    /// Records how long the write and fsync of a plan took, or the fsync of cached plans.
     pub fn record_commit(&mut self, bytes: u64, took: Duration) {
         self.commits_since_probe = self.commits_since_probe.saturating_add(1);
         if bytes <= 2 * self.small_bytes {
@@ -126,7 +155,7 @@ impl AppendScheduler {
         let bound = (self.bulk_percent > 0 && self.has_quiet_topic(now)).then(|| self.bulk_bytes_max(quiet_bytes));
         let may_probe = bound.is_some() && (1..=self.small_bytes).contains(&quiet_bytes);
         if may_probe && self.commits_since_probe >= PROBE_INTERVAL {
-            self.commits_since_probe = 0;
+            (self.commits_since_probe, self.is_probing) = (0, true);
             return; // I4
         }
         let mut taken = 0;

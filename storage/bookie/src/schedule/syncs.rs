@@ -2,14 +2,13 @@
 //!
 //! **Invariants**
 //! - I1  an fsync is due at most one interval after a write, and at once for any record that is not a cached entry.
-//! - I2  no group is written while [`UNSYNCED_BYTES_MAX`] are unsynced, or [`QUIET_BYTES_MAX`] beside a quiet topic with fsync.
+//! - I2  no group is written while [`UNSYNCED_BYTES_MAX`] are unsynced, or the scheduler's bound beside a quiet topic with fsync.
 
 use crate::layout::{SyncRule, WritePlan};
 use base::{Mono, earliest};
 use std::time::Duration;
 
 const UNSYNCED_BYTES_MAX: u64 = 32 << 20;
-const QUIET_BYTES_MAX: u64 = 1 << 20;
 /// An fsync starts at this fraction (1/n) of the limit, so that writes go on while it runs.
 const LIMIT_PARTS: u64 = 8;
 
@@ -22,7 +21,7 @@ pub struct SyncQueue {
     due: Option<Mono>,
     /// The first offset and the bytes of the running fsync.
     syncing: Option<(u64, u64)>,
-    /// 0 after a barrier.
+    /// 0 after a barrier or a probe.
     bytes_max: u64,
 }
 
@@ -31,12 +30,11 @@ impl SyncQueue {
         Self { interval, ..Self::default() }
     }
 
-    /// Adds a plan that was written.
-    pub fn push(&mut self, now: Mono, plan: WritePlan, has_quiet_topic: bool) {
+    /// Adds a plan that was written. `bound` is [`super::AppendScheduler::unsynced_bytes_max`].
+    pub fn push(&mut self, now: Mono, plan: WritePlan, bound: Option<u64>) {
         self.bytes_max = match plan.sync {
             SyncRule::Barrier => 0,
-            _ if has_quiet_topic => QUIET_BYTES_MAX,
-            _ => UNSYNCED_BYTES_MAX,
+            _ => bound.unwrap_or(u64::MAX).min(UNSYNCED_BYTES_MAX),
         };
         self.waiting_bytes += plan.len();
         let may_wait = plan.sync == SyncRule::Deferred && self.waiting_bytes < self.bytes_max / LIMIT_PARTS;
@@ -91,12 +89,12 @@ mod tests {
     #[test]
     fn i1_only_cached_entries_wait_for_the_interval() {
         let mut queue = SyncQueue::new(Duration::from_nanos(100));
-        queue.push(Mono(1), plan(10, 10, SyncRule::Deferred), false);
-        queue.push(Mono(2), plan(20, 10, SyncRule::Deferred), false);
+        queue.push(Mono(1), plan(10, 10, SyncRule::Deferred), None);
+        queue.push(Mono(2), plan(20, 10, SyncRule::Deferred), None);
         assert_eq!((queue.due(), queue.begin_sync(Mono(3))), (Some(Mono(101)), None));
-        queue.push(Mono(4), plan(30, 10, SyncRule::Immediate), false);
+        queue.push(Mono(4), plan(30, 10, SyncRule::Immediate), None);
         assert_eq!(queue.begin_sync(Mono(4)).unwrap().len(), 3);
-        queue.push(Mono(5), plan(40, 10, SyncRule::Deferred), false);
+        queue.push(Mono(5), plan(40, 10, SyncRule::Deferred), None);
         assert_eq!((queue.due(), queue.unsynced_from(), queue.is_full()), (None, Some(10), false));
         queue.end_sync();
         assert_eq!((queue.due(), queue.unsynced_from()), (Some(Mono(105)), Some(40)));
@@ -104,11 +102,13 @@ mod tests {
 
     #[test]
     fn i2_writes_wait_at_the_limit_and_after_a_barrier() {
-        for (len, sync, is_quiet) in
-            [(32 << 20, SyncRule::Deferred, false), (1 << 20, SyncRule::Deferred, true), (1, SyncRule::Barrier, false)]
-        {
+        for (len, sync, bound) in [
+            (32 << 20, SyncRule::Deferred, None),
+            (1 << 20, SyncRule::Deferred, Some(1 << 20)),
+            (1, SyncRule::Barrier, None),
+        ] {
             let mut queue = SyncQueue::new(Duration::from_secs(1));
-            queue.push(Mono(1), plan(0, len, sync), is_quiet);
+            queue.push(Mono(1), plan(0, len, sync), bound);
             assert!(queue.begin_sync(Mono(1)).is_some() && queue.is_full());
             queue.end_sync();
             assert!(!queue.is_full());

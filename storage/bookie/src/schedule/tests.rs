@@ -2,7 +2,7 @@
 
 use super::{AppendScheduler, SMALL_WRITE_BYTES};
 use crate::disk::{AppendId, DiskOp, FileId, Record};
-use crate::layout::{self, LayoutOptions, Loss, NextWrite, RecordKind, RecordView};
+use crate::layout::{self, LayoutOptions, Loss, NextWrite, RecordKind, RecordView, SyncRule};
 use crate::memory_disk::{Files, MemoryDisk, recover_files};
 use base::{EntryData, EntryId, LedgerId, Mono};
 use bytes::Bytes;
@@ -63,6 +63,26 @@ fn flood(disk: DiskModel, percent: u32, heavy_len: usize, quiet_head: &'static s
         result = (bytes as f64 / capacity, longest.div_duration_f64(disk.fixed));
     }
     result
+}
+
+#[test]
+fn a_sync_request_ends_with_the_records_before_it_although_the_writer_stays_busy() {
+    let options = LayoutOptions { file_bytes: 64 << 20, group_bytes_max: 1 << 20 };
+    for (len, queued, expected) in [(600_000, 3, 3), (300, 3, 1), (300, 0, 0)] {
+        let mut writer = recover_files(&Files::new(), options).writer;
+        writer.wants_file().into_iter().for_each(|file| writer.add_file(file, 1));
+        let mut scheduler = AppendScheduler::new(options, 200, SMALL_WRITE_BYTES);
+        let record = layout::with_cached(entry(1, 0, "head", len), true);
+        scheduler.push(Mono(0), HEAVY, record.clone());
+        while scheduler.next_write(Mono(0), &mut writer) != NextWrite::Idle {}
+        (0..queued).for_each(|_| scheduler.push(Mono(0), HEAVY, record.clone()));
+        scheduler.request_sync();
+        for number in 0..6 {
+            scheduler.push(Mono(0), HEAVY, record.clone());
+            let NextWrite::Write(plan) = scheduler.next_write(Mono(0), &mut writer) else { panic!("the disk idles") };
+            assert_eq!(plan.sync == SyncRule::Immediate, number < expected, "plan {number} of {len} bytes");
+        }
+    }
 }
 
 #[test]

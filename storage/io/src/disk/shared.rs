@@ -86,6 +86,8 @@ pub(crate) struct SyncerInbox {
     pub(crate) queue: SyncQueue,
     /// The file of the plans that wait.
     pub(crate) file: Option<Arc<File>>,
+    /// The bytes and duration of each fsync that the writer has not seen yet.
+    pub(crate) commits: Vec<(u64, Duration)>,
     /// `None` after a failure.
     pub(crate) token: Option<CacheToken>,
     pub(crate) closing: bool,
@@ -168,6 +170,7 @@ impl Shared {
             syncer: Mailbox::new(SyncerInbox {
                 queue: SyncQueue::new(options.sync_interval),
                 file: None,
+                commits: Vec::new(),
                 token: None,
                 closing: false,
             }),

@@ -20,19 +20,24 @@ pub(crate) fn run(shared: &Shared) {
             token.publish();
         }
         drop(inbox);
+        let bytes: u64 = plans.iter().map(WritePlan::len).sum();
         let quiet_write = shared.quiet_write_at.load(Ordering::Relaxed);
         if std::mem::replace(&mut last_quiet_write, quiet_write) != quiet_write {
-            shared.pacer.lock().begin_commit(now, plans.iter().map(WritePlan::len).sum());
+            shared.pacer.lock().begin_commit(now, bytes);
         }
         let result = file.sync_data();
-        shared.pacer.update(|pacer| pacer.end_commit(shared.now()));
+        let end = shared.now();
+        shared.pacer.update(|pacer| pacer.end_commit(end));
         if let Err(error) = result {
             return shared.fail("fdatasync", plans[0].file, error);
         }
         shared.syncs.fetch_add(1, Ordering::Relaxed);
         // Until `end_sync`, the writer acknowledges nothing itself, so the events keep the order of the log.
         shared.acknowledge(plans);
-        shared.syncer.update(|inbox| inbox.queue.end_sync());
+        shared.syncer.update(|inbox| {
+            inbox.queue.end_sync();
+            inbox.commits.push((bytes, end.since(now)));
+        });
         inbox = shared.syncer.lock();
     }
 }

@@ -47,8 +47,6 @@ pub(crate) struct Writer {
     caching_until: Mono,
     /// The syncer had plans when the writer last looked.
     has_unsynced: bool,
-    /// [`DiskOp::Sync`] applies to the queued appends.
-    is_sync_requested: bool,
     /// The device is being dropped.
     closing: bool,
     /// The final, empty group was requested.
@@ -71,7 +69,6 @@ impl Writer {
             requested: None,
             caching_until: Mono(0),
             has_unsynced: false,
-            is_sync_requested: false,
             closing: false,
             closed: false,
         }
@@ -96,10 +93,7 @@ impl Writer {
                     (self.closed, self.caching_until) = (true, Mono(0));
                     self.groups.close();
                 }
-                NextWrite::Idle => {
-                    self.is_sync_requested = false;
-                    self.wait_for_work();
-                }
+                NextWrite::Idle => self.wait_for_work(),
                 NextWrite::NeedFile if self.closing => return self.await_syncer(true),
                 NextWrite::NeedFile => {
                     self.shared.writer_blocked.store(true, Ordering::Relaxed);
@@ -141,7 +135,7 @@ impl Writer {
             match op {
                 DiskOp::Append { id, record } => self.scheduler.push(now, id, record),
                 DiskOp::Sync => {
-                    self.is_sync_requested = true;
+                    self.scheduler.request_sync();
                     self.shared.syncer.update(|inbox| inbox.queue.expedite(now));
                 }
                 DiskOp::Free { file } => self.groups.free(file),
@@ -169,6 +163,7 @@ impl Writer {
         while !inbox.closing && (inbox.queue.is_full() || (drains && inbox.queue.unsynced_from().is_some())) {
             inbox = self.shared.syncer.wait(inbox);
         }
+        inbox.commits.drain(..).for_each(|(bytes, took)| self.scheduler.record_commit(bytes, took));
         self.has_unsynced = inbox.queue.unsynced_from().is_some();
         self.groups.set_unsynced_from(inbox.queue.unsynced_from());
         drop(inbox);
@@ -191,9 +186,7 @@ impl Writer {
         self.publish_free_bytes();
         let result = match self.files.get(&id).cloned() {
             None => Err(("find", io::ErrorKind::NotFound.into())),
-            Some(file) if self.has_unsynced || start < self.caching_until => {
-                self.write_cached(start, file, plan, is_quiet)
-            }
+            Some(file) if self.has_unsynced || start < self.caching_until => self.write_cached(start, file, plan),
             Some(file) => self.write_durably(start, &file, plan, is_quiet),
         };
         match result {
@@ -203,7 +196,7 @@ impl Writer {
     }
 
     /// Writes a plan to the page cache, and hands it to the syncer.
-    fn write_cached(&mut self, now: Mono, file: Arc<File>, mut plan: WritePlan, is_quiet: bool) -> Outcome {
+    fn write_cached(&mut self, now: Mono, file: Arc<File>, mut plan: WritePlan) -> Outcome {
         if !self.shared.has_cached.swap(true, Ordering::Relaxed)
             && let Some(hook) = self.shared.before_caching.get()
         {
@@ -213,14 +206,12 @@ impl Writer {
         if plan.sync != SyncRule::Barrier && !plan.cached.is_empty() {
             self.shared.emit(DiskEvent::Written { ids: std::mem::take(&mut plan.cached) });
         }
-        if self.is_sync_requested {
-            plan.sync = plan.sync.max(SyncRule::Immediate);
-        }
+        let bound = self.scheduler.unsynced_bytes_max(now);
         self.has_unsynced = true;
         self.shared.syncer.update_if(|inbox| {
             let due = inbox.queue.due();
             inbox.file = Some(file);
-            inbox.queue.push(now, plan, is_quiet);
+            inbox.queue.push(now, plan, bound);
             inbox.queue.due() != due
         });
         Ok(())
