@@ -303,7 +303,7 @@ impl Topics {
         topic.account.report_account(env.now.mono, &mut self.accountant, &mut self.sweep, &mut topic.path.log);
         let reads = topic.path.log.take_read_counts(env.now.mono);
         self.totals.add(env.now.mono, topic.path.log.meters_mut().take_publishes(), reads);
-        let in_flight = if topic.is_gone() { 0 } else { topic.path.log.ledger().appender().pending_bytes() };
+        let in_flight = if topic.is_gone() { 0 } else { topic.path.log.ledger().appender().in_flight_bytes() };
         env.limits.shares.observe(env.now.mono, topic.path.log.name().tenant(), slot, in_flight);
         if topic.is_gone() {
             self.forget(slot, env);

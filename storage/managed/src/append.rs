@@ -360,6 +360,12 @@ impl Appender {
         self.bytes
     }
 
+    /// Like [`Self::pending_bytes`], but cached entries count until their fsync.
+    pub fn in_flight_bytes(&self) -> u64 {
+        let caching = self.current().filter(|current| current.writer.has_unsynced());
+        self.bytes.max(caching.map_or(0, |current| current.writer.pending_bytes() as u64))
+    }
+
     /// Whether no ledger is open, being created or being closed, and no add is queued.
     pub(crate) fn is_idle(&self) -> bool {
         matches!(self.tail, Tail::None) && self.queued.is_empty()

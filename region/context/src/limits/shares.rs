@@ -165,11 +165,21 @@ impl Shares {
         self.window > 0 && now < self.shared_until
     }
 
+    /// Whether the tenant may soon have to wait. Cached entries count until their fsync, which must then not be deferred.
+    pub fn is_half_used(&self, now: Mono, tenant: &TenantName) -> bool {
+        self.is_shared(now)
+            && self.bytes >= self.window / 2
+            && self.accounts.get(tenant).is_some_and(|account| u128::from(account.bytes) >= self.share(account) / 2)
+    }
+
+    fn share(&self, account: &Account) -> u128 {
+        u128::from(self.window) * u128::from(account.weight) / u128::from(self.weights.max(1))
+    }
+
     fn has_room(&self, now: Mono, tenant: &TenantName) -> bool {
         let Some(account) = self.accounts.get(tenant).filter(|_| self.is_shared(now)) else { return true };
-        let share = u128::from(self.window) * u128::from(account.weight) / u128::from(self.weights.max(1));
         let is_alone = self.waiting.iter().all(|waiting| waiting == tenant);
-        u128::from(account.bytes) < share.max(1) || (is_alone && self.bytes < self.window) // I1
+        u128::from(account.bytes) < self.share(account).max(1) || (is_alone && self.bytes < self.window) // I1
     }
 
     fn close_if_empty(&mut self, tenant: &TenantName) {

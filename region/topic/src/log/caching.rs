@@ -9,7 +9,6 @@
 use super::TopicLog;
 use crate::TopicEnv;
 use base::{NodeId, Position};
-use context::BrokerContext;
 use wire::bookie::BookieResponse;
 use wire::payload::Labels;
 use wire::stored::{EntryFormat, StoredHead};
@@ -18,10 +17,10 @@ const OFFSET_BLOCK: u64 = 1 << 20;
 
 impl TopicLog {
     /// Whether a client's entry may be cached. `end` is the offset after the previous entry.
-    pub(crate) fn may_cache(&self, head: &StoredHead, body: &[u8], end: u64, core: &BrokerContext) -> bool {
+    pub(crate) fn may_cache(&self, head: &StoredHead, body: &[u8], end: u64, env: &TopicEnv<'_>) -> bool {
         self.settings.caching.is_some_and(|caching| {
             [OFFSET_BLOCK, caching.flush_messages].iter().all(|block| stays_in_block(end, head.index, *block)) // I1
-                && core.is_format_17_enabled()
+                && env.core.is_format_17_enabled() && !env.limits.shares.is_half_used(env.now.mono, self.name.tenant())
                 && !(head.format == EntryFormat::Pulsar && is_dead_letter(body))
         })
     }

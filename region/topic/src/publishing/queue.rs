@@ -255,7 +255,7 @@ impl PublishQueue {
         };
         // A coordinator, another region or an importer records that the other entries are stored.
         let is_ordinary = txn.is_none() && origin.is_none() && entry.imported_ms.is_none() && kept_offset.is_none();
-        let cached = is_ordinary && log.may_cache(&head, &data.body, end, env.core);
+        let cached = is_ordinary && log.may_cache(&head, &data.body, end, env);
         if let Err(refused) = log.add(env.now, ctx, data, &head, txn, cached) {
             // The log's limits exceed what clients and other regions can have pending, so the log has stopped. Clients reconnect
             // and resend; none of these messages got a response.
