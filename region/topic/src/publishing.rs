@@ -170,6 +170,9 @@ impl Publishing {
         let mut entry = NewEntry::new(request.body.clone(), &view, sequence, request.txn, log, env.core);
         entry.imported_ms = is_import.then_some(view.publish_time_ms);
         entry.imported_offset = imported_offset;
+        // The host of MQTT and AMQP asks for an fsync by repeating the sequence id, which older owners accept too.
+        let is_requested = || highest_sequence_id == Some(sequence_id) && env.out.wire_protocol(key.conn).is_none();
+        entry.awaits_fsync = log.settings().caching.is_some() && (spec.awaits_fsync() || is_requested());
         Ok(Some(AcceptedPublish { source, entry, is_conflict: dedup.has_name_conflict }))
     }
 

@@ -52,7 +52,7 @@ pub(crate) fn write_copies(parts: &mut Parts, id: QueueId, env: &mut dyn Env) {
         base::release_if_empty(&mut queue.outgoing);
         let (size, body_bytes) = (message.size(), message.payload.len() as u64);
         if is_full(queue, Amount { messages: 1, bytes: body_bytes }, &parts.channels)
-            && !is_commit(parts.outbox.purpose(job), &parts.channels)
+            && !publish::is_commit(parts.outbox.purpose(job), &parts.channels)
         {
             queue.barrier.on_published(number);
             refuse(parts, id, job, message, env);
@@ -69,6 +69,7 @@ pub(crate) fn write_copies(parts: &mut Parts, id: QueueId, env: &mut dyn Env) {
             let mut message = Arc::unwrap_or_clone(message);
             purge::mark_scheduled(queue, &mut message, env.now().wall_ms);
             regions::mark(&queue.definition, &mut message, env);
+            publish::request_fsync_if_commit(&mut message, parts.outbox.purpose(job), &parts.channels);
             let ticket = env.publish(&queue.definition.location.topic, message, sender);
             parts.outbox.track(ticket, job, Some(write));
         }
@@ -77,11 +78,6 @@ pub(crate) fn write_copies(parts: &mut Parts, id: QueueId, env: &mut dyn Env) {
         }
     }
     parts.schedule.wake(id);
-}
-
-fn is_commit(purpose: Option<&Purpose>, channels: &Channels) -> bool {
-    let Some(Purpose::Publish(_, Some(caller))) = purpose else { return false };
-    channels.channel(caller.channel).is_some_and(|channel| channel.is_transactional)
 }
 
 /// Messages that waiting consumers will take as soon as they are stored do not count.

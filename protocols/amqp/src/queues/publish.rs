@@ -2,6 +2,7 @@
 
 use crate::queues::access::Access;
 use crate::queues::api::{Caller, ChannelId, ConsumerHandle, Delivery, Notice, Published, QueueId, Target};
+use crate::queues::channels::Channels;
 use crate::queues::definition::{Location, QueueDefinition, QueueSettings};
 use crate::queues::error::{Error, ErrorKind, Result, check_limit, invalid, not_found};
 use crate::queues::limits::{PENDING_BYTES_MAX, PUBLISH_WAIT, TURN_WORK};
@@ -116,7 +117,9 @@ pub(crate) fn publish(
     parts.traffic.published.add(1, env.now().wall_ms);
     if let Target::Topic(name) = target {
         let job = start(parts, purpose, message.size(), 1);
-        let ticket = env.publish(&names::topic(name, env), mapping::encode(&message), Some(client));
+        let mut stored = mapping::encode(&message);
+        request_fsync_if_commit(&mut stored, parts.outbox.purpose(job), &parts.channels);
+        let ticket = env.publish(&names::topic(name, env), stored, Some(client));
         parts.outbox.track(ticket, job, None);
         return Ok(Published::Routed);
     }
@@ -145,6 +148,18 @@ pub(crate) fn publish(
     }
     send(parts, targets, message, purpose, env);
     Ok(Published::Routed)
+}
+
+pub(crate) fn is_commit(purpose: Option<&Purpose>, channels: &Channels) -> bool {
+    let Some(Purpose::Publish(_, Some(caller))) = purpose else { return false };
+    channels.channel(caller.channel).is_some_and(|channel| channel.is_transactional)
+}
+
+/// A commit's acknowledgements follow its receipts, so it is exempt from write caching. The host removes this last property.
+pub(crate) fn request_fsync_if_commit(message: &mut service::Message, purpose: Option<&Purpose>, channels: &Channels) {
+    if is_commit(purpose, channels) {
+        message.properties.push(("meridian.fsync".to_owned(), String::new()));
+    }
 }
 
 /// Validates, routes and authorizes a message. Returns its queues, and the consumer of a direct reply.

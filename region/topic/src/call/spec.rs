@@ -11,6 +11,11 @@ use context::outbox::{Outbox, TopicEvent};
 use std::collections::BTreeMap;
 use tenancy::EffectivePolicies;
 
+/// Producer metadata key: its receipts follow the fsync, also with write caching.
+const AWAITS_FSYNC: &str = "meridian.fsync";
+/// The start of the client version of every release of the worker.
+const WORKER: &str = "Meridian-Worker-";
+
 /// The parameters of a create-producer request.
 #[derive(Clone, Debug)]
 pub struct ProducerSpec {
@@ -48,6 +53,11 @@ impl ProducerSpec {
             return Err((ErrorCode::Invalid, text));
         }
         Ok(())
+    }
+
+    /// Whether it is exempt from write caching. After a receipt, the worker acknowledges an input or advances a source.
+    pub(crate) fn awaits_fsync(&self) -> bool {
+        self.client_version.starts_with(WORKER) || self.metadata.get(AWAITS_FSYNC).is_some_and(|value| value != "false")
     }
 
     /// The response that admits this producer.

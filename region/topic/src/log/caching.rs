@@ -66,9 +66,10 @@ impl TopicLog {
     }
 }
 
-/// AMQP removes a dead letter from its queue once it has the receipt.
+/// The original of a dead letter or a retry is acknowledged after the receipt. The properties are AMQP's and Pulsar's.
 fn is_dead_letter(body: &[u8]) -> bool {
-    Labels::of_entry(body).is_ok_and(|labels| labels.properties.iter().any(|(name, _)| *name == "x-death"))
+    Labels::of_entry(body)
+        .is_ok_and(|labels| labels.properties.iter().any(|(name, _)| matches!(*name, "x-death" | "REAL_TOPIC")))
 }
 
 /// Whether the offset `last` is in the block of the offset before `end`.

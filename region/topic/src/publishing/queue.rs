@@ -255,7 +255,8 @@ impl PublishQueue {
         };
         // A coordinator, another region or an importer records that the other entries are stored.
         let is_ordinary = txn.is_none() && origin.is_none() && entry.imported_ms.is_none() && kept_offset.is_none();
-        let cached = is_ordinary && log.may_cache(&head, &data.body, end, env);
+        let awaits_fsync = entry.awaits_fsync || matches!(source, Source::Internal);
+        let cached = is_ordinary && !awaits_fsync && log.may_cache(&head, &data.body, end, env);
         if let Err(refused) = log.add(env.now, ctx, data, &head, txn, cached) {
             // The log's limits exceed what clients and other regions can have pending, so the log has stopped. Clients reconnect
             // and resend; none of these messages got a response.

@@ -23,6 +23,8 @@ pub(crate) struct NewEntry {
     pub imported_ms: Option<u64>,
     /// Its first offset, if the importer has chosen it.
     pub imported_offset: Option<u64>,
+    /// Its producer forgets the source after the receipt, so it is exempt from write caching.
+    pub awaits_fsync: bool,
 }
 
 impl NewEntry {
@@ -48,6 +50,7 @@ impl NewEntry {
             origin_offset: None,
             imported_ms: None,
             imported_offset: None,
+            awaits_fsync: false,
         }
     }
 }
