@@ -120,6 +120,11 @@ fn assert_workload_passes(workload: Workload, seeds: std::ops::Range<u64>) {
 }
 
 #[test]
+fn a_kafka_consumer_resumes_in_a_third_region_between_records_and_their_late_copies() {
+    assert_passes(Kind::Workload(Workload::Kafka).options(182), "kafka");
+}
+
+#[test]
 fn mqtt_shards_agree_on_retained_messages_after_a_move_to_a_region_whose_clock_is_behind() {
     assert_passes(Kind::Workload(Workload::MqttShards).options(77), "mqtt-shards");
 }

@@ -56,6 +56,15 @@ impl<'a> Evidence<'a> {
         self.has_failover && self.history.is_protected && record.txn.is_some()
     }
 
+    /// Whether a log may also have the record before `offset`, where no client has fetched. It is never below its origin offset.
+    pub(super) fn may_precede_unread(&self, record: &Record, log_id: usize, offset: i64) -> bool {
+        let fetches = self.history.fetches.iter();
+        let fetches =
+            fetches.filter(|fetch| fetch.partition == record.partition && self.log_id(fetch.trip.region) == log_id);
+        let lowest = record.stored_at.map_or(0, |(_, origin_offset)| origin_offset);
+        (lowest..offset).any(|earlier| !fetches.clone().any(|fetch| fetch.offsets.contains(&earlier)))
+    }
+
     /// Whether the second request must see the effect of the first.
     pub(super) fn is_ordered(&self, first: RoundTrip, second: RoundTrip) -> bool {
         first.precedes(second) && self.log_id(first.region) == self.log_id(second.region)

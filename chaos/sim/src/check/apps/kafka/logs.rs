@@ -39,11 +39,12 @@ pub(super) fn check_idempotence(evidence: &Evidence<'_>) -> Vec<String> {
 /// An idempotent producer's records keep their order. After a failover, this holds among those that one region accepted.
 pub(super) fn check_order(evidence: &Evidence<'_>) -> Vec<String> {
     let mut found = Vec::new();
-    for log in evidence.logs.values() {
+    for (&(log_id, _), log) in &evidence.logs {
         let (mut latest, mut seen) = (BTreeMap::new(), BTreeSet::new());
         for (offset, &number) in log {
             let record = &evidence.history.records[number];
-            if !seen.insert(number) && evidence.may_be_copied(record) {
+            let is_repeated = !seen.insert(number);
+            if evidence.may_be_copied(record) && (is_repeated || evidence.may_precede_unread(record, log_id, *offset)) {
                 continue;
             }
             let origins: BTreeSet<_> = record.sent_to.iter().map(|region| evidence.log_id(*region)).collect();

@@ -79,6 +79,21 @@ fn records_keep_their_order_and_their_offsets() {
 }
 
 #[test]
+fn a_late_copy_is_out_of_order_only_if_its_original_is_known_to_be_absent() {
+    let is_reported = |is_protected, fetched_from| {
+        let found = kinds(true, |history| {
+            history.is_protected = is_protected;
+            history.records.push(history.records[2].clone());
+            history.records[2].stored_at = Some((0, 2));
+            let (trip, records) = (RoundTrip { region: 1, ..at(70) }, [(3, 3), (4, 2)].into());
+            history.fetches.push(Fetch { trip, offsets: fetched_from..5, records, ..Fetch::default() });
+        });
+        found.contains(&Kind::Order)
+    };
+    assert_eq!([is_reported(true, 3), is_reported(true, 2), is_reported(false, 3)], [false, true, true]);
+}
+
+#[test]
 fn listed_offsets_agree_with_earlier_fetches() {
     let listed = |query, offset| {
         let listed = ListedOffset { partition: Partition::default(), trip: at(30), query, offset };
