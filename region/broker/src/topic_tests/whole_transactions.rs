@@ -4,11 +4,17 @@ use super::mirror::{run, with_primary};
 use super::primary::change_primary;
 use super::replicated::{EAST, Regions, WEST, region};
 use super::txn_fixture::{self, Txn};
+use crate::fixture::TOPIC;
 use api::admin_command::{AdminReply, TopicOp};
-use tenancy::PrimaryTransition;
+use api::io::{BrokerInput, RegionEvent};
+use base::{EntryData, RegionId, RegionName, TopicName, TxnId};
+use bytes::BytesMut;
+use tenancy::{ClusterData, PrimaryTransition, keys};
+use wire::payload::build_body;
 use wire::pulsar::MessageMetadata;
 use wire::pulsar::command_subscribe::SubType;
 use wire::region::RegionFrame;
+use wire::stored::{EntryFormat, StoredHead};
 
 /// East's consumer on connection 2 has received two inputs. The results go to the same topic.
 fn pipeline() -> Regions {
@@ -124,6 +130,41 @@ fn a_failover_while_the_primary_runs_delivers_each_result_once_and_in_order() {
     let results =
         regions.consume(WEST, 4, SubType::Shared, true).into_iter().filter(|text| !["a", "b"].contains(&&text[..]));
     assert_eq!(Vec::from_iter(results), ["A", "c"], "late_copies I2");
+}
+
+#[test]
+fn a_transaction_from_a_third_regions_backfill_follows_the_hidden_ones() {
+    for (txn, expected) in [(Some(TxnId { coordinator: 1, sequence: 99 }), &["A", "C"][..]), (None, &["C"][..])] {
+        let mut regions = without_record();
+        fail_over(&mut regions);
+        assert_eq!(regions.consume(WEST, 2, SubType::Shared, true), ["a", "b"]);
+        let (west, north, link) = (&mut regions.brokers[WEST], RegionName::parse("north").unwrap(), 6 << 24 | 1);
+        west.put(keys::cluster_key(&north), &ClusterData { number: Some(RegionId(3)), ..ClusterData::default() });
+        west.set_policies(|policies| {
+            policies.replication_clusters = [region(EAST), region(WEST), north.clone()].into()
+        });
+        west.handle(BrokerInput::Region(RegionEvent::Up { region: north.clone() }));
+        regions.settle();
+
+        let from_north = |frame| BrokerInput::Region(RegionEvent::Frame { from: north.clone(), frame });
+        let (west, topic) = (&mut regions.brokers[WEST], TopicName::parse(TOPIC).unwrap());
+        west.handle(from_north(RegionFrame::OpenBackfill { link, topic, origin: RegionId(1), generation: 0 }));
+        let watermark = west.sent.iter().find_map(|(_, frame)| match frame {
+            RegionFrame::Opened { watermark, .. } => *watermark,
+            _ => None,
+        });
+        let (previous, mut head) = (watermark.unwrap(), BytesMut::new());
+        StoredHead { format: EntryFormat::Pulsar, broker_timestamp_ms: 0, index: 3, messages: 1, origin: None }
+            .encode_with(txn, None, &mut head);
+        let data = EntryData::new(head.freeze(), build_body(&MessageMetadata::default(), b"C"));
+        // The sender repeats an entry that was refused.
+        for _ in 0..2 {
+            let frame = RegionFrame::Entry { link, previous, position: previous.next(), data: data.clone() };
+            regions.brokers[WEST].handle(from_north(frame));
+            regions.settle();
+        }
+        assert_eq!(regions.texts(WEST, 2), expected, "late_copies I3");
+    }
 }
 
 #[test]

@@ -71,14 +71,18 @@ impl Topic {
         if log.is_ready() && (log.terminated().is_none() || log.is_terminated_durably()) {
             let mut fx = Effects::new();
             let action = receiver.handle_entry(env.now, &log.state().origins, previous, position, &data, &mut fx);
-            if action == EntryAction::Store && late_copies::blocks_link(from, receiver.region(), log, env.core) {
+            let origin = receiver.region();
+            if action == EntryAction::Store && late_copies::blocks_link(from, origin, &data.head, log, env.core) {
+                if env.core.region_number(from) != Some(origin) {
+                    self.transactions.commits().copies.request(origin); // `late_copies` I3
+                }
                 receiver.handle_refused(env.now);
             } else if action == EntryAction::Store {
                 // A truncation deletes whole ledgers, so a mirror's must end where those of the origin do.
                 if position.ledger != previous.ledger && log.settings().policies.is_protected {
                     log.roll_over(env.now);
                 }
-                match publishing.publish_replicated(Origin { region: receiver.region(), position }, &data, log, env) {
+                match publishing.publish_replicated(Origin { region: origin, position }, &data, log, env) {
                     Ok(true) => {
                         log.accept_replicated(&mut receiver, position, &data);
                         let messages = StoredHead::decode(&data.head).map_or(1, |head| head.messages);

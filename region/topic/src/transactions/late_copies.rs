@@ -8,6 +8,8 @@
 //! **Invariants**
 //! - I1  a hidden entry is forgotten only when its copy is durable. After a crash a page may be copied twice.
 //! - I2  the region's own link waits meanwhile, so its entries keep their order.
+//! - I3  so does a third region's backfill of an entry that must follow the hidden ones. It has them copied at once, because their
+//!   region may never return.
 //!
 //! **Tests**  `region/broker/src/topic_tests/whole_transactions.rs`.
 
@@ -16,6 +18,7 @@ use crate::TopicEnv;
 use crate::data_path::DataPath;
 use crate::log::TopicLog;
 use crate::log::requests::{ReadResult, Requester};
+use crate::log::undecided::depends_on_earlier_entries;
 use base::lazy_box::LazyBox;
 use base::{Mono, Position, RegionId, RegionName};
 use context::BrokerContext;
@@ -48,7 +51,7 @@ enum Stage {
 #[derive(Debug, Default)]
 struct State {
     stage: Stage,
-    /// Regions that have not returned, but whose entries are needed: a third region has sent a commit record.
+    /// Regions that have not returned, but whose entries are needed: a third region has sent a commit record or a later entry.
     requested: BTreeSet<RegionId>,
 }
 
@@ -57,9 +60,18 @@ base::untouched!(State);
 #[derive(Debug, Default)]
 pub(crate) struct LateCopies(LazyBox<State>);
 
-/// Whether the entries on a link must wait (I2).
-pub(crate) fn blocks_link(from: &RegionName, origin: RegionId, log: &TopicLog, core: &BrokerContext) -> bool {
-    (log.txns().replicated().has_hidden(origin) || may_hide(log, core)) && core.region_number(from) == Some(origin)
+/// Whether the entries on a link must wait (I2, I3). The next one has this head.
+pub(crate) fn blocks_link(
+    from: &RegionName,
+    origin: RegionId,
+    head: &[u8],
+    log: &TopicLog,
+    core: &BrokerContext,
+) -> bool {
+    (log.txns().replicated().has_hidden(origin) || may_hide(log, core))
+        && (core.region_number(from) == Some(origin)
+            || StoredHead::txn_of(head).is_some()
+            || depends_on_earlier_entries(log.name()))
 }
 
 fn may_hide(log: &TopicLog, core: &BrokerContext) -> bool {
