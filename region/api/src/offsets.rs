@@ -15,6 +15,10 @@ pub const KAFKA_CONFIG_VERSION: &str = "meridian.kafka.version";
 /// Consumer metadata key: the consumer gets [`crate::event::ClientEvent::Stored`] in place of `Entry`.
 pub const BY_OFFSET: &str = "meridian.by-offset";
 
+/// Consumer metadata key: the offset at which a client resumes. The consumer is refused if it could skip messages because that
+/// offset is another region's.
+pub const RESUMES_AT: &str = "meridian.resumes-at";
+
 /// Gets a persistent topic's offsets from its owner.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OffsetsRequest {

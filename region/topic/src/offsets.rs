@@ -19,13 +19,14 @@ use crate::log::{TopicLog, imported, origin_offset, time_rule};
 use crate::offset_sync::{epoch_end, leader_epochs};
 use crate::publishing::queue::PublishQueue;
 use api::admin_command::AdminReply;
-use api::event::ErrorCode;
+use api::event::{BrokerError, ErrorCode};
 use api::io::ConnId;
 use api::log_command::LogOffsets;
 use api::offsets::{LogBounds, OffsetQuery, Offsets, ProducerInfo, TimedOffset};
 use base::lazy_box::LazyBox;
 use base::{Mono, Now, Position, RegionId};
 use context::BrokerContext;
+use link::cursors::OffsetMap;
 use managed::{Entry, IndexSearch, IndexStep, Read};
 use record_time::{JobOutput, RecordSearch, TimeStep};
 use retention::RetentionCheck;
@@ -350,6 +351,22 @@ pub(crate) fn translate(from: RegionId, offset: u64, log: &TopicLog, core: &Brok
         unread => unread,
     });
     AdminReply::Translated { offset, leader_epoch: leader_epochs(log, core).at(offset) }
+}
+
+/// Refuses an offset that may name an earlier message in another region.
+pub(crate) fn check_resume(offset: u64, log: &TopicLog, core: &BrokerContext) -> Result<(), BrokerError> {
+    let state = log.state();
+    let untracked = OffsetMap::new(core.options.region, state.next_index, state.origins.iter().next().is_some());
+    let map = state.offsets.as_deref().unwrap_or(&untracked);
+    if !map.may_skip_unknown(offset, start_offset(log), !log.settings().remote_regions.is_empty()) {
+        return Ok(());
+    }
+    let text = format!(
+        "offset {offset} could skip messages that were replicated without their offsets; start at 'first' or at a timestamp in \
+         topic {}",
+        log.name()
+    );
+    Err((ErrorCode::NotAllowed, text))
 }
 
 fn start_offset(log: &TopicLog) -> u64 {

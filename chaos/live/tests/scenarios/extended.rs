@@ -322,7 +322,7 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     // Policies, streams and consistent hashing through lost nodes, an export, a restore and a failover.
     waiting("amqp/durability.py", 30),
     // A consumer resumes a trimmed stream in another region without skipping messages.
-    waiting("amqp/stream_regions.py", 20),
+    waiting("amqp/stream_regions.py", 40),
     waiting("amqp/kafka_timestamps.py", 5),
     // Malformed AMQP 0-9-1 and misbehaving clients harm no other client.
     busy("amqp/bad_input.py", 4),

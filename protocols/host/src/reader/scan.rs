@@ -6,7 +6,7 @@ use crate::context::{Context, Ids, Reply, error_of, unavailable};
 use crate::handle::{Handle, Role};
 use api::client::{Durability, SubType};
 use api::event::{ClientEvent, OwnedDelivery};
-use api::offsets::{OffsetQuery, Offsets, OffsetsRequest};
+use api::offsets::{OffsetQuery, Offsets, OffsetsRequest, RESUMES_AT};
 use api::position::StartAt;
 use api::request::{AckRequest, AckedId, AckedIds, ClientRequest, SubscribeRequest};
 use base::Position;
@@ -21,6 +21,8 @@ pub(crate) struct Scan {
     /// `None` until `first_offset` is located.
     start: Option<StartAt>,
     first_offset: u64,
+    /// The log's owner has accepted `first_offset`.
+    was_open: bool,
     /// Entries up to this one precede the backlog, or have been read.
     passed: Position,
     /// The end of the log when the scan was opened.
@@ -41,7 +43,19 @@ impl Scan {
             ScanStart::Offset(_) => None,
         };
         let (handle, (flow, chunks)) = (Handle::new(Role::Consumer, log, Ids::new(id.0, 0)), Default::default());
-        Self { handle, is_reading: false, id, start, first_offset, passed, end, unacknowledged: None, flow, chunks }
+        Self {
+            handle,
+            is_reading: false,
+            id,
+            start,
+            first_offset,
+            was_open: false,
+            passed,
+            end,
+            unacknowledged: None,
+            flow,
+            chunks,
+        }
     }
 
     pub(crate) fn poll(&mut self, cx: &mut Context) -> Result<(), Error> {
@@ -53,6 +67,7 @@ impl Scan {
             self.connect(cx);
             return Ok(());
         }
+        self.was_open = true;
         let (session, consumer_id) = (self.handle.session, self.handle.id);
         if let Some(position) = self.unacknowledged.take() {
             let acked = AckedIds::Cumulative(AckedId { position, ack_set: Vec::new() });
@@ -69,6 +84,8 @@ impl Scan {
 
     fn connect(&mut self, cx: &mut Context) {
         let (start, query) = (self.start, OffsetQuery::Offset(self.first_offset));
+        let is_resuming = self.first_offset > 0 && !self.was_open;
+        let resumes_at = is_resuming.then(|| (RESUMES_AT.to_owned(), self.first_offset.to_string()));
         self.handle.connect(cx, |id, topic, cx| match start {
             None => ClientRequest::Offsets(Box::new(OffsetsRequest { request_id: id, topic, query, create: false })),
             Some(start) => ClientRequest::Subscribe(Box::new(SubscribeRequest {
@@ -79,7 +96,10 @@ impl Scan {
                 sub_type: SubType::Exclusive,
                 durability: Durability::NonDurable,
                 consumer_name: cx.producer_name.clone(),
-                metadata: [(with_head::CONSUMER_KEY.to_owned(), "true".to_owned())].into(),
+                metadata: resumes_at
+                    .into_iter()
+                    .chain([(with_head::CONSUMER_KEY.to_owned(), "true".to_owned())])
+                    .collect(),
                 start,
                 ..SubscribeRequest::default()
             })),

@@ -24,6 +24,7 @@ use crate::subscriptions::time_search::{SearchOutcome, SearchPurpose, StartTarge
 use api::admin_command::{AdminReply, StartAt};
 use api::client::{Durability, SubType};
 use api::event::{BrokerError, ClientEvent, ErrorCode};
+use api::offsets::RESUMES_AT;
 use api::properties::mark_replicated;
 use api::request::ONLY_EXISTING;
 use api::share_group::SHARE_CONSUMER;
@@ -77,6 +78,11 @@ impl Clients {
         if replication.replicated.redirect_new_consumer(&spec, log, subs, &replication.links, env) {
             return;
         }
+        if let Some(offset) = spec.consumer.metadata.get(RESUMES_AT).and_then(|text| text.parse().ok())
+            && let Err((code, text)) = crate::offsets::check_resume(offset, log, env.core)
+        {
+            return reject_consumer(&spec.consumer, code, &text, env.out);
+        }
         if let Some(count) = spec.consumer.mqtt_shards() {
             subs.add_mqtt_shards(count, log, env);
         }
@@ -105,6 +111,10 @@ impl Clients {
         {
             return reject_consumer(&spec.consumer, code, &text, env.out);
         }
+        self.add_subscription(spec, path, env);
+    }
+
+    fn add_subscription(&mut self, spec: SubscribeSpec, path: &mut DataPath, env: &mut TopicEnv<'_>) {
         match spec.durability {
             Durability::Durable => {
                 let (name, start, mut properties) = (spec.name.clone(), spec.start, spec.properties.clone());

@@ -29,11 +29,12 @@ pub(crate) fn to_keep(head: &[u8], view: &EntryView, next: u64, log: &TopicLog, 
     let offset = of_head(head)?;
     let is_kept = view.format == EntryFormat::Kafka
         || is_tracked(log, core)
-        || (offset > next && (is_marked(head) || may_become_stream(next == 0, log, core)));
+        || is_marked(head)
+        || (offset > next && may_become_stream(next == 0, log, core));
     is_kept.then_some(offset)
 }
 
-/// Tells the receiving region to keep a gap before this entry. That region cannot know that the topic may be a stream: entries can
+/// Tells the receiving region to keep the offset of this entry. That region cannot know that the topic may be a stream: entries can
 /// arrive before the state topic, which is not even replicated without a primary region.
 pub(crate) fn mark(data: &mut EntryData) {
     let Ok(head) = StoredHead::decode(&data.head) else { return };

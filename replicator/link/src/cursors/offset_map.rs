@@ -111,12 +111,21 @@ pub struct OffsetMap {
     /// When the last displaced record was stored, unless a sync point follows it.
     displaced_ms: Option<u64>,
     remotes: BTreeMap<u8, Remote>,
+    /// The last result of [`Self::gap_after_unknown`] whose runs are forgotten.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    earlier_gap: Option<Range<u64>>,
 }
 
 impl OffsetMap {
     /// Starts at the end of a log.
     pub fn new(own: RegionId, end: u64, has_replicated_records: bool) -> Self {
-        let mut map = Self { own, layout: OffsetLayout::default(), displaced_ms: None, remotes: BTreeMap::new() };
+        let mut map = Self {
+            own,
+            layout: OffsetLayout::default(),
+            displaced_ms: None,
+            remotes: BTreeMap::new(),
+            earlier_gap: None,
+        };
         if end > 0 {
             map.observe(0..end, own, (!has_replicated_records).then_some(0), 0);
         }
@@ -129,6 +138,9 @@ impl OffsetMap {
 
     /// Records the log's next entry, whose first record has this origin offset.
     pub fn observe(&mut self, local: Range<u64>, origin: RegionId, first: Option<u64>, stored_ms: u64) {
+        if first.is_none() && !self.layout.runs.is_empty() {
+            self.earlier_gap = self.gap_after_unknown(false);
+        }
         let layout = &mut self.layout;
         let previous_end = std::mem::replace(&mut layout.end, local.end);
         let runs = layout.runs.entry(origin.0).or_default();
@@ -174,6 +186,31 @@ impl OffsetMap {
     /// The highest end of another region's log. That region can store a record at its origin offset only from there on.
     pub fn remote_end(&self) -> u64 {
         self.remotes.values().map(|remote| remote.layout.end).max().unwrap_or(0)
+    }
+
+    /// Whether a consumer that keeps another region's `offset` could skip records that were stored without their origin offsets, and
+    /// so without the gaps between them. This log starts at `start`.
+    pub fn may_skip_unknown(&self, offset: u64, start: u64, has_other_regions: bool) -> bool {
+        start < offset
+            && self.gap_after_unknown(has_other_regions).is_some_and(|gap| start < gap.start && offset < gap.end)
+    }
+
+    /// From the end of the records with unknown origin offsets to where they may end in another region, if that is later.
+    fn gap_after_unknown(&self, expects_report: bool) -> Option<Range<u64>> {
+        let (own, from) = (self.own.0, self.layout.known_from);
+        let others = self.layout.runs.iter().filter(|(origin, _)| **origin != own);
+        let replicated = others.filter_map(|(_, runs)| Some(runs.first()?.local.start)).min();
+        // This region leaves a gap only up to an end that was reported.
+        let adopted = self.layout.runs_of(own).first().map(|run| run.local.start).filter(|first| *first > from);
+        let layouts = self.remotes.values().map(|remote| &remote.layout);
+        let reported =
+            layouts.map(|there| there.run_from(own, from).map_or(there.end, |run| run.local_from(from))).max();
+        let is_own_first = self.layout.runs_of(own).first().is_some_and(|run| Some(run.local.start) < replicated);
+        let end = match replicated {
+            Some(first) if !is_own_first => first,
+            _ => adopted.or(reported).or(replicated).unwrap_or(if expects_report { u64::MAX } else { from }),
+        };
+        if (1..end).contains(&from) { Some(from..end) } else { self.earlier_gap.clone() }
     }
 
     /// The offset here of a consumer that is at `offset` in another region (I2). This log starts at `start`.

@@ -147,3 +147,32 @@ fn a_failback_rewinds_only_consumers_that_have_not_passed_the_late_records() {
     world.catch_up();
     assert_eq!([25, 32, 38].map(|offset| world.resume((1, 0), offset, 0)), [[10; 2], [12, 10], [38; 2]]);
 }
+
+#[test]
+fn offsets_among_records_that_may_have_lost_a_gap_are_unsafe() {
+    let (east, west) = (RegionId(1), RegionId(2));
+    let refused = |map: &OffsetMap, start| (0..20).filter(|offset| map.may_skip_unknown(*offset, start, true)).max();
+    // West has three of east's records at 0 to 2. In east they end at `end`.
+    for (end, highest) in [(3, None), (8, Some(7))] {
+        let (silent, report) = (OffsetMap::new(west, 3, true), OffsetMap::new(east, end, false).layout);
+        assert_eq!(refused(&silent, 0), Some(19), "nothing is known");
+        assert!(!silent.may_skip_unknown(0, 0, true) && !silent.may_skip_unknown(1, 0, false));
+
+        let mut reported = silent.clone();
+        reported.handle_report(east, report.clone(), 0);
+        assert_eq!(refused(&reported, 0), highest);
+        reported.observe(end..end + 1, west, Some(end), 0);
+        assert_eq!(refused(&reported, 0), highest);
+
+        let mut reported_late = silent.clone();
+        reported_late.observe(3..10, west, Some(3), 0);
+        reported_late.handle_report(east, report, 0);
+        assert_eq!(refused(&reported_late, 0), highest);
+
+        let mut continued = silent;
+        for (offset, is_known) in [(end, true), (end + 1, false), (end + 2, true)] {
+            continued.observe(offset..offset + 1, east, is_known.then_some(offset), 0);
+        }
+        assert_eq!((refused(&continued, 0), refused(&continued, 3)), (highest, None));
+    }
+}
