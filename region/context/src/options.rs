@@ -45,6 +45,8 @@ pub struct BrokerOptions {
     pub pending_bytes_max: u64,
     /// Bytes of recent entries that one topic may cache.
     pub topic_cache_bytes: u64,
+    /// A topic caches more for consumers that are at most this many bytes behind.
+    pub cached_lag_bytes_max: u64,
     /// Bytes that all topics together may cache.
     pub cache_bytes_max: u64,
     /// Maximum number of concurrent connections.
@@ -97,6 +99,7 @@ impl BrokerOptions {
             auth_check: Duration::from_secs(60),
             pending_bytes_max: 64 << 20,
             topic_cache_bytes: 16 << 20,
+            cached_lag_bytes_max: 0,
             cache_bytes_max: 128 << 20,
             connections_max: 50_000,
             ordered_negative_ack: false,

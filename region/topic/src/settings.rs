@@ -231,6 +231,7 @@ impl TopicSettings {
         options.set_segments(self.segments());
         options.local_bookie = Some(core.options.node.node());
         options.cache_bytes_max = core.options.topic_cache_bytes;
+        options.cached_lag_bytes_max = core.options.cached_lag_bytes_max;
         set_rollover(&mut options, core.directory.defaults().rollover);
         if let Some(overrides) = core.options.sim_overrides {
             (options.inline_growth_max, options.page_ledgers) = (4, 2);

@@ -4,7 +4,8 @@
 //! are striped or the range crosses fragments. The first part is requested alone; once the entry size is known, as many further
 //! parts as fit in `bytes_max` are requested in parallel. A part goes to one replica, and to the next one immediately after a
 //! negative or inconclusive response. If a bookie does not respond within `speculate_after`, the next replica is tried as well
-//! and the first good response wins, so a slow bookie costs only that delay rather than a timeout.
+//! and the first good response wins, so a slow bookie costs only that delay rather than a timeout. While the first replica still
+//! wins, all are busy and further requests only add to their load, so the delay grows.
 //!
 //! **States** (of each part)  requested → requested (further replicas) → finished: complete, short or unanswered. A read is done
 //! when its first incomplete part is finished.
@@ -32,6 +33,8 @@ use parts::{Part, PartRequest, PendingRead};
 use std::collections::BTreeSet;
 use std::time::Duration;
 use wire::bookie::{BookieRequest, BookieResponse, ReadOutcome};
+
+const SPECULATION_BACKOFF_MAX: u32 = 16;
 
 /// Maximum number of parts of one read in flight.
 const PARTS_MAX: usize = 16;
@@ -85,13 +88,24 @@ pub struct LedgerReader {
     options: ReaderOptions,
     /// Bookies that are tried only when no other replica is left.
     avoided: BTreeSet<NodeId>,
+    /// Multiplies `speculate_after`.
+    speculation_backoff: u32,
     next_read: u64,
     reads: Vec<PendingRead>,
 }
 
 impl LedgerReader {
     pub fn new(ids: RequestIds, ledger: LedgerId, metadata: LedgerMetadata, options: ReaderOptions) -> Self {
-        Self { ids, ledger, metadata, options, avoided: BTreeSet::new(), next_read: 0, reads: Vec::new() }
+        Self {
+            ids,
+            ledger,
+            metadata,
+            options,
+            avoided: BTreeSet::new(),
+            speculation_backoff: 1,
+            next_read: 0,
+            reads: Vec::new(),
+        }
     }
 
     /// Reads up to `entries_max` entries and about `bytes_max` bytes (at least one entry), starting at `from`. If the ledger is
@@ -134,6 +148,10 @@ impl LedgerReader {
         let sent = part.in_flight.swap_remove(sent);
         match outcome {
             ReadOutcome::Entries(entries) if is_consecutive_from(&entries, part.next) => {
+                if let Some(other) = part.in_flight.iter().map(|other| other.deadline).min() {
+                    let longer = SPECULATION_BACKOFF_MAX.min(4 * self.speculation_backoff);
+                    self.speculation_backoff = if sent.deadline < other { longer } else { 1 };
+                }
                 part.take_entries(entries, sent.count)
             }
             ReadOutcome::NoSuchEntry | ReadOutcome::NoSuchLedger => drop(part.denied.insert(sent.slot)),
@@ -238,7 +256,8 @@ impl LedgerReader {
         // Only the newest request can trigger another speculative read (I5).
         part.in_flight.iter_mut().for_each(|sent| sent.speculate_at = None);
         let more = !untried.without(SlotSet::from_iter([slot])).is_empty();
-        let speculate_at = Some(now.mono + self.options.speculate_after).filter(|at| more && *at < deadline);
+        let speculate_at = Some(now.mono + self.options.speculate_after * self.speculation_backoff)
+            .filter(|at| more && *at < deadline);
         part.in_flight.push(PartRequest { id, to, slot, count, deadline, speculate_at });
     }
 

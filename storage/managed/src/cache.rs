@@ -3,9 +3,12 @@
 //! A ring of the newest confirmed entries. The oldest are evicted first, so entries that all active readers have passed go before
 //! those that they still need.
 //!
+//! Fresh memory is the largest cost of caching, so the ring grows only as far as its readers need. New entries replace consumed
+//! ones, and the ring exceeds its budget only by a lag that a reader has had.
+//!
 //! **Invariants**
 //! - I1  the ring is consecutive in the log: entry `i` of the ring has rank `first_rank + i`.
-//! - I2  `bytes` is the sum of the costs of the entries held, and stays within the budget that was last set.
+//! - I2  `bytes` is the sum of the costs of the entries held, and stays within the last budget or the readers' lag.
 //!
 //! **Out of scope**  Read-ahead blocks (`blocks`), the process-wide budget (the owner sets ours).
 
@@ -14,6 +17,10 @@ use std::collections::VecDeque;
 
 /// Memory that an entry takes besides its bytes.
 const ENTRY_OVERHEAD_BYTES: u64 = 160;
+/// No lag makes the ring longer than this, because an eviction frees all entries in one step.
+const LAG_ENTRIES_MAX: usize = 32 << 10;
+/// A smaller ring keeps its consumed entries.
+const REPLACED_BYTES_MIN: u64 = 64 << 10;
 
 /// What an entry costs in memory, in bytes. A body that is a slice of a larger buffer keeps all of it alive: owners copy
 /// small payloads out of large buffers before they add them.
@@ -43,6 +50,12 @@ pub(crate) struct EntryCache {
     first_rank: u64,
     bytes: u64,
     evicted: u64,
+    /// The size that would have served the readers. It shrinks while it is too small.
+    lag_bytes: u64,
+    /// The rank after the last read of a consumer.
+    consumed_to: u64,
+    /// The largest size that [`Self::replace_consumed`] has left.
+    settled_bytes: u64,
 }
 
 impl EntryCache {
@@ -54,7 +67,37 @@ impl EntryCache {
         assert!(rank == self.first_rank + self.ring.len() as u64, "EntryCache I1: rank {rank} continues the ring");
         self.bytes += cost(&entry);
         self.ring.push_back(entry);
-        self.evict_to(budget);
+        self.fit(budget);
+    }
+
+    /// Evicts down to `budget` bytes, or to the readers' lag.
+    pub(crate) fn fit(&mut self, budget: u64) {
+        let before = self.bytes;
+        while self.bytes > budget && (self.bytes > self.lag_bytes || self.ring.len() > LAG_ENTRIES_MAX) {
+            self.pop();
+        }
+        if self.first_rank > self.consumed_to {
+            self.lag_bytes = self.lag_bytes.saturating_sub((before - self.bytes) / 4);
+        }
+        self.release_if_empty();
+    }
+
+    /// A consumer has missed the ring by reading this far behind the tail. The ring may grow a quarter beyond that, up to `bytes_max`.
+    pub(crate) fn record_lag(&mut self, entries: u64, bytes: u64, bytes_max: u64) {
+        let lag = bytes + entries * ENTRY_OVERHEAD_BYTES;
+        if lag <= bytes_max {
+            self.lag_bytes = self.lag_bytes.max(bytes_max.min(lag + lag / 4));
+        }
+    }
+
+    pub(crate) fn record_consumed(&mut self, end_rank: u64) {
+        self.consumed_to = end_rank;
+    }
+
+    /// Evicts consumed entries, so that the ring is no larger than it had to be before.
+    pub(crate) fn replace_consumed(&mut self) {
+        self.evict_before(self.consumed_to, self.settled_bytes.max(REPLACED_BYTES_MIN));
+        self.settled_bytes = self.settled_bytes.max(self.bytes);
     }
 
     /// Entries from this rank on, or `None` when the ring does not hold it.
@@ -70,12 +113,12 @@ impl EntryCache {
         rank >= self.first_rank && rank - self.first_rank < self.ring.len() as u64
     }
 
-    /// Evicts the oldest entries until at most `bytes` are held.
+    /// Evicts the oldest entries until at most `bytes` are held, whatever the readers' lag.
     pub(crate) fn evict_to(&mut self, bytes: u64) {
-        while self.bytes > bytes {
-            self.pop();
+        if self.bytes > bytes {
+            (self.lag_bytes, self.settled_bytes) = (0, 0);
         }
-        self.release_if_empty();
+        self.fit(bytes);
     }
 
     /// Evicts entries before `rank` until at most `bytes` are held.
@@ -142,6 +185,37 @@ mod tests {
         assert_eq!(positions(13, 1, u64::MAX), [8]);
         assert_eq!(positions(12, 9, 250), [7, 8]);
         assert_eq!(positions(12, 9, 0), [7], "the first entry comes whatever the bound");
+    }
+
+    #[test]
+    fn new_entries_replace_only_consumed_ones() {
+        let mut cache = EntryCache::default();
+        let add = |cache: &mut EntryCache, ranks: std::ops::Range<u64>| {
+            ranks.for_each(|rank| cache.push(rank, entry(0), u64::MAX));
+            cache.replace_consumed();
+            cache.first_rank
+        };
+        assert_eq!(add(&mut cache, 0..1000), 0);
+        cache.record_consumed(600);
+        assert_eq!(add(&mut cache, 1000..1100), 100);
+        assert_eq!(add(&mut cache, 1100..3000), 600);
+    }
+
+    #[test]
+    fn the_ring_grows_to_a_lag_within_the_limit_and_shrinks_when_that_does_not_help() {
+        let (mut cache, size) = (EntryCache::default(), cost(&entry(0)));
+        let add = |cache: &mut EntryCache, ranks: std::ops::Range<u64>| {
+            ranks.for_each(|rank| cache.push(rank, entry(0), 10 * size));
+            cache.ring.len()
+        };
+        cache.record_lag(201, 20_100, 200 * size);
+        assert_eq!(add(&mut cache, 0..100), 10);
+        cache.record_lag(100, 10_000, 200 * size);
+        assert_eq!(add(&mut cache, 100..200), 110);
+        assert_eq!(add(&mut cache, 200..1000), 10);
+        cache.record_lag(100, 10_000, 200 * size);
+        cache.evict_to(0);
+        assert_eq!(add(&mut cache, 1000..1100), 10, "memory is short");
     }
 
     #[test]

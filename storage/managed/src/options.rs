@@ -112,6 +112,8 @@ pub struct ManagedOptions {
     pub checkpoint: CheckpointRule,
     /// Bytes of recent and read-ahead entries this topic may hold in memory.
     pub cache_bytes_max: u64,
+    /// The tail cache grows beyond `cache_bytes_max` for readers that are at most this many bytes behind.
+    pub cached_lag_bytes_max: u64,
     /// Target size of one catch-up read from the bookies, in bytes.
     pub read_block_bytes: u32,
     /// The cursor ledger is replaced by a snapshot beyond this many bytes.
@@ -168,6 +170,7 @@ impl ManagedOptions {
             unsubscribed: UNSUBSCRIBED,
             checkpoint: CheckpointRule::Unused,
             cache_bytes_max: 4 << 20,
+            cached_lag_bytes_max: 0,
             read_block_bytes: 1 << 20,
             cursor_log_bytes_max: 4 << 20,
             summary_every: 32,

@@ -67,6 +67,16 @@ impl ReadPath {
         read
     }
 
+    /// Sizes the tail cache by the outcome of a consumer's read at `from`.
+    pub(crate) fn observe_consumer(&mut self, from: Position, read: &Read, chain: &Chain, lag_bytes_max: u64) {
+        let rank = chain.rank_from(from);
+        match read {
+            Read::Ready(entries) => self.cache.record_consumed(rank + entries.len() as u64),
+            Read::Pending(_) => self.cache.record_lag(chain.end_rank() - rank, chain.bytes_after(from), lag_bytes_max),
+            Read::AtTail | Read::Busy => (),
+        }
+    }
+
     pub(crate) fn read_at_time(&mut self, from: Position, time_ms: u64, env: ReadEnv<'_>) -> Read {
         self.reads.or_default().read_at_time(from, time_ms, &mut env.with_cache(&self.cache))
     }
@@ -174,9 +184,9 @@ impl ReadPath {
 
     /// Evicts until ring and blocks fit the budget.
     pub(crate) fn fit(&mut self, budget: u64) {
-        self.cache.evict_to(self.ring_bytes_max(budget));
+        self.cache.fit(self.ring_bytes_max(budget));
         if let Some(reads) = self.reads.if_used() {
-            reads.blocks_mut().evict_to(budget - self.cache.bytes());
+            reads.blocks_mut().evict_to(budget.saturating_sub(self.cache.bytes()).max(budget / 2));
         }
     }
 
@@ -186,6 +196,10 @@ impl ReadPath {
             let rank = cursors.slowest().map_or(u64::MAX, |mark| chain.rank_from(mark.next()));
             self.cache.evict_before(rank, kept_bytes);
         }
+    }
+
+    pub(crate) fn replace_consumed(&mut self) {
+        self.cache.replace_consumed();
     }
 
     /// Evicts the blocks that every cursor has acknowledged, so that they do not displace what is read ahead for other logs.

@@ -90,6 +90,8 @@ pub(crate) struct Reads {
     fetched: (u64, u64),
     /// The mean cost of an entry in the last block; 0 before the first.
     entry_bytes: u64,
+    /// A bookie ends a block with its log file, which has little of each ledger if many share it.
+    is_last_block_short: bool,
 }
 
 base::untouched!(Reads);
@@ -136,6 +138,10 @@ impl Reads {
     fn read_ahead(&mut self, ahead: ReadAhead, from: u64, scope: &mut ReadScope<'_>) {
         let (budget, burst) = (scope.cx.options.cache_bytes_max, self.burst.read_ahead_bytes_max());
         if budget.min(burst) < u64::from(scope.cx.options.read_block_bytes) * 2 || !self.blocks.may_read_ahead() {
+            return;
+        }
+        // Interleaved logs share the disk's reads only while none is far ahead of the others.
+        if self.is_last_block_short {
             return;
         }
         let (mut rank, mut wanted) = (ahead.rank, ahead.bytes.min(budget / 4).min(burst));
@@ -278,6 +284,8 @@ impl Reads {
             return;
         }
         self.entry_bytes = entries.iter().map(cost).sum::<u64>() / entries.len().max(1) as u64;
+        let is_short = end < fetch.end_rank && self.entry_bytes * (end - first) < fetch.bytes_max / 2;
+        self.is_last_block_short = is_short && !is_released(first, scope);
         self.blocks.insert(first, entries);
         if taken_to > first {
             self.blocks.record_read(taken_to);

@@ -59,6 +59,8 @@ pub(crate) struct Session {
     /// Credentials waiting for their issuer's keys.
     pub pending_auth: Option<KeyWait>,
     pub host_route: Option<HostRoute>,
+    /// The topic that dispatches first when the window reopens.
+    pub next_woken: base::OwnerId,
 }
 
 impl Session {
@@ -77,6 +79,7 @@ impl Session {
             since_ms: now.wall_ms,
             pending_auth: None,
             host_route: None,
+            next_woken: base::OwnerId(0),
         }
     }
 

@@ -83,6 +83,7 @@ pub struct Resources {
     pub connections_max: u64,
     /// The entry cache without the part that only spare memory adds.
     needed_cache_bytes: u64,
+    cached_lag_bytes_max: u64,
     bulk_write_percent: u32,
     bulk_read_percent: u32,
 }
@@ -94,6 +95,7 @@ impl Resources {
             pending_bytes_max: self.publish_buffer_bytes / self.shards as u64,
             cache_bytes_max: self.entry_cache_bytes / self.shards as u64,
             topic_cache_bytes: self.topic_cache_bytes,
+            cached_lag_bytes_max: self.cached_lag_bytes_max,
             connections_max: self.connections_max,
             ..options
         }
@@ -175,10 +177,11 @@ impl ServerConfig {
         let budget = |mebibytes: usize, fraction: u64| (mebibytes as u64 * MIB).min(limit / fraction);
         let entry_cache = budget(64 * cores.max(shards).max(2), 8).max(CACHE_BYTES_MIN * shards as u64);
         let needed_cache_bytes = given.entry_cache_bytes.unwrap_or(entry_cache);
-        // Spare memory serves more topics, not more of one topic, whose entries are cheap to read from the log.
+
         let entry_cache_bytes = given.entry_cache_bytes.unwrap_or_else(|| entry_cache.max(limit / 16));
         let shard_cache = needed_cache_bytes / shards as u64;
         let topic_cache = (shard_cache / 8).clamp(16 * MIB, 64 * MIB).min(shard_cache / 2);
+        let spare_cache = (entry_cache_bytes - needed_cache_bytes) / shards as u64;
         let block_cache = budget(32 * cores.max(disks).max(2), 16).max(CACHE_BYTES_MIN * disks as u64);
         let publish_buffer = budget(64 * shards, 16).max(PENDING_BYTES_CONN_MAX * shards as u64);
         Resources {
@@ -193,6 +196,7 @@ impl ServerConfig {
             entry_cache_bytes,
             topic_cache_bytes: given.topic_cache_bytes.unwrap_or(topic_cache).min(entry_cache_bytes / shards as u64),
             needed_cache_bytes,
+            cached_lag_bytes_max: given.topic_cache_bytes.map_or(spare_cache / 4, |_| 0),
             log_extent_bytes: limit / 32,
             block_cache_bytes: given.block_cache_bytes.unwrap_or(block_cache),
             publish_buffer_bytes: given.publish_buffer_bytes.unwrap_or(publish_buffer),

@@ -21,7 +21,7 @@ const EXTENT_MEMORY_BYTES: u64 = EXTENT_BYTES / 8 * 9;
 const LOAD_AFTER_BYTES: u64 = 48 << 10;
 pub(crate) const IDLE_MAX: Duration = Duration::from_secs(5);
 /// An extent that is nearly all read gives up its memory after this time, because fresh memory costs more than the read.
-const CONSUMED_IDLE_MAX: Duration = Duration::from_millis(250);
+const CONSUMED_IDLE_MAX: Duration = Duration::from_millis(50);
 const WASTE_PENALTY: u64 = 2;
 
 /// A file, and the offset at which the extent starts.

@@ -89,7 +89,11 @@ impl ManagedLedger {
             return Read::Busy;
         }
         let (read_path, env) = self.read_env(now, fx);
-        read_path.read(from, ReadLimits { entries_max, bytes_max, is_sparse: false }, env)
+        let read = read_path.read(from, ReadLimits { entries_max, bytes_max, is_sparse: false }, env);
+        if self.cursors.set().slowest().is_some() {
+            self.read_path.observe_consumer(from, &read, &self.chain, self.cx.options.cached_lag_bytes_max);
+        }
+        read
     }
 
     /// Like [`Self::read`], for random access: a cache miss fetches only the requested entries and does not cache them.
@@ -102,12 +106,12 @@ impl ManagedLedger {
     }
 
     /// Evicts tail entries that every cursor has acknowledged, keeping `kept_bytes` for new readers. A log with a retention and
-    /// no cursor evicts nothing: its readers, such as Kafka's consumers, keep their positions elsewhere.
+    /// no cursor keeps what is unread: its readers, such as Kafka's consumers, keep their positions elsewhere.
     pub fn evict_consumed(&mut self, kept_bytes: u64) {
         let retention = self.cx.options.retention;
         let retains = retention.bytes != Some(0) && retention.time.is_none_or(|time| !time.is_zero());
         if retains && self.cursors.set().slowest().is_none() {
-            return;
+            return self.read_path.replace_consumed();
         }
         self.read_path.evict_consumed(kept_bytes, self.cursors.set(), &self.chain);
     }

@@ -125,10 +125,15 @@ impl Consumers {
         self.by_conn.values_mut().for_each(|own| own.redirected.retain(|_, consumer| consumer.until > at));
     }
 
-    /// Resumes dispatch to a connection that became writable.
+    /// Resumes dispatch to a connection that became writable. Its topics fill the window in turn.
     pub(crate) fn wake(&self, conn: ConnId, env: &mut SessionEnv<'_>) {
         let slots: BTreeSet<OwnerId> = self.of(conn).map(|(_, handle)| handle.slot).collect();
-        for slot in slots {
+        let Some(session) = env.sessions.get_mut(&conn) else { return };
+        for &slot in slots.range(session.next_woken..).chain(slots.range(..session.next_woken)) {
+            if !env.router.out.writable(conn) {
+                session.next_woken = slot;
+                break;
+            }
             env.router.with_persistent(slot, |topic, env| {
                 if topic.is_ready() {
                     topic.wake_all(env);

@@ -56,6 +56,9 @@ fn budgets_are_divided_among_shards_and_disks() {
 fn spare_memory_enlarges_the_entry_cache_and_makes_no_setting_invalid() {
     let resources = config(2, 65_536, "memory_limit_bytes=32GiB block_cache_bytes=21GiB").unwrap().resources();
     assert_eq!((resources.entry_cache_bytes, resources.topic_cache_bytes), (2048 * MIB, 16 * MIB));
+    assert_eq!(resources.broker_options(standard()).cached_lag_bytes_max, 480 * MIB);
+    let limited = config(2, 65_536, "topic_cache_bytes=16MiB").unwrap().resources();
+    assert_eq!(limited.broker_options(standard()).cached_lag_bytes_max, 0);
 }
 
 #[test]
