@@ -8,12 +8,17 @@ const OVERFLOW: u32 = 0x82f6_3b78;
 /// The polynomial 1.
 const ONE: u32 = 1 << 31;
 
-/// Element `k` is the factor that appending 2^k bytes applies to a checksum.
-const FACTORS: [u32; usize::BITS as usize] = {
-    let mut factors = [ONE >> 8; usize::BITS as usize];
-    let mut k = 1;
+/// Element `[k][n]` is the factor that appending n × 256^k bytes applies to a checksum.
+static FACTORS: [[u32; 256]; size_of::<usize>()] = {
+    let mut factors = [[ONE; 256]; size_of::<usize>()];
+    let (mut k, mut step) = (0, ONE >> 8);
     while k < factors.len() {
-        factors[k] = multiply(factors[k - 1], factors[k - 1]);
+        let mut n = 1;
+        while n < 256 {
+            factors[k][n] = multiply(factors[k][n - 1], step);
+            n += 1;
+        }
+        step = multiply(factors[k][255], step);
         k += 1;
     }
     factors
@@ -28,17 +33,38 @@ const fn multiply(left: u32, right: u32) -> u32 {
     sum
 }
 
+/// Equal to [`multiply`]. An integer product of every fourth bit has room for its carries, and the CRC instruction reduces it.
+fn multiply_fast(left: u32, right: u32) -> u32 {
+    const MASK: u64 = 0x1111_1111_1111_1111;
+    let part = |value: u32, phase: u32| u64::from(value) & (MASK << (phase % 4));
+    let mut product = 0_u64;
+    for phase in 0..4 {
+        let sum = (0..4).fold(0_u64, |sum, own| sum ^ part(left, own).wrapping_mul(part(right, 4 + phase - own)));
+        product |= (sum & (MASK << phase)) << 1;
+    }
+    (product >> 32) as u32 ^ !crc32c::crc32c_append(u32::MAX, &product.to_le_bytes()[..4])
+}
+
 /// The checksum of a buffer with checksum `front` followed by `back_bytes` bytes with checksum `back`.
 pub(crate) fn combine(front: u32, back: u32, back_bytes: usize) -> u32 {
-    let factors = FACTORS.iter().enumerate().filter(|(k, _)| (back_bytes >> k) & 1 == 1);
-    factors.fold(front, |moved, (_, factor)| multiply(moved, *factor)) ^ back
+    let digits = FACTORS.iter().zip(back_bytes.to_le_bytes()).filter(|(_, digit)| *digit != 0);
+    digits.fold(front, |moved, (factors, digit)| multiply_fast(moved, factors[usize::from(digit)])) ^ back
 }
 
 #[cfg(test)]
 mod tests {
-    use super::combine;
+    use super::{combine, multiply, multiply_fast};
     use crate::Rng;
     use crc32c::crc32c;
+
+    #[test]
+    fn both_multiplications_agree() {
+        let mut rng = Rng::new(1);
+        for both in (0..10_000).map(|_| rng.next_u64()).chain([0, u64::MAX]) {
+            let (left, right) = ((both >> 32) as u32, both as u32);
+            assert_eq!(multiply_fast(left, right), multiply(left, right), "{both:x}");
+        }
+    }
 
     #[test]
     fn combine_matches_the_whole_checksum_at_any_split() {

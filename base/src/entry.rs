@@ -12,7 +12,7 @@ pub struct Entry {
 }
 
 /// Below this size, rehashing the bytes is faster than combining two checksums.
-const COMBINE_BYTES_MIN: usize = 4096;
+const COMBINE_BYTES_MIN: usize = 512;
 
 /// An entry as storage sees it: opaque bytes in two parts, so that the broker can prepend its own header (`head`) without copying
 /// the payload (`body`), which stays a slice of the socket buffer. Storage preserves the boundary.

@@ -12,9 +12,9 @@
 //! **Tests**  `tests/properties.rs`, `tests/conformance.rs`, fuzz targets `frame_splitter` and `base_command`.
 
 use crate::protobuf::{self, FieldReader, FieldValue};
-use crate::pulsar::{BaseCommand, CommandMessage, CommandSend, CommandSendReceipt, base_command};
+use crate::pulsar::{BaseCommand, CommandMessage, CommandSend, CommandSendReceipt, MessageIdData, base_command};
 use crate::split;
-use bytes::{BufMut, Bytes, BytesMut};
+use bytes::{Buf, BufMut, Bytes, BytesMut};
 use prost::Message;
 
 /// Bytes of the command size field.
@@ -30,6 +30,12 @@ const READ_PADDING: u32 = 64 * 1024;
 const COMMAND_MAX: u32 = 2 * 1024 * 1024;
 /// Largest frame before the handshake is done, in bytes: two tokens of 32 KiB (a proxy's and its client's) plus overhead.
 const HANDSHAKE_FRAME_MAX: u32 = 80 * 1024;
+/// Maximum bytes of the SEND frames that share an allocation.
+pub const RUN_BYTES_MAX: usize = 16 * 1024;
+/// Largest frame in such a run, in bytes.
+pub const RUN_FRAME_BYTES_MAX: usize = RUN_BYTES_MAX / 4;
+/// Bytes of both size fields.
+const SIZES_BYTES: usize = 8;
 
 /// How large frames may be. Sizes in bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -66,7 +72,7 @@ fn remedy(frame_max: u32) -> String {
     }
 }
 
-/// One frame: its command and everything after it. Both are slices of the read buffer.
+/// One frame: its command and everything after it. Both are slices of the read buffer, or of a run's copy.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RawFrame {
     pub command: Bytes,
@@ -122,10 +128,44 @@ impl FrameSplitter {
             self.check_command(total_size, u32::from_be_bytes(*command_size))?;
         }
         let Some(mut frame) = split::take_frame(buf, total_size) else { return Ok(None) };
-        let command_size = bytes::Buf::get_u32(&mut frame);
+        let command_size = frame.get_u32();
         let command = frame.split_to(usize::try_from(command_size).unwrap_or(frame.len()));
         let payload = if frame.is_empty() { None } else { Some(frame) };
         Ok(Some(RawFrame { command, payload }))
+    }
+
+    /// Moves a run of up to `count_max` small SEND frames of one producer from the front of `buf` to `frames`, and returns their
+    /// number. They are copied to one allocation, because a topic stores and evicts them together. Any other frame, and any
+    /// error, is left to [`Self::next`].
+    pub fn take_run(&self, buf: &mut BytesMut, count_max: usize, frames: &mut Vec<RawFrame>) -> usize {
+        let (mut count, mut bytes, mut first) = (0, 0, None);
+        while count < count_max
+            && let Some((producer, len)) = self.peek_small_send(&buf[bytes..buf.len().min(RUN_BYTES_MAX)])
+            && *first.get_or_insert(producer) == producer
+        {
+            (count, bytes) = (count + 1, bytes + len);
+        }
+        let mut run = Bytes::copy_from_slice(&buf[..bytes]);
+        buf.advance(bytes);
+        frames.extend((0..count).map(|_| {
+            let (total_size, command_size) = (run.get_u32(), run.get_u32());
+            let command = run.split_to(command_size as usize);
+            RawFrame { command, payload: Some(run.split_to((total_size - COMMAND_SIZE_BYTES - command_size) as usize)) }
+        }));
+        count
+    }
+
+    /// The producer and length of the first frame, if it is complete and may be part of a run.
+    fn peek_small_send(&self, mut bytes: &[u8]) -> Option<(u64, usize)> {
+        let (total_size, command_size) = (bytes.try_get_u32().ok()?, bytes.try_get_u32().ok()?);
+        self.check_total(total_size).ok()?;
+        self.check_command(total_size, command_size).ok()?;
+        let content = bytes.get(..(total_size - COMMAND_SIZE_BYTES) as usize)?;
+        let ((command, payload), len) = (content.split_at(command_size as usize), SIZES_BYTES + content.len());
+        if payload.is_empty() || len > RUN_FRAME_BYTES_MAX {
+            return None;
+        }
+        Some((decode_send_fast(command)?.producer_id, len))
     }
 
     fn check_total(&self, total_size: u32) -> Result<(), FrameError> {
@@ -164,10 +204,25 @@ pub fn decode_command(command: &Bytes) -> Result<BaseCommand, FrameError> {
 
 /// Fast path for a SEND in the layout that every client writes: the type, then its field of less than 128 bytes, then nothing.
 /// Returns the same as [`decode_command`] without walking the envelope; `None` for other layouts.
+#[inline]
 pub fn decode_send_fast(command: &[u8]) -> Option<CommandSend> {
     const SEND: u8 = base_command::Type::Send as u8;
     let (length, part) = command.strip_prefix(&[TYPE_KEY, SEND, SEND << 3 | LENGTH_DELIMITED])?.split_first()?;
-    (*length < 0x80 && usize::from(*length) == part.len()).then(|| CommandSend::decode(part).ok())?
+    if *length >= 0x80 || usize::from(*length) != part.len() {
+        return None;
+    }
+    let (mut send, mut rest) = (CommandSend::default(), part);
+    while let Some(key) = rest.split_off_first() {
+        // The keys of varint fields 1, 2, 3 and 6. Only transactions, chunks and markers have others.
+        match (*key, prost::encoding::decode_varint(&mut rest)) {
+            (0x08, Ok(value)) => send.producer_id = value,
+            (0x10, Ok(value)) => send.sequence_id = value,
+            (0x18, Ok(value)) => send.num_messages = Some(protobuf::int32(value)),
+            (0x30, Ok(value)) => send.highest_sequence_id = Some(value),
+            _ => return CommandSend::decode(part).ok(),
+        }
+    }
+    Some(send)
 }
 
 /// Reads the envelope only: the type, and whether the part that belongs to it is the one that is there.
@@ -211,7 +266,38 @@ pub fn encode_command_into(command: &BaseCommand, out: &mut BytesMut) {
 
 /// Appends a whole SEND_RECEIPT frame.
 pub fn encode_receipt(command: &CommandSendReceipt, out: &mut BytesMut) {
-    put_enveloped(base_command::Type::SendReceipt, command, 0, out);
+    const KIND: u8 = base_command::Type::SendReceipt as u8;
+    const START: usize = SIZES_BYTES + 4;
+    let is_plain = |id: &&MessageIdData| {
+        **id == MessageIdData { ledger_id: id.ledger_id, entry_id: id.entry_id, ..MessageIdData::default() }
+    };
+    let Some(id) = command.message_id.as_ref().filter(is_plain) else {
+        return put_enveloped(base_command::Type::SendReceipt, command, 0, out);
+    };
+    // Five fields have at most 55 bytes, so each length is one byte, which is filled in afterwards.
+    let mut frame = [0_u8; START + 2 + 55];
+    let at = put_varint_field(1, command.producer_id, &mut frame, START);
+    let id_at = put_varint_field(2, command.sequence_id, &mut frame, at) + 2;
+    let at = put_varint_field(1, id.ledger_id, &mut frame, id_at);
+    let at = put_varint_field(2, id.entry_id, &mut frame, at);
+    frame[id_at - 2..id_at].copy_from_slice(&[3 << 3 | LENGTH_DELIMITED, (at - id_at) as u8]);
+    let end = command.highest_sequence_id.map_or(at, |highest| put_varint_field(4, highest, &mut frame, at));
+    let len = (end - START) as u8;
+    frame[..SIZES_BYTES].copy_from_slice(&[0, 0, 0, len + 8, 0, 0, 0, len + 4]);
+    frame[SIZES_BYTES..START].copy_from_slice(&[TYPE_KEY, KIND, KIND << 3 | LENGTH_DELIMITED, len]);
+    out.extend_from_slice(&frame[..end]);
+}
+
+/// Writes a field with a number below 16 at `at`, and returns its end.
+fn put_varint_field(number: u8, mut value: u64, out: &mut [u8], mut at: usize) -> usize {
+    out[at] = number << 3;
+    while value >= 0x80 {
+        at += 1;
+        out[at] = value as u8 | 0x80;
+        value >>= 7;
+    }
+    out[at + 1] = value as u8;
+    at + 2
 }
 
 /// Appends a MESSAGE frame to `out` as two buffers: its header, and `body` itself, not copied. `body` is what a producer sent

@@ -20,7 +20,7 @@ mod replicated;
 mod view;
 
 // How large a body may be follows from the frames that carry it.
-pub use crate::frame::body_bytes_max;
+pub use crate::frame::{RUN_BYTES_MAX, RUN_FRAME_BYTES_MAX, body_bytes_max};
 pub use batch::{
     BATCH_MESSAGES_MAX, BatchBuilder, BatchMessage, BatchView, PULSAR_BATCH_MESSAGES_MAX, last_sequence_id,
     latest_event_time,

@@ -17,7 +17,7 @@
 //! **Tests**  `tests/conformance.rs`, `tests/properties.rs`.
 
 use base::{EntryId, LedgerId, Position, RegionId, TxnId};
-use bytes::{Buf, BufMut, BytesMut};
+use bytes::{Buf, BufMut, Bytes, BytesMut};
 
 /// Which protocol's bytes the body holds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -151,6 +151,28 @@ impl StoredHead {
         }
     }
 
+    /// Like [`Self::encode_with`], into a small allocation of its own, because a head lives as long as its entry.
+    ///
+    /// # Panics
+    /// As [`StoredHead::encode`].
+    pub fn encoded(&self, txn: Option<TxnId>, key: Option<DedupKey<'_>>) -> Bytes {
+        /// Without a transaction or key.
+        const PLAIN_BYTES_MAX: usize = 40;
+        if txn.is_some() || key.is_some() {
+            let mut out = BytesMut::with_capacity(PLAIN_BYTES_MAX);
+            self.encode_with(txn, key, &mut out);
+            return out.freeze();
+        }
+        let mut array = [0_u8; PLAIN_BYTES_MAX];
+        let mut rest = &mut array[..];
+        self.write(VERSION, &mut rest);
+        let len = PLAIN_BYTES_MAX - rest.len();
+        // Unlike a vector, an array shares its allocation with the reference count.
+        let mut head = Bytes::from_owner(array);
+        head.truncate(len);
+        head
+    }
+
     /// The transaction that an encoded head names.
     pub fn txn_of(head: &[u8]) -> Option<TxnId> {
         let [VERSION_TXN | VERSION_TXN_DEDUP_KEY, rest @ ..] = head else { return None };
@@ -159,7 +181,7 @@ impl StoredHead {
         read_txn(&mut rest).ok()
     }
 
-    fn write(&self, version: u8, out: &mut BytesMut) {
+    fn write(&self, version: u8, out: &mut impl BufMut) {
         out.put_u8(version);
         out.put_u8(self.format.number());
         out.put_u64(self.broker_timestamp_ms);

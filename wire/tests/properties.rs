@@ -24,6 +24,7 @@ fn split(stream: &[u8], chunks: &[usize], limits: FrameLimits) -> Result<Vec<Raw
         let (now, later) = rest.split_at((*chunk).min(rest.len()));
         buf.extend_from_slice(now);
         rest = later;
+        splitter.take_run(&mut buf, 3, &mut frames);
         while let Some(frame) = splitter.next(&mut buf)? {
             frames.push(frame);
         }
@@ -35,7 +36,43 @@ fn split(stream: &[u8], chunks: &[usize], limits: FrameLimits) -> Result<Vec<Raw
     Ok(frames)
 }
 
+#[test]
+fn a_run_ends_at_another_producer_at_its_size_limit_and_at_a_large_frame() {
+    let mut pieces = Vec::new();
+    for (producer_id, count, bytes) in [(1, 3, 10), (2, 20, 1000), (2, 1, 5000)] {
+        let (send, body) = (CommandSend { producer_id, ..CommandSend::default() }, Bytes::from(vec![7_u8; bytes]));
+        (0..count).for_each(|_| encode_send(&send, &body, &mut pieces));
+    }
+    let stream: Vec<u8> = pieces.concat();
+    let (mut buf, mut frames) = (BytesMut::from(&stream[..]), Vec::new());
+    let splitter = FrameSplitter::new(FrameLimits::connected(1024));
+    let runs = [2, 99, 99, 99, 99].map(|count_max| splitter.take_run(&mut buf, count_max, &mut frames));
+    assert_eq!((runs, frames.len(), buf.len()), ([2, 1, 16, 4, 0], 23, 5016));
+}
+
 proptest! {
+    #[test]
+    fn the_receipt_fast_path_agrees_with_the_full_encoder(
+        (producer, sequence, highest) in any::<(u64, u64, Option<u64>)>(),
+        position in any::<Option<(u64, i64)>>(),
+        shift in 0_u32..64,
+    ) {
+        let position = position.map(|(ledger, entry)| {
+            base::Position { ledger: base::LedgerId(ledger >> shift), entry: base::EntryId(entry >> shift) }
+        });
+        let receipt = wire::commands::receipt(producer >> shift, sequence, highest, position);
+        let mut out = BytesMut::new();
+        wire::frame::encode_receipt(&receipt, &mut out);
+        prop_assert_eq!(out.freeze(), wire::frame::encode_command(&receipt.into()));
+    }
+
+    #[test]
+    fn a_head_is_the_same_in_an_allocation_of_its_own(head in stored_head()) {
+        let mut out = BytesMut::new();
+        head.encode(&mut out);
+        prop_assert_eq!(head.encoded(None, None), out.freeze());
+    }
+
     #[test]
     fn the_send_fast_path_agrees_with_the_full_decoder(
         (producer_id, sequence_id, highest_sequence_id) in any::<(u64, u64, Option<u64>)>(),

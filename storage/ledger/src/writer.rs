@@ -181,13 +181,13 @@ impl LedgerWriter {
     ) -> Result<EntryId, AddError> {
         self.check_add(data.len())?;
         let expected = self.last_added().next();
-        let entry = self.pending.push(ctx, data.clone(), now.mono + self.options.add_timeout);
+        let slots = self.metadata.replication.write_set(expected).without(self.masked());
+        self.send_adds(now, expected, &data, slots, cached && self.may_cache(), fx);
+        let entry = self.pending.push(ctx, data, now.mono + self.options.add_timeout);
         self.pending.set_cached(cached && entry > EntryId(0)); // `caching` I1
         assert!(entry == expected, "LedgerWriter I2: {entry} follows {expected}");
         let within = self.pending.len() <= self.options.pending_adds_max || self.pending.len() == 1;
         assert!(within, "LedgerWriter I6: {} pending adds", self.pending.len());
-        let slots = self.metadata.replication.write_set(entry).without(self.masked());
-        self.send_adds(now, entry, &data, slots, cached && self.may_cache(), fx);
         if self.replace_at.is_some() {
             self.start_change(now, fx);
         }

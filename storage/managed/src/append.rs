@@ -43,6 +43,8 @@ struct CurrentLedger {
     entries: u64,
     bytes: u64,
     opened: Mono,
+    /// Empty between inputs; kept so that an add and its response allocate no list.
+    effects: WriterEffects,
 }
 
 #[derive(Debug)]
@@ -105,6 +107,7 @@ impl Appender {
     ) -> Vec<WriterEvent> {
         let mut inner = Effects::new();
         if let Some(current) = self.current_mut() {
+            std::mem::swap(&mut inner, &mut current.effects);
             current.writer.require_acks(now, cx.options.acks_min, &mut inner);
         }
         while let Tail::Open(current) = &mut self.tail {
@@ -134,7 +137,11 @@ impl Appender {
         if !self.queued.is_empty() && !matches!(self.tail, Tail::Open(_)) {
             self.begin_ledger(now, cx, store, fx);
         }
-        relay_all(&mut inner, fx)
+        let events = relay_all(&mut inner, fx);
+        if let Some(current) = self.current_mut() {
+            current.effects = inner;
+        }
+        events
     }
 
     /// Allocates an id, then registers the next ledger once the previous one is closed.
@@ -218,7 +225,8 @@ impl Appender {
             panic!("Appender I1: one ledger at a time")
         };
         let writer = cx.writer(ledger, VersionedMetadata { metadata, version });
-        self.tail = Tail::Open(Box::new(CurrentLedger { writer, cipher, entries: 0, bytes: 0, opened: now.mono }));
+        let current = CurrentLedger { writer, cipher, entries: 0, bytes: 0, opened: now.mono, effects: Effects::new() };
+        self.tail = Tail::Open(Box::new(current));
     }
 
     /// Removes the oldest add, which the writer has confirmed.
@@ -255,6 +263,7 @@ impl Appender {
         base::release_if_empty(&mut self.queued);
         if let Some(current) = self.current_mut() {
             current.writer.shrink();
+            current.effects = Effects::new();
         }
     }
 
@@ -290,9 +299,8 @@ impl Appender {
         fx: &mut Fx,
     ) -> Option<Vec<WriterEvent>> {
         let current = self.current_mut().filter(|current| current.writer.owns(response.id()))?;
-        let mut inner = Effects::new();
-        current.writer.handle_add_response(now, from, response, &mut inner);
-        Some(relay_all(&mut inner, fx))
+        current.writer.handle_add_response(now, from, response, &mut current.effects);
+        Some(relay_all(&mut current.effects, fx))
     }
 
     /// Handles a metadata response for the writer; `None` if it is not ours.

@@ -228,6 +228,9 @@ pub(crate) fn relay<E>(effect: LedgerEffect<E>, fx: &mut Fx) -> Option<E> {
 
 /// Forwards all effects and collects the events.
 pub(crate) fn relay_all<E>(inner: &mut Effects<LedgerEffect<E>>, fx: &mut Fx) -> Vec<E> {
+    if inner.is_empty() {
+        return Vec::new();
+    }
     inner.drain().filter_map(|effect| relay(effect, fx)).collect()
 }
 

@@ -36,15 +36,16 @@ use api::client::ProducerKey;
 use api::event::{BrokerError, ClientEvent};
 use api::request::PublishRequest;
 use base::{EntryData, Mono, Position, RegionName, TxnId};
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use entry::EntryView;
 use entry::kafka::{self, ProducerSequence};
 use std::collections::VecDeque;
-use wire::payload;
+use wire::payload::{self, RUN_BYTES_MAX, RUN_FRAME_BYTES_MAX};
 use wire::stored::{DedupKey, EntryFormat, Origin, StoredHead};
 
-/// Maximum size of an entry's head, in bytes.
-const HEAD_BYTES: usize = 40;
+/// A run of sends shares one allocation, so stored messages keep their rejected or duplicate neighbours in memory, which no budget
+/// counts. After such a message, this many get allocations of their own. That bounds the waste to 16 bytes per entry.
+const COPIES_AFTER_UNSTORED: u16 = (RUN_BYTES_MAX / 16) as u16;
 
 /// Minimum bytes charged for a rejected message while its error is queued.
 const REJECTED_BYTES_MIN: u64 = 256;
@@ -171,6 +172,8 @@ pub struct PublishQueue {
     has_closing_producers: bool,
     /// Set while the topic waits for these receipts in order to close: the deadline for closing.
     close_by: Option<Mono>,
+    /// See [`COPIES_AFTER_UNSTORED`].
+    copies_left: u16,
 }
 
 impl PublishQueue {
@@ -199,6 +202,7 @@ impl PublishQueue {
 
     /// Sends a producer's close event after the responses to its publishes, or now if none is in flight.
     pub(crate) fn close_in_order(&mut self, key: ProducerKey, event: ClientEvent, env: &mut TopicEnv<'_>) {
+        self.copies_left = COPIES_AFTER_UNSTORED; // The rest of its run is dropped.
         if let Err(event) = self.close_after(key, event) {
             env.out.emit(key.conn, event);
         }
@@ -237,10 +241,10 @@ impl PublishQueue {
         let stored_ms = entry.imported_ms.map_or(env.now.wall_ms, |ms| ms.max(1).min(env.now.wall_ms));
         let head = StoredHead { format, broker_timestamp_ms: self.broker_ms.max(stored_ms), index, messages, origin }; // I4
         let dedup_key = sequence.as_ref().and_then(OwnedSequence::sent_as);
-        // The head lives as long as the entry, so it gets a small allocation of its own.
-        let mut encoded = BytesMut::with_capacity(HEAD_BYTES);
-        head.encode_with(txn, dedup_key.or_else(|| origin_offset.map(origin_offset::as_key)), &mut encoded);
-        let encoded = encoded.freeze();
+        let encoded = head.encoded(txn, dedup_key.or_else(|| origin_offset.map(origin_offset::as_key)));
+        let is_copied = self.copies_left > 0 && body.len() <= RUN_FRAME_BYTES_MAX;
+        let body = if is_copied { Bytes::copy_from_slice(&body) } else { body };
+        self.copies_left = self.copies_left.saturating_sub(1);
 
         let bytes = body.len() as u64;
         let idempotent = kafka::sequence_of(format, &body);
@@ -282,6 +286,7 @@ impl PublishQueue {
         links: &mut Links,
         env: &mut TopicEnv<'_>,
     ) {
+        self.copies_left = COPIES_AFTER_UNSTORED;
         let error = Box::new(not_stored(key, request, error));
         if !self.is_awaited() {
             let response = ProducerResponse { key, kind: ResponseKind::Rejected(error), on_close: None };
@@ -301,6 +306,7 @@ impl PublishQueue {
         links: &mut Links,
         env: &mut TopicEnv<'_>,
     ) {
+        self.copies_left = COPIES_AFTER_UNSTORED;
         let pending = PendingPublish { source, bytes, stored: None, since: env.now.mono, on_close: None };
         if self.pending.is_empty() {
             self.respond(pending, None, log, links, env);

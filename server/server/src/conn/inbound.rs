@@ -313,6 +313,9 @@ fn receive(reader: &mut SocketReader, buffer: &mut BytesMut) -> io::Result<usize
 
 fn split(splitter: &mut FrameSplitter, buffer: &mut BytesMut, frames: &mut Vec<RawFrame>) -> Option<String> {
     while frames.len() < FRAMES_MAX {
+        if splitter.take_run(buffer, FRAMES_MAX - frames.len(), frames) > 0 {
+            continue;
+        }
         match splitter.next(buffer) {
             Ok(Some(frame)) => {
                 // The splitter sizes the buffer of a large frame exactly, so that nothing of it is left over.

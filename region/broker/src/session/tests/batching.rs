@@ -67,6 +67,15 @@ fn clients_receive_the_same_with_and_without_batching() {
 }
 
 #[test]
+fn a_message_after_a_rejected_one_does_not_keep_its_buffer_alive() {
+    let (mut fixture, before, after) = (setup(), body(3), body(3));
+    send_frames(&mut fixture, vec![send(1, &before), send(2, &body(3).slice(..12)), send(3, &after)]);
+    assert_eq!((before.is_unique(), after.is_unique()), (false, true));
+    fixture.release_storage();
+    assert_eq!(fixture.lines(1)[2], "receipt 1:3 at 2");
+}
+
+#[test]
 fn a_producer_that_is_far_ahead_of_the_disk_is_slowed_and_gets_every_receipt() {
     for (count, bytes) in [(20_000, 10), (20, 4 << 20)] {
         let (mut fixture, body) = (setup(), body(bytes));
