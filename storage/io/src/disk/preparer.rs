@@ -15,7 +15,7 @@
 use crate::disk::options::DiskOptions;
 use crate::disk::preallocation::Preallocation;
 use crate::disk::recycling::RecyclePool;
-use crate::disk::shared::{LARGE_GROUP_BYTES, Shared};
+use crate::disk::shared::Shared;
 use base::Mono;
 use bookie::disk::{DiskEvent, FileId};
 use std::fs::File;
@@ -24,6 +24,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+/// Mean group size from which zero-filling delays commits more than it shortens them (`docs/guides/disks.md`).
+const FILL_GROUP_BYTES_MAX: u64 = 48 << 10;
 /// The next file is zero-filled this many times faster than the current one is consumed.
 const FILL_LEAD: u64 = 2;
 /// Additional head start of the zero-filling, in bytes.
@@ -223,7 +225,7 @@ impl Preparer {
     /// What to do about the file that is being filled, if any.
     fn fill_action(&self) -> Option<FillAction> {
         let (new_file, shared) = (self.new_file.as_ref()?, &self.shared);
-        let large = shared.group_bytes.load(Ordering::Relaxed) >= LARGE_GROUP_BYTES;
+        let large = shared.group_bytes.load(Ordering::Relaxed) >= FILL_GROUP_BYTES_MAX;
         let urgent = large || shared.writer_blocked.load(Ordering::Relaxed);
         if new_file.is_zeroed() || (urgent && new_file.may_stop()) {
             return Some(FillAction::Stop);
