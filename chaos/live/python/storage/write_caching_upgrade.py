@@ -37,7 +37,9 @@ def mixed_versions():
         replace(node, program, writers)
     until("writes are cached", lambda: sum(map(has_cached, cluster.nodes)) >= 2)
     first.http("POST", POLICY, True)
-    cluster.owner(TOPICS[0]).kill()
+    owner = cluster.owner(TOPICS[0])
+    owner.kill()
+    owner.start()
     go_on(writers)
     for writer in writers:
         writer.stop()

@@ -305,6 +305,12 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     waiting("storage/unclean_recovery.py", 15),
     // Three nodes with write caching survive a power loss of one node, and of all.
     waiting("storage/write_caching_cluster.py", 45),
+    // Results, dead letters, wills, commits and restored messages are never cached.
+    waiting("storage/write_caching_moves.py", 12),
+    // A restart after a failed fsync counts as a power loss.
+    waiting("storage/write_caching_failed_fsync.py", 5),
+    // Write caching starts only when the last node is upgraded.
+    waiting("storage/write_caching_upgrade.py", 45),
     // A single node gains disks, continues beside a full one, and waits for a missing one.
     waiting("storage/single_node_disks.py", 18),
     // The console shows and does everything in a real browser.
