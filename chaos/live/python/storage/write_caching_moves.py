@@ -32,7 +32,7 @@ def never_caching(name):
     assert not has_cached(node)
     producer = node.client().create_producer(TOPIC)
     until("an ordinary message is cached", lambda: producer.send(b"ordinary") and has_cached(node))
-    node.kill()
+    nodes.pop().kill()
 
 
 def worker():

@@ -307,6 +307,10 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     waiting("storage/write_caching_cluster.py", 45),
     // Results, dead letters, wills, commits and restored messages are never cached.
     waiting("storage/write_caching_moves.py", 12),
+    // Kafka's clients continue after a power loss and a switchover.
+    waiting("storage/write_caching_regions.py", 15),
+    // A tenant with write caching gets no more than its share.
+    timed("storage/write_caching_shares.py", 5),
     // A restart after a failed fsync counts as a power loss.
     waiting("storage/write_caching_failed_fsync.py", 5),
     // Write caching starts only when the last node is upgraded.

@@ -58,6 +58,7 @@ impl TopicLog {
 
     /// Leaves a gap in the offsets. No add may be in flight.
     pub(crate) fn skip_to_offset(&mut self, offset: u64) {
+        self.state.observe_gap(offset);
         self.state.next_index = offset;
     }
 

@@ -7,13 +7,12 @@
 //! **Tests**  below; `sim power-loss`; `chaos/live/python/storage/write_caching.py`.
 
 use super::TopicLog;
+use super::state::OFFSET_BLOCK;
 use crate::TopicEnv;
 use base::{NodeId, Position};
 use wire::bookie::BookieResponse;
 use wire::payload::Labels;
 use wire::stored::{EntryFormat, StoredHead};
-
-const OFFSET_BLOCK: u64 = 1 << 20;
 
 impl TopicLog {
     /// Whether a client's entry may be cached. `end` is the offset after the previous entry.
@@ -49,6 +48,9 @@ impl TopicLog {
             return;
         }
         self.state.next_index = self.ledger.resume_index(self.state.next_index.next_multiple_of(OFFSET_BLOCK));
+        if let Some(map) = &mut self.state.offsets {
+            map.skip_to(self.state.next_index);
+        }
         if let Some(idempotence) = self.state.idempotence.if_used() {
             idempotence.allow_gaps();
         }

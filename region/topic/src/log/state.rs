@@ -83,6 +83,8 @@ struct SavedState {
 }
 
 pub const FORMAT: u8 = 1;
+/// After a power loss, a log with write caching continues at a multiple of this offset.
+pub(super) const OFFSET_BLOCK: u64 = 1 << 20;
 
 impl LogState {
     pub(crate) fn new(own: RegionId) -> Self {
@@ -192,8 +194,19 @@ impl LogState {
             .get_or_insert_with(|| Box::new(OffsetMap::new(own, self.next_index, origins.iter().next().is_some())))
     }
 
+    /// Called before the log continues at `offset`. A gap up to the next block is how a standby learns of the primary's power loss.
+    pub(super) fn observe_gap(&mut self, offset: u64) {
+        if offset > self.next_index
+            && offset >= self.next_index.next_multiple_of(OFFSET_BLOCK)
+            && let Some(idempotence) = self.idempotence.if_used()
+        {
+            idempotence.allow_gaps();
+        }
+    }
+
     /// Called before the entry changes any other state.
     fn observe_offsets(&mut self, head: &StoredHead, origin_offset: Option<u64>) {
+        self.observe_gap(head.first_index());
         if self.offsets.is_some() || origin_offset.is_some() {
             let own = (self.origin_index.own_region(), Some(head.first_index()));
             let (origin, first) = head.origin.map_or(own, |origin| (origin.region, origin_offset));

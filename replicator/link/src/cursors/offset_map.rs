@@ -169,6 +169,11 @@ impl OffsetMap {
         }
     }
 
+    /// Records a gap at the end of the log, so that the next primary does not use its offsets either.
+    pub fn skip_to(&mut self, end: u64) {
+        self.layout.end = self.layout.end.max(end);
+    }
+
     /// Takes a region's layout. It has all of this region's own records before `complete` that it will ever get.
     pub fn handle_report(&mut self, from: RegionId, layout: OffsetLayout, complete: u64) {
         let remote = self.remotes.entry(from.0).or_default();
