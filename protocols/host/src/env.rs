@@ -192,8 +192,8 @@ impl Clients for HostEnv {
     }
 }
 
-impl Topics for HostEnv {
-    fn publish(&mut self, topic: &str, message: Message, sender: Option<ClientId>) -> Ticket {
+impl HostEnv {
+    fn start_publish(&mut self, topic: &str, message: Message, sender: Option<ClientId>, awaits_fsync: bool) -> Ticket {
         let (ticket, max) = (self.topics.next_ticket(), self.message_bytes_max());
         if message.payload.len() > max || message.size() > max + METADATA_BYTES_MAX {
             let text = format!(
@@ -202,13 +202,24 @@ impl Topics for HostEnv {
             self.cx.events.push_back(Event::Done(ticket, Err(Error { kind: ErrorKind::TooLarge, text })));
             return ticket;
         }
-        let publish = Publish::new(ticket, message, sender, false, &self.cx);
+        let mut publish = Publish::new(ticket, message, sender, false, &self.cx);
+        publish.awaits_fsync = awaits_fsync;
         if let Some(sender) = sender {
             self.clients.start_publish(sender, publish.size());
             self.clients.roles.charge(self.cx.now.mono, sender, Direction::Publish, publish.body.len() as u64);
         }
         self.topics.publish(topic, publish, &mut self.cx);
         ticket
+    }
+}
+
+impl Topics for HostEnv {
+    fn publish(&mut self, topic: &str, message: Message, sender: Option<ClientId>) -> Ticket {
+        self.start_publish(topic, message, sender, false)
+    }
+
+    fn publish_with_fsync(&mut self, topic: &str, message: Message, sender: Option<ClientId>) -> Ticket {
+        self.start_publish(topic, message, sender, true)
     }
 
     fn create_topic(&mut self, topic: &str) -> Ticket {

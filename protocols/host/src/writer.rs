@@ -32,20 +32,18 @@ pub(crate) struct Publish {
     sender: Option<ClientId>,
     key: Option<String>,
     pub body: bytes::Bytes,
-    awaits_fsync: bool,
+    pub awaits_fsync: bool,
 }
 
 impl Publish {
-    /// The ticket is its sequence id. `is_local` keeps it from other regions. A message without a sender is exempt from write
-    /// caching: the service deletes the will, dead letter or delayed message after the receipt.
+    /// The ticket is its sequence id. `is_local` keeps it from other regions.
     pub(crate) fn new(
         ticket: Ticket,
-        mut message: Message,
+        message: Message,
         sender: Option<ClientId>,
         is_local: bool,
         cx: &Context,
     ) -> Self {
-        let awaits_fsync = take_fsync_request(&mut message) || sender.is_none();
         let mut metadata = MessageMetadata {
             producer_name: cx.producer_name.clone(),
             sequence_id: ticket.0,
@@ -59,7 +57,7 @@ impl Publish {
         };
         let payload = batch_if_needed(&mut metadata, message.payload);
         metadata.uncompressed_size = u32::try_from(payload.len()).ok();
-        Self { ticket, sender, body: build_body(&metadata, &payload), key: metadata.partition_key, awaits_fsync }
+        Self { ticket, sender, body: build_body(&metadata, &payload), key: metadata.partition_key, awaits_fsync: false }
     }
 
     /// Its memory here and in the broker.
@@ -71,13 +69,6 @@ impl Publish {
         cx.completed.extend(self.sender.map(|sender| (sender, self.size())));
         cx.events.push_back(Event::Done(self.ticket, outcome));
     }
-}
-
-/// Whether a client's message is exempt from write caching. AMQP appends a property to those of a commit, which is not stored.
-/// MQTT keeps a durable record of a QoS 2 message, and would drop the resend of a lost one.
-fn take_fsync_request(message: &mut Message) -> bool {
-    message.properties.pop_if(|(name, _)| name.as_str() == "meridian.fsync").is_some()
-        || message.property("meridian.mqtt.qos") == Some("2")
 }
 
 /// Makes a message whose properties do not fit into the metadata a batch of one, which has them in its payload.

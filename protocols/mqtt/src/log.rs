@@ -1,6 +1,7 @@
 //! The topic that holds all messages: pending publishes, the consumer, and its position.
 
 use crate::bookmarks::{Bookmarks, Search};
+use crate::mapping;
 use crate::queues::Queues;
 use base::{Mono, earliest};
 use serde::{Deserialize, Serialize};
@@ -91,7 +92,12 @@ pub(crate) struct Log {
 impl Log {
     pub(crate) fn publish(&mut self, message: Message, sender: Sender, env: &mut dyn Env) -> Ticket {
         let client = if let Sender::Client(client) = sender { Some(client) } else { None };
-        let ticket = env.publish(TOPIC, message, client);
+        // A will is deleted afterwards, and the receipt of a QoS 2 message would suppress its resend.
+        let ticket = if client.is_none() || mapping::is_qos_2(&message) {
+            env.publish_with_fsync(TOPIC, message, client)
+        } else {
+            env.publish(TOPIC, message, client)
+        };
         self.last_published = Some(ticket);
         self.pending.insert(ticket, sender);
         ticket

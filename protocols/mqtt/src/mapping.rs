@@ -111,6 +111,10 @@ pub(crate) fn client_hash(client_id: &str) -> u64 {
     client_id.bytes().fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3))
 }
 
+pub(crate) fn is_qos_2(message: &Message) -> bool {
+    message.property(QOS) == Some("2")
+}
+
 pub(crate) fn is_retained(message: &Message) -> bool {
     message.property(RETAIN) == Some("true")
 }

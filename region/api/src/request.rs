@@ -241,7 +241,8 @@ pub struct PublishRequest {
     /// A Kafka producer's batch has its own sequence numbers. For it, this is the earliest timestamp of its records, which the
     /// topic could not read without decompressing them; `u64::MAX` if they have none.
     pub sequence_id: u64,
-    /// Set for a batch. For a Kafka producer's batch it is `None` or [`HAS_KEYLESS_RECORD`].
+    /// Set for a batch. For a Kafka producer's batch it is `None` or [`HAS_KEYLESS_RECORD`]. Any other client without a wire
+    /// protocol repeats `sequence_id` to exempt the message from write caching.
     pub highest_sequence_id: Option<u64>,
     /// A format other than Pulsar's needs a persistent topic, and a data format that has it.
     pub format: EntryFormat,
@@ -274,6 +275,12 @@ pub const IMPORTER: &str = "meridian.import";
 /// In the metadata of a producer that may update the topic: it chooses the offsets. The `highest_sequence_id` of a publish is its
 /// first offset, and its `sequence_id` must be the end of the log, so that no gap hides a rejected entry.
 pub const KEEPS_OFFSETS: &str = "meridian.keep-offsets";
+
+/// In the metadata of a producer: its receipts follow the fsync, also with write caching.
+pub const AWAITS_FSYNC: &str = "meridian.fsync";
+
+/// The start of the client version of every release of the worker. It implies [`AWAITS_FSYNC`].
+pub const WORKER_CLIENT: &str = "Meridian-Worker";
 
 /// Creates a consumer.
 #[derive(Clone, Debug, Default)]

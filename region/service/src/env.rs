@@ -255,6 +255,11 @@ pub trait Topics {
     /// the message may be stored twice. It counts as a pending publish of `sender`.
     fn publish(&mut self, topic: &str, message: Message, sender: Option<ClientId>) -> Ticket;
 
+    /// Like [`Self::publish`], but exempt from write caching: for a message whose `Done` leads to another durable change.
+    fn publish_with_fsync(&mut self, topic: &str, message: Message, sender: Option<ClientId>) -> Ticket {
+        self.publish(topic, message, sender)
+    }
+
     /// Succeeds if the topic exists already.
     fn create_topic(&mut self, topic: &str) -> Ticket;
 

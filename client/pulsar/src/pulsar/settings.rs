@@ -41,8 +41,8 @@ impl Settings {
     }
 
     pub(super) fn client_version(&self) -> String {
-        let program = if self.mode == Mode::Worker { "Worker" } else { "CLI" };
-        format!("Meridian-{program}-v{}", env!("CARGO_PKG_VERSION"))
+        let program = if self.mode == Mode::Worker { api::request::WORKER_CLIENT } else { "Meridian-CLI" };
+        format!("{program}-v{}", env!("CARGO_PKG_VERSION"))
     }
 }
 

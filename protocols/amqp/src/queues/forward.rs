@@ -69,8 +69,13 @@ pub(crate) fn write_copies(parts: &mut Parts, id: QueueId, env: &mut dyn Env) {
             let mut message = Arc::unwrap_or_clone(message);
             purge::mark_scheduled(queue, &mut message, env.now().wall_ms);
             regions::mark(&queue.definition, &mut message, env);
-            publish::request_fsync_if_commit(&mut message, parts.outbox.purpose(job), &parts.channels);
-            let ticket = env.publish(&queue.definition.location.topic, message, sender);
+            let ticket = publish::write(
+                &queue.definition.location.topic,
+                message,
+                parts.outbox.purpose(job),
+                &parts.channels,
+                env,
+            );
             parts.outbox.track(ticket, job, Some(write));
         }
         if !parts.schedule.spend(1 + size / 2_048) {

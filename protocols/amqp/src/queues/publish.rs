@@ -117,9 +117,8 @@ pub(crate) fn publish(
     parts.traffic.published.add(1, env.now().wall_ms);
     if let Target::Topic(name) = target {
         let job = start(parts, purpose, message.size(), 1);
-        let mut stored = mapping::encode(&message);
-        request_fsync_if_commit(&mut stored, parts.outbox.purpose(job), &parts.channels);
-        let ticket = env.publish(&names::topic(name, env), stored, Some(client));
+        let topic = names::topic(name, env);
+        let ticket = write(&topic, mapping::encode(&message), parts.outbox.purpose(job), &parts.channels, env);
         parts.outbox.track(ticket, job, None);
         return Ok(Published::Routed);
     }
@@ -155,10 +154,19 @@ pub(crate) fn is_commit(purpose: Option<&Purpose>, channels: &Channels) -> bool 
     channels.channel(caller.channel).is_some_and(|channel| channel.is_transactional)
 }
 
-/// A commit's acknowledgements follow its receipts, so it is exempt from write caching. The host removes this last property.
-pub(crate) fn request_fsync_if_commit(message: &mut service::Message, purpose: Option<&Purpose>, channels: &Channels) {
-    if is_commit(purpose, channels) {
-        message.properties.push(("meridian.fsync".to_owned(), String::new()));
+/// Acknowledgements follow the receipts of a commit and of a forwarded message, so these are exempt from write caching.
+pub(crate) fn write(
+    topic: &str,
+    message: service::Message,
+    purpose: Option<&Purpose>,
+    channels: &Channels,
+    env: &mut dyn Env,
+) -> Ticket {
+    let sender = purpose.and_then(Purpose::client);
+    if sender.is_none() || is_commit(purpose, channels) {
+        env.publish_with_fsync(topic, message, sender)
+    } else {
+        env.publish(topic, message, sender)
     }
 }
 

@@ -5,16 +5,11 @@ use api::admin_command::StartAt;
 use api::client::{ConsumerKey, ConsumerSpec, Durability, ProducerKey};
 use api::event::{BrokerError, ClientEvent, ErrorCode, ProducerReady};
 use api::io::ConnId;
-use api::request::AccessMode;
+use api::request::{AWAITS_FSYNC, AccessMode, WORKER_CLIENT};
 use base::{SubscriptionName, TopicName};
 use context::outbox::{Outbox, TopicEvent};
 use std::collections::BTreeMap;
 use tenancy::EffectivePolicies;
-
-/// Producer metadata key: its receipts follow the fsync, also with write caching.
-const AWAITS_FSYNC: &str = "meridian.fsync";
-/// The start of the client version of every release of the worker.
-const WORKER: &str = "Meridian-Worker-";
 
 /// The parameters of a create-producer request.
 #[derive(Clone, Debug)]
@@ -57,7 +52,8 @@ impl ProducerSpec {
 
     /// Whether it is exempt from write caching. After a receipt, the worker acknowledges an input or advances a source.
     pub(crate) fn awaits_fsync(&self) -> bool {
-        self.client_version.starts_with(WORKER) || self.metadata.get(AWAITS_FSYNC).is_some_and(|value| value != "false")
+        self.client_version.starts_with(WORKER_CLIENT)
+            || self.metadata.get(AWAITS_FSYNC).is_some_and(|value| value != "false")
     }
 
     /// The response that admits this producer.
