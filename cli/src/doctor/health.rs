@@ -19,7 +19,7 @@ const OFFSET_MAX_MS: i64 = 5_000;
 const REPLICA_METRICS: [(&str, Level, &str, &str); 5] = [
     ("meridian_ledgers_without_copies", Problem, "ledgers have entries with no readable replica", "start the node that has them: the leader's log names them"),
     ("meridian_entries_below_ack_quorum", Problem, "entries have fewer replicas than the ack quorum", "start the missing node immediately"),
-    ("meridian_ledgers_in_limbo", Warning, "ledgers may have lost entries on a node", "stop no other node meanwhile. If the count does not fall, two replicas may be lost: see unclean_recovery in docs/guides/disks.md"),
+    ("meridian_ledgers_in_limbo", Warning, "ledgers may have lost entries on a node", "start every node that is down, since their topics may be unavailable until then, and stop no other. If the count does not fall, two replicas may be lost: see unclean_recovery in docs/guides/disks.md"),
     ("meridian_under_replicated_entries", Warning, "entries are under-replicated", "restart no node until that is 0; if it lasts, start or replace the missing node"),
     ("meridian_ledgers_unchecked", Warning, "ledgers were recovered, and their replicas are not all checked", "restart no node until that is 0"),
 ];

@@ -122,6 +122,9 @@ impl Topic {
             }
             ManagedEvent::OpenFailed { error } => {
                 let reason = format!("topic {} cannot be opened: {error}", log.name());
+                if matches!(error, managed::OpenError::Recovery { .. }) {
+                    env.out.alarm(reason.clone());
+                }
                 let code = match error.class() {
                     base::ErrorClass::Retry { .. } => ErrorCode::NotReady,
                     base::ErrorClass::Reject | base::ErrorClass::Fatal => ErrorCode::Storage,
