@@ -302,3 +302,30 @@ fn a_host_fences_earlier_hosts_and_its_own_lost_session_but_no_other_consumer() 
     assert!(matches!(events[..], [ClientEvent::ConsumerRejected { code: ErrorCode::ConsumerBusy, .. }]), "{events:?}");
     assert_eq!((fixture.events.get(&1), fixture.events.get(&4)), (None, None));
 }
+
+#[test]
+fn topics_with_backlogs_fill_the_window_in_turn() {
+    let (mut fixture, text) = (opened(1), "x".repeat(1 << 20));
+    let mut delivered = Vec::new();
+    for id in 2..5 {
+        let topic = format!("{TOPIC}-{id}");
+        let ClientRequest::Subscribe(mut consumer) = subscribe(&topic) else { unreachable!() };
+        consumer.consumer_id = id;
+        delivered.extend(request(&mut fixture, 1, ClientRequest::Subscribe(consumer)));
+        open(&mut fixture, id);
+        let producer = CreateProducer { request_id: 1, producer_id: 7, topic, ..CreateProducer::default() };
+        request(&mut fixture, id, ClientRequest::CreateProducer(Box::new(producer)));
+        (0..12).for_each(|sequence| drop(publish(&mut fixture, id, sequence, &text)));
+    }
+    for consumer_id in 2..5 {
+        delivered.extend(request(&mut fixture, 1, ClientRequest::Flow { consumer_id, messages: 100 }));
+    }
+    let mut served = [(); 3].map(|()| {
+        let bytes = delivered.iter().map(ClientEvent::bytes).sum();
+        fixture.handle(BrokerInput::Client(ClientInput::Written { conn: ConnId(1), bytes }));
+        delivered = fixture.events.remove(&1).unwrap();
+        entries(delivered.clone())[0].consumer_id
+    });
+    served.sort_unstable();
+    assert_eq!(served, [2, 3, 4]);
+}
