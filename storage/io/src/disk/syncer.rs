@@ -2,7 +2,12 @@
 
 use crate::disk::shared::Shared;
 use bookie::layout::WritePlan;
+use rustix::fs::{Advice, fadvise};
+use std::num::NonZeroU64;
 use std::sync::atomic::Ordering;
+
+/// After an fsync of this size, the file's pages are freed for the next writes. The brokers cache recent entries themselves.
+const RELEASE_BYTES_MIN: u64 = 1 << 20;
 
 pub(crate) fn run(shared: &Shared) {
     let (mut inbox, mut last_quiet_write) = (shared.syncer.lock(), 0);
@@ -32,12 +37,16 @@ pub(crate) fn run(shared: &Shared) {
             return shared.fail("fdatasync", plans[0].file, error);
         }
         shared.syncs.fetch_add(1, Ordering::Relaxed);
+        let released = plans.last().and_then(|plan| NonZeroU64::new(plan.end)).filter(|_| bytes >= RELEASE_BYTES_MIN);
         // Until `end_sync`, the writer acknowledges nothing itself, so the events keep the order of the log.
         shared.acknowledge(plans);
         shared.syncer.update(|inbox| {
             inbox.queue.end_sync();
             inbox.commits.push((bytes, end.since(now)));
         });
+        if released.is_some() {
+            let _ = fadvise(&*file, 0, released, Advice::DontNeed);
+        }
         inbox = shared.syncer.lock();
     }
 }
