@@ -271,7 +271,8 @@ impl Query {
 
     fn locate(&mut self, offset: u64, log: &TopicLog) -> Step {
         let mut search = IndexSearch::new(offset);
-        let step = search_index(&mut search, &[], log);
+        let cached = log.ledger().read_path().find_index(offset).cloned();
+        let step = search_index(&mut search, cached.as_slice(), log);
         self.stage = Stage::Index(search);
         step
     }

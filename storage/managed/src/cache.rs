@@ -14,6 +14,7 @@
 
 use crate::Entry;
 use std::collections::VecDeque;
+use wire::stored::StoredHead;
 
 /// Memory that an entry takes besides its bytes.
 const ENTRY_OVERHEAD_BYTES: u64 = 160;
@@ -107,6 +108,13 @@ impl EntryCache {
             return None;
         }
         Some(take_within(self.ring.range(index..), entries_max, bytes_max))
+    }
+
+    /// The entry with the message of this index.
+    pub(crate) fn find_index(&self, index: u64) -> Option<&Entry> {
+        let head = |entry: &Entry| StoredHead::decode(&entry.data.head).ok();
+        let at = self.ring.partition_point(|entry| head(entry).is_some_and(|head| head.index < index));
+        self.ring.get(at).filter(|entry| head(entry).is_some_and(|head| head.first_index() <= index))
     }
 
     pub(crate) fn holds(&self, rank: u64) -> bool {

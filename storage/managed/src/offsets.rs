@@ -97,7 +97,7 @@ impl IndexSearch {
         chain.at(self.bounds?.0.rank.checked_sub(1)?)
     }
 
-    /// Advances the search with the entries that its last step asked for; none at first.
+    /// Advances the search with the entries that its last step asked for; at first none, or the message's entry.
     pub fn step(&mut self, chain: &Chain, record: &ManagedRecord, entries: &[Entry]) -> IndexStep {
         let index = self.index;
         let (low, high) =

@@ -81,6 +81,11 @@ impl ReadPath {
         self.reads.or_default().read_at_time(from, time_ms, &mut env.with_cache(&self.cache))
     }
 
+    /// The recent entry with the message of this index. A search of the log could probe older entries on the disk.
+    pub fn find_index(&self, index: u64) -> Option<&Entry> {
+        self.cache.find_index(index)
+    }
+
     // ---- inputs ----
 
     /// Handles a bookie's response to a read.
