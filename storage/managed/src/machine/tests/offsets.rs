@@ -145,3 +145,15 @@ fn a_time_is_narrowed_to_one_ledger_without_a_read() {
         [0..0, 0..4, 4..8, 8..10]
     );
 }
+
+#[test]
+fn the_tail_cache_finds_exactly_the_messages_that_it_holds() {
+    let mut rig = TestLog::new(retained(100));
+    add(&mut rig, 0, [5]);
+    rig.log.read_path_mut().evict_to(0);
+    let positions = add(&mut rig, 5, [1, 7, 2]);
+    for index in 0..20_usize {
+        let found = rig.log.read_path().find_index(index as u64).map(|entry| &entry.position);
+        assert_eq!(found, index.checked_sub(5).and_then(|at| positions.get(at)), "{index}");
+    }
+}
