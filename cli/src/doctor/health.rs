@@ -19,7 +19,7 @@ const OFFSET_MAX_MS: i64 = 5_000;
 const REPLICA_METRICS: [(&str, Level, &str, &str); 5] = [
     ("meridian_ledgers_without_copies", Problem, "ledgers have entries with no readable replica", "start the node that has them: the leader's log names them"),
     ("meridian_entries_below_ack_quorum", Problem, "entries have fewer replicas than the ack quorum", "start the missing node immediately"),
-    ("meridian_ledgers_in_limbo", Warning, "ledgers may have lost entries on a node", "start every node that is down, since their topics may be unavailable until then, and stop no other. If the count does not fall, two replicas may be lost: see unclean_recovery in docs/guides/disks.md"),
+    ("meridian_ledgers_in_limbo", Warning, "ledgers may have lost entries on a node", "they are checked automatically. If a node is down, start it, since topics may be unavailable until then, and stop no other. If the count does not fall, two replicas may be lost: see unclean_recovery in docs/guides/disks.md"),
     ("meridian_under_replicated_entries", Warning, "entries are under-replicated", "restart no node until that is 0; if it lasts, start or replace the missing node"),
     ("meridian_ledgers_unchecked", Warning, "ledgers were recovered, and their replicas are not all checked", "restart no node until that is 0"),
 ];
@@ -46,6 +46,7 @@ pub(crate) fn evaluate(facts: &Facts) -> Vec<Finding> {
     found.extend(clocks(facts));
     found.extend(certificates(facts));
     found.extend(stores(facts));
+    found.extend(truncated_topics(facts));
     found.extend(deleted_tables(facts));
     found.extend(policies(facts));
     found
@@ -240,6 +241,13 @@ fn repair(facts: &Facts) -> Vec<Finding> {
         found.push(Note.of("repair", format!("node {id} is copying {running} ledgers ({mib} MiB since it started)")));
     }
     found
+}
+
+fn truncated_topics(facts: &Facts) -> Option<Finding> {
+    let count: u64 = samples(facts, "meridian_broker_topics_truncated").map(|(.., count)| count).sum();
+    let cause = format!("topics with write caching may have lost their last messages in a power loss: {count}");
+    let remedy = "meridian_topics_truncated names them; publish what is missing again. Unloading a topic after its next message clears this";
+    (count > 0).then(|| Warning.of("power-loss", cause).remedy(remedy))
 }
 
 fn deleted_tables(facts: &Facts) -> Option<Finding> {

@@ -77,7 +77,7 @@ pub struct Offsets {
     /// For `Offset` from `start` to `end`: a consumer that starts after this position gets every readable message from that offset
     /// on, and few before it.
     pub start_after: Option<Position>,
-    /// For `Time`; `None` if no entry is that late.
+    /// For `Time`; `None` if no entry is that late. For the admin API's `Bounds`: the start of a gap at the end of the log.
     pub found: Option<TimedOffset>,
     pub epochs: crate::leader_epoch::LeaderEpochs,
 }

@@ -74,6 +74,8 @@ pub(crate) struct Topics {
     pub(crate) largest_touched: LargestTopic,
     pub(crate) links: LinkRoutes,
     pub(crate) totals: Totals,
+    /// The topics that a power loss may have shortened.
+    pub(crate) truncated: BTreeSet<OwnerId>,
     pub(crate) idle: IdleTracker,
     pub(crate) abandoned: AbandonedSubscriptions,
     pub(crate) refresh: PolicyRefresh,
@@ -106,6 +108,7 @@ impl Topics {
             largest_touched: LargestTopic::default(),
             links: LinkRoutes::default(),
             totals: Totals::default(),
+            truncated: BTreeSet::new(),
             refresh: PolicyRefresh::default(),
             idle: IdleTracker::default(),
             abandoned: AbandonedSubscriptions::default(),
@@ -303,6 +306,9 @@ impl Topics {
         topic.account.report_account(env.now.mono, &mut self.accountant, &mut self.sweep, &mut topic.path.log);
         let reads = topic.path.log.take_read_counts(env.now.mono);
         self.totals.add(env.now.mono, topic.path.log.meters_mut().take_publishes(), reads);
+        if topic.path.log.was_truncated() {
+            self.truncated.insert(slot);
+        }
         let in_flight = if topic.is_gone() { 0 } else { topic.path.log.ledger().appender().in_flight_bytes() };
         env.limits.shares.observe(env.now.mono, topic.path.log.name().tenant(), slot, in_flight);
         if topic.is_gone() {
@@ -384,6 +390,7 @@ impl Topics {
             self.cache.forget(slot);
             self.blocks.forget(slot);
             self.touched.remove(&slot);
+            self.truncated.remove(&slot);
             self.links.forget(slot);
             env.limits.detach(slot);
             if let Some(next) = env.close_limiter.end(slot) {

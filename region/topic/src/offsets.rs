@@ -252,6 +252,11 @@ impl Query {
         (self.bounds, self.last) = (LogBounds { start, end }, last);
         match self.call.query {
             OffsetQuery::DurableBounds | OffsetQuery::Producers => BOUNDS_ONLY,
+            OffsetQuery::Bounds if self.call.conn == ConnId::ADMIN => {
+                let found =
+                    log.state().trailing_gap().map(|offset| TimedOffset { offset: offset.min(end), time_ms: 0 });
+                Step::Done { start_after: None, found }
+            }
             // A consumer may start behind an open transaction, and waits for its end.
             OffsetQuery::Offset(offset) if (end..=log.state().next_index).contains(&offset) => {
                 Step::Done { start_after: Some(last), found: None }

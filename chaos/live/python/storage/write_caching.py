@@ -74,7 +74,7 @@ def power_loss():
         consumer.assign([TopicPartition("cached", 0, 0)])
         for topic in ("cached", "synced"):
             send_each(producer, topic, [b"kept"] * 3)
-        take(consumer, 3)
+        consumer.commit(take(consumer, 3)[-1], asynchronous=False)
         send_each(producer, "cached", [b"first lost", b"lost"])
         take(consumer, 2)
         node.kill()
@@ -84,6 +84,9 @@ def power_loss():
         assert metric([node], "meridian_topics_truncated") > 0 and "a power loss may have taken" in node.logged()
         node.kill()
         node.start()
+        url = f"--admin-url=http://127.0.0.1:{node.ports['http']}"
+        until("the gap is no lag", lambda: "lag 0" in run("explain", "group", "public/default", "unused", url)[1])
+        assert "power-loss" in run("doctor", url)[1]
         assert send_each(producer, "cached", [b"new"]) + send_each(producer, "synced", [b"new"]) == [GAP_END, 3]
         assert take(consumer, 1)[0].value() == b"new"
     assert "damaged" not in node.logged()

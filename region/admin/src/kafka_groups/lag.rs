@@ -134,10 +134,11 @@ impl Survey {
 
 fn apply(row: &mut PartitionReport, group: &str, reply: &AdminReply) {
     match reply {
-        AdminReply::Kafka(KafkaReply::Offsets { start, end, .. }) => {
+        // Without a time, the owner reports where a gap at the end of the log starts.
+        AdminReply::Kafka(KafkaReply::Offsets { start, end, at_time: gap }) => {
             (row.start_offset, row.end_offset) = (Some(*start), Some(*end));
             let committed = row.offset.and_then(|offset| u64::try_from(offset).ok());
-            row.lag = committed.map(|offset| end.saturating_sub(offset.max(*start)));
+            row.lag = committed.map(|offset| gap.unwrap_or(*end).saturating_sub(offset.max(*start)));
         }
         AdminReply::Stats(stats) if row.offset.is_none() => {
             row.lag = stats.subscriptions.get(group).map(|own| own.backlog.msg_backlog);

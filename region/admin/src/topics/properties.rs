@@ -55,6 +55,10 @@ fn warn_of_kafka_copies(context: &Context<'_>, call: &Call, properties: &BTreeMa
     for (name, value) in properties.iter().filter(|(_, value)| !value.is_empty()) {
         let policy = match name.as_str() {
             "kafka.retention.ms" | "kafka.retention.bytes" => "retention",
+            "kafka.write.caching" if value.parse::<bool>().is_err() => {
+                call.warnings.add("Kafka config", format!("property {name} has no effect: use true or false"));
+                continue;
+            }
             "kafka.max.message.bytes" => "maxMessageSize",
             "kafka.cleanup.policy" if value.contains("compact") != is_compacted() => "compactionThreshold",
             _ => continue,

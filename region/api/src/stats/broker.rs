@@ -8,6 +8,8 @@ use crate::txn::{COORDINATORS, CoordinatorStats};
 pub struct BrokerStats {
     pub connections: u64,
     pub topics: u64,
+    /// Loaded topics that a power loss may have shortened.
+    pub truncated_topics: u64,
     pub cache_bytes: u64,
     pub pending_publish_bytes: u64,
     /// Entries made durable since startup.

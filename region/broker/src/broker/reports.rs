@@ -17,6 +17,7 @@ impl Broker {
         BrokerStats {
             connections: self.sessions.len() as u64,
             topics: self.topics.by_name.len() as u64,
+            truncated_topics: self.topics.truncated.len() as u64,
             cache_bytes: self.topics.cache_bytes(),
             pending_publish_bytes: self.ingress.pending_bytes(),
             publishes_total: self.topics.totals.publishes.count,

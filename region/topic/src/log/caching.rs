@@ -63,7 +63,7 @@ impl TopicLog {
         ));
     }
 
-    pub(crate) fn was_truncated(&self) -> bool {
+    pub fn was_truncated(&self) -> bool {
         self.was_truncated
     }
 }

@@ -36,6 +36,14 @@ pub struct LastEntry {
     pub batch_index: i32,
     /// Broker timestamp in this region.
     pub broker_ms: u64,
+    /// The offset after it, modulo [`OFFSET_BLOCK`].
+    end_in_block: u32,
+}
+
+impl LastEntry {
+    fn new(position: Position, batch_index: i32, broker_ms: u64, end: u64) -> Self {
+        Self { position, batch_index, broker_ms, end_in_block: (end % OFFSET_BLOCK) as u32 }
+    }
 }
 
 /// State derived from the log.
@@ -194,6 +202,12 @@ impl LogState {
             .get_or_insert_with(|| Box::new(OffsetMap::new(own, self.next_index, origins.iter().next().is_some())))
     }
 
+    /// The first offset of the gap that a power loss has left, while no entry follows it.
+    pub(crate) fn trailing_gap(&self) -> Option<u64> {
+        let last = self.last.filter(|last| last.end_in_block > 0 && self.next_index.is_multiple_of(OFFSET_BLOCK))?;
+        Some(self.next_index.checked_sub(OFFSET_BLOCK)? + u64::from(last.end_in_block))
+    }
+
     /// Called before the log continues at `offset`. A gap up to the next block is how a standby learns of the primary's power loss.
     pub(super) fn observe_gap(&mut self, offset: u64) {
         if offset > self.next_index
@@ -246,7 +260,7 @@ impl LogState {
         self.observed = position;
         self.next_index = stored.head.index + 1;
         let broker_ms = stored.head.broker_timestamp_ms;
-        self.last = Some(LastEntry { position, batch_index: stored.batch_index, broker_ms });
+        self.last = Some(LastEntry::new(position, stored.batch_index, broker_ms, self.next_index));
         if let Some(origin) = stored.head.origin {
             self.origins.persisted(origin);
             self.origin_index.observe(origin.position, position);
@@ -264,7 +278,7 @@ impl LogState {
         let (position, RestoredEnd { next_index, batch_index, broker_ms }) = (restored.last, restored.end);
         if position >= self.observed {
             (self.observed, self.next_index) = (position, next_index);
-            self.last = chain.contains(position).then_some(LastEntry { position, batch_index, broker_ms });
+            self.last = chain.contains(position).then(|| LastEntry::new(position, batch_index, broker_ms, next_index));
         }
     }
 
@@ -273,7 +287,7 @@ impl LogState {
         self.observed = entry.position;
         self.next_index = head.index + 1;
         let broker_ms = head.broker_timestamp_ms;
-        self.last = Some(LastEntry { position: entry.position, batch_index: batch_index(view), broker_ms });
+        self.last = Some(LastEntry::new(entry.position, batch_index(view), broker_ms, self.next_index));
     }
 }
 
