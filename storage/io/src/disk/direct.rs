@@ -18,7 +18,6 @@ use rustix::fs::OFlags;
 use rustix::io::Errno;
 use std::fs::{File, OpenOptions};
 use std::io;
-use std::ops::Range;
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::Path;
 
@@ -26,8 +25,6 @@ use std::path::Path;
 const ALIGN: usize = 4096;
 /// Size of one write: large enough for full disk bandwidth, small enough to stay in the CPU cache.
 const BUFFER_BYTES: usize = 1 << 20;
-/// From this size on, two threads write half each, so that the disk is busy while one of them copies or waits for a core.
-const PARALLEL_BYTES_MIN: usize = 4 * BUFFER_BYTES;
 const FLAGS: i32 = OFlags::DIRECT.bits().cast_signed();
 
 const _: () = assert!((GROUP_ALIGN as usize).is_multiple_of(ALIGN) && BUFFER_BYTES.is_multiple_of(ALIGN));
@@ -106,24 +103,6 @@ impl AlignedBuffer {
         rest
     }
 
-    /// Writes a range of the concatenated `parts`, whose first byte belongs at `offset`.
-    fn write_range(&mut self, file: &File, offset: u64, parts: &[Bytes], range: Range<usize>) -> io::Result<()> {
-        let (mut at, mut part_start) = (offset + range.start as u64, 0);
-        self.len = 0;
-        for part in parts {
-            let index = |bound: usize| bound.saturating_sub(part_start).min(part.len());
-            let mut rest = &part[index(range.start)..index(range.end)];
-            part_start += part.len();
-            while !rest.is_empty() {
-                rest = self.push(rest);
-                if self.len == BUFFER_BYTES {
-                    at += self.write_to(file, at)?;
-                }
-            }
-        }
-        self.write_to(file, at).map(drop)
-    }
-
     /// Writes the buffered bytes at `offset` and empties the buffer.
     fn write_to(&mut self, file: &File, offset: u64) -> io::Result<u64> {
         assert!(self.len.is_multiple_of(ALIGN), "DirectWriter I1: {} bytes", self.len);
@@ -139,13 +118,12 @@ pub(crate) struct DirectWriter {
     /// The file of the last group.
     open: Option<(FileId, File)>,
     buffer: AlignedBuffer,
-    second_buffer: Option<AlignedBuffer>,
     unsupported: bool,
 }
 
 impl DirectWriter {
     pub(crate) fn new() -> Self {
-        Self { open: None, buffer: AlignedBuffer::new(), second_buffer: None, unsupported: false }
+        Self { open: None, buffer: AlignedBuffer::new(), unsupported: false }
     }
 
     /// Writes a plan to its file. Returns false if direct I/O is unavailable; the caller must then write the whole plan
@@ -178,46 +156,27 @@ impl DirectWriter {
             self.unsupported = true;
             return Ok(false);
         };
-        for (at, parts) in plan.writes() {
+        for (mut at, buffers) in plan.writes() {
             assert!(at.is_multiple_of(GROUP_ALIGN), "DirectWriter I1: at {at}");
-            let len: usize = parts.iter().map(Bytes::len).sum();
-            if len < PARALLEL_BYTES_MIN {
-                self.buffer.write_range(file, at, parts, 0..len)?;
-            } else {
-                let buffers = [&mut self.buffer, self.second_buffer.get_or_insert_with(AlignedBuffer::new)];
-                write_halves(buffers, file, at, parts, len)?;
+            self.buffer.len = 0;
+            for part in buffers {
+                let mut rest = &part[..];
+                while !rest.is_empty() {
+                    rest = self.buffer.push(rest);
+                    if self.buffer.len == BUFFER_BYTES {
+                        at += self.buffer.write_to(file, at)?;
+                    }
+                }
             }
+            self.buffer.write_to(file, at)?;
         }
         Ok(true)
     }
 }
 
-/// Writes `len` bytes on two threads, or on this one if no other can start.
-fn write_halves(buffers: [&mut AlignedBuffer; 2], file: &File, at: u64, parts: &[Bytes], len: usize) -> io::Result<()> {
-    let ([first, second], half) = (buffers, (len / 2).next_multiple_of(ALIGN));
-    std::thread::scope(|scope| {
-        let write_rest = move || second.write_range(file, at, parts, half..len);
-        let Ok(helper) = std::thread::Builder::new().spawn_scoped(scope, write_rest) else {
-            return first.write_range(file, at, parts, 0..len);
-        };
-        let own = first.write_range(file, at, parts, 0..half);
-        own.and(helper.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
-    })
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn two_halves_make_the_whole_write() {
-        let file = tempfile::NamedTempFile::new().unwrap();
-        let all: Vec<u8> = (0..601 * 1024_u32).flat_map(u32::to_le_bytes).collect();
-        let parts: Vec<Bytes> = all.chunks(100_003).map(Bytes::copy_from_slice).collect();
-        let (mut first, mut second) = (AlignedBuffer::new(), AlignedBuffer::new());
-        write_halves([&mut first, &mut second], file.as_file(), ALIGN as u64, &parts, all.len()).unwrap();
-        assert!(std::fs::read(&file).unwrap()[ALIGN..] == all[..]);
-    }
 
     #[test]
     fn any_range_is_read_correctly_at_any_request_size() {
