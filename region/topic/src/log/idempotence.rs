@@ -55,6 +55,9 @@ struct Stored {
     /// It has not published here since the last failover, so the lost region may have later batches.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     precedes_failover: bool,
+    /// The log has a gap after its last batch, so a power loss in the primary region may have taken later ones.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    precedes_gap: bool,
 }
 
 impl Stored {
@@ -138,11 +141,12 @@ impl Idempotence {
             recent: VecDeque::new(),
             is_remote: false,
             precedes_failover: false,
+            precedes_gap: false,
         });
         stored.recent.truncate(if stored.progress.epoch == batch.epoch { RECENT_MAX - 1 } else { 0 });
         stored.recent.push_front((batch.first, (index + 1).saturating_sub(batch.records.into())));
         (stored.progress, stored.is_remote) = (progress, false);
-        stored.precedes_failover = false;
+        (stored.precedes_failover, stored.precedes_gap) = (false, false);
         if self.pushed.get(&id).is_some_and(|pushed| (pushed.epoch, pushed.next) == (progress.epoch, progress.next)) {
             self.pushed.remove(&id);
         }
@@ -187,6 +191,12 @@ impl Idempotence {
         self.stored.values_mut().for_each(|stored| stored.precedes_failover = true);
     }
 
+    /// Like [`Self::allow_gaps`], but a producer's next replicated batch also ends its exception.
+    pub(crate) fn observe_gap(&mut self) {
+        self.is_failover_unsaved = true;
+        self.stored.values_mut().for_each(|stored| stored.precedes_gap = true);
+    }
+
     /// Whether a checkpoint is needed now, so that the next owner does not apply the same failover again.
     pub(crate) fn take_unsaved_failover(&mut self) -> bool {
         !self.is_empty() && std::mem::take(&mut self.is_failover_unsaved)
@@ -197,7 +207,7 @@ impl Idempotence {
     /// `is_switchover`: this region became the primary in a switchover, and so has all batches of the previous one.
     pub(crate) fn continues_remote(&self, batch: ProducerSequence, is_switchover: bool) -> bool {
         let Some(stored) = self.stored.get(&batch.producer_id) else { return false };
-        let may_have_moved = stored.precedes_failover || (stored.is_remote && !is_switchover);
+        let may_have_moved = stored.precedes_failover || stored.precedes_gap || (stored.is_remote && !is_switchover);
         may_have_moved && !self.pushed.contains_key(&batch.producer_id) && self.is_advanced_by(batch)
     }
 
@@ -292,6 +302,16 @@ mod tests {
         state.observe(batch(1, 5, 1), 3);
         state.observe_failover(1);
         assert!(!state.continues_remote(batch(1, 7, 1), false));
+    }
+
+    #[test]
+    fn a_gap_in_the_log_excuses_a_producer_only_until_its_next_batch() {
+        let mut state = Idempotence::default();
+        state.observe_replicated(batch(1, 0, 2), 1);
+        state.observe_gap();
+        assert!(state.continues_remote(batch(1, 5, 1), true));
+        state.observe_replicated(batch(1, 5, 1), 1 << 20);
+        assert!(!state.continues_remote(batch(1, 7, 1), true));
     }
 
     #[test]

@@ -214,7 +214,7 @@ impl LogState {
             && offset >= self.next_index.next_multiple_of(OFFSET_BLOCK)
             && let Some(idempotence) = self.idempotence.if_used()
         {
-            idempotence.allow_gaps();
+            idempotence.observe_gap();
         }
     }
 
