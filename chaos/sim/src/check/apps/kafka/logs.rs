@@ -43,16 +43,15 @@ pub(super) fn check_order(evidence: &Evidence<'_>) -> Vec<String> {
         let (mut latest, mut seen) = (BTreeMap::new(), BTreeSet::new());
         for (offset, &number) in log {
             let record = &evidence.history.records[number];
-            let is_repeated = !seen.insert(number);
-            if evidence.may_be_copied(record) && (is_repeated || evidence.may_precede_unread(record, log_id, *offset)) {
+            if !seen.insert(number) && evidence.may_be_copied(record) {
                 continue;
             }
             let origins: BTreeSet<_> = record.sent_to.iter().map(|region| evidence.log_id(*region)).collect();
-            if let Some(producer) = record.producer_id
-                && origins.len() == 1
-                && let Some(previous) = latest.insert((producer, origins), number)
-                && previous > number
-            {
+            let Some(producer) = record.producer_id.filter(|_| origins.len() == 1) else { continue };
+            let previous = latest.entry((producer, origins)).or_insert(number);
+            *previous = number.max(*previous);
+            let may_be_copy = || evidence.may_be_copied(record) && evidence.may_precede_unread(record, log_id, *offset);
+            if *previous > number && !may_be_copy() {
                 found.push(format!("record {number} at offset {offset} follows record {previous}: {record:?}"));
             }
         }
