@@ -34,7 +34,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 use wire::bookie::{BookieRequest, BookieResponse, ReadOutcome};
 
-const SPECULATION_BACKOFF_MAX: u32 = 16;
+const SPECULATION_BACKOFF_MAX: u32 = 8;
 
 /// Maximum number of parts of one read in flight.
 const PARTS_MAX: usize = 16;
@@ -149,8 +149,10 @@ impl LedgerReader {
         match outcome {
             ReadOutcome::Entries(entries) if is_consecutive_from(&entries, part.next) => {
                 if let Some(other) = part.in_flight.iter().map(|other| other.deadline).min() {
-                    let longer = SPECULATION_BACKOFF_MAX.min(4 * self.speculation_backoff);
+                    let longer = SPECULATION_BACKOFF_MAX.min(2 * self.speculation_backoff);
                     self.speculation_backoff = if sent.deadline < other { longer } else { 1 };
+                } else if sent.deadline + self.options.speculate_after > now.mono + self.options.read_timeout {
+                    self.speculation_backoff = self.speculation_backoff.div_ceil(2); // It came within the shortest delay.
                 }
                 part.take_entries(entries, sent.count)
             }

@@ -181,7 +181,7 @@ impl ServerConfig {
         let entry_cache_bytes = given.entry_cache_bytes.unwrap_or_else(|| entry_cache.max(limit / 16));
         let shard_cache = needed_cache_bytes / shards as u64;
         let topic_cache = (shard_cache / 8).clamp(16 * MIB, 64 * MIB).min(shard_cache / 2);
-        let spare_cache = (entry_cache_bytes - needed_cache_bytes) / shards as u64;
+        let spare_cache = entry_cache_bytes.saturating_sub(entry_cache) / shards as u64;
         let block_cache = budget(32 * cores.max(disks).max(2), 16).max(CACHE_BYTES_MIN * disks as u64);
         let publish_buffer = budget(64 * shards, 16).max(PENDING_BYTES_CONN_MAX * shards as u64);
         Resources {

@@ -30,8 +30,7 @@ impl BufferPool {
     pub(crate) fn take(&self, len: usize) -> Vec<u8> {
         let len = len.next_multiple_of(GRAIN_BYTES);
         let mut pool = self.lock();
-        let spare =
-            pool.iter().rposition(|spare| (len..=len + len / 4).contains(&spare.len())).and_then(|at| pool.remove(at));
+        let spare = pool.iter().rposition(|spare| spare.len() == len).and_then(|at| pool.remove(at));
         drop(pool);
         spare.unwrap_or_else(|| vec![0; len])
     }

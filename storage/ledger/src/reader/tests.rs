@@ -341,14 +341,20 @@ fn the_next_part_does_not_inherit_pending_requests() {
 }
 
 #[test]
-fn speculation_waits_longer_until_it_helps_again() {
+fn speculation_waits_longer_until_it_helps_or_reads_are_fast_again() {
     let mut setup = Setup::new(3, 3, 2, Some(NodeId(1)));
-    for (delay_ms, winner) in [(10, 0), (40, 1), (10, 0)] {
+    for (delay_ms, winner) in [(10, 0), (20, 1), (10, 0)] {
         setup.read(0, 1, 1).unwrap();
         assert_eq!(setup.reader.next_deadline(), Some(ms(delay_ms).mono));
         setup.reader.on_deadline(ms(delay_ms), &mut setup.fx);
         assert_eq!(setup.all_sent().len(), 2);
         setup.respond_part(winner, 1);
+        assert_eq!(setup.done(), Ok(vec![0]));
+    }
+    for delay_ms in [20, 10] {
+        setup.read(0, 1, 1).unwrap();
+        assert_eq!((setup.sent().0, setup.reader.next_deadline()), (1, Some(ms(delay_ms).mono)));
+        setup.respond_part(0, 1);
         assert_eq!(setup.done(), Ok(vec![0]));
     }
 }

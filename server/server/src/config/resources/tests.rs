@@ -49,6 +49,7 @@ fn budgets_are_divided_among_shards_and_disks() {
     assert_eq!((resources.shards, resources.io_threads), (16, 16));
     let shard = resources.broker_options(standard());
     assert_eq!((shard.cache_bytes_max, shard.pending_bytes_max), (256 * MIB, 64 * MIB));
+    assert_eq!(shard.cached_lag_bytes_max, 32 * MIB);
     assert_eq!(resources.disk_options().cache_bytes, 512 << 20);
 }
 

@@ -70,6 +70,7 @@ fn random_options(rng: &mut Rng) -> ManagedOptions {
         page_ledgers: 2,
         cursor_plain_max: 1,
         cache_bytes_max: rng.below(3) * 700,
+        cached_lag_bytes_max: if w == 3 { 3000 } else { 0 },
         read_block_bytes: 600,
         unsubscribed: Retention::NONE,
         checkpoint: if rng.one_in(3) { CheckpointRule::Required } else { CheckpointRule::Unused },
