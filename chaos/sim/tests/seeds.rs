@@ -125,6 +125,11 @@ fn a_kafka_consumer_resumes_in_a_third_region_between_records_and_their_late_cop
 }
 
 #[test]
+fn a_backfilled_transaction_does_not_overtake_hidden_ones() {
+    assert_passes(Kind::Caching.options(182), "caching");
+}
+
+#[test]
 fn mqtt_shards_agree_on_retained_messages_after_a_move_to_a_region_whose_clock_is_behind() {
     assert_passes(Kind::Workload(Workload::MqttShards).options(77), "mqtt-shards");
 }
