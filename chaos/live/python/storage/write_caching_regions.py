@@ -1,4 +1,4 @@
-"""The primary loses cached records in a power loss. After a switchover, their producers continue and their offsets stay unused."""
+"""The primary loses cached records in a power loss. After a switchover, producers continue and no offset is reused."""
 
 import os
 import sys
