@@ -43,8 +43,6 @@ struct CurrentLedger {
     entries: u64,
     bytes: u64,
     opened: Mono,
-    /// Empty between inputs; kept so that an add and its response allocate no list.
-    effects: WriterEffects,
 }
 
 #[derive(Debug)]
@@ -107,7 +105,6 @@ impl Appender {
     ) -> Vec<WriterEvent> {
         let mut inner = Effects::new();
         if let Some(current) = self.current_mut() {
-            std::mem::swap(&mut inner, &mut current.effects);
             current.writer.require_acks(now, cx.options.acks_min, &mut inner);
         }
         while let Tail::Open(current) = &mut self.tail {
@@ -137,11 +134,7 @@ impl Appender {
         if !self.queued.is_empty() && !matches!(self.tail, Tail::Open(_)) {
             self.begin_ledger(now, cx, store, fx);
         }
-        let events = relay_all(&mut inner, fx);
-        if let Some(current) = self.current_mut() {
-            current.effects = inner;
-        }
-        events
+        relay_all(&mut inner, fx)
     }
 
     /// Allocates an id, then registers the next ledger once the previous one is closed.
@@ -225,8 +218,7 @@ impl Appender {
             panic!("Appender I1: one ledger at a time")
         };
         let writer = cx.writer(ledger, VersionedMetadata { metadata, version });
-        let current = CurrentLedger { writer, cipher, entries: 0, bytes: 0, opened: now.mono, effects: Effects::new() };
-        self.tail = Tail::Open(Box::new(current));
+        self.tail = Tail::Open(Box::new(CurrentLedger { writer, cipher, entries: 0, bytes: 0, opened: now.mono }));
     }
 
     /// Removes the oldest add, which the writer has confirmed.
@@ -263,7 +255,6 @@ impl Appender {
         base::release_if_empty(&mut self.queued);
         if let Some(current) = self.current_mut() {
             current.writer.shrink();
-            current.effects = Effects::new();
         }
     }
 
@@ -299,8 +290,9 @@ impl Appender {
         fx: &mut Fx,
     ) -> Option<Vec<WriterEvent>> {
         let current = self.current_mut().filter(|current| current.writer.owns(response.id()))?;
-        current.writer.handle_add_response(now, from, response, &mut current.effects);
-        Some(relay_all(&mut current.effects, fx))
+        let mut inner = Effects::new();
+        current.writer.handle_add_response(now, from, response, &mut inner);
+        Some(relay_all(&mut inner, fx))
     }
 
     /// Handles a metadata response for the writer; `None` if it is not ours.

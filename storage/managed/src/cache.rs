@@ -13,6 +13,7 @@
 //! **Out of scope**  Read-ahead blocks (`blocks`), the process-wide budget (the owner sets ours).
 
 use crate::Entry;
+use base::lazy_box::LazyBox;
 use std::collections::VecDeque;
 use wire::stored::StoredHead;
 
@@ -50,14 +51,22 @@ pub(crate) struct EntryCache {
     ring: VecDeque<Entry>,
     first_rank: u64,
     bytes: u64,
+    history: LazyBox<History>,
+}
+
+/// Not allocated for a small, idle topic.
+#[derive(Debug, Default)]
+struct History {
     evicted: u64,
     /// The size that would have served the readers. It shrinks while it is too small.
     lag_bytes: u64,
     /// The rank after the last read of a consumer.
     consumed_to: u64,
-    /// The largest size that [`Self::replace_consumed`] has left.
+    /// The largest size that [`EntryCache::replace_consumed`] has left.
     settled_bytes: u64,
 }
+
+base::untouched!(History);
 
 impl EntryCache {
     /// Appends the entry with this rank, then evicts down to `budget` bytes.
@@ -74,11 +83,11 @@ impl EntryCache {
     /// Evicts down to `budget` bytes, or to the readers' lag.
     pub(crate) fn fit(&mut self, budget: u64) {
         let before = self.bytes;
-        while self.bytes > budget && (self.bytes > self.lag_bytes || self.ring.len() > LAG_ENTRIES_MAX) {
+        while self.bytes > budget && (self.bytes > self.history.lag_bytes || self.ring.len() > LAG_ENTRIES_MAX) {
             self.pop();
         }
-        if self.first_rank > self.consumed_to {
-            self.lag_bytes = self.lag_bytes.saturating_sub((before - self.bytes) / 4);
+        if let Some(history) = self.history.if_used().filter(|history| self.first_rank > history.consumed_to) {
+            history.lag_bytes = history.lag_bytes.saturating_sub((before - self.bytes) / 4);
         }
         self.release_if_empty();
     }
@@ -87,18 +96,22 @@ impl EntryCache {
     pub(crate) fn record_lag(&mut self, entries: u64, bytes: u64, bytes_max: u64) {
         let lag = bytes + entries * ENTRY_OVERHEAD_BYTES;
         if lag <= bytes_max {
-            self.lag_bytes = self.lag_bytes.max(bytes_max.min(lag + lag / 4));
+            self.history.or_default().lag_bytes = self.history.lag_bytes.max(bytes_max.min(lag + lag / 4));
         }
     }
 
     pub(crate) fn record_consumed(&mut self, end_rank: u64) {
-        self.consumed_to = end_rank;
+        if self.bytes > REPLACED_BYTES_MIN {
+            self.history.or_default().consumed_to = end_rank;
+        }
     }
 
     /// Evicts consumed entries, so that the ring is no larger than it had to be before.
     pub(crate) fn replace_consumed(&mut self) {
-        self.evict_before(self.consumed_to, self.settled_bytes.max(REPLACED_BYTES_MIN));
-        self.settled_bytes = self.settled_bytes.max(self.bytes);
+        if self.bytes > REPLACED_BYTES_MIN {
+            self.evict_before(self.history.consumed_to, self.history.settled_bytes.max(REPLACED_BYTES_MIN));
+            self.history.or_default().settled_bytes = self.history.settled_bytes.max(self.bytes);
+        }
     }
 
     /// Entries from this rank on, or `None` when the ring does not hold it.
@@ -123,8 +136,8 @@ impl EntryCache {
 
     /// Evicts the oldest entries until at most `bytes` are held, whatever the readers' lag.
     pub(crate) fn evict_to(&mut self, bytes: u64) {
-        if self.bytes > bytes {
-            (self.lag_bytes, self.settled_bytes) = (0, 0);
+        if let Some(history) = self.history.if_used().filter(|_| self.bytes > bytes) {
+            (history.lag_bytes, history.settled_bytes) = (0, 0);
         }
         self.fit(bytes);
     }
@@ -140,7 +153,7 @@ impl EntryCache {
     fn pop(&mut self) {
         let Some(entry) = self.ring.pop_front() else { panic!("EntryCache I2: {} bytes of no entry", self.bytes) };
         self.first_rank += 1;
-        self.evicted += 1;
+        self.history.or_default().evicted += 1;
         self.bytes -= cost(&entry);
     }
 
@@ -160,7 +173,7 @@ impl EntryCache {
 
     /// Entries evicted since the last call.
     pub(crate) fn take_evicted(&mut self) -> u64 {
-        std::mem::take(&mut self.evicted)
+        self.history.if_used().map_or(0, |history| std::mem::take(&mut history.evicted))
     }
 
     pub(crate) fn bytes(&self) -> u64 {
