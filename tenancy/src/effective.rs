@@ -15,6 +15,7 @@ use crate::offload::EffectiveOffload;
 use crate::policies::Policies;
 use crate::rates::{DispatchRate, PublishRate, Rate};
 use crate::retention::Retention;
+use crate::storage_class::StorageClass;
 use crate::tenant::TenantInfo;
 use crate::topic_policies::TopicPolicies;
 use crate::values::{AutoTopicCreation, DelayedDelivery, InactiveTopics, Persistence, SchemaCompatibility, SubType};
@@ -64,6 +65,7 @@ pub struct EffectivePolicies {
     pub geo_durability: GeoDurability,
     /// A receipt may precede the fsync. Kafka's `write.caching` overrides it.
     pub write_caching: bool,
+    pub storage_class: StorageClass,
 }
 
 /// Rate limits of the topic, its namespace and its tenant.
@@ -196,6 +198,7 @@ impl EffectivePolicies {
             replicate_subscription_state: topic.replicate_subscription_state.or(namespace.replicate_subscription_state),
             is_protected: false,
             write_caching: namespace.write_caching.unwrap_or(defaults.write_caching),
+            storage_class: pick(topic.storage_class, namespace.storage_class, StorageClass::Disk),
             geo_durability: pick(topic.geo_durability, namespace.geo_durability, GeoDurability::Async),
         }
     }

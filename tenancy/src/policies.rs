@@ -14,6 +14,7 @@ use crate::lenient;
 use crate::offload_credentials::{self, OffloadPolicies};
 use crate::rates::{DispatchRate, PublishRate, SubscribeRate};
 use crate::retention::Retention;
+use crate::storage_class::StorageClass;
 use crate::values::{
     AutoSubscriptionCreation, AutoTopicCreation, BookieAffinity, DelayedDelivery, EntryFilters, InactiveTopics,
     Persistence, SchemaCompatibility, SubType, SubscriptionAuthMode,
@@ -143,6 +144,9 @@ pub struct Policies {
     /// Whether a receipt may precede the fsync; Meridian extension.
     #[serde(rename = "writeCaching", skip_serializing_if = "Option::is_none")]
     pub write_caching: Option<bool>,
+    /// Meridian extension.
+    #[serde(rename = "storageClass", skip_serializing_if = "Option::is_none")]
+    pub storage_class: Option<StorageClass>,
     /// Grants by MQTT topic filter; Meridian extension.
     #[serde(rename = "mqttPermissions", deserialize_with = "lenient::or_default")]
     #[serde(skip_serializing_if = "FilterGrants::is_empty")]

@@ -14,6 +14,7 @@ use crate::geo_durability::GeoDurability;
 use crate::offload_credentials::{self, OffloadPolicies};
 use crate::rates::{DispatchRate, PublishRate, SubscribeRate};
 use crate::retention::Retention;
+use crate::storage_class::StorageClass;
 use crate::values::{
     AutoSubscriptionCreation, DelayedDelivery, EntryFilters, InactiveTopics, Persistence, SchemaCompatibility, SubType,
 };
@@ -96,6 +97,7 @@ topic_policies! {
         replication_clusters: Option<BTreeSet<RegionName>>,
         replicate_subscription_state: Option<bool>,
         geo_durability: Option<GeoDurability>,
+        storage_class: Option<StorageClass>,
         dispatcher_pause_on_ack_state_persistent: Option<bool>,
         resource_group: Option<String>,
         /// Every region deletes the topic, and this record, once none of them uses it.

@@ -251,6 +251,11 @@ impl BrokerContext {
         self.is_known_by_all_nodes(17)
     }
 
+    /// The same for data format 18: storage classes and node roles.
+    pub fn is_format_18_enabled(&self) -> bool {
+        self.is_known_by_all_nodes(18)
+    }
+
     pub(crate) fn is_known_by_all_nodes(&self, format: u32) -> bool {
         self.cluster.view().into_iter().flat_map(View::nodes).all(|(_, record, _)| record.newest_format >= Some(format))
     }

@@ -131,6 +131,7 @@ impl<'a> Inherited<'a> {
             "entryFilters" => json!(tenancy::EntryFilters::default()),
             "dispatcherPauseOnAckStatePersistent" => json!(false),
             "writeCaching" => json!(defaults.write_caching),
+            "storageClass" => json!(tenancy::StorageClass::Disk),
             "geoDurability" => json!(GeoDurability::Async),
             _ => return None,
         })

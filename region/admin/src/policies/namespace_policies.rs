@@ -65,6 +65,7 @@ pub(crate) const TABLE: &[Policy] = policies! {
     Post "migration" Field "migrated" Shape::Flag;
     Post "replicateSubscriptionState" Field "replicate_subscription_state" Shape::Flag;
     Post "writeCaching" Field "writeCaching" Shape::Flag;
+    Post "storageClass" Field "storageClass" Shape::Text;
     Post "geoDurability" Field "geoDurability" Shape::Object;
     Post "dispatcherPauseOnAckStatePersistent" Field "dispatcherPauseOnAckStatePersistentEnabled" Shape::Flag;
     Post "allowedTopicPropertyKeysForMetrics" Field "allowed_topic_property_keys_for_metrics" Shape::List;

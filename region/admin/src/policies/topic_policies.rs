@@ -66,6 +66,7 @@ pub(crate) const TABLE: &[TopicPolicy] = policies! {
     Post "replication" "replicationClusters" "replication" Shape::List;
     Post "replicateSubscriptionState" "replicateSubscriptionState" "replicateSubscriptionState" Shape::Flag;
     Post "geoDurability" "geoDurability" "geoDurability" Shape::Object;
+    Post "storageClass" "storageClass" "storageClass" Shape::Text;
     Post "dispatcherPauseOnAckStatePersistent" "dispatcherPauseOnAckStatePersistent" "dispatcherPauseOnAckStatePersistent" Shape::Flag;
     Post "resourceGroup" "resourceGroup" "resourcegroup" Shape::Name;
 };
