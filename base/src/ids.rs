@@ -14,6 +14,8 @@ pub struct RegionId(pub u8);
 pub const SHARDS_MAX: usize = 64;
 /// The shard index starts at this bit of a [`NodeId`], which leaves the id within the range of Kafka's broker ids.
 const SHARD_SHIFT: u32 = 24;
+/// Marks the id of a journal.
+const JOURNAL_BIT: u64 = 1 << 40;
 
 /// A node of a region, or one of its broker shards. Shard 0 has the id of the node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -30,6 +32,22 @@ impl NodeId {
     #[must_use]
     pub const fn node(self) -> Self {
         Self(self.0 & !((SHARDS_MAX as u64 - 1) << SHARD_SHIFT))
+    }
+
+    /// The id under which this node's journal in the object store appears in ensembles.
+    #[must_use]
+    pub const fn journal(self) -> Self {
+        Self(self.node().0 | JOURNAL_BIT)
+    }
+
+    pub const fn is_journal(self) -> bool {
+        self.0 & JOURNAL_BIT != 0
+    }
+
+    /// The node that writes this journal.
+    #[must_use]
+    pub const fn journal_writer(self) -> Self {
+        Self(self.0 & !JOURNAL_BIT)
     }
 
     pub const fn shard_index(self) -> usize {

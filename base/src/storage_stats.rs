@@ -66,3 +66,19 @@ pub struct UploaderStats {
     pub damaged_ledgers: u64,
     pub failed_ledgers: u64,
 }
+
+/// The journals of the storage class `object`: totals since the node started, and the current state from `runs` on.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct JournalStats {
+    pub flushes: u64,
+    pub flushed_bytes: u64,
+    pub failed_flushes: u64,
+    pub merges: u64,
+    pub merged_bytes: u64,
+    /// In the journals that this node maintains.
+    pub runs: u64,
+    /// Bytes of the entries that have no response yet.
+    pub pending_bytes: u64,
+    /// The oldest of those waits for a write that has failed before.
+    pub is_failing: bool,
+}

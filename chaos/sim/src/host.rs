@@ -408,6 +408,8 @@ fn offload_options(offload: Offload) -> OffloadOptions {
         threshold_age: offload.threshold_age.map(Duration::from_nanos),
         deletion_lag: Duration::from_nanos(offload.deletion_lag),
         early_percent: 100,
+        flush_interval: Duration::from_millis(250),
+        journal_age: Duration::from_secs(300),
     }
 }
 

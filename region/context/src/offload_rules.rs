@@ -47,12 +47,13 @@ pub fn rule(core: &BrokerContext, namespace: &NamespaceName, policy: &EffectiveO
             threshold_bytes: Some(0),
             threshold_age: None,
             deletion_lag: Duration::ZERO,
+            journal_age: Duration::ZERO,
         });
     }
     let (threshold_bytes, threshold_age) = thresholds(options, policy);
     let lag = |millis| u64::try_from(millis).map_or(Duration::MAX, Duration::from_millis);
     let deletion_lag = policy.deletion_lag_ms.map_or(options.deletion_lag, lag);
-    Ok(OffloadRule { destination, threshold_bytes, threshold_age, deletion_lag })
+    Ok(OffloadRule { destination, threshold_bytes, threshold_age, deletion_lag, journal_age: options.journal_age })
 }
 
 /// Whether a threshold applies to a topic with this policy.
@@ -166,6 +167,8 @@ mod tests {
             threshold_age: None,
             deletion_lag: Duration::ZERO,
             early_percent: 0,
+            flush_interval: Duration::from_millis(250),
+            journal_age: Duration::from_secs(300),
         }
     }
 

@@ -18,4 +18,8 @@ pub struct OffloadOptions {
     pub deletion_lag: Duration,
     /// Topics offload early while a disk is at least this full.
     pub early_percent: u8,
+    /// For the storage class `object`: the time between two objects that are not full.
+    pub flush_interval: Duration,
+    /// How long a closed ledger of that class stays in its journal before it is offloaded.
+    pub journal_age: Duration,
 }

@@ -64,6 +64,8 @@ components! {
     Collector,
     /// The search for orphaned ledgers on the node's disks.
     Orphans,
+    /// The journals of the storage class `object`.
+    Journals,
 }
 
 impl Component {

@@ -10,6 +10,7 @@ mod bookies;
 mod disks;
 mod gateways;
 mod io;
+mod journals;
 mod limiters;
 mod offloading;
 mod peers;
@@ -34,7 +35,7 @@ use membership::{
     Auditor, AuditorEffect, AuditorOptions, BalanceOptions, Balancer, Controller, ControllerEffect, ControllerInput,
     View,
 };
-use offloader::{Collector, Uploader, UploaderEffect};
+use offloader::{Collector, JournalEffect, Journals, Uploader, UploaderEffect};
 use std::collections::{BTreeSet, VecDeque};
 use wire::cluster::ClusterFrame;
 
@@ -51,6 +52,7 @@ enum Step {
     Gateway(LaneEffect),
     Relay(RelayEffect),
     Uploader(UploaderEffect),
+    Journal(JournalEffect),
 }
 
 /// The state machines of one shard of a process.
@@ -64,6 +66,7 @@ pub struct Node {
     balancer: Balancer,
     uploader: Uploader,
     collector: Collector,
+    journals: Option<Journals>,
     orphans: Orphans,
     gateway: Lanes,
     relay: Relay,
@@ -95,6 +98,7 @@ impl Node {
         let uploader = Uploader::new(Component::Uploader.id(), id, broker.core().options.incarnation);
         let mut node = Self {
             id,
+            journals: journals::start(now, &broker.core().options),
             broker: broker.with_protocol(&pulsar_protocol::Pulsar),
             bookie: bookie.into(),
             admin,
@@ -185,26 +189,7 @@ impl Node {
                 relay.handle(now.mono, input, |conn| broker.authenticated_client(conn), fx);
             }),
             Input::Disk(input) => disks::handle(self, now, input, out),
-            Input::Meta { id, response } => match Component::of(id.owner) {
-                Some(Component::Admin) => {
-                    self.with_admin(|admin, core, fx| admin.handle_meta(now, id, response, core, fx));
-                }
-                Some(Component::Controller) => self.control(now, ControllerInput::Meta { id, response }),
-                Some(Component::Auditor) => {
-                    self.audit(|auditor, view, fx| auditor.handle_meta(now, id, response, view, fx))
-                }
-                Some(Component::Bookie) => self.handle_ledger_check(id, &response),
-                Some(Component::Orphans) => self.handle_orphans_meta(now, id, &response),
-                Some(Component::Balancer) => self.handle_balancer_meta(id, &response),
-                Some(Component::Collector) => self.collector.handle_meta(now, id, response),
-                Some(Component::Uploader) => {
-                    self.with_uploader(|uploader, fx| uploader.handle_meta(now, id, response, fx))
-                }
-                _ => {
-                    self.limiters.writes.complete(id);
-                    self.send_to_broker(now, BrokerInput::Meta { id, response });
-                }
-            },
+            Input::Meta { id, response } => self.dispatch_meta(now, id, response),
             Input::MetaEvents(events) => {
                 // This node may have been taken for dead, or another may have died before it sent its delete requests.
                 if events.iter().any(|event| event.key.starts_with(tenancy::keys::ALIVE)) {
@@ -246,6 +231,28 @@ impl Node {
         }
     }
 
+    fn dispatch_meta(&mut self, now: Now, id: base::RequestId, response: meta_api::MetaResponse) {
+        match Component::of(id.owner) {
+            Some(Component::Admin) => {
+                self.with_admin(|admin, core, fx| admin.handle_meta(now, id, response, core, fx));
+            }
+            Some(Component::Controller) => self.control(now, ControllerInput::Meta { id, response }),
+            Some(Component::Auditor) => {
+                self.audit(|auditor, view, fx| auditor.handle_meta(now, id, response, view, fx))
+            }
+            Some(Component::Bookie) => self.handle_ledger_check(id, &response),
+            Some(Component::Orphans) => self.handle_orphans_meta(now, id, &response),
+            Some(Component::Balancer) => self.handle_balancer_meta(id, &response),
+            Some(Component::Collector) => self.collector.handle_meta(now, id, response),
+            Some(Component::Journals) => journals::with(self, |journals| journals.handle_meta(now, id, response)),
+            Some(Component::Uploader) => self.with_uploader(|uploader, fx| uploader.handle_meta(now, id, response, fx)),
+            _ => {
+                self.limiters.writes.complete(id);
+                self.send_to_broker(now, BrokerInput::Meta { id, response });
+            }
+        }
+    }
+
     pub fn next_deadline(&self) -> Option<Mono> {
         let leader = earliest(self.controller.next_deadline(), self.auditor.next_deadline());
         let leader = earliest(leader, earliest(self.balancer.next_deadline(), self.admin.next_deadline()));
@@ -254,6 +261,7 @@ impl Node {
         let broker = earliest(broker, self.shards.commands.next_deadline());
         let broker = earliest(broker, self.gateway.next_deadline());
         let offloading = earliest(self.uploader.next_deadline(), self.collector.next_deadline());
+        let offloading = earliest(offloading, self.journals.as_ref().and_then(Journals::next_deadline));
         let storage = earliest(earliest(self.bookie.next_deadline(), self.orphans.next_deadline()), offloading);
         earliest(leader, earliest(broker, storage))
     }
@@ -282,6 +290,7 @@ impl Node {
         if let Some((id, request)) = self.orphans.on_deadline(now.mono, || self.bookie.ledgers()) {
             out.push(Output::Meta { id, request });
         }
+        journals::on_deadline(self, now);
         self.control_deadline(now);
         self.report_load(now, out);
         self.report_usage(now);
@@ -360,6 +369,7 @@ impl Node {
                 Step::Gateway(pass) => gateways::route(self, now, pass, out),
                 Step::Relay(effect) => self.route_relay(now, effect, out),
                 Step::Admin(effect) => self.route_admin(now, effect, out),
+                Step::Journal(effect) => journals::route(self, now, effect, out),
                 Step::Uploader(effect) => self.route_uploader(now, effect, out),
             }
         }

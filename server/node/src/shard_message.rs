@@ -14,6 +14,9 @@ pub struct ShardMessage(pub(crate) Content);
 pub(crate) enum Content {
     BookieRequests(Vec<BookieRequest>),
     BookieResponses(Vec<(NodeId, BookieResponse)>),
+    /// Each with its journal.
+    JournalRequests(Vec<(offloader::Requester, NodeId, BookieRequest)>),
+    JournalResponses(Vec<(NodeId, BookieResponse)>),
     Cluster(Box<ClusterFrame>),
     Relay(Vec<Bytes>),
     Command(Box<CommandMessage>),

@@ -195,12 +195,12 @@ impl NodeStore {
     }
 
     async fn execute(&self, request: StoreRequest) -> StoreResult {
-        let is_read = request.is_read();
+        let is_read = request.is_read() && !matches!(request, StoreRequest::Journal(_));
         let result = match &self.markers {
             Some(markers) => markers.guard(request, |request| self.executor.execute(request)).await,
             None => self.executor.execute(request).await,
         };
-        // The uploader and the collector report their own failures.
+        // The uploader, the collector and the journals report their own failures.
         if is_read && let Err(error) = &result {
             self.log(error);
         }

@@ -179,6 +179,11 @@ impl LedgerMetadata {
         &self.fragments[self.fragments.len() - 1]
     }
 
+    /// The journal of a ledger of the storage class `object`, which is its only bookie.
+    pub fn journal(&self) -> Option<NodeId> {
+        self.last_fragment().bookies.first().copied().filter(|node| node.is_journal())
+    }
+
     /// Every bookie that holds a part of the ledger.
     pub fn bookies(&self) -> BTreeSet<NodeId> {
         let ensemble = self.fragments.iter().flat_map(|fragment| fragment.bookies.iter().copied());

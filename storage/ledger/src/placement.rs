@@ -133,7 +133,8 @@ impl Placement {
         suspects: SlotSet,
         replication: ReplicationConfig,
     ) -> Option<(Vec<NodeId>, SlotSet)> {
-        if suspects.is_empty() {
+        // A journal is never replaced: its ledger waits for the object store.
+        if suspects.is_empty() || ensemble.iter().any(|node| node.is_journal()) {
             return None;
         }
         let mut bookies = ensemble.to_vec();

@@ -51,8 +51,12 @@ impl UnderReplication {
         let mut found = Self::default();
         for (ledger, metadata) in ledgers {
             for fragment in &metadata.fragments {
-                let lost: BTreeSet<NodeId> =
-                    fragment.bookies.iter().filter(|node| !available.contains(node)).copied().collect();
+                let lost: BTreeSet<NodeId> = fragment
+                    .bookies
+                    .iter()
+                    .filter(|node| !node.is_journal() && !available.contains(node))
+                    .copied()
+                    .collect();
                 if !lost.is_empty() {
                     found.add_fragment(ledger, metadata, fragment.first_entry, lost);
                 }

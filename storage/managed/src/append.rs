@@ -108,8 +108,8 @@ impl Appender {
             current.writer.require_acks(now, cx.options.acks_min, &mut inner);
         }
         while let Tail::Open(current) = &mut self.tail {
-            // A new key causes a rollover only on the next add; otherwise a rotation would roll all idle logs at once.
-            if current.is_full(now, cx, store) || (!self.queued.is_empty() && !current.has_newest_key(cx)) {
+            // A new key or class causes a rollover only on the next add; otherwise a rotation would roll all idle logs at once.
+            if current.is_full(now, cx, store) || (!self.queued.is_empty() && !current.has_key_and_class(cx)) {
                 self.begin_close(now, &mut inner);
                 break;
             }
@@ -117,7 +117,7 @@ impl Appender {
             let next = EntryId(current.entries.cast_signed());
             let stored =
                 current.cipher.as_ref().map_or_else(|| add.data.clone(), |cipher| cipher.encrypt(next, &add.data));
-            match current.writer.add(now, add.ctx, stored, add.cached, &mut inner) {
+            match current.writer.add(now, add.ctx, stored, add.cached && cx.options.journal.is_none(), &mut inner) {
                 Ok(entry) => {
                     assert!(entry == next, "Appender I1: entry {entry} is the next, {next}");
                     current.entries += 1;
@@ -153,7 +153,7 @@ impl Appender {
                     if cx.keys.is_some() && cipher.is_none() {
                         return;
                     }
-                    let Some(metadata) = cx.new_ledger(now) else { return };
+                    let Some(metadata) = cx.new_data_ledger(now) else { return };
                     let first = self.queued.front().and_then(|add| StoredHead::decode(&add.data.head).ok());
                     store.change(Change::StartLedger {
                         ledger,
@@ -404,17 +404,24 @@ impl Appender {
 
 /// The sizes and ages at which a ledger is closed under [`crate::ManagedOptions::rolls_early`].
 const EARLY_ROLLOVERS: [(u64, Duration); 2] = [(16 << 20, Duration::ZERO), (1 << 20, Duration::from_secs(10))];
+/// The same in a journal, whose directories are in memory until the ledger is closed and offloaded.
+const JOURNAL_ROLLOVER: (u64, Duration) = (16 << 20, Duration::from_secs(600));
 /// The size under [`crate::ManagedOptions::has_small_ledgers`].
 const SMALL_LEDGER_BYTES: u64 = 512 << 10;
 
 impl CurrentLedger {
-    fn has_newest_key(&self, cx: &Context) -> bool {
-        cx.keys.as_ref().map(|keys| keys.current_params()) == self.cipher.as_ref().map(|cipher| Some(cipher.params())) // I4
+    fn has_key_and_class(&self, cx: &Context) -> bool {
+        self.writer.metadata().journal() == cx.options.journal
+            && cx.keys.as_ref().map(|keys| keys.current_params())
+                == self.cipher.as_ref().map(|cipher| Some(cipher.params())) // I4
     }
 
     fn is_full(&self, now: Now, cx: &Context, store: &RecordStore) -> bool {
         let (options, age) = (&cx.options, now.mono.since(self.opened));
         if options.has_small_ledgers && self.bytes >= SMALL_LEDGER_BYTES {
+            return true;
+        }
+        if options.journal.is_some() && self.bytes >= JOURNAL_ROLLOVER.0 && age >= JOURNAL_ROLLOVER.1 {
             return true;
         }
         if options.rolls_early && EARLY_ROLLOVERS.iter().any(|(bytes, after)| self.bytes >= *bytes && age >= *after) {

@@ -181,7 +181,7 @@ impl Attachments {
         if env.cx.keys.is_some() && cipher.is_none() {
             return complete(ctx, Err(AttachmentError::unavailable("the encryption key is missing")), env.fx);
         }
-        let Some(metadata) = env.cx.new_ledger(env.now) else {
+        let Some(metadata) = env.cx.new_data_ledger(env.now) else {
             return complete(ctx, Err(AttachmentError::unavailable("too few bookies are writable")), env.fx);
         };
         self.drafts.insert(ledger, (set, Draft::Registering(cipher.map(Box::new))));

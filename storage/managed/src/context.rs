@@ -83,6 +83,11 @@ impl Context {
         self.set_options(|options| options.replication = replication);
     }
 
+    /// Sets [`ManagedOptions::journal`], from the next add on.
+    pub fn set_journal(&mut self, journal: Option<NodeId>) {
+        self.set_options(|options| options.journal = journal);
+    }
+
     /// Sets [`ManagedOptions::acks_min`], also for pending entries.
     pub fn set_acks_min(&mut self, acks: u32) {
         self.set_options(|options| options.acks_min = acks);
@@ -145,7 +150,15 @@ impl Context {
         Placement::new(self.bookies.clone(), Rng::new(seed)).with_zones(self.zones.clone())
     }
 
-    /// Metadata for a new ledger, with vacant slots if bookies are missing; `None` if too few are available.
+    /// Metadata for a new ledger in the log's storage class.
+    pub(crate) fn new_data_ledger(&mut self, now: Now) -> Option<LedgerMetadata> {
+        match self.options.journal {
+            Some(journal) => LedgerMetadata::new(ReplicationConfig::SINGLE, vec![journal], now.wall_ms).ok(),
+            None => self.new_ledger(now),
+        }
+    }
+
+    /// Metadata for a new ledger on disks, with vacant slots if bookies are missing; `None` if too few are available.
     pub(crate) fn new_ledger(&mut self, now: Now) -> Option<LedgerMetadata> {
         let replication = self.options.replication;
         let ensemble = self.placement().pick_initial_ensemble(replication)?;

@@ -6,7 +6,7 @@
 //! - I1  an upload is requested only after its intent is durable, so that the ledger's deletion reaches its objects.
 //! - I2  no ledger with an entry of an open transaction is uploaded: its description lists the aborted entries.
 //! - I3  replicas are deleted only after all of the ledger was read back, and its release is durable.
-//! - I4  what an open replays stays local: the last entry, and those after the checkpoint. Publishing never needs the store.
+//! - I4  what an open replays is not released: the last entry, and those after the checkpoint. A log on disks opens without the store.
 //! - I5  at most one change of `intended`, `stored` or `released` is being committed.
 //!
 //! **Out of scope**  The marks (`record/offloaded`), reads (`reads`), the upload itself (crate `offloader`).
@@ -43,6 +43,8 @@ pub struct OffloadRule {
     pub threshold_age: Option<Duration>,
     /// How long a stored ledger keeps its replicas on bookies.
     pub deletion_lag: Duration,
+    /// The `threshold_age` of a ledger in a journal and of all before it. Such a ledger has no deletion lag.
+    pub journal_age: Duration,
 }
 
 /// The state of offloading under this owner.
@@ -164,11 +166,14 @@ impl Offloading {
     fn upload(&mut self, rule: &OffloadRule, env: &mut OffloadEnv<'_>) {
         let marks = env.store.record().offloaded();
         let mut unintended = None;
+        let mut unstored = env.store.record().ledgers.iter().rev().take_while(|ledger| ledger.id > marks.stored);
+        let last_in_journal = unstored.find(|ledger| ledger.is_in_journal()).map(|ledger| ledger.id);
         for (info, last) in window(env.chain, marks.stored) {
             let Some(closed_ms) = info.closed_ms.filter(|_| last <= env.stable) else { break }; // I2
             let is_large = rule.threshold_bytes.is_some_and(|kept| info.bytes + env.chain.bytes_after(last) > kept);
             let is_due = info.ledger <= marks.requested
                 || is_large
+                || (Some(info.ledger) <= last_in_journal && self.has_passed(rule.journal_age, closed_ms, env.now))
                 || rule.threshold_age.is_some_and(|age| self.has_passed(age, closed_ms, env.now));
             if !is_due {
                 break;
@@ -192,7 +197,8 @@ impl Offloading {
                 break;
             }
             let stored_ms = marks.stored_ms(info.ledger).unwrap_or(0);
-            if last > env.checkpoint || !self.has_passed(rule.deletion_lag, stored_ms, env.now) {
+            let is_in_journal = env.store.record().ledger(info.ledger).is_some_and(|ledger| ledger.is_in_journal());
+            if last > env.checkpoint || !(is_in_journal || self.has_passed(rule.deletion_lag, stored_ms, env.now)) {
                 break;
             }
             if !self.steps.contains_key(&info.ledger) {

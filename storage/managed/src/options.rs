@@ -77,6 +77,8 @@ pub struct ManagedOptions {
     pub replication: ReplicationConfig,
     /// An entry waits for so many replicas if that is above the ack quorum; at most for the write quorum.
     pub acks_min: u32,
+    /// With the storage class `object`, the journal that takes all new ledgers except those of cursors.
+    pub journal: Option<NodeId>,
     /// The region whose ledger ids are used.
     pub region: RegionId,
     /// A ledger rolls over at this many entries.
@@ -152,6 +154,7 @@ impl ManagedOptions {
         Self {
             replication,
             acks_min: 0,
+            journal: None,
             region,
             ledger_entries_max: 50_000,
             ledger_bytes_max: 256 << 20,

@@ -44,7 +44,7 @@ pub struct LedgerRecord {
     pub bytes: u64,
     /// Unix milliseconds; `None` while the ledger is written: the next owner recovers it before anything else.
     pub closed_ms: Option<u64>,
-    /// Every node that stores part of it, so that its replicas can be deleted; empty while the ledger is written.
+    /// Every node that stores part of it, so that its replicas can be deleted; while it is written, only its journal.
     pub bookies: Box<[NodeId]>,
     /// The parameters of its encryption key; set at creation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -74,6 +74,11 @@ impl LedgerStart {
 }
 
 impl LedgerRecord {
+    /// Whether it was written with the storage class `object`.
+    pub fn is_in_journal(&self) -> bool {
+        self.bookies.iter().any(|node| node.is_journal())
+    }
+
     /// The size of its entries before encryption added the tags.
     pub fn plain_bytes(&self) -> u64 {
         self.bytes.saturating_sub(self.key.map_or(0, |_| self.entries * TAG_BYTES as u64))

@@ -21,7 +21,7 @@ use serde::{Deserialize, Serialize};
 use std::ops::Range;
 
 pub const VERSION: u32 = 1;
-const MAGIC: &[u8; 8] = b"MERIDIAN";
+pub(crate) const MAGIC: &[u8; 8] = b"MERIDIAN";
 pub const FOOTER_BYTES: usize = 12 + MAGIC.len();
 /// A block ends with the entry that reaches this size.
 pub const BLOCK_BYTES: usize = 1 << 20;
@@ -73,19 +73,24 @@ pub fn encode(sections: &[Section]) -> (Bytes, Vec<Extent>) {
     let mut object = Vec::with_capacity(size + 4096 + 1024 * sections.len());
     object.put_slice(MAGIC);
     let list = |section: &Section| ListedSection {
-        extent: encode_section(section, &mut object),
+        extent: encode_section(section.first_entry, &section.entries, section.description.key.is_none(), &mut object),
         description: section.description.clone(),
     };
     let listed: Vec<_> = sections.iter().map(list).collect();
-    let directory = to_json(&listed);
-    object.put_slice(&directory);
-    [length(directory.len()), crc32c(&directory), VERSION].into_iter().for_each(|word| object.put_u32_le(word));
-    object.put_slice(MAGIC);
+    encode_trailer(&listed, &mut object);
     (object.into(), listed.iter().map(|section| section.extent).collect())
 }
 
-fn encode_section(section: &Section, object: &mut Vec<u8>) -> Extent {
-    let (start, mut index, mut entries) = (object.len(), Vec::new(), section.entries.iter().peekable());
+/// Appends the directory and the footer.
+pub(crate) fn encode_trailer(directory: &impl Serialize, object: &mut Vec<u8>) {
+    let directory = to_json(directory);
+    object.put_slice(&directory);
+    [length(directory.len()), crc32c(&directory), VERSION].into_iter().for_each(|word| object.put_u32_le(word));
+    object.put_slice(MAGIC);
+}
+
+pub(crate) fn encode_section(first_entry: u64, all: &[EntryData], has_times: bool, object: &mut Vec<u8>) -> Extent {
+    let (start, mut index, mut entries) = (object.len(), Vec::new(), all.iter().peekable());
     let mut section_ms = 0;
     while entries.peek().is_some() {
         let (block, mut count, mut latest_ms) = (object.len(), 0, 0);
@@ -96,7 +101,7 @@ fn encode_section(section: &Section, object: &mut Vec<u8>) -> Extent {
             object.put_slice(&entry.head);
             object.put_slice(&entry.body);
             count += 1;
-            if section.description.key.is_none() {
+            if has_times {
                 latest_ms = latest_ms.max(seek_time_ms(entry));
             }
         }
@@ -107,8 +112,8 @@ fn encode_section(section: &Section, object: &mut Vec<u8>) -> Extent {
     }
     object.put_slice(&index);
     Extent {
-        first_entry: section.first_entry,
-        entries: section.entries.len() as u64,
+        first_entry,
+        entries: all.len() as u64,
         start: start as u64,
         index: (object.len() - index.len()) as u64,
         end: object.len() as u64,
@@ -217,11 +222,21 @@ fn footer(tail: &[u8]) -> Result<(usize, u32), FormatError> {
 /// # Errors
 /// If they are not the ones that were written.
 pub fn decode_directory(tail: &[u8]) -> Result<Vec<ListedSection>, FormatError> {
+    decode_trailer(tail)
+}
+
+pub(crate) fn decode_trailer<T: serde::de::DeserializeOwned>(tail: &[u8]) -> Result<T, FormatError> {
     let (length, checksum) = footer(tail)?;
     let end = tail.len() - FOOTER_BYTES;
     let directory = end.checked_sub(length).map(|start| &tail[start..end]).filter(|json| crc32c(json) == checksum);
     serde_json::from_slice(directory.ok_or(FormatError::Checksum("directory"))?)
         .map_err(|_| FormatError::Malformed("directory"))
+}
+
+/// What `whole`, which starts at offset `start`, has of a range of the object.
+pub fn slice(whole: &Bytes, start: u64, range: Range<u64>) -> Bytes {
+    let bound = |at: u64| usize::try_from(at.saturating_sub(start)).map_or(whole.len(), |at| at.min(whole.len()));
+    whole.slice(bound(range.start)..bound(range.end.max(range.start)))
 }
 
 /// The content of [`crate::Upload::live_key`].

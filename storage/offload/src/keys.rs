@@ -8,10 +8,13 @@
 //! | `refs/UPLOAD/LEDGER` | empty | as long as the location names this upload |
 //! | `deleted/LEDGER` | empty | from the trim of a ledger that may have a location until the collector has seen it |
 //! | `garbage/UPLOAD` | [`crate::Upload`] | from the loss of a ledger until the objects are deleted, or found to have others |
+//! | `journals/runs/NODE/UPLOAD` | [`crate::journal::RunRecord`] | from the commit of a flush or a merge until the run is merged |
+//! | `journals/fences/NODE` | empty; every recovery changes its version | at least while the journal has runs |
+//! | `refs/UPLOAD/0` | empty | as long as a run holds this upload |
 //! | `owner` | [`crate::OwnerStamp`] | from the region's first start with a store |
 
 use crate::Upload;
-use base::LedgerId;
+use base::{LedgerId, NodeId};
 
 /// The prefix of all keys.
 pub const ALL: &str = "/offload/";
@@ -20,6 +23,30 @@ pub const LOCATIONS: &str = "/offload/ledgers/";
 pub const DELETED: &str = "/offload/deleted/";
 pub const GARBAGE: &str = "/offload/garbage/";
 pub const OWNER: &str = "/offload/owner";
+pub const FENCES: &str = "/offload/journals/fences/";
+pub const RUNS: &str = "/offload/journals/runs/";
+
+pub fn fence(journal: NodeId) -> String {
+    format!("{FENCES}{}", journal.journal_writer().0)
+}
+
+pub fn journal_of_fence(key: &str) -> Option<NodeId> {
+    key.strip_prefix(FENCES)?.parse().ok().map(|node| NodeId(node).journal())
+}
+
+/// The prefix of a journal's runs.
+pub fn runs(journal: NodeId) -> String {
+    format!("{RUNS}{}/", journal.journal_writer().0)
+}
+
+pub fn run(journal: NodeId, upload: &Upload) -> String {
+    runs(journal) + upload.id()
+}
+
+/// No ledger has the id 0.
+pub fn journal_reference(upload: &Upload) -> String {
+    reference(upload, LedgerId(0))
+}
 
 pub fn pending(upload: &Upload) -> String {
     format!("{PENDING}{}", upload.id())

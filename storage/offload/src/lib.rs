@@ -6,6 +6,7 @@
 //! **Out of scope**  When a ledger is offloaded (`managed`), uploads and deletion (`offloader`), the stores (`object`).
 
 pub mod format;
+pub mod journal;
 pub mod keys;
 mod memory;
 mod record;
@@ -16,6 +17,6 @@ pub use record::{
     Destination, Extent, LedgerDescription, Location, OwnerStamp, PendingUpload, TopicDescription, Upload,
 };
 pub use request::{
-    Job, OffloadRequest, OffloadResponse, OffloadResult, ReadRequest, SearchRequest, StoreError, StoreErrorKind,
-    StoreRequest, StoreResponse, StoreResult,
+    Job, JournalRequest, OffloadRequest, OffloadResponse, OffloadResult, ReadRequest, SearchRequest, StoreError,
+    StoreErrorKind, StoreRequest, StoreResponse, StoreResult,
 };

@@ -1,7 +1,11 @@
 //! An object store in memory, for tests and the simulator.
 
 use crate::format::{self, Block, FormatError};
-use crate::{Location, OwnerStamp, ReadRequest, SearchRequest, StoreError, StoreRequest, StoreResponse, StoreResult};
+use crate::journal::{Merger, Run, join_reads};
+use crate::{
+    JournalRequest, Location, OwnerStamp, ReadRequest, SearchRequest, StoreError, StoreRequest, StoreResponse,
+    StoreResult,
+};
 use base::EntryData;
 use bytes::Bytes;
 use std::collections::BTreeMap;
@@ -29,12 +33,12 @@ impl MemoryStore {
         }
         let name = |stamp: &OwnerStamp| (stamp.bucket.clone(), stamp.key());
         match request {
+            StoreRequest::Journal(request) => return self.execute_journal(request),
             StoreRequest::ReadStamp(stamp) => return Ok(StoreResponse::Stamp(self.stamps.get(&name(stamp)).copied())),
             StoreRequest::WriteStamp(stamp) => _ = self.stamps.insert(name(stamp), stamp.value),
             StoreRequest::Write { upload, part, sections } => {
                 let (object, extents) = format::encode(sections);
-                self.objects.insert((upload.bucket.clone(), upload.key(*part)), object);
-                self.writes += 1;
+                self.put(&upload.bucket, (upload.key(*part), object));
                 return Ok(StoreResponse::Written(extents));
             }
             StoreRequest::Read(read) => return self.read(read).map(StoreResponse::Entries),
@@ -52,6 +56,51 @@ impl MemoryStore {
             }
         }
         Ok(StoreResponse::Done)
+    }
+
+    fn execute_journal(&mut self, request: &JournalRequest) -> StoreResult {
+        let bucket = &request.upload().bucket;
+        match request {
+            JournalRequest::Flush(flush) => {
+                let (object, written) = flush.encode();
+                self.put(bucket, (flush.upload.key(0), object));
+                Ok(StoreResponse::RunWritten(written))
+            }
+            JournalRequest::Merge(merge) => {
+                let mut merger = Merger::new(merge);
+                while let Some(fetches) = merger.next_fetches() {
+                    let mut sections = Vec::new();
+                    for fetch in fetches {
+                        let decoded = fetch.decode(&self.get(&fetch.bucket, &fetch.key, fetch.range.clone())?);
+                        sections
+                            .extend(decoded.map_err(|error| StoreError::damaged(&fetch.bucket, &fetch.key, error))?);
+                    }
+                    self.put(bucket, merger.encode_part(sections));
+                }
+                Ok(StoreResponse::RunWritten(merger.finish()))
+            }
+            JournalRequest::Load(record) => {
+                let key = record.object_key();
+                let run = Run::decode(record.clone(), &self.get(bucket, &key, record.trailer.clone())?);
+                run.map(StoreResponse::Run).map_err(|error| StoreError::damaged(bucket, &key, error))
+            }
+            JournalRequest::Read { reads, .. } => {
+                let results = reads.iter().map(|read| self.read(read).map(|entries| (read.from, entries)));
+                Ok(StoreResponse::Entries(join_reads(results.collect::<Result<_, _>>()?)))
+            }
+        }
+    }
+
+    fn put(&mut self, bucket: &str, (key, object): (String, Bytes)) {
+        self.objects.insert((bucket.to_owned(), key), object);
+        self.writes += 1;
+    }
+
+    fn get(&self, bucket: &str, key: &str, range: Range<u64>) -> Result<Bytes, StoreError> {
+        let object = self.objects.get(&(bucket.to_owned(), key.to_owned()));
+        object
+            .map(|object| format::slice(object, 0, range))
+            .ok_or_else(|| StoreError::damaged(bucket, key, "does not exist"))
     }
 
     fn read(&self, read: &ReadRequest) -> Result<Vec<EntryData>, StoreError> {
@@ -72,10 +121,8 @@ impl MemoryStore {
 
     /// The checked blocks of one extent.
     fn blocks(&self, location: &Location, part: usize) -> Result<Vec<(Block, Bytes)>, StoreError> {
-        let object = self.objects.get(&(location.upload.bucket.clone(), location.upload.key(part)));
-        let object = object.ok_or_else(|| damaged(location, part, "does not exist"))?;
-        let bound = |at: u64| usize::try_from(at).map_or(object.len(), |at| at.min(object.len()));
-        let slice = |range: Range<u64>| object.slice(bound(range.start)..bound(range.end));
+        let object = self.get(&location.upload.bucket, &location.upload.key(part), 0..u64::MAX)?;
+        let slice = |range| format::slice(&object, 0, range);
         let checked = |block: Block| {
             let stored = slice(block.bytes.clone());
             block.check(&stored).map(|()| (block, stored))

@@ -139,6 +139,17 @@ pub struct Extent {
     pub latest_ms: u64,
 }
 
+impl Extent {
+    /// The entry after its last one.
+    pub fn end_entry(&self) -> u64 {
+        self.first_entry + self.entries
+    }
+
+    pub fn bytes(&self) -> u64 {
+        self.end - self.start
+    }
+}
+
 impl From<[u64; 7]> for Extent {
     fn from([first_entry, entries, start, index, end, checksum, latest_ms]: [u64; 7]) -> Self {
         Self { first_entry, entries, start, index, end, checksum, latest_ms }

@@ -1,6 +1,7 @@
 //! Requests of a log to its node, and of a node to the object store. Each gets exactly one response, so none has a timeout.
 
 use crate::format::Section;
+use crate::journal::{Flush, Merge, Run, RunRecord, Written};
 use crate::{Destination, Extent, LedgerDescription, Location, OwnerStamp, Upload};
 use base::{EntryData, LedgerId};
 use std::sync::Arc;
@@ -84,12 +85,41 @@ pub enum StoreRequest {
     /// Responds with the value under [`OwnerStamp::key`].
     ReadStamp(OwnerStamp),
     WriteStamp(OwnerStamp),
+    Journal(JournalRequest),
+}
+
+/// A request for the objects of a journal.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum JournalRequest {
+    /// Responds with [`StoreResponse::RunWritten`].
+    Flush(Flush),
+    /// Likewise. It writes nothing if no entry is left.
+    Merge(Merge),
+    /// Responds with [`StoreResponse::Run`].
+    Load(RunRecord),
+    /// One or more parallel reads, for [`crate::journal::join_reads`]. Requests with the same `account` share a limit.
+    Read { reads: Vec<ReadRequest>, account: u64 },
+}
+
+impl JournalRequest {
+    /// The upload that it writes, or the first one that it reads.
+    pub fn upload(&self) -> &Upload {
+        match self {
+            Self::Flush(Flush { upload, .. })
+            | Self::Merge(Merge { upload, .. })
+            | Self::Load(RunRecord { upload, .. }) => upload,
+            Self::Read { reads, .. } => &reads[0].location.upload,
+        }
+    }
 }
 
 impl StoreRequest {
     /// Whether a log's reader waits for it.
     pub fn is_read(&self) -> bool {
-        matches!(self, Self::Read(_) | Self::Search(_))
+        matches!(
+            self,
+            Self::Read(_) | Self::Search(_) | Self::Journal(JournalRequest::Load(_) | JournalRequest::Read { .. })
+        )
     }
 }
 
@@ -102,6 +132,8 @@ pub enum StoreResponse {
     Found(u64),
     /// `None` if the object does not exist.
     Stamp(Option<u64>),
+    Run(Arc<Run>),
+    RunWritten(Written),
     Done,
 }
 
@@ -114,7 +146,7 @@ impl StoreResponse {
         match self {
             Self::Entries(entries) => Ok(OffloadResponse::Entries(entries)),
             Self::Found(entry) => Ok(OffloadResponse::Found(entry)),
-            Self::Written(_) | Self::Stamp(_) | Self::Done => {
+            Self::Written(_) | Self::Stamp(_) | Self::Run(_) | Self::RunWritten(_) | Self::Done => {
                 Err(StoreError::unavailable("the object store returned no entries"))
             }
         }

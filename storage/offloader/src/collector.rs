@@ -69,6 +69,10 @@ impl Collector {
         self.leading = directory;
     }
 
+    pub fn is_leading(&self) -> bool {
+        self.leading.is_some()
+    }
+
     pub fn stats(&self) -> CollectorStats {
         CollectorStats { is_suspended: self.leading.is_some() && !self.ownership.is_confirmed(), ..self.requests.stats }
     }

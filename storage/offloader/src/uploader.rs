@@ -21,9 +21,10 @@ mod verification;
 pub use env::UploaderEffect;
 pub use queue::PART_BYTES;
 
+use crate::call::Event;
 pub use base::storage_stats::UploaderStats;
 use base::{Backoff, Effects, LedgerId, Mono, NodeId, Now, OwnerId, RequestId, earliest};
-use env::{Env, Event, Ids, Outcome, Task};
+use env::{Env, Ids, Outcome, Task};
 use meta_api::MetaResponse;
 use offload::{Job, OffloadResult, StoreError, StoreResult, Upload};
 use queue::Queue;

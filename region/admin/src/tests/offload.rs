@@ -21,6 +21,8 @@ fn with_store() -> BrokerOptions {
         threshold_age: None,
         deletion_lag: std::time::Duration::ZERO,
         early_percent: 0,
+        flush_interval: std::time::Duration::from_millis(250),
+        journal_age: std::time::Duration::from_secs(300),
     };
     BrokerOptions { offload: Some(offload), ..options() }
 }

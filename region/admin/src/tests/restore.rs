@@ -27,6 +27,8 @@ fn region() -> Fixture {
         threshold_age: None,
         deletion_lag: Duration::ZERO,
         early_percent: 0,
+        flush_interval: Duration::from_millis(250),
+        journal_age: Duration::from_secs(300),
     };
     let mut fixture = Fixture::with(BrokerOptions { offload: Some(offload), ..options() }).seed();
     fixture.now.wall_ms = NOW_MS;

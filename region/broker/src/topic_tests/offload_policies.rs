@@ -28,6 +28,8 @@ pub(super) fn with_store() -> BrokerOptions {
         threshold_age: None,
         deletion_lag: 60 * MINUTE,
         early_percent: 80,
+        flush_interval: Duration::from_millis(250),
+        journal_age: Duration::from_secs(300),
     };
     BrokerOptions { offload: Some(offload), ..options() }
 }

@@ -87,6 +87,9 @@ impl Node {
     }
 
     pub(super) fn send_to_bookie(&mut self, now: Now, to: NodeId, mut request: BookieRequest, out: &mut Vec<Output>) {
+        if to.is_journal() {
+            return super::journals::send(self, now, to, request, out);
+        }
         let from = self.id;
         if to == from {
             return self.with_bookie(|bookie, fx| bookie.handle_request(now, from, request, fx));

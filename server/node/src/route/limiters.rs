@@ -34,9 +34,11 @@ impl Limiters {
 }
 
 impl Node {
-    /// Sends a bookie request, with reads going through the limiter. Fencing (recovery) reads never wait.
+    /// Sends a bookie request, with reads going through the limiter. Fencing (recovery) reads never wait, and reads of the
+    /// object store have limits of their own.
     pub(super) fn schedule_bookie(&mut self, now: Now, to: NodeId, request: BookieRequest, out: &mut Vec<Output>) {
         if let BookieRequest::Read { id, bytes_max, fence: false, .. } = request
+            && !to.is_journal()
             && let Some(share) = self.broker.share_of_request(now.mono, id.owner)
         {
             let cost = bytes_max.max(READ_BYTES_MIN).into();

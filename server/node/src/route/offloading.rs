@@ -52,6 +52,7 @@ impl Node {
     pub(super) fn handle_store(&mut self, now: Now, id: RequestId, result: StoreResult) {
         match Component::of(id.owner) {
             Some(Component::Uploader) => self.with_uploader(|uploader, fx| uploader.handle_store(now, id, result, fx)),
+            Some(Component::Journals) => super::journals::with(self, |journals| journals.handle_store(now, id, result)),
             Some(Component::Collector) => self.collector.handle_store(now, id, result),
             Some(Component::Admin) => self.with_admin(|admin, core, fx| admin.handle_store(now, id, result, core, fx)),
             _ => {

@@ -29,6 +29,12 @@ pub(super) fn handle_message(node: &mut Node, now: Now, from: NodeId, message: S
                 .for_each(|request| node.dispatch(now, Input::PeerRequest { from, request }, out));
         }
         Content::BookieResponses(responses) => Input::PeerResponses(responses),
+        Content::JournalRequests(requests) => {
+            return super::journals::with(node, |journals| {
+                requests.into_iter().for_each(|(from, to, request)| journals.handle_request(now, from, to, request));
+            });
+        }
+        Content::JournalResponses(responses) => return node.route_bookie_responses(now, responses),
         Content::Cluster(frame) => Input::ClusterFrame { from, frame: *frame },
         Content::Relay(chunks) => Input::Relay(RelayInput::Frame { from, bytes: chunks.concat().into() }),
         Content::Command(message) => return node.shards.commands.receive(now.mono, from, *message),

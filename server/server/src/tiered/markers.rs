@@ -57,9 +57,12 @@ impl Markers {
             | StoreRequest::Delete(upload)
             | StoreRequest::MarkLive { upload, .. } => upload.bucket.clone(),
             StoreRequest::ReadStamp(stamp) | StoreRequest::WriteStamp(stamp) => stamp.bucket.clone(),
+            StoreRequest::Journal(request) => request.upload().bucket.clone(),
         };
         match &request {
-            StoreRequest::Read(_) | StoreRequest::Search(_) => (),
+            // A journal has no other replica.
+            StoreRequest::Journal(_) if !request.is_read() => self.prove(&bucket).await?,
+            StoreRequest::Read(_) | StoreRequest::Search(_) | StoreRequest::Journal(_) => (),
             StoreRequest::Write { .. } | StoreRequest::ReadStamp(_) | StoreRequest::WriteStamp(_) => {
                 self.claim(&bucket).await?
             }
@@ -122,7 +125,7 @@ impl Markers {
             tokio::time::sleep(POLL_INTERVAL / 10).await;
         }
         Err(StoreError::unavailable(format!(
-            "no other node sees directory {bucket}, so offloaded ledgers keep their replicas: mount the same network file \
+            "no other node sees directory {bucket}, so it cannot hold the only replica: mount the same network file \
              system at this path on all nodes"
         )))
     }

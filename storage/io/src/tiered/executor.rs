@@ -7,16 +7,21 @@
 use crate::tiered::cache::Cache;
 use crate::tiered::reader::{Reader, check_extent, damaged};
 use crate::tiered::{CacheOptions, Stats, Store, lock};
+use bytes::Bytes;
+use futures_util::future::try_join_all;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use offload::format::{self, Section};
+use offload::journal::{Fetch, Merge, Merger, Run, Written, join_reads};
 use offload::{
-    Extent, Location, OwnerStamp, PendingUpload, StoreError, StoreRequest, StoreResponse, StoreResult, Upload,
+    Extent, JournalRequest, Location, OwnerStamp, PendingUpload, ReadRequest, StoreError, StoreRequest, StoreResponse,
+    StoreResult, Upload,
 };
 use std::sync::Arc;
 
 /// How much of an object's end is read back after a write. The footer has the checksum of all other checksums.
 const CHECKED_BYTES: usize = format::FOOTER_BYTES;
 const PARALLEL_DELETES: usize = 8;
+const PARALLEL_FETCHES: usize = 8;
 
 /// Executes requests on the runtime that opened it, which should not be one that serves clients.
 pub struct Executor {
@@ -49,17 +54,12 @@ impl Executor {
     /// With a message that names the bucket, the object and the remedy.
     pub async fn execute(&self, request: StoreRequest) -> StoreResult {
         match request {
-            StoreRequest::Read(read) => return self.reader.read(read).await.map(StoreResponse::Entries),
+            StoreRequest::Read(read) => return self.reader.read(read, None).await.map(StoreResponse::Entries),
+            StoreRequest::Journal(request) => return Box::pin(self.execute_journal(request)).await,
             StoreRequest::Search(search) => return self.reader.search(search).await.map(StoreResponse::Found),
             StoreRequest::Write { upload, part, sections } => {
                 let (bucket, key) = (&upload.bucket, upload.key(part));
-                // I1
-                let written =
-                    tokio::time::timeout(PendingUpload::WRITE_TIMEOUT, self.write(bucket, &key, sections)).await;
-                let late = |_| {
-                    format!("cannot write object {key} in bucket {bucket} in time: check the store and the network")
-                };
-                return written.map_err(late).map_err(StoreError::unavailable)?.map(StoreResponse::Written);
+                return in_time(bucket, &key, self.write(bucket, &key, sections)).await.map(StoreResponse::Written);
             }
             StoreRequest::ReadStamp(stamp) => {
                 let object = self.store.get_if_exists(&stamp.bucket, &stamp.key(), 0..OwnerStamp::BYTES_MAX).await?;
@@ -78,13 +78,60 @@ impl Executor {
     }
 
     async fn write(&self, bucket: &str, key: &str, sections: Vec<Section>) -> Result<Vec<Extent>, StoreError> {
-        let encoded = tokio::task::spawn_blocking(move || format::encode(&sections)).await;
-        let (object, extents) = encoded.map_err(|_| StoreError::unavailable("the server is stopping"))?;
+        let (object, extents) = compute(move || format::encode(&sections)).await?;
+        self.put_checked(bucket, key, object).await.map(|()| extents)
+    }
+
+    async fn execute_journal(&self, request: JournalRequest) -> StoreResult {
+        let (bucket, first_key) = (request.upload().bucket.clone(), request.upload().key(0));
+        match request {
+            JournalRequest::Flush(flush) => {
+                let (object, written) = compute(move || flush.encode()).await?;
+                self.store.put(&bucket, &first_key, object).await.map(|()| StoreResponse::RunWritten(written))
+            }
+            JournalRequest::Merge(merge) => {
+                in_time(&bucket, &first_key, self.merge(&bucket, merge)).await.map(StoreResponse::RunWritten)
+            }
+            JournalRequest::Load(record) => {
+                let key = record.object_key();
+                let trailer = self.store.get(&bucket, &key, record.trailer.clone()).await?;
+                let run = compute(move || Run::decode(record, &trailer)).await?;
+                run.map(StoreResponse::Run).map_err(|error| StoreError::damaged(&bucket, &key, error))
+            }
+            JournalRequest::Read { reads, account } => {
+                let read = |read: ReadRequest| async move {
+                    let from = read.from;
+                    self.reader.read(read, Some(account)).await.map(|entries| (from, entries))
+                };
+                Ok(StoreResponse::Entries(join_reads(try_join_all(reads.into_iter().map(read)).await?)))
+            }
+        }
+    }
+
+    async fn merge(&self, bucket: &str, merge: Merge) -> Result<Written, StoreError> {
+        let fetch = |fetch: Fetch| async move {
+            let fetched = self.store.get(&fetch.bucket, &fetch.key, fetch.range.clone()).await?;
+            compute(move || {
+                fetch.decode(&fetched).map_err(|error| StoreError::damaged(&fetch.bucket, &fetch.key, error))
+            })
+            .await?
+        };
+        let mut merger = compute(move || Merger::new(&merge)).await?;
+        while let Some(fetches) = merger.next_fetches() {
+            let sections = stream::iter(fetches).map(fetch).buffer_unordered(PARALLEL_FETCHES).try_concat().await?;
+            let ((key, object), continued) = compute(move || (merger.encode_part(sections), merger)).await?;
+            merger = continued;
+            self.put_checked(bucket, &key, object).await?;
+        }
+        Ok(merger.finish())
+    }
+
+    async fn put_checked(&self, bucket: &str, key: &str, object: Bytes) -> Result<(), StoreError> {
         let (length, end) = (object.len() as u64, object[object.len() - CHECKED_BYTES..].to_vec());
         self.store.put(bucket, key, object).await?;
         // One more byte is requested, to notice a longer object.
         let problem = match self.store.get(bucket, key, length - CHECKED_BYTES as u64..length + 1).await {
-            Ok(stored) if stored == end => return Ok(extents),
+            Ok(stored) if stored == end => return Ok(()),
             Err(error) if error.kind == offload::StoreErrorKind::Unavailable => return Err(error),
             Ok(_) => "differs from what was written",
             Err(_) => "does not exist",
@@ -110,4 +157,19 @@ impl Executor {
         stream::iter(0..upload.parts as usize).map(Ok).try_for_each_concurrent(PARALLEL_DELETES, delete).await?;
         self.store.delete(&upload.bucket, &upload.live_key()).await
     }
+}
+
+/// Runs work that would hold up other requests on a thread of its own.
+async fn compute<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, StoreError> {
+    tokio::task::spawn_blocking(work).await.map_err(|_| StoreError::unavailable("the server is stopping"))
+}
+
+/// Enforces I1.
+async fn in_time<T>(
+    bucket: &str,
+    key: &str,
+    write: impl Future<Output = Result<T, StoreError>>,
+) -> Result<T, StoreError> {
+    let late = |_| format!("cannot write object {key} in bucket {bucket} in time: check the store and the network");
+    tokio::time::timeout(PendingUpload::WRITE_TIMEOUT, write).await.map_err(late).map_err(StoreError::unavailable)?
 }

@@ -12,7 +12,7 @@ use base::EntryData;
 use bytes::{Bytes, BytesMut};
 use foyer::Source;
 use futures_util::future::{FutureExt, try_join_all};
-use offload::format::{self, BLOCK_BYTES, Block, FormatError};
+use offload::format::{self, BLOCK_BYTES, Block, FormatError, slice};
 use offload::{Extent, Location, ReadRequest, SearchRequest, StoreError};
 use std::collections::HashMap;
 use std::ops::Range;
@@ -72,10 +72,15 @@ impl Reader {
         Self { store, cache, slots, tenants: Mutex::default(), read_ahead: Mutex::new(read_ahead) }
     }
 
-    pub(crate) async fn read(self: &Arc<Self>, read: ReadRequest) -> Result<Vec<EntryData>, StoreError> {
+    /// `account` stands for the tenant, if the object is shared by several.
+    pub(crate) async fn read(
+        self: &Arc<Self>,
+        read: ReadRequest,
+        account: Option<u64>,
+    ) -> Result<Vec<EntryData>, StoreError> {
         let beyond = || StoreError::unavailable(format!("ledger {} has no entry {}", read.location.ledger, read.from));
         let number = read.location.part_of(read.from).ok_or_else(beyond)?;
-        let (tenant, part) = self.part(Arc::clone(&read.location), number);
+        let (tenant, part) = self.part(Arc::clone(&read.location), number, account);
         let (blocks, whole) = part.index().await?;
         let block = blocks.into_iter().find(|block| block.entries.contains(&read.from)).ok_or_else(beyond)?;
         if !read.is_sparse {
@@ -92,7 +97,7 @@ impl Reader {
     }
 
     pub(crate) async fn search(self: &Arc<Self>, search: SearchRequest) -> Result<u64, StoreError> {
-        let (_, part) = self.part(search.location, search.part);
+        let (_, part) = self.part(search.location, search.part, None);
         let damaged = |error| damaged(&part.location, part.number, &error);
         let (blocks, whole) = part.index().await?;
         let block = blocks.into_iter().find(|block| block.latest_ms >= search.time_ms);
@@ -102,9 +107,10 @@ impl Reader {
     }
 
     /// A part that a reader waits for, and its tenant.
-    fn part(self: &Arc<Self>, location: Arc<Location>, number: usize) -> (Arc<str>, Part) {
+    fn part(self: &Arc<Self>, location: Arc<Location>, number: usize, account: Option<u64>) -> (Arc<str>, Part) {
         // The directory ends with TENANT/NAMESPACE/.
-        let tenant = Arc::from(location.upload.name.rsplit('/').nth(2).unwrap_or_default());
+        let named = || Arc::from(location.upload.name.rsplit('/').nth(2).unwrap_or_default());
+        let tenant: Arc<str> = account.map_or_else(named, |account| format!("/{account}").into());
         let (reader, slots) = (Arc::clone(self), self.slots_of(&tenant));
         (tenant, Part { reader, slots, priority: Priority::Demand, location, number })
     }
@@ -244,12 +250,6 @@ impl Part {
 pub(crate) fn check_extent(extent: &Extent, whole: &Bytes) -> Result<(), FormatError> {
     let blocks = format::decode_index(extent, &slice(whole, extent.start, extent.index..extent.end))?;
     blocks.iter().try_for_each(|block| block.check(&slice(whole, extent.start, block.bytes.clone())))
-}
-
-/// What `whole`, which starts at offset `start`, has of a range of the object.
-fn slice(whole: &Bytes, start: u64, range: Range<u64>) -> Bytes {
-    let bound = |at: u64| usize::try_from(at.saturating_sub(start)).map_or(whole.len(), |at| at.min(whole.len()));
-    whole.slice(bound(range.start)..bound(range.end.max(range.start)))
 }
 
 pub(crate) fn damaged(location: &Location, part: usize, error: &FormatError) -> StoreError {

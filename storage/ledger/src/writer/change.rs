@@ -114,7 +114,7 @@ impl LedgerWriter {
     pub(super) fn check_availability(&mut self, now: Now) -> bool {
         let mut urgent = false;
         for (node, slot) in self.metadata.last_fragment().bookies.iter().zip(0..) {
-            if self.placement.available().contains(node) {
+            if node.is_journal() || self.placement.available().contains(node) {
                 self.slots.clear_absence(slot);
             } else {
                 self.slots.suspect_absent(slot);

@@ -92,7 +92,10 @@ impl ManagedRecord {
         let newest = self.ledgers.iter().rev().find(|ledger| ledger.entries > 0 || ledger.closed_ms.is_none());
         let kept = newest.filter(|ledger| is_early || ledger.id <= marks.stored).map_or(0, LedgerRecord::plain_bytes);
         let due = if is_early { self.plain_bytes() } else { marks.bytes };
-        marks.requested.max(marks.intended) > marks.stored || due > marks.released_bytes + kept
+        let mut unstored = self.ledgers.iter().rev().take_while(|ledger| ledger.id > marks.stored);
+        unstored.any(|ledger| ledger.closed_ms.is_some() && ledger.is_in_journal())
+            || marks.requested.max(marks.intended) > marks.stored
+            || due > marks.released_bytes + kept
     }
 }
 

@@ -112,7 +112,7 @@ pub(super) fn apply_change(
         Change::TakeOver => take_over(cx, proposed),
         Change::StartLedger { ledger, metadata, key, start } => {
             put_ledger(*ledger, metadata, compare, writes);
-            let (bookies, key, start) = (Box::default(), *key, *start);
+            let (bookies, key, start) = (metadata.journal().into_iter().collect(), *key, *start);
             proposed.ledgers.reserve_exact(1);
             proposed.ledgers.push(LedgerRecord {
                 id: *ledger,

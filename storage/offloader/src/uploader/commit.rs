@@ -6,7 +6,8 @@
 //!   a released ledger never changes.
 //! - I3  an upload that loses a ledger, or has none, is marked for the collector in the same transaction.
 
-use super::env::{Env, Event, MetaCall, Outcome, Task};
+use super::env::{Env, Outcome, Task};
+use crate::call::{Event, MetaCall, garbage, mark_garbage};
 use base::Mono;
 use bytes::Bytes;
 use meta_api::{Compare, MetaRequest, MetaResponse, Write};
@@ -71,16 +72,6 @@ impl Commit {
     pub(super) fn due(&self) -> Mono {
         self.call.due
     }
-}
-
-fn garbage(upload: &Upload) -> Write {
-    Write::Put { key: keys::garbage(upload), value: to_json(upload) }
-}
-
-/// For an upload whose intent is gone: a process that was suspended may have written a part after the collector's deletion. The
-/// references keep the objects of a committed upload. The response is not awaited.
-pub(super) fn mark_garbage(upload: &Upload, env: &mut Env<'_>) {
-    MetaCall::start(MetaRequest::Txn { compare: Vec::new(), writes: vec![garbage(upload)] }, env);
 }
 
 /// The conditions are the intent, and then two for each ledger.

@@ -1,15 +1,11 @@
-//! What the uploader's procedures share: tasks, events, effects, and metadata requests that are repeated until they get a response.
+//! What the uploader's procedures share: tasks, effects and request ids.
 
+use crate::call::MetaSender;
 use base::{Effects, LedgerId, Mono, NodeId, Now, OwnerId, RequestId};
 use ledger::RequestIds;
-use meta_api::{MetaRequest, MetaResponse};
-use offload::{Job, Location, OffloadResult, StoreError, StoreRequest, StoreResult};
-use std::time::Duration;
-use wire::bookie::{BookieRequest, BookieResponse};
-
-const META_TIMEOUT: Duration = Duration::from_secs(5);
-/// Backoff after the metadata store reported that it is unavailable.
-const META_PAUSE: Duration = Duration::from_millis(200);
+use meta_api::MetaRequest;
+use offload::{Job, Location, OffloadResult, StoreError, StoreRequest};
+use wire::bookie::BookieRequest;
 
 /// An effect of the [`crate::Uploader`].
 #[derive(Clone, Debug, PartialEq)]
@@ -54,14 +50,6 @@ impl Task {
     pub(super) fn ledger(&self) -> LedgerId {
         self.job.description.ledger
     }
-}
-
-#[derive(Debug)]
-pub(super) enum Event {
-    Meta(RequestId, MetaResponse),
-    Bookie(NodeId, BookieResponse),
-    Store(RequestId, StoreResult),
-    Deadline,
 }
 
 /// What a procedure reports to the uploader.
@@ -122,29 +110,14 @@ impl Env<'_> {
     }
 }
 
-/// A metadata request that is sent again, unchanged, until it gets a conclusive response.
-#[derive(Debug)]
-pub(super) struct MetaCall {
-    request: MetaRequest,
-    id: RequestId,
-    pub(super) due: Mono,
-}
-
-impl MetaCall {
-    pub(super) fn start(request: MetaRequest, env: &mut Env<'_>) -> Self {
-        let id = env.ids.own.allocate();
-        env.fx.push(UploaderEffect::Meta { id, request: request.clone() });
-        Self { request, id, due: env.now.mono + META_TIMEOUT }
+impl MetaSender for Env<'_> {
+    fn now(&self) -> Mono {
+        self.now.mono
     }
 
-    /// The response, if this event is it.
-    pub(super) fn poll<'e>(&mut self, event: &'e Event, env: &mut Env<'_>) -> Option<&'e MetaResponse> {
-        match event {
-            Event::Meta(id, MetaResponse::Unavailable { .. }) if *id == self.id => self.due = env.now.mono + META_PAUSE,
-            Event::Meta(id, response) if *id == self.id => return Some(response),
-            Event::Deadline if self.due <= env.now.mono => *self = Self::start(self.request.clone(), env),
-            Event::Meta(..) | Event::Bookie(..) | Event::Store(..) | Event::Deadline => (),
-        }
-        None
+    fn send_meta(&mut self, request: MetaRequest) -> RequestId {
+        let id = self.ids.own.allocate();
+        self.fx.push(UploaderEffect::Meta { id, request });
+        id
     }
 }

@@ -1,6 +1,7 @@
 //! Reads one closed ledger from its bookies, from start to end.
 
-use super::env::{Env, Event, MetaCall, UploaderEffect};
+use super::env::{Env, UploaderEffect};
+use crate::call::{Event, MetaCall};
 use base::{Effects, EntryData, EntryId, LedgerId, Mono};
 use ledger::{LedgerEffect, LedgerMetadata, LedgerReader, ReaderEffects, ReaderEvent, ReaderOptions};
 use meta_api::{MetaRequest, MetaResponse};

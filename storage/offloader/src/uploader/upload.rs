@@ -7,10 +7,11 @@
 //! - I2  after a failed write the intent stays, because the object may still arrive. The collector removes both later.
 //! - I3  an upload of several ledgers has one part.
 
-use super::commit::{Commit, mark_garbage};
-use super::env::{Env, Event, MetaCall, Outcome, Task};
+use super::commit::Commit;
+use super::env::{Env, Outcome, Task};
 use super::queue::PART_BYTES;
 use super::source::Source;
+use crate::call::{Event, MetaCall, mark_garbage};
 use base::{EntryData, Mono, RequestId};
 use meta_api::{Compare, MetaRequest, MetaResponse, Versioned, Write};
 use offload::format::{ENTRY_OVERHEAD, Section, to_json};

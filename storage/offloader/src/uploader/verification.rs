@@ -1,6 +1,7 @@
 //! Reads an uploaded ledger back, before its replicas are deleted.
 
-use super::env::{Env, Event, MetaCall, Outcome, Task};
+use super::env::{Env, Outcome, Task};
+use crate::call::{Event, MetaCall};
 use base::{Mono, RequestId};
 use meta_api::{MetaRequest, MetaResponse};
 use offload::{Job, Location, OffloadResponse, StoreError, StoreErrorKind, StoreRequest, keys};

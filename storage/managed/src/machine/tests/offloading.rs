@@ -14,7 +14,7 @@ const LEDGER_BYTES: u64 = 44;
 
 fn rule(threshold_bytes: Option<u64>, deletion_lag: Duration) -> OffloadRule {
     let destination = Destination { bucket: "cold".into(), directory: "east/t/n/".into() }.into();
-    OffloadRule { destination, threshold_bytes, threshold_age: None, deletion_lag }
+    OffloadRule { destination, threshold_bytes, threshold_age: None, deletion_lag, journal_age: MINUTE }
 }
 
 /// A log that keeps everything, with these many entries in no cache. Returns its ledgers too.
@@ -189,4 +189,24 @@ fn i1_after_a_crash_at_any_step_everything_is_readable_and_every_location_is_del
         let deleted = keys_under(&mut t, keys::DELETED);
         assert!(keys_under(&mut t, keys::LOCATIONS).iter().all(|ledger| deleted.contains(ledger)), "step {steps}");
     }
+}
+
+#[test]
+fn a_change_of_class_starts_a_ledger_and_a_journal_is_left_without_threshold_or_lag() {
+    let (mut t, _) = log_with(0);
+    t.log.context_mut().set_journal(Some(base::NodeId(1).journal()));
+    t.add(0..6);
+    t.log.context_mut().set_journal(None);
+    t.add(6..11);
+    let record = t.log.store().record();
+    let ledgers: Vec<_> = record.ledgers.iter().map(|ledger| ledger.id).collect();
+    assert_eq!(Vec::from_iter(record.ledgers.iter().map(|ledger| ledger.is_in_journal())), [true, true, false, false]);
+    assert!(record.awaits_offload(false));
+    apply(&mut t, rule(None, Duration::MAX));
+    assert_eq!(t.storage.stored_ledgers(), ledgers);
+    t.advance_time(MINUTE);
+    assert_eq!(t.storage.stored_ledgers(), ledgers[2..]);
+    assert!(!t.log.store().record().awaits_offload(false));
+    t.reopen();
+    assert_eq!(t.numbers(Position::EARLIEST), Vec::from_iter(0..11));
 }

@@ -1,0 +1,63 @@
+//! Routing of the storage class `object`. Shard 0 serves the requests for all journals, so that a node's topics share its objects.
+
+use super::{Node, Output, Step};
+use crate::shard_message::{Content, ShardMessage};
+use base::{NodeId, Now};
+use context::BrokerOptions;
+use context::owners::Component;
+use offload::Destination;
+use offloader::{JournalEffect, JournalOptions, Journals, Requester};
+use wire::bookie::BookieRequest;
+
+/// `None` on a further shard, and without an object store.
+pub(super) fn start(now: Now, options: &BrokerOptions) -> Option<Journals> {
+    let store = options.offload.as_ref().filter(|_| options.node.shard_index() == 0)?;
+    let region = Destination::of_region(&store.bucket, &store.prefix, options.region_name.as_str());
+    let (node, incarnation, flush_interval) = (options.node, options.incarnation, store.flush_interval);
+    Some(Journals::new(now, Component::Journals.id(), JournalOptions { node, incarnation, region, flush_interval }))
+}
+
+pub(super) fn with(node: &mut Node, act: impl FnOnce(&mut Journals)) {
+    let Some(journals) = &mut node.journals else { return };
+    act(journals);
+    node.steps.extend(journals.drain_effects().map(Step::Journal));
+}
+
+pub(super) fn send(node: &mut Node, now: Now, journal: NodeId, request: BookieRequest, out: &mut Vec<Output>) {
+    let is_read = matches!(request, BookieRequest::Read { .. });
+    let share = is_read.then(|| node.broker.share_of_request(now.mono, request.id().owner)).flatten();
+    // Each shard numbers the tenants by itself.
+    let account = share.map_or(0, |share| share.class.0) ^ (node.id.0 << 32);
+    let from = Requester { shard: node.id, account };
+    if node.id.shard_index() == 0 {
+        with(node, |journals| journals.handle_request(now, from, journal, request));
+    } else if let Some(Output::Shard { message: ShardMessage(Content::JournalRequests(batch)), .. }) = out.last_mut() {
+        batch.push((from, journal, request));
+    } else {
+        let message = ShardMessage(Content::JournalRequests(vec![(from, journal, request)]));
+        out.push(Output::Shard { to: node.id.node(), message });
+    }
+}
+
+pub(super) fn route(node: &mut Node, now: Now, effect: JournalEffect, out: &mut Vec<Output>) {
+    match effect {
+        JournalEffect::Meta { id, request } => out.push(Output::Meta { id, request }),
+        JournalEffect::Store { id, request } => out.push(Output::Store { id, request }),
+        JournalEffect::Respond { to, responses } if to == node.id => node.route_bookie_responses(now, responses),
+        JournalEffect::Respond { to, responses } => {
+            out.push(Output::Shard { to, message: ShardMessage(Content::JournalResponses(responses)) })
+        }
+        JournalEffect::Alarm { text } => out.push(Output::Alarm { text }),
+    }
+}
+
+pub(super) fn on_deadline(node: &mut Node, now: Now) {
+    if node.journals.as_ref().and_then(Journals::next_deadline).is_some_and(|at| at <= now.mono) {
+        let live = || node.view().into_iter().flat_map(|view| view.live_nodes()).collect();
+        let live = node.collector.is_leading().then(live);
+        with(node, |journals| {
+            journals.set_leading(live);
+            journals.on_deadline(now);
+        });
+    }
+}

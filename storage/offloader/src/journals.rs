@@ -1,0 +1,242 @@
+//! The storage class `object`: journals in the object store, which serve the bookie protocol (ADR 0055).
+//!
+//! A node appends only to its own journal (`writer`), and reads and fences any (`reader`). It merges the runs of its own, and as the
+//! metadata leader those of absent nodes (`merges`), without the ledgers that were deleted (`sweep`).
+//!
+//! **Invariants**
+//! - I1  nothing depends on who maintains a journal: every commit is conditional on what was read.
+//! - I2  a read that fails gets no response. Its sender tries again after its timeout, which limits the load on a failing store.
+//!
+//! **Out of scope**  Bounding the adds in flight (the broker), moving closed ledgers out (`uploader`), deleting objects (`collector`).
+//!
+//! **Tests**  `journals/tests.rs`; `chaos/sim`.
+
+mod env;
+mod ledger_checks;
+mod merges;
+mod reader;
+mod run_upload;
+mod runs;
+mod sweep;
+#[cfg(test)]
+mod tests;
+mod writer;
+
+pub use env::{JournalEffect, JournalOptions, Requester};
+
+use crate::call::{Event, MetaCall, MetaSender};
+use base::storage_stats::JournalStats;
+use base::{Mono, NodeId, Now, OwnerId, RequestId, earliest};
+use env::Env;
+use ledger_checks::LedgerStatus;
+use merges::Merges;
+use meta_api::{Compare, MetaRequest, MetaResponse, Write};
+use offload::{StoreResult, keys};
+use reader::Reader;
+use runs::Runs;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+use sweep::Sweep;
+use wire::bookie::{AddOutcome, BookieRequest, BookieResponse};
+use writer::Writer;
+
+/// The time between two listings of the region's journals.
+const SCAN_INTERVAL: Duration = Duration::from_secs(30);
+
+/// A journal that this node reads or maintains.
+#[derive(Debug)]
+struct Journal {
+    runs: Runs,
+    reader: Reader,
+    /// Since the last scan.
+    was_used: bool,
+    maintenance: Option<(Merges, Sweep)>,
+}
+
+impl Journal {
+    fn new(id: NodeId) -> Self {
+        Self { runs: Runs::new(id), reader: Reader::default(), was_used: false, maintenance: None }
+    }
+
+    fn start_maintenance(&mut self, now: Mono) {
+        self.maintenance.get_or_insert_with(|| (Merges::default(), Sweep::new(now)));
+        self.runs.is_stale = true;
+    }
+
+    /// `writer` is given for the node's own journal.
+    fn handle(&mut self, event: &Event, mut writer: Option<&mut Writer>, env: &mut Env) {
+        if let Some(writer) = &mut writer {
+            writer.handle(event, &mut self.runs, env);
+        }
+        self.reader.handle(event, &mut self.runs, env);
+        let Some((merges, sweep)) = &mut self.maintenance else { return };
+        let ledger_after = |ledger| {
+            let written = writer.as_ref().and_then(|writer| writer.ledger_after(ledger));
+            self.runs.ledger_after(ledger).into_iter().chain(written).min()
+        };
+        for (ledger, status) in sweep.handle(event, ledger_after, env) {
+            if let Some(writer) = writer.as_mut().filter(|_| status != LedgerStatus::Open) {
+                writer.end_ledger(ledger, env);
+            }
+            // Seeded bug (Merger I1): a closed ledger is taken for deleted.
+            let is_mistaken =
+                status == LedgerStatus::Fenced && base::seeded::is_active("Journal(MergeDropsClosedLedger)");
+            if status == LedgerStatus::Deleted || is_mistaken {
+                self.runs.delete_ledger(env.now.mono, ledger);
+            }
+        }
+        merges.handle(event, &mut self.runs, env);
+        self.reader.start_refresh(&mut self.runs, env);
+    }
+
+    fn next_deadline(&self) -> Option<Mono> {
+        let maintenance =
+            self.maintenance.as_ref().and_then(|(merges, sweep)| earliest(merges.due(), Some(sweep.due())));
+        earliest(self.reader.due(), maintenance)
+    }
+}
+
+/// The journals of one node.
+#[derive(Debug)]
+pub struct Journals {
+    env: Env,
+    writer: Writer,
+    journals: BTreeMap<NodeId, Journal>,
+    /// The live nodes, while this one leads the metadata.
+    leads: Option<BTreeSet<NodeId>>,
+    scan: Option<MetaCall>,
+    next_scan: Mono,
+    /// No later than the next deadline of `journals`.
+    due: Option<Mono>,
+}
+
+impl Journals {
+    /// `owner` identifies its requests.
+    pub fn new(now: Now, owner: OwnerId, options: JournalOptions) -> Self {
+        let (env, next_scan) = (Env::new(now, owner, options), now.mono + SCAN_INTERVAL);
+        Self {
+            env,
+            writer: Writer::default(),
+            journals: BTreeMap::new(),
+            leads: None,
+            scan: None,
+            next_scan,
+            due: None,
+        }
+    }
+
+    /// The live nodes, if this one leads the metadata. It then maintains the journals of all others (I1).
+    pub fn set_leading(&mut self, live: Option<BTreeSet<NodeId>>) {
+        self.leads = live;
+    }
+
+    pub fn handle_request(&mut self, now: Now, from: Requester, to: NodeId, request: BookieRequest) {
+        self.env.now = now;
+        let (env, is_own) = (&mut self.env, to == from.shard.journal());
+        let journal = self.journals.entry(to).or_insert_with(|| Journal::new(to));
+        if is_own && journal.maintenance.is_none() {
+            journal.start_maintenance(now.mono);
+            self.due = Some(now.mono);
+        }
+        match request {
+            BookieRequest::Add { id, ledger, entry, recovery: false, data, .. } if is_own => {
+                self.writer.add((from.shard, id), ledger, entry, data, env);
+            }
+            // A recovery writes back only what it has read from this journal.
+            BookieRequest::Add { id, ledger, entry, recovery, .. } => {
+                let outcome = if recovery { AddOutcome::Stored } else { AddOutcome::Fenced };
+                env.respond(from.shard, to, BookieResponse::Added { id, ledger, entry, outcome });
+            }
+            BookieRequest::Read { .. } | BookieRequest::ReadLac { .. } => {
+                journal.was_used = true;
+                journal.reader.handle_request(from, request, &mut journal.runs, env);
+                self.due = earliest(self.due, journal.reader.due());
+            }
+            // If another node maintains the journal, its sweep finds the deletion.
+            BookieRequest::Delete { id, ledger } => {
+                self.writer.end_ledger(ledger, env);
+                journal.runs.delete_ledger(now.mono, ledger);
+                env.respond(from.shard, to, BookieResponse::Deleted { id, ledger });
+                self.due = Some(now.mono);
+            }
+            // A journal has no write cache, and is never repaired.
+            BookieRequest::Sync { .. }
+            | BookieRequest::Repaired { .. }
+            | BookieRequest::Limbo { .. }
+            | BookieRequest::Missing { .. } => (),
+        }
+    }
+
+    pub fn handle_meta(&mut self, now: Now, id: RequestId, response: MetaResponse) {
+        self.handle(now, &Event::Meta(id, response));
+    }
+
+    pub fn handle_store(&mut self, now: Now, id: RequestId, result: StoreResult) {
+        self.handle(now, &Event::Store(id, result));
+    }
+
+    pub fn next_deadline(&self) -> Option<Mono> {
+        let scan = self.scan.as_ref().map_or(self.next_scan, |call| call.due);
+        earliest(Some(scan), earliest(self.due, self.writer.due()))
+    }
+
+    pub fn on_deadline(&mut self, now: Now) {
+        self.handle(now, &Event::Deadline);
+    }
+
+    /// Takes the effects of all calls so far.
+    pub fn drain_effects(&mut self) -> impl Iterator<Item = JournalEffect> {
+        self.env.fx.drain(..)
+    }
+
+    pub fn stats(&self) -> JournalStats {
+        let maintained = self.journals.values().filter(|journal| journal.maintenance.is_some());
+        let runs = maintained.map(|journal| journal.runs.count() as u64).sum();
+        JournalStats {
+            runs,
+            pending_bytes: self.writer.pending_bytes(),
+            is_failing: self.writer.is_failing(),
+            ..self.env.stats
+        }
+    }
+
+    /// Offers an event to every procedure; each ignores what it did not request.
+    fn handle(&mut self, now: Now, event: &Event) {
+        self.env.now = now;
+        self.handle_scan(event);
+        let own = self.env.own_journal();
+        for (id, journal) in &mut self.journals {
+            journal.handle(event, (*id == own).then_some(&mut self.writer), &mut self.env);
+        }
+        self.due = self.journals.values().filter_map(Journal::next_deadline).min();
+    }
+
+    /// Takes up the journals that this node maintains, and forgets those that it no longer reads.
+    fn handle_scan(&mut self, event: &Event) {
+        let env = &mut self.env;
+        let Some(call) = &mut self.scan else {
+            let request = || MetaRequest::Range { prefix: keys::FENCES.to_owned(), after: None, limit: u32::MAX };
+            self.scan = (self.next_scan <= env.now.mono).then(|| MetaCall::start(request(), env));
+            return;
+        };
+        let Some(response) = call.poll(event, env) else { return };
+        (self.scan, self.next_scan) = (None, env.now.mono + SCAN_INTERVAL);
+        let MetaResponse::Range { items, .. } = response else { return };
+        let own = env.own_journal();
+        let is_absent = |id: &NodeId| self.leads.as_ref().is_some_and(|live| !live.contains(&id.journal_writer()));
+        let listed = items.iter().filter_map(|(key, _)| keys::journal_of_fence(key));
+        let maintained: BTreeSet<NodeId> = listed.filter(|id| *id == own || is_absent(id)).collect();
+        self.journals.retain(|id, journal| {
+            journal.maintenance.take_if(|(merges, _)| *id != own && !maintained.contains(id) && merges.is_idle());
+            std::mem::take(&mut journal.was_used) || journal.maintenance.is_some()
+        });
+        for id in maintained {
+            let journal = self.journals.entry(id).or_insert_with(|| Journal::new(id));
+            if journal.maintenance.is_some() && journal.runs.count() == 0 {
+                let compare = vec![Compare::NoneWithPrefix { prefix: keys::runs(id) }];
+                env.send_meta(MetaRequest::Txn { compare, writes: vec![Write::Delete { key: keys::fence(id) }] });
+            }
+            journal.start_maintenance(env.now.mono);
+        }
+    }
+}

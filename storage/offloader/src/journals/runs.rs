@@ -1,0 +1,117 @@
+//! What this node knows of a journal's runs, from the last listing and its own commits since.
+//!
+//! **Invariants**
+//! - I1  after a listing, the runs have every entry of an existing ledger that was committed before the listing began. One response
+//!   has all of a listing, and a commit of this node that overlaps it takes precedence.
+
+use base::{LedgerId, Mono, NodeId};
+use offload::journal::{Row, Run, RunRecord};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+/// Flushes wait at this number of runs, so that a listing fits one response. Only merges that keep failing leave so many.
+pub(super) const RUNS_MAX: usize = 4096;
+
+/// A run whose directory is loaded.
+#[derive(Debug)]
+pub(super) struct LoadedRun {
+    pub(super) run: Arc<Run>,
+    pub(super) deleted: BTreeSet<LedgerId>,
+    /// When the first of those was found.
+    pub(super) deleted_since: Option<Mono>,
+    /// The size of the other ledgers.
+    pub(super) live_bytes: u64,
+}
+
+impl LoadedRun {
+    fn new(run: Arc<Run>) -> Self {
+        Self { live_bytes: run.listed_bytes, run, deleted: BTreeSet::new(), deleted_since: None }
+    }
+
+    fn delete_ledger(&mut self, now: Mono, ledger: LedgerId) {
+        let rows = self.run.rows_of(ledger);
+        if !rows.is_empty() && self.deleted.insert(ledger) {
+            self.live_bytes -= rows.iter().map(|row| row.extent.bytes()).sum::<u64>();
+            self.deleted_since.get_or_insert(now);
+        }
+    }
+}
+
+/// Runs are identified by the id of their upload.
+#[derive(Debug)]
+pub(super) struct Runs {
+    pub(super) journal: NodeId,
+    /// Requests a listing.
+    pub(super) is_stale: bool,
+    loaded: BTreeMap<String, LoadedRun>,
+    unloaded: BTreeMap<String, RunRecord>,
+    /// While a listing is in flight, the runs that this node has added or removed.
+    changed: Option<BTreeSet<String>>,
+}
+
+impl Runs {
+    pub(super) fn new(journal: NodeId) -> Self {
+        Self { journal, is_stale: false, loaded: BTreeMap::new(), unloaded: BTreeMap::new(), changed: None }
+    }
+
+    pub(super) fn count(&self) -> usize {
+        self.loaded.len() + self.unloaded.len()
+    }
+
+    /// Oldest first.
+    pub(super) fn loaded(&self) -> impl Iterator<Item = &LoadedRun> {
+        self.loaded.values()
+    }
+
+    pub(super) fn begin_listing(&mut self) {
+        (self.is_stale, self.changed) = (false, Some(BTreeSet::new()));
+    }
+
+    /// Returns the runs that must be loaded.
+    pub(super) fn finish_listing(&mut self, records: Vec<RunRecord>) -> Vec<RunRecord> {
+        let changed = self.changed.take().unwrap_or_default();
+        self.unloaded = records.into_iter().map(|record| (record.upload.id().to_owned(), record)).collect();
+        self.unloaded.retain(|id, _| !changed.contains(id));
+        self.loaded.retain(|id, _| self.unloaded.remove(id).is_some() || changed.contains(id)); // I1
+        self.unloaded.values().cloned().collect()
+    }
+
+    pub(super) fn handle_loaded(&mut self, run: Arc<Run>) {
+        if let Some((id, _)) = self.unloaded.remove_entry(run.record.upload.id()) {
+            self.loaded.insert(id, LoadedRun::new(run));
+        }
+    }
+
+    /// Applies a commit of this node.
+    pub(super) fn replace(&mut self, now: Mono, merged: &[Arc<Run>], run: Option<Arc<Run>>) {
+        let mut deleted = BTreeSet::new();
+        for id in merged.iter().chain(&run).map(|run| run.record.upload.id()) {
+            deleted.extend(self.loaded.remove(id).into_iter().flat_map(|old| old.deleted));
+            self.unloaded.remove(id);
+            self.changed.iter_mut().for_each(|changed| _ = changed.insert(id.to_owned()));
+        }
+        if let Some(mut new) = run.map(LoadedRun::new) {
+            deleted.into_iter().for_each(|ledger| new.delete_ledger(now, ledger));
+            self.loaded.insert(new.run.record.upload.id().to_owned(), new);
+        }
+    }
+
+    /// For a ledger whose metadata is gone.
+    pub(super) fn delete_ledger(&mut self, now: Mono, ledger: LedgerId) {
+        self.loaded.values_mut().for_each(|loaded| loaded.delete_ledger(now, ledger));
+    }
+
+    pub(super) fn find(&self, ledger: LedgerId, entry: u64) -> Option<(&Run, &Row)> {
+        self.loaded().find_map(|loaded| Some((&*loaded.run, loaded.run.find(ledger, entry)?)))
+    }
+
+    /// The number of a ledger's entries.
+    pub(super) fn end_of(&self, ledger: LedgerId) -> u64 {
+        let last_rows = self.loaded().filter_map(|loaded| loaded.run.rows_of(ledger).last());
+        last_rows.map(|row| row.extent.end_entry()).max().unwrap_or(0)
+    }
+
+    pub(super) fn ledger_after(&self, ledger: LedgerId) -> Option<LedgerId> {
+        self.loaded().filter_map(|loaded| loaded.run.ledger_after(ledger)).min()
+    }
+}

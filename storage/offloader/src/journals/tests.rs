@@ -1,0 +1,174 @@
+//! Flushes, fencing, merges and deletion of a journal.
+
+mod fixture;
+
+use super::merges::{FAN_IN, LEVELS};
+use crate::{Collector, CollectorEffect, JournalEffect, JournalOptions, Journals, Requester};
+use base::{LedgerId, NodeId};
+use fixture::{ID, INTERVAL, OTHER, Region, WRITER, open_metadata};
+use meta_api::{MetaRequest, Write};
+use offload::keys;
+use std::time::Duration;
+use wire::bookie::AddOutcome::{self, Fenced, Stored};
+use wire::bookie::{BookieRequest, BookieResponse, LacOutcome};
+
+const MINUTE: Duration = Duration::from_secs(60);
+
+fn outcomes(region: &mut Region) -> Vec<(u64, i64, AddOutcome)> {
+    let outcome = |response| match response {
+        BookieResponse::Added { ledger, entry, outcome, .. } => (ledger.0, entry.0, outcome),
+        other => panic!("{other:?}"),
+    };
+    region.responses.drain(..).map(outcome).collect()
+}
+
+/// One flush for each of the entries, with that entry of all ledgers.
+fn flush(region: &mut Region, ledgers: u64, entries: std::ops::Range<i64>, bytes: usize) {
+    for entry in entries {
+        (1..=ledgers).for_each(|ledger| region.add(ledger, entry, bytes));
+        region.advance(INTERVAL);
+    }
+}
+
+fn release(region: &mut Region) -> Vec<JournalEffect> {
+    region.holds = |_| false;
+    std::mem::take(&mut region.held)
+}
+
+fn is_commit(effect: &JournalEffect) -> bool {
+    let JournalEffect::Meta { request: MetaRequest::Txn { writes, .. }, .. } = effect else { return false };
+    writes.iter().any(|write| matches!(write, Write::Put { key, .. } if key.starts_with(keys::RUNS)))
+}
+
+fn assert_deletion_leaves_nothing(region: &mut Region, ledgers: u64) {
+    (1..=ledgers).for_each(|ledger| region.set_ledger(ledger, None));
+    region.advance(20 * MINUTE);
+    assert_eq!(Vec::from_iter(region.meta.iter_prefix(keys::ALL).map(|(key, _)| key)), [keys::OWNER]);
+    assert_eq!(region.store.objects.keys().next(), None);
+}
+
+#[test]
+fn ledgers_share_one_object_per_interval_and_an_idle_journal_writes_none() {
+    let mut region = Region::new(2_000);
+    flush(&mut region, 2_000, 0..2, 10);
+    assert_eq!(outcomes(&mut region).iter().filter(|(.., outcome)| *outcome == Stored).count(), 4_000);
+    region.advance(2 * MINUTE);
+    assert_eq!((region.store.writes, region.read_all(2_000)), (2, 2));
+}
+
+#[test]
+fn a_paused_writer_confirms_nothing_of_a_recovered_ledger_and_continues_its_others() {
+    let mut region = Region::new(2);
+    flush(&mut region, 2, 0..1, 10);
+    region.holds = is_commit;
+    flush(&mut region, 2, 1..2, 10);
+    assert_eq!(outcomes(&mut region), [(1, 0, Stored), (2, 0, Stored)]);
+    region.set_ledger(1, Some(open_metadata().in_recovery()));
+    region.request(OTHER, BookieRequest::ReadLac { id: ID, ledger: LedgerId(1), fence: true });
+    assert!(
+        matches!(region.responses.pop(), Some(BookieResponse::Lac { outcome: LacOutcome::Lac { last, .. }, .. }) if last.0 == 0)
+    );
+    release(&mut region).into_iter().for_each(|commit| region.execute(WRITER, commit));
+    region.advance(INTERVAL);
+    flush(&mut region, 2, 2..3, 10);
+    assert_eq!(outcomes(&mut region), [(1, 1, Fenced), (2, 1, Stored), (1, 2, Fenced), (2, 2, Stored)]);
+}
+
+#[test]
+fn a_later_object_waits_for_an_earlier_one_and_a_late_write_is_collected() {
+    let mut region = Region::new(1);
+    region.holds = |effect| matches!(effect, JournalEffect::Store { .. });
+    flush(&mut region, 1, 0..1, 10);
+    let Some(JournalEffect::Store { id, request }) = release(&mut region).pop() else { panic!() };
+    flush(&mut region, 1, 1..2, 10);
+    assert_eq!((outcomes(&mut region), region.read_all(1)), (vec![], 0));
+    region.nodes[WRITER].handle_store(region.now, id, Err(offload::StoreError::unavailable("timed out")));
+    region.advance(MINUTE);
+    region.store.execute(&request).unwrap();
+    assert_eq!((outcomes(&mut region), region.read_all(1)), (vec![(1, 0, Stored), (1, 1, Stored)], 2));
+    assert_deletion_leaves_nothing(&mut region, 1);
+}
+
+#[test]
+fn a_commit_whose_response_is_lost_repeats_no_entry() {
+    let mut region = Region::new(1);
+    region.holds = is_commit;
+    flush(&mut region, 1, 0..1, 10);
+    let Some(JournalEffect::Meta { request, .. }) = release(&mut region).pop() else { panic!() };
+    region.meta.apply(&request);
+    region.advance(MINUTE);
+    assert_eq!((outcomes(&mut region), region.runs(), region.read_all(1)), (vec![(1, 0, Stored)], 2, 1));
+    flush(&mut region, 1, 1..15, 10);
+    region.meta.apply(&request);
+    region.advance(MINUTE);
+    assert_eq!((region.runs(), region.cold_read(1)), (1, (15, 2)));
+    assert_deletion_leaves_nothing(&mut region, 1);
+}
+
+#[test]
+fn during_an_outage_repeated_adds_and_ledgers_that_were_taken_over_take_no_memory() {
+    let mut region = Region::new(2);
+    region.store.is_down = true;
+    (0..3).for_each(|_| flush(&mut region, 2, 0..10, 97));
+    assert_eq!(region.nodes[WRITER].stats().pending_bytes, 2_000);
+    region.set_ledger(1, Some(open_metadata().in_recovery()));
+    region.advance(MINUTE);
+    let stats = region.nodes[WRITER].stats();
+    assert_eq!((stats.pending_bytes, stats.is_failing, outcomes(&mut region)), (1_000, true, vec![(1, 0, Fenced)]));
+    assert!(region.alarms[0].contains("wait for the store: the object store is down"));
+    region.store.is_down = false;
+    region.advance(MINUTE);
+    assert_eq!(outcomes(&mut region), Vec::from_iter((0..10).map(|entry| (2, entry, Stored))));
+    assert_eq!([1, 2].map(|ledger| region.read_all(ledger)), [0, 10]);
+}
+
+#[test]
+fn runs_and_the_gets_of_a_cold_read_are_bounded_and_a_reader_follows_merges() {
+    let mut region = Region::new(3);
+    for end in (1..=10).map(|round| round * 455) {
+        flush(&mut region, 3, end - 455..end, 10);
+        let (entries, gets) = region.cold_read(2);
+        assert!(entries == end && region.runs() < FAN_IN * LEVELS && gets <= 2 * region.runs(), "{entries} {gets}");
+    }
+    flush(&mut region, 3, 4_550..4_600, 10);
+    assert_eq!(region.read_all(3), 4_600);
+    assert!(region.store.writes * 4 <= 4_600 * 5 && region.alarms.is_empty(), "{:?}", region.alarms);
+    assert_deletion_leaves_nothing(&mut region, 3);
+}
+
+#[test]
+fn large_extents_are_written_once_and_small_ones_are_copied_into_several_parts() {
+    for (ledgers, bytes, objects) in [(1, 4 << 20, FAN_IN + 1), (12, 100 << 10, 2)] {
+        let mut region = Region::new(ledgers);
+        flush(&mut region, ledgers, 0..16, bytes);
+        region.advance(MINUTE);
+        assert_eq!((region.runs(), region.store.objects.len()), (1, objects));
+        (1..=ledgers).for_each(|ledger| assert_eq!(region.read_all(ledger), 16));
+        assert_deletion_leaves_nothing(&mut region, ledgers);
+    }
+}
+
+#[test]
+fn the_leader_cleans_the_journal_of_an_absent_node() {
+    let mut region = Region::new(3);
+    flush(&mut region, 3, 0..5, 10);
+    region.holds = |_| true;
+    region.nodes[OTHER].set_leading(Some([NodeId(2)].into()));
+    region.set_ledger(1, None);
+    region.advance(62 * MINUTE);
+    assert_eq!((region.runs(), [1, 2, 3].map(|ledger| region.read_all(ledger))), (1, [0, 5, 5]));
+    assert_deletion_leaves_nothing(&mut region, 3);
+}
+
+#[test]
+fn a_lost_object_is_reported_and_neither_ends_a_ledger_nor_stops_merges() {
+    let mut region = Region::new(1);
+    flush(&mut region, 1, 0..2, 10);
+    region.store.objects.pop_last();
+    region.responses.clear();
+    region.request(OTHER, BookieRequest::ReadLac { id: ID, ledger: LedgerId(1), fence: true });
+    assert!(region.responses.is_empty() && region.alarms[0].contains("does not exist"));
+    flush(&mut region, 1, 2..16, 10);
+    region.advance(MINUTE);
+    assert_eq!(region.runs(), 1);
+}
