@@ -9,6 +9,9 @@ meridian:
   # A Secret with ca.pem, cert.pem and key.pem of `meridian identity create`. Empty: the chart makes one and keeps it, which
   # needs `helm install`; with `helm template` or Argo CD, name one.
   identitySecret: ""
+  # Run two pools: storage nodes (bookkeeper.replicaCount), and brokers without volumes (broker.replicaCount or broker.autoscaling).
+  # Choose it at the first install.
+  separateStorage: false
   # Broker shards per node, 1 to 64, or auto: half the CPU limit of broker.resources, or else half its request. Empty: auto for a new
   # release of `helm install`; 1 for a release of an older chart, and with `helm template` or Argo CD and an identitySecret.
   shards:
@@ -101,8 +104,11 @@ volumes:
   # false is for trying it out: a pod that is deleted loses its data.
   persistence: true
 
-# The volume of a node's data directory, and each further one of meridian.disks.
 bookkeeper:
+  # With meridian.separateStorage: the storage nodes, 3 or more. They take their other values from `broker`, unless resources,
+  # nodeSelector, tolerations, topologySpreadConstraints or priorityClassName are set here.
+  replicaCount: 3
+  # The volume of a node's data directory, and each further one of meridian.disks.
   volumes:
     ledgers:
       # To enlarge running volumes, see "Larger volumes" in docs/guides/install.md.
@@ -141,8 +147,16 @@ podMonitor:
 
 broker:
   component: broker
-  # 1, or 3 and more.
+  # 1, or 3 and more. With meridian.separateStorage, any number.
   replicaCount: 3
+  # A HorizontalPodAutoscaler instead of replicaCount. It needs meridian.separateStorage.
+  autoscaling:
+    enabled: false
+    minReplicas: 2
+    maxReplicas: 6
+    metrics:
+      - {type: Resource, resource: {name: cpu, target: {type: Utilization, averageUtilization: 70}}}
+    behavior: {}
   updateStrategy:
     type: RollingUpdate
   # Time for a restarted node to get the copies that it missed, before the next one is restarted.

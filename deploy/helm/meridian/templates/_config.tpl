@@ -14,13 +14,12 @@
 {{- if .Values.meridian.insecure }}{{ $_ := set $server "insecure" true }}{{ end }}
 {{- with .Values.meridian.regionNumber }}{{ $_ := set $server "region_number" . }}{{ end }}
 {{- $node := dict "identity" "/etc/meridian/identity" "peer_port" $ports.peer }}
-{{- if gt (int .Values.broker.replicaCount) 1 }}
+{{- with include "meridian.role" . }}{{ $_ := set $node "role" . }}{{ end }}
+{{- if include "meridian.stateless" . }}
+{{- $_ := set $node "join" (include "meridian.forStorage" (list "meridian.peers" .) | fromYamlArray) }}
+{{- else if gt (int .Values.broker.replicaCount) 1 }}
 {{- /* Every pod is listed: one that comes later finds the others to be members, and joins them. */}}
-{{- $founders := list }}
-{{- range until (int .Values.broker.replicaCount) }}
-{{- $founders = append $founders (printf "%s-%d.%s:%d" (include "meridian.broker" $) . (include "meridian.domain" $) (int $ports.peer)) }}
-{{- end }}
-{{- $_ := set $node "founders" $founders }}
+{{- $_ := set $node "founders" (include "meridian.peers" . | fromYamlArray) }}
 {{- end }}
 {{- $all := dict "server" $server "node" $node }}
 {{- /* Defaults are left out, because older images refuse these settings. */}}

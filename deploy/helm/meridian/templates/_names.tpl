@@ -63,7 +63,9 @@ component: {{ include "meridian.component" . | quote }}
 
 {{/* No label `cluster`: every series has its own. */}}
 {{- define "meridian.labels" -}}
-{{ merge (include "meridian.selector" . | fromYaml) .Values.labels | toYaml }}
+{{- $own := include "meridian.selector" . | fromYaml }}
+{{- with include "meridian.role" . }}{{ $_ := set $own "meridian/role" . }}{{ end -}}
+{{ merge $own .Values.labels | toYaml }}
 {{- end }}
 
 {{- define "meridian.ports" -}}

@@ -12,6 +12,7 @@
 {{- if include "meridian.witness" . }}
 {{- $all = dict "data" (merge (dict "path" "/var/lib/meridian" "value" "meridian.witness.volume") .Values.meridian.witness.volume) }}
 {{- end }}
+{{- if include "meridian.stateless" . }}{{ $all = pick $all "data" }}{{ end }}
 {{- toYaml $all }}
 {{- end }}
 

@@ -1,3 +1,5 @@
+{{- include "meridian.forPools" (list "meridian.checks" .) }}
+{{- define "meridian.checks" -}}
 {{- /* Values that would give pods that never start are refused here, with the remedy. */ -}}
 {{- $image := .Values.images.broker.repository | default .Values.defaultPulsarImageRepository }}
 {{- if or (not $image) (contains "apachepulsar/" (toString $image)) }}
@@ -71,11 +73,30 @@
 {{- /* Without a ready pod the region may never have formed, as with three pods on one machine. */}}
 {{- $before := ternary (dig "spec" "replicas" 0 $running) 0 (gt (dig "status" "readyReplicas" 0 $running | int) 0) | int }}
 {{- $after := include "meridian.replicas" . | int }}
+{{- $role := include "meridian.role" . }}
+{{- $count := ternary "bookkeeper.replicaCount" "broker.replicaCount" (eq $role "storage") }}
+{{- if and $running (ne $role (dig "metadata" "labels" "meridian/role" "" $running)) }}
+{{- fail "meridian.separateStorage: nodes that hold data cannot change their role; restore the value, or install a new release and restore a backup into it" }}
+{{- end }}
+{{- if and $role $witness }}
+{{- fail "meridian.separateStorage: a witness has neither brokers nor storage nodes; remove it" }}
+{{- end }}
+{{- if and (eq $role "storage") (lt $after 3) }}
+{{- fail "bookkeeper.replicaCount: the storage nodes hold all replicas and votes; use at least 3" }}
+{{- end }}
+{{- if eq $role "broker" }}
+{{- /* Any number of brokers may stop. */}}
+{{- $before = 0 }}
+{{- $least := ternary $after (int (.Values.broker.autoscaling).minReplicas) (empty (include "meridian.autoscaled" .)) }}
+{{- if or (lt $least 1) (gt $least (include "meridian.replicasMax" . | int)) }}
+{{- fail "broker.replicaCount, broker.autoscaling: a region needs at least one broker, and minReplicas must not exceed maxReplicas" }}
+{{- end }}
+{{- end }}
 {{- if and (gt $before 2) (has $after (list 1 2)) }}
 {{- fail (printf "broker.replicaCount: a running region of %d nodes cannot shrink below 3; for a single node, install a new release and restore a backup into it" $before) }}
 {{- end }}
 {{- if and (gt $after 0) (le (mul $after 2) $before) }}
-{{- fail (printf "broker.replicaCount: going from %d nodes to %d can stop most metadata voters; lower it by one at a time, and run `meridian admin cluster remove-node` after each step" $before $after) }}
+{{- fail (printf "%s: going from %d nodes to %d can stop most metadata voters; lower it by one at a time, and run `meridian admin cluster remove-node` after each step" $count $before $after) }}
 {{- end }}
 {{- $volumes := include "meridian.volumes" . | fromYaml }}
 {{- $claims := dig "spec" "volumeClaimTemplates" list $running }}
@@ -94,11 +115,11 @@
 {{- fail (printf "%s.size: the StatefulSet has %s, which Kubernetes does not let an upgrade change; enlarge each PersistentVolumeClaim, run `kubectl -n %s delete statefulset %s --cascade=orphan` (the pods keep running), then upgrade again" $volume.value $size (include "meridian.namespace" $) (include "meridian.broker" $)) }}
 {{- end }}
 {{- end }}
-{{- if eq $after 2 }}
+{{- if and (eq $after 2) (not $role) }}
 {{- fail "broker.replicaCount: two nodes bear the loss of neither; take 1, or 3 and more" }}
 {{- end }}
-{{- if dig "autoscaling" "enabled" false .Values.broker }}
-{{- fail "broker.autoscaling: nodes hold data and are removed by hand; set broker.replicaCount" }}
+{{- if and (.Values.broker.autoscaling).enabled (not $role) }}
+{{- fail "broker.autoscaling: nodes hold data and are removed by hand; set broker.replicaCount, or meridian.separateStorage in a new release" }}
 {{- end }}
 {{- if and (include "meridian.tls" .) (dig "internal_issuer" "enabled" false (.Values.certs | default dict)) }}
 {{- fail (printf "certs.internal_issuer: this chart issues no certificates; have one put into the Secret %s-%s" .Release.Name .Values.tls.broker.cert_name) }}
@@ -106,3 +127,4 @@
 {{- if gt (len (include "meridian.broker" .)) 52 }}
 {{- fail (printf "%s is longer than the 52 characters of a StatefulSet's name: set fullnameOverride" (include "meridian.broker" .)) }}
 {{- end }}
+{{ end }}

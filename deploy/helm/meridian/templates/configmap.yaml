@@ -1,3 +1,5 @@
+{{- include "meridian.forPools" (list "meridian.configmap" .) }}
+{{- define "meridian.configmap" -}}
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -15,3 +17,4 @@ data:
   broker.conf: |
     {{- include "meridian.brokerConf" . | trim | nindent 4 }}
   {{- end }}
+{{ end }}

@@ -1,3 +1,5 @@
+{{- include "meridian.forPools" (list "meridian.externalServices" .) }}
+{{- define "meridian.externalServices" -}}
 {{- if include "meridian.external" . }}
 {{- $access := .Values.meridian.externalAccess }}
 {{- $broker := include "meridian.broker" . }}
@@ -23,7 +25,7 @@ spec:
     {{- $port := get $.Values.broker.ports . | int }}
     - {name: {{ . }}, port: {{ $port }}, targetPort: {{ get $ports . | default $port | int }}}
     {{- end }}
-{{- range until (int .Values.broker.replicaCount) }}
+{{- range until (include "meridian.replicasMax" . | int) }}
 {{- $pod := printf "%s-%d" $broker . }}
 ---
 # The advertised address of one pod. Lookups can name a node before Kubernetes sees that it is ready.
@@ -49,3 +51,4 @@ spec:
     {{- end }}
 {{- end }}
 {{- end }}
+{{ end }}

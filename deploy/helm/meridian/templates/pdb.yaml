@@ -1,3 +1,5 @@
+{{- include "meridian.forPools" (list "meridian.pdb" .) }}
+{{- define "meridian.pdb" -}}
 {{- if .Values.broker.pdb.usePolicy }}
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -10,3 +12,4 @@ spec:
   selector:
     matchLabels: {{- include "meridian.selector" . | nindent 6 }}
 {{- end }}
+{{ end }}

@@ -1,3 +1,5 @@
+{{- include "meridian.forPools" (list "meridian.podmonitor" .) }}
+{{- define "meridian.podmonitor" -}}
 {{- if and .Values.broker.podMonitor.enabled (.Capabilities.APIVersions.Has "monitoring.coreos.com/v1") }}
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
@@ -46,3 +48,4 @@ spec:
         - {action: replace, targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name]}
     {{- end }}
 {{- end }}
+{{ end }}

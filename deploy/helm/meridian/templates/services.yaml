@@ -1,3 +1,5 @@
+{{- include "meridian.forPools" (list "meridian.services" .) }}
+{{- define "meridian.services" -}}
 # Gives each pod its name. Nodes need each other's names to become ready, so these exist before.
 apiVersion: v1
 kind: Service
@@ -40,3 +42,4 @@ spec:
     {{- if include "meridian.witness" . }}
     - {name: quic, port: {{ int .Values.broker.ports.quic }}, protocol: UDP}
     {{- end }}
+{{ end }}

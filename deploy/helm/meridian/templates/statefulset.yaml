@@ -1,7 +1,10 @@
+{{- include "meridian.forPools" (list "meridian.statefulset" .) }}
+{{- define "meridian.statefulset" -}}
 {{- $broker := .Values.broker }}
 {{- $store := $broker.storageOffload | default dict }}
 {{- $image := .Values.images.broker }}
 {{- $volumes := include "meridian.volumes" . | fromYaml }}
+{{- $isPersistent := and .Values.volumes.persistence (not (include "meridian.stateless" .)) }}
 {{- $witness := include "meridian.witness" . }}
 {{- if $witness }}{{ $store = dict }}{{ end }}
 apiVersion: apps/v1
@@ -13,7 +16,9 @@ metadata:
   annotations: {{- toYaml $broker.appAnnotations | nindent 4 }}
 spec:
   serviceName: {{ include "meridian.broker" . }}-headless
+  {{- if not (include "meridian.autoscaled" .) }}
   replicas: {{ include "meridian.replicas" . }}
+  {{- end }}
   # No node is ready without the others: one after the other they would never start.
   podManagementPolicy: Parallel
   minReadySeconds: {{ int $broker.minReadySeconds }}
@@ -26,7 +31,7 @@ spec:
       {{- $annotations := deepCopy $broker.annotations }}
       {{- if $broker.restartPodsOnConfigMapChange }}
       {{- /* Members need no list of the pods. Restarted while one is taken away, two nodes would lack at once. */}}
-      {{- $toml := regexReplaceAll "(?m)^founders = .*\n" (include "meridian.toml" .) "" }}
+      {{- $toml := regexReplaceAll "(?m)^(founders|join) = .*\n" (include "meridian.toml" .) "" }}
       {{- $_ := set $annotations "checksum/config" (print $toml (include "meridian.brokerConf" .) | sha256sum) }}
       {{- end }}
       annotations: {{- toYaml $annotations | nindent 8 }}
@@ -160,13 +165,13 @@ spec:
         {{- with $broker.extraVolumes }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
-        {{- if not .Values.volumes.persistence }}
+        {{- if not $isPersistent }}
         {{- range $name, $_ := $volumes }}
         - name: {{ $name }}
           emptyDir: {}
         {{- end }}
         {{- end }}
-  {{- if .Values.volumes.persistence }}
+  {{- if $isPersistent }}
   volumeClaimTemplates:
     {{- range $name, $volume := $volumes }}
     - metadata:
@@ -181,3 +186,4 @@ spec:
             storage: {{ $volume.size }}
     {{- end }}
   {{- end }}
+{{ end }}
