@@ -5,6 +5,7 @@
 mod health;
 mod machine;
 pub(crate) mod region;
+mod roles;
 mod start;
 mod target;
 

@@ -37,6 +37,9 @@ pub(crate) struct ServerArgs {
     /// Acknowledge messages before their fsync, unless a policy says otherwise; a power loss can lose them
     #[arg(long)]
     write_caching: bool,
+    /// In a region of several nodes: only serve topics, only store them, or both [default: all]
+    #[arg(long, value_name = "broker|storage|all")]
+    node_role: Option<String>,
     /// Broker shards, each with its own thread; auto = half the cores [default: 1]
     #[arg(long, value_name = "N|auto")]
     shards: Option<String>,
@@ -324,6 +327,7 @@ impl ServerArgs {
             ("--metadata-dir", "storage", "metadata_dir", self.metadata_dir.clone()),
             ("--lost-disk", "storage", "lost_disks", list(&self.lost_disk)),
             ("--write-caching", "storage", "write_caching", switch(self.write_caching)),
+            ("--node-role", "node", "role", self.node_role.clone()),
             ("--shards", "resources", "shards", self.shards.clone()),
             ("--memory-limit", "resources", "memory_limit_bytes", self.memory_limit.clone()),
             ("--region", "server", "region", self.region.clone()),

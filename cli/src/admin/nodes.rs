@@ -3,7 +3,8 @@
 use client::admin::api::items;
 use serde_json::Value;
 
-const HEADERS: [&str; 9] = ["node", "zone", "state", "start", "metadata", "gateway", "bundles", "clients", "version"];
+const HEADERS: [&str; 10] =
+    ["node", "zone", "state", "start", "metadata", "gateway", "bundles", "clients", "version", "role"];
 
 pub(super) fn table(status: &Value) -> Vec<String> {
     let mut lines = vec![HEADERS.map(str::to_owned)];
@@ -11,10 +12,12 @@ pub(super) fn table(status: &Value) -> Vec<String> {
         lines.push(line(node));
         lines.extend(items(&node["shards"]).map(|shard| shard_line(node, shard)));
     }
-    super::show::columns(&lines)
+    let has_roles = items(&status["nodes"]).any(|node| node["role"].as_str().is_some_and(|role| role != "all"));
+    let shown = HEADERS.len() - usize::from(!has_roles);
+    super::show::columns(&Vec::from_iter(lines.iter().map(|line| &line[..shown])))
 }
 
-fn line(node: &Value) -> [String; 9] {
+fn line(node: &Value) -> [String; HEADERS.len()] {
     let text = |key: &str| match &node[key] {
         Value::String(text) => text.clone(),
         Value::Null => "-".to_owned(),
@@ -38,6 +41,7 @@ fn line(node: &Value) -> [String; 9] {
         text("bundles"),
         text("pulsarUrl"),
         text("version"),
+        node["role"].as_str().unwrap_or("all").to_owned(),
     ]
 }
 
@@ -60,11 +64,11 @@ mod tests {
     fn each_node_is_a_line_of_aligned_columns() {
         let node = |id: u64, up: bool| {
             json!({ "id": id, "zone": null, "up": up, "draining": false, "incarnation": 12, "metadata": "voter",
-                "gateway": false, "bundles": 3, "pulsarUrl": "pulsar://a:1", "version": up.then_some("0.1.0") })
+                "role": (!up).then_some("broker"), "gateway": false, "bundles": 3, "pulsarUrl": "pulsar://a:1", "version": up.then_some("0.1.0") })
         };
         let lines = table(&json!({ "nodes": [node(1, true), node(10, false)] }));
-        assert_eq!(lines[0], "node  zone  state  start  metadata  gateway  bundles  clients       version");
-        assert_eq!(lines[1], "1     -     up     12     voter     -        3        pulsar://a:1  0.1.0");
-        assert_eq!(lines[2], "10    -     down   12     voter     -        3        pulsar://a:1  -");
+        assert_eq!(lines[0], "node  zone  state  start  metadata  gateway  bundles  clients       version  role");
+        assert_eq!(lines[1], "1     -     up     12     voter     -        3        pulsar://a:1  0.1.0    all");
+        assert_eq!(lines[2], "10    -     down   12     voter     -        3        pulsar://a:1  -        broker");
     }
 }

@@ -35,6 +35,7 @@ const FAILOVER_METRICS: [(&str, u64, Level, &str); 3] = [
 pub(crate) fn evaluate(facts: &Facts) -> Vec<Finding> {
     let mut found = nodes(facts);
     found.push(quorum(facts));
+    found.extend(super::roles::evaluate(&facts.status.nodes));
     found.extend(storage(facts));
     found.extend(volumes(facts));
     found.extend(metadata(facts));
@@ -72,6 +73,9 @@ fn nodes(facts: &Facts) -> Vec<Finding> {
     for member in &facts.status.nodes {
         let node = format!("node {} ({})", member.id, member.http_url);
         match facts.reports.get(&member.id) {
+            None if member.role == "broker" => {
+                found.push(Note.of("nodes", format!("{node} is a broker that is down: it is removed automatically")));
+            }
             None => found.push(Problem.of("nodes", format!("{node} is down")).remedy(format!(
                 "start it on its data directory; if that is lost: meridian admin cluster remove-node {}",
                 member.id
@@ -93,7 +97,7 @@ fn nodes(facts: &Facts) -> Vec<Finding> {
                         .of("nodes", format!("{node} uses one of its {} shards", member.shards.len()))
                         .remedy("upgrade or remove the nodes that run an older version")
                 }));
-                found.extend(member.draining.then(|| Note.of("nodes", format!("{node} is draining its topics"))));
+                found.extend(member.draining.then(|| Note.of("nodes", format!("{node} is draining"))));
             }
         }
     }

@@ -28,6 +28,8 @@ pub(crate) struct Status {
 pub(crate) struct Member {
     pub(crate) id: u64,
     pub(crate) up: bool,
+    /// `broker`, `storage` or `all`; empty from older versions.
+    pub(super) role: String,
     pub(super) draining: bool,
     pub(super) disk_full: bool,
     /// `leader`, `voter`, `learner` or `none`.

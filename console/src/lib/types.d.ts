@@ -222,6 +222,7 @@ export interface Member {
   zone: string | null;
   up: boolean;
   draining: boolean;
+  role?: "all" | "broker" | "storage";
   metadata: string;
   bundles: number;
   shards?: { bundles: number }[];

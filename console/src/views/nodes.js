@@ -22,7 +22,7 @@ const NODES = [
   {
     title: "Node",
     cell: (row) =>
-      html`<strong>${row.id}</strong> <span class="dim extra">${row.httpUrl.replace(/^\w+:\/\//, "")}</span> ${row.zone && html`<span class="tag">${row.zone}</span>`}`,
+      html`<strong>${row.id}</strong> <span class="dim extra">${row.httpUrl.replace(/^\w+:\/\//, "")}</span> ${row.zone && html`<span class="tag">${row.zone}</span>`} ${row.role && row.role !== "all" && html`<span class="tag">${row.role}</span>`}`,
   },
   {
     title: "State",

@@ -70,7 +70,8 @@ impl Cluster {
             let brokers: Vec<_> = list.nodes.iter().filter_map(broker).collect();
             let any = Rng::new(list.request_id).pick(&brokers).map_or(NO_BROKER, |(_, broker)| broker.node_id);
             let is_standby = list.region != list.own_region;
-            let own = if is_standby { any } else { broker_id(list.region, list.own, &list) };
+            let is_storage = list.nodes.iter().all(|node| node.id != list.own);
+            let own = if is_standby || is_storage { any } else { broker_id(list.region, list.own, &list) };
             let [down, extra] = [true, false].map(|is_serving| {
                 let nodes = list.extra.iter().filter(|(region, _)| (*region == list.region) == is_serving);
                 nodes.filter_map(|(region, node)| Self::broker(*region, node, &list, &scope)).collect()

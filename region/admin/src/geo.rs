@@ -120,7 +120,7 @@ fn gather(
 
 fn other_nodes(core: &BrokerContext, listener: Option<&str>) -> Vec<NodeAddress> {
     let Some(view) = core.cluster.view() else { return Vec::new() };
-    let others = view.nodes().filter(|(node, _, _)| *node != core.options.node);
+    let others = view.expected_nodes().filter(|(node, _, _)| *node != core.options.node);
     let address = others.map(|(node, record, _)| {
         let (http_url, https_url) = web_urls(core, listener, record);
         NodeAddress { id: node.0, is_up: view.alive(node).is_some(), http_url, https_url }

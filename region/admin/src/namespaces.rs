@@ -108,6 +108,9 @@ pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
         Ok(Step::Reply(no_content()))
     };
     if call.flag("force") {
+        if let Some(redirect) = redirect_to_broker(context, &call, &format!("namespaces/{namespace}")) {
+            return Ok(redirect);
+        }
         return delete_all(context, vec![namespace], respond);
     }
     let directory = context.directory();
@@ -135,6 +138,14 @@ pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
     Step::command(AdminCommand::BeginNamespaceDeletion { namespace: namespace.clone() }, move |_, _| {
         query_each(own, &TopicOp::Delete { force: Force::Yes }, move |_, _| delete_empty(namespace, respond))
     })
+}
+
+/// Sends a forced deletion from a storage node to a broker, which can take the topics and keep clients from recreating them.
+pub(crate) fn redirect_to_broker(context: &Context<'_>, call: &Call, path: &str) -> Option<Step> {
+    let may_redirect = call.flag("force") && call.query.get("redirect").is_none_or(|value| value != "false");
+    let view = context.core.cluster.view().filter(|_| may_redirect && !context.core.node_role().serves())?;
+    let (broker, target) = (view.open_brokers().next()?, format!("/admin/v2/{path}?{}", call.query_text));
+    crate::handler::forwarding::redirect(context.core, broker, call.scheme, &target).map(Step::Reply)
 }
 
 fn not_empty(namespace: &NamespaceName) -> ApiError {

@@ -183,6 +183,9 @@ pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
         let reason = format!("The tenant still has active namespaces, such as {first}: delete them first or use force");
         return Err(ApiError::new(409, reason));
     }
+    if let Some(redirect) = namespaces::redirect_to_broker(context, &call, &format!("tenants/{tenant}")) {
+        return Ok(redirect);
+    }
     let warn = table_files::leftover_warning(context, &call, tenant.to_string(), &own);
     namespaces::delete_all(context, own, move |context| {
         warn(context);

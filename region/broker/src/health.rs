@@ -210,8 +210,9 @@ impl Health {
 
     /// Deletes all health logs except those of other active nodes.
     fn clear(&mut self, logs: Vec<(String, Versioned)>, env: &mut HealthEnv<'_>) {
-        let others = env.core.bookies.iter().filter(|node| **node != env.core.options.node);
-        let kept: Vec<String> = others.map(|node| keys::health_log_key(*node)).collect();
+        let others = env.core.cluster.view().into_iter().flat_map(membership::View::open_nodes);
+        let kept: Vec<String> =
+            others.filter(|node| *node != env.core.options.node).map(keys::health_log_key).collect();
         let (mut compare, mut writes, mut ledgers) = (Vec::new(), Vec::new(), Vec::new());
         for (key, found) in logs.into_iter().filter(|(key, _)| !kept.contains(key)) {
             let record = serde_json::from_slice::<ManagedRecord>(&found.value);
@@ -229,7 +230,9 @@ impl Health {
     /// Opens the log. A node that has just started waits until it is registered as alive.
     fn open(&mut self, env: &mut HealthEnv<'_>) {
         let (core, node) = (env.core, env.core.options.node);
-        if self.probe.is_none() || !core.bookies.contains(&node) {
+        let is_bookie = core.cluster.view().is_none_or(|view| view.keeps_replicas(node));
+        let is_ready = if is_bookie { core.bookies.contains(&node) } else { !core.bookies.is_empty() };
+        if self.probe.is_none() || !is_ready {
             return;
         }
         let options = ManagedOptions {

@@ -332,8 +332,8 @@ fn load_replicated(bundle: &BundleId, env: &mut BundleEnv<'_>) {
 fn refresh_bookies(env: &mut BundleEnv<'_>) {
     let core = &mut *env.core;
     let Ownership::Shared(view) = &core.cluster else { return };
-    let bookies: Vec<NodeId> = view.open_nodes().collect();
-    let (zones, nodes) = (view.zones().collect(), view.nodes().count());
+    let bookies: Vec<NodeId> = view.open_bookies().collect();
+    let (zones, nodes) = (view.zones().collect(), view.bookies().count());
     if bookies == core.bookies && zones == core.zones && nodes == core.nodes {
         return;
     }

@@ -58,7 +58,10 @@ fn capabilities<T: ToString>(kind: StateKind, names: impl IntoIterator<Item = T>
 impl BrokerContext {
     pub fn region_inventory(&self, now: Now) -> RegionInventory {
         let view = self.cluster.view();
-        let is_full = view.map_or_else(|| self.is_log_full(), |view| view.live_nodes().all(|node| view.is_full(node)));
+        let is_full = view.map_or_else(
+            || self.is_log_full(),
+            |view| view.live_nodes().all(|node| view.is_full(node) || !view.role(node).stores()),
+        );
         let has_worker = self.worker_seen_at.get().is_some_and(|at| now.mono.since(at) < WORKER_SILENCE_MAX);
         let offers = capabilities(StateKind::Ports, &self.options.ports)
             .chain(capabilities(StateKind::Credentials, self.authenticator.accepted_credentials()))

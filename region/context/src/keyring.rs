@@ -274,7 +274,8 @@ impl Keyring {
     /// The master keys that each other node has announced in its current incarnation.
     pub fn masters_of_others<'a>(&'a self, view: Option<&'a View>) -> impl Iterator<Item = (NodeId, &'a [MasterId])> {
         let others = view.into_iter().flat_map(|view| view.nodes().filter(|(node, ..)| *node != view.me().node()));
-        others.map(|(node, record, _)| {
+        // A broker that died while it joined never announces any.
+        others.filter(|(_, record, _)| record.role.stores() || record.incarnation > 0).map(|(node, record, _)| {
             let announced = self.nodes.get(&node).and_then(|(_, announced)| announced.as_ref());
             let announced = announced.filter(|announced| announced.incarnation >= record.incarnation);
             (node, announced.map_or(&[][..], |announced| &announced.masters))

@@ -4,13 +4,24 @@ use crate::BrokerContext;
 use api::event::{BrokerError, ErrorCode, LookupResult};
 use base::{NamespaceName, NodeId, TopicName};
 use ledger::Zones;
-use membership::{BundleId, Owner, Ownership};
+use membership::{BundleId, NodeRole, Owner, Ownership};
 use meta_api::Compare;
 use tenancy::ServiceTopic;
 use tenancy::service::Kind;
 use wire::commands::BrokerUrls;
 
 impl BrokerContext {
+    pub fn node_role(&self) -> NodeRole {
+        self.cluster.view().map_or(NodeRole::All, |view| view.role(view.me()))
+    }
+
+    /// The id under which this shard counts usage.
+    pub fn usage_id(&self) -> NodeId {
+        let own = self.options.node;
+        let inherited = self.cluster.view().and_then(|view| view.node(own.node())?.usage_id);
+        inherited.map_or(own, |id| id.shard(own.shard_index()))
+    }
+
     /// The bundle that holds a topic; `None` when its namespace does not exist.
     pub fn bundle_of(&self, topic: &TopicName) -> Option<BundleId> {
         let policies = self.directory.namespace(topic.namespace())?;
@@ -89,13 +100,13 @@ impl BrokerContext {
         let wanted = policies
             .and_then(|policies| policies.persistence.as_ref())
             .map_or(0, |persistence| persistence.bookkeeper_ensemble);
-        let nodes = view.nodes().count();
+        let nodes = view.bookies().count();
         if usize::try_from(wanted).is_ok_and(|wanted| wanted <= nodes) {
             return Ok(());
         }
         let text = format!(
-            "the persistence policy of namespace {} wants {wanted} bookies and the region has {nodes} nodes: lower \
-             bookkeeperEnsemble or add nodes",
+            "the persistence policy of namespace {} wants {wanted} bookies and the region has {nodes} nodes that store \
+             entries: lower bookkeeperEnsemble or add nodes with the role storage or all",
             topic.namespace()
         );
         Err((ErrorCode::Storage, text))

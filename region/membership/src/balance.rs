@@ -10,13 +10,13 @@
 //! lexicographically, and between two such moves the counts only get closer.
 //!
 //! **Invariants**
-//! - I1  only a leader that is not isolated moves bundles, and only one at a time.
+//! - I1  only a leader that is not isolated moves bundles, and only one at a time, except to a new broker (`newcomers`).
 //! - I2  nothing moves to a node that is down, draining, read-only or has not reported its load. Nothing leaves a read-only node
 //!   either: if its metadata log is full too, it never sees the move request, and the bundle, whose owner record has changed,
 //!   could open no topic until there is space.
 //! - I3  a node sheds load only after [`SAMPLES`] consecutive ticks above [`HOT_PERCENT`] of the mean and [`HOT_MIN`], and only a
 //!   bundle whose move lowers the load of the hotter of the two nodes.
-//! - I4  a moved bundle stays for [`BalanceOptions::cooldown`], unless a placement rule requires it elsewhere.
+//! - I4  a moved bundle stays for [`BalanceOptions::cooldown`], unless a placement rule or a new broker requires it elsewhere.
 //! - I5  bundles of excluded namespaces never move; they still count towards their node's load.
 //! - I6  a bundle moves only to a node that the placement rules rank best (`view::Chooser`). Misplaced bundles move first, once
 //!   there have been some for [`SAMPLES`] ticks.
@@ -25,6 +25,8 @@
 //! **Out of scope**  Unowned bundles (`View::assign`), splitting a bundle that is too hot by itself (`broker`).
 //!
 //! **Tests**  `balance/tests.rs`: steady traffic of any shape converges.
+
+mod newcomers;
 
 use crate::view::Chooser;
 use crate::{BundleId, View};
@@ -134,6 +136,7 @@ pub struct Balancer {
     misplaced: u32,
     /// Recently moved bundles, with the end of their cooldown.
     cooldowns: BTreeMap<BundleId, Mono>,
+    newcomers: newcomers::Newcomers,
     /// Sequence number of the move being written.
     pending: Option<u64>,
     seq: u64,
@@ -155,6 +158,7 @@ impl Balancer {
             uneven: 0,
             misplaced: 0,
             cooldowns,
+            newcomers: newcomers::Newcomers::default(),
             pending: None,
             seq: 0,
         }
@@ -197,6 +201,13 @@ impl Balancer {
         self.pending = self.pending.filter(|seq| *seq != id.seq);
     }
 
+    /// Handles a change of the nodes' liveness.
+    pub fn handle_view(&mut self, now: Now, view: &View) {
+        if self.newcomers.update(now.mono, view) {
+            self.report_now();
+        }
+    }
+
     /// Schedules an immediate load report.
     pub fn report_now(&mut self) {
         self.due = self.due.and(Some(Mono(0)));
@@ -208,7 +219,9 @@ impl Balancer {
 
     /// Runs one tick; `own` is this node's current load.
     pub fn on_tick(&mut self, now: Now, own: NodeLoad, view: &View, fx: &mut Effects<BalanceEffect>) {
-        self.due = Some(now.mono + self.options.interval);
+        let has_newcomers = self.newcomers.any(now.mono);
+        let interval = self.options.interval;
+        self.due = Some(now.mono + if has_newcomers { interval.min(newcomers::TICK) } else { interval });
         fx.push(BalanceEffect::Report(own));
         self.cooldowns.retain(|_, until| now.mono < *until);
         if !self.leading || !self.options.enabled || view.is_isolated() || self.pending.is_some() {
@@ -217,6 +230,13 @@ impl Balancer {
         let moves = view.bundles().any(|(bundle, _)| view.is_moving(bundle));
         let chooser = Chooser::new(view);
         let Some(nodes) = node_usages(view, &chooser).filter(|nodes| nodes.len() > 1 && !moves) else { return };
+        if has_newcomers {
+            let stays = |bundle: &BundleId| self.excluded.contains(&bundle.0) || self.pinned.contains(bundle); // I5, I7
+            for request in self.newcomers.fill(now.mono, nodes, view, stays) {
+                self.submit(request, fx);
+            }
+            return;
+        }
         let misplaced = self.find_misplaced(view, &chooser);
         self.misplaced = if misplaced.is_some() { self.misplaced.saturating_add(1) } else { 0 };
         let choice = match misplaced {
@@ -226,6 +246,10 @@ impl Balancer {
         let Some((bundle, to)) = choice else { return };
         let Some(request) = view.move_bundle(&bundle, to) else { return };
         self.cooldowns.insert(bundle, now.mono + self.options.cooldown); // I4
+        self.submit(request, fx);
+    }
+
+    fn submit(&mut self, request: MetaRequest, fx: &mut Effects<BalanceEffect>) {
         self.seq += 1;
         self.pending = Some(self.seq);
         fx.push(BalanceEffect::Meta { id: RequestId::new(self.owner, self.seq), request });
@@ -362,7 +386,7 @@ fn node_usages(view: &View, chooser: &Chooser<'_>) -> Option<Vec<NodeUsage>> {
         let count = chooser.weight_of(node);
         Some(NodeUsage { node, units: load.units, count, writable: !view.is_full(node) })
     };
-    view.open_nodes().flat_map(|node| view.shards.owners(node)).map(usage).collect()
+    view.open_brokers().flat_map(|node| view.shards.owners(node)).map(usage).collect()
 }
 
 #[cfg(test)]

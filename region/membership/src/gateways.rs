@@ -17,12 +17,13 @@ use wire::region::LANES_MAX;
 ///
 /// The registered nodes are dealt to the lanes in turn. A lane prefers a healthy node, then one of its own, then the one that has
 /// been alive longest. A single lane prefers a Raft voter: regions set up before lanes may have opened only those to other regions.
+/// A broker is never a gateway, because other regions do not know its address.
 pub fn choose_gateways(view: &View, leader: Option<NodeId>, learners: &BTreeSet<NodeId>) -> Vec<NodeId> {
     if view.is_isolated() {
         return Vec::new();
     }
     let live = || {
-        view.nodes().enumerate().filter_map(|(index, (node, record, _))| {
+        view.bookies().enumerate().filter_map(|(index, (node, record, _))| {
             let (incarnation, since) = view.alive(node)?;
             // A joining node has incarnation 0 until it completes its record.
             (incarnation == record.incarnation && incarnation > 0).then_some((index, node, record, since))
@@ -32,7 +33,7 @@ pub fn choose_gateways(view: &View, leader: Option<NodeId>, learners: &BTreeSet<
     let Some(wanted) = live().map(|(_, _, record, _)| record.gateways).min().or_else(own).flatten() else {
         return leader.map(NodeId::node).into_iter().collect(); // I1
     };
-    let lanes = usize::from(wanted.clamp(1, LANES_MAX)).min(view.nodes().count());
+    let lanes = usize::from(wanted.clamp(1, LANES_MAX)).min(view.bookies().count());
     let gateway = |lane| {
         let ranks = live().map(|(index, node, record, since)| {
             let is_preferred = if lanes == 1 { !learners.contains(&node) } else { index % lanes == lane };

@@ -12,6 +12,7 @@ mod controller;
 mod gateways;
 mod isolation;
 mod records;
+mod role;
 mod shards;
 mod view;
 
@@ -22,6 +23,7 @@ pub use controller::{Controller, ControllerEffect, ControllerInput, FAILURE_TIME
 pub use gateways::{choose_gateways, set_partitioned};
 pub use isolation::{CompiledPolicy, Isolation, IsolationRole};
 pub use records::{AliveRecord, ListenerAddresses, NodeRecord, OwnerRecord, ShardAddresses, VERSION, address_of};
+pub use role::{NodeRole, ROLES_FORMAT};
 pub use shards::default_bundles;
 pub use view::{
     Assignment, BundleId, Owner, OwnerChange, Ownership, PlacementRule, UNSTORED, VIEW_PREFIXES, View, ViewChange,

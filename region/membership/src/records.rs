@@ -3,16 +3,19 @@
 //! `/nodes/ID`, `/alive/ID` and `/owners/T/N/BUNDLE` (`tenancy::keys`), as JSON. Missing fields take their defaults, so that a
 //! newer node can read what an older one wrote.
 
+use crate::NodeRole;
 use base::NodeId;
 use bytes::Bytes;
+use meta_api::Write;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+use tenancy::keys;
 use wire::commands::BrokerUrls;
 
 /// The version of this binary.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-/// `/nodes/ID`: a node's identity and addresses. Written by the node itself.
+/// `/nodes/ID`: a node's identity and addresses. Written by the node itself, except `retiring`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct NodeRecord {
@@ -66,6 +69,14 @@ pub struct NodeRecord {
     /// Older versions drop the field.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub listeners: ListenerAddresses,
+    #[serde(skip_serializing_if = "NodeRole::is_all")]
+    pub role: NodeRole,
+    /// An operator drains the node's bookie: it gets no new entries, and its replicas are copied to others. A start clears it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub retiring: bool,
+    /// The id of a former broker whose usage counters this one continues, so that counters do not multiply with starts.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub usage_id: Option<NodeId>,
 }
 
 /// Advertised listeners by name. Each maps ordinary addresses to those that its clients use instead, both as `host:port`.
@@ -88,6 +99,18 @@ impl ShardAddresses {
 }
 
 impl NodeRecord {
+    /// The writes that remove this record of `node`. The cookie of a node with data stays, so that its disk cannot rejoin.
+    pub fn removal(&self, node: NodeId) -> Vec<Write> {
+        let delete = |key| Write::Delete { key };
+        let mut writes = vec![delete(keys::node_key(node)), delete(keys::stamp_key(node))];
+        if !self.role.stores() {
+            writes.extend([keys::cookie_key(self.cookie), format!("{}{node}", keys::NODE_MASTER_KEYS)].map(delete));
+            let id = self.usage_id.unwrap_or(node).0.to_string();
+            writes.push(Write::Put { key: format!("{}{id}", keys::FREE_USAGE_IDS), value: id.into() });
+        }
+        writes
+    }
+
     /// Replaces the client addresses with those of a shard.
     #[must_use]
     pub fn with_addresses(mut self, shard: &ShardAddresses) -> Self {

@@ -15,7 +15,7 @@
 //! **Tests**  `view/tests.rs`.
 
 use crate::shards::ActiveShards;
-use crate::{AliveRecord, NodeLoad, NodeRecord, OwnerRecord};
+use crate::{AliveRecord, NodeLoad, NodeRecord, NodeRole, OwnerRecord};
 use base::{NamespaceName, NodeId};
 use bytes::Bytes;
 use meta_api::{Compare, MetaRequest, Write};
@@ -204,9 +204,39 @@ impl View {
         self.alive.keys().copied().filter(|node| self.nodes.contains_key(node))
     }
 
-    /// Nodes that may take bundles and entries: alive and not draining, ascending.
+    /// Nodes that are alive and not draining, ascending.
     pub fn open_nodes(&self) -> impl Iterator<Item = NodeId> {
         self.live_nodes().filter(|node| self.node(*node).is_some_and(|record| !record.draining))
+    }
+
+    /// The role of a node, or of a shard's node.
+    pub fn role(&self, node: NodeId) -> NodeRole {
+        self.node(node.node()).map_or(NodeRole::All, |record| record.role)
+    }
+
+    /// The open nodes that may take bundles.
+    pub fn open_brokers(&self) -> impl Iterator<Item = NodeId> {
+        self.open_nodes().filter(|node| self.role(*node).serves())
+    }
+
+    /// The open nodes that may take entries.
+    pub fn open_bookies(&self) -> impl Iterator<Item = NodeId> {
+        self.open_nodes().filter(|node| self.keeps_replicas(*node))
+    }
+
+    /// False for a broker, and for a node whose bookie is being drained.
+    pub fn keeps_replicas(&self, node: NodeId) -> bool {
+        self.node(node.node()).is_none_or(|record| record.role.stores() && !record.retiring)
+    }
+
+    /// The registered nodes that have a bookie.
+    pub fn bookies(&self) -> impl Iterator<Item = (NodeId, &NodeRecord, u64)> {
+        self.nodes().filter(|(_, record, _)| record.role.stores())
+    }
+
+    /// The registered nodes without the brokers that are down, which the region does not miss.
+    pub fn expected_nodes(&self) -> impl Iterator<Item = (NodeId, &NodeRecord, u64)> {
+        self.nodes().filter(|(node, record, _)| record.role.stores() || self.alive(*node).is_some())
     }
 
     // ---- owners ----
@@ -331,10 +361,10 @@ impl View {
         self.assign_to(bundle, candidates.into_iter().min_by_key(crowding)?)
     }
 
-    /// Assigns a bundle to `node` (I3). `None` if the node is down or draining.
+    /// Assigns a bundle to `node` (I3). `None` if the node is down, draining or a storage node.
     pub fn assign_to(&self, bundle: &BundleId, node: NodeId) -> Option<Assignment> {
         let (incarnation, alive_version) = self.alive(node)?;
-        if self.node(node)?.draining {
+        if self.node(node)?.draining || !self.role(node).serves() {
             return None;
         }
         let key = keys::owner_key(&bundle.0, bundle.1);

@@ -199,13 +199,13 @@ impl Node {
                 shards::refresh(self, now, out);
                 gateways::refresh(self, now);
                 self.with_admin(|admin, core, fx| admin.poll(now, core, fx));
-                self.control(now, ControllerInput::ViewChanged);
+                self.handle_view_change(now);
                 self.audit(|auditor, view, _| auditor.handle_view(now, view));
             }
             Input::Lane { lane, event } => self.handle_connection(now, lane, event, out),
             Input::RegionUnsent { to, frame } => self.handle_unsent(now, to, frame),
             Input::Http { id, request } => {
-                self.broker.set_disks(disks::stats(&self.bookie));
+                self.broker.set_disks(disks::stats(self));
                 self.with_admin(|admin, core, fx| admin.handle_http(now, id, request, core, fx));
             }
             Input::Memory(budgets) => budgets.apply(&mut self.broker),

@@ -5,6 +5,7 @@ pub(crate) mod format;
 mod listeners;
 mod options;
 mod records;
+mod role;
 mod shards;
 mod storage;
 mod supervisor;
@@ -24,6 +25,7 @@ use crate::listener::Ports;
 use crate::lock::DataLock;
 use crate::metrics::{ServerMetrics, metadata, saturation, volume};
 use crate::node_handle::ShardInput;
+use crate::node_identity::random_cookie;
 use crate::protocols::HandlerContext;
 use crate::shard_set::ShardSet;
 use crate::urls::Urls;
@@ -38,7 +40,6 @@ use net::peer::OwnerThread;
 use options::{broker_options, io_threads};
 use quic::{Identity, QuicConfig, QuicLimits};
 use shards::ShardThreads;
-use std::hash::{BuildHasher, RandomState};
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -132,13 +133,13 @@ impl Server {
         let (threads, connections) = ShardThreads::spawn(nodes, inputs, &executors, device, &metrics)?;
         task::spawn(pool.handle(), "quic-events", geo::forward_events(geo_events, node.clone(), metrics.clone()));
         task::spawn(pool.handle(), "clock-sync", clock_sync.run(metrics.clone()));
-        let contacts = startup.as_ref().map(|startup| (startup.address_book.clone(), me));
+        let contacts = startup.as_ref().map(|own| (own.address_book.clone(), me, format::roles_hook(&config.data)));
         let view = watch(storage.watch, responses, shards.clone(), geo, config.region.clone(), clusters, contacts);
         task::spawn(pool.handle(), "meta-watch", view);
-        let stamps = startup.as_ref().map(|startup| Stamps::start(&meta, &config.data, startup, pool.handle()));
+        let stamped = startup.as_ref().filter(|_| config.node.role.stores());
+        let stamps = stamped.map(|startup| Stamps::start(&meta, &config.data, startup, pool.handle()));
         if let Some(startup) = startup {
             spawn_cluster_tasks(startup, &config, &meta, &shards, &connections, pool.handle());
-            pool.block_on(cluster::voters::wait_for_voters(&meta, config.node.seed_nodes.len()));
         }
         let view = me.shared.then(|| ViewSync::start(meta.clone(), executors.meta_responses.clone(), pool.handle()));
         let served = (&shards, connections, &listeners.ports[..], view.unwrap_or_default());
@@ -220,7 +221,7 @@ fn spawn_size_monitors(
     volume::spawn(config, metrics, pool);
 }
 
-/// Spawns the background tasks of a multi-node region.
+/// Spawns the background tasks of a multi-node region, and waits for its voters.
 fn spawn_cluster_tasks(
     startup: ClusterStartup,
     config: &ServerConfig,
@@ -242,6 +243,11 @@ fn spawn_cluster_tasks(
     task::spawn(pool, "leadership", cluster::events::forward_leadership(meta.clone(), shards.clone()));
     let grace = Duration::from_secs(config.node.voter_grace_s);
     task::spawn(pool, "voters", cluster::voters::manage_voters(meta.clone(), shards.clone(), grace));
+    if !config.node.role.stores() {
+        task::spawn(pool, "removal", cluster::brokers::exit_when_removed(meta.clone()));
+    }
+    pool.block_on(cluster::voters::wait_for_voters(meta, config.node.seed_nodes.len()));
+    startup.handler.set_ready();
 }
 
 /// The directory of the region's identity: the configured one that all nodes share, or one in the data directory.
@@ -261,11 +267,6 @@ pub(crate) fn load_identity(config: &ServerConfig) -> Result<Identity, BootError
         return Err(ConfigError::new("[node] identity", rule).into());
     }
     Identity::load_or_create(&dir, &config.region).map_err(|error| BootError::Storage(error.to_string()))
-}
-
-/// A random cookie; the standard library seeds its hashers with system entropy.
-fn random_cookie() -> u64 {
-    RandomState::new().hash_one(0) | 1
 }
 
 fn seed_of(wall_ms: u64, process: u32) -> u64 {

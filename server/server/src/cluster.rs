@@ -2,11 +2,12 @@
 //!
 //! `bootstrap` (who creates the region), `calls` and `handler` (node-to-node RPC), `startup` and
 //! `joining` (the start), `transport` (metadata messages), `stamps` (detecting stale disk copies), `voters` (Raft membership),
-//! `events` (peer events for the node thread).
+//! `brokers` (removal of brokers that are gone), `events` (peer events for the node thread).
 //!
 //! **Out of scope**  Liveness and ownership (`cluster`, `broker`), connections (`peer`).
 
 mod bootstrap;
+pub(crate) mod brokers;
 pub(crate) mod calls;
 pub(crate) mod events;
 pub(crate) mod handler;

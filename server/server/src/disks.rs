@@ -52,6 +52,12 @@ pub(crate) struct Disks {
 }
 
 impl Disks {
+    /// For a broker: its bookie has no device, and so never confirms an entry.
+    pub(crate) fn none() -> (Self, Logs) {
+        let disks = Self { slots: vec![Slot::default()], monitor: None, threads: Vec::new() };
+        (disks, Logs::Default(RecoveredLog::default()))
+    }
+
     /// `notify` is called on the disks' threads.
     pub(crate) fn open(
         config: &ServerConfig,

@@ -12,9 +12,11 @@
 
 use crate::state_file;
 use base::{NodeId, RegionName};
+use membership::NodeRole;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fmt;
+use std::hash::{BuildHasher, RandomState};
 use std::io;
 use std::path::Path;
 
@@ -25,6 +27,9 @@ const FILE: &str = "node.json";
 #[serde(deny_unknown_fields)]
 pub(crate) struct NodeIdentity {
     pub(crate) region: RegionName,
+    /// Versions without roles refuse a file that has this field.
+    #[serde(default, skip_serializing_if = "NodeRole::is_all")]
+    pub(crate) role: NodeRole,
     /// `None` until the region has assigned an id.
     pub(crate) node: Option<NodeId>,
     /// This node bootstraps the region and is not yet registered in its metadata.
@@ -91,6 +96,11 @@ pub(crate) enum IdentityMismatch {
     StaleCopy { node: NodeId, disk: DiskVersion, region: DiskVersion },
 }
 
+/// A random cookie; the standard library seeds its hashers with system entropy.
+pub(crate) fn random_cookie() -> u64 {
+    RandomState::new().hash_one(0) | 1
+}
+
 impl NodeIdentity {
     /// Reads the file; `None` if it does not exist, because the node has not joined yet.
     ///
@@ -112,6 +122,7 @@ impl NodeIdentity {
     pub(crate) fn fresh(region: RegionName, cookie: u64) -> Self {
         Self {
             region,
+            role: NodeRole::All,
             node: None,
             founding: false,
             cookie,

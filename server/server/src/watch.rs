@@ -22,6 +22,11 @@ use tokio::sync::mpsc;
 
 const RESPONSES_MAX: usize = 1_024;
 
+/// Called for each record of a broker or a storage node.
+pub(crate) type RolesHook = Box<dyn Fn() + Send + Sync>;
+/// What follows the node records in a multi-node region.
+type NodeWatchers = (AddressBook, LocalNode, RolesHook);
+
 /// Metadata responses on their way to the node.
 pub(crate) struct ResponseQueue<R> {
     queue: mpsc::Receiver<R>,
@@ -84,7 +89,7 @@ fn apply_cluster_change(clusters: &mut BTreeMap<RegionName, ClusterData>, key: &
 }
 
 /// Applies a node record change. Exits if this node was removed, or another process has started with its id.
-fn apply_node_change(address_book: &AddressBook, me: LocalNode, key: &str, value: Option<&[u8]>) {
+fn apply_node_change((address_book, me, on_role): &NodeWatchers, key: &str, value: Option<&[u8]>) {
     let node = match Key::parse(key) {
         Some(Key::Node(node)) => node,
         Some(Key::Alive(node)) if value.is_none() => {
@@ -93,6 +98,9 @@ fn apply_node_change(address_book: &AddressBook, me: LocalNode, key: &str, value
         _ => return,
     };
     let record = value.and_then(NodeRecord::decode);
+    if record.as_ref().is_some_and(|record| !record.role.is_all()) {
+        on_role();
+    }
     if node == me.node {
         match record {
             Some(record) if record.incarnation > me.incarnation => stop::identity_lost(&format!(
@@ -135,12 +143,12 @@ pub(crate) async fn watch(
     geo: GeoHandle,
     own: RegionName,
     mut clusters: BTreeMap<RegionName, ClusterData>,
-    address_book: Option<(AddressBook, LocalNode)>,
+    watchers: Option<NodeWatchers>,
 ) {
-    if let Some((address_book, me)) = &address_book {
+    if let Some(watchers) = &watchers {
         // Nodes that joined while this one was starting appear only in the snapshot.
         let known = watch.items.iter();
-        known.for_each(|(key, found)| apply_node_change(address_book, *me, key, Some(&found.value)));
+        known.for_each(|(key, found)| apply_node_change(watchers, key, Some(&found.value)));
     }
     watch.items = Vec::new(); // Free the snapshot, which has a record for every topic.
     loop {
@@ -156,10 +164,8 @@ pub(crate) async fn watch(
                 let changed = events.iter().fold(false, |changed, event| {
                     apply_cluster_change(&mut clusters, &event.key, event.value.as_deref()) | changed
                 });
-                if let Some((address_book, me)) = &address_book {
-                    events
-                        .iter()
-                        .for_each(|event| apply_node_change(address_book, *me, &event.key, event.value.as_deref()));
+                if let Some(watchers) = &watchers {
+                    events.iter().for_each(|event| apply_node_change(watchers, &event.key, event.value.as_deref()));
                 }
                 if changed {
                     geo.set_peers(&own, &clusters);

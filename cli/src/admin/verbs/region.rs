@@ -148,6 +148,7 @@ pub(super) fn tenants() -> Vec<Verb> {
 }
 
 pub(super) fn nodes() -> Vec<Verb> {
+    const DRAIN: Field = query("--drain", "drain", ON, "Only start copying its replicas to the other nodes");
     verbs! {
         "status" GET "cluster/status" [] Super "The nodes of this region: state, Raft role and number of bundles"
             -> "One line per node" => Action::Nodes;
@@ -155,7 +156,7 @@ pub(super) fn nodes() -> Vec<Verb> {
             -> "Its leader and term, and the revision that each member has applied";
         "disks" GET "cluster/disks" [] Super "The log directories of the node at --admin-url" -> "One line per disk"
             => Action::List("ID=id STATE=state LEDGERS=ledgers FREE=freeBytes SIZE=sizeBytes PATH=path");
-        "remove-node" DELETE "cluster/nodes/{node}" [Field { help: "Override the server's safety check", ..FORCE }] Super
+        "remove-node" DELETE "cluster/nodes/{node}" [Field { help: "Override the server's safety check", ..FORCE }, DRAIN] Super
             "Permanently remove a node from this region";
     }
 }

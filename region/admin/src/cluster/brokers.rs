@@ -13,7 +13,8 @@ use tenancy::keys;
 
 /// The live brokers by their Pulsar names: `host:port` of the HTTP listener.
 pub(crate) fn names(context: &Context<'_>) -> Vec<String> {
-    live(context).into_iter().map(|(_, name)| name).collect()
+    let serves = |node: NodeId| context.core.cluster.view().is_none_or(|view| view.role(node).serves());
+    live(context).into_iter().filter(|(node, _)| serves(*node)).map(|(_, name)| name).collect()
 }
 
 fn live(context: &Context<'_>) -> Vec<(NodeId, String)> {

@@ -15,7 +15,7 @@ use tenancy::keys::Key;
 /// Ledgers fetched per page.
 const PAGE: u32 = 512;
 
-/// Continues only if every entry on `node` has another replica on a live node.
+/// Continues only if every entry on `node` has another replica on a live node, and a drain of `node` is complete.
 pub(crate) fn require_other_replicas(node: NodeId, then: impl FnOnce(&Context<'_>) -> Next + Send + 'static) -> Next {
     scan(node, None, Box::new(then))
 }
@@ -27,8 +27,9 @@ fn scan(node: NodeId, after: Option<String>, then: Box<dyn FnOnce(&Context<'_>) 
         let view = context.core.cluster.view();
         let others: BTreeSet<NodeId> =
             view.into_iter().flat_map(|view| view.live_nodes()).filter(|other| *other != node).collect();
+        let is_drained = view.is_some_and(|view| !view.keeps_replicas(node) && view.alive(node).is_some());
         for (key, value) in &items {
-            check(node, &others, key, value)?;
+            check(node, is_drained, &others, key, value)?;
         }
         match items.into_iter().next_back().filter(|_| more) {
             Some((last, _)) => scan(node, Some(last), then),
@@ -37,9 +38,22 @@ fn scan(node: NodeId, after: Option<String>, then: Box<dyn FnOnce(&Context<'_>) 
     })
 }
 
-fn check(node: NodeId, others: &BTreeSet<NodeId>, key: &str, value: &Versioned) -> Result<(), ApiError> {
+fn check(
+    node: NodeId,
+    is_drained: bool,
+    others: &BTreeSet<NodeId>,
+    key: &str,
+    value: &Versioned,
+) -> Result<(), ApiError> {
     let Some(Key::Ledger(ledger)) = Key::parse(key) else { return Ok(()) };
     let metadata: LedgerMetadata = decode(&value.value, key)?;
+    if is_drained && metadata.bookies().contains(&node) {
+        let reason = format!(
+            "node {node} is still being drained, and has a replica of ledger {ledger}: try again when \
+             meridian_under_replicated_entries is 0"
+        );
+        return Err(ApiError::new(412, reason));
+    }
     let missing = UnderReplication::find([(ledger, &metadata)], others);
     // In an open or unchecked ledger, some of an entry's ensemble slots may lack the entry.
     let is_checked = metadata.closed().is_some() && !metadata.unchecked;

@@ -61,9 +61,10 @@ fn describe(
     };
     object!({
         "id": node.0,
+        "role": record.role,
         "zone": zone.map(|(_, zone)| zone),
         "up": up,
-        "draining": record.draining,
+        "draining": record.draining || record.retiring,
         "diskFull": core.cluster.view().map_or_else(|| core.is_bookie_full(), |view| view.is_full(node)),
         "incarnation": if core.options.shared { record.incarnation } else { 0 },
         "version": record.version,
@@ -131,15 +132,43 @@ pub(crate) fn disks(context: &Context<'_>, _call: Call) -> Next {
     Ok(Step::Reply(json(&object!({ "node": context.core.options.node.0, "items": context.core.disks }))))
 }
 
-/// Removes a node permanently.
+/// Removes a node permanently, or with `drain` prepares that.
 pub(crate) fn remove(context: &Context<'_>, call: Call) -> Next {
     let node = NodeId(call.number("node")?);
     let force = call.flag("force");
     let core = context.core;
     let view =
         core.cluster.view().filter(|view| view.nodes().any(|(id, ..)| id == node)).ok_or_else(|| unknown(node))?;
+    if call.flag("drain") {
+        return drain(node);
+    }
     check_removable(core, view, node, force)?;
     if force { delete_node(node, force) } else { require_other_replicas(node, move |_| delete_node(node, force)) }
+}
+
+/// Starts to copy a node's replicas to the other nodes.
+fn drain(node: NodeId) -> Next {
+    edit_record(keys::node_key(node), move |context, found| {
+        let record = found.and_then(NodeRecord::decode).ok_or_else(|| unknown(node))?;
+        let (core, directory) = (context.core, context.directory());
+        let others = core.bookies.iter().filter(|other| **other != node).count();
+        let policies = directory.namespaces().filter_map(|(_, record)| record.policies.persistence.as_ref());
+        let default = directory.defaults().persistence.bookkeeper_ensemble.max(1);
+        let wanted = policies.map(|policy| policy.bookkeeper_ensemble).fold(default, u32::max);
+        let refuse = |rule: &str| Err(ApiError::new(412, format!("node {node} cannot be drained: {rule}")));
+        if !record.role.stores() {
+            return refuse("a broker stores nothing; stop it, and it is removed automatically");
+        }
+        if !core.is_format_18_enabled() {
+            return refuse("a node of the region runs an older version; upgrade every node");
+        }
+        if (others as u64) < u64::from(wanted) {
+            return refuse(&format!("ledgers need {wanted} storage nodes, and {others} others are up; add one first"));
+        }
+        let value = NodeRecord { retiring: true, ..record }.encode();
+        let writes = vec![Write::Put { key: keys::node_key(node), value }];
+        Ok(Edit { compare: Vec::new(), writes, response: no_content() })
+    })
 }
 
 fn unknown(node: NodeId) -> ApiError {
@@ -147,14 +176,13 @@ fn unknown(node: NodeId) -> ApiError {
 }
 
 fn delete_node(node: NodeId, force: bool) -> Next {
-    let key = keys::node_key(node);
-    edit_record(key.clone(), move |context, found| {
+    edit_record(keys::node_key(node), move |context, found| {
         found.ok_or_else(|| unknown(node))?;
         let core = context.core;
         let view = core.cluster.view().ok_or_else(|| unknown(node))?;
         check_removable(core, view, node, force)?;
         let alive = keys::alive_key(node);
-        let mut writes = vec![Write::Delete { key: key.clone() }, Write::Delete { key: keys::stamp_key(node) }];
+        let mut writes = view.node(node).ok_or_else(|| unknown(node))?.removal(node);
         let condition = match view.alive(node) {
             Some((_, version)) => {
                 writes.push(Write::Delete { key: alive.clone() });
@@ -172,7 +200,14 @@ fn check_removable(core: &BrokerContext, view: &View, node: NodeId, force: bool)
     if view.nodes().count() < 2 {
         return Err(ApiError::new(412, format!("node {node} is the only one of its region")));
     }
-    let drained = view.node(node).is_some_and(|record| record.draining) && view.bundles_on(node).next().is_none();
+    if view.bookies().all(|(other, ..)| other == node) {
+        return Err(ApiError::new(
+            412,
+            format!("node {node} is the last storage node of its region: add another first"),
+        ));
+    }
+    let drained = view.node(node).is_some_and(|record| record.draining || record.retiring)
+        && view.bundles_on(node).next().is_none();
     if !force && !drained && view.alive(node).is_some() {
         let reason = format!(
             "node {node} is up: stop it first, so that it hands its topics over, or pass --force, which stops it at \

@@ -76,6 +76,8 @@ const DISK: &[Column<DiskStats>] = &[
 const MEMBERS: &[Column<Members>] = &[
     sum("meridian_members", "Nodes that are members of the region.", |own| own.registered as f64),
     sum("meridian_members_up", "Members that are up; 1 on a node that has lost the majority.", |own| own.up as f64),
+    sum("meridian_brokers_up", "Members that are up and take bundles.", |own| own.brokers_up as f64),
+    sum("meridian_bookies_up", "Members that are up and take entries.", |own| own.bookies_up as f64),
 ];
 
 #[rustfmt::skip]
@@ -126,6 +128,8 @@ pub(super) fn add(families: &mut Families, cluster: &Labels, snapshot: &MetricsS
     let help = "There is no JVM: dashboards make their list of brokers from this name.";
     families.add("jvm_info", help, &cluster.and("runtime", "none"), 1.0);
     families.add_row(BROKER, cluster, broker);
+    let role = cluster.and("node_role", snapshot.members.role.name());
+    families.add("meridian_node_info", "The node's role, in a label.", &role, 1.0);
     families.add_row(MEMBERS, cluster, &snapshot.members);
     for (index, shard) in snapshot.members.shards.iter().enumerate().filter(|_| snapshot.options.shard_count() > 1) {
         families.add_row(SHARD, &cluster.and("shard", &index.to_string()), shard);

@@ -30,6 +30,10 @@ pub(crate) type Obstacles = BTreeMap<(NamespaceName, base::RegionName), BTreeMap
 pub(crate) struct Members {
     pub registered: usize,
     pub up: usize,
+    pub brokers_up: usize,
+    pub bookies_up: usize,
+    /// This node's role.
+    pub role: membership::NodeRole,
     /// This node's active shards.
     pub shards: Vec<ShardLoad>,
 }
@@ -42,7 +46,9 @@ pub(crate) struct ShardLoad {
 
 impl Members {
     pub(crate) fn of(view: Option<&membership::View>) -> Self {
-        let Some(view) = view else { return Self { registered: 1, up: 1, shards: Vec::new() } };
+        let Some(view) = view else {
+            return Self { registered: 1, up: 1, brokers_up: 1, bookies_up: 1, ..Self::default() };
+        };
         // Without a majority no node can be marked as down, so the liveness records are stale.
         let up = if view.is_isolated() { 1 } else { view.live_nodes().count() };
         let owners: Vec<_> = view.bundles_on(view.me().node()).map(|(_, owner)| owner.node).collect();
@@ -50,7 +56,14 @@ impl Members {
             bundles: owners.iter().filter(|owner| **owner == shard).count(),
             units: view.load(shard).map_or(0, |load| load.units),
         });
-        Self { registered: view.nodes().count(), up, shards: shards.collect() }
+        Self {
+            registered: view.expected_nodes().count(),
+            up,
+            brokers_up: view.open_brokers().count(),
+            bookies_up: view.open_bookies().count(),
+            role: view.role(view.me()),
+            shards: shards.collect(),
+        }
     }
 }
 

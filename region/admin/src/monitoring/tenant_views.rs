@@ -58,7 +58,7 @@ fn gather(
     let request = ViewRequest { revision: core.known_revision(), tenant, view };
     let (mut parts, mut peers) = (BTreeMap::new(), Vec::new());
     if let Some(members) = core.cluster.view() {
-        parts.extend(members.nodes().map(|(node, ..)| (node, Err("it is down".to_owned()))));
+        parts.extend(members.expected_nodes().map(|(node, ..)| (node, Err("it is down".to_owned()))));
         peers.extend(members.live_nodes().filter(|node| *node != me));
     }
     let commands =

@@ -175,6 +175,9 @@ fn find_node(view: &View, text: &str) -> Result<NodeId, ApiError> {
     };
     let found = view.nodes().find(is_it).map(|(node, ..)| node);
     match found {
+        Some(node) if !view.role(node).serves() => {
+            Err(ApiError::new(412, format!("node {node} is a storage node, which takes no bundles: name a broker")))
+        }
         Some(node) if view.open_nodes().any(|open| open == node) => Ok(node),
         Some(node) => Err(ApiError::new(412, format!("node {node} is down or draining: it takes no bundles"))),
         None => {

@@ -303,7 +303,10 @@ fn reachable_by(conn: ConnId, owner: LookupResult, namespace: &NamespaceName, en
 fn no_owner_reason(bundle: &BundleId, core: &BrokerContext) -> &'static str {
     match core.cluster.view() {
         Some(view) if view.is_isolated() => ISOLATED,
-        Some(view) if view.open_nodes().next().is_some() && view.allowed(&bundle.0).is_empty() => {
+        Some(view) if view.expected_nodes().all(|(_, record, _)| !record.role.serves()) => {
+            "the region has only storage nodes; start a node with --node-role broker"
+        }
+        Some(view) if view.open_brokers().next().is_some() && view.allowed(&bundle.0).is_empty() => {
             "isolation policies keep its namespace off every node that is up; start one of its nodes, or change the policies"
         }
         Some(_) | None => "no live node of this region takes topics; try again",

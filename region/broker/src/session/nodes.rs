@@ -34,6 +34,9 @@ pub(crate) fn list(conn: ConnId, request_id: u64, namespace: &NamespaceName, env
         own_region: core.options.region,
         extra: match primary {
             Some(_) if announcement_age.is_some() || base::seeded::is_active("KafkaStandbyNotListed") => Vec::new(),
+            Some(_) if !core.node_role().serves() => {
+                live_nodes(core).into_iter().map(|node| (core.options.region, node)).collect()
+            }
             Some(_) => vec![(core.options.region, own_addresses(core))],
             None => {
                 let down = recently_down(&env.router.bundles.liveness_changed_at, env.now.mono, core);
@@ -95,7 +98,7 @@ fn recently_down(
 ) -> Vec<(RegionId, NodeAddresses)> {
     let Some(view) = core.cluster.view() else { return Vec::new() };
     view.nodes()
-        .filter(|(id, ..)| *id != core.options.node.node() && view.alive(*id).is_none())
+        .filter(|(id, record, _)| record.role.serves() && *id != core.options.node.node() && view.alive(*id).is_none())
         .filter(|(id, ..)| changed_at.get(id).is_some_and(|at| now < *at + DOWN_NODES_LISTED))
         .flat_map(|(node, ..)| view.shards_of(node))
         .filter_map(|id| Some((core.options.region, addresses(id, view.node(id)?))))
@@ -122,12 +125,13 @@ fn own_addresses(core: &BrokerContext) -> NodeAddresses {
     }
 }
 
-/// In the order of their ids.
+/// In the order of their ids, and without storage nodes.
 pub(crate) fn live_nodes(core: &BrokerContext) -> Vec<NodeAddresses> {
     let mut nodes = vec![own_addresses(core)];
     if let Some(view) = core.cluster.view() {
         let others = view.live_nodes().flat_map(|node| view.shards_of(node)).filter(|id| *id != core.options.node);
         nodes.extend(others.filter_map(|id| Some(addresses(id, view.node(id)?))));
+        nodes.retain(|node| view.role(node.id).serves());
     }
     nodes.sort_by_key(|node| node.id);
     nodes

@@ -172,8 +172,8 @@ impl Leader {
         if !self.leading {
             return;
         }
-        let alive: BTreeSet<NodeId> = view.live_nodes().collect();
-        for (node, ..) in view.nodes() {
+        let alive: BTreeSet<NodeId> = view.live_nodes().filter(|node| view.role(*node).stores()).collect();
+        for (node, ..) in view.bookies() {
             if alive.contains(&node) {
                 self.down.remove(&node);
             } else {
@@ -344,7 +344,8 @@ impl Leader {
         let MetaResponse::Range { items, more } = response else { return self.wait(now, RESCAN) };
         let Phase::Listing { scan, .. } = &mut self.phase else { return };
         let mut scan = std::mem::take(scan);
-        read_page(&items, &self.alive, LEDGERS_MAX, &mut scan); // I4
+        let staying = self.alive.iter().copied().filter(|node| view.keeps_replicas(*node)).collect();
+        read_page(&items, &staying, LEDGERS_MAX, &mut scan); // I4
         scan.after = items.into_iter().next_back().map(|(key, _)| key);
         if more && scan.after.is_some() {
             return self.request_page(now, scan, fx);
@@ -386,11 +387,11 @@ impl Leader {
         });
     }
 
-    /// The bookies to replace, as this leader sees it: down for the grace period (I2), or removed from the region.
+    /// The bookies to replace, as this leader sees it: down for the grace period (I2), being drained, or removed from the region.
     fn lost(&self, now: Now, view: &View) -> LostBookies {
         let expired = |since: &Mono| *since + self.options.grace <= now.mono;
         let kept = view.nodes().map(|(node, ..)| node).filter(|node| !self.down.get(node).is_some_and(expired));
-        LostBookies { kept: kept.collect() }
+        LostBookies { kept: kept.filter(|node| view.keeps_replicas(*node)).collect() }
     }
 
     // ---- repairing ----
@@ -423,7 +424,7 @@ impl Leader {
         fx: &mut Effects<AuditorEffect>,
     ) {
         let (_, ledger, current) = &subject;
-        let placement = Placement::new(view.open_nodes().collect(), Rng::new(ledger.0 ^ now.wall_ms));
+        let placement = Placement::new(view.open_bookies().collect(), Rng::new(ledger.0 ^ now.wall_ms));
         let placement = placement.with_zones(view.zones_for_repair(current.metadata.bookies()));
         let (work, outcome) = LedgerTask::recover(self.new_request_ids(), subject, placement, now, fx);
         self.phase = Phase::Recovering { work: Box::new(work), refill };
@@ -487,5 +488,5 @@ fn next_id(owner: OwnerId, seq: &mut u64) -> RequestId {
 
 /// The nodes that accept new replicas: alive, not draining, and not known to have a full disk.
 fn writable_nodes(view: &View) -> impl Iterator<Item = NodeId> {
-    view.open_nodes().filter(|node| !view.is_full(*node))
+    view.open_bookies().filter(|node| !view.is_full(*node))
 }

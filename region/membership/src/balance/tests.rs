@@ -1,5 +1,6 @@
 //! Tests of the balancer on an in-memory store, with owners that always complete a handover.
 
+mod roles;
 mod rules;
 
 use super::{BalanceEffect, BalanceOptions, Balancer, GAIN_PERCENT, HOT_MIN, HOT_PERCENT, NodeLoad, SAMPLES};

@@ -30,7 +30,7 @@ pub(crate) struct Chooser<'a> {
 
 impl<'a> Chooser<'a> {
     pub(crate) fn new(view: &'a View) -> Self {
-        let weights = view.open_nodes().flat_map(|node| view.shards_of(node)).map(|shard| (shard, 0)).collect();
+        let weights = view.open_brokers().flat_map(|node| view.shards_of(node)).map(|shard| (shard, 0)).collect();
         let mut chooser = Self { view, weights, own: BTreeMap::new(), groups: BTreeMap::new() };
         for (bundle, record) in view.bundles() {
             if view.alive(record.node).is_some_and(|(incarnation, _)| incarnation == record.incarnation) {

@@ -24,9 +24,10 @@ impl View {
         self.hand_over(namespace, None, |_| true)
     }
 
-    /// Asks the other owners of a namespace's bundles to hand them to this node. `None` when it has all that are served.
+    /// Asks the other owners of a namespace's bundles to hand them to this node. `None` when it has all that are served,
+    /// or is a storage node.
     pub fn gather(&self, namespace: &NamespaceName) -> Option<MetaRequest> {
-        self.hand_over(namespace, Some(self.me), |owner| owner.node() != self.me.node())
+        self.hand_over(namespace, Some(self.me), |owner| owner.node() != self.me.node() && self.role(self.me).serves())
     }
 
     /// Requests a handover of the namespace's bundles on nodes that isolation forbids. `None` if there are none.
@@ -90,7 +91,7 @@ impl View {
     pub fn move_bundle(&self, bundle: &BundleId, to: NodeId) -> Option<MetaRequest> {
         let held = self.owners.get(bundle).filter(|held| held.record.moving_to.is_none() && held.record.node != to)?;
         if self.owner(bundle) == Owner::Unowned
-            || !self.open_nodes().flat_map(|node| self.shards_of(node)).any(|shard| shard == to)
+            || !self.open_brokers().flat_map(|node| self.shards_of(node)).any(|shard| shard == to)
         {
             return None;
         }

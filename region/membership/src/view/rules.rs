@@ -117,16 +117,16 @@ impl View {
     /// The open nodes that may be given bundles of a namespace (I6).
     pub fn allowed(&self, namespace: &NamespaceName) -> Vec<NodeId> {
         let Some((name, pool)) = self.rules.isolation.policy_of(namespace) else {
-            return self.open_nodes().filter(|node| self.reserved_by(*node).is_none()).collect();
+            return self.open_brokers().filter(|node| self.reserved_by(*node).is_none()).collect();
         };
         let role =
             |node: NodeId| self.rules.placements.get(&node).and_then(|placement| placement.roles.get(name)).copied();
         let able = self
-            .open_nodes()
+            .open_brokers()
             .filter(|node| role(*node) == Some(IsolationRole::Primary) && !self.is_full(*node))
             .count();
         let too_few = able < pool.policy.auto_failover_policy.number("min_limit").unwrap_or(1);
-        self.open_nodes()
+        self.open_brokers()
             .filter(|node| role(*node).is_some_and(|role| role == IsolationRole::Primary || too_few))
             .collect()
     }

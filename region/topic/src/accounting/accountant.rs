@@ -211,7 +211,7 @@ impl Accountant {
         for (_, topic, update) in updates.iter().filter(|(_, _, update)| update.usage != Usage::default()) {
             *sums.entry(topic.namespace().clone()).or_default() += update.usage;
         }
-        let node = core.options.node;
+        let node = core.usage_id();
         let token = Bytes::from(format!("\"{:x}-{}-{}\"", self.incarnation, now.wall_ms, self.seq));
         let mut compare = vec![Compare::unchanged(keys::accountant_key(node), self.version)];
         let mut writes = vec![Write::Put { key: keys::accountant_key(node), value: token.clone() }];

@@ -29,6 +29,13 @@ impl Node {
         self.broker.count_move(response);
     }
 
+    pub(super) fn handle_view_change(&mut self, now: Now) {
+        self.control(now, ControllerInput::ViewChanged);
+        if let Some(view) = self.broker.core().cluster.view() {
+            self.balancer.handle_view(now, view);
+        }
+    }
+
     pub(super) fn control(&mut self, now: Now, input: ControllerInput) {
         let Some(view) = self.broker.core().cluster.view() else { return };
         let mut fx = Effects::new();

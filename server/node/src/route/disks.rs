@@ -20,7 +20,7 @@ pub(super) fn handle(node: &mut Node, now: Now, input: DiskInput, out: &mut Vec<
             }
         }
         // No other node can refill the ledgers, and a restart may find the disk intact.
-        DiskInput::Failed { disk } if node.view().is_none_or(|view| view.nodes().count() < 2) => {
+        DiskInput::Failed { disk } if node.view().is_none_or(|view| view.bookies().count() < 2) => {
             out.push(Output::Disk(DiskOutput::Stop { disk }));
         }
         DiskInput::Failed { disk } => {
@@ -53,7 +53,7 @@ fn report_usage(node: &mut Node, now: Now) {
     node.collect();
 }
 
-pub(super) fn stats(disks: &DiskSet) -> Vec<DiskStats> {
+pub(super) fn stats(node: &Node) -> Vec<DiskStats> {
     let describe = |DiskStatus { id, path, stats }: DiskStatus<'_>| {
         let own = stats.unwrap_or_default();
         DiskStats {
@@ -72,7 +72,7 @@ pub(super) fn stats(disks: &DiskSet) -> Vec<DiskStats> {
             read_bytes: own.bytes_read_total,
         }
     };
-    disks.status().map(describe).collect()
+    node.bookie.status().filter(|_| node.broker.core().node_role().stores()).map(describe).collect()
 }
 
 pub(super) fn damage_alarm(disks: &DiskSet, disk: DiskId, damage: &Damage) -> Output {

@@ -99,9 +99,24 @@ pub(super) fn update(data: &Path, data_format: u32) -> Result<(), BootError> {
 
 /// Raises the format for write caching. The threads of several disks may call it at once.
 pub(super) fn require_write_caching(data: &Path) -> io::Result<()> {
+    require(data, WRITE_CACHING)
+}
+
+/// Raises the format while the server runs.
+fn require(data: &Path, format: u32) -> io::Result<()> {
     static UPDATING: Mutex<()> = Mutex::new(());
     let _guard = UPDATING.lock();
-    update(data, WRITE_CACHING).map_err(|error| io::Error::other(error.to_string()))
+    update(data, format).map_err(|error| io::Error::other(error.to_string()))
+}
+
+/// Returns a hook that keeps older versions off this directory, since they would take every node for a bookie and a broker.
+pub(super) fn roles_hook(data: &Path) -> crate::watch::RolesHook {
+    let data = data.to_owned();
+    Box::new(move || {
+        if let Err(error) = tokio::task::block_in_place(|| require(&data, membership::ROLES_FORMAT)) {
+            tracing::warn!("{error}; do not start a version without node roles on this data directory");
+        }
+    })
 }
 
 fn write(path: &Path, contents: &FormatFile) -> io::Result<()> {

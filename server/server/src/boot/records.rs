@@ -148,7 +148,7 @@ pub(super) async fn create_defaults(meta: &MetaHandle, region: &RegionName, shar
     Ok(())
 }
 
-/// Stores the region's current URLs: those of this process, or of every node that has ever started.
+/// Stores the region's current URLs: those of this process, or of every node that has ever started, except brokers.
 ///
 /// `snapshot` was read before this write and is updated too, so that the first request already sees the addresses.
 pub(super) async fn publish_own_cluster(
@@ -164,7 +164,7 @@ pub(super) async fn publish_own_cluster(
         let before = data.clone();
         let nodes = if shared { all_nodes(meta).await? } else { BTreeMap::new() };
         let all = |own: Option<String>, of: fn(&NodeRecord) -> Option<String>| {
-            if shared { join_urls(nodes.values().filter_map(of)) } else { own }
+            if shared { join_urls(nodes.values().filter(|node| node.role.stores()).filter_map(of)) } else { own }
         };
         data.service_url = all(urls.http_url(), |node| node.plain_http_url().map(str::to_owned));
         data.broker_service_url = all(urls.broker().plain, |node| node.broker_urls().plain);

@@ -1,6 +1,6 @@
 //! Opens the data directory, the message log and the metadata store.
 
-use super::{format, records};
+use super::{format, records, role};
 use crate::boot_error::{BootError, io_error};
 use crate::cluster::startup::{ClusterStartup, LocalNode};
 use crate::config::ServerConfig;
@@ -36,6 +36,7 @@ pub(super) fn lock_data_dir(config: &ServerConfig) -> Result<(DataLock, DataDirS
     let lock = DataLock::try_acquire(&config.data).map_err(io_error(format!("lock the data directory {data}")))?;
     let lock = lock.ok_or_else(|| BootError::Busy(config.data.clone()))?;
     format::check(&config.data)?;
+    role::prepare(config)?;
     let dir_state = Layout::check(config)?.state();
     dir_state.check(config)?;
     format::update(&config.data, config.data_format)?;
@@ -47,6 +48,9 @@ pub(super) fn open_log(
     dir_state: DataDirState,
     node: NodeHandle,
 ) -> Result<(Disks, Logs), BootError> {
+    if !config.node.role.stores() {
+        return Ok(Disks::none());
+    }
     let layout = Layout::check(config)?;
     if layout.is_labelled() {
         format::update(&config.data, format::LABELLED_DISKS)?;

@@ -5,12 +5,16 @@
 use super::bootstrap::JoinStatus;
 use base::{NodeId, RegionName};
 use bytes::{BufMut, Bytes, BytesMut};
+use membership::NodeRole;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// First byte of a call.
 const META: u8 = 1;
 const CLUSTER: u8 = 2;
+
+/// How every version begins its error for an unknown [`ClusterCall`].
+pub(super) const NOT_UNDERSTOOD: &str = "this node does not understand the request";
 
 /// A decoded call.
 #[derive(Debug)]
@@ -26,6 +30,8 @@ pub(crate) enum Call {
 pub(crate) enum ClusterCall {
     Standing,
     Join(JoinRequest),
+    /// The same for a broker or a storage node. An older node responds with an error instead of ignoring the role.
+    JoinWithRole(JoinRequest),
     /// Looks up a node id. Sent before a node participates, so that a stale disk never votes.
     Known(NodeId),
     /// Reads the clocks. An older node responds with an error.
@@ -33,13 +39,18 @@ pub(crate) enum ClusterCall {
 }
 
 /// A request for a node id.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct JoinRequest {
     /// Chosen randomly by the joining node; the same cookie always gets the same id.
     pub(crate) cookie: u64,
     /// Where the other nodes reach it.
     pub(crate) peer_address: String,
     pub(crate) zone: Option<String>,
+    #[serde(default)]
+    pub(crate) role: NodeRole,
+    /// As in the node's record, so that the region's formats stay enabled while it joins. Older versions send neither.
+    pub(crate) newest_format: Option<u32>,
+    pub(crate) data_format: Option<u32>,
 }
 
 /// The response to the corresponding [`ClusterCall`].
@@ -54,6 +65,8 @@ pub(crate) enum ClusterResponse {
         node: NodeId,
         members: BTreeMap<NodeId, String>,
     },
+    /// The node may not join with its role, for this reason.
+    Refused(String),
     /// `None`: there is no such node.
     Known(Option<RegisteredNode>),
     /// Unix times: of the system clock, and the one in use if the node has compared clocks.
@@ -97,9 +110,9 @@ pub(crate) fn decode(mut bytes: Bytes) -> Result<Call, String> {
     let content = bytes.split_off(bytes.len().min(1));
     match bytes.first() {
         Some(&META) => Ok(Call::Meta(content)),
-        Some(&CLUSTER) => serde_json::from_slice(&content)
-            .map(Call::Cluster)
-            .map_err(|error| format!("this node does not understand the request: {error}")),
+        Some(&CLUSTER) => {
+            serde_json::from_slice(&content).map(Call::Cluster).map_err(|error| format!("{NOT_UNDERSTOOD}: {error}"))
+        }
         _ => Err("this node does not support the call; check that all nodes run the same version".to_owned()),
     }
 }
@@ -122,7 +135,8 @@ mod tests {
 
     #[test]
     fn calls_and_responses_round_trip() {
-        let join = ClusterCall::Join(JoinRequest { cookie: 5, peer_address: "a:1".to_owned(), zone: None });
+        let join =
+            ClusterCall::Join(JoinRequest { cookie: 5, peer_address: "a:1".to_owned(), ..JoinRequest::default() });
         for call in [ClusterCall::Standing, join, ClusterCall::Known(NodeId(3))] {
             let Ok(Call::Cluster(read)) = decode(encode(&call)) else { panic!("{call:?} is lost") };
             assert_eq!(read, call);

@@ -10,7 +10,7 @@ use super::stamps;
 use crate::clock;
 use base::{NodeId, RegionName};
 use bytes::Bytes;
-use membership::NodeRecord;
+use membership::{NodeRecord, ROLES_FORMAT};
 use meta::{MetaHandle, PeerRequest};
 use meta_api::{Compare, MetaRequest, MetaResponse, Write};
 use net::peer::{CallFuture, CallHandler};
@@ -28,16 +28,22 @@ pub(crate) struct ClusterHandler {
     meta: OnceLock<MetaHandle>,
     /// Set once the node has an id.
     member: OnceLock<()>,
+    ready: OnceLock<()>,
 }
 
 impl ClusterHandler {
     pub(crate) fn new(region: RegionName) -> Self {
-        Self { region, meta: OnceLock::new(), member: OnceLock::new() }
+        Self { region, meta: OnceLock::new(), member: OnceLock::new(), ready: OnceLock::new() }
     }
 
     /// Marks this node as a member, which stops other nodes from bootstrapping a new region with it.
     pub(crate) fn set_member(&self) {
         let _ = self.member.set(());
+    }
+
+    /// Lets brokers join. While founders are missing, a broker would write too few replicas.
+    pub(crate) fn set_ready(&self) {
+        let _ = self.ready.set(());
     }
 
     pub(crate) fn set_meta(&self, meta: MetaHandle) {
@@ -56,9 +62,8 @@ impl ClusterHandler {
                 let standing = if self.member.get().is_some() { JoinStatus::Member } else { JoinStatus::Empty };
                 Ok(encode_response(&ClusterResponse::Standing { region: self.region.clone(), standing }))
             }
-            Call::Cluster(ClusterCall::Join(request)) => {
-                let (node, members) = assign_node_id(self.meta()?, request).await?;
-                Ok(encode_response(&ClusterResponse::Joined { node, members }))
+            Call::Cluster(ClusterCall::Join(request) | ClusterCall::JoinWithRole(request)) => {
+                Ok(encode_response(&self.join(request).await?))
             }
             Call::Cluster(ClusterCall::Time) => {
                 let region_ms = clock::region_epoch().map(|epoch| epoch.saturating_add(clock::uptime_ms()));
@@ -66,6 +71,21 @@ impl ClusterHandler {
             }
             Call::Cluster(ClusterCall::Known(node)) => {
                 Ok(encode_response(&ClusterResponse::Known(lookup_node(self.meta()?, node).await?)))
+            }
+        }
+    }
+
+    async fn join(&self, request: JoinRequest) -> Result<ClusterResponse, String> {
+        if !request.role.stores() && self.ready.get().is_none() {
+            return Err("the region's storage nodes are still starting; retry later".to_owned());
+        }
+        match version_conflict(&request, &list_nodes(self.meta()?).await?) {
+            // An older node can log only an error.
+            Some(reason) if request.role.is_all() => Err(reason),
+            Some(reason) => Ok(ClusterResponse::Refused(reason)),
+            None => {
+                let (node, members) = assign_node_id(self.meta()?, request).await?;
+                Ok(ClusterResponse::Joined { node, members })
             }
         }
     }
@@ -79,6 +99,19 @@ impl CallHandler for ClusterHandler {
     fn handle_call(&self, _from: Option<NodeId>, bytes: Bytes) -> CallFuture<'_> {
         Box::pin(self.dispatch(bytes))
     }
+}
+
+/// Why the join would give the region both a node with a role and a node that ignores roles.
+fn version_conflict(request: &JoinRequest, nodes: &BTreeMap<NodeId, NodeRecord>) -> Option<String> {
+    if request.newest_format < Some(ROLES_FORMAT) && nodes.values().any(|record| !record.role.is_all()) {
+        return Some(too_old_for_roles(&request.peer_address));
+    }
+    let older = nodes.values().find(|record| !request.role.is_all() && record.newest_format < Some(ROLES_FORMAT));
+    older.map(|record| too_old_for_roles(&record.peer_address))
+}
+
+pub(super) fn too_old_for_roles(address: &str) -> String {
+    format!("the node at {address} runs a version without node roles, and all nodes must know them: upgrade it first")
 }
 
 /// Looks up a node id. The caller's startup waits for this, so it fails immediately without a leader.
@@ -153,22 +186,80 @@ async fn create_node(meta: &MetaHandle, request: &JoinRequest) -> Result<NodeId,
         return Err("cannot allocate a node id: the region's metadata is unavailable; retry later".to_owned());
     };
     let node = NodeId(first + 1);
-    match meta.request(create_node_txn(node, request, Vec::new())).await {
+    let free = MetaRequest::Range { prefix: keys::FREE_USAGE_IDS.to_owned(), after: None, limit: 1 };
+    let MetaResponse::Range { items, .. } = meta.request(free).await else { return Err(META_UNAVAILABLE.to_owned()) };
+    let usage_id = items.first().filter(|_| !request.role.stores()).and_then(|(_, id)| parse_node(&id.value).ok());
+    match meta.request(create_node_txn(node, request, usage_id, Vec::new())).await {
         MetaResponse::Committed { .. } => Ok(node),
         // I1: a concurrent request from the same node won.
         MetaResponse::Conflict { actual: Some(found), .. } => parse_node(&found.value),
+        MetaResponse::Conflict { .. } => Err("another broker is joining; retry later".to_owned()),
         other => Err(format!("cannot store the node record: {other:?}")),
     }
 }
 
 /// The transaction that registers a node.
-pub(super) fn create_node_txn(node: NodeId, request: &JoinRequest, more: Vec<Write>) -> MetaRequest {
+pub(super) fn create_node_txn(
+    node: NodeId,
+    request: &JoinRequest,
+    usage_id: Option<NodeId>,
+    more: Vec<Write>,
+) -> MetaRequest {
     let (key, cookie) = (keys::node_key(node), keys::cookie_key(request.cookie));
-    let (peer_address, zone) = (request.peer_address.clone(), request.zone.clone());
-    let value = NodeRecord { cookie: request.cookie, peer_address, zone, ..NodeRecord::default() }.encode();
-    let compare = vec![Compare::Absent { key: cookie.clone() }, Compare::Absent { key: key.clone() }];
+    let JoinRequest { peer_address, zone, role, newest_format, data_format, .. } = request.clone();
+    let value = NodeRecord {
+        cookie: request.cookie,
+        peer_address,
+        zone,
+        role,
+        usage_id,
+        newest_format,
+        data_format,
+        ..NodeRecord::default()
+    }
+    .encode();
+    let mut compare = vec![Compare::Absent { key: cookie.clone() }, Compare::Absent { key: key.clone() }];
     let mut writes =
         vec![Write::Put { key: cookie, value: Bytes::from(node.0.to_string()) }, Write::Put { key, value }];
+    if let Some(key) = usage_id.map(|id| format!("{}{}", keys::FREE_USAGE_IDS, id.0)) {
+        compare.push(Compare::Exists { key: key.clone() });
+        writes.push(Write::Delete { key });
+    }
     writes.extend(more);
     MetaRequest::Txn { compare, writes }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use membership::NodeRole::{All, Broker, Storage};
+    use meta_api::MetaState;
+
+    #[test]
+    fn roles_and_older_versions_exclude_each_other_in_either_order() {
+        let conflicts = |(role, newest_format), (member_role, member_format)| {
+            let member = NodeRecord { role: member_role, newest_format: member_format, ..NodeRecord::default() };
+            let request = JoinRequest { role, newest_format, ..JoinRequest::default() };
+            version_conflict(&request, &BTreeMap::from([(NodeId(1), member)])).is_some()
+        };
+        for role in [All, Broker, Storage] {
+            let current = (role, Some(ROLES_FORMAT));
+            assert_eq!(conflicts(current, (All, Some(ROLES_FORMAT - 1))), role != All);
+            assert_eq!(conflicts((All, None), current), role != All);
+            assert!(!conflicts(current, (Storage, Some(ROLES_FORMAT))));
+        }
+    }
+
+    #[test]
+    fn successive_brokers_share_one_usage_id_and_leave_nothing_else() {
+        let mut store = MetaState::new();
+        for id in 4..9 {
+            let (node, request) = (NodeId(id), JoinRequest { cookie: id, role: Broker, ..JoinRequest::default() });
+            store.apply(&create_node_txn(node, &request, (id > 4).then_some(NodeId(4)), Vec::new()));
+            assert_eq!(store.iter_prefix(keys::FREE_USAGE_IDS).count(), 0);
+            let record = NodeRecord::decode(&store.get(&keys::node_key(node)).unwrap().value).unwrap();
+            store.apply(&MetaRequest::Txn { compare: Vec::new(), writes: record.removal(node) });
+            assert_eq!(Vec::from_iter(store.iter_prefix("/").map(|(key, _)| key)), ["/free-usage-ids/4"]);
+        }
+    }
 }

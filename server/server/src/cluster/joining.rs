@@ -5,8 +5,10 @@
 //! **Out of scope**  Which node may bootstrap (`bootstrap`), which disk may participate (`node_identity`).
 
 use super::bootstrap::{BootstrapAction, JoinStatus, ProbeError, ProbeResult, decide};
-use super::calls::{ClusterCall, ClusterResponse, JoinRequest, RegisteredNode, decode_response, encode};
-use super::handler::{ClusterHandler, create_node_txn};
+use super::calls::{
+    ClusterCall, ClusterResponse, JoinRequest, NOT_UNDERSTOOD, RegisteredNode, decode_response, encode,
+};
+use super::handler::{ClusterHandler, create_node_txn, too_old_for_roles};
 use super::stamps;
 use crate::boot_error::BootError;
 use crate::config::{ConfigError, ServerConfig};
@@ -132,12 +134,16 @@ async fn obtain_node_id(
         let text = match decide(&config.region, first, &probes) {
             BootstrapAction::Create => return Ok((FIRST_NODE, BTreeMap::new())),
             BootstrapAction::Fail(text) => return Err(ConfigError::new("[node]", text).into()),
+            BootstrapAction::Wait(text) if !config.node.role.stores() => {
+                format!("a broker needs running storage nodes, and {text}")
+            }
             BootstrapAction::Wait(text) => text,
             BootstrapAction::Join(address) => {
                 dir_state.check_no_metadata(config)?;
-                let zone = config.node.zone.clone();
-                match join(peers, &address, JoinRequest { cookie, peer_address: own.clone(), zone }).await {
-                    Ok(membership) => return Ok(membership),
+                match join(peers, &address, join_request(config, cookie)).await {
+                    Ok(ClusterResponse::Joined { node, members }) => return Ok((node, members)),
+                    Ok(ClusterResponse::Refused(rule)) => return Err(ConfigError::new("--node-role", rule).into()),
+                    Ok(_) => unexpected_response().reason,
                     Err(error) => {
                         // This member may be partitioned from the majority, so try another one first in the next round.
                         others.sort_by_key(|other| **other == address);
@@ -244,14 +250,22 @@ async fn call_peer(
     Ok(decode_response(&response)?)
 }
 
-async fn join(
-    peers: &PeerEndpoint,
-    address: &str,
-    request: JoinRequest,
-) -> Result<(NodeId, BTreeMap<NodeId, String>), ProbeError> {
-    match call_peer(peers, address, &ClusterCall::Join(request), CALL_TIMEOUT).await? {
-        ClusterResponse::Joined { node, members } => Ok((node, members)),
-        _ => Err(unexpected_response()),
+fn join_request(config: &ServerConfig, cookie: u64) -> JoinRequest {
+    JoinRequest {
+        cookie,
+        peer_address: config.peer_address(),
+        zone: config.node.zone.clone(),
+        role: config.node.role,
+        newest_format: Some(entry::DATA_FORMAT_NEWEST),
+        data_format: Some(config.data_format).filter(|format| *format > entry::DATA_FORMAT_DEFAULT),
+    }
+}
+
+async fn join(peers: &PeerEndpoint, address: &str, request: JoinRequest) -> Result<ClusterResponse, ProbeError> {
+    let call = if request.role.is_all() { ClusterCall::Join(request) } else { ClusterCall::JoinWithRole(request) };
+    match call_peer(peers, address, &call, CALL_TIMEOUT).await {
+        Err(error) if error.reason.contains(NOT_UNDERSTOOD) => Ok(ClusterResponse::Refused(too_old_for_roles(address))),
+        response => response,
     }
 }
 
@@ -264,10 +278,9 @@ pub(crate) async fn register_first_node(
     config: &ServerConfig,
     membership: &mut Membership,
 ) -> Result<(), BootError> {
-    let (cookie, zone) = (membership.identity.cookie, config.node.zone.clone());
-    let node = JoinRequest { cookie, peer_address: config.peer_address(), zone };
+    let node = join_request(config, membership.identity.cookie);
     let counter = Write::Put { key: keys::NODE_COUNTER.to_owned(), value: Bytes::from(FIRST_NODE.0.to_string()) };
-    match meta.request(create_node_txn(membership.node, &node, vec![counter])).await {
+    match meta.request(create_node_txn(membership.node, &node, None, vec![counter])).await {
         // A conflict means that an earlier start already wrote the record.
         MetaResponse::Committed { .. } | MetaResponse::Conflict { .. } => (),
         other => return Err(BootError::Storage(format!("the region cannot be founded: {other:?}"))),
@@ -314,7 +327,7 @@ pub(crate) async fn take_incarnation(
         membership.identity.taking = Some(incarnation);
         membership.identity.store(data).map_err(|error| node_file_error(&error))?;
         record.incarnation = incarnation;
-        record.draining = false;
+        (record.draining, record.retiring) = (false, false);
         set_addresses(&mut record);
         let value = record.encode();
         let compare = vec![Compare::Version { key: key.clone(), version }];

@@ -94,7 +94,7 @@ pub(crate) struct ClusterStartup {
     pub(crate) active: events::ActivePeers,
     pub(crate) address_book: AddressBook,
     pub(crate) membership: Membership,
-    handler: Arc<ClusterHandler>,
+    pub(crate) handler: Arc<ClusterHandler>,
     hello: Hello,
 }
 

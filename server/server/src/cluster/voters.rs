@@ -5,12 +5,15 @@
 //! - I2  only a node that has taken an incarnation becomes a voter, so a disk that may have voted records that.
 //! - I3  a voter that is down stays a voter until its grace period is over and a replacement was promoted. If there are
 //!   too many voters, one that is down is demoted first.
+//! - I4  a broker stays a learner, and does not count toward the number of voters.
 //!
 //! **Out of scope**  Liveness (`cluster`), the membership change protocol (`meta`).
 
+use super::brokers;
 use super::handler::{list_alive, list_nodes};
 use crate::shard_set::ShardSet;
 use base::NodeId;
+use membership::NodeRecord;
 use meta::{MemberChange, MemberError, MetaHandle, MetaStatus};
 use node::Input;
 use std::collections::{BTreeMap, BTreeSet};
@@ -31,6 +34,7 @@ struct NodeHealth {
     alive: bool,
     /// It has been down for longer than the voter grace period.
     lost: bool,
+    is_broker: bool,
 }
 
 /// The members of the metadata and the nodes of the region.
@@ -79,9 +83,11 @@ impl Members {
 
     fn next_voter_change(&self) -> Option<MemberChange> {
         let known = |node: &NodeId| self.nodes.get(node).copied();
-        let eligible = |node: &&NodeId| known(node).is_some_and(|known| known.started && known.alive); // I2
+        let eligible =
+            |node: &&NodeId| known(node).is_some_and(|known| known.started && known.alive && !known.is_broker); // I2
         let lost = self.voters.iter().find(|node| known(node).is_some_and(|known| known.lost));
-        let (voters, wanted) = (self.voters.len(), target_voters(self.nodes.len()));
+        let candidates = self.nodes.values().filter(|known| !known.is_broker).count(); // I4
+        let (voters, wanted) = (self.voters.len(), target_voters(candidates));
         if voters < wanted || voters == wanted && lost.is_some() {
             return self.learners.iter().find(eligible).map(|node| MemberChange::Promote(*node)); // I3
         }
@@ -94,15 +100,25 @@ impl Members {
     }
 }
 
-/// When this leader first saw each node down.
+/// When this leader first saw each node down, and the brokers that it has seen joining.
 #[derive(Debug, Default)]
-struct DownSince(BTreeMap<NodeId, Instant>);
+struct DownSince(BTreeMap<NodeId, Instant>, BTreeSet<NodeId>);
 
 impl DownSince {
     fn update(&mut self, now: Instant, known: &BTreeSet<NodeId>, alive: &BTreeSet<NodeId>) {
         self.0.retain(|node, _| known.contains(node) && !alive.contains(node));
+        self.1.retain(|node| known.contains(node));
         for node in known.difference(alive) {
             self.0.entry(*node).or_insert(now);
+        }
+    }
+
+    /// The time that a broker took to join does not count once it has started.
+    fn restart_if_started(&mut self, now: Instant, node: NodeId, record: &NodeRecord) {
+        if !record.role.stores() && record.incarnation == 0 {
+            self.1.insert(node);
+        } else if self.1.remove(&node) {
+            self.0.entry(node).and_modify(|since| *since = now);
         }
     }
 
@@ -141,7 +157,7 @@ pub(crate) async fn manage_voters(meta: MetaHandle, shards: ShardSet, grace: Dur
     }
 }
 
-/// Reads the nodes and their liveness; `None` when the metadata is unavailable.
+/// Reads the nodes and their liveness, and removes brokers that are gone; `None` when the metadata is unavailable.
 async fn read_members(
     meta: &MetaHandle,
     downs: &mut DownSince,
@@ -152,9 +168,23 @@ async fn read_members(
     let (records, alive) = (list_nodes(meta).await.ok()?, list_alive(meta).await.ok()?);
     let now = Instant::now();
     downs.update(now, &records.keys().copied().collect(), &alive);
+    for (node, record) in &records {
+        downs.restart_if_started(now, *node, record);
+        if brokers::grace(*node, &records).is_some_and(|grace| downs.is_lost(now, *node, grace)) {
+            brokers::remove(meta, *node, record).await;
+        }
+    }
     let known = records.into_iter().map(|(node, record)| {
         let lost = downs.is_lost(now, node, grace);
-        (node, NodeHealth { started: record.incarnation > 0, alive: alive.contains(&node), lost })
+        (
+            node,
+            NodeHealth {
+                started: record.incarnation > 0,
+                alive: alive.contains(&node),
+                lost,
+                is_broker: !record.role.stores(),
+            },
+        )
     });
     Some(Members { me: meta.status().node, nodes: known.collect(), voters, learners })
 }

@@ -1,12 +1,14 @@
 //! `[node]` settings for multi-node regions.
 
 use super::{ConfigError, ServerConfig};
+use membership::NodeRole;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 /// Settings of one node in a multi-node region.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NodeConfig {
+    pub role: NodeRole,
     /// Peer addresses (`host:port`) of the nodes that bootstrap the region (`founders`); the same list on each of them.
     pub seed_nodes: Vec<String>,
     /// Node-to-node addresses of nodes to join, for a node that comes later.
@@ -43,7 +45,25 @@ impl NodeConfig {
 }
 
 impl ServerConfig {
+    fn check_role(&self) -> Result<(), ConfigError> {
+        let rule = match self.node.role {
+            NodeRole::Broker if self.node.join.is_empty() => {
+                "a broker stores nothing, so it can neither run alone nor be one of the founders: set [node] join to the \
+                 addresses of the region's storage nodes"
+            }
+            NodeRole::Broker if !self.storage.log_dirs.is_empty() || self.storage.metadata_dir.is_some() => {
+                "a broker stores nothing: remove [storage] log_dirs and metadata_dir, or use the role storage or all"
+            }
+            NodeRole::Storage if !self.node.is_multi_node() => {
+                "a storage node serves no topics, so it cannot run alone: set [node] founders or join, or use the role all"
+            }
+            NodeRole::All | NodeRole::Broker | NodeRole::Storage => return Ok(()),
+        };
+        Err(ConfigError::new("--node-role", rule))
+    }
+
     pub(super) fn check_node(&self) -> Result<(), ConfigError> {
+        self.check_role()?;
         let node = &self.node;
         for address in node.seed_nodes.iter().chain(&node.join) {
             let port =

@@ -11,7 +11,7 @@ use tenancy::{BookieInfo, Racks, keys};
 /// Includes bookies that are down.
 pub(crate) fn all(context: &Context<'_>, _call: Call) -> Next {
     let names = match context.core.cluster.view() {
-        Some(view) => view.nodes().map(|(_, record, _)| record.name().to_owned()).collect(),
+        Some(view) => view.bookies().map(|(_, record, _)| record.name().to_owned()).collect(),
         None => brokers::names(context),
     };
     let bookies: Vec<Value> =

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tokio::time::Instant;
 
-const UP: NodeHealth = NodeHealth { started: true, alive: true, lost: false };
+const UP: NodeHealth = NodeHealth { started: true, alive: true, lost: false, is_broker: false };
 const DOWN: NodeHealth = NodeHealth { alive: false, ..UP };
 const LOST: NodeHealth = NodeHealth { alive: false, lost: true, ..UP };
 
@@ -82,4 +82,11 @@ fn grace_runs_from_when_a_node_was_first_seen_down_and_anew_when_it_came_back() 
     downs.update(start + grace, &known, &known);
     downs.update(start + grace, &known, &set(&[1]));
     assert!(!downs.is_lost(start + grace, NodeId(2), grace));
+}
+
+#[test]
+fn i4_brokers_neither_vote_nor_raise_the_number_of_voters() {
+    let broker = NodeHealth { is_broker: true, ..UP };
+    assert_eq!(next(&[(1, UP), (2, UP), (3, LOST), (4, broker)], &[1, 2, 3], &[4]), None);
+    assert_eq!(next(&[(1, UP), (2, UP), (3, UP), (4, UP), (5, broker)], &[1, 2, 3], &[4, 5]), None);
 }

@@ -6,6 +6,9 @@ use crate::config::address::node_address;
 
 #[rustfmt::skip]
 pub(super) const ROWS: &[Setting] = settings! {
+    /// `broker` serves topics and stores nothing, `storage` stores entries and metadata, and `all` does both. See [node
+    /// roles](docs/guides/cluster.md#separate-brokers-and-storage).
+    "node" "role" "" { String, |s, v| v.parse().map(|role| s.config.node.role = role), |s| s.config.node.role.to_string() }
     /// Seed nodes that bootstrap the region, as `host:port`, including this node. Use the same list on each.
     "node" "founders" "" (addresses config.node.seed_nodes)
     /// `host:port` of existing members, for a node that is added later.
@@ -30,7 +33,7 @@ pub(super) const ROWS: &[Setting] = settings! {
     "node" "watchdog_single_node" "" (flag config.node.watchdog_single_node)
     /// Encrypt entries and load reports between nodes.
     "node" "encrypt_entries" "" (flag config.node.encrypt_entries)
-    /// How often nodes compare their load. At most one bundle moves per interval.
+    /// How often nodes compare their load. At most one bundle moves per interval, except to a new broker.
     "node" "load_balancer_interval_seconds" "" (number config.node.balance_interval_s)
 };
 

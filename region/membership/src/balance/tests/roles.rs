@@ -1,0 +1,58 @@
+//! Placement in a region whose nodes have roles.
+
+use super::{World, bundle};
+use crate::{BalanceEffect, NodeLoad, NodeRecord, NodeRole};
+use base::{Effects, NodeId};
+use meta_api::{MetaRequest, MetaResponse, Write};
+use std::collections::BTreeMap;
+use tenancy::keys;
+
+/// Adds nodes, and runs one tick.
+fn join(world: &mut World, nodes: &[u64], role: NodeRole) {
+    for node in nodes {
+        let value = NodeRecord { incarnation: 1, role, ..NodeRecord::default() }.encode();
+        let writes = vec![Write::Put { key: keys::node_key(NodeId(*node)), value }];
+        world.apply(&MetaRequest::Txn { compare: Vec::new(), writes });
+        world.set_alive(*node, true);
+    }
+    world.balancer.handle_view(world.now, &world.view);
+    (1..=nodes[nodes.len() - 1]).for_each(|node| world.report_load(node));
+    let mut fx = Effects::new();
+    world.balancer.on_tick(world.now, NodeLoad::default(), &world.view, &mut fx);
+    for effect in fx.take() {
+        let BalanceEffect::Meta { id, request } = effect else { continue };
+        world.apply(&request);
+        world.balancer.handle_meta(id, &MetaResponse::Committed { revision: world.view.revision() });
+        world.hand_over();
+    }
+}
+
+#[test]
+fn new_brokers_get_their_share_of_bundles_and_traffic_in_one_tick() {
+    let loads = [0, 0, 0, 0, 0, 0, 900, 900, 900, 900, 900, 900];
+    let mut world = World::new(&[&loads, &loads]);
+    join(&mut world, &[3], NodeRole::Broker);
+    assert_eq!((world.counts(3), world.units(3), world.moves.len()), (vec![8; 3], 3_600, 8));
+    join(&mut world, &[4, 5, 6], NodeRole::Broker);
+    assert_eq!(world.counts(6), [4; 6]);
+}
+
+#[test]
+fn a_new_broker_gets_no_pinned_bundle() {
+    let mut world = World::new(&[&[0; 6]]);
+    world.balancer.set_pinned((0..5).map(bundle).collect());
+    join(&mut world, &[2], NodeRole::Broker);
+    assert_eq!(world.moves, [(bundle(5), NodeId(2))]);
+}
+
+#[test]
+fn a_storage_node_gets_no_bundle_even_without_a_broker() {
+    let mut world = World::new(&[&[5_000; 6]]);
+    join(&mut world, &[2], NodeRole::Storage);
+    world.rounds(20);
+    assert_eq!(world.moves, []);
+    assert_eq!(world.view.move_bundle(&bundle(0), NodeId(2)), None);
+    world.set_alive(1, false);
+    assert_eq!(world.view.assign(&bundle(0), &BTreeMap::new()), None);
+    assert_eq!(world.view.assign_to(&bundle(0), NodeId(2)), None);
+}
