@@ -21,6 +21,7 @@ pub enum Kind {
     FailingStore,
     Variant(Variant),
     Workload(Workload),
+    Roles,
     Mixed,
     Memory,
     RoleQuota,
@@ -33,6 +34,7 @@ impl Kind {
         let mut all = vec![Self::Run, Self::Cluster, Self::Takeover, Self::Reset, Self::Tenants, Self::Resubscribe];
         all.extend([Self::Recreate, Self::Geo, Self::Primary, Self::Protected, Self::Lease]);
         all.extend([Self::Recovery, Self::Offload, Self::FailingStore]);
+        all.push(Self::Roles);
         all.extend(Variant::ALL.map(Self::Variant));
         all.extend(Workload::ALL.map(Self::Workload));
         all.extend([Self::Mixed, Self::Memory, Self::RoleQuota, Self::Caching, Self::PowerLoss]);
@@ -58,6 +60,7 @@ impl Kind {
             Self::FailingStore => "failing-store",
             Self::Variant(variant) => variant.name(),
             Self::Workload(workload) => workload.name(),
+            Self::Roles => "roles",
             Self::Mixed => "mixed",
             Self::Memory => "memory",
             Self::RoleQuota => "role-quota",
@@ -96,6 +99,7 @@ impl Kind {
                 Options::of_workload_seed(feature, seed)
             }
             Self::Workload(workload) => Options::compose(vec![workload], seed, pins),
+            Self::Roles => Options::of_roles_seed(seed, pins),
             Self::Mixed => Options::of_mixed_seed(seed, pins),
             Self::Memory => Options::of_memory_seed(seed, pins),
             Self::RoleQuota => Options::of_role_quota_seed(seed),

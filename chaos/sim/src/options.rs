@@ -7,6 +7,7 @@ mod limits;
 mod offload;
 mod primary;
 mod recovery;
+mod roles;
 mod scale;
 mod workload;
 
@@ -33,6 +34,8 @@ pub struct Options {
     pub regions: usize,
     /// Nodes of each region; `scale` may give the first one more.
     pub nodes: u64,
+    /// See [`Self::with_roles`].
+    pub has_roles: bool,
     pub topics: u64,
     pub producers_per_topic: u64,
     /// Per producer.
@@ -151,6 +154,7 @@ impl Options {
             seed,
             regions: 2,
             nodes: 1,
+            has_roles: false,
             topics: rng.range(1, 2),
             producers_per_topic: rng.range(1, 2),
             messages: rng.range(20, 120),

@@ -137,6 +137,8 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     timed("pattern_consumers.py", 7),
     // Nodes are removed replaced and refused by name while publishing goes on.
     timed("membership.py", 51),
+    // Brokers join, leave and are killed, and a storage node is drained, while clients publish.
+    timed("scale/node_roles.py", 100),
     // Nodes join leave and are replaced while others are cut off frozen or killed.
     timed("changes_under_faults.py", 33),
     // A region that suffers one fault after another loses nothing acknowledged.
@@ -287,6 +289,8 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     busy("helm_chart.py", 31),
     // The Helm chart refuses upgrades that would fail or stop the region.
     waiting("deploy/helm_upgrade.py", 12),
+    // The Helm chart renders a pool of storage nodes and an autoscaled pool of brokers.
+    busy("deploy/helm_pools.py", 8),
     // Running out of files costs new connections and neither messages nor the server.
     waiting("few_files.py", 14),
     // A full disk refuses publishing and loses nothing.

@@ -32,6 +32,7 @@ Options that pin the shape of a composed run (`geo` takes the first two):
   --shape mesh|ring|chain|star
   --geography single|active-active|switchover|failover
   --nodes 1|3
+  --roles             three storage nodes and two brokers in each region
   --shards N          each start of a node draws up to so many shards
   --fault-free        no faults except moves of the primary region
   --no-operator       no operator actions
@@ -43,7 +44,7 @@ Options of `campaign`:
   --geo-seeds G        runs with three regions [default: N/4]
   --cluster-seeds C    runs with three-node regions [default: N/4]
   --cluster-minutes M  time limit of those runs
-  --protocol-seeds P   runs of each composed kind; half as many of `memory` and `mqtt-shards` [default: N/10]
+  --protocol-seeds P   runs of each composed kind; half as many of `roles`, `memory` and `mqtt-shards` [default: N/10]
 ";
 
 pub(super) fn help() -> String {
@@ -69,6 +70,7 @@ pub(super) struct Args {
     pub(super) cluster_seeds: Option<u64>,
     pub(super) cluster_minutes: Option<u64>,
     pub(super) protocol_seeds: Option<u64>,
+    has_roles: bool,
     has_true_clocks: bool,
     has_plain_format: bool,
     pins: Pins,
@@ -118,6 +120,7 @@ impl Args {
             "--shape" => pins.topology = Some(choice(value, Topology::ALL, |(name, _)| name)?.1),
             "--geography" => pins.geography = Some(choice(value, Geography::ALL, Geography::name)?),
             "--nodes" => pins.nodes = Some(choice(value, [1, 3], |count| count)?),
+            "--roles" => (self.has_roles, pins.nodes) = (true, Some(3)),
             "--shards" => pins.shards = Some(choice(value, 1..=8, |count| count)?),
             "--fault-free" => pins.is_fault_free = true,
             "--no-operator" => pins.has_no_operator = true,
@@ -171,6 +174,7 @@ impl Args {
     pub(super) fn options(&self, kind: Kind, seed: u64) -> Options {
         let mut options = kind.pinned_options(seed, &self.pins);
         options.plain_format |= self.has_plain_format;
+        let options = if self.has_roles { options.with_roles() } else { options };
         if self.has_true_clocks { options.with_true_clocks() } else { options }
     }
 }

@@ -35,6 +35,7 @@ pub(super) fn execute(world: &mut World, by: ShardRef, output: DiskOutput) {
             world.queue.schedule(at, Event::DiskRead { by, disk, op });
         }
         DiskOutput::Op { disk, op } => {
+            super::roles::check_disk_use(world, by.host);
             let now = Mono(world.now);
             if let Some(device) = device(world, by, disk) {
                 device.submit(now, op);

@@ -33,6 +33,7 @@ mod recreation;
 mod repair;
 mod replicas;
 mod resets;
+mod roles;
 mod server;
 mod shards;
 mod store;

@@ -73,13 +73,17 @@ impl World {
         self.leaders[self.hosts[index].region].leader == Some(index)
     }
 
+    fn is_voter(&self, index: usize) -> bool {
+        self.hosts[index].node.0 <= VOTERS_MAX && self.options.role_of(self.hosts[index].node).stores()
+    }
+
     fn can_lead(&self, index: usize) -> bool {
-        self.hosts[index].node.0 <= VOTERS_MAX && self.reaches_majority(index)
+        self.is_voter(index) && self.reaches_majority(index)
     }
 
     fn reaches_majority(&self, index: usize) -> bool {
         let mut hosts = self.hosts_of(self.hosts[index].region);
-        hosts.retain(|host| self.hosts[*host].node.0 <= VOTERS_MAX);
+        hosts.retain(|host| self.is_voter(*host));
         let reached = hosts.iter().filter(|other| self.votes(**other) && self.are_connected(index, **other)).count();
         self.votes(index) && 2 * reached > hosts.len()
     }
@@ -174,6 +178,7 @@ impl World {
         if self.injector.is(Bug::StaleReads) && request.is_write() {
             self.regions[region].keep_past(self.now);
         }
+        super::roles::check_write(self, request);
         let by = by.map(|by| (by, self.owners_before(region, request)));
         let response = self.regions[region].apply(request);
         if let (MetaResponse::Committed { .. }, Some((by, before))) = (&response, by) {
