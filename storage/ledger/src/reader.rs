@@ -27,7 +27,7 @@ mod parts;
 mod tests;
 
 use crate::validate::is_consecutive_from;
-use crate::{LedgerEffect, LedgerMetadata, LedgerState, RequestIds, SlotSet};
+use crate::{LedgerEffect, LedgerMetadata, LedgerState, RequestIds, SlotSet, Zones};
 use base::{Effects, EntryData, EntryId, LedgerId, Mono, NodeId, Now, RequestId, earliest};
 use parts::{Part, PartRequest, PendingRead};
 use std::collections::BTreeSet;
@@ -53,6 +53,16 @@ pub struct ReaderOptions {
     pub reads_max: usize,
     /// The bookie to try first if it has a replica, such as the local one.
     pub prefer: Option<NodeId>,
+}
+
+impl ReaderOptions {
+    /// The bookie that a reader on the node `own` prefers: another one of its zone if it has no replica itself.
+    pub fn nearest(own: NodeId, metadata: &LedgerMetadata, zones: &Zones) -> NodeId {
+        let zone = zones.of(own);
+        let bookies = metadata.fragments.iter().rev().flat_map(|fragment| &fragment.bookies).copied();
+        let near = bookies.filter(|bookie| !zone.is_empty() && zones.of(*bookie) == zone);
+        near.min_by_key(|bookie| *bookie != own).unwrap_or(own)
+    }
 }
 
 /// Identifies a read within one reader.

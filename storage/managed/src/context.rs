@@ -195,12 +195,12 @@ impl Context {
         plain.collect::<Result<_, _>>().map_err(|error| error.to_string())
     }
 
-    pub(crate) fn reader_options(&self) -> ReaderOptions {
+    pub(crate) fn reader_options(&self, metadata: &LedgerMetadata) -> ReaderOptions {
         ReaderOptions {
             read_timeout: self.options.bookie_timeout,
             speculate_after: SPECULATE_AFTER,
             reads_max: 16,
-            prefer: self.options.local_bookie,
+            prefer: self.options.local_bookie.map(|own| ReaderOptions::nearest(own, metadata, &self.zones)),
         }
     }
 

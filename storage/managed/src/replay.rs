@@ -62,7 +62,8 @@ impl Replay {
         if base::seeded::is_active("Managed(ReplayStopsEarly)") {
             last = last.previous();
         }
-        let reader = LedgerReader::new(cx.machine_ids(), ledger, metadata, cx.reader_options());
+        let options = cx.reader_options(&metadata);
+        let reader = LedgerReader::new(cx.machine_ids(), ledger, metadata, options);
         let summary_at = last_summary_entry(last, cx.options.summary_every);
         let mut replay = Self {
             reader,

@@ -50,7 +50,10 @@ impl AttachedReader {
         self.loading = None;
         match &mut self.reader {
             Some(reader) => reader.set_metadata(metadata),
-            None => self.reader = Some(LedgerReader::new(cx.machine_ids(), self.ledger, metadata, cx.reader_options())),
+            None => {
+                let options = cx.reader_options(&metadata);
+                self.reader = Some(LedgerReader::new(cx.machine_ids(), self.ledger, metadata, options));
+            }
         }
     }
 

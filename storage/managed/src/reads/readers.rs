@@ -263,7 +263,7 @@ impl Reader {
 }
 
 fn ready(ledger: LedgerId, metadata: ledger::LedgerMetadata, scope: &mut ReadScope<'_>) -> ReaderState {
-    let options = scope.cx.reader_options();
+    let options = scope.cx.reader_options(&metadata);
     let reader = LedgerReader::new(scope.cx.machine_ids(), ledger, metadata, options);
     ReaderState::Ready(Box::new(ReadyReader { reader }))
 }
