@@ -46,6 +46,9 @@ pub struct ConsumerSpec {
 /// In the metadata of a host's consumer: it reads for one of this many MQTT shards, which charges its deliveries instead.
 pub const MQTT_SHARDS: &str = "meridian.mqtt-shards";
 
+/// In the metadata of a consumer: the zone that its client is in (ADR 0057).
+pub const CLIENT_ZONE: &str = "meridian.zone";
+
 impl ConsumerSpec {
     /// See [`MQTT_SHARDS`].
     pub fn mqtt_shards(&self) -> Option<u8> {

@@ -332,6 +332,15 @@ impl ClientEvent {
         }
     }
 
+    /// The body of a delivery.
+    pub fn body(&self) -> Option<&Bytes> {
+        match self {
+            Self::Entry(entry) => Some(&entry.body),
+            Self::Stored(entry) => Some(&entry.data.body),
+            _ => None,
+        }
+    }
+
     /// The size charged to the connection's window; `ClientInput::Written` releases the same amount.
     pub fn bytes(&self) -> u64 {
         match self {

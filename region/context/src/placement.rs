@@ -120,6 +120,16 @@ impl BrokerContext {
 }
 
 impl BrokerContext {
+    /// The zone of a node or of one of its shards.
+    pub fn zone_of(&self, node: NodeId) -> Option<&str> {
+        Some(self.zones.of(node.node())).filter(|zone| !zone.is_empty())
+    }
+
+    /// Whether any node of the region is in a zone of this name.
+    pub fn has_zone(&self, name: &str) -> bool {
+        self.cluster.view().is_some_and(|view| view.nodes().any(|(node, ..)| self.zone_of(node) == Some(name)))
+    }
+
     /// The bookies' zones, including the namespace's bookie preferences.
     pub fn zones_of(&self, namespace: &NamespaceName) -> Zones {
         self.cluster.view().and_then(|view| view.zones_of(namespace)).unwrap_or_else(|| self.zones.clone())

@@ -10,6 +10,7 @@
 //!
 //! **Out of scope**  Protocol decisions; sockets, files, clocks.
 
+mod client_zones;
 mod fair_limiter;
 mod gateway;
 mod lanes;
@@ -21,6 +22,7 @@ mod shard_commands;
 mod shard_message;
 pub mod tasks;
 
+pub use client_zones::ZoneTraffic;
 pub use relay::{RELAY_VERSION, RelayInput, RelayOutput};
 pub use route::{ADMIN_OWNER, Input, Node, Output};
 pub use shard_message::ShardMessage;

@@ -20,6 +20,7 @@ mod transit;
 
 pub use io::{Input, Output};
 
+use crate::client_zones::ClientZones;
 use crate::lanes::{LaneEffect, Lanes};
 use crate::orphans::Orphans;
 use crate::peer_requests::PeerRequests;
@@ -70,6 +71,7 @@ pub struct Node {
     orphans: Orphans,
     gateway: Lanes,
     relay: Relay,
+    client_zones: ClientZones,
     transit: RelayRouter,
     /// The auditor's view in a single-node region.
     sole_view: Option<View>,
@@ -110,6 +112,7 @@ impl Node {
             orphans: Orphans::new(Component::Orphans.id(), listing.below.region()),
             gateway: Lanes::new(id),
             relay,
+            client_zones: ClientZones::default(),
             transit: RelayRouter::new(region),
             sole_view: None,
             requests: PeerRequests::default(),

@@ -15,6 +15,7 @@ pub(crate) mod saturation;
 mod scrape;
 mod shards;
 pub(crate) mod volume;
+mod zones;
 
 use crate::clock::Clock;
 use crate::task;

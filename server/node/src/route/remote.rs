@@ -1,6 +1,7 @@
 //! Routing between the broker, its clients, and the relay that carries remote sessions.
 
 use super::{Node, Output, Step};
+use crate::client_zones::ZoneTraffic;
 use crate::relay::{Relay, RelayEffect, is_relayed};
 use api::event::ClientEvent;
 use api::io::{BrokerInput, ClientEffect, ClientInput};
@@ -8,6 +9,11 @@ use base::{Effects, Now};
 use broker::Broker;
 
 impl Node {
+    /// The traffic of the clients that have named a zone, by that zone.
+    pub fn client_traffic(&self) -> &[(String, ZoneTraffic)] {
+        self.client_zones.traffic()
+    }
+
     pub(super) fn with_relay(&mut self, act: impl FnOnce(&mut Relay, &Broker, &mut Effects<RelayEffect>)) {
         let mut fx = Effects::new();
         act(&mut self.relay, &self.broker, &mut fx);
@@ -15,6 +21,7 @@ impl Node {
     }
 
     pub(super) fn handle_client(&mut self, now: Now, input: ClientInput) {
+        self.client_zones.record_input(&input, |name| self.broker.core().has_zone(name));
         if let ClientInput::Closed { conn } = input {
             self.with_relay(|relay, _, fx| relay.handle_closed(conn, fx));
         }
@@ -33,6 +40,7 @@ impl Node {
                 (owner.http_url, owner.https_url) = (None, None);
             }
         }
+        self.client_zones.record_effect(&effect);
         out.push(Output::Client(effect));
     }
 

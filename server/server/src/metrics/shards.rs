@@ -1,6 +1,7 @@
 //! The load of each shard's thread. The shard stores it without a lock, and a scrape reads it.
 
 use super::ServerMetrics;
+use super::zones::{self, ZoneMetrics};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -26,10 +27,12 @@ pub(crate) struct ShardMetrics {
     pub queued_inputs: Value,
     pub longest_step_seconds: Value,
     pub slow_steps: Value,
+    pub zones: ZoneMetrics,
 }
 
 pub(super) fn export(shards: &[Arc<ShardMetrics>], metrics: &ServerMetrics) {
     let Some(longest) = shards.iter().map(|shard| shard.longest_step_seconds.get()).reduce(f64::max) else { return };
+    zones::export(shards.iter().map(|shard| &shard.zones), metrics);
     let help = "CPU time of the longest step on a shard's thread in the last one to two minutes.";
     metrics.gauge("meridian_longest_step_seconds", help, &[], longest);
     let help = "Steps on the shards' threads that used more than 50 ms of CPU time.";
