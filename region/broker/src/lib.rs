@@ -27,6 +27,7 @@
 mod batching;
 mod broker;
 mod cpu;
+mod entry_source;
 #[cfg(test)]
 mod fixture;
 #[doc(hidden)]
@@ -53,6 +54,7 @@ mod usage;
 pub use crate::usage::reports::USAGE_KEY;
 pub use broker::Broker;
 pub use cpu::CpuCharge;
+pub use entry_source::EntrySource;
 pub use memory::MemoryBudgets;
 pub use replication::inventories::INVENTORY_KEY;
 pub use replication::listeners::LISTENERS_KEY;

@@ -56,6 +56,8 @@ components! {
     Auditor,
     /// The bookie's checks whether a ledger exists; sequence numbers are ledger ids.
     Bookie,
+    /// Reads of message bodies for remote sessions.
+    ZoneReader,
     /// The load balancer.
     Balancer,
     /// The uploader of offloaded ledgers.

@@ -29,6 +29,10 @@ impl ClientZones {
         &self.traffic
     }
 
+    pub(crate) fn zone_of(&self, conn: ConnId) -> Option<&str> {
+        self.by_conn.get(&conn).map(|index| self.traffic[*index].0.as_str())
+    }
+
     pub(crate) fn record_input(&mut self, input: &ClientInput, is_zone: impl Fn(&str) -> bool) {
         match input {
             ClientInput::Opened { conn, info } | ClientInput::ApiClientOpened { conn, info } => {

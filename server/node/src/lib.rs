@@ -21,8 +21,10 @@ mod route;
 mod shard_commands;
 mod shard_message;
 pub mod tasks;
+mod zone_reader;
 
 pub use client_zones::ZoneTraffic;
 pub use relay::{RELAY_VERSION, RelayInput, RelayOutput};
 pub use route::{ADMIN_OWNER, Input, Node, Output};
 pub use shard_message::ShardMessage;
+pub use zone_reader::ZoneReadStats;

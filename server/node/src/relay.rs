@@ -3,7 +3,7 @@
 //!
 //! The owner's broker sees an ordinary client whose principal the origin has authenticated. Events count against that broker's
 //! outbound window until the client has consumed them, and requests are limited by credit. All sessions from one origin to one
-//! owner share a `link`.
+//! owner share a `link`. Between zones, `references` take the place of message bodies.
 //!
 //! **Invariants**
 //! - I1  a session's requests and events arrive in order and without gaps. After any loss the session ends on both nodes.
@@ -22,16 +22,20 @@ mod link;
 mod message;
 mod origin;
 mod owner;
+mod references;
 #[cfg(test)]
 mod tests;
 
 pub(crate) use effect::RelayEffect;
 pub use effect::RelayOutput;
 pub(crate) use owner::is_relayed;
+pub(crate) use references::Reference;
 
+use api::client::ConsumerKey;
 use api::io::{ClientEffect, ConnId};
 use api::remote::{AuthenticatedClient, RemoteEvent, RemoteId, RemoteInput};
-use base::{Effects, Mono, NodeId};
+use base::{Effects, Mono, NodeId, Position};
+use broker::EntrySource;
 use bytes::Bytes;
 use link::{Frame, LinkKey, Links, Role};
 use origin::OriginSessions;
@@ -39,7 +43,9 @@ use owner::OwnerSessions;
 use std::collections::BTreeMap;
 
 /// The version of the relay protocol, which nodes announce when they connect. Nodes without it announce 0.
-pub const RELAY_VERSION: u32 = 1;
+pub const RELAY_VERSION: u32 = 2;
+/// The first version with references, and with the requests and events of a Kafka fetch.
+const ZONE_READS_VERSION: u32 = 2;
 
 /// The reason that ends a session which could not be opened. None of its requests has left this node.
 pub(crate) fn not_connected(owner: NodeId) -> String {
@@ -93,6 +99,11 @@ impl Relay {
     /// Whether a node is known to run a version without remote sessions.
     pub(crate) fn is_unsupported_by(&self, node: NodeId) -> bool {
         self.versions.get(&node.node()) == Some(&0)
+    }
+
+    /// Whether a node is connected, and can serve this node's topics in its zone.
+    pub(crate) fn has_zone_reads(&self, node: NodeId) -> bool {
+        self.versions.get(&node.node()) >= Some(&ZONE_READS_VERSION)
     }
 
     /// `identify` returns the identity of a local connection.
@@ -153,14 +164,36 @@ impl Relay {
         if received.has_message {
             match frame.receiver() {
                 Role::Origin => self.origin.receive(frame.content, &mut self.links, fx),
-                Role::Owner => self.owner.receive(from, frame.content, &mut self.links, fx),
+                Role::Owner => self.owner.receive(now, from, frame.content, &mut self.links, fx),
             }
         }
     }
 
-    /// Handles the broker's effect on a connection that [`is_relayed`].
-    pub(crate) fn handle_broker(&mut self, effect: ClientEffect, fx: &mut Effects<RelayEffect>) {
-        self.owner.handle_broker(effect, &mut self.links, fx);
+    /// Handles the broker's effect on a connection that [`is_relayed`]. `locate` returns the source of a delivered entry, if the
+    /// given origin is to read it itself.
+    pub(crate) fn handle_broker(
+        &mut self,
+        now: Mono,
+        effect: ClientEffect,
+        locate: impl FnOnce(NodeId, ConsumerKey, Position) -> Option<EntrySource>,
+        fx: &mut Effects<RelayEffect>,
+    ) {
+        let locate = |origin: NodeId, consumer, position| {
+            self.versions.get(&origin.node()).filter(|version| **version >= ZONE_READS_VERSION)?;
+            locate(origin, consumer, position)
+        };
+        self.owner.handle_broker(now, effect, locate, &mut self.links, fx);
+    }
+
+    /// Takes the result of a [`RelayEffect::Read`]. Without a body, the owner has to send it.
+    pub(crate) fn handle_body(
+        &mut self,
+        id: RemoteId,
+        reference: u64,
+        body: Option<Bytes>,
+        fx: &mut Effects<RelayEffect>,
+    ) {
+        self.origin.handle_body(id, reference, body, &mut self.links, fx);
     }
 
     /// Closes the remote sessions of a local connection.

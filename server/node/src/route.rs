@@ -17,6 +17,7 @@ mod peers;
 mod remote;
 mod shards;
 mod transit;
+mod zone_reads;
 
 pub use io::{Input, Output};
 
@@ -25,6 +26,7 @@ use crate::lanes::{LaneEffect, Lanes};
 use crate::orphans::Orphans;
 use crate::peer_requests::PeerRequests;
 use crate::relay::{Relay, RelayEffect};
+use crate::zone_reader::{ZoneReadEffect, ZoneReadResponse, ZoneReader};
 use admin::{AdminApi, AdminEffect};
 use api::io::{BrokerEffect, BrokerInput};
 use base::{Effects, Mono, NodeId, Now, OwnerId, earliest};
@@ -52,6 +54,7 @@ enum Step {
     Auditor(AuditorEffect),
     Gateway(LaneEffect),
     Relay(RelayEffect),
+    ZoneRead(ZoneReadEffect),
     Uploader(UploaderEffect),
     Journal(JournalEffect),
 }
@@ -72,6 +75,7 @@ pub struct Node {
     gateway: Lanes,
     relay: Relay,
     client_zones: ClientZones,
+    zone_reader: ZoneReader,
     transit: RelayRouter,
     /// The auditor's view in a single-node region.
     sole_view: Option<View>,
@@ -113,6 +117,7 @@ impl Node {
             gateway: Lanes::new(id),
             relay,
             client_zones: ClientZones::default(),
+            zone_reader: ZoneReader::default(),
             transit: RelayRouter::new(region),
             sole_view: None,
             requests: PeerRequests::default(),
@@ -188,9 +193,7 @@ impl Node {
         match input {
             Input::Shard { from, message } => shards::handle_message(self, now, from, message, out),
             Input::Client(input) => self.handle_client(now, input),
-            Input::Relay(input) => self.with_relay(|relay, broker, fx| {
-                relay.handle(now.mono, input, |conn| broker.authenticated_client(conn), fx);
-            }),
+            Input::Relay(input) => self.handle_relay(now, input),
             Input::Disk(input) => disks::handle(self, now, input, out),
             Input::Meta { id, response } => self.dispatch_meta(now, id, response),
             Input::MetaEvents(events) => {
@@ -243,6 +246,7 @@ impl Node {
             Some(Component::Auditor) => {
                 self.audit(|auditor, view, fx| auditor.handle_meta(now, id, response, view, fx))
             }
+            Some(Component::ZoneReader) => self.handle_zone_read(now, id, ZoneReadResponse::Meta(response)),
             Some(Component::Bookie) => self.handle_ledger_check(id, &response),
             Some(Component::Orphans) => self.handle_orphans_meta(now, id, &response),
             Some(Component::Balancer) => self.handle_balancer_meta(id, &response),
@@ -261,7 +265,7 @@ impl Node {
         let leader = earliest(leader, earliest(self.balancer.next_deadline(), self.admin.next_deadline()));
         let broker = earliest(self.broker.next_deadline(), self.broker.usage_report_due());
         let broker = earliest(broker, earliest(self.limiters.next_deadline(), self.relay.next_deadline()));
-        let broker = earliest(broker, self.shards.commands.next_deadline());
+        let broker = earliest(broker, earliest(self.shards.commands.next_deadline(), self.zone_reader.next_deadline()));
         let broker = earliest(broker, self.gateway.next_deadline());
         let offloading = earliest(self.uploader.next_deadline(), self.collector.next_deadline());
         let offloading = earliest(offloading, self.journals.as_ref().and_then(Journals::next_deadline));
@@ -280,6 +284,9 @@ impl Node {
         }
         if self.admin.next_deadline().is_some_and(|at| at <= now.mono) {
             self.with_admin(|admin, core, fx| admin.on_deadline(now, core, fx));
+        }
+        if self.zone_reader.next_deadline().is_some_and(|at| at <= now.mono) {
+            self.with_zone_reader(|reader, core, fx| reader.on_deadline(now.mono, core, fx));
         }
         if self.relay.next_deadline().is_some_and(|at| at <= now.mono) {
             self.with_relay(|relay, _, fx| relay.on_deadline(now.mono, fx));
@@ -370,6 +377,7 @@ impl Node {
                 Step::Auditor(AuditorEffect::Alarm { text }) => out.push(Output::Alarm { text }),
                 Step::Auditor(AuditorEffect::Bookie { to, request }) => self.send_to_bookie(now, to, request, out),
                 Step::Gateway(pass) => gateways::route(self, now, pass, out),
+                Step::ZoneRead(effect) => self.route_zone_read(now, effect, out),
                 Step::Relay(effect) => self.route_relay(now, effect, out),
                 Step::Admin(effect) => self.route_admin(now, effect, out),
                 Step::Journal(effect) => journals::route(self, now, effect, out),
@@ -380,7 +388,7 @@ impl Node {
 
     fn route_broker(&mut self, now: Now, effect: BrokerEffect, out: &mut Vec<Output>) {
         match effect {
-            BrokerEffect::Client(effect) => self.route_client(effect, out),
+            BrokerEffect::Client(effect) => self.route_client(now, effect, out),
             BrokerEffect::Bookie { to, request } => self.schedule_bookie(now, to, request, out),
             BrokerEffect::Meta { id, request } => self.schedule_meta(now, id, request, out),
             BrokerEffect::Region { to, group, frame } if self.view().is_none() => {

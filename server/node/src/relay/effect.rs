@@ -1,5 +1,6 @@
 //! The relay's effects.
 
+use super::references::Reference;
 use api::io::{ClientInput, ConnId};
 use api::remote::{RemoteEvent, RemoteId};
 use base::NodeId;
@@ -28,6 +29,8 @@ pub(crate) enum RelayEffect {
     /// For this node's broker, from a client of another node.
     Broker(ClientInput),
     Output(RelayOutput),
+    /// For the zone reader, whose result goes to `Relay::handle_body`.
+    Read(RemoteId, Reference),
 }
 
 impl RelayEffect {

@@ -4,6 +4,7 @@
 //! [`super::RELAY_VERSION`].
 
 use super::codec::{CodecError, CodecResult, Field, converted, records, variants};
+use super::references::Reference;
 use api::admin_command::{Force, MessageIdView, StartAt};
 use api::client::{ConnInfo, Durability, KeyOrder, KeySharedMode, KeySharedSpec, SubType};
 use api::event::{
@@ -12,16 +13,20 @@ use api::event::{
 };
 use api::hosted::{ServiceEvent, ServiceId, ServiceInput, ServiceRequest};
 use api::io::ConnId;
-use api::offsets::{LogBounds, OffsetQuery, Offsets, OffsetsRequest, OffsetsResponse};
+use api::leader_epoch::LeaderEpochs;
+use api::offsets::{LogBounds, OffsetQuery, Offsets, OffsetsRequest, OffsetsResponse, StoredDelivery};
 use api::remote::{AuthenticatedClient, RemoteId};
 use api::request::{
     AccessMode, AckRequest, AckSubscriptionRequest, AckedId, AckedIds, ClientRequest, CreateProducer,
     ListTopicsRequest, OrderedNackRequest, PublishRequest, RedeliverRequest, SeekRequest, SubscribeRequest,
 };
 use auth::{AuthMethod, FunctionIdentity, FunctionScope, InternalIdentity, Principal, UserName};
-use base::{Domain, EntryId, LedgerId, NamespaceName, NodeId, Position, RegionName};
+use base::{Domain, EntryData, EntryId, LedgerId, NamespaceName, NodeId, Position, RegionId, RegionName, TopicName};
+use broker::EntrySource;
 use bytes::Bytes;
+use crypt::{KeyParams, KeyVersion};
 use service::{Kind, Refusal};
+use std::time::Duration;
 use wire::pulsar::{KeyValue, Schema};
 use wire::stored::EntryFormat;
 
@@ -38,6 +43,8 @@ pub(super) enum ToOwner {
     /// The client has consumed this many bytes of events.
     Consumed(u64),
     Close,
+    /// The origin cannot read the body of the reference with this id.
+    GetBody(u64),
 }
 
 /// A message from the owner.
@@ -48,6 +55,16 @@ pub(super) enum ToOrigin {
     Credit(u64),
     /// The session's last message, with the reason.
     Closed(String),
+    /// A delivery without its body.
+    Referenced {
+        event: ClientEvent,
+        reference: Box<Reference>,
+    },
+    /// The response to [`ToOwner::GetBody`].
+    Body {
+        reference: u64,
+        body: Bytes,
+    },
 }
 
 /// Encodes a session's id, followed by its message.
@@ -65,8 +82,10 @@ pub(super) fn decode<M: Field>(mut content: &[u8]) -> Option<(RemoteId, CodecRes
 }
 
 variants! {
-    ToOwner { 1 Open(client), 2 Request(request), 3 Consumed(bytes), 4 Close, }
-    ToOrigin { 1 Event(event), 2 Credit(bytes), 3 Closed(reason), }
+    ToOwner { 1 Open(client), 2 Request(request), 3 Consumed(bytes), 4 Close, 5 GetBody(reference), }
+    ToOrigin {
+        1 Event(event), 2 Credit(bytes), 3 Closed(reason), 4 Referenced { event, reference }, 5 Body { reference, body },
+    }
 
     // `Authenticate` has no peer form, so credentials stay on the origin.
     ClientRequest {
@@ -116,6 +135,8 @@ variants! {
         22 ConsumerStats { request_id, outcome },
         23 Service(event),
         24 Offsets(response),
+        25 Stored(delivery),
+        26 DispatchThrottled(delay),
     }
     ServiceRequest { 1 Attach { service, hello, is_forwarded, client_id }, 2 Input(input), }
     ServiceInput { 1 Data(bytes), 2 Written(bytes), 3 Interrupted, 4 CredentialsRevoked, }
@@ -140,7 +161,7 @@ variants! {
     InternalIdentity { 1 Worker, 2 Function(function), 3 Service(namespace), 4 User(user), }
     KeyOrder { 1 Strict, 2 Relaxed, }
     KeySharedMode { 1 AutoSplit, 2 Sticky(ranges), }
-    OffsetQuery { 1 Offset(offset), }
+    OffsetQuery { 1 Offset(offset), 2 Bounds, }
     Redirected { 1 Producer(id), 2 Consumer(id), }
     StartAt { 1 Earliest, 2 Latest, 3 Position(position), 4 After(position), 5 Time(time_ms), }
     SubType { 1 Exclusive, 2 Shared, 3 Failover, 4 KeyShared, }
@@ -181,7 +202,15 @@ records! {
     ProducerReady { request_id, name, last_sequence_id, schema_version, topic_epoch }
     OwnedDelivery { consumer_id, position, partition, redeliveries, ack_set, origin, body }
     MessageIdView { position, partition, batch_index }
+    StoredDelivery { consumer_id, position, data, permits, redeliveries, live, log_start, is_compacted }
+    LeaderEpochs { current, region, sync_points }
+    Reference { id, position, length, checksum, source }
+    EntrySource { is_released, key }
+    KeyParams { version, salt }
 }
+
+/// What a remote client needs of [`Offsets`]. Version 1 lacks the second part, which ends the record of the response.
+type PeerOffsets = ((LogBounds, Option<Position>), Option<(u64, LeaderEpochs)>);
 
 converted! {
     EntryFormat as u8: |format| format.number(), |number| Some(EntryFormat::from_number(number));
@@ -190,12 +219,17 @@ converted! {
     // No remote client reads more than the backlog.
     ConsumerReport as u64: |report| report.backlog,
         |backlog| Some(ConsumerReport { stats: Default::default(), sub_type: "", expired_rate: 0.0, backlog });
-    // A remote client only searches for an offset.
-    Offsets as (LogBounds, Option<Position>): |offsets| (offsets.bounds, offsets.start_after),
-        |(bounds, start_after)| {
-            let (producers, found, epochs) = Default::default();
-            Some(Offsets { bounds, durable_end: bounds.end, producers, start_after, found, epochs })
+    Offsets as PeerOffsets: |own| ((own.bounds, own.start_after), Some((own.durable_end, own.epochs.clone()))),
+        |((bounds, start_after), added)| {
+            let (durable_end, epochs) = added.unwrap_or_else(|| (bounds.end, LeaderEpochs::default()));
+            Some(Offsets { bounds, durable_end, producers: Vec::new(), start_after, found: None, epochs })
         };
+    EntryData as ((Bytes, Bytes), u32): |data| ((data.head.clone(), data.body.clone()), data.checksum()),
+        |((head, body), checksum)| Some(EntryData::with_checksum(head, body, checksum));
+    Duration as u64: |time| u64::try_from(time.as_micros()).unwrap_or(u64::MAX), |us| Some(Duration::from_micros(us));
+    RegionId as u8: |region| region.0, |number| Some(RegionId(number));
+    KeyVersion as u32: |version| version.0, |number| Some(KeyVersion(number));
+    TopicName as String: ToString::to_string, |text| TopicName::parse(&text).ok();
     RelayTarget as u64: |target| target.node().0, |number| RelayTarget::new(NodeId(number));
     Position as (u64, i64): |at| (at.ledger.0, at.entry.0),
         |(ledger, entry)| Some(Position { ledger: LedgerId(ledger), entry: EntryId(entry) });

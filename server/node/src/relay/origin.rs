@@ -11,10 +11,12 @@
 use super::effect::RelayEffect;
 use super::link::Links;
 use super::message::{self, REQUEST_WINDOW_BYTES, ToOrigin, ToOwner};
+use super::references::HeldEvents;
 use api::io::ConnId;
 use api::remote::{AuthenticatedClient, RemoteEvent, RemoteId};
 use api::request::ClientRequest;
 use base::{Effects, NodeId};
+use bytes::Bytes;
 use context::tenant_memory::GRAIN_BYTES;
 use std::collections::BTreeMap;
 
@@ -31,6 +33,7 @@ struct Session {
     consumed: u64,
     /// The reason, once this node has closed the session.
     closing: Option<&'static str>,
+    held: HeldEvents,
 }
 
 impl Session {
@@ -73,7 +76,7 @@ impl OriginSessions {
         links: &mut Links,
         fx: &mut Effects<RelayEffect>,
     ) {
-        let mut session = Session { owner, uncredited: 0, consumed: 0, closing: None };
+        let mut session = Session { owner, uncredited: 0, consumed: 0, closing: None, held: HeldEvents::default() };
         session.send(id, &ToOwner::Open(Box::new(client)), links, fx);
         assert!(self.0.insert(id, session).is_none(), "a protocol never reuses the index of {id:?}");
     }
@@ -122,9 +125,33 @@ impl OriginSessions {
                 fx.push(RelayEffect::client(id, RemoteEvent::Ended(reason)));
             }
             _ if session.closing.is_some() => (),
+            Ok(ToOrigin::Referenced { event, reference }) => {
+                session.held.push(event, Some(reference.id));
+                fx.push(RelayEffect::Read(id, *reference));
+            }
+            Ok(ToOrigin::Body { reference, body }) => self.handle_body(id, reference, Some(body), links, fx),
+            Ok(ToOrigin::Event(event)) if !session.held.is_empty() => session.held.push(event, None),
             Ok(ToOrigin::Event(event)) => fx.push(RelayEffect::client(id, RemoteEvent::Event(event))),
             Ok(ToOrigin::Credit(bytes)) => session.set_uncredited(id, session.uncredited.saturating_sub(bytes), fx),
             Err(error) => session.close(id, error.reason(), links, fx),
+        }
+    }
+
+    pub(super) fn handle_body(
+        &mut self,
+        id: RemoteId,
+        reference: u64,
+        body: Option<Bytes>,
+        links: &mut Links,
+        fx: &mut Effects<RelayEffect>,
+    ) {
+        let Some(session) = self.open_session(id) else { return };
+        let Some(body) = body else {
+            session.send(id, &ToOwner::GetBody(reference), links, fx);
+            return;
+        };
+        for event in session.held.fill(reference, body) {
+            fx.push(RelayEffect::client(id, RemoteEvent::Event(event)));
         }
     }
 

@@ -11,10 +11,13 @@
 use super::effect::{RelayEffect, RelayOutput};
 use super::link::Links;
 use super::message::{self, REQUEST_WINDOW_BYTES, ToOrigin, ToOwner};
+use super::references::RetainedBodies;
+use api::client::{CLIENT_ZONE, ConsumerKey};
 use api::io::{ClientEffect, ClientInput, ConnId};
 use api::remote::RemoteId;
 use api::request::ClientRequest;
-use base::{Effects, NodeId};
+use base::{Effects, Mono, NodeId, Position};
+use broker::EntrySource;
 use std::collections::{BTreeMap, VecDeque};
 
 /// Connection ids from here on are remote sessions; listeners count up from 1.
@@ -41,6 +44,7 @@ struct Session {
     /// Bytes that the client has consumed, and that the broker has not been told of yet.
     consumed: u64,
     is_scheduled: bool,
+    bodies: RetainedBodies,
 }
 
 impl Session {
@@ -62,7 +66,14 @@ pub(super) struct OwnerSessions {
 }
 
 impl OwnerSessions {
-    pub(super) fn receive(&mut self, origin: NodeId, content: &[u8], links: &mut Links, fx: &mut Effects<RelayEffect>) {
+    pub(super) fn receive(
+        &mut self,
+        now: Mono,
+        origin: NodeId,
+        content: &[u8],
+        links: &mut Links,
+        fx: &mut Effects<RelayEffect>,
+    ) {
         let Some((id, message)) = message::decode(content) else { return };
         let Some(&conn) = self.conns.get(&(origin, id)) else {
             let reason = match message {
@@ -70,7 +81,7 @@ impl OwnerSessions {
                     let conn = self.insert(origin, id);
                     return fx.push(RelayEffect::Broker(ClientInput::RelayedClientOpened { conn, client }));
                 }
-                Ok(ToOwner::Request(_) | ToOwner::Consumed(_)) => return,
+                Ok(ToOwner::Request(_) | ToOwner::Consumed(_) | ToOwner::GetBody(_)) => return,
                 Ok(ToOwner::Close) => "the session is closed",
                 Err(error) => error.reason(),
             };
@@ -80,9 +91,23 @@ impl OwnerSessions {
         };
         let Some(session) = self.by_conn.get_mut(&conn) else { return };
         match message {
-            Ok(ToOwner::Request(request)) => session.held.push_back((request, content.len() as u64)),
+            Ok(ToOwner::Request(request)) => {
+                if let ClientRequest::Subscribe(subscribe) = &request {
+                    session.bodies.is_enabled |= subscribe.metadata.contains_key(CLIENT_ZONE);
+                }
+                session.held.push_back((request, content.len() as u64));
+            }
             Ok(ToOwner::Close) => session.is_closing = true,
-            Ok(ToOwner::Consumed(bytes)) => session.consumed = session.consumed.saturating_add(bytes),
+            Ok(ToOwner::Consumed(bytes)) => {
+                session.bodies.record_consumed(bytes);
+                session.consumed = session.consumed.saturating_add(bytes);
+            }
+            Ok(ToOwner::GetBody(reference)) => {
+                return match session.bodies.fall_back(now, reference) {
+                    Some(body) => self.send(conn, &ToOrigin::Body { reference, body }, links, fx),
+                    None => self.close(conn, "a message was requested after it was consumed", links, fx),
+                };
+            }
             Ok(ToOwner::Open(_)) => return self.close(conn, "the session was opened twice", links, fx),
             Err(error) => return self.close(conn, error.reason(), links, fx),
         }
@@ -93,9 +118,11 @@ impl OwnerSessions {
         let conn = ConnId(FIRST_CONN + self.opened);
         self.opened += 1;
         self.conns.insert((origin, id), conn);
-        let (is_paused, is_closing, is_scheduled, held) = Default::default();
-        self.by_conn
-            .insert(conn, Session { origin, id, is_paused, held, is_closing, credit: 0, consumed: 0, is_scheduled });
+        let (is_paused, is_closing, is_scheduled, held, bodies) = Default::default();
+        self.by_conn.insert(
+            conn,
+            Session { origin, id, is_paused, held, is_closing, credit: 0, consumed: 0, is_scheduled, bodies },
+        );
         conn
     }
 
@@ -121,9 +148,24 @@ impl OwnerSessions {
         }
     }
 
-    pub(super) fn handle_broker(&mut self, effect: ClientEffect, links: &mut Links, fx: &mut Effects<RelayEffect>) {
+    pub(super) fn handle_broker(
+        &mut self,
+        now: Mono,
+        effect: ClientEffect,
+        locate: impl FnOnce(NodeId, ConsumerKey, Position) -> Option<EntrySource>,
+        links: &mut Links,
+        fx: &mut Effects<RelayEffect>,
+    ) {
         match effect {
-            ClientEffect::Emit { conn, event } => self.send(conn, &ToOrigin::Event(event), links, fx),
+            ClientEffect::Emit { conn, mut event } => {
+                let Some(Session { origin, bodies, .. }) = self.by_conn.get_mut(&conn) else { return };
+                let locate = |consumer_id, position| locate(*origin, ConsumerKey { conn, consumer_id }, position);
+                let message = match bodies.take_body(now, &mut event, locate) {
+                    Some(reference) => ToOrigin::Referenced { event, reference: Box::new(reference) },
+                    None => ToOrigin::Event(event),
+                };
+                self.send(conn, &message, links, fx);
+            }
             ClientEffect::Close { conn, reason } => self.close(conn, &reason, links, fx),
             ClientEffect::PauseReads { conn } | ClientEffect::ResumeReads { conn } => {
                 if let Some(session) = self.by_conn.get_mut(&conn) {

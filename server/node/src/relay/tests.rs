@@ -2,12 +2,13 @@
 
 mod brokers;
 mod messages;
+mod references;
 
 use super::link::{HEARTBEAT_INTERVAL, SILENCE_MAX, WINDOW_BYTES};
 use super::message::{MESSAGE_BYTES_MAX, REQUEST_WINDOW_BYTES};
 use super::origin::UNCREDITED_BYTES_MAX;
 use super::owner::TURN_REQUESTS;
-use super::{RELAY_VERSION, Relay, RelayEffect, RelayInput, RelayOutput, is_relayed};
+use super::{RELAY_VERSION, Reference, Relay, RelayEffect, RelayInput, RelayOutput, is_relayed};
 use api::client::ConnInfo;
 use api::event::{ClientEvent, OwnedDelivery};
 use api::io::{ClientEffect, ClientInput, ConnId};
@@ -73,13 +74,15 @@ struct Pair {
     events: Vec<(RemoteId, RemoteEvent)>,
     /// The owner's sessions that wait for a turn; `None` if they are served at once.
     ready: Option<Vec<ConnId>>,
+    /// The bodies that the origin has to read.
+    reads: Vec<Reference>,
 }
 
 impl Pair {
     fn new() -> Self {
         let (relays, identity) = ([Relay::new(1), Relay::new(1)], Some(client("app")));
         let (frames, inputs, events) = Default::default();
-        let mut pair = Self { now: Mono(0), relays, identity, frames, inputs, events, ready: None };
+        let mut pair = Self { now: Mono(0), relays, identity, frames, inputs, events, ready: None, reads: Vec::new() };
         pair.input(ORIGIN, RelayInput::PeerUp { node: OWNER, version: RELAY_VERSION });
         pair
     }
@@ -89,6 +92,7 @@ impl Pair {
         act(&mut self.relays[node.0 as usize], &mut fx);
         for effect in fx.drain() {
             match effect {
+                RelayEffect::Read(_, reference) => self.reads.push(reference),
                 RelayEffect::Broker(input) => self.inputs.push(input),
                 RelayEffect::Output(RelayOutput::Client { id, event }) => self.events.push((id, event)),
                 RelayEffect::Output(RelayOutput::Ready { conn }) => match &mut self.ready {
@@ -116,7 +120,8 @@ impl Pair {
     }
 
     fn broker(&mut self, effect: ClientEffect) {
-        self.on(OWNER, |relay, fx| relay.handle_broker(effect, fx));
+        let now = self.now;
+        self.on(OWNER, |relay, fx| relay.handle_broker(now, effect, |_, _, _| Some(Default::default()), fx));
     }
 
     fn deliver(&mut self) {

@@ -5,6 +5,7 @@
 //!   incarnations, and a slow bookie may respond to the previous one.
 
 use super::{Node, Output};
+use crate::zone_reader::ZoneReadResponse;
 use api::io::BrokerInput;
 use base::{Effects, LedgerId, NodeId, Now, OwnerId, RequestId};
 use bookie::{DiskSetEffect, LedgerExistence};
@@ -50,7 +51,7 @@ impl Node {
     }
 
     pub(super) fn route_bookie_responses(&mut self, now: Now, mut responses: Vec<(NodeId, BookieResponse)>) {
-        let others = [Component::Auditor.id(), Component::Uploader.id()];
+        let others = [Component::Auditor.id(), Component::Uploader.id(), Component::ZoneReader.id()];
         for (from, response) in responses.extract_if(.., |(_, response)| others.contains(&response.id().owner)) {
             self.route_bookie_response(now, from, response);
         }
@@ -68,12 +69,16 @@ impl Node {
         self.broker.set_audit(self.auditor.stats());
     }
 
-    /// Routes a response to the auditor, the uploader or the broker.
+    /// Routes a response to the auditor, the uploader, the zone reader or the broker.
     pub(super) fn route_bookie_response(&mut self, now: Now, from: NodeId, response: BookieResponse) {
         if response.id().owner == Component::Auditor.id() {
             self.audit(|auditor, view, fx| auditor.handle_bookie(now, from, response, view, fx));
         } else if response.id().owner == Component::Uploader.id() {
             self.with_uploader(|uploader, fx| uploader.handle_bookie(now, from, response, fx));
+        } else if response.id().owner == Component::ZoneReader.id() {
+            if let BookieResponse::Read { id, outcome, .. } = response {
+                self.handle_zone_read(now, id, ZoneReadResponse::Bookie(outcome));
+            }
         } else {
             self.complete_read(&response);
             self.send_to_broker(now, BrokerInput::Bookie { from, response });

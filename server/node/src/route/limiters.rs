@@ -2,6 +2,7 @@
 
 use super::{Node, Output};
 use crate::fair_limiter::{FairLimiter, Ticket};
+use api::io::ConnId;
 use base::{Mono, NodeId, Now, RequestId, earliest};
 use meta_api::MetaRequest;
 use std::time::Duration;
@@ -47,6 +48,27 @@ impl Node {
                 self.send_to_bookie(now, to, request, out);
             }
         } else {
+            self.send_to_bookie(now, to, request, out);
+        }
+    }
+
+    /// Sends a read that counts for the tenant of a connection.
+    pub(super) fn schedule_client_read(
+        &mut self,
+        now: Now,
+        conn: ConnId,
+        to: NodeId,
+        request: BookieRequest,
+        out: &mut Vec<Output>,
+    ) {
+        let admitted = match request {
+            BookieRequest::Read { id, bytes_max, .. } if !to.is_journal() && self.broker.is_shared(now.mono) => {
+                let (share, cost) = (self.broker.share_of_connection(conn), bytes_max.max(READ_BYTES_MIN).into());
+                self.limiters.reads.admit(share, Ticket { id, cost, since: now.mono, request: (to, request) })
+            }
+            _ => Some((to, request)),
+        };
+        if let Some((to, request)) = admitted {
             self.send_to_bookie(now, to, request, out);
         }
     }

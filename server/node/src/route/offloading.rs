@@ -1,6 +1,7 @@
 //! Routing of tiered storage, between the topics' logs, the uploader, the collector and the object store.
 
 use super::{Node, Output, Step};
+use crate::zone_reader::ZoneReadResponse;
 use api::io::BrokerInput;
 use base::{Effects, Now, RequestId};
 use context::owners::Component;
@@ -55,6 +56,7 @@ impl Node {
             Some(Component::Journals) => super::journals::with(self, |journals| journals.handle_store(now, id, result)),
             Some(Component::Collector) => self.collector.handle_store(now, id, result),
             Some(Component::Admin) => self.with_admin(|admin, core, fx| admin.handle_store(now, id, result, core, fx)),
+            Some(Component::ZoneReader) => self.handle_zone_read(now, id, ZoneReadResponse::Store(result)),
             _ => {
                 self.send_to_broker(now, BrokerInput::Offload { id, result: result.and_then(StoreResponse::into_read) })
             }

@@ -2,9 +2,12 @@
 
 use super::{Node, Output, Step};
 use crate::client_zones::ZoneTraffic;
-use crate::relay::{Relay, RelayEffect, is_relayed};
+use crate::relay::{Relay, RelayEffect, RelayInput, is_relayed};
+use api::client::CLIENT_ZONE;
 use api::event::ClientEvent;
 use api::io::{BrokerInput, ClientEffect, ClientInput};
+use api::remote::RemoteInput;
+use api::request::ClientRequest;
 use base::{Effects, Now};
 use broker::Broker;
 
@@ -28,9 +31,28 @@ impl Node {
         self.send_to_broker(now, BrokerInput::Client(input));
     }
 
-    pub(super) fn route_client(&mut self, mut effect: ClientEffect, out: &mut Vec<Output>) {
+    pub(super) fn handle_relay(&mut self, now: Now, mut input: RelayInput) {
+        // The owner does not know the client's listener.
+        if let RelayInput::Client { id, input: RemoteInput::Request(ClientRequest::Subscribe(request)) } = &mut input
+            && let Some(zone) = self.client_zones.zone_of(id.conn)
+        {
+            request.metadata.insert(CLIENT_ZONE.to_owned(), zone.to_owned());
+        }
+        self.with_relay(|relay, broker, fx| {
+            relay.handle(now.mono, input, |conn| broker.authenticated_client(conn), fx)
+        });
+    }
+
+    pub(super) fn route_client(&mut self, now: Now, mut effect: ClientEffect, out: &mut Vec<Output>) {
         if is_relayed(effect.conn()) {
-            return self.with_relay(|relay, _, fx| relay.handle_broker(effect, fx));
+            return self.with_relay(|relay, broker, fx| {
+                let core = broker.core();
+                let locate = |origin, consumer, position| {
+                    let crosses_zones = core.zone_of(origin)? != core.zone_of(core.options.node)?;
+                    crosses_zones.then(|| broker.entry_source(consumer, position))?
+                };
+                relay.handle_broker(now.mono, effect, locate, fx);
+            });
         }
         // The broker knows the owner, and the relay knows its version.
         if let ClientEffect::Emit { event: ClientEvent::Lookup { outcome: Ok(owner), .. }, .. } = &mut effect {
@@ -47,6 +69,7 @@ impl Node {
     pub(super) fn route_relay(&mut self, now: Now, effect: RelayEffect, out: &mut Vec<Output>) {
         match effect {
             RelayEffect::Broker(input) => self.send_to_broker(now, BrokerInput::Client(input)),
+            RelayEffect::Read(session, reference) => self.zone_reader.read(now.mono, session, reference),
             RelayEffect::Output(output) => out.push(Output::Relay(output)),
         }
     }

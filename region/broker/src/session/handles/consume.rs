@@ -76,7 +76,7 @@ pub(crate) struct Consumers {
 }
 
 impl Consumers {
-    pub(super) fn get(&self, conn: ConnId, consumer_id: u64) -> Option<&ConsumerHandle> {
+    pub(crate) fn get(&self, conn: ConnId, consumer_id: u64) -> Option<&ConsumerHandle> {
         self.by_conn.get(&conn)?.open.get(&consumer_id)
     }
 

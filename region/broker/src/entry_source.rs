@@ -1,0 +1,32 @@
+//! What another node needs to know to read a delivered entry from storage itself (ADR 0057).
+
+use crate::broker::Broker;
+use api::client::ConsumerKey;
+use base::{Position, TopicName};
+use crypt::KeyParams;
+
+/// How the ledger of an entry is stored. Contains no secret.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct EntrySource {
+    /// The ledger is offloaded, and no longer on bookies or in a journal.
+    pub is_released: bool,
+    /// For an encrypted ledger, what its key is derived from.
+    pub key: Option<(TopicName, KeyParams)>,
+}
+
+impl Broker {
+    /// `None` unless the log of the consumer's topic has this position.
+    pub fn entry_source(&self, consumer: ConsumerKey, position: Position) -> Option<EntrySource> {
+        let handle = self.clients.handles.consumers.get(consumer.conn, consumer.consumer_id)?;
+        let log = self.topics.by_slot.get(&handle.slot)?.path.log.ledger();
+        let record = log.chain().contains(position).then(|| log.store().record())?;
+        let params = match record.ledgers.binary_search_by_key(&position.ledger, |ledger| ledger.id) {
+            Ok(index) => record.ledgers[index].key,
+            // The ledger is in a page of the record, and may have a key there.
+            Err(_) if self.core.keyring.tenant(handle.topic.tenant()).is_some() => return None,
+            Err(_) => None,
+        };
+        let key = params.map(|params| (handle.topic.clone(), params));
+        Some(EntrySource { is_released: position.ledger <= record.offloaded().released, key })
+    }
+}
