@@ -10,7 +10,7 @@ use crate::frame::{Header, Request, Response};
 use crate::produce::{Producers, Receipt};
 use crate::scope::Scope;
 use crate::share::{self, ShareSession};
-use crate::task::{Effect, Output, Reply, Task, Tasks};
+use crate::task::{Effect, LOCAL, Output, Reply, Task, Tasks};
 use crate::transactions::{self, listing};
 use crate::{acls, apis, commits, configs, epochs, groups, metadata, offsets, records, scram_users, topics};
 use crate::{log_dirs, placement, quorum, reassignments};
@@ -26,7 +26,7 @@ pub(crate) struct Dispatcher {
     message_bytes_max: u32,
     rng: Rng,
     producers: Producers,
-    fetcher: Fetcher,
+    pub fetcher: Fetcher,
     pub share: ShareSession,
     /// The request in progress, unless it is a Produce or Fetch.
     tasks: Tasks<Response>,
@@ -121,7 +121,7 @@ impl Dispatcher {
             ClientEvent::ConsumerClosed { consumer_id } if self.share.owns(consumer_id) => {
                 self.share.remove(consumer_id, out)
             }
-            ClientEvent::Stored(delivery) => self.fetcher.handle_delivery(now, delivery, bytes, out),
+            ClientEvent::Stored(delivery) => self.fetcher.handle_delivery(now, LOCAL, delivery, bytes, out),
             ClientEvent::ConsumerClosed { consumer_id } => self.fetcher.remove(consumer_id, out),
             ClientEvent::OffsetReceipt { producer_id, offset, append_ms } => {
                 self.producers.handle_outcome(producer_id, Ok(Receipt { offset, append_ms }))

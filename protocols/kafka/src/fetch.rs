@@ -11,21 +11,23 @@ mod reader;
 mod response;
 mod session;
 mod turns;
+mod zones;
 
 use crate::errors::Error;
 use crate::frame::{Header, Response};
 use crate::scope::{Scope, is_name_byte};
-use crate::task::{Effect, Output, Tasks};
+use crate::task::{Effect, LOCAL, Output, Task, Tasks};
 use crate::throttle::ThrottleTime;
 use api::offsets::{LogBounds, StoredDelivery};
-use base::{FixedMap, Mono, earliest};
+use base::{FixedMap, Mono, NodeId, earliest};
 use bytes::Bytes;
 use kafka_protocol::ResponseError as Code;
 use kafka_protocol::messages::FetchRequest;
-use reader::{Reader, Refreshed};
+use reader::{Reader, ReaderSpec, Refreshed};
 use response::{FetchResponse, Fetched, Parts};
 use session::{FetchSession, Wanted};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 /// Read ahead for all partitions together; less than the connection's window.
@@ -44,13 +46,20 @@ const EMPTY_BATCH_VERSION: i16 = 11;
 const NAME_BYTES_MAX: usize = 128;
 
 pub(crate) enum Finished {
-    Opened(u64, Result<Reader, Error>),
+    /// The reader is to be opened on this owner in another zone.
+    Remote(ReaderSpec, NodeId),
+    /// The broker in the client's zone that is to serve this reader's partition.
+    ReadReplica(u64, Option<i32>),
+    /// With the read replica.
+    Opened(u64, Result<Box<Reader>, Error>, Option<i32>),
     Refreshed(u64, Option<Refreshed>),
 }
 
 enum State {
     Opening,
     Open(Box<Reader>),
+    /// Until the response has named this broker.
+    Redirected(i32, LogBounds),
     /// Until the response has reported it.
     Failed(Error),
 }
@@ -60,6 +69,10 @@ struct Partition {
     index: i32,
     state: State,
     used_at: Mono,
+    /// The session of its reader.
+    session: usize,
+    /// When a read replica was last looked for.
+    located_at: Mono,
 }
 
 /// The request in progress.
@@ -91,6 +104,12 @@ pub(crate) struct Fetcher {
     turn_deadline: Option<Mono>,
     /// New readers wait for turns, which start once all are open.
     has_new_turns: bool,
+    /// The zone that the client has named, which the region may not have.
+    zone: Option<Arc<str>>,
+    /// The index of the remote session on each owner.
+    remotes: BTreeMap<NodeId, usize>,
+    /// When partitions were redirected, by topic and index.
+    redirected_at: BTreeMap<(String, i32), Mono>,
 }
 
 impl Fetcher {
@@ -123,6 +142,7 @@ impl Fetcher {
             // Clients check topic names themselves, and a long one must not be copied for each partition.
             scope.topic(&topic.topic).map_err(|error| error.text)?;
         }
+        self.set_zone(header.version, &request.rack_id, scope);
         let mut session = std::mem::take(&mut self.session);
         let refusal = session.update(request, self.tag.wrapping_add(out.next_id())).err();
         if refusal.is_none() {
@@ -153,8 +173,13 @@ impl Fetcher {
             {
                 *used_at = now;
                 if let Some(check) = reader.check_start(now) {
-                    self.tasks.start(check.map(move |refreshed| Finished::Refreshed(id, refreshed.ok())), out);
+                    let check = check.map(move |refreshed| Finished::Refreshed(id, refreshed.ok()));
+                    self.tasks.start_on(reader.session, check, out);
                 }
+                self.locate_again(now, id, scope, out);
+                return id;
+            }
+            if self.by_id.get(&id).is_some_and(|partition| partition.is_redirected_at(offset)) {
                 return id;
             }
             self.remove(id, out);
@@ -163,9 +188,26 @@ impl Fetcher {
         let prefix = client_id.iter().take(NAME_BYTES_MAX).filter(|byte| is_name_byte(**byte));
         let name = format!("{}-{:x}-{id}", String::from_iter(prefix.map(|byte| char::from(*byte))), self.tag);
         self.ids.entry(topic.to_owned()).or_default().insert(index, id);
-        self.by_id.insert(id, Partition { topic: topic.to_owned(), index, state: State::Opening, used_at: now });
-        let opened = Reader::open(scope, (topic, index), offset, id, name);
-        self.tasks.start(opened.map(move |opened| Finished::Opened(id, opened)), out);
+        self.by_id.insert(
+            id,
+            Partition {
+                topic: topic.to_owned(),
+                index,
+                state: State::Opening,
+                used_at: now,
+                session: LOCAL,
+                located_at: now,
+            },
+        );
+        let zoned = self.zone.clone().map(|zone| (scope.clone(), zone));
+        let opened = scope.log(topic, index).then(move |log| {
+            match (log.map(|log| ReaderSpec { id, name, log, offset, zone: None }), zoned) {
+                (Ok(spec), Some((scope, zone))) => zones::open(&scope, zone, index, spec),
+                (Ok(spec), None) => Reader::open(spec, LOCAL).map(move |opened| Finished::Opened(id, opened, None)),
+                (Err(error), _) => Task::Done(Finished::Opened(id, Err(error), None)),
+            }
+        });
+        self.tasks.start(opened, out);
         id
     }
 
@@ -185,9 +227,16 @@ impl Fetcher {
     }
 
     /// `bytes` is its charge in the window.
-    pub(crate) fn handle_delivery(&mut self, now: Mono, delivery: Box<StoredDelivery>, bytes: u64, out: &mut Output) {
+    pub(crate) fn handle_delivery(
+        &mut self,
+        now: Mono,
+        session: usize,
+        delivery: Box<StoredDelivery>,
+        bytes: u64,
+        out: &mut Output,
+    ) {
         let share = self.share();
-        let Some(reader) = self.reader(delivery.consumer_id) else { return out.effects.push(Effect::Consumed(bytes)) };
+        let Some(reader) = self.reader(delivery.consumer_id) else { return out.consumed_on(session, bytes) };
         reader.push(now, delivery, bytes, out); // I1
         reader.read_ahead(share, out);
     }
@@ -202,14 +251,25 @@ impl Fetcher {
                         reader.handle_refreshed(now, refreshed);
                     }
                 }
-                Finished::Opened(id, opened) => match (self.by_id.get_mut(&id), opened) {
+                Finished::Remote(spec, owner) => self.open_remote(spec, owner, out),
+                Finished::ReadReplica(id, replica) => {
+                    if let Some((replica, bounds)) = replica.zip(self.reader(id).map(|reader| reader.watermarks(false)))
+                    {
+                        self.redirect(now, id, replica, bounds, out);
+                    }
+                }
+                Finished::Opened(id, Ok(reader), Some(replica)) if self.may_redirect(now, id) => {
+                    self.redirect(now, id, replica, reader.watermarks(false), out);
+                    reader.close(out);
+                }
+                Finished::Opened(id, opened, _) => match (self.by_id.get_mut(&id), opened) {
                     (Some(partition), Ok(mut reader)) => {
                         reader.start(now, share, out);
                         self.has_new_turns |= reader.may_wait;
                         if let Some(waiting) = self.waiting.as_mut().filter(|_| reader.is_behind()) {
                             waiting.fill_deadline = Some(now + FILL_TIME);
                         }
-                        partition.state = State::Open(Box::new(reader));
+                        partition.state = State::Open(reader);
                     }
                     (Some(partition), Err(error)) => partition.state = State::Failed(error),
                     (None, Ok(reader)) => reader.close(out),
@@ -219,6 +279,7 @@ impl Fetcher {
         }
         if self.sweep_at.is_some_and(|at| at <= now) {
             self.remove_unnamed(|partition| now.since(partition.used_at) >= IDLE_MAX, out);
+            self.redirected_at.retain(|_, at| now.since(*at) < zones::REDIRECT_INTERVAL);
             self.sweep_at = (!self.by_id.is_empty()).then_some(now + IDLE_MAX);
         }
     }
@@ -258,7 +319,7 @@ impl Fetcher {
                     return None; // I3
                 }
                 Some(State::Open(reader)) => available += reader.buffered_bytes + u64::from(reader.has_data()),
-                Some(State::Failed(_)) | None => is_due = true,
+                Some(State::Failed(_) | State::Redirected(..)) | None => is_due = true,
             }
         }
         if std::mem::take(&mut self.has_new_turns) {
@@ -293,8 +354,9 @@ impl Fetcher {
             });
             let (bounds, bytes) =
                 outcome.as_ref().map_or((None, 0), |(bounds, records)| (Some(*bounds), records.len()));
-            if bytes > 0 || bounds.is_none() || bounds != wanted.reported {
-                partitions.push(Fetched { topic: wanted.topic.clone(), index: wanted.index, outcome });
+            let read_replica = self.take_redirect(wanted.reader, out);
+            if bytes > 0 || bounds.is_none() || read_replica.is_some() || bounds != wanted.reported {
+                partitions.push(Fetched { topic: wanted.topic.clone(), index: wanted.index, outcome, read_replica });
             }
             (total, wanted.reported) = (total + bytes, bounds);
             if bytes > 0 { &mut served } else { &mut self.session.wanted }.push(wanted);
@@ -318,13 +380,15 @@ impl Fetcher {
         let (share, partitions) = (self.share(), self.by_id.len());
         let reader = match self.by_id.get_mut(&id).map(|partition| &mut partition.state) {
             Some(State::Open(reader)) => reader,
+            Some(State::Redirected(_, bounds)) => return Ok((*bounds, Parts::default())),
             Some(State::Failed(error)) => return Err(error.clone()),
             Some(State::Opening) | None => return Err(Error::new(Code::NotLeaderOrFollower, "")),
         };
         let records = reader.take(room, is_first, out)?;
         reader.read_ahead(share, out);
         if let Some(refresh) = reader.refresh(now, partitions) {
-            self.tasks.start(refresh.map(move |refreshed| Finished::Refreshed(id, refreshed.ok())), out);
+            let refresh = refresh.map(move |refreshed| Finished::Refreshed(id, refreshed.ok()));
+            self.tasks.start_on(reader.session, refresh, out);
         }
         Ok((reader.watermarks(waiting.reads_uncommitted), records))
     }

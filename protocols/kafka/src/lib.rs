@@ -61,4 +61,4 @@ mod transactions;
 pub use forwarded::{ForwardedAck, ShareSessionKey};
 pub use login::{DEFAULT_NAMESPACE, Login};
 pub use session::{Connection, IDLE, Session};
-pub use task::{AdminMethod, AdminReply, AdminRequest, Effect};
+pub use task::{AdminMethod, AdminReply, AdminRequest, Effect, LOCAL};

@@ -1,6 +1,6 @@
 //! Metadata, DescribeCluster and FindCoordinator: the nodes, and which of them owns a partition or the groups.
 //!
-//! Storage replicates ledgers, not partitions, so only the number of a partition's replicas has a meaning (`replicas`).
+//! Storage replicates ledgers, not partitions, so only the number and the zones of a partition's replicas have a meaning (`replicas`).
 
 use crate::errors::{self, Error};
 use crate::replicas;
@@ -35,7 +35,7 @@ const TRANSACTION_KEY: i8 = 1;
 
 /// The nodes that have a Kafka port of the kind that the client uses.
 #[derive(Default)]
-struct Cluster {
+pub(crate) struct Cluster {
     id: StrBytes,
     /// This node, or in a standby region any node of the primary.
     own: BrokerId,
@@ -50,6 +50,7 @@ struct Cluster {
     /// From before the lookups, so that no former owner is named with its successor's epoch.
     owner_epochs: OwnerEpochs,
     brokers: Vec<(NodeAddresses, MetadataResponseBroker)>,
+    listener: Option<Arc<str>>,
 }
 
 /// Once clients can move between regions, ids differ by region: a client keeps its connection to an id whose address changes.
@@ -59,7 +60,7 @@ pub(crate) fn broker_id(region: RegionId, node: NodeId, list: &NodeList) -> Brok
 }
 
 impl Cluster {
-    fn load(scope: &Scope) -> Task<Arc<Self>> {
+    pub(crate) fn load(scope: &Scope) -> Task<Arc<Self>> {
         let scope = scope.clone();
         scope::nodes(scope.namespace.clone()).map(move |list| {
             let id = format!("meridian-{}-{}", scope.namespace.tenant(), scope.namespace.local()).into();
@@ -78,7 +79,17 @@ impl Cluster {
             });
             let remote = is_standby.then_some(list.owners);
             let (leader_epoch, owner_epochs) = (list.leader_epoch, list.owner_epochs);
-            Arc::new(Self { id, own, remote, extra, down, leader_epoch, owner_epochs, brokers })
+            Arc::new(Self {
+                id,
+                own,
+                remote,
+                extra,
+                down,
+                leader_epoch,
+                owner_epochs,
+                brokers,
+                listener: scope.listener.clone(),
+            })
         })
     }
 
@@ -104,8 +115,38 @@ impl Cluster {
             MetadataResponseBroker::default()
                 .with_node_id(broker_id(region, node.id, list))
                 .with_host(host.into())
-                .with_port(port),
+                .with_port(port)
+                .with_rack(node.zone.clone().map(Into::into)),
         )
+    }
+
+    fn zones(&self) -> Vec<replicas::Broker<'_>> {
+        self.brokers.iter().map(|(node, broker)| (broker.node_id, node.zone.as_deref())).collect()
+    }
+
+    fn node(&self, id: BrokerId) -> Option<&NodeAddresses> {
+        self.brokers.iter().find(|(_, broker)| broker.node_id == id).map(|(node, _)| node)
+    }
+
+    pub(crate) fn has_zone(&self, zone: &str) -> bool {
+        self.brokers.iter().any(|(node, _)| node.zone.as_deref() == Some(zone))
+    }
+
+    /// `None` also in a standby region.
+    pub(crate) fn own_zone(&self) -> Option<&str> {
+        self.node(self.own)?.zone.as_deref()
+    }
+
+    /// The broker to which this one, as the leader of a partition, redirects the clients of a zone.
+    pub(crate) fn read_replica(&self, zone: &str, index: i32) -> Option<i32> {
+        let follower = replicas::follower(self.own, index, &self.zones(), zone)?;
+        (self.own_zone().is_some() && self.node(follower)?.has_zone_reads).then_some(follower.0)
+    }
+
+    /// Whether this broker serves the partitions of that owner to the clients of its own zone.
+    pub(crate) fn can_follow(&self, owner: NodeId) -> bool {
+        let found = self.brokers.iter().find(|(node, _)| node.id == owner);
+        found.is_some_and(|(node, _)| node.has_zone_reads && node.zone.as_deref() != self.own_zone())
     }
 
     fn owner(&self, topic: &str, found: &LookupResult) -> Result<&MetadataResponseBroker, Error> {
@@ -231,9 +272,16 @@ fn partition(
         let response = MetadataResponsePartition::default().with_partition_index(index).with_leader_epoch(epoch);
         let owner = found.and_then(|found| Ok(cluster.owner(&log?, &found)?.node_id));
         // Also without a leader, because tools take another number of replicas for a change of the topic.
-        let brokers = cluster.brokers.iter().map(|(_, broker)| broker.node_id);
-        let nodes = replicas::nodes(*owner.as_ref().unwrap_or(&cluster.own), brokers, replicas.factor);
-        let (in_sync, response) = (nodes[..replicas.in_sync].to_vec(), response.with_replica_nodes(nodes));
+        let (leader, brokers) = (*owner.as_ref().unwrap_or(&cluster.own), cluster.zones());
+        let mut nodes = replicas::nodes(leader, index, &brokers, replicas.factor);
+        let mut in_sync = nodes[..replicas.in_sync].to_vec();
+        // Java's consumer fetches only from listed replicas, and a Metadata request names no rack.
+        let follower = cluster.listener.as_deref().and_then(|zone| replicas::follower(leader, index, &brokers, zone));
+        if let Some(follower) = follower.filter(|follower| !nodes.contains(follower)) {
+            nodes.push(follower);
+            in_sync.push(follower);
+        }
+        let response = response.with_replica_nodes(nodes);
         match owner {
             Ok(owner) => response.with_leader_id(owner).with_isr_nodes(in_sync),
             Err(_) => response.with_leader_id(NO_BROKER).with_error_code(Code::LeaderNotAvailable.code()),
@@ -244,7 +292,11 @@ fn partition(
 pub(crate) fn describe_cluster(scope: &Scope) -> Task<DescribeClusterResponse> {
     Cluster::load(scope).map(|cluster| {
         let brokers = cluster.brokers.iter().map(|(_, own)| {
-            DescribeClusterBroker::default().with_broker_id(own.node_id).with_host(own.host.clone()).with_port(own.port)
+            DescribeClusterBroker::default()
+                .with_broker_id(own.node_id)
+                .with_host(own.host.clone())
+                .with_port(own.port)
+                .with_rack(own.rack.clone())
         });
         DescribeClusterResponse::default()
             .with_cluster_id(cluster.id.clone())

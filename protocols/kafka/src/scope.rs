@@ -35,6 +35,8 @@ pub(crate) struct Scope {
     pub local: (Arc<str>, u16),
     pub peer_host: Arc<str>,
     pub is_tls: bool,
+    /// The advertised listener of its port, which may have the name of a zone.
+    pub listener: Option<Arc<str>>,
 }
 
 pub(crate) fn is_name_byte(byte: u8) -> bool {

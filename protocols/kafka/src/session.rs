@@ -85,6 +85,7 @@ enum Phase {
 /// The state of one Kafka connection. Call [`Self::advance`] after one or more inputs.
 pub struct Session {
     connection: Connection,
+    listener: Option<Arc<str>>,
     phase: Phase,
     input: BytesMut,
     coalescer: Coalescer,
@@ -101,7 +102,13 @@ impl fmt::Debug for Session {
 impl Session {
     pub fn new(now: Mono, connection: Connection) -> Self {
         let (input, out, idle_at) = (BytesMut::new(), Output::default(), now + FIRST_REQUEST_TIMEOUT);
-        Self { connection, phase: Phase::Start, input, coalescer: Coalescer::default(), out, idle_at }
+        Self { connection, listener: None, phase: Phase::Start, input, coalescer: Coalescer::default(), out, idle_at }
+    }
+
+    /// Sets the advertised listener that the connection's port belongs to.
+    #[must_use]
+    pub fn with_listener(self, listener: Option<Arc<str>>) -> Self {
+        Self { listener, ..self }
     }
 
     pub fn is_authenticated(&self) -> bool {
@@ -164,6 +171,18 @@ impl Session {
                 self.answer_login(reply, Err(text));
             }
             _ => (),
+        }
+    }
+
+    pub fn handle_remote_event(&mut self, now: Mono, session: usize, event: ClientEvent) {
+        if let Phase::Active(dispatcher) = &mut self.phase {
+            dispatcher.fetcher.handle_remote_event(now, session, event, &mut self.out);
+        }
+    }
+
+    pub fn handle_remote_ended(&mut self, session: usize) {
+        if let Phase::Active(dispatcher) = &mut self.phase {
+            dispatcher.fetcher.handle_remote_ended(session, &mut self.out);
         }
     }
 
@@ -375,7 +394,8 @@ impl Session {
         };
         credentials.namespace = Some(namespace.clone());
         let Connection { local, peer_host, is_tls, .. } = self.connection.clone();
-        let scope = Scope { namespace, authorization: authorization.map(Into::into), local, peer_host, is_tls };
+        let (authorization, listener) = (authorization.map(Into::into), self.listener.clone());
+        let scope = Scope { namespace, authorization, local, peer_host, is_tls, listener };
         if !matches!(self.phase, Phase::Sasl { mechanism: Mechanism::ScramFinal(_), .. }) {
             self.out.effects.push(Effect::Open);
         }

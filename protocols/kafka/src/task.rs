@@ -6,6 +6,7 @@
 use crate::forwarded::{ForwardedAck, ShareSessionKey};
 pub use api::admin_command::Method as AdminMethod;
 use api::event::ClientEvent;
+use api::remote::RemoteInput;
 use api::request::ClientRequest;
 use base::Effects;
 use bytes::Bytes;
@@ -13,6 +14,8 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 const CALLS_MAX: usize = 128;
+/// The index of a connection's session on its own node. Remote sessions have higher ones.
+pub const LOCAL: usize = 0;
 
 /// An action for the I/O layer.
 #[derive(Debug)]
@@ -20,6 +23,8 @@ pub enum Effect {
     /// Registers the connection with the node. Precedes every `Request`.
     Open,
     Request(ClientRequest),
+    /// For the remote session with this index, whose events go to `Session::handle_remote_event`.
+    Remote(usize, RemoteInput),
     /// The reply goes to `Session::handle_admin_reply`.
     Admin(u64, AdminRequest),
     /// Calls `Session::handle_timer` with this id after this time.
@@ -145,6 +150,8 @@ impl<T: Send + 'static, E: Send + 'static> Task<Result<T, E>> {
 }
 
 struct Running<T> {
+    /// The session that gets each [`Call::Node`].
+    session: usize,
     unsent: VecDeque<Call>,
     /// One slot for each call that was sent.
     replies: Vec<Option<Reply>>,
@@ -182,18 +189,42 @@ impl Output {
     pub(crate) fn request(&mut self, request: ClientRequest) {
         self.effects.push(Effect::Request(request));
     }
+
+    pub(crate) fn request_on(&mut self, session: usize, request: ClientRequest) {
+        match session {
+            LOCAL => self.request(request),
+            _ => self.effects.push(Effect::Remote(session, RemoteInput::Request(request))),
+        }
+    }
+
+    pub(crate) fn consumed_on(&mut self, session: usize, bytes: u64) {
+        self.effects.push(match session {
+            LOCAL => Effect::Consumed(bytes),
+            _ => Effect::Remote(session, RemoteInput::Consumed(bytes)),
+        });
+    }
 }
 
 impl<T> Tasks<T> {
     pub(crate) fn start(&mut self, task: Task<T>, out: &mut Output) {
+        self.start_on(LOCAL, task, out);
+    }
+
+    pub(crate) fn start_on(&mut self, session: usize, task: Task<T>, out: &mut Output) {
         match task {
             Task::Done(value) => self.finished.push_back(value),
             Task::Wait(calls, then) => {
                 let (id, missing) = (out.next_id(), calls.len());
-                self.running.insert(id, Running { unsent: calls.into(), replies: Vec::new(), missing, then });
+                self.running.insert(id, Running { session, unsent: calls.into(), replies: Vec::new(), missing, then });
                 (0..missing.min(CALLS_MAX)).for_each(|_| self.send_next(id, out)); // I1
             }
         }
+    }
+
+    /// Drops the tasks of a session that has ended.
+    pub(crate) fn cancel(&mut self, session: usize) {
+        self.running.retain(|_, task| task.session != session);
+        self.calls.retain(|_, (id, _)| self.running.contains_key(id));
     }
 
     pub(crate) fn awaits(&self, call_id: u64) -> bool {
@@ -208,7 +239,7 @@ impl<T> Tasks<T> {
         if task.missing > 0 {
             self.send_next(id, out);
         } else if let Some(task) = self.running.remove(&id) {
-            self.start((task.then)(task.replies.into_iter().flatten().collect()), out);
+            self.start_on(task.session, (task.then)(task.replies.into_iter().flatten().collect()), out);
         }
     }
 
@@ -222,6 +253,9 @@ impl<T> Tasks<T> {
             out.effects.push(Effect::Timer(call_id, time));
         }
         out.effects.push(match call {
+            Call::Node(request) if task.session != LOCAL => {
+                Effect::Remote(task.session, RemoteInput::Request(request(call_id)))
+            }
             Call::Node(request) | Call::NodeWithin(_, request) => Effect::Request(request(call_id)),
             Call::Admin(request) => Effect::Admin(call_id, request),
             Call::Forward(request) => Effect::Forward(call_id, request),

@@ -98,4 +98,10 @@ pub struct NodeAddresses {
     /// `host:port` of the Kafka ports that are open.
     pub kafka: Option<String>,
     pub kafka_tls: Option<String>,
+    /// Known only within its region.
+    #[serde(skip)]
+    pub zone: Option<String>,
+    /// The responding node is connected to it, and each can serve the other's topics in its own zone (ADR 0057).
+    #[serde(skip)]
+    pub has_zone_reads: bool,
 }

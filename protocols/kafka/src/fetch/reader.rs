@@ -10,10 +10,10 @@
 use super::response::Parts;
 use crate::epochs::stamp;
 use crate::errors::Error;
-use crate::scope::{self, Fallible, Scope};
-use crate::task::{Effect, Output, Task};
+use crate::scope::{self, Fallible};
+use crate::task::{LOCAL, Output, Task};
 use api::admin_command::StartAt;
-use api::client::{Durability, SubType};
+use api::client::{CLIENT_ZONE, Durability, SubType};
 use api::event::ClientEvent;
 use api::leader_epoch::LeaderEpochs;
 use api::offsets::{BY_OFFSET, LogBounds, OffsetQuery, Offsets, StoredDelivery};
@@ -53,8 +53,20 @@ pub(crate) struct Refreshed {
     last: Option<Position>,
 }
 
+/// The parameters of a new reader.
+pub(crate) struct ReaderSpec {
+    pub id: u64,
+    pub name: String,
+    pub log: String,
+    pub offset: i64,
+    /// The client's zone.
+    pub zone: Option<String>,
+}
+
 pub(crate) struct Reader {
     id: u64,
+    /// The session in which it has subscribed.
+    pub session: usize,
     log: String,
     /// The offset that the client is expected to fetch next.
     pub next: u64,
@@ -89,26 +101,19 @@ pub(crate) struct Reader {
 }
 
 impl Reader {
-    /// Subscribes at an offset.
-    pub(super) fn open(
-        scope: &Scope,
-        (topic, index): (&str, i32),
-        offset: i64,
-        id: u64,
-        name: String,
-    ) -> Fallible<Self> {
-        scope.log(topic, index).and_then(move |log| {
-            let next = offset.cast_unsigned();
-            scope::offsets(log.clone(), OffsetQuery::Offset(next)).and_then(move |offsets| {
-                let Some(position) = offsets.start_after else {
-                    return Task::Done(Err(Error::new(Code::OffsetOutOfRange, "")));
-                };
-                let request = subscribe_request(id, log.clone(), name, position);
-                let subscribe =
-                    move |request_id| ClientRequest::Subscribe(Box::new(SubscribeRequest { request_id, ..request }));
-                let reader = Self::new(id, log, next, offsets, position);
-                scope::call(subscribe).map(|event| scope::succeeded(event).map(|()| reader))
-            })
+    /// Subscribes at an offset. The task must run on `session`.
+    pub(super) fn open(ReaderSpec { id, name, log, offset, zone }: ReaderSpec, session: usize) -> Fallible<Box<Self>> {
+        let next = offset.cast_unsigned();
+        scope::offsets(log.clone(), OffsetQuery::Offset(next)).and_then(move |offsets| {
+            let Some(position) = offsets.start_after else {
+                return Task::Done(Err(Error::new(Code::OffsetOutOfRange, "")));
+            };
+            let mut request = subscribe_request(id, log.clone(), name, position);
+            request.metadata.extend(zone.map(|zone| (CLIENT_ZONE.to_owned(), zone)));
+            let subscribe =
+                move |request_id| ClientRequest::Subscribe(Box::new(SubscribeRequest { request_id, ..request }));
+            let reader = Box::new(Self { session, ..Self::new(id, log, next, offsets, position) });
+            scope::call(subscribe).map(|event| scope::succeeded(event).map(|()| reader))
         })
     }
 
@@ -116,6 +121,7 @@ impl Reader {
         let Offsets { bounds, durable_end, epochs, .. } = offsets;
         Self {
             id,
+            session: LOCAL,
             log,
             next,
             bounds,
@@ -146,8 +152,8 @@ impl Reader {
 
     pub(super) fn close(self, out: &mut Output) {
         let request_id = out.next_id();
-        out.request(ClientRequest::CloseConsumer { request_id, consumer_id: self.id });
-        out.effects.push(Effect::Consumed(self.buffered_bytes));
+        out.request_on(self.session, ClientRequest::CloseConsumer { request_id, consumer_id: self.id });
+        out.consumed_on(self.session, self.buffered_bytes);
     }
 
     pub(super) fn has_data(&self) -> bool {
@@ -185,7 +191,7 @@ impl Reader {
         // An entry with a damaged head fails the fetch that reaches it.
         let end = StoredHead::decode(&delivery.data.head).map_or(self.delivered + 1, |head| head.index + 1);
         if end <= self.delivered {
-            return out.effects.push(Effect::Consumed(bytes));
+            return out.consumed_on(self.session, bytes);
         }
         (self.delivered, self.bounds.end) = (end, self.bounds.end.max(end));
         self.buffered_bytes += bytes;
@@ -235,7 +241,7 @@ impl Reader {
         if wanted > 0 && self.permits <= wanted / 2 {
             let messages = u32::try_from(wanted - self.permits).unwrap_or(u32::MAX);
             self.permits += i64::from(messages);
-            out.request(ClientRequest::Flow { consumer_id: self.id, messages });
+            out.request_on(self.session, ClientRequest::Flow { consumer_id: self.id, messages });
         }
     }
 
@@ -275,9 +281,12 @@ impl Reader {
         if let Some(position) = last {
             self.buffered_bytes -= consumed;
             self.may_wait = true;
-            out.effects.push(Effect::Consumed(consumed));
+            out.consumed_on(self.session, consumed);
             let acked = AckedIds::Cumulative(AckedId { position, ack_set: Vec::new() });
-            out.request(ClientRequest::Ack(AckRequest { consumer_id: self.id, request_id: None, acked, txn: None }));
+            out.request_on(
+                self.session,
+                ClientRequest::Ack(AckRequest { consumer_id: self.id, request_id: None, acked, txn: None }),
+            );
         }
         Ok(records)
     }

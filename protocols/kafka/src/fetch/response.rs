@@ -51,6 +51,8 @@ pub(super) struct Fetched {
     pub topic: Arc<str>,
     pub index: i32,
     pub outcome: Result<(LogBounds, Parts), i16>,
+    /// The broker that the client is to fetch from instead.
+    pub read_replica: Option<i32>,
 }
 
 pub(super) struct FetchResponse {
@@ -124,7 +126,7 @@ impl Writer {
         }
         self.length(0, 4);
         if self.version >= 11 {
-            self.out.tail.put_i32(-1); // No preferred read replica.
+            self.out.tail.put_i32(partition.read_replica.unwrap_or(-1));
         }
         self.length(records.len(), 4);
         self.out.append(records);
@@ -147,7 +149,9 @@ mod tests {
             records.push("head".into());
             records.push(large.clone());
             let outcomes = [("a", Ok((LogBounds { start: 2, end: 5 }, records))), ("a", Err(6)), ("b", Err(6))];
-            let partitions = outcomes.map(|(topic, outcome)| Fetched { topic: topic.into(), index: 0, outcome }).into();
+            let partitions = outcomes
+                .map(|(topic, outcome)| Fetched { topic: topic.into(), index: 0, outcome, read_replica: None })
+                .into();
             let parts =
                 Vec::from_iter(FetchResponse { throttle_ms: 3, code: 0, session_id, partitions }.encode(header));
             assert!(parts.iter().any(|part| part.as_ptr() == large.as_ptr()));

@@ -2,6 +2,7 @@
 
 mod fetch;
 mod fetch_turns;
+mod fetch_zones;
 mod share;
 
 use super::*;

@@ -101,16 +101,18 @@ fn recently_down(
         .filter(|(id, record, _)| record.role.serves() && *id != core.options.node.node() && view.alive(*id).is_none())
         .filter(|(id, ..)| changed_at.get(id).is_some_and(|at| now < *at + DOWN_NODES_LISTED))
         .flat_map(|(node, ..)| view.shards_of(node))
-        .filter_map(|id| Some((core.options.region, addresses(id, view.node(id)?))))
+        .filter_map(|id| Some((core.options.region, addresses(id, view.node(id)?, core))))
         .collect()
 }
 
-fn addresses(id: NodeId, record: &NodeRecord) -> NodeAddresses {
+fn addresses(id: NodeId, record: &NodeRecord, core: &BrokerContext) -> NodeAddresses {
     NodeAddresses {
         id,
         urls: record.broker_urls(),
         kafka: record.kafka_address.clone(),
         kafka_tls: record.kafka_tls_address.clone(),
+        zone: core.zone_of(id).map(str::to_owned),
+        has_zone_reads: false,
     }
 }
 
@@ -122,6 +124,8 @@ fn own_addresses(core: &BrokerContext) -> NodeAddresses {
         urls: own.urls.clone(),
         kafka: own.kafka_address.clone(),
         kafka_tls: own.kafka_tls_address.clone(),
+        zone: core.zone_of(own.node).map(str::to_owned),
+        has_zone_reads: false,
     }
 }
 
@@ -130,7 +134,7 @@ pub(crate) fn live_nodes(core: &BrokerContext) -> Vec<NodeAddresses> {
     let mut nodes = vec![own_addresses(core)];
     if let Some(view) = core.cluster.view() {
         let others = view.live_nodes().flat_map(|node| view.shards_of(node)).filter(|id| *id != core.options.node);
-        nodes.extend(others.filter_map(|id| Some(addresses(id, view.node(id)?))));
+        nodes.extend(others.filter_map(|id| Some(addresses(id, view.node(id)?, core))));
         nodes.retain(|node| view.role(node.id).serves());
     }
     nodes.sort_by_key(|node| node.id);

@@ -62,6 +62,11 @@ impl Node {
                 (owner.http_url, owner.https_url) = (None, None);
             }
         }
+        if let ClientEffect::Emit { event: ClientEvent::Nodes(list), .. } = &mut effect {
+            for node in list.nodes.iter_mut().filter(|node| node.zone.is_some()) {
+                node.has_zone_reads = self.relay.has_zone_reads(node.id);
+            }
+        }
         self.client_zones.record_effect(&effect);
         out.push(Output::Client(effect));
     }

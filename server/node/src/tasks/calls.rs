@@ -68,7 +68,7 @@ impl ShardCall {
         }
     }
 
-    fn remote(conn: ConnId, index: usize, input: RemoteInput) -> Self {
+    pub(super) fn remote(conn: ConnId, index: usize, input: RemoteInput) -> Self {
         Self::Input(Input::Relay(RelayInput::Client { id: RemoteId { conn, index }, input }))
     }
 }

@@ -14,7 +14,7 @@ use std::time::Duration;
 
 /// The index of a task's session on its own shard. Remote sessions have higher ones.
 pub const LOCAL: usize = 0;
-const _: () = assert!(LOCAL == hosting::LOCAL && LOCAL == http_protocol::LOCAL_NODE);
+const _: () = assert!(LOCAL == hosting::LOCAL && LOCAL == http_protocol::LOCAL_NODE && LOCAL == kafka::LOCAL);
 
 /// The output that may wait for one client: four times the dispatch window, to leave room for responses on top of messages.
 pub const QUEUED_BYTES_MAX: u64 = 16 * 1024 * 1024;

@@ -16,6 +16,7 @@ use admin::{HttpRequest, Scheme};
 use api::client::ConnInfo;
 use api::event::ClientEvent;
 use api::io::{BufferReporter, ConnId};
+use api::remote::{RemoteId, RemoteInput};
 use api::request::ClientRequest;
 use base::{Mono, earliest};
 use bytes::{Bytes, BytesMut};
@@ -87,8 +88,8 @@ impl KafkaTask {
         let inbox = Inbox::new();
         Self {
             conn,
+            session: Session::new(now, connection).with_listener(info.listener.clone()),
             info,
-            session: Session::new(now, connection),
             memory: RequestMemory::new(memory),
             reporter: BufferReporter::default(),
             share: ShareEndpoint::new(shares, Arc::clone(&inbox)),
@@ -148,15 +149,19 @@ impl KafkaTask {
 
     pub fn handle_item(&mut self, now: Mono, item: InboxItem) {
         match item {
-            InboxItem::Event(_, event) => {
+            InboxItem::Event(LOCAL, event) => {
                 if matches!(event, ClientEvent::OffsetReceipt { .. }) {
                     self.receipt_bytes += event.bytes();
                 }
                 self.session.handle_event(now, event);
             }
-            InboxItem::Paused(_) => self.is_paused = true,
-            InboxItem::Resumed(_) => self.is_paused = false,
-            InboxItem::SessionEnded(_, reason) | InboxItem::Closed(reason) => self.session.close(reason),
+            InboxItem::Paused(LOCAL) => self.is_paused = true,
+            InboxItem::Resumed(LOCAL) => self.is_paused = false,
+            InboxItem::Event(index, event) => self.session.handle_remote_event(now, index, event),
+            // Only readers use remote sessions, and they wait for the owner's events anyway.
+            InboxItem::Paused(_) | InboxItem::Resumed(_) => (),
+            InboxItem::SessionEnded(index, _) => self.session.handle_remote_ended(index),
+            InboxItem::Closed(reason) => self.session.close(reason),
             InboxItem::AdminResponse { id, status, body } => {
                 self.session.handle_admin_reply(now, id, AdminReply { status, body })
             }
@@ -235,6 +240,10 @@ impl KafkaTask {
                 });
             }
             Effect::Request(request) => self.requests.push(request),
+            Effect::Remote(index, RemoteInput::Open(owner)) => {
+                self.calls.push(ShardCall::OpenRemote { id: RemoteId { conn: self.conn, index }, owner });
+            }
+            Effect::Remote(index, input) => self.calls.push(ShardCall::remote(self.conn, index, input)),
             Effect::Admin(id, request) => {
                 self.flush();
                 let request = Box::new(http_request(&self.info, request));
