@@ -22,6 +22,7 @@ pub enum Kind {
     Variant(Variant),
     Workload(Workload),
     Roles,
+    Zones,
     Mixed,
     Memory,
     RoleQuota,
@@ -34,7 +35,7 @@ impl Kind {
         let mut all = vec![Self::Run, Self::Cluster, Self::Takeover, Self::Reset, Self::Tenants, Self::Resubscribe];
         all.extend([Self::Recreate, Self::Geo, Self::Primary, Self::Protected, Self::Lease]);
         all.extend([Self::Recovery, Self::Offload, Self::FailingStore]);
-        all.push(Self::Roles);
+        all.extend([Self::Roles, Self::Zones]);
         all.extend(Variant::ALL.map(Self::Variant));
         all.extend(Workload::ALL.map(Self::Workload));
         all.extend([Self::Mixed, Self::Memory, Self::RoleQuota, Self::Caching, Self::PowerLoss]);
@@ -61,6 +62,7 @@ impl Kind {
             Self::Variant(variant) => variant.name(),
             Self::Workload(workload) => workload.name(),
             Self::Roles => "roles",
+            Self::Zones => "zones",
             Self::Mixed => "mixed",
             Self::Memory => "memory",
             Self::RoleQuota => "role-quota",
@@ -100,6 +102,7 @@ impl Kind {
             }
             Self::Workload(workload) => Options::compose(vec![workload], seed, pins),
             Self::Roles => Options::of_roles_seed(seed, pins),
+            Self::Zones => Options::of_zones_seed(seed, pins),
             Self::Mixed => Options::of_mixed_seed(seed, pins),
             Self::Memory => Options::of_memory_seed(seed, pins),
             Self::RoleQuota => Options::of_role_quota_seed(seed),

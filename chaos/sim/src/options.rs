@@ -10,6 +10,7 @@ mod recovery;
 mod roles;
 mod scale;
 mod workload;
+mod zones;
 
 pub use caching::Caching;
 pub use composition::{Composition, Geography, Pins, Support};
@@ -36,6 +37,7 @@ pub struct Options {
     pub nodes: u64,
     /// See [`Self::with_roles`].
     pub has_roles: bool,
+    pub has_zones: bool,
     pub topics: u64,
     pub producers_per_topic: u64,
     /// Per producer.
@@ -155,6 +157,7 @@ impl Options {
             regions: 2,
             nodes: 1,
             has_roles: false,
+            has_zones: false,
             topics: rng.range(1, 2),
             producers_per_topic: rng.range(1, 2),
             messages: rng.range(20, 120),

@@ -99,6 +99,7 @@ impl Region {
             for node in (1..=options.nodes_in(index)).map(NodeId) {
                 let record = NodeRecord {
                     cookie: node.0,
+                    zone: options.zone_of(node.0),
                     role: options.role_of(node),
                     data_format: options.data_format(),
                     newest_format: Some(entry::DATA_FORMAT_NEWEST),

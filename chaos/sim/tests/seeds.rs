@@ -177,6 +177,11 @@ fn assert_reaches(kind: Kind, paths: &[Path]) {
 }
 
 #[test]
+fn consumers_read_in_their_zones_and_fall_back_to_the_owner() {
+    assert_reaches(Kind::Zones, &[Path::ZoneRead, Path::ZoneReadFailed]);
+}
+
+#[test]
 fn shards_serve_topics_while_their_number_changes() {
     assert_reaches(Kind::Variant(Variant::Shards), &[Path::ShardDelivered, Path::ShardsAdded, Path::ShardsRemoved]);
 }

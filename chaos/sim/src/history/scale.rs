@@ -11,6 +11,9 @@ pub enum Path {
     /// A node restarted with more shards, or with fewer.
     ShardsAdded,
     ShardsRemoved,
+    /// A node read a message in its zone for an owner in another, or failed to.
+    ZoneRead,
+    ZoneReadFailed,
     /// The write scheduler sliced a large record.
     SlicedWrite,
     /// A disk failed while its node ran.

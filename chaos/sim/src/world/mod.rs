@@ -41,6 +41,7 @@ mod takeover;
 mod tasks;
 mod usage;
 mod workload;
+mod zones;
 
 use crate::bugs::Bug;
 use crate::client::Client;

@@ -168,6 +168,7 @@ impl World {
             gateways::record_output(self, by, &output);
             self.execute_one(by, output);
         }
+        super::zones::record_reads(self, by);
         self.arm(by);
     }
 

@@ -28,6 +28,8 @@ pub(super) struct Settings {
     pub(super) namespace: String,
     pub(super) release: Release,
     pub(super) request_timeout: Time,
+    /// `client.rack`
+    pub(super) rack: Option<String>,
 }
 
 pub(super) struct Response<T> {

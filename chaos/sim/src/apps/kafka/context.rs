@@ -52,7 +52,8 @@ impl Context {
     pub(super) fn client_of(&self, name: &str, regions: Range<usize>, release: Release) -> Client {
         // With the long time-out, a client outwaits a paused node and gets its late responses.
         let request_timeout = self.pick(&[4, 4, 20]) * SECOND;
-        let settings = Settings { name: name.to_owned(), namespace: namespace(), release, request_timeout };
+        let rack = self.layout.options.zone_of(name.bytes().map(u64::from).sum());
+        let settings = Settings { name: name.to_owned(), namespace: namespace(), release, request_timeout, rack };
         Client::new(&self.app, settings, Bootstrap { regions, nodes: self.layout.nodes })
     }
 

@@ -25,6 +25,8 @@ struct PartitionState {
     position: Option<Position>,
     validated_with: Option<Leader>,
     prefetched: VecDeque<Received>,
+    /// The broker that the leader has redirected to (KIP-392), until a fetch from it fails.
+    read_replica: Option<i32>,
 }
 
 /// What a broker remembers of earlier fetches.
@@ -81,7 +83,10 @@ impl Fetcher {
         let has_backlog = self.partitions.values().any(|state| !state.prefetched.is_empty());
         let wait_ms = if has_backlog { 0 } else { WAIT_MS / by_broker.len().max(1) as i32 };
         for (broker, offsets) in by_broker {
-            failure = self.fetch_from(client, broker, offsets, wait_ms).await.err().or(failure);
+            if let Err(new) = self.fetch_from(client, broker, offsets, wait_ms).await {
+                self.partitions.values_mut().for_each(|state| _ = state.read_replica.take_if(|own| *own == broker));
+                failure = Some(new);
+            }
         }
         if let Some(failure) = failure {
             client.back_off(failure).await;
@@ -97,8 +102,10 @@ impl Fetcher {
     ) -> Result<(), Failure> {
         let session = self.sessions.remove(&broker).unwrap_or_default();
         let partition_bytes = if client.app.percent(20) { 300 } else { 1 << 20 };
+        let rack = client.settings.rack.as_deref().filter(|_| !client.is(Release::Old));
         let request = session
             .request(&offsets, partition_bytes)
+            .with_rack_id(text(rack.unwrap_or_default()))
             .with_max_wait_ms(wait_ms)
             .with_isolation_level(client.app.percent(80).into());
         let route = Route::Broker(broker);
@@ -112,6 +119,9 @@ impl Fetcher {
                 let partition = Partition::new(&topic.topic, data.partition_index);
                 let state = self.partitions.get_mut(&partition).expect("a fetch returns only requested partitions");
                 match Code::try_from_code(data.error_code) {
+                    None if data.preferred_read_replica.0 >= 0 => {
+                        state.read_replica = Some(data.preferred_read_replica.0)
+                    }
                     None => state.append(client, partition, data, response.trip),
                     Some(Code::OffsetOutOfRange) => {
                         *state = PartitionState::default();
@@ -171,8 +181,9 @@ impl PartitionState {
                 self.prefetched.retain(|record| !drops_all && record.position.offset < end.offset);
             }
         }
+        self.read_replica.take_if(|_| self.validated_with != Some(leader));
         (self.position, self.validated_with) = (Some(position), Some(leader));
-        Ok((leader.broker, position.offset))
+        Ok((self.read_replica.unwrap_or(leader.broker), position.offset))
     }
 
     fn append(&mut self, client: &Client, partition: Partition, data: PartitionData, trip: RoundTrip) {

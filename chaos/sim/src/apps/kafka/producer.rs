@@ -66,6 +66,7 @@ impl Producer {
         let producer_id = (self.identity != ProducerIdentity::NONE).then_some(self.identity.id);
         let sequence = self.sequences.entry(partition.clone()).or_default();
         let first = app.history().kafka.records.len();
+        let has_zones = self.client.settings.rack.is_some();
         let records = sources.iter().zip(first..).map(|(&source, number)| {
             // Timestamps need not ascend.
             let timestamp = (app.wall_ms() - app.range(0, 1_000)).cast_signed();
@@ -77,6 +78,11 @@ impl Producer {
                 producer_id: self.identity.id,
                 producer_epoch: self.identity.epoch,
                 sequence: producer_id.map_or(-1, |_| *sequence),
+                // Only large batches are read in the zone of their consumer.
+                headers: (has_zones && number % 2 == 1)
+                    .then(|| (text("padding"), Some(vec![0; 1024].into())))
+                    .into_iter()
+                    .collect(),
                 ..records::plain_record(records::value_of(number), timestamp)
             }
         });
