@@ -178,7 +178,7 @@ impl Shard {
             let worked = threads.worker_total_busy_duration(0);
             self.meter.record(Duration::from_nanos(now.mono.0), worked);
             self.metrics.busy_seconds.set(worked.as_secs_f64());
-            self.metrics.zones.sample(now.mono, &self.node, self.executors.peers.as_ref().map(|peers| &*peers.0));
+            self.metrics.zones.sample(&self.node, self.executors.peers.as_ref().map(|peers| &peers.0));
             self.metrics.connections.set((self.write_buffers.len() + self.inboxes.count()) as f64);
             self.metrics.queued_inputs.set((inputs.len() + self.fair_queue.len()) as f64);
             if self.node.next_deadline().is_some_and(|at| at <= now.mono) {

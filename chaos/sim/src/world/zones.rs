@@ -1,7 +1,8 @@
 //! Records whether nodes read messages in their own zones.
 
-use super::{ShardRef, World};
+use super::World;
 use crate::history::scale::Path;
+use crate::host::ShardRef;
 
 pub(super) fn record_reads(world: &mut World, by: ShardRef) {
     let Some((shard, _)) = world.hosts[by.host].running(by) else { return };

@@ -1,20 +1,21 @@
-//! The bytes that this node exchanges with nodes and clients of other zones. Each shard samples its part, and a scrape adds them up.
+//! The bytes that this node exchanges with nodes and clients of other zones. Each shard stores its part, and a scrape adds them up.
 
 use super::ServerMetrics;
-use base::{Mono, NodeId};
+use base::NodeId;
 use net::peer::PeerEndpoint;
 use node::{Node, ZoneReadStats, ZoneTraffic};
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
-use std::time::Duration;
-
-const SAMPLE_INTERVAL: Duration = Duration::from_millis(100);
+use std::sync::{Arc, Mutex, PoisonError, Weak};
 
 #[derive(Debug, Default)]
 struct Sample {
-    due: Mono,
+    own_zone: String,
+    /// The metadata revision from which the zones are.
+    revision: u64,
+    /// Only on shard 0, because the shards share the connections to other nodes.
+    peers: Weak<PeerEndpoint>,
     /// A node that has left the region stays here, so that the sum of its zone does not fall.
-    nodes: BTreeMap<(NodeId, String), ZoneTraffic>,
+    nodes: BTreeMap<NodeId, (String, ZoneTraffic)>,
     clients: Vec<(String, ZoneTraffic)>,
     reads: ZoneReadStats,
 }
@@ -24,23 +25,22 @@ struct Sample {
 pub(crate) struct ZoneMetrics(Mutex<Option<Sample>>);
 
 impl ZoneMetrics {
-    pub(crate) fn sample(&self, now: Mono, node: &Node, peers: Option<&PeerEndpoint>) {
+    pub(crate) fn sample(&self, node: &Node, peers: Option<&Arc<PeerEndpoint>>) {
         let core = node.broker().core();
-        let Some(own) = core.zone_of(core.options.node) else { return };
+        let Some(own_zone) = core.zone_of(core.options.node) else { return };
         let mut guard = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let sample = guard.get_or_insert_default();
-        if now < sample.due {
+        sample.reads = node.zone_read_stats();
+        if sample.clients != node.client_traffic() {
+            node.client_traffic().clone_into(&mut sample.clients);
+        }
+        if std::mem::replace(&mut sample.revision, core.revision) == core.revision {
             return;
         }
-        sample.due = now + SAMPLE_INTERVAL;
-        sample.reads = node.zone_read_stats();
-        sample.clients = node.client_traffic().iter().filter(|(zone, _)| zone != own).cloned().collect();
-        // The shards share the connections to other nodes.
-        for peer in peers.filter(|_| core.options.node.shard_index() == 0).into_iter().flat_map(PeerEndpoint::status) {
-            if let Some(zone) = core.zone_of(peer.node).filter(|zone| *zone != own) {
-                let traffic = ZoneTraffic { sent_bytes: peer.sent_bytes, received_bytes: peer.received_bytes };
-                sample.nodes.insert((peer.node, zone.to_owned()), traffic);
-            }
+        own_zone.clone_into(&mut sample.own_zone);
+        if let Some((peers, view)) = peers.zip(core.cluster.view()).filter(|_| core.options.node.shard_index() == 0) {
+            sample.peers = Arc::downgrade(peers);
+            view.zones().for_each(|(node, zone)| sample.nodes.entry(node).or_default().0 = zone);
         }
     }
 }
@@ -49,13 +49,18 @@ pub(super) fn export<'a>(shards: impl Iterator<Item = &'a ZoneMetrics>, metrics:
     let mut sums = BTreeMap::<(&str, String), ZoneTraffic>::new();
     let mut reads = ZoneReadStats::default();
     for shard in shards {
-        let guard = shard.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let Some(sample) = guard.as_ref() else { return };
+        let mut guard = shard.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let Some(sample) = guard.as_mut() else { return };
         reads.read_bytes += sample.reads.read_bytes;
         reads.fallback_bytes += sample.reads.fallback_bytes;
-        let nodes = sample.nodes.iter().map(|((_, zone), traffic)| ("node", zone, traffic));
+        for status in sample.peers.upgrade().map(|peers| peers.status()).unwrap_or_default() {
+            if let Some((_, traffic)) = sample.nodes.get_mut(&status.node) {
+                *traffic = ZoneTraffic { sent_bytes: status.sent_bytes, received_bytes: status.received_bytes };
+            }
+        }
+        let nodes = sample.nodes.values().map(|(zone, traffic)| ("node", zone, traffic));
         let clients = sample.clients.iter().map(|(zone, traffic)| ("client", zone, traffic));
-        for (peer, zone, traffic) in nodes.chain(clients) {
+        for (peer, zone, traffic) in nodes.chain(clients).filter(|(_, zone, _)| **zone != sample.own_zone) {
             let sum = sums.entry((peer, zone.clone())).or_default();
             sum.sent_bytes += traffic.sent_bytes;
             sum.received_bytes += traffic.received_bytes;
