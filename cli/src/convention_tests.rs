@@ -10,7 +10,7 @@ use term::flags::ConnectionArgs;
 const WITHOUT_RESULT: [&str; 8] =
     ["server", "witness", "playground", "completions", "functions", "context add", "context use", "context remove"];
 /// Commands that contact no region. An entry covers its subcommands.
-const WITHOUT_REGION: [&str; 14] = [
+const WITHOUT_REGION: [&str; 15] = [
     "server",
     "witness",
     "functions",
@@ -25,6 +25,7 @@ const WITHOUT_REGION: [&str; 14] = [
     "backup verify",
     "backup prune",
     "bench probe",
+    "bench cost",
 ];
 /// A flag with one of these words in its name or value name takes a duration.
 const DURATION_WORDS: [&str; 12] = [

@@ -314,3 +314,25 @@ fn isolation_measures_every_aggressor_beside_its_control_and_only_on_servers_of_
     assert!(rows["replication-backlog"]["rounds"][0]["backlog_left"].is_u64());
     assert_eq!(Run::start("isolation --service-url pulsar://127.0.0.1:6650").end().code, Some(2));
 }
+
+#[test]
+fn the_cost_model_prices_both_classes_and_refuses_impossible_inputs() {
+    let dir = tempfile::tempdir().unwrap();
+    let load = "--publish-mb 10 --stored-gb 1000 --puts 10 --gets 100";
+    let prices = "--disk-price 0.1 --object-price 0.02 --cross-zone-price 0.02 --put-price 0.005 --get-price 0.0004";
+    let run = |flags: &str| meridian(dir.path(), &format!("bench cost {load} {prices} {flags}")).output().unwrap();
+    for (flags, disk, object) in
+        [("", 1651.2, 256.52), ("--zones 1", 600.0, 256.52), ("--zones 2 --cross-zone-mb 1", 1178.16, 309.08)]
+    {
+        let report: Value = serde_json::from_slice(&run(&format!("{flags} -o json")).stdout).unwrap();
+        assert!(report["disk"]["total"] == disk && report["object"]["total"] == object, "{flags}: {report}");
+    }
+    assert!(String::from_utf8_lossy(&run("").stdout).contains("This is a model"));
+    for flags in ["--zones 0", "--cross-zone-mb NaN", "--cross-zone-mb=-1"] {
+        let output = run(flags);
+        assert!(
+            !output.status.success() && String::from_utf8_lossy(&output.stderr).contains("give a number"),
+            "{flags}"
+        );
+    }
+}

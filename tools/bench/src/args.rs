@@ -43,6 +43,8 @@ pub(super) enum Scenario {
     Geo(GeoArgs),
     /// Only the disk and sink baselines
     Probe(ProbeArgs),
+    /// A model of the monthly cost of both storage classes, from your measurements and prices
+    Cost(CostArgs),
     /// One process of the three-node baseline; started by `meridian bench all`
     #[command(hide = true)]
     BareNode { folder: PathBuf, others: Vec<std::net::SocketAddr> },
@@ -356,6 +358,48 @@ pub(super) struct ProbeArgs {
     pub(super) output: OutputArgs,
 }
 
+#[derive(Debug, clap::Args)]
+pub(super) struct CostArgs {
+    /// MB published per second in the region
+    #[arg(long, value_name = "N", value_parser = amount)]
+    pub(super) publish_mb: f64,
+    /// GB that the topics store, without replicas
+    #[arg(long, value_name = "N", value_parser = amount)]
+    pub(super) stored_gb: f64,
+    /// MB per second between clients and nodes in different zones
+    #[arg(long, value_name = "N", default_value_t = 0.0, value_parser = amount)]
+    pub(super) cross_zone_mb: f64,
+    /// PUT requests per second with the class object
+    #[arg(long, value_name = "N", value_parser = amount)]
+    pub(super) puts: f64,
+    /// GET requests per second with the class object
+    #[arg(long, value_name = "N", value_parser = amount)]
+    pub(super) gets: f64,
+    /// Replicas of each message with the class disk
+    #[arg(long, value_name = "N", default_value_t = 3, value_parser = within(1..=100_u32))]
+    pub(super) replicas: u32,
+    /// Zones of the region
+    #[arg(long, value_name = "N", default_value_t = 3, value_parser = within(1..=100_u32))]
+    pub(super) zones: u32,
+    /// Price of 1 GB of disk for a month
+    #[arg(long, value_name = "PRICE", value_parser = amount)]
+    pub(super) disk_price: f64,
+    /// Price of 1 GB in the object store for a month
+    #[arg(long, value_name = "PRICE", value_parser = amount)]
+    pub(super) object_price: f64,
+    /// Price of 1 GB between zones, for sender and receiver together
+    #[arg(long, value_name = "PRICE", value_parser = amount)]
+    pub(super) cross_zone_price: f64,
+    /// Price of 1,000 PUT requests
+    #[arg(long, value_name = "PRICE", value_parser = amount)]
+    pub(super) put_price: f64,
+    /// Price of 1,000 GET requests
+    #[arg(long, value_name = "PRICE", value_parser = amount)]
+    pub(super) get_price: f64,
+    #[command(flatten)]
+    pub(super) output: OutputArgs,
+}
+
 /// Parses a number within a range; rejects NaN.
 fn within<T: FromStr + PartialOrd + Display + Clone>(
     range: RangeInclusive<T>,
@@ -372,6 +416,10 @@ fn seconds(text: &str) -> Result<Duration, String> {
 
 fn rate_or_none(text: &str) -> Result<f64, String> {
     within(0.0..=0.0)(text).or_else(|_| within(RATES)(text)).map_err(|rule| format!("{rule}, or 0"))
+}
+
+fn amount(text: &str) -> Result<f64, String> {
+    within(0.0..=1e12)(text)
 }
 
 fn rounds(text: &str) -> Result<u32, String> {

@@ -11,6 +11,7 @@ mod bare_replicas;
 mod catch_up;
 mod child;
 mod connections;
+mod cost;
 mod drain;
 mod fan_out;
 mod geo;
@@ -73,6 +74,7 @@ pub fn run(args: BenchArgs) -> Result<(), Failure> {
         Scenario::Connections(args) => connections::run(&args),
         Scenario::Geo(args) => geo::run(&args),
         Scenario::Probe(args) => probe::run(&args),
+        Scenario::Cost(args) => cost::run(&args),
         Scenario::BareNode { folder: dir, others } => {
             bare_replicas::node(&dir, &others).map_err(|error| Failure::io("a bare node failed", error))
         }
