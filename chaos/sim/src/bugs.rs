@@ -66,6 +66,8 @@ pub enum Bug {
     Lease(&'static str),
     /// Write caching: a bug by its name for `base::seeded`, and the kind of run that shows it.
     Caching(&'static str, Kind),
+    /// The storage class `object`: a bug by its name for `base::seeded`.
+    Journal(&'static str),
     /// Recovery: a broker takes a producer that reconnects for a new one, and so drops sequence ids that it reuses.
     ReconnectUnnoticed,
     /// Recovery: ledger ids do not follow the clock, so a restored region uses them again.
@@ -198,6 +200,9 @@ impl Bug {
     /// A bookie denies what it lost with its power; a cursor is stored before the entries that it covers.
     pub const CACHING: [Self; 2] =
         [Self::Caching("PowerLossUnnoticed", Kind::Caching), Self::Caching("CursorAheadOfFsync", Kind::PowerLoss)];
+    /// A former owner confirms entries after a recovery; a merge drops a ledger that still exists.
+    pub const JOURNAL: [Self; 2] =
+        [Self::Journal("Journal(CommitIgnoresFence)"), Self::Journal("Journal(MergeDropsClosedLedger)")];
     /// Bugs that are searched for in runs with tiered storage.
     pub const OFFLOAD: [Self; 7] = [
         Self::VerificationSkipped,
@@ -229,6 +234,7 @@ impl Bug {
             .chain(Self::PROTECTED)
             .chain(Self::LEASE)
             .chain(Self::CACHING)
+            .chain(Self::JOURNAL)
             .chain(Self::RECOVERY)
             .chain(Self::OFFLOAD)
             .chain(Self::SCALE.map(|(bug, _)| bug))
@@ -246,6 +252,7 @@ impl Bug {
         match self {
             Self::Named(bug) => Kind::Workload(bug.workload),
             Self::TransactionsReplicatedInPart => Kind::Workload(Workload::Kafka),
+            Self::Journal(_) => Kind::Object,
             Self::Lease(_) => Kind::Lease,
             Self::Caching(_, kind) => kind,
             _ if CLUSTER.contains(&self) => Kind::Takeover,
@@ -268,6 +275,7 @@ impl Bug {
             Self::OriginsUnordered => primary.failovers == 0 && !geo.loses_region && !geo.fault_free,
             // Only these read from a new primary while the former one is cut off.
             Self::TransactionsReplicatedInPart => primary.protected && primary.failovers > 0 && options.regions == 2,
+            Self::Journal(_) => options.cluster.takeovers.is_some(),
             _ => true,
         }
     }
@@ -281,7 +289,11 @@ impl Bug {
     pub(crate) fn switch(self) -> Option<&'static str> {
         match self {
             Self::Named(bug) => Some(bug.name),
-            Self::Managed(name) | Self::Link(name) | Self::Lease(name) | Self::Caching(name, _) => Some(name),
+            Self::Managed(name)
+            | Self::Link(name)
+            | Self::Lease(name)
+            | Self::Journal(name)
+            | Self::Caching(name, _) => Some(name),
             Self::AcksOvertakeOutput => Some("AcksOvertakeOutput"),
             Self::OriginsUnordered => Some("OriginsUnordered"),
             Self::TransactionsReplicatedInPart => Some("TransactionsReplicatedInPart"),

@@ -117,6 +117,7 @@ impl Runner<'_> {
             (Kind::RoleQuota, seeds / 20),
             (Kind::Caching, seeds / 30),
             (Kind::PowerLoss, seeds / 50),
+            (Kind::Object, seeds / 30),
             (Kind::Geo, geo_seeds),
             (Kind::Primary, geo_seeds / 2),
             (Kind::Protected, geo_seeds / 2),
@@ -126,7 +127,7 @@ impl Runner<'_> {
         plan.extend(CLUSTER_SHARES.map(|(kind, share)| (kind, cluster_seeds / share)));
         let composed = Kind::all().into_iter().filter(|kind| kind.is_composed());
         let each = args.protocol_seeds.unwrap_or(seeds / 10);
-        let slow = [Kind::Roles, Kind::Memory, Kind::Workload(Workload::MqttShards)];
+        let slow = [Kind::Roles, Kind::ObjectProtocols, Kind::Memory, Kind::Workload(Workload::MqttShards)];
         plan.extend(composed.map(|kind| (kind, if slow.contains(&kind) { each / 2 } else { each })));
         for (kind, count) in plan.into_iter().filter(|(_, count)| *count > 0) {
             has_passed &= self.series(kind, args.range(count));

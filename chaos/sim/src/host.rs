@@ -399,17 +399,18 @@ fn configure(node: &mut Node, options: &Options) {
 }
 
 fn offload_options(offload: Offload) -> OffloadOptions {
+    let has_threshold = offload.class.is_none_or(|class| class.has_threshold);
     OffloadOptions {
         driver: "aws-s3".to_owned(),
         bucket: "cold".to_owned(),
         prefix: String::new(),
         allowed: Vec::new(),
-        threshold_bytes: offload.threshold_age.is_none().then_some(0),
-        threshold_age: offload.threshold_age.map(Duration::from_nanos),
+        threshold_bytes: (has_threshold && offload.threshold_age.is_none()).then_some(0),
+        threshold_age: offload.threshold_age.filter(|_| has_threshold).map(Duration::from_nanos),
         deletion_lag: Duration::from_nanos(offload.deletion_lag),
         early_percent: 100,
-        flush_interval: Duration::from_millis(250),
-        journal_age: Duration::from_secs(300),
+        flush_interval: Duration::from_nanos(offload.class.map_or(250 * MS, |class| class.flush_interval)),
+        journal_age: Duration::from_nanos(offload.class.map_or(0, |class| class.journal_age)),
     }
 }
 

@@ -28,6 +28,8 @@ pub enum Kind {
     RoleQuota,
     Caching,
     PowerLoss,
+    Object,
+    ObjectProtocols,
 }
 
 impl Kind {
@@ -39,6 +41,7 @@ impl Kind {
         all.extend(Variant::ALL.map(Self::Variant));
         all.extend(Workload::ALL.map(Self::Workload));
         all.extend([Self::Mixed, Self::Memory, Self::RoleQuota, Self::Caching, Self::PowerLoss]);
+        all.extend([Self::Object, Self::ObjectProtocols]);
         all
     }
 
@@ -68,6 +71,8 @@ impl Kind {
             Self::RoleQuota => "role-quota",
             Self::Caching => "caching",
             Self::PowerLoss => "power-loss",
+            Self::Object => "object",
+            Self::ObjectProtocols => "object-protocols",
         }
     }
 
@@ -108,6 +113,8 @@ impl Kind {
             Self::RoleQuota => Options::of_role_quota_seed(seed),
             Self::Caching => Options::of_caching_seed(seed),
             Self::PowerLoss => Options::of_power_loss_seed(seed),
+            Self::Object => Options::of_object_seed(seed),
+            Self::ObjectProtocols => Options::of_object_protocols_seed(seed, pins),
         };
         let topology = pins.topology.unwrap_or(options.geo.shape);
         options.with_shape(topology)

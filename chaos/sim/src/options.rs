@@ -4,6 +4,7 @@ mod caching;
 mod composition;
 mod geo;
 mod limits;
+mod object_class;
 mod offload;
 mod primary;
 mod recovery;
@@ -17,6 +18,7 @@ pub use composition::{Composition, Geography, Pins, Support};
 pub use geo::{GeoOptions, REGIONS_MAX, Topology};
 pub(crate) use limits::MEMORY_QUOTA_BYTES;
 pub use limits::TenantLimit;
+pub use object_class::ObjectClass;
 pub use offload::Offload;
 pub use primary::PrimaryOptions;
 pub use recovery::Recovery;
@@ -411,7 +413,7 @@ impl Options {
         words.push(&size);
         words.extend(self.composition.map(|composition| composition.geography.name()));
         words.extend(self.scale.filter(|scale| scale.shards_max > 1).map(|_| "shards"));
-        words.extend(self.offload.map(|_| "offload"));
+        words.extend(self.offload.map(|offload| if offload.class.is_some() { "object" } else { "offload" }));
         words.extend(self.removes_region().then_some("region-removal"));
         words.extend(self.geo.fault_free.then_some("fault-free"));
         words.join(" ")

@@ -14,7 +14,7 @@ use membership::{AliveRecord, NodeRecord, OwnerRecord, ShardAddresses};
 use meta_api::{MetaEvent, MetaRequest, MetaResponse, MetaState, Write};
 use std::collections::{BTreeSet, VecDeque};
 use tenancy::keys::Key;
-use tenancy::{AutoFailover, FailoverSettings, GeoDurability};
+use tenancy::{AutoFailover, FailoverSettings, GeoDurability, StorageClass};
 use tenancy::{
     Bundles, ClusterData, Persistence, Policies, PolicyRecord, PrimaryRecord, PublishRate, Retention, TenantInfo, keys,
 };
@@ -152,6 +152,7 @@ impl Region {
                 .map(|_| GeoDurability::Sync { regions: 1 }),
             bundles: if options.scale.is_some() { Bundles::even(16) } else { Bundles::default() },
             retention: options.keeps_all().then_some(KEEP_ALL),
+            storage_class: options.object_class().filter(|class| !class.starts_on_disks).map(|_| StorageClass::Object),
             write_caching: options.caching.map(|_| true),
             deduplication_enabled: Some(bug != Some(Bug::DeduplicationOff)),
             namespace_publish_rate: rate

@@ -187,6 +187,18 @@ fn shards_serve_topics_while_their_number_changes() {
 }
 
 #[test]
+fn journals_are_merged_and_taken_over_while_the_class_changes() {
+    let paths = [
+        Path::LateJournalWrite,
+        Path::LevelMerged,
+        Path::OtherJournalRead,
+        Path::AbsentJournalMerged,
+        Path::ClassChanged,
+    ];
+    assert_reaches(Kind::Object, &paths);
+}
+
+#[test]
 fn disks_fail_change_and_are_refilled() {
     let changes = DiskChange::ALL.map(Path::DiskChanged);
     assert_reaches(
@@ -265,6 +277,8 @@ fn rules_broken_by(bug: Bug) -> &'static [&'static str] {
         Bug::GatewayFollowsLeader => &["G1:"],
         Bug::AcksOvertakeOutput => &["P1:"],
         Bug::OriginsUnordered => &["P2:"],
+        Bug::Journal("Journal(CommitIgnoresFence)") => &["J3:"],
+        Bug::Journal(_) => &["J2:"],
         Bug::Lease(_) => &["F5:"],
         Bug::Caching(_, Kind::Caching) => &["B1:"],
         Bug::Caching(..) => &["W2:"],
@@ -320,6 +334,13 @@ fn each_bug_of_protected_namespaces_is_caught_by_a_seed_that_passes_without_it()
 #[test]
 fn each_bug_of_write_caching_is_caught_by_a_seed_that_passes_without_it() {
     for bug in Bug::CACHING {
+        assert_passes(bug.kind().options(assert_caught(bug, SEEDS_TO_CATCH)), bug.kind().name());
+    }
+}
+
+#[test]
+fn each_bug_of_journals_is_caught_by_a_seed_that_passes_without_it() {
+    for bug in Bug::JOURNAL {
         assert_passes(bug.kind().options(assert_caught(bug, SEEDS_TO_CATCH)), bug.kind().name());
     }
 }

@@ -6,6 +6,7 @@ mod acks;
 mod apps;
 mod dispatch;
 mod formats;
+pub(crate) mod journals;
 mod loads;
 mod moved;
 pub(crate) mod offload;

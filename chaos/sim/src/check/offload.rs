@@ -2,7 +2,7 @@
 //!
 //! At all times:
 //! - O1  a ledger whose replicas were deleted has a location, and its objects are intact.
-//! - O2  every object is named by a location, an intent or a garbage record, so none can be forgotten.
+//! - O2  every object is named by a location, a run, an intent or a garbage record, so none can be forgotten.
 //!
 //! Once the region is at rest:
 //! - O3  every record and object is needed by a ledger, and a shared object lists exactly its remaining ledgers.
@@ -10,6 +10,7 @@
 //! `world::objects` adds two conditions for a run to become quiescent: producers get all their receipts while the store is down
 //! (O4), and every closed ledger that is due gets a location (O5).
 
+use super::journals::JournalChecker;
 use base::LedgerId;
 use managed::{LedgerRecord, ManagedRecord};
 use meta_api::MetaState;
@@ -69,20 +70,25 @@ pub(crate) fn unreadable_ledger(
 }
 
 /// O2.
-pub(crate) fn forgotten_object(meta: &MetaState, store: &MemoryStore) -> Option<String> {
+pub(crate) fn forgotten_object(meta: &MetaState, store: &MemoryStore, journals: &JournalChecker) -> Option<String> {
     let located = decode_all::<Location>(meta, keys::LOCATIONS).into_iter().map(|location| location.upload);
     let pending = decode_all::<PendingUpload>(meta, keys::PENDING).into_iter().map(|intent| intent.upload);
     let uploads: Vec<Upload> = located.chain(pending).chain(decode_all(meta, keys::GARBAGE)).collect();
-    let named: BTreeSet<_> = uploads.iter().flat_map(object_keys).collect();
+    let named: BTreeSet<_> = uploads.iter().chain(journals.uploads()).flat_map(object_keys).collect();
     store.objects.keys().find(|key| !named.contains(key)).map(|(_, key)| format!("O2: no record names object {key}"))
 }
 
-/// O3, given O2. With `ignores_intents`, uploads that have an intent are exempt.
-pub(crate) fn leftover(meta: &MetaState, store: &MemoryStore, ignores_intents: bool) -> Option<String> {
+/// O3, given O2. With `ignores_intents`, uploads that have an intent are exempt, and so are the fence keys of empty journals.
+pub(crate) fn leftover(
+    meta: &MetaState,
+    store: &MemoryStore,
+    journals: &JournalChecker,
+    ignores_intents: bool,
+) -> Option<String> {
     if store.stamps.values().any(|value| *value == offload::OwnerStamp::CONFLICT) {
         return Some("O3: deletion is suspended, although the region has no copy".to_owned());
     }
-    let mut needed = BTreeSet::new();
+    let mut needed = journals.needed_records(meta);
     let mut uploads: BTreeMap<String, (Upload, Vec<LedgerId>)> = BTreeMap::new();
     for ledger in logs(meta).flat_map(|(_, _, chain)| chain) {
         let stored = meta.get(&keys::location(ledger));
@@ -91,7 +97,9 @@ pub(crate) fn leftover(meta: &MetaState, store: &MemoryStore, ignores_intents: b
         needed.extend([keys::location(ledger), keys::reference(&upload, ledger)]);
         uploads.entry(upload.name.clone()).or_insert((upload, Vec::new())).1.push(ledger);
     }
-    let is_exempt = |key: &str| key == keys::OWNER || (ignores_intents && key.starts_with(keys::PENDING));
+    let is_exempt = |key: &str| {
+        key == keys::OWNER || (ignores_intents && (key.starts_with(keys::PENDING) || key.starts_with(keys::FENCES)))
+    };
     if let Some((key, _)) = meta.iter_prefix(keys::ALL).find(|(key, _)| !needed.remove(*key) && !is_exempt(key)) {
         return Some(format!("O3: no ledger needs record {key}"));
     }

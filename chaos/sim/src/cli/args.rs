@@ -26,6 +26,7 @@ Options:
   --bug NAME          activate a seeded bug
   --true-clocks       no clock drift
   --plain-format      some producers publish the plain entry format
+  --object            the namespace has the storage class object
 
 Options that pin the shape of a composed run (`geo` takes the first two):
   --regions R
@@ -44,7 +45,7 @@ Options of `campaign`:
   --geo-seeds G        runs with three regions [default: N/4]
   --cluster-seeds C    runs with three-node regions [default: N/4]
   --cluster-minutes M  time limit of those runs
-  --protocol-seeds P   runs of each composed kind; half as many of `roles`, `memory` and `mqtt-shards` [default: N/10]
+  --protocol-seeds P   runs of each composed kind; half as many of the slowest four [default: N/10]
 ";
 
 pub(super) fn help() -> String {
@@ -73,6 +74,7 @@ pub(super) struct Args {
     has_roles: bool,
     has_true_clocks: bool,
     has_plain_format: bool,
+    has_object_class: bool,
     pins: Pins,
     /// The options that change a run, as they were given.
     run_flags: Vec<String>,
@@ -116,6 +118,7 @@ impl Args {
             "--bug" => self.bug = Some(value.to_owned()),
             "--true-clocks" => self.has_true_clocks = true,
             "--plain-format" => self.has_plain_format = true,
+            "--object" => self.has_object_class = true,
             "--regions" => pins.regions = Some(choice(value, 1..=REGIONS_MAX, |count| count)?),
             "--shape" => pins.topology = Some(choice(value, Topology::ALL, |(name, _)| name)?.1),
             "--geography" => pins.geography = Some(choice(value, Geography::ALL, Geography::name)?),
@@ -173,6 +176,9 @@ impl Args {
 
     pub(super) fn options(&self, kind: Kind, seed: u64) -> Options {
         let mut options = kind.pinned_options(seed, &self.pins);
+        if self.has_object_class {
+            options = options.with_object_class();
+        }
         options.plain_format |= self.has_plain_format;
         let options = if self.has_roles { options.with_roles() } else { options };
         if self.has_true_clocks { options.with_true_clocks() } else { options }
@@ -190,7 +196,7 @@ fn applies(flag: &str, command: &str) -> bool {
         ("bugs", name) => name == "--bug",
         ("campaign" | "catch" | "mixed", _)
         | ("geo", "--regions")
-        | (_, "--bug" | "--replay" | "--true-clocks" | "--plain-format" | "--shape") => true,
+        | (_, "--bug" | "--replay" | "--true-clocks" | "--plain-format" | "--object" | "--shape") => true,
         (_, name) => name != "--with" && kind_named(command).is_some_and(Kind::is_composed),
     }
 }

@@ -36,6 +36,16 @@ pub enum Path {
     /// A region crashed, or failed over, while an MQTT message waited in its log for memory.
     CrashAwaitingMemory,
     FailoverAwaitingMemory,
+    JournalFlushed,
+    /// A flush or a merge reached the store after it was reported as failed.
+    LateJournalWrite,
+    /// The runs of a full level were merged.
+    LevelMerged,
+    /// A node read the journal of another, or merged that of an absent one.
+    OtherJournalRead,
+    AbsentJournalMerged,
+    /// A log had ledgers of both storage classes.
+    ClassChanged,
 }
 
 #[derive(Clone, Debug, Default)]

@@ -1,6 +1,6 @@
 //! Options of runs with tiered storage.
 
-use super::{Options, Workload};
+use super::{ObjectClass, Options, Workload};
 use crate::queue::{MS, SECOND, Time};
 use base::Rng;
 
@@ -29,6 +29,7 @@ pub struct Offload {
     pub reads_back: bool,
     /// The run lasts until abandoned uploads are removed.
     pub awaits_abandonment: bool,
+    pub class: Option<ObjectClass>,
 }
 
 impl Options {
@@ -65,6 +66,7 @@ impl Options {
             keeps_all: rng.percent(30),
             reads_back: kind < 7 && rng.percent(50),
             awaits_abandonment: base.nodes == 1 || rng.percent(10),
+            class: None,
         };
         Self {
             offload: Some(offload),
@@ -90,6 +92,7 @@ impl Options {
             keeps_all: false,
             reads_back: false,
             awaits_abandonment: false,
+            class: None,
         };
         Self {
             offload: Some(offload),

@@ -21,6 +21,7 @@ mod links;
 mod memory;
 mod moves;
 mod nemesis;
+mod object_class;
 mod objects;
 mod owners;
 mod peers;

@@ -6,13 +6,15 @@
 //! When all else is checked, the clients stop. The collector must then leave only what ledgers need, and again after an operator
 //! has deleted the topics one by one.
 //!
-//! **Out of scope**  The rules (`check::offload`).
+//! **Out of scope**  The rules (`check::offload`, `check::journals`).
 
 use super::nemesis::one_of;
-use super::{Event, Phase, World};
+use super::{Event, Phase, World, object_class};
 use crate::bugs::Bug;
+use crate::check::journals::JournalChecker;
 use crate::check::offload::{forgotten_object, leftover, logs, unreadable_ledger};
 use crate::client::Client;
+use crate::history::scale::Path;
 use crate::host::ShardRef;
 use crate::options::{NAMESPACE, Offload, Options};
 use crate::queue::{SECOND, Time};
@@ -20,8 +22,9 @@ use admin::Method;
 use base::{LedgerId, RequestId, Rng, TopicName};
 use bytes::Bytes;
 use node::Input;
-use offload::{MemoryStore, StoreError, StoreRequest, StoreResponse, StoreResult};
+use offload::{JournalRequest, MemoryStore, StoreError, StoreRequest, StoreResponse, StoreResult};
 use std::collections::{BTreeMap, BTreeSet};
+use tenancy::StorageClass;
 use tenancy::keys::Key;
 
 /// Longest delay of a write that was reported as failed; below [`offload::PendingUpload::WRITE_TIMEOUT`].
@@ -50,6 +53,10 @@ pub(super) enum ObjectEvent {
         until: Time,
     },
     LongOutage,
+    ChangeClass {
+        region: usize,
+        class: StorageClass,
+    },
 }
 
 #[derive(Default)]
@@ -62,6 +69,7 @@ struct Bucket {
     intact: BTreeMap<LedgerId, (String, u64)>,
     /// The objects, or the records of tiered storage, have changed since the last check.
     has_changed: bool,
+    journals: JournalChecker,
 }
 
 pub(super) struct ObjectStores {
@@ -101,10 +109,21 @@ pub(super) fn plan_outages(world: &mut World, until: Time) {
     if offload.has_long_outage {
         schedule(world, (until - world.now) / 2, ObjectEvent::LongOutage);
     }
+    if let Some(planned) = offload.class {
+        let classes =
+            [StorageClass::Disk, StorageClass::Object].into_iter().cycle().skip(planned.starts_on_disks.into());
+        for (_, class) in (0..planned.changes).zip(classes) {
+            let region = one_of(world.regions.len(), &mut world.objects.rng);
+            schedule(world, until - world.now, ObjectEvent::ChangeClass { region, class });
+        }
+    }
 }
 
 pub(super) fn send(world: &mut World, by: ShardRef, id: RequestId, request: StoreRequest) {
     let Some(offload) = world.options.offload else { unreachable!("no store is configured, but got {request:?}") };
+    if let StoreRequest::Journal(request) = &request {
+        object_class::record_request(world, by, request);
+    }
     let (region, reply) = (world.hosts[by.host].region, Some((by, id)));
     schedule(world, offload.delay, ObjectEvent::Request { region, reply, request });
 }
@@ -114,6 +133,11 @@ pub(super) fn handle(world: &mut World, event: ObjectEvent) {
     match event {
         ObjectEvent::Request { region, reply: None, request } => {
             world.trace.record(world.now, format_args!("store {region}: late {}", describe_request(&request)));
+            world
+                .history
+                .scale
+                .reached
+                .extend(matches!(request, StoreRequest::Journal(_)).then_some(Path::LateJournalWrite));
             drop(execute(world, offload, region, &request));
         }
         ObjectEvent::Request { region, reply: Some((to, id)), request } => {
@@ -136,6 +160,7 @@ pub(super) fn handle(world: &mut World, event: ObjectEvent) {
         }
         ObjectEvent::Damage { .. } => (),
         ObjectEvent::Outage { region, until } => world.objects.buckets[region].down_until = until,
+        ObjectEvent::ChangeClass { region, class } => object_class::change(world, region, class),
         ObjectEvent::LongOutage => world.objects.is_down_until_published = true,
     }
 }
@@ -169,6 +194,7 @@ fn execute(world: &mut World, offload: Offload, region: usize, request: &StoreRe
         StoreRequest::Read(_) | StoreRequest::Search(_) => seen.reads += u64::from(result.is_ok()),
         StoreRequest::Verify(location) if result.is_ok() => drop(bucket.verified.insert(location.upload.name.clone())),
         StoreRequest::Verify(_) => seen.damaged += 1,
+        StoreRequest::Journal(_) => bucket.has_changed |= !request.is_read(),
         StoreRequest::ReadStamp(_) | StoreRequest::WriteStamp(_) => (),
         StoreRequest::Write { upload, .. } | StoreRequest::Delete(upload) | StoreRequest::MarkLive { upload, .. } => {
             seen.deletions += u64::from(matches!(request, StoreRequest::Delete(_)));
@@ -193,8 +219,18 @@ pub(super) fn poll(world: &mut World) {
     }
     for (region, bucket) in world.regions.iter().zip(&mut world.objects.buckets) {
         if std::mem::take(&mut bucket.has_changed) && world.history.offload.violation.is_none() {
-            let found = unreadable_ledger(region.metadata(), &mut bucket.store, &mut bucket.intact);
-            let found = found.or_else(|| forgotten_object(region.metadata(), &bucket.store));
+            let (Bucket { store, intact, journals, .. }, history) = (bucket, &mut world.history);
+            let found = world.options.object_class().and_then(|class| {
+                journals
+                    .check(region, store, &history.acked)
+                    .or_else(|| journals.receipt_beyond_end(&history.acked))
+                    .or_else(|| {
+                        object_class::ledger_outside_journals(class, region, journals, &mut history.scale.reached)
+                    })
+                    .or_else(|| object_class::journal_ledger_on_disk(&world.hosts, journals))
+            });
+            let found = found.or_else(|| unreadable_ledger(region.metadata(), store, intact));
+            let found = found.or_else(|| forgotten_object(region.metadata(), store, journals));
             world.history.offload.violation = found.map(|text| format!("{text}, at {} ms", world.now / 1_000_000));
         }
     }
@@ -211,9 +247,13 @@ pub(super) fn poll(world: &mut World) {
     }
 }
 
-/// Why offloading has not caught up. The topics of applications need not be loaded, and a wrong clock may postpone an age.
+/// Why merging or offloading has not caught up. The topics of applications need not be loaded, and a wrong clock may postpone an age.
 pub(super) fn backlog(world: &World) -> Option<String> {
     let options = &world.options;
+    let unmerged = live_regions(world).find_map(|region| world.objects.buckets[region].journals.unmerged_level());
+    if unmerged.is_some() || options.object_class().is_some_and(|class| !class.offloads_all(options)) {
+        return unmerged;
+    }
     let offload = options.offload.filter(|_| !options.has_apps())?;
     if world.objects.is_down_until_published {
         return Some("O4: producers wait while the object store is down".to_owned());
@@ -255,9 +295,10 @@ pub(super) fn poll_collection(world: &mut World, since: Time) {
     // Services would create their topics again, so a composed run keeps its topics.
     let topic = topic.filter(|_| world.options.composition.is_none());
     let awaits = topic.is_none() && world.options.offload.is_some_and(|offload| offload.awaits_abandonment);
-    let left = regions
-        .iter()
-        .find_map(|region| leftover(world.regions[*region].metadata(), &world.objects.buckets[*region].store, !awaits));
+    let left = regions.iter().find_map(|region| {
+        let bucket = &world.objects.buckets[*region];
+        leftover(world.regions[*region].metadata(), &bucket.store, &bucket.journals, !awaits)
+    });
     let is_late = world.now - since > if awaits { ABANDONED_WITHIN } else { COLLECTED_WITHIN };
     world.phase = Phase::Collecting { since, next: world.now + if awaits { 10 * SECOND } else { 2 * SECOND } };
     match (left, topic) {
@@ -284,6 +325,14 @@ pub(super) fn describe_request(request: &StoreRequest) -> String {
         }
         StoreRequest::Read(read) => {
             format!("read {}:{} from {}", read.location.ledger, read.from, read.location.upload.name)
+        }
+        StoreRequest::Journal(JournalRequest::Flush(flush)) => {
+            let sections =
+                flush.sections.iter().map(|section| (section.ledger.0, section.first_entry, section.entries.len()));
+            format!("flush {} with {:?}", flush.upload.name, sections.collect::<Vec<_>>())
+        }
+        StoreRequest::Journal(JournalRequest::Merge(merge)) => {
+            format!("merge {} runs into {} without {:?}", merge.runs.len(), merge.upload.name, merge.deleted)
         }
         other => format!("{other:?}"),
     }

@@ -26,7 +26,7 @@ pub(super) fn plan_loss(world: &mut World, until: Time) {
 /// Destroys the node that stores the most ledgers.
 pub(super) fn lose_node(world: &mut World, region: usize) {
     let replicas: Vec<_> = world.regions[region].ledgers().flat_map(|(_, metadata)| metadata.bookies()).collect();
-    let stored = |host: &usize| replicas.iter().filter(|node| **node == world.hosts[*host].node).count();
+    let stored = |host: &usize| replicas.iter().filter(|node| node.journal_writer() == world.hosts[*host].node).count();
     let Some(host) = world.hosts_of(region).into_iter().max_by_key(stored) else { return };
     world.trace.record(world.now, format_args!("{host} is lost"));
     world.crash(host);

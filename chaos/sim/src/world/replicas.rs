@@ -21,7 +21,8 @@ fn missing_replica(ledger: LedgerId, metadata: &LedgerMetadata, hosts: &[&Host])
     metadata.fragments.iter().filter(|fragment| fragment.first_entry <= last).find_map(|fragment| {
         let first = fragment.first_entry;
         let end = metadata.fragment_end(first).unwrap_or_else(|| last.next());
-        fragment.bookies.iter().zip(0..).find_map(|(node, slot)| {
+        // `check::journals` checks the entries of a journal, at all times.
+        fragment.bookies.iter().zip(0..).filter(|(node, _)| !node.is_journal()).find_map(|(node, slot)| {
             if *node == VACANT {
                 return Some(format!("ledger {ledger} has a vacant ensemble slot from entry {first} on"));
             }

@@ -297,6 +297,9 @@ fn describe_input(input: &Input) -> String {
         Input::Store { id, result: Ok(offload::StoreResponse::Entries(entries)) } => {
             format!("store {id:?}: {} entries", entries.len())
         }
+        Input::Store { id, result: Ok(offload::StoreResponse::Run(_) | offload::StoreResponse::RunWritten(_)) } => {
+            format!("store {id:?}: run")
+        }
         Input::Shard { from, .. } => format!("from shard {}", from.shard_index()),
         Input::PeerActivity { node } => format!("heard {}", node.0),
         Input::Disk(DiskInput::Event { event: DiskEvent::Read { id, outcome }, .. }) => {
