@@ -153,6 +153,13 @@ groups:
           severity: warning
         annotations:
           summary: '{{ $value }} topics of {{ $labels.cluster }} cannot be offloaded and stay on the disks'
+      - alert: MeridianObjectWritesStalled
+        expr: sum by (cluster) (meridian_journal_stalled_topics) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: '{{ $value }} topics of {{ $labels.cluster }} refuse messages until the object store responds'
       - alert: MeridianOffloadDeletionSuspended
         expr: max by (cluster) (meridian_offload_deletion_suspended) > 0
         for: 5m

@@ -274,6 +274,18 @@ tests:
           - exp_labels: {severity: warning, cluster: east}
             exp_annotations: {summary: 3 topics of east cannot be offloaded and stay on the disks}
 
+  - name: topics that keep waiting for the object store alert
+    interval: 1m
+    input_series:
+      - {series: 'meridian_journal_stalled_topics{cluster="east", instance="a"}', values: 2x5}
+      - {series: 'meridian_journal_stalled_topics{cluster="west", instance="b"}', values: 1 0x4}
+    alert_rule_test:
+      - alertname: MeridianObjectWritesStalled
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: east}
+            exp_annotations: {summary: 2 topics of east refuse messages until the object store responds}
+
   - name: suspended deletion alerts, the check after a start does not
     interval: 1m
     input_series:

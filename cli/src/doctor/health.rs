@@ -371,6 +371,11 @@ fn stores(facts: &Facts) -> Vec<Finding> {
         ],
     };
     let mut found: Vec<_> = reports(facts).flat_map(findings).collect();
+    for (id, _, count) in samples(facts, "meridian_journal_stalled_topics").filter(|(.., count)| *count > 0) {
+        let cause = format!("topics of the storage class object refuse messages on node {id}: {count}");
+        found
+            .push(Problem.of("offload", cause).remedy("restore access to the object store; they resume by themselves"));
+    }
     let buckets = reports(facts).filter_map(|(_, report)| Some(report.store.as_ref().ok()?.as_ref()?.bucket.as_str()));
     if let several @ [_, _, ..] = &Vec::from_iter(buckets.collect::<BTreeSet<_>>())[..] {
         let cause = format!("the nodes offload to different buckets: {}", several.join(", "));

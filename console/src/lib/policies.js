@@ -132,6 +132,13 @@ export const POLICIES = {
       fields: [flag("State")],
     },
     {
+      title: "Storage class",
+      about: "The object store costs less than the disks, and a publish takes several hundred milliseconds.",
+      namespace: ["storageClass", "storageClass"],
+      topic: ["storageClass", "storageClass"],
+      fields: [{ label: "Class", choices: ["disk", "object"].map((name) => [name, name]) }],
+    },
+    {
       title: "Write caching",
       about: "Messages are acknowledged before their fsync. A power loss can lose the newest ones.",
       namespace: ["writeCaching", "writeCaching"],

@@ -277,6 +277,7 @@ export interface Stats {
   bytesOutCounter: number;
   storageSize: number;
   offloadedStorageSize: number;
+  storageClass?: string;
   lastOffloadSuccessTimeStamp: number;
   lastOffloadFailureTimeStamp: number;
   backlogSize: number;

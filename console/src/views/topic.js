@@ -66,7 +66,7 @@ const metadataField = (ledger, pattern) => pattern.exec(ledger.metadata ?? "")?.
 
 /** @param {Ledger} ledger */
 function tierOf(ledger) {
-  if (ledger.bookkeeperDeleted) return "Object store";
+  if (ledger.bookkeeperDeleted || metadataField(ledger, /storageClass=(\w+)/)) return "Object store";
   return ledger.offloaded ? "Disks and object store" : "Disks";
 }
 
@@ -173,6 +173,7 @@ async function load(topic) {
 /** @param {Stats} stats */
 function offloadNote(stats) {
   if (stats.lastOffloadFailureTimeStamp > stats.lastOffloadSuccessTimeStamp) return state("warn", "Offloading fails");
+  if (stats.storageClass === "object") return "Storage class object";
   return stats.offloadedStorageSize > 0 && `${size(stats.offloadedStorageSize)} offloaded`;
 }
 

@@ -73,7 +73,8 @@ pub(crate) struct Context {
     pub paused_sessions: BTreeSet<usize>,
     /// In one of several shards: the session of each open consumer, by the local name of its log.
     pub shard_consumers: BTreeMap<String, usize>,
-    pub bytes_in_flight: usize,
+    /// To topics of the storage classes `disk` and `object`.
+    pub bytes_in_flight: [usize; 2],
     /// The host has been told to stop, or has failed, so another one may be running.
     pub is_stopping: bool,
     /// Readers request nothing before this time.
@@ -100,7 +101,7 @@ impl Context {
             completed: Vec::new(),
             paused_sessions: BTreeSet::new(),
             shard_consumers: BTreeMap::new(),
-            bytes_in_flight: 0,
+            bytes_in_flight: [0; 2],
             is_stopping: false,
             throttled_until: Mono(0),
             wake_at: None,

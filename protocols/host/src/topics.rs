@@ -152,6 +152,7 @@ impl TopicTasks {
             ClientEvent::Entry(entry) => Some(entry.consumer_id),
             ClientEvent::SendReceipt { producer_id: id, .. }
             | ClientEvent::SendError { producer_id: id, .. }
+            | ClientEvent::StorageClass { producer_id: id, .. }
             | ClientEvent::ProducerClosed { producer_id: id }
             | ClientEvent::ConsumerClosed { consumer_id: id } => Some(*id),
             other => other.request_id(),

@@ -19,7 +19,8 @@ use std::time::Duration;
 use wire::payload::{BatchBuilder, Partitioner, build_body};
 use wire::pulsar::{KeyValue, MessageMetadata, SingleMessageMetadata};
 
-const IN_FLIGHT_BYTES_MAX: usize = 4 << 20;
+/// The windows of the storage classes `disk` and `object`.
+const IN_FLIGHT_BYTES_MAX: [usize; 2] = [4 << 20, 32 << 20];
 /// An unused writer closes its producers, which count against quotas and keep a topic from being deleted.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 /// Slightly below the broker's limits for the properties in an entry's metadata.
@@ -96,6 +97,8 @@ struct Producer {
     unsent: VecDeque<Publish>,
     /// Set while messages wait for the handle.
     give_up_at: Option<Mono>,
+    /// Index into [`IN_FLIGHT_BYTES_MAX`].
+    window: usize,
 }
 
 pub(crate) struct Writer {
@@ -170,7 +173,13 @@ impl Writer {
         self.layout.handle_reply(id, reply, cx)?;
         for (index, log) in self.layout.logs_from(self.producers.len()) {
             let handle = Handle::new(Role::Producer, log, Ids::new(self.task, index));
-            self.producers.push(Producer { handle, sent: VecDeque::new(), unsent: VecDeque::new(), give_up_at: None });
+            self.producers.push(Producer {
+                handle,
+                sent: VecDeque::new(),
+                unsent: VecDeque::new(),
+                give_up_at: None,
+                window: 0,
+            });
         }
         std::mem::take(&mut self.unrouted).into_iter().for_each(|publish| self.push(publish));
         Ok(())
@@ -191,9 +200,16 @@ impl Producer {
     /// I1
     fn rewind(&mut self, cx: &mut Context) {
         while let Some(publish) = self.sent.pop_back() {
-            cx.bytes_in_flight -= publish.size();
+            cx.bytes_in_flight[self.window] -= publish.size();
             self.unsent.push_front(publish);
         }
+        self.window = 0;
+    }
+
+    fn set_window(&mut self, window: usize, cx: &mut Context) {
+        let bytes: usize = self.sent.iter().map(Publish::size).sum();
+        cx.bytes_in_flight[std::mem::replace(&mut self.window, window)] -= bytes;
+        cx.bytes_in_flight[window] += bytes;
     }
 
     fn fail(&mut self, error: &Error, cx: &mut Context) {
@@ -227,7 +243,8 @@ impl Producer {
         self.give_up_at = None;
         let is_paused = cx.paused_sessions.contains(&self.handle.session);
         // I2
-        while (self.sent.is_empty() || (!is_paused && cx.bytes_in_flight < IN_FLIGHT_BYTES_MAX))
+        while (self.sent.is_empty()
+            || (!is_paused && cx.bytes_in_flight[self.window] < IN_FLIGHT_BYTES_MAX[self.window]))
             && let Some(publish) = self.unsent.pop_front()
         {
             let request = PublishRequest {
@@ -239,7 +256,7 @@ impl Producer {
                 txn: None,
             };
             cx.request(self.handle.session, ClientRequest::Publish(request));
-            cx.bytes_in_flight += publish.size();
+            cx.bytes_in_flight[self.window] += publish.size();
             self.sent.push_back(publish);
         }
     }
@@ -250,11 +267,12 @@ impl Producer {
             ClientEvent::SendReceipt { sequence_id, .. } => (sequence_id, Ok(())),
             ClientEvent::SendError { code: ErrorCode::NotReady, .. } => return self.handle.close(cx),
             ClientEvent::SendError { sequence_id, code, text, .. } => (sequence_id, Err(error_of((code, text)))),
+            ClientEvent::StorageClass { is_object, .. } => return self.set_window(is_object.into(), cx),
             other => return self.handle.handle_event(id, other, cx),
         };
         let index = self.sent.iter().position(|publish| publish.ticket.0 == sequence_id);
         if let Some(publish) = index.and_then(|index| self.sent.remove(index)) {
-            cx.bytes_in_flight -= publish.size();
+            cx.bytes_in_flight[self.window] -= publish.size();
             publish.complete(outcome, cx);
         }
     }

@@ -127,6 +127,7 @@ impl Dispatcher {
                 self.producers.handle_outcome(producer_id, Ok(Receipt { offset, append_ms }))
             }
             ClientEvent::PublishThrottled(delay) => self.producers.throttle.record(delay),
+            ClientEvent::StorageClass { is_object, .. } => self.producers.writes_objects |= is_object,
             ClientEvent::DispatchThrottled(delay) => self.fetcher.throttle.record(delay),
             ClientEvent::SendError { producer_id, code, text, .. } => {
                 self.producers.handle_outcome(producer_id, Err((code, text)));

@@ -32,6 +32,8 @@ use std::collections::{BTreeMap, VecDeque};
 /// Requests in progress, and their bytes, at which the connection stops reading.
 const REQUESTS_MAX: usize = 1_024;
 const BYTES_MAX: usize = 8 << 20;
+/// Replaces [`BYTES_MAX`] once the connection has written to a topic of the storage class `object`.
+const OBJECT_BYTES_MAX: usize = 64 << 20;
 
 /// Batches that an idempotent producer may have in flight behind its first one.
 const FOLLOWERS_MAX: u8 = 4;
@@ -117,6 +119,7 @@ pub(crate) struct Producers {
     /// The outcomes of opening producers and of adding their partitions, by id.
     pub tasks: Tasks<(u64, Result<(), Error>)>,
     pub throttle: ThrottleTime,
+    pub writes_objects: bool,
     ids: BTreeMap<String, BTreeMap<i32, u64>>,
     by_id: BTreeMap<u64, Producer>,
     pending: VecDeque<Pending>,
@@ -139,7 +142,8 @@ impl Producers {
     }
 
     pub(crate) fn is_full(&self) -> bool {
-        self.pending.len() >= REQUESTS_MAX || self.bytes >= BYTES_MAX || !self.unchecked.is_empty()
+        let bytes_max = if self.writes_objects { OBJECT_BYTES_MAX } else { BYTES_MAX };
+        self.pending.len() >= REQUESTS_MAX || self.bytes >= bytes_max || !self.unchecked.is_empty()
     }
 
     pub(crate) fn handle(&mut self, header: Header, request: ProduceRequest, body_bytes: usize, scope: &Scope) {

@@ -98,6 +98,7 @@ fn classify(error: Error) -> Error {
         ("limit maxMemoryBytes", Code::PolicyViolation),
         ("at its memory limit", Code::PolicyViolation),
         ("maxMessageSize", Code::InvalidConfig),
+        ("storage class", Code::InvalidConfig),
     ];
     let cause = causes.into_iter().find(|(text, _)| error.kind == Code::InvalidPartitions && error.text.contains(text));
     Error { kind: cause.map_or(error.kind, |(_, kind)| kind), ..error }

@@ -74,6 +74,7 @@ impl ClientEvent {
             | Self::Redirect { .. }
             | Self::PublishThrottled(_)
             | Self::DispatchThrottled(_)
+            | Self::StorageClass { .. }
             // A host confirms its ownership before it serves its clients.
             | Self::Service(_) => false,
             Self::Host(event) => **event == crate::hosted::HostEvent::OwnershipConfirmed,

@@ -189,6 +189,11 @@ pub enum ClientEvent {
     PublishThrottled(Duration),
     /// A quota delays this client's next `Stored`.
     DispatchThrottled(Duration),
+    /// The producer's messages now have the storage class `object`, which needs more of them in flight, or no longer have it.
+    StorageClass {
+        producer_id: u64,
+        is_object: bool,
+    },
     Stored(Box<crate::offsets::StoredDelivery>),
     Group(Box<crate::group::GroupResponse>),
     Service(crate::hosted::ServiceEvent),

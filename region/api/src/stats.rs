@@ -65,6 +65,9 @@ pub struct TopicStats {
     /// Why receipts are held, and the remedy. Not in Pulsar.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub publishing_held: Option<String>,
+    /// Where new messages go; absent for the disks. Not in Pulsar.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub storage_class: Option<tenancy::StorageClass>,
     pub compaction: CompactionStats,
     pub owner_broker: Option<String>,
     pub topic_epoch: Option<u64>,

@@ -89,6 +89,11 @@ impl Broker {
 
     /// Resumes the throttle queues whose tenants have a free share again; all topics are settled before and after.
     pub(crate) fn resume_waiting_producers(&mut self, now: Now) {
+        while let Some((tenant, key)) = self.limits.journal.shares.begin_turn(now.mono) {
+            self.drain_throttle_queue(now, key);
+            self.limits.journal.shares.end_turn(&tenant);
+            self.settle(now);
+        }
         while let Some((tenant, key)) = self.limits.shares.begin_turn(now.mono) {
             self.drain_throttle_queue(now, key);
             self.limits.shares.end_turn(&tenant);

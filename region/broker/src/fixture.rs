@@ -67,6 +67,8 @@ pub(crate) struct TestBroker {
     pub stuck: BTreeSet<u64>,
     /// Bookies do not respond until [`TestBroker::release_storage`].
     pub hold_storage: bool,
+    /// The same for journals alone.
+    pub hold_journal: bool,
     pub held_storage: VecDeque<(NodeId, BookieRequest)>,
     /// The bookie rejects adds. [`TestBroker::set_disk_full`] also notifies the broker.
     pub is_bookie_full: bool,
@@ -148,6 +150,7 @@ impl TestBroker {
             paused: BTreeSet::new(),
             stuck: BTreeSet::new(),
             hold_storage: false,
+            hold_journal: false,
             held_storage: VecDeque::new(),
             is_bookie_full: false,
             hold_meta: false,
@@ -287,7 +290,9 @@ impl TestBroker {
             BrokerEffect::Client(effect) => self.execute_client(effect),
             BrokerEffect::Meta { id, request } if self.hold_meta => self.held_meta.push((id, request)),
             BrokerEffect::Meta { id, request } => self.execute_meta(id, &request),
-            BrokerEffect::Bookie { to, request } if self.hold_storage => self.held_storage.push_back((to, request)),
+            BrokerEffect::Bookie { to, request } if self.hold_storage || (self.hold_journal && to.is_journal()) => {
+                self.held_storage.push_back((to, request))
+            }
             BrokerEffect::Bookie { to, request } => self.execute_storage(to, request),
             BrokerEffect::Admin { reply, .. } => self.replies.push(reply),
             BrokerEffect::Region { to, frame, .. } => self.sent.push((to, frame)),
@@ -353,6 +358,7 @@ impl TestBroker {
     fn execute_storage(&mut self, to: NodeId, request: BookieRequest) {
         if let BookieRequest::Add { id, ledger, entry, .. } = &request
             && self.is_bookie_full
+            && !to.is_journal()
         {
             let (id, ledger, entry, outcome) = (*id, *ledger, *entry, AddOutcome::ReadOnly);
             let response = BookieResponse::Added { id, ledger, entry, outcome };
@@ -386,7 +392,7 @@ impl TestBroker {
 
     /// Resumes the bookies, starting with the held requests.
     pub(crate) fn release_storage(&mut self) {
-        self.hold_storage = false;
+        (self.hold_storage, self.hold_journal) = (false, false);
         while let Some((to, request)) = self.held_storage.pop_front() {
             self.execute_storage(to, request);
             self.run_effects();

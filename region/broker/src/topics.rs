@@ -233,6 +233,9 @@ impl Topics {
     }
 
     pub(crate) fn on_deadline(&mut self, env: &mut TopicEnv<'_>) {
+        for (slot, waited) in env.limits.journal.on_deadline(env.now.mono) {
+            self.with(slot, env, |topic, env| topic.handle_slow_store(waited, env));
+        }
         self.retired.on_deadline();
         self.close_suspended(env);
         for _ in 0..DUE_AT_ONCE_MAX {
@@ -309,8 +312,7 @@ impl Topics {
         if topic.path.log.was_truncated() {
             self.truncated.insert(slot);
         }
-        let in_flight = if topic.is_gone() { 0 } else { topic.path.log.ledger().appender().in_flight_bytes() };
-        env.limits.shares.observe(env.now.mono, topic.path.log.name().tenant(), slot, in_flight);
+        topic.path.log.report_in_flight(env);
         if topic.is_gone() {
             self.forget(slot, env);
         } else {
@@ -406,7 +408,9 @@ impl Topics {
         if !env.core.is_log_full() {
             return;
         }
-        let concerned = self.by_slot.iter().filter(|(_, topic)| topic.path.publishing.queue.has_overdue(env.now.mono));
+        let concerned = self.by_slot.iter().filter(|(_, topic)| {
+            topic.path.log.is_disk_full(env.core) && topic.path.publishing.queue.has_overdue(env.now.mono)
+        });
         for slot in concerned.map(|(slot, _)| *slot).collect::<Vec<_>>() {
             self.with(slot, env, |topic, env| topic.fail_overdue(LOG_FULL, env));
         }

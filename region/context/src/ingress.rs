@@ -15,6 +15,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Bytes published on one connection and not yet durable before its socket is no longer read.
 pub const PENDING_BYTES_CONN_MAX: u64 = 16 * 1024 * 1024;
+/// Half of what one log accepts.
+const JOURNAL_WINDOW_MAX: u64 = 128 << 20;
 
 /// Durable messages of one connection that may wait for other regions before its socket is paused.
 const RECEIPTS_CONN_MAX: u64 = 50_000;
@@ -177,6 +179,12 @@ impl Ingress {
             flow.is_full = is_full;
             self.update(conn, out);
         }
+    }
+
+    /// The window of the storage class `object`. It shrinks under memory pressure, like that of a connection.
+    pub fn journal_window(&self) -> u64 {
+        self.total_max.min(JOURNAL_WINDOW_MAX) * self.conn_bytes_max.min(PENDING_BYTES_CONN_MAX)
+            / PENDING_BYTES_CONN_MAX
     }
 
     pub fn pending_bytes(&self) -> u64 {

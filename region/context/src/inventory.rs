@@ -90,10 +90,11 @@ impl BrokerContext {
         let offers = capabilities(StateKind::ObjectStore, can_offload.then_some("an object store"))
             .chain(capabilities(StateKind::Keys, has_key.then_some("a key")))
             .chain(capabilities(StateKind::Policies, settings));
-        let offers: BTreeSet<_> = offers.collect();
+        let mut offers: BTreeSet<_> = offers.collect();
         let is_used =
             |one: &&Capability| one.0 != StateKind::ObjectStore || offload_rules::is_automatic(self, &offload);
         let needs = offers.iter().filter(is_used).cloned().chain(self.region_needs(name)).collect();
+        offers.extend(self.writes_objects(name).then(Capability::object_class));
         Some(NamespaceInventory {
             name: name.clone(),
             is_protected: directory.is_protected(name),
@@ -122,7 +123,18 @@ impl BrokerContext {
         ];
         let parts =
             (records.map(|key| self.version_of(&key)), has_key, uses, kinds.map(|kind| self.digest(kind, name)));
-        BuildHasherDefault::<DefaultHasher>::new().hash_one(parts)
+        BuildHasherDefault::<DefaultHasher>::new().hash_one((parts, offload_rules::check_object_class(self).is_ok()))
+    }
+
+    /// Whether the storage class `object` applies to the namespace or one of its topics.
+    fn writes_objects(&self, name: &NamespaceName) -> bool {
+        let (directory, object) = (&self.directory, Some(tenancy::StorageClass::Object));
+        let mut topics = std::iter::successors(directory.next_topic_policies(name, None), |(topic, _)| {
+            directory.next_topic_policies(name, Some(topic))
+        });
+        offload_rules::check_object_class(self).is_ok()
+            && (directory.namespace(name).is_some_and(|policies| policies.storage_class == object)
+                || topics.any(|(_, record)| record.effective().storage_class == object))
     }
 
     fn enforces_acls(&self) -> bool {

@@ -2,6 +2,7 @@
 //! tenants' fair shares where no rate applies.
 
 pub mod cpu;
+pub mod journal;
 pub mod key_indexes;
 pub mod pools;
 pub mod publish;
@@ -49,6 +50,7 @@ pub struct Limits {
     connections: RequestRates,
     pub classes: SchedulingClasses,
     pub shares: shares::Shares,
+    pub journal: journal::JournalWindow,
     pub throttles: ThrottleHistory,
     now: Mono,
     /// When the bytes read for digests so far are paid off.
@@ -96,6 +98,7 @@ impl Limits {
             connections: RequestRates::new(|tenant| tenant.connection_rate),
             classes: SchedulingClasses::default(),
             shares: shares::Shares::default(),
+            journal: journal::JournalWindow::default(),
             throttles: ThrottleHistory::default(),
             now: Mono::default(),
             digest_budget_at: Mono::default(),
@@ -120,7 +123,8 @@ impl Limits {
     }
 
     pub fn next_deadline(&self) -> Option<Mono> {
-        base::earliest(self.shares.next_deadline(), self.roles.next_wakeup())
+        let windows = base::earliest(self.shares.next_deadline(), self.journal.next_deadline());
+        base::earliest(windows, self.roles.next_wakeup())
     }
 
     /// Registers a topic with the rates of its policies.

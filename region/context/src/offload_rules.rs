@@ -33,6 +33,33 @@ pub fn store(core: &BrokerContext) -> Result<&OffloadOptions, &'static str> {
     if nodes.all(|(_, record, _)| record.newest_format >= Some(7)) { Ok(options) } else { Err(NEEDS_UPGRADE) }
 }
 
+/// Checks that the region can write the storage class `object`. Otherwise its topics write to the disks.
+///
+/// # Errors
+/// What is missing, and the remedy.
+pub fn check_object_class(core: &BrokerContext) -> Result<(), String> {
+    const REMEDY: &str = "set [offload] driver and bucket on every node";
+    let region = &core.options.region_name;
+    if core.options.offload.is_none() {
+        return Err(format!("the storage class object needs an object store, and region {region} has none: {REMEDY}"));
+    }
+    // A joining node describes itself only with its first incarnation.
+    for (node, record, _) in core.cluster.view().into_iter().flat_map(View::nodes).filter(|one| one.1.incarnation > 0) {
+        if record.newest_format < Some(18) {
+            return Err(format!(
+                "the storage class object needs data format 18: upgrade every node of region {region}"
+            ));
+        }
+        if record.lacks_store {
+            return Err(format!(
+                "the storage class object needs an object store, and node {} has none: {REMEDY}",
+                node.0
+            ));
+        }
+    }
+    Ok(())
+}
+
 /// The rule for a topic of this namespace. While a disk of the region is nearly full, no threshold or lag applies.
 ///
 /// # Errors

@@ -63,6 +63,9 @@ pub struct NodeRecord {
     /// The node cannot reach another live node, so it is the last choice for a gateway.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub partitioned: bool,
+    /// The node has no object store. Versions before format 18 drop the field.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub lacks_store: bool,
     /// All shards, starting with shard 0; empty if there is only one. Older versions drop the field.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub shards: Vec<ShardAddresses>,

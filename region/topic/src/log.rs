@@ -12,6 +12,7 @@ pub mod foreign_ids;
 pub(crate) mod group_hold;
 mod idempotence;
 pub(crate) mod imported;
+mod journal;
 mod kafka;
 mod lifecycle;
 mod maintenance;
@@ -113,6 +114,7 @@ impl TopicLog {
             &mut ledger_fx,
         );
         ledger.context_mut().set_zones(env.core.zones_of(name.namespace()));
+        ledger.context_mut().set_journal(settings.journal(env.core));
         ledger.hold_trim(env.now, managed::TrimHolder::Usage, Position::EARLIEST, &mut ledger_fx); // Trim nothing until the usage mark is known.
         let mut log = Self {
             slot,

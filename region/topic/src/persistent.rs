@@ -21,6 +21,7 @@ mod kafka_admin;
 mod open;
 mod policies;
 mod settle;
+mod store_outage;
 
 use crate::accounting::account::Account;
 use crate::admin::Admin;

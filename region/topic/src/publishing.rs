@@ -152,7 +152,6 @@ impl Publishing {
                 // The transaction has no entry yet, so this is not a resend. The earlier message with this id may have been
                 // aborted, and a receipt would then lose this one.
                 Some(txn) => {
-                    queue::release(&source, bytes, env);
                     let text = format!(
                         "sequence id {sequence_id} was already used outside transaction {txn}; use a higher one"
                     );
@@ -255,10 +254,9 @@ impl Publishing {
         view: &EntryView,
         bytes: u64,
         log: &mut TopicLog,
-        env: &mut TopicEnv<'_>,
+        env: &TopicEnv<'_>,
     ) {
         let messages = view.num_messages;
-        env.ingress.charge(key.conn, bytes, env.out);
         log.meters_mut().record_in(env.now.mono, messages, bytes);
         if let Some(producer) = self.producers.get(key) {
             producer.messages.record(env.now.mono, u64::from(messages));
@@ -282,7 +280,7 @@ fn check_publish(request: &PublishRequest, core: &BrokerContext, log: &TopicLog)
     if log.terminated().is_some() {
         return Err((ErrorCode::Terminated, format!("topic {} is terminated", log.name())));
     }
-    if core.is_log_full() {
+    if log.is_disk_full(core) {
         return Err((ErrorCode::Storage, LOG_FULL.to_owned()));
     }
     if let Some(reason) = log.rollover_error() {

@@ -28,6 +28,8 @@ pub struct TopicSettings {
     pub is_protected_primary: bool,
     /// `None`: every receipt follows an fsync.
     pub caching: Option<WriteCaching>,
+    /// New ledgers have the storage class `object`: the policy asks for it, and the topic and the region allow it.
+    pub is_object: bool,
 }
 
 /// How a topic with write caching follows Kafka's `flush.messages` and `flush.ms`.
@@ -46,15 +48,18 @@ impl WriteCaching {
         if !kafka.write_caching.unwrap_or(policy) || kafka.flush_ms == Some(0) {
             return None;
         }
-        let is_state =
-            name.is_system() || tenancy::ServiceTopic::is_internal(name) || tenancy::FunctionTopic::of(name).is_some();
         // Pulsar's clients move messages to these topics, and then acknowledge the originals.
         let has_moved_messages = ["-DLQ", "-RETRY"].iter().any(|suffix| name.partitioned().local().ends_with(suffix));
-        (!is_state && !has_moved_messages).then(|| Self {
+        (!is_state(name) && !has_moved_messages).then(|| Self {
             flush_messages: kafka.flush_messages.unwrap_or(u64::MAX).max(1),
             is_eager: kafka.flush_ms.is_some_and(|ms| ms < Self::INTERVAL_MS_MAX),
         })
     }
+}
+
+/// Whether the topic holds state of the broker, a service or a worker.
+fn is_state(name: &TopicName) -> bool {
+    name.is_system() || tenancy::ServiceTopic::is_internal(name) || tenancy::FunctionTopic::of(name).is_some()
 }
 
 /// Shares one settings instance among the topics of a namespace that have no topic-level policies.
@@ -125,8 +130,23 @@ impl TopicSettings {
         if let Some(kafka) = kafka {
             raise_quorums(&mut policies.storage.persistence, kafka.replicas.into());
         }
-        let caching = WriteCaching::of(name, policies.write_caching, kafka.unwrap_or_default());
-        Self { policies, remote_regions, kafka, caching, is_protected_primary: core.orders_progress(name.namespace()) }
+        let is_object = policies.storage_class == tenancy::StorageClass::Object
+            && !is_state(name)
+            && offload_rules::check_object_class(core).is_ok();
+        let caching = WriteCaching::of(name, policies.write_caching, kafka.unwrap_or_default()).filter(|_| !is_object);
+        Self {
+            policies,
+            remote_regions,
+            kafka,
+            caching,
+            is_object,
+            is_protected_primary: core.orders_progress(name.namespace()),
+        }
+    }
+
+    /// The journal that takes new ledgers, unless the disks do.
+    pub(crate) fn journal(&self, core: &BrokerContext) -> Option<base::NodeId> {
+        self.is_object.then(|| core.options.node.node().journal())
     }
 
     pub(crate) fn kafka_cleanup(&self) -> Option<KafkaCleanup> {
@@ -205,9 +225,9 @@ impl TopicSettings {
         Retention { bytes: retention.bytes(), time }
     }
 
-    /// Kafka's `min.insync.replicas`.
+    /// Kafka's `min.insync.replicas`. An object store does its own replication.
     pub(crate) fn acks_min(&self) -> u32 {
-        self.kafka.map_or(0, |kafka| kafka.min_insync.into())
+        self.kafka.filter(|_| !self.is_object).map_or(0, |kafka| kafka.min_insync.into())
     }
 
     /// Retention deletes whole ledgers, so they must be short for Kafka's configs to hold.

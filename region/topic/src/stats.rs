@@ -60,7 +60,9 @@ pub(crate) fn stats_with(
     stats.home = home.map(ToString::to_string);
     let dedup = if log.is_dedup_enabled() { "Enabled" } else { "Disabled" };
     stats.deduplication_status = dedup.to_owned();
-    stats.publishing_held = publishing.queue.blocked_reason(log, env);
+    let stalled = log.is_store_stalled(env).then(|| log.stall_reason());
+    stats.publishing_held = stalled.or_else(|| publishing.queue.blocked_reason(log, env));
+    stats.storage_class = log.settings().is_object.then_some(tenancy::StorageClass::Object);
     let url = env.core.options.http_url.as_str();
     stats.owner_broker = Some(url.split_once("://").map_or(url, |(_, name)| name).to_owned());
     stats.topic_epoch = publishing.producers.epoch();

@@ -2,6 +2,7 @@
 
 mod executors;
 pub(crate) mod format;
+mod journals;
 mod listeners;
 mod options;
 mod records;

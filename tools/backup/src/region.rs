@@ -172,6 +172,13 @@ impl Region {
         Ok(DEFAULTS.iter().filter_map(|name| Some(((*name).to_owned(), text(all.get(name)?)))).collect())
     }
 
+    /// False also if the caller may not read the region's settings.
+    pub(super) async fn lacks_object_class(&self) -> Result<bool, Failure> {
+        let response = self.api.request("GET", "/admin/v2/brokers/configuration/runtime", None).await?;
+        Ok(response.is_success()
+            && !response.json()["storageClasses"].as_str().is_some_and(|all| all.contains("object")))
+    }
+
     pub(super) async fn deduplicates(&self, topic: &TopicName) -> Result<bool, Failure> {
         let path = format!("{}/deduplicationEnabled?applied=true", path_of(&topic.partitioned()));
         Ok(self.api.find(&path).await? == true)

@@ -115,6 +115,9 @@ pub async fn restore(
         image.report(omitted);
     }
     image.drop_unused_table_subscriptions();
+    if region.lacks_object_class().await? {
+        image.drop_object_class();
+    }
     image.compare_defaults(&region.defaults().await?);
     let (originals, damaged) = Box::pin(offsets::survey(&catalog, &image.contents.logs)).await?;
     image.report(damaged);

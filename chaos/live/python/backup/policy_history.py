@@ -17,6 +17,7 @@ FLAG, COUNT = [True, False], [7, 0]
 OF_BOTH = {
     "replication": [["standalone"]],
     "geoDurability": [{"mode": "bounded", "seconds": 9}, {"mode": "async"}],
+    "storageClass": ["disk"],
     "retention": [
         {"retentionTimeInMinutes": 600, "retentionSizeInMB": 100},
         {"retentionTimeInMinutes": -1, "retentionSizeInMB": -1},

@@ -134,6 +134,7 @@ const OF_BOTH: &[Policy] = policies! {
     "delayed-delivery" POST "delayedDelivery" DELAYED "whether and how long messages may be delayed" "--enable --maxDelay 1d";
     "inactive-topic-policies" POST "inactiveTopicPolicies" INACTIVE "when an inactive topic is deleted" "-e -t 7d -m delete_when_no_subscriptions";
     "geo-durability" POST "geoDurability" DURABILITY "what other regions must have before a publish is acknowledged" "--mode bounded --seconds 1s";
+    "storage-class" POST "storageClass" [body("--class -c", Choice("disk object"), "The class")] "where new messages are stored" "--class object";
     "auto-subscription-creation" POST "autoSubscriptionCreation"
         [key("--enable -e", "allowAutoSubscriptionCreation", ON, "Consumers may create subscriptions").or("false")] "whether subscriptions are created automatically" "--enable";
     "subscription-types-enabled" POST "subscriptionTypesEnabled" [body("--types -t", Choices(SUBSCRIPTION_TYPES), "The types")]

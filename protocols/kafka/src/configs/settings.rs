@@ -13,6 +13,8 @@ pub(crate) const RETENTION_MS: &str = "retention.ms";
 
 /// Redpanda's name; Kafka has no such config.
 pub(crate) const WRITE_CACHING: &str = "write.caching";
+/// Meridian's own.
+pub(crate) const STORAGE_CLASS: &str = "storage.class";
 /// Stored like a config, but set and shown by other requests.
 const REPLICATION_FACTOR: &str = "replication.factor";
 
@@ -65,6 +67,7 @@ const SETTINGS: &[(&str, &str, Values)] = &[
     ("segment.index.bytes", "10485760", Values::From(1)),
     ("segment.jitter.ms", "0", Values::From(0)),
     ("segment.ms", "604800000", Values::From(1)),
+    (STORAGE_CLASS, "disk", Values::OneOf(&["disk", "object"])),
     ("unclean.leader.election.enable", "false", FLAG),
     (WRITE_CACHING, "false", FLAG),
 ];

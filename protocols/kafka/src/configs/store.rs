@@ -7,8 +7,8 @@
 //! that a tool which compares configs sees no difference.
 
 use crate::configs::settings::{
-    CLEANUP_POLICY, Changes, Config, MAX_MESSAGE_BYTES, NEVER, RETENTION_BYTES, RETENTION_MS, WRITE_CACHING,
-    with_defaults,
+    CLEANUP_POLICY, Changes, Config, MAX_MESSAGE_BYTES, NEVER, RETENTION_BYTES, RETENTION_MS, STORAGE_CLASS,
+    WRITE_CACHING, with_defaults,
 };
 use crate::scope::{Fallible, Scope};
 use crate::task::AdminMethod::{Delete, Get, Post, Put};
@@ -19,7 +19,7 @@ use base::TopicName;
 use kafka_protocol::ResponseError as Code;
 use serde_json::{Map, Value, json};
 
-const IN_POLICIES: [&str; 3] = [MAX_MESSAGE_BYTES, RETENTION_BYTES, RETENTION_MS];
+const IN_POLICIES: [&str; 4] = [MAX_MESSAGE_BYTES, RETENTION_BYTES, RETENTION_MS, STORAGE_CLASS];
 const RETENTION: [&str; 2] = [RETENTION_BYTES, RETENTION_MS];
 const KAFKA_RETENTION: Retention = Retention::new(KAFKA_RETENTION_MINUTES, -1);
 
@@ -97,6 +97,7 @@ fn described(properties: &Properties, retention: Retention, is_compacted: bool, 
                 }
             }
             WRITE_CACHING => *value = is_cached.to_string(),
+            STORAGE_CLASS => properties.value("inherited.storage.class").unwrap_or("disk").clone_into(value),
             "flush.messages" if is_cached && !*is_own => *value = NEVER.to_owned(),
             "flush.ms" if is_cached && !*is_own => *value = "1000".to_owned(),
             MAX_MESSAGE_BYTES if size.is_number() => *value = size.to_string(),
@@ -193,6 +194,7 @@ fn calls(
     // No state in between may delete more than the old or the new configs: a retention changes while it does not apply.
     let (early, late) = if cleanup == Some(Some("compact")) { (None, retention) } else { (retention, None) };
     let calls = [
+        changes.0.get(STORAGE_CLASS).map(|class| policy("/storageClass", class.as_deref().map(Value::from))),
         size.map(|size| policy("/maxMessageSize", size)),
         early,
         cleanup.map(|cleanup| policy("/compactionThreshold", cleanup.map(threshold))),

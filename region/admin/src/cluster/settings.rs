@@ -48,8 +48,10 @@ pub(crate) fn runtime_values(context: &Context<'_>, _call: Call) -> Next {
 
 fn effective(context: &Context<'_>) -> BTreeMap<&'static str, String> {
     let (options, defaults) = (&context.core.options, context.directory().defaults());
+    let classes = context::offload_rules::check_object_class(context.core).map_or("disk", |()| "disk,object");
     let others = [
         ("clusterName", options.region_name.to_string()),
+        ("storageClasses", classes.to_owned()),
         ("maxMessageSize", options.message_bytes_max.to_string()),
         ("keepAliveIntervalSeconds", options.keep_alive.as_secs().to_string()),
         ("brokerDeduplicationEnabled", defaults.deduplication_enabled.to_string()),

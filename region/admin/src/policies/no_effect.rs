@@ -21,7 +21,7 @@ use serde_json::Value;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt::Display;
-use tenancy::{EntryFilters, Persistence, Policies, TopicPolicies};
+use tenancy::{EntryFilters, Persistence, Policies, StorageClass, TopicPolicies};
 
 /// Records that [`list`] reads in one step.
 const RECORDS_PER_STEP: usize = 500;
@@ -76,7 +76,11 @@ impl PolicySet for Policies {
         let pauses = self.dispatcher_pause_on_ack_state_persistent;
         let both = of_both_levels(self.persistence.as_ref(), self.entry_filters.as_ref(), pauses);
         let offload = offload::without_effect(core, tenant, self.offload_policies.as_ref());
-        own.chain(both).chain(offload::singles_without_effect(core, self)).chain(offload).collect()
+        own.chain(both)
+            .chain(offload::singles_without_effect(core, self))
+            .chain(offload)
+            .chain(of_class(core, self.storage_class))
+            .collect()
     }
 }
 
@@ -84,8 +88,17 @@ impl PolicySet for TopicPolicies {
     fn no_effect(&self, core: &BrokerContext, tenant: &TenantName) -> Vec<NoEffect> {
         let pauses = self.dispatcher_pause_on_ack_state_persistent;
         let both = of_both_levels(self.persistence.as_ref(), self.entry_filters.as_ref(), pauses);
-        both.chain(offload::without_effect(core, tenant, self.offload_policies.as_ref())).collect()
+        both.chain(offload::without_effect(core, tenant, self.offload_policies.as_ref()))
+            .chain(of_class(core, self.storage_class))
+            .collect()
     }
+}
+
+/// The policy may come from another region, or be older than a node without a store.
+fn of_class(core: &BrokerContext, class: Option<StorageClass>) -> Option<NoEffect> {
+    class.filter(|class| *class == StorageClass::Object)?;
+    let reason = context::offload_rules::check_object_class(core).err()?;
+    Some(("storageClass", format!("messages are stored on the disks, because {reason}").into()))
 }
 
 fn of_both_levels(
@@ -104,7 +117,7 @@ fn of_both_levels(
         (
             class.is_some_and(|class| !matches!(class, "" | "bookkeeper")),
             "managedLedgerStorageClassName",
-            "there is only one storage class",
+            "choose a class with the policy storageClass",
         ),
         (
             filters.any(|name| !name.is_empty() && !FILTERS.contains(&name)),

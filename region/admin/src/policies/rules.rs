@@ -26,6 +26,9 @@ pub(crate) fn checked(context: &Context<'_>, call: &Call, path: &str, value: Val
             crate::policies::resource_groups::require(context, value.as_str().unwrap_or_default())?
         }
         "maxMessageSize" => check_message_size(context, &value)?,
+        "storageClass" if value == "object" => {
+            context::offload_rules::check_object_class(context.core).map_err(ApiError::bad_value)?
+        }
         _ => warn_of_negatives(call, path, &value),
     }
     Ok(value)

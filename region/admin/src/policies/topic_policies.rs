@@ -244,7 +244,7 @@ fn change(context: &Context<'_>, call: &Call, policy: &'static Policy, value: Op
 
 /// The write of the `policies` in a request that creates a topic, so that a crash cannot leave the topic without them.
 pub(crate) fn initial(context: &Context<'_>, call: &Call, topic: &TopicName) -> Result<Option<Write>, ApiError> {
-    const ALLOWED: [&str; 3] = ["retention", "compactionThreshold", "maxMessageSize"];
+    const ALLOWED: [&str; 4] = ["retention", "compactionThreshold", "maxMessageSize", "storageClass"];
     let before = context.directory().topic_policies(topic).cloned().unwrap_or_default();
     let (body, mut record) = (call.value(), None);
     for TopicPolicy { policy, .. } in TABLE.iter().filter(|own| ALLOWED.contains(&own.policy.path)) {

@@ -109,6 +109,7 @@ fn sample(path: &str, shape: Shape) -> Value {
         ("retention", _) => json!({"retentionTimeInMinutes": 10, "retentionSizeInMB": 20}),
         ("entryFilters", _) => json!({"entryFilterNames": "jms"}),
         ("geoDurability", _) => json!({"mode": "bounded", "seconds": 1}),
+        ("storageClass", _) => json!("disk"),
         (_, Shape::Number { .. }) => json!(7),
         (_, Shape::Flag) => json!(true),
         (_, Shape::Text | Shape::Name) => json!("text"),

@@ -91,3 +91,24 @@ fn a_request_needs_a_message_id_and_one_partition() {
     fixture.ok(Put, &format!("{TOPIC}s/partitions"), "2");
     assert_eq!(fixture.rejected(Put, &format!("{TOPIC}s/offload"), id).0, 404);
 }
+
+#[test]
+fn the_class_object_needs_a_store_and_format_18_on_every_node() {
+    let (route, object) = (format!("{NS}/storageClass"), r#""object""#);
+    let mut fixture = Fixture::seeded();
+    assert!(fixture.rejected(Post, &route, object).1.contains("region east has none"));
+    assert_eq!(fixture.rejected(Put, &format!("{NS}2"), r#"{"storageClass":"object"}"#).0, 412);
+    let mut fixture = Fixture::with(BrokerOptions { incarnation: 1, shared: true, ..with_store() }).seed();
+    fixture.put(
+        keys::node_key(NodeId(1)),
+        NodeRecord { incarnation: 1, newest_format: Some(18), ..NodeRecord::default() }.encode(),
+    );
+    fixture.put(keys::node_key(NodeId(2)), NodeRecord::default().encode());
+    assert_eq!(fixture.ok(Post, &route, object).warnings(), [""; 0], "a joining node does not count");
+    for (format, lacks_store, words) in [(17, false, "data format 18"), (18, true, "node 2 has none")] {
+        let record = NodeRecord { incarnation: 1, newest_format: Some(format), lacks_store, ..NodeRecord::default() };
+        fixture.put(keys::node_key(NodeId(2)), record.encode());
+        assert!(fixture.rejected(Post, &route, object).1.contains(words));
+        assert!(fixture.ok(Get, &route, "").warnings()[0].contains("stored on the disks"));
+    }
+}

@@ -252,6 +252,7 @@ fn every_topic_policy_is_unset_set_read_and_removed() {
             ("replication", _) => json!(["east"]),
             ("entryFilters", _) => json!({"entryFilterNames": "jms"}),
             ("geoDurability", _) => json!({"mode": "bounded", "seconds": 1}),
+            ("storageClass", _) => json!("disk"),
             (_, Shape::Number { .. }) => json!(5),
             (_, Shape::Flag) => json!(true),
             (_, Shape::Text | Shape::Name) => json!("text"),

@@ -29,13 +29,19 @@ pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
         None => keys::topic_key(&topic),
     };
     // Kafka's DescribeConfigs shows it to clients that may not read the namespace's policies.
-    let inherits_caching = call.flag("kafkaInherited")
-        && context.directory().effective(&topic).is_some_and(|policies| policies.write_caching);
+    let applied = call.flag("kafkaInherited").then(|| context.directory().effective(&topic)).flatten();
+    let (inherits_caching, class) =
+        applied.map(|policies| (policies.write_caching, policies.storage_class)).unwrap_or_default();
     get_record(key.clone(), move |_, found| {
         // A partition that is not created yet has no record.
         let mut record: Record = decode_or_default(found.as_ref().map(|found| &found.value[..]), &key)?;
         if inherits_caching {
             record.properties.insert(format!("{}write.caching", tenancy::KAFKA_INHERITED_PREFIX), "true".to_owned());
+        }
+        if class != tenancy::StorageClass::Disk {
+            record
+                .properties
+                .insert(format!("{}storage.class", tenancy::KAFKA_INHERITED_PREFIX), class.as_str().to_owned());
         }
         Ok(Step::Reply(json(&record.properties)))
     })
@@ -60,6 +66,7 @@ fn warn_of_kafka_copies(context: &Context<'_>, call: &Call, properties: &BTreeMa
                 continue;
             }
             "kafka.max.message.bytes" => "maxMessageSize",
+            "kafka.storage.class" => "storageClass",
             "kafka.cleanup.policy" if value.contains("compact") != is_compacted() => "compactionThreshold",
             _ => continue,
         };

@@ -143,7 +143,7 @@ fn describe_ledgers(mut stats: Box<InternalStats>, left: usize) -> Next {
             let view = context.core.cluster.view();
             let mut bookies = record.fragments.iter().flat_map(|fragment| &fragment.bookies);
             stats.ledgers[index].under_replicated =
-                view.is_some_and(|view| bookies.any(|node| view.alive(*node).is_none()));
+                view.is_some_and(|view| bookies.any(|node| !node.is_journal() && view.alive(*node).is_none()));
             stats.ledgers[index].metadata = Some(render::ledger(&record));
         }
         describe_ledgers(stats, left - 1)

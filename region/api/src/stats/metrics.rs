@@ -5,7 +5,7 @@ use super::{
     TransactionCounts,
 };
 use crate::stats::drops::DropReason;
-use base::storage_stats::{CollectorStats, LedgerActivity, UploaderStats};
+use base::storage_stats::{CollectorStats, JournalStats, LedgerActivity, UploaderStats};
 use base::{SubscriptionName, TopicName};
 
 /// The per-topic detail of `/metrics`.
@@ -81,6 +81,9 @@ pub struct OffloadMetrics {
 pub struct OffloaderStats {
     pub uploader: UploaderStats,
     pub collector: CollectorStats,
+    pub journal: JournalStats,
+    /// Topics of the storage class `object` whose writes are overdue.
+    pub stalled_topics: u64,
 }
 
 /// Compaction runs, the compacted log and the key index.

@@ -35,6 +35,7 @@ impl TopicStats {
             let first = || ReplicatorStats { connected: true, ..ReplicatorStats::default() };
             self.replication.entry(region.clone()).or_insert_with(first).add(replicator);
         }
+        self.storage_class = self.storage_class.or(other.storage_class);
         if self.deduplication_status.is_empty() {
             self.deduplication_status.clone_from(&other.deduplication_status);
         }

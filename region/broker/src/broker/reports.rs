@@ -24,7 +24,10 @@ impl Broker {
             publish_latency_us_total: self.topics.totals.publishes.latency_us,
             cache: self.topics.totals.cache(now.mono),
             audit: self.core.audit,
-            offloader: self.core.offloader,
+            offloader: api::stats::OffloaderStats {
+                stalled_topics: self.limits.journal.stalled_topics(),
+                ..self.core.offloader
+            },
             primaries: PrimaryStats {
                 waiting_lookups: self.clients.lookups.parked.len() as u64,
                 redirected_total: self.clients.lookups.redirected,
@@ -63,6 +66,14 @@ impl Broker {
     }
 
     pub(super) fn update_offload_conditions(&mut self, now: Now) {
+        let wants_objects =
+            |topic: &topic::Topic| topic.path.log.settings().policies.storage_class == tenancy::StorageClass::Object;
+        if self.maintenance.offload.update_object_class(&self.core)
+            && self.topics.by_slot.values().any(|topic| wants_objects(topic))
+        {
+            self.handle_policy_change(now, TopicScope::Region);
+            self.settle(now);
+        }
         let Some(alarm) = self.maintenance.offload.update(&mut self.core) else { return };
         alarm.into_iter().for_each(|text| self.out.alarm(text.to_owned()));
         self.topics.sweep.schedule(now.mono);

@@ -62,6 +62,7 @@ pub(crate) fn has_work(policies: &EffectivePolicies, core: &BrokerContext) -> bo
         || storage.retention.minutes > 0
         || storage.retention.megabytes > 0
         || context::offload_rules::is_automatic(core, &storage.offload)
+        || policies.storage_class == tenancy::StorageClass::Object
         || policies.inactive_topics.delete_while_inactive
         || evicts(policies.backlog_by_age)
         || evicts(policies.backlog_by_bytes)

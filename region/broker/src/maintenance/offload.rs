@@ -17,6 +17,7 @@ const EARLY_ENDS: &str = "the disks of this region are below [offload] early_per
 pub(crate) struct OffloadConditions {
     is_disk_filling: bool,
     was_enabled: bool,
+    had_object_class: bool,
 }
 
 impl OffloadConditions {
@@ -31,6 +32,12 @@ impl OffloadConditions {
     /// For this node's load report. Older versions cannot decode a report that says so.
     pub(crate) fn is_disk_filling(&self, core: &BrokerContext) -> bool {
         self.is_disk_filling && offload_rules::store(core).is_ok()
+    }
+
+    /// Whether the storage class `object` has become available or unavailable since the last call.
+    pub(crate) fn update_object_class(&mut self, core: &BrokerContext) -> bool {
+        let has_class = core.options.offload.is_some() && offload_rules::check_object_class(core).is_ok();
+        std::mem::replace(&mut self.had_object_class, has_class) != has_class
     }
 
     /// Evaluates the conditions. `Some` if the rules of all topics have changed, with the alarm for the operator, if any.

@@ -53,6 +53,7 @@ mod restored;
 mod scale;
 mod standby;
 mod stats;
+mod storage_class;
 mod storage_quota;
 mod store_outage;
 mod terminate;

@@ -51,6 +51,7 @@ pub struct Account {
 pub struct Shares {
     /// 0 disables the limit.
     window: u64,
+    is_always_limited: bool,
     last: Option<(TenantName, Mono)>,
     shared_until: Mono,
     accounts: BTreeMap<TenantName, Account>,
@@ -65,6 +66,11 @@ pub struct Shares {
 }
 
 impl Shares {
+    /// Shares whose window also limits a tenant that publishes alone.
+    pub(super) fn always_limited() -> Self {
+        Self { is_always_limited: true, ..Self::default() }
+    }
+
     /// Counts the message if it may proceed; otherwise queues its producer.
     pub fn try_take(&mut self, now: Mono, window: u64, claim: &ShareClaim<'_>) -> bool {
         self.window = window;
@@ -162,7 +168,7 @@ impl Shares {
     }
 
     fn is_shared(&self, now: Mono) -> bool {
-        self.window > 0 && now < self.shared_until
+        self.window > 0 && (now < self.shared_until || self.is_always_limited)
     }
 
     /// Whether the tenant may soon have to wait. Cached entries count until their fsync, which must then not be deferred.

@@ -140,7 +140,10 @@ fn check_producer(
             .check_growth(env.now.mono, path.log.name(), Growth::Traffic)
             .map_err(|text| (ErrorCode::NotAllowed, text))?;
     }
-    if env.core.is_log_full() {
+    if path.log.is_store_stalled(env) {
+        return Err((ErrorCode::NotReady, path.log.stall_reason()));
+    }
+    if path.log.is_disk_full(env.core) {
         // Clients retry this error silently until their send times out.
         return Err((ErrorCode::NotReady, LOG_FULL.to_owned()));
     }

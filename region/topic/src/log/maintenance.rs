@@ -104,6 +104,7 @@ impl TopicLog {
         let (before, after) = (self.ledger.options().replication, self.settings.replication(env.core));
         self.ledger.context_mut().set_replication(after);
         self.ledger.context_mut().set_acks_min(self.settings.acks_min());
+        self.ledger.context_mut().set_journal(self.settings.journal(env.core));
         // A ledger keeps its quorums. Kafka's configs apply to the next batch, so more replicas need a new ledger.
         if after.write_quorum() > before.write_quorum() && self.settings.kafka.is_some() {
             self.roll_over(env.now);

@@ -77,6 +77,8 @@ impl Topic {
                     self.transactions.commits().copies.request(origin); // `late_copies` I3
                 }
                 receiver.handle_refused(env.now);
+            } else if action == EntryAction::Store && log.is_journal_full(env) {
+                receiver.handle_refused(env.now);
             } else if action == EntryAction::Store {
                 // A truncation deletes whole ledgers, so a mirror's must end where those of the origin do.
                 if position.ledger != previous.ledger && log.settings().policies.is_protected {
@@ -120,6 +122,10 @@ impl Topic {
         charge: Charge,
         env: &mut TopicEnv<'_>,
     ) -> Result<(), Throttle> {
+        if self.path.log.is_store_stalled(env) {
+            self.refuse_producers(env);
+            return Ok(());
+        }
         let DataPath { log, replication, publishing, .. } = &mut self.path;
         let accepted = publishing.accept_publish(key, request, charge, log, &mut replication.links, env)?;
         let Some(AcceptedPublish { source, entry, is_conflict }) = accepted else { return Ok(()) };

@@ -154,7 +154,9 @@ fn check_replicas(log: &TopicLog, core: &BrokerContext) -> Result<(), BrokerErro
 
 /// Warns if the region has too few nodes for a topic's replicas. Kafka refuses such a topic, but older versions accepted it.
 pub(crate) fn warn_of_missing_replicas(log: &TopicLog, env: &mut TopicEnv<'_>) {
-    let Some(configs) = log.settings().kafka.filter(|_| log.partition() <= 0) else { return };
+    let Some(configs) = log.settings().kafka.filter(|_| log.partition() <= 0 && !log.settings().is_object) else {
+        return;
+    };
     let stored = log.settings().replication(env.core).write_quorum();
     if u32::from(configs.replicas) > stored {
         let text = format!(

@@ -28,6 +28,8 @@ pub struct Producer {
     pub chunked: Option<Box<RateMeter>>,
     /// Per-producer rate limiter, if the tenant sets such a limit.
     pub limiter: Option<Box<tenancy::RateLimiter>>,
+    /// Whether its last message had the storage class `object`.
+    pub is_object: bool,
 }
 
 /// How a new producer that passed all checks is admitted.
@@ -189,7 +191,10 @@ impl Producers {
         }
         self.by_name.insert(spec.name.clone(), spec.key);
         let (messages, bytes) = (RateMeter::new(), RateMeter::new());
-        self.by_key.insert(spec.key, Box::new(Producer { spec, messages, bytes, chunked: None, limiter: None }));
+        self.by_key.insert(
+            spec.key,
+            Box::new(Producer { spec, messages, bytes, chunked: None, limiter: None, is_object: false }),
+        );
     }
 
     /// Queues a producer for exclusive access.

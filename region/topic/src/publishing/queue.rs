@@ -98,6 +98,8 @@ impl Source {
 struct PendingPublish {
     source: Source,
     bytes: u64,
+    /// The bytes that count for its connection; none if they count for the journal.
+    charged: u64,
     stored: Option<PendingEntry>,
     since: Mono,
     /// The producer's close event, sent after this response.
@@ -194,7 +196,7 @@ impl PublishQueue {
     }
 
     /// Whether any producer waits for a response. Timed-out publishes precede all others.
-    fn is_awaited(&self) -> bool {
+    pub(crate) fn is_awaited(&self) -> bool {
         let mut from_clients =
             self.pending.iter().rev().filter(|pending| !matches!(pending.source, Source::Link | Source::Internal));
         from_clients.next().is_some_and(|last| last.source.producer().is_some())
@@ -264,7 +266,6 @@ impl PublishQueue {
         if let Err(refused) = log.add(env.now, ctx, data, &head, txn, cached) {
             // The log's limits exceed what clients and other regions can have pending, so the log has stopped. Clients reconnect
             // and resend; none of these messages got a response.
-            release(&source, bytes, env);
             return Err(format!("the log rejected an entry: {refused}"));
         }
         self.next_index = head.index + 1;
@@ -272,7 +273,8 @@ impl PublishQueue {
         let latest_ms = entry.time_ms;
         let stored =
             Some(PendingEntry { ctx, head, latest_ms, batch_index, sequence, idempotent, origin_offset, traced, txn });
-        self.pending.push_back(PendingPublish { source, bytes, stored, since: env.now.mono, on_close: None });
+        let charged = if log.settings().is_object { 0 } else { charge(&source, bytes, env) };
+        self.pending.push_back(PendingPublish { source, bytes, charged, stored, since: env.now.mono, on_close: None });
         Ok(())
     }
 
@@ -293,7 +295,6 @@ impl PublishQueue {
             return self.respond_when_confirmed(response, None, log, env);
         }
         let bytes = REJECTED_BYTES_MIN.max(request.body.len() as u64);
-        env.ingress.charge(key.conn, bytes, env.out);
         self.respond_in_order(Source::Rejected { key, error }, bytes, log, links, env);
     }
 
@@ -307,7 +308,8 @@ impl PublishQueue {
         env: &mut TopicEnv<'_>,
     ) {
         self.copies_left = COPIES_AFTER_UNSTORED;
-        let pending = PendingPublish { source, bytes, stored: None, since: env.now.mono, on_close: None };
+        let charged = charge(&source, bytes, env);
+        let pending = PendingPublish { source, bytes, charged, stored: None, since: env.now.mono, on_close: None };
         if self.pending.is_empty() {
             self.respond(pending, None, log, links, env);
         } else {
@@ -323,7 +325,7 @@ impl PublishQueue {
         links: &mut Links,
         env: &mut TopicEnv<'_>,
     ) {
-        release(&pending.source, pending.bytes, env);
+        release(&pending.source, pending.charged, env);
         let (key, kind, only) = match pending.source {
             Source::Client { key, sequence_id, highest_sequence_id, only, is_transactional } => {
                 (key, ResponseKind::Stored { sequence_id, highest_sequence_id, position, is_transactional }, only)
@@ -421,7 +423,7 @@ impl Publishing {
     /// does neither and gets its close event.
     pub(crate) fn handle_adds_unknown(&mut self, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
         for pending in std::mem::take(&mut self.queue.pending) {
-            release(&pending.source, pending.bytes, env);
+            release(&pending.source, pending.charged, env);
             if let (Some(key), Some(then)) = (pending.source.producer(), pending.on_close) {
                 env.out.emit(key.conn, *then);
             }
@@ -431,7 +433,14 @@ impl Publishing {
     }
 }
 
-pub(crate) fn release(source: &Source, bytes: u64, env: &mut TopicEnv<'_>) {
+fn charge(source: &Source, bytes: u64, env: &mut TopicEnv<'_>) -> u64 {
+    if let Some(key) = source.producer() {
+        env.ingress.charge(key.conn, bytes, env.out);
+    }
+    bytes
+}
+
+fn release(source: &Source, bytes: u64, env: &mut TopicEnv<'_>) {
     if let Some(key) = source.producer() {
         env.ingress.release(key.conn, bytes, env.out); // I3
     }

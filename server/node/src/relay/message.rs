@@ -137,6 +137,7 @@ variants! {
         24 Offsets(response),
         25 Stored(delivery),
         26 DispatchThrottled(delay),
+        27 StorageClass { producer_id, is_object },
     }
     ServiceRequest { 1 Attach { service, hello, is_forwarded, client_id }, 2 Input(input), }
     ServiceInput { 1 Data(bytes), 2 Written(bytes), 3 Interrupted, 4 CredentialsRevoked, }

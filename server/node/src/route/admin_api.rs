@@ -44,7 +44,8 @@ impl Node {
 
     pub(super) fn run_command(&mut self, now: Now, id: AdminId, command: AdminCommand) {
         let (uploader, collector) = (self.uploader.stats(), self.collector.stats());
-        self.broker.set_offloader_stats(OffloaderStats { uploader, collector });
+        let journal = self.journals.stats();
+        self.broker.set_offloader_stats(OffloaderStats { uploader, collector, journal, stalled_topics: 0 });
         self.send_to_broker(now, BrokerInput::Admin { id, command });
     }
 

@@ -24,6 +24,8 @@ const FORMAT: u32 = entry::DATA_FORMAT_NEWEST;
 pub(super) const LABELLED_DISKS: u32 = 10;
 /// The format of a node whose log has had cached entries.
 const WRITE_CACHING: u32 = 17;
+/// The format of a node whose region has had a journal in the object store.
+pub(super) const JOURNALS: u32 = 18;
 /// The format that a version must know to open the directory, until the operator raises `data_format`. Format 4 does not count: its
 /// records are rare, older versions refuse each of them, and a higher number would prevent every rollback.
 const FORMAT_REQUIRED: u32 = 3;
@@ -103,7 +105,7 @@ pub(super) fn require_write_caching(data: &Path) -> io::Result<()> {
 }
 
 /// Raises the format while the server runs.
-fn require(data: &Path, format: u32) -> io::Result<()> {
+pub(super) fn require(data: &Path, format: u32) -> io::Result<()> {
     static UPDATING: Mutex<()> = Mutex::new(());
     let _guard = UPDATING.lock();
     update(data, format).map_err(|error| io::Error::other(error.to_string()))

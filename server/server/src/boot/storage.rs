@@ -99,6 +99,7 @@ pub(super) async fn open_metadata(
         startup.wait_for_metadata(config, &handle).await?;
     }
     let number = records::region_number(&handle, config, identity).await?;
+    super::journals::guard(config, &handle).await?;
     if config.create_defaults {
         records::create_defaults(&handle, &config.region, config.resources().shards).await?;
     }

@@ -217,6 +217,7 @@ impl ClusterStartup {
             (record.shards, record.listeners) = (urls.shards(), urls.listeners(config));
             record.quic_url = urls.quic_url();
             record.gateways = u8::try_from(config.replication.gateways).ok();
+            record.lacks_store = !config.offload.has_store();
             record.peer_address = config.peer_address();
             record.zone.clone_from(&config.node.zone);
             record.version = Some(membership::VERSION.to_owned());

@@ -31,6 +31,8 @@ pub struct OffloadConfig {
     pub(super) threshold_s: Option<u64>,
     pub(super) deletion_lag_ms: Option<u64>,
     pub(super) early_percent: u16,
+    pub(super) flush_interval_ms: u64,
+    pub(super) journal_s: u64,
     pub(super) cache: CacheOptions,
     pub(super) s3: S3Config,
     pub(super) gcs_bucket: Option<String>,
@@ -85,6 +87,8 @@ impl Default for OffloadConfig {
             threshold_s: None,
             deletion_lag_ms: Some(4 * 3600 * 1000),
             early_percent: 80,
+            flush_interval_ms: 250,
+            journal_s: 300,
             cache: CacheOptions { memory_bytes: 64 << 20, directory: None, disk_bytes: 1 << 30 },
             s3: S3Config::default(),
             gcs_bucket: None,
@@ -101,6 +105,11 @@ impl OffloadConfig {
     /// The store, with credentials from the process's environment. Sends no request.
     pub(crate) fn store(&self, warnings: &mut Vec<String>) -> Result<Option<StoreConfig>, ConfigError> {
         self.store_with(&|name| std::env::var(name).ok(), warnings)
+    }
+
+    /// Whether a node that has started has a store.
+    pub(crate) fn has_store(&self) -> bool {
+        self.driver.is_some() && (!self.is_optional || matches!(self.store(&mut Vec::new()), Ok(Some(_))))
     }
 
     fn store_with(
@@ -138,6 +147,12 @@ impl OffloadConfig {
         }
         if self.cache.memory_bytes < CACHE_BYTES_MIN {
             return Err(ConfigError::new("[offload] cache_memory_bytes", format!("use at least {CACHE_BYTES_MIN}")));
+        }
+        if !(1..=2_000).contains(&self.flush_interval_ms) {
+            return Err(ConfigError::new("[offload] flush_interval_ms", "use 1 to 2000"));
+        }
+        if self.journal_s > 86_400 {
+            return Err(ConfigError::new("[offload] journal_seconds", "use at most 86400"));
         }
         let service = Service::new(self.service_options(driver, variable, warnings)?, variable);
         let service = service.and_then(|service| service.bucket(&bucket).map(|_| service));

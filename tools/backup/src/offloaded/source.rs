@@ -59,7 +59,10 @@ impl Source {
         let prefix = self.prefix.clone() + &directory(options.source_region.as_deref().unwrap_or_default());
         let listed = Box::pin(self.bucket.list(&prefix)).await;
         let mut listed = listed.map_err(|error| Failure::io(format!("cannot list {}", self.location), error))?;
-        // The nodes' markers and probes begin with a dot.
+        if listed.iter().any(|object| object.key.split('/').any(|segment| segment == ".journal")) {
+            crate::note("the newest ledgers of the storage class object are still in a journal, and are not restored");
+        }
+        // The nodes' journals, markers and probes begin with a dot.
         listed.retain(|object| !object.key.split('/').any(|segment| segment.starts_with('.')));
         let (mut objects, foreign): (Vec<_>, Vec<_>) =
             listed.into_iter().partition(|one| Key::parse(&one.key).is_some());

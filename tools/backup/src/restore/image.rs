@@ -150,6 +150,25 @@ impl Image {
         }
     }
 
+    /// For a region that would refuse the policy.
+    pub(super) fn drop_object_class(&mut self) {
+        let (settings, mut was_used) = (&mut self.contents.settings, false);
+        let mut remove = |keys: &mut crate::settings::Keys| {
+            let before = keys.len();
+            keys.retain(|key, value| {
+                key.starts_with("/properties/") || !key.ends_with("storageClass") || *value != "object"
+            });
+            was_used |= keys.len() < before;
+        };
+        settings.policies().for_each(&mut remove);
+        settings.namespaces.values_mut().for_each(|namespace| remove(&mut namespace.raw));
+        settings.topics.values_mut().for_each(|topic| remove(&mut topic.raw));
+        if was_used {
+            self.notes
+                .push("this region lacks the storage class object: its topics are restored to the disks".to_owned());
+        }
+    }
+
     /// Reports the defaults of the source that differ from those of the target.
     pub(super) fn compare_defaults(&mut self, target: &BTreeMap<String, String>) {
         let differences = self.contents.defaults.iter().filter_map(|(name, was)| {

@@ -172,6 +172,7 @@ const OF_BOTH: &[Key] = keys! {
     "schemaCompatibilityStrategy" Word(STRATEGIES) => Blank("\"UNDEFINED\"");
     "entryFilters" record! { "entryFilterNames" Text => Fault; };
     "replicateSubscriptionState" Flag;
+    "storageClass" Word("disk object");
     "resourceGroup" NAME;
     "offloadPolicies" Open(&[keys! {
         "managedLedgerOffloadThresholdInBytes" BYTES;

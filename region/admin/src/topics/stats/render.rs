@@ -82,6 +82,9 @@ pub(super) fn ledger(record: &LedgerMetadata) -> String {
         LedgerState::InRecovery => "IN_RECOVERY".to_owned(),
         LedgerState::Closed { last_entry, length } => format!("CLOSED, length={length}, lastEntryId={last_entry}"),
     };
+    if record.fragments.iter().flat_map(|fragment| &fragment.bookies).any(|node| node.is_journal()) {
+        return format!("LedgerMetadata{{storageClass=object, state={state}, ctime={}}}", record.created_ms);
+    }
     let ensembles = record.fragments.iter().map(|fragment| {
         let nodes: Vec<u64> = fragment.bookies.iter().map(|node| node.0).collect();
         format!("{}={nodes:?}", fragment.first_entry)

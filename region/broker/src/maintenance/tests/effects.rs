@@ -98,6 +98,7 @@ const TESTED_ELSEWHERE: &[(&str, &str, &str, &str)] = &[
     ("offloadPolicies", "namespace.offload_policies topic.offloadPolicies",
         include_str!("../../topic_tests/offload_policies.rs"), "a_policy_that_names_a_forbidden_bucket_offloads_nothing_and_says_why"),
     ("geoDurability", "namespace.geoDurability topic.geoDurability", include_str!("../../topic_tests/receipts.rs"), "switching_the_effective_policy_to_async_unblocks_publishing"),
+    ("storageClass", "namespace.storageClass topic.storageClass", include_str!("../../topic_tests/storage_class.rs"), "the_class_applies_from_the_first_ledger_and_to_a_running_topic"),
     ("deduplicationSnapshotInterval", "namespace.deduplicationSnapshotIntervalSeconds topic.deduplicationSnapshotIntervalS",
         include_str!("../../topic_tests/deduplication.rs"), "the_snapshot_interval_comes_from_topic_namespace_or_server"),
     ("persistence", "namespace.persistence topic.persistence", include_str!("unloaded.rs"), "the_next_ledger_has_the_replicas_that_the_policies_require"),

@@ -4,6 +4,8 @@ use crate::TopicEnv;
 use crate::log::TopicLog;
 use crate::publishing::Publishing;
 use api::client::ProducerKey;
+use api::event::ClientEvent;
+use context::limits::journal::ENTRY_OVERHEAD_BYTES;
 use context::limits::shares::ShareClaim;
 use context::limits::throttle_history::ThrottleReason;
 use context::limits::{Charge, PublishCharge, Throttle};
@@ -36,21 +38,32 @@ impl Publishing {
     ) -> Result<(), Throttle> {
         let Publish { messages, bytes, is_idempotent } = publish;
         let Some(producer) = self.producers.get(key) else { return Ok(()) };
+        let is_object = log.settings().is_object;
+        if std::mem::replace(&mut producer.is_object, is_object) != is_object
+            && env.out.wire_protocol(key.conn).is_none()
+        {
+            env.out.emit(key.conn, ClientEvent::StorageClass { producer_id: key.producer_id, is_object });
+        }
         let (rate, own) = (log.settings().policies.rates.producer_publish, &mut producer.limiter);
         let publish = PublishCharge { conn: key.conn, slot: log.slot(), topic: log.name(), rate, own, messages, bytes };
         if let Err(wait) = env.limits.charge_publish(env.now, publish, charge) {
             log.meters_mut().count_rate_limited(charge == Charge::Due);
             return Err(wait);
         }
-        if log.ledger().appender().pending() >= PENDING_ENTRIES_MAX
-            || log.ledger().appender().pending_bytes() >= PENDING_BYTES_MAX
-            || (!is_idempotent && log.awaits_first_checkpoint())
-        {
+        let appender = log.ledger().appender();
+        let is_full = appender.pending() >= PENDING_ENTRIES_MAX || appender.pending_bytes() >= PENDING_BYTES_MAX;
+        if (is_full && !is_object) || (!is_idempotent && log.awaits_first_checkpoint()) {
             return Err(Throttle::Capacity(env.now.mono + PENDING_RETRY));
         }
         let weight = log.settings().policies.rates.share_weight;
         let claim = ShareClaim { tenant: log.name().tenant(), weight, slot: log.slot(), producer: key, bytes };
-        if !env.limits.shares.try_take(env.now.mono, env.core.directory.defaults().shared_window_bytes, &claim) {
+        let has_room = if is_object {
+            let claim = ShareClaim { bytes: bytes + ENTRY_OVERHEAD_BYTES, ..claim };
+            env.limits.journal.try_take(env.now.mono, env.ingress.journal_window(), &claim)
+        } else {
+            env.limits.shares.try_take(env.now.mono, env.core.directory.defaults().shared_window_bytes, &claim)
+        };
+        if !has_room {
             env.limits.throttles.record(env.now, log.name(), ThrottleReason::Share, env.now.mono);
             return Err(Throttle::Share);
         }

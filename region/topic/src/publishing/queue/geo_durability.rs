@@ -113,7 +113,7 @@ impl PublishQueue {
         self.forget_receipts(|_| true, log, env);
         for pending in &mut self.pending {
             let Some(key) = pending.source.producer() else { continue };
-            release(&std::mem::replace(&mut pending.source, Source::TimedOut), pending.bytes, env);
+            release(&std::mem::replace(&mut pending.source, Source::TimedOut), pending.charged, env);
             if let Some(then) = pending.on_close.take() {
                 env.out.emit(key.conn, *then);
             }

@@ -32,9 +32,23 @@ impl PublishQueue {
         if !self.has_overdue(env.now.mono) {
             return;
         }
-        for pending in self.pending.iter_mut().filter(|pending| pending.source.producer().is_some()) {
+        self.reject_pending(reason, |_, _| true, env);
+        assert!(!self.has_overdue(env.now.mono), "overdue I1: a publish gets one response");
+    }
+
+    /// Fails all waiting publishes of the producers that match.
+    pub(crate) fn reject_pending(
+        &mut self,
+        reason: &str,
+        matches: impl Fn(ProducerKey, &TopicEnv<'_>) -> bool,
+        env: &mut TopicEnv<'_>,
+    ) {
+        for pending in &mut self.pending {
+            if !pending.source.producer().is_some_and(|key| matches(key, env)) {
+                continue;
+            }
             let source = std::mem::replace(&mut pending.source, Source::TimedOut);
-            release(&source, pending.bytes, env);
+            release(&source, pending.charged, env);
             let send_error = |ProducerKey { producer_id, .. }, sequence_id| ClientEvent::SendError {
                 producer_id,
                 sequence_id,
@@ -54,6 +68,5 @@ impl PublishQueue {
                 env.out.emit(key.conn, *on_close);
             }
         }
-        assert!(!self.has_overdue(env.now.mono), "overdue I1: a publish gets one response");
     }
 }

@@ -19,6 +19,11 @@ impl Capability {
         Self(StateKind::Version, "AMQP's policies, streams and consistent-hash exchanges".to_owned())
     }
 
+    /// Offered for a namespace that uses the class. It is never needed, because the disks serve its clients too.
+    pub fn object_class() -> Self {
+        Self(StateKind::ObjectStore, "the storage class object".to_owned())
+    }
+
     /// Data format 16.
     pub fn mqtt_shards() -> Self {
         Self(StateKind::Version, "the shards of MQTT".to_owned())
@@ -82,6 +87,13 @@ impl Inventory {
             let what = format!("region {to} would ignore {}", policies.1);
             let remedy = format!("if the namespace has any, upgrade every node of region {to}");
             all.push(Obstacle::new(StateKind::Version, Severity::Notice, what, remedy));
+        }
+        let class = Capability::object_class();
+        if self.namespace.offers.contains(&class) && !target.namespace.offers.contains(&class) {
+            let what = format!("region {to} keeps the messages of the storage class object on its disks");
+            let remedy =
+                format!("upgrade every node of region {to} and configure [offload], or size its disks for them");
+            all.push(Obstacle::new(StateKind::ObjectStore, Severity::Notice, what, remedy));
         }
         let difference_ms = self.region.taken_at.abs_diff(target.region.taken_at);
         if difference_ms > CLOCK_DIFFERENCE_MAX_MS {

@@ -29,6 +29,10 @@ pub(super) const ROWS: &[Setting] = settings! {
     "offload" "deletion_lag_ms" "managedLedgerOffloadDeletionLagMs" (limit config.offload.deletion_lag_ms)
     /// Offload without waiting for thresholds and the lag once the data volume is this full; 0 disables it.
     "offload" "early_percent" "" (percent config.offload.early_percent)
+    /// How long a node gathers messages of the [storage class](docs/guides/storage-classes.md) `object` for one write, from 1 to 2000.
+    "offload" "flush_interval_ms" "" (number config.offload.flush_interval_ms)
+    /// How long a closed ledger of that class stays in the node's journal before it is offloaded, at most 86400.
+    "offload" "journal_seconds" "" (number config.offload.journal_s)
     /// Memory for blocks that were read from the store. Half of it may be read ahead.
     "offload" "cache_memory_bytes" "" (number config.offload.cache.memory_bytes)
     /// Directory for blocks that the memory cache evicts, preferably not on the data volume. [default: no disk cache]

@@ -1,0 +1,45 @@
+//! The log's part in the flow control of the storage class `object` (`context::limits::journal`).
+
+use super::{Phase, TopicLog};
+use crate::TopicEnv;
+use context::BrokerContext;
+use context::limits::journal::ENTRY_OVERHEAD_BYTES;
+
+impl TopicLog {
+    /// Reports the in-flight bytes to the window of the topic's class.
+    pub fn report_in_flight(&self, env: &mut TopicEnv<'_>) {
+        let (now, tenant, appender) = (env.now.mono, self.name.tenant(), self.ledger.appender());
+        let to_disks = if self.is_gone() || self.settings.is_object { 0 } else { appender.in_flight_bytes() };
+        env.limits.shares.observe(now, tenant, self.slot, to_disks);
+        if matches!(self.phase, Phase::Deleting | Phase::Gone { .. }) {
+            return env.limits.journal.abandon(now, tenant, self.slot);
+        }
+        let bytes = appender.pending_bytes() + appender.pending() as u64 * ENTRY_OVERHEAD_BYTES;
+        env.limits.journal.observe(now, tenant, self.slot, bytes, self.settings.is_object);
+    }
+
+    /// Whether messages are refused until the object store responds.
+    pub(crate) fn is_store_stalled(&self, env: &TopicEnv<'_>) -> bool {
+        let journal = &env.limits.journal;
+        journal.is_stalled(self.slot) || (self.settings.is_object && journal.is_exhausted(env.ingress.journal_window()))
+    }
+
+    pub(crate) fn stall_reason(&self) -> String {
+        format!(
+            "topic {} has messages of the storage class object, and the object store does not confirm writes; try again, and \
+             check the store with `meridian doctor`",
+            self.name
+        )
+    }
+
+    /// Whether an entry from another region must wait for the object store.
+    pub(crate) fn is_journal_full(&self, env: &TopicEnv<'_>) -> bool {
+        self.is_store_stalled(env)
+            || (self.settings.is_object && !env.limits.journal.has_room_for_links(env.ingress.journal_window()))
+    }
+
+    /// Whether messages are refused for lack of disk space.
+    pub fn is_disk_full(&self, core: &BrokerContext) -> bool {
+        core.is_log_full() && !self.settings.is_object
+    }
+}
