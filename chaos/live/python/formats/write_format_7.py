@@ -1,11 +1,7 @@
 """Writes the test data of format 7 into OUT: what `kept.py` writes, and a topic whose backlog is in the object store."""
 
-import os
-import sys
-import tempfile
-
-from cluster import Cluster
-from kept import PLANS, Loopback, alone_in, fill, pack, settings_in
+from formats.with_store import write_test_data
+from kept import fill
 from region import until
 
 TOPIC, ADMIN = "persistent://public/default/offloaded", "/admin/v2/persistent/public/default/offloaded"
@@ -34,27 +30,4 @@ def fill_all(server):
     return held
 
 
-def enter(folder):
-    os.makedirs(f"{folder}/objects")
-    os.chdir(folder)
-    return folder
-
-
-def main(out, scratch):
-    alone = alone_in(enter(f"{scratch}/alone"))
-    held = fill_all(alone)
-    alone.stop()
-    pack(out, "alone", {"data": alone.folder, "objects": "objects"}, held)
-    folder = enter(f"{scratch}/three")
-    region = Cluster(folder, extra=settings_in(folder), net=Loopback(), plans=PLANS)
-    held = fill_all(region.owner(TOPIC))
-    region.stop()
-    folders = {f"data-{node.index}": os.path.join(node.folder, "data") for node in region.nodes}
-    pack(out, "three", folders | {"identity": region.identity, "objects": "objects"}, held)
-
-
-os.makedirs(sys.argv[1], exist_ok=True)
-with tempfile.TemporaryDirectory() as temporary:
-    main(os.path.abspath(sys.argv[1]), temporary)
-sys.stdout.flush()
-os._exit(0)
+write_test_data(fill_all, TOPIC)

@@ -151,6 +151,7 @@ CONFIGS = {
     "flush.messages": ("5", tested_in("chaos/live/python/storage/write_caching.py")),
     "flush.ms": ("5", tested_in("chaos/live/python/storage/write_caching.py")),
     "write.caching": ("true", tested_in("chaos/live/python/storage/write_caching.py")),
+    "storage.class": ("disk", tested_in("chaos/live/python/offload/object_class.py")),
 }
 WITHOUT_EFFECT = {
     "compression.gzip.level": "5",

@@ -123,6 +123,12 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     waiting("offload/surface.py", 25),
     // A disk that nears full makes the region offload, and publishing continues.
     busy("offload/filling_disk.py", 30),
+    // The storage class `object` serves every protocol and feature, and leaves no message on the disks.
+    waiting("offload/object_class.py", 60),
+    // While the store is down, only its topics wait.
+    waiting("offload/object_class_outage.py", 60),
+    // Changes of class, and a killed or paused owner, lose nothing.
+    waiting("offload/object_class_cluster.py", 40),
     // Every route of the Java admin client answers as the table of routes says.
     busy("admin_routes.py", 65),
     // Policies without effect are reported and survive restart export and backup.
@@ -237,6 +243,8 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     timed("geo/drill_three_nodes.py", 240),
     // The same with one-node regions, over links with 100 ms of round trip and 1% loss.
     busy("geo/drill_slow_link.py", 85),
+    // The drill with the storage class `object`, and a standby without a store.
+    busy("geo/drill_object_class.py", 85),
     // Consumers of every protocol can tell the messages that a lost region sends when it returns.
     waiting("geo/late_messages.py", 20),
     // After a failover, exactly-once pipelines of Kafka and Pulsar have each result once.

@@ -1,0 +1,89 @@
+"""While the object store is down, only topics of the class `object` wait. Afterwards they have each message once, in order."""
+
+import sys
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+import pika
+import pulsar
+from kafka.kafka_clients import Clients, run_checks
+from limbo import metric
+from offload.object_class import POLICY, TOPICS, start
+from offload.stores import Directory
+from offload.tiered import diagnose
+from region import drain, until
+from services.fixtures import amqp_channel
+
+FLOOD_MIB = 150
+
+
+@contextmanager
+def outage() -> Iterator[None]:
+    moved = store.root.rename(store.root.with_name("unmounted"))
+    try:
+        yield
+    finally:
+        moved.rename(store.root)
+
+
+def publishing() -> None:
+    client, channel = node.client(), amqp_channel(node)
+    kafka = clients.producer({"enable.idempotence": True, "message.timeout.ms": 0})
+    flood, disk = client.create_producer("flood", send_timeout_millis=0), client.create_producer("disk")
+    clients.create("kafka")
+    channel.queue_declare("queue", durable=True)
+    channel.basic_publish("", "queue", b"before")
+    kafka.list_topics("kafka", 10)
+    results: list[pulsar.Result] = []
+    with outage():
+        for number in range(100):
+            kafka.produce("kafka", b"%d" % number)
+        try:
+            channel.basic_publish("", "queue", b"during")
+        except pika.exceptions.NackError:
+            print("the AMQP publish is refused")
+        else:
+            raise AssertionError("a publish was confirmed without the store")
+        for number in range(FLOOD_MIB):
+            flood.send_async(b"%08d" % number * (1 << 17), lambda result, _: results.append(result))
+        node.client().create_producer("disk", send_timeout_millis=3_000).send(b"another connection")
+        until("the topics are stalled", lambda: metric([node], "meridian_journal_stalled_topics") == 3)
+        disk.send(b"the same connection")
+        assert "object store does not confirm" in node.http("GET", f"{TOPICS}/flood/stats")["publishingHeld"]
+        assert "refuse messages" in diagnose(node)[1]
+        assert metric([node], "meridian_journal_pending_bytes") < 100 << 20 and not results
+    until("every message has a receipt", lambda: results == [pulsar.Result.Ok] * FLOOD_MIB, 120)
+    assert kafka.flush(60) == 0
+    assert [int(text[:8]) for text in drain(client, "flood", FLOOD_MIB)] == list(range(FLOOD_MIB))
+    assert [int(record.value()) for record in clients.read("kafka")] == list(range(100))
+    channel.basic_publish("", "queue", b"after")
+    client.close()
+
+
+def restart() -> None:
+    client = node.client()
+    producer = client.create_producer("restarted", send_timeout_millis=0)
+    producer.send(b"0")
+    with outage():
+        producer.send_async(b"1", lambda *_: None)
+        until("the journal holds the message", lambda: metric([node], "meridian_journal_pending_bytes"))
+        started = time.monotonic()
+        node.stop()
+        print(f"the node stops in {time.monotonic() - started:.1f} s")
+        assert "topics did not close" not in node.logged()
+        node.start()
+        client.create_producer("disk").send(b"after the restart")
+    producer.send(b"2")
+    assert drain(client, "restarted", 3) == ["0", "1", "2"]
+
+
+if __name__ == "__main__":
+    store = Directory(Path(sys.argv[1]).resolve())
+    node = start(store.root.parent, store)
+    node.http("POST", POLICY, "object")
+    node.http("PUT", f"{TOPICS}/disk")
+    node.http("POST", f"{TOPICS}/disk/storageClass", "disk")
+    clients = Clients(node.ports["kafka"])
+    run_checks([publishing, restart], [node])
