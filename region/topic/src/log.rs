@@ -114,7 +114,6 @@ impl TopicLog {
             &mut ledger_fx,
         );
         ledger.context_mut().set_zones(env.core.zones_of(name.namespace()));
-        ledger.context_mut().set_journal(settings.journal(env.core));
         ledger.hold_trim(env.now, managed::TrimHolder::Usage, Position::EARLIEST, &mut ledger_fx); // Trim nothing until the usage mark is known.
         let mut log = Self {
             slot,
@@ -395,8 +394,7 @@ impl TopicLog {
     /// Passes the current offload rule to the log, which must know of the open transactions by then.
     pub(crate) fn apply_offload(&mut self, env: &TopicEnv<'_>) {
         if std::mem::take(&mut self.is_offload_stale) {
-            let rule =
-                env.core.options.offload.as_ref().and_then(|_| self.settings.offload_rule(&self.name, env.core).ok());
+            let rule = env.core.options.offload.as_ref().and_then(|_| self.offload_rule(env.core));
             // The last snapshot of a table is never acknowledged, and keeps its whole ledger.
             let is_state = tenancy::ServiceTopic::is_internal(&self.name) || self.name.is_group_coordinator();
             let is_full = env.core.usage.full_tenants.contains(self.name.tenant());

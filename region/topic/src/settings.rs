@@ -248,6 +248,7 @@ impl TopicSettings {
         options.guard = core.guard_of(name);
         options.retention = log_retention(self, false);
         options.acks_min = self.acks_min();
+        options.journal = self.journal(core);
         options.set_segments(self.segments());
         options.local_bookie = Some(core.options.node.node());
         options.cache_bytes_max = core.options.topic_cache_bytes;

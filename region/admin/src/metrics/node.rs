@@ -65,7 +65,7 @@ const OFFLOADER: &[Column<OffloaderStats>] = &[
     sum("meridian_journal_failed_flushes_total", "Writes of the journal that failed and are retried.", |own| number(own.journal.failed_flushes)),
     sum("meridian_journal_merges_total", "Merges of small objects of a journal.", |own| number(own.journal.merges)),
     sum("meridian_journal_merged_bytes_total", "Bytes that merges have written.", |own| number(own.journal.merged_bytes)),
-    sum("meridian_journal_runs", "Runs of objects in this node's journal.", |own| number(own.journal.runs)),
+    sum("meridian_journal_runs", "Runs of objects in the journals that this node maintains.", |own| number(own.journal.runs)),
     sum("meridian_journal_pending_bytes", "Bytes that wait for the object store.", |own| number(own.journal.pending_bytes)),
     sum("meridian_journal_failing", "1 while the journal cannot write.", |own| number(u64::from(own.journal.is_failing))),
     sum("meridian_journal_stalled_topics", "Topics that refuse messages until the object store responds.", |own| number(own.stalled_topics)),

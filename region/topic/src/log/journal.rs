@@ -1,9 +1,11 @@
-//! The log's part in the flow control of the storage class `object` (`context::limits::journal`).
+//! The log's part in the storage class `object`, mainly its flow control (`context::limits::journal`).
 
 use super::{Phase, TopicLog};
 use crate::TopicEnv;
-use context::BrokerContext;
 use context::limits::journal::ENTRY_OVERHEAD_BYTES;
+use context::{BrokerContext, offload_rules};
+use managed::OffloadRule;
+use tenancy::EffectiveOffload;
 
 impl TopicLog {
     /// Reports the in-flight bytes to the window of the topic's class.
@@ -36,6 +38,16 @@ impl TopicLog {
     pub(crate) fn is_journal_full(&self, env: &TopicEnv<'_>) -> bool {
         self.is_store_stalled(env)
             || (self.settings.is_object && !env.limits.journal.has_room_for_links(env.ingress.journal_window()))
+    }
+
+    /// Ledgers must leave their journal even if the policy names a forbidden bucket. They then stay in the default one.
+    pub(super) fn offload_rule(&self, core: &BrokerContext) -> Option<OffloadRule> {
+        self.settings.offload_rule(&self.name, core).ok().or_else(|| {
+            let ledgers = &self.ledger.store().record().ledgers;
+            let uses_journal = self.settings.is_object || ledgers.iter().any(|ledger| ledger.is_in_journal());
+            let policy = uses_journal.then(EffectiveOffload::default)?;
+            offload_rules::rule(core, self.name.namespace(), &policy).ok()
+        })
     }
 
     /// Whether messages are refused for lack of disk space.

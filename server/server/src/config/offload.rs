@@ -165,8 +165,8 @@ impl OffloadConfig {
             threshold_age: self.threshold_s.map(|seconds| Duration::from_secs(seconds).min(CENTURY)),
             deletion_lag: self.deletion_lag_ms.map_or(CENTURY, Duration::from_millis).min(CENTURY),
             early_percent: u8::try_from(self.early_percent).unwrap_or(100),
-            flush_interval: Duration::from_millis(250),
-            journal_age: Duration::from_secs(300),
+            flush_interval: Duration::from_millis(self.flush_interval_ms),
+            journal_age: Duration::from_secs(self.journal_s),
         };
         let service = service.map_err(|error| ConfigError::new("[offload]", error.to_string()))?;
         Ok(StoreConfig { driver, service, options, cache: self.cache.clone(), threads: 1 })
