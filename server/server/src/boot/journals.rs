@@ -34,7 +34,7 @@ async fn raise_format(mut watch: Watch, data: PathBuf) {
     drop(watch);
     loop {
         let data = data.clone();
-        let Some(Err(error)) = task::run_blocking(move || format::update(&data, format::JOURNALS)).await else {
+        let Some(Err(error)) = task::run_blocking(move || format::require(&data, format::JOURNALS)).await else {
             return;
         };
         tracing::warn!("cannot record data format {}; retrying: {error}", format::JOURNALS);
