@@ -131,7 +131,7 @@ impl Journals {
     }
 
     pub fn handle_request(&mut self, now: Now, from: Requester, to: NodeId, request: BookieRequest) {
-        self.env.now = now;
+        (self.env.now, self.env.journal) = (now, to);
         let (env, is_own) = (&mut self.env, to == from.shard.journal());
         let journal = self.journals.entry(to).or_insert_with(|| Journal::new(to));
         if is_own && journal.maintenance.is_none() {
@@ -154,7 +154,9 @@ impl Journals {
             }
             // If another node maintains the journal, its sweep finds the deletion.
             BookieRequest::Delete { id, ledger } => {
-                self.writer.end_ledger(ledger, env);
+                if is_own {
+                    self.writer.end_ledger(ledger, env);
+                }
                 journal.runs.delete_ledger(now.mono, ledger);
                 env.respond(from.shard, to, BookieResponse::Deleted { id, ledger });
                 self.due = Some(now.mono);
@@ -200,15 +202,25 @@ impl Journals {
         }
     }
 
-    /// Offers an event to every procedure; each ignores what it did not request.
+    /// Offers an event to every procedure of its journal; each ignores what it did not request.
     fn handle(&mut self, now: Now, event: &Event) {
         self.env.now = now;
         self.handle_scan(event);
         let own = self.env.own_journal();
-        for (id, journal) in &mut self.journals {
-            journal.handle(event, (*id == own).then_some(&mut self.writer), &mut self.env);
+        let ids = match event {
+            Event::Meta(id, _) | Event::Store(id, _) => vec![env::journal_of(*id)],
+            Event::Bookie(..) | Event::Deadline => {
+                self.due = self.journals.values().filter_map(Journal::next_deadline).filter(|at| *at > now.mono).min();
+                let is_due = |journal: &Journal| journal.next_deadline().is_some_and(|at| at <= now.mono);
+                self.journals.iter().filter(|(id, journal)| **id == own || is_due(journal)).map(|(id, _)| *id).collect()
+            }
+        };
+        for id in ids {
+            let Some(journal) = self.journals.get_mut(&id) else { continue };
+            self.env.journal = id;
+            journal.handle(event, (id == own).then_some(&mut self.writer), &mut self.env);
+            self.due = earliest(self.due, journal.next_deadline());
         }
-        self.due = self.journals.values().filter_map(Journal::next_deadline).min();
     }
 
     /// Takes up the journals that this node maintains, and forgets those that it no longer reads.
@@ -237,6 +249,7 @@ impl Journals {
                 env.send_meta(MetaRequest::Txn { compare, writes: vec![Write::Delete { key: keys::fence(id) }] });
             }
             journal.start_maintenance(env.now.mono);
+            self.due = earliest(self.due, journal.next_deadline());
         }
     }
 }

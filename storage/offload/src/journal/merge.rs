@@ -35,6 +35,8 @@ pub struct Merge {
     pub level: u8,
     pub runs: Vec<Arc<Run>>,
     pub deleted: BTreeSet<LedgerId>,
+    /// Copy every upload that has any deleted extent.
+    pub purges: bool,
     /// At most [`MERGE_BYTES_MAX`].
     pub copied_bytes_max: u64,
 }
@@ -98,7 +100,7 @@ impl Merger {
             sources.extend(run.directory.uploads.iter().cloned());
         }
         sort_rows(&mut rows);
-        let dropped = choose_dropped(&sources, &rows, merge.copied_bytes_max);
+        let dropped = choose_dropped(&sources, &rows, merge);
         let kept: Vec<usize> = (0..sources.len()).filter(|source| !dropped.contains(source)).collect(); // I2
         let own = HeldUpload { upload: Upload { parts: 0, ..merge.upload.clone() }, bytes: 0 };
         let uploads = std::iter::once(own).chain(kept.iter().map(|source| sources[*source].clone())).collect();
@@ -170,14 +172,16 @@ impl Merger {
 }
 
 /// The uploads whose rows are copied. Within the limits, those with the fewest bytes to copy come first.
-fn choose_dropped(sources: &[HeldUpload], rows: &[Row], mut bytes_left: u64) -> BTreeSet<usize> {
+fn choose_dropped(sources: &[HeldUpload], rows: &[Row], merge: &Merge) -> BTreeSet<usize> {
+    let (mut bytes_left, slack) = (merge.copied_bytes_max, if merge.purges { 1 } else { 2 });
     let mut usage: Vec<(u64, u64, usize)> = (0..sources.len()).map(|source| (0, 0, source)).collect();
     for row in rows {
         let (bytes, extents, _) = &mut usage[row.upload];
         (*bytes, *extents) = (*bytes + row.extent.bytes(), *extents + 1);
     }
     usage.retain(|&(bytes, extents, source)| {
-        bytes * 2 < sources[source].bytes || bytes < (extents * LARGE_EXTENT_BYTES).clamp(KEPT_BYTES_MIN, LARGE_BYTES)
+        bytes * slack < sources[source].bytes
+            || bytes < (extents * LARGE_EXTENT_BYTES).clamp(KEPT_BYTES_MIN, LARGE_BYTES)
     });
     usage.sort_unstable();
     let within_limit = |(bytes, _, source)| {

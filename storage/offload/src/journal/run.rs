@@ -22,6 +22,8 @@ pub struct RunRecord {
     pub trailer: Range<u64>,
     /// 0 for a flush. Runs of the same level are merged.
     pub level: u8,
+    /// Its lowest and highest ledger. Others stay usable if its directory cannot be read.
+    pub ledgers: (LedgerId, LedgerId),
 }
 
 impl RunRecord {
@@ -101,7 +103,9 @@ impl Run {
         sort_rows(&mut directory.rows);
         let (start, upload) = (object.len() as u64, directory.uploads[0].upload.clone());
         format::encode_trailer(&directory, object);
-        Self::new(RunRecord { upload, trailer: start..object.len() as u64, level }, directory)
+        let ledgers =
+            [directory.rows.first(), directory.rows.last()].map(|row| row.map_or(LedgerId(0), |row| row.ledger)).into();
+        Self::new(RunRecord { upload, trailer: start..object.len() as u64, level, ledgers }, directory)
     }
 
     /// # Errors

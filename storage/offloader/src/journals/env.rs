@@ -11,6 +11,14 @@ use wire::bookie::BookieResponse;
 /// Minimum time between two alarms.
 const ALARM_INTERVAL: Duration = Duration::from_secs(30);
 
+/// The bits of a node's id below the index of a shard.
+const NODE_BITS: u32 = 24;
+
+/// The [`Env::journal`] at the time of a request.
+pub(super) fn journal_of(id: RequestId) -> NodeId {
+    NodeId(id.seq % (1 << NODE_BITS)).journal()
+}
+
 #[derive(Clone, Debug)]
 pub struct JournalOptions {
     pub node: NodeId,
@@ -58,6 +66,8 @@ pub(super) struct Env {
     pub(super) options: JournalOptions,
     pub(super) fx: Vec<JournalEffect>,
     pub(super) stats: JournalStats,
+    /// The journal that is being served. Request ids name it, so that a response is offered to no other.
+    pub(super) journal: NodeId,
     owner: OwnerId,
     seq: u64,
     /// Unix milliseconds. It keeps the names of unrelated regions in one directory apart.
@@ -68,7 +78,17 @@ pub(super) struct Env {
 impl Env {
     pub(super) fn new(now: Now, owner: OwnerId, options: JournalOptions) -> Self {
         let (fx, stats) = (Vec::new(), JournalStats::default());
-        Self { now, options, fx, stats, owner, seq: 0, started_ms: now.wall_ms, next_alarm: Mono::default() }
+        Self {
+            now,
+            journal: options.node.journal(),
+            options,
+            fx,
+            stats,
+            owner,
+            seq: 0,
+            started_ms: now.wall_ms,
+            next_alarm: Mono::default(),
+        }
     }
 
     pub(super) fn own_journal(&self) -> NodeId {
@@ -77,12 +97,12 @@ impl Env {
 
     fn next_id(&mut self) -> RequestId {
         self.seq += 1;
-        RequestId::new(self.owner, self.seq)
+        RequestId::new(self.owner, self.seq << NODE_BITS | self.journal.journal_writer().0)
     }
 
     /// An upload with a name that was never used.
     pub(super) fn new_upload(&mut self, journal: NodeId, parts: u32) -> Upload {
-        let (seq, JournalOptions { node, incarnation, region, .. }) = (self.next_id().seq, &self.options);
+        let (seq, JournalOptions { node, incarnation, region, .. }) = (self.next_id().seq >> NODE_BITS, &self.options);
         let id = format!("{:013}-{}-{incarnation}-{:x}-{seq}", self.now.wall_ms, node.0, self.started_ms);
         let name = format!("{}{}{}/{id}", region.directory, offload::journal::DIRECTORY, journal.journal_writer().0);
         Upload { bucket: region.bucket.clone(), name, parts }

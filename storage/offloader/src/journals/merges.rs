@@ -34,6 +34,7 @@ const ALARM_FAILURES: u32 = 3;
 #[derive(Debug)]
 struct RunningMerge {
     level: u8,
+    purges: bool,
     runs: Vec<Arc<Run>>,
     deleted: BTreeSet<LedgerId>,
     copied_bytes_max: u64,
@@ -79,11 +80,10 @@ impl Merges {
     }
 
     fn start(&mut self, index: usize, runs: &Runs, env: &mut Env) {
+        let is_overdue =
+            |loaded: &&LoadedRun| loaded.deleted_since.is_some_and(|since| since + DELETED_FOR_MAX <= env.now.mono);
         let is_due = |loaded: &&LoadedRun| match index {
-            CLEANING => {
-                loaded.live_bytes * 2 < loaded.run.held_bytes.max(1)
-                    || loaded.deleted_since.is_some_and(|since| since + DELETED_FOR_MAX <= env.now.mono)
-            }
+            CLEANING => loaded.live_bytes * 2 < loaded.run.held_bytes.max(1) || is_overdue(loaded),
             level => usize::from(loaded.run.record.level) == level,
         };
         let merging = || self.slots.iter().flat_map(|slot| &slot.merge).flat_map(|merge| &merge.runs);
@@ -94,12 +94,14 @@ impl Merges {
             Some(level) if chosen.len() >= FAN_IN => level + u8::from(index + 1 < LEVELS),
             Some(_) | None => return,
         };
+        let purges = chosen.iter().any(is_overdue);
         let deleted = chosen.iter().flat_map(|loaded| &loaded.deleted).copied().collect();
         let merged: Vec<_> = chosen.iter().map(|loaded| Arc::clone(&loaded.run)).collect();
         let (upload, slot) = (RunUpload::start(runs.journal, Merge::parts_max(&merged), env), &mut self.slots[index]);
         // A merge may have failed because the store is too slow for its size.
         let copied_bytes_max = if slot.has_damage { 0 } else { MERGE_BYTES_MAX >> slot.failures.min(5) };
-        slot.merge = Some(RunningMerge { level, runs: merged, deleted, copied_bytes_max, upload, commit: None });
+        slot.merge =
+            Some(RunningMerge { level, purges, runs: merged, deleted, copied_bytes_max, upload, commit: None });
         slot.paused_until = (index == CLEANING).then(|| env.now.mono + CLEANING_INTERVAL);
     }
 }
@@ -150,6 +152,7 @@ impl RunningMerge {
             JournalRequest::Merge(Merge {
                 upload,
                 level: self.level,
+                purges: self.purges,
                 runs,
                 deleted,
                 copied_bytes_max: self.copied_bytes_max,

@@ -3,7 +3,8 @@
 //! **States** (of a refresh)  fencing, if a request asks for it → listing the runs → loading their directories.
 //!
 //! **Invariants**
-//! - I1  an entry is denied, and the end of a ledger reported, only after a complete refresh that began after the request arrived.
+//! - I1  an entry is denied, and the end of a ledger reported, only after a refresh that began after the request arrived, and has
+//!   loaded every run that may have the ledger.
 //! - I2  for a fence, that refresh first changes the version of the journal's fence key. The reads of a recovery need no fence of their
 //!   own, because they follow the response of the ledger's only bookie.
 //! - I3  a missing object may have been merged, so it counts as damaged only after [`ATTEMPTS_MAX`] refreshes.
@@ -37,6 +38,12 @@ struct Pending {
     request: BookieRequest,
     arrived: Mono,
     failures: u32,
+}
+
+impl Pending {
+    fn needs_unloaded(&self, runs: &Runs) -> bool {
+        matches!(self.request, BookieRequest::Read { ledger, .. } | BookieRequest::ReadLac { ledger, .. } if !runs.knows_all_of(ledger))
+    }
 }
 
 #[derive(Debug)]
@@ -100,12 +107,14 @@ impl Reader {
         {
             self.finish_read(pending, result, runs, env);
         } else if let Some(result) = self.refresh.as_mut().and_then(|refresh| refresh.poll(event, runs, env)) {
-            self.refresh = None;
+            let has_listed = matches!(self.refresh.take(), Some(Refresh::Loading { .. }));
             for pending in std::mem::take(&mut self.refreshing) {
                 match (self.try_read(pending, runs, env), &result) {
                     (None, _) => (),
-                    (Some(missed), Ok(())) => respond_with_end(&missed, runs, env),
-                    (Some(missed), Err(error)) => self.fail(missed, error, env),
+                    (Some(missed), Err(error)) if !has_listed || missed.needs_unloaded(runs) => {
+                        self.fail(missed, error, env)
+                    }
+                    (Some(missed), _) => respond_with_end(&missed, runs, env),
                 }
             }
         }
@@ -167,7 +176,7 @@ impl Refresh {
             }
             Self::Loading { sent, error, .. } => match event {
                 Event::Store(id, result) if sent.remove(&id.seq) => match result.clone() {
-                    Ok(StoreResponse::Run(run)) => runs.handle_loaded(run),
+                    Ok(StoreResponse::Run(run)) => runs.handle_loaded(env.now.mono, run),
                     Ok(_) => *error = Some(StoreError::unavailable("the object store returned no directory")),
                     Err(failure) => *error = Some(failure),
                 },

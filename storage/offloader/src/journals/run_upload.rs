@@ -21,7 +21,7 @@ use offload::{JournalRequest, PendingUpload, StoreError, StoreResponse, Upload, 
 enum Step {
     Recording(MetaCall),
     Ready,
-    Writing(RequestId),
+    Writing(RequestId, Mono),
     Written(Written),
 }
 
@@ -68,7 +68,7 @@ impl RunUpload {
                 }
                 Some(other) => return Err(refusal(other)),
             },
-            (Step::Writing(sent), Event::Store(id, result)) if id == sent => match result.clone()? {
+            (Step::Writing(sent, _), Event::Store(id, result)) if id == sent => match result.clone()? {
                 StoreResponse::RunWritten(written) => self.step = Step::Written(written),
                 _ => return Err(StoreError::unavailable("the object store did not confirm a write")),
             },
@@ -81,15 +81,19 @@ impl RunUpload {
     pub(super) fn write(&mut self, request: impl FnOnce(Upload) -> JournalRequest, env: &mut Env) {
         match self.step {
             Step::Ready if env.now.mono < self.started + PendingUpload::RENEW_AFTER => {
-                self.step = Step::Writing(env.send_store(request(self.upload.clone())));
+                self.step = Step::Writing(env.send_store(request(self.upload.clone())), env.now.mono);
             }
             Step::Ready => *self = Self::start(self.journal, self.upload.parts, env), // I1
-            Step::Recording(_) | Step::Writing(_) | Step::Written(_) => (),
+            Step::Recording(_) | Step::Writing(..) | Step::Written(_) => (),
         }
     }
 
     pub(super) fn has_content(&self) -> bool {
-        matches!(self.step, Step::Writing(_) | Step::Written(_))
+        matches!(self.step, Step::Writing(..) | Step::Written(_))
+    }
+
+    pub(super) fn writing_since(&self) -> Option<Mono> {
+        if let Step::Writing(_, since) = self.step { Some(since) } else { None }
     }
 
     pub(super) fn written(&self) -> Option<&Written> {

@@ -17,15 +17,16 @@ pub(super) const RUNS_MAX: usize = 4096;
 pub(super) struct LoadedRun {
     pub(super) run: Arc<Run>,
     pub(super) deleted: BTreeSet<LedgerId>,
-    /// When the first of those was found.
+    /// Since when its objects are known to have deleted entries.
     pub(super) deleted_since: Option<Mono>,
     /// The size of the other ledgers.
     pub(super) live_bytes: u64,
 }
 
 impl LoadedRun {
-    fn new(run: Arc<Run>) -> Self {
-        Self { live_bytes: run.listed_bytes, run, deleted: BTreeSet::new(), deleted_since: None }
+    fn new(now: Mono, run: Arc<Run>) -> Self {
+        let deleted_since = (run.listed_bytes < run.held_bytes).then_some(now);
+        Self { live_bytes: run.listed_bytes, run, deleted: BTreeSet::new(), deleted_since }
     }
 
     fn delete_ledger(&mut self, now: Mono, ledger: LedgerId) {
@@ -76,9 +77,9 @@ impl Runs {
         self.unloaded.values().cloned().collect()
     }
 
-    pub(super) fn handle_loaded(&mut self, run: Arc<Run>) {
+    pub(super) fn handle_loaded(&mut self, now: Mono, run: Arc<Run>) {
         if let Some((id, _)) = self.unloaded.remove_entry(run.record.upload.id()) {
-            self.loaded.insert(id, LoadedRun::new(run));
+            self.loaded.insert(id, LoadedRun::new(now, run));
         }
     }
 
@@ -90,7 +91,7 @@ impl Runs {
             self.unloaded.remove(id);
             self.changed.iter_mut().for_each(|changed| _ = changed.insert(id.to_owned()));
         }
-        if let Some(mut new) = run.map(LoadedRun::new) {
+        if let Some(mut new) = run.map(|run| LoadedRun::new(now, run)) {
             deleted.into_iter().for_each(|ledger| new.delete_ledger(now, ledger));
             self.loaded.insert(new.run.record.upload.id().to_owned(), new);
         }
@@ -99,6 +100,11 @@ impl Runs {
     /// For a ledger whose metadata is gone.
     pub(super) fn delete_ledger(&mut self, now: Mono, ledger: LedgerId) {
         self.loaded.values_mut().for_each(|loaded| loaded.delete_ledger(now, ledger));
+    }
+
+    /// Whether every run that may have this ledger is loaded.
+    pub(super) fn knows_all_of(&self, ledger: LedgerId) -> bool {
+        !self.unloaded.values().any(|record| (record.ledgers.0..=record.ledgers.1).contains(&ledger))
     }
 
     pub(super) fn find(&self, ledger: LedgerId, entry: u64) -> Option<(&Run, &Row)> {

@@ -75,15 +75,14 @@ fn a_paused_writer_confirms_nothing_of_a_recovered_ledger_and_continues_its_othe
 }
 
 #[test]
-fn a_later_object_waits_for_an_earlier_one_and_a_late_write_is_collected() {
+fn a_write_that_hangs_holds_back_later_ones_until_it_is_repeated_and_is_collected_if_it_arrives() {
     let mut region = Region::new(1);
     region.holds = |effect| matches!(effect, JournalEffect::Store { .. });
     flush(&mut region, 1, 0..1, 10);
-    let Some(JournalEffect::Store { id, request }) = release(&mut region).pop() else { panic!() };
+    let Some(JournalEffect::Store { request, .. }) = release(&mut region).pop() else { panic!() };
     flush(&mut region, 1, 1..2, 10);
     assert_eq!((outcomes(&mut region), region.read_all(1)), (vec![], 0));
-    region.nodes[WRITER].handle_store(region.now, id, Err(offload::StoreError::unavailable("timed out")));
-    region.advance(MINUTE);
+    region.advance(Duration::from_secs(2));
     region.store.execute(&request).unwrap();
     assert_eq!((outcomes(&mut region), region.read_all(1)), (vec![(1, 0, Stored), (1, 1, Stored)], 2));
     assert_deletion_leaves_nothing(&mut region, 1);
@@ -168,7 +167,23 @@ fn a_lost_object_is_reported_and_neither_ends_a_ledger_nor_stops_merges() {
     region.responses.clear();
     region.request(OTHER, BookieRequest::ReadLac { id: ID, ledger: LedgerId(1), fence: true });
     assert!(region.responses.is_empty() && region.alarms[0].contains("does not exist"));
-    flush(&mut region, 1, 2..16, 10);
+    region.set_ledger(2, Some(open_metadata()));
+    region.add(2, 0, 10);
+    region.advance(INTERVAL);
+    assert_eq!(region.read_all(2), 1, "a later ledger is not affected");
+    flush(&mut region, 1, 2..15, 10);
     region.advance(MINUTE);
     assert_eq!(region.runs(), 1);
+}
+
+#[test]
+fn a_deleted_ledger_leaves_a_large_object_after_an_hour() {
+    let mut region = Region::new(2);
+    region.add(1, 0, 1 << 20);
+    region.add(2, 0, 5 << 20);
+    region.advance(INTERVAL);
+    region.set_ledger(1, None);
+    region.advance(62 * MINUTE);
+    let stored: usize = region.store.objects.values().map(|object| object.len()).sum();
+    assert_eq!((stored >> 20, region.read_all(2)), (5, 1));
 }

@@ -32,6 +32,10 @@ const BATCH_ENTRIES: usize = 32_768;
 const WRITES_MAX: usize = 8;
 /// How long the first add after a pause waits for others.
 const LINGER: Duration = Duration::from_millis(5);
+/// The oldest write holds back all others, so it is repeated after this time and that of sending all writes at a low rate. The limit
+/// doubles with each failure.
+const WRITE_TIMEOUT: Duration = Duration::from_secs(2);
+const SLOW_BYTES_PER_S: u64 = 2 << 20;
 const RETRY: Backoff = Backoff::from_millis(200, 5_000);
 
 /// The shard of a ledger's writer, and the id of any of its requests.
@@ -128,6 +132,12 @@ impl Writer {
             if let Some(Err(error)) = batch.upload.as_mut().map(|upload| upload.handle(event, env)) {
                 batch.fail(&error, env);
             }
+        }
+        if self.write_deadline().is_some_and(|at| at <= env.now.mono) {
+            self.batches[0].fail(
+                &StoreError::unavailable("a write takes too long, and is repeated: check the store and the network"),
+                env,
+            );
         }
         if let Some(Commit::Committing(count, call)) = &mut self.commit
             && let Some(response) = call.poll(event, env)
@@ -244,13 +254,27 @@ impl Writer {
         }
     }
 
+    fn write_deadline(&self) -> Option<Mono> {
+        let since = |batch: &Batch| batch.upload.as_ref()?.writing_since();
+        let oldest = self.batches.front()?;
+        let bytes: u64 =
+            self.batches.iter().take(WRITES_MAX).filter(|batch| since(batch).is_some()).map(|batch| batch.bytes).sum();
+        Some(
+            since(oldest)?
+                + (WRITE_TIMEOUT + Duration::from_secs(bytes / SLOW_BYTES_PER_S)) * (1 << oldest.failures.min(6)),
+        )
+    }
+
     pub(super) fn due(&self) -> Option<Mono> {
         let commit = self.commit.as_ref().map(|commit| match commit {
             Commit::Committing(_, call) => call.due,
             Commit::Checking(_, checks) => checks.due,
         });
         let due = |batch: &Batch| [batch.open_until, batch.retry_at, batch.upload.as_ref().and_then(RunUpload::due)];
-        earliest(commit, self.batches.iter().take(WRITES_MAX).flat_map(due).flatten().min())
+        earliest(
+            earliest(commit, self.write_deadline()),
+            self.batches.iter().take(WRITES_MAX).flat_map(due).flatten().min(),
+        )
     }
 
     pub(super) fn ledger_after(&self, ledger: LedgerId) -> Option<LedgerId> {
