@@ -289,7 +289,8 @@ impl BrokerContext {
 
     /// Whether entries of clients are refused for lack of space.
     pub fn is_log_full(&self) -> bool {
-        self.log_full
+        let is_full = |bookie| self.cluster.view().is_some_and(|view| view.is_full(bookie));
+        self.log_full || matches!(self.bookies[..], [only] if is_full(only) && !self.node_role().stores())
     }
 
     /// Records whether this node's bookie is full, and returns the alarm text if that changed. A full bookie blocks publishing

@@ -123,7 +123,8 @@ impl Checkpointing {
     fn checkpoint_entries(&self, log: &TopicLog, env: &TopicEnv<'_>) -> u64 {
         let wanted = u64::from(env.core.directory.defaults().deduplication_entries_interval);
         let entries = if log.is_dedup_enabled() { wanted.clamp(1, ENTRIES_MAX) } else { ENTRIES };
-        if env.core.nodes > 1 { entries.min(self.takeover_entries()) } else { entries } // I3
+        let may_move = env.core.nodes > 1 || env.core.cluster.view().is_some_and(|view| view.nodes().nth(1).is_some());
+        if may_move { entries.min(self.takeover_entries()) } else { entries } // I3
     }
 
     /// Called after a policy change, which may shorten the checkpoint interval.

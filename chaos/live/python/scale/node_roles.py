@@ -145,16 +145,22 @@ def drain_storage_node(cluster: Pools, load: Load) -> None:
     for topic in SINGLE:
         client.subscribe(topic, "kept").close()
         client.create_producer(topic).send(b"7")
+    cluster.http("PUT", "/admin/v2/namespaces/public/wide")
+    cluster.http("POST", "/admin/v2/namespaces/public/wide/persistence", dict.fromkeys(quorums, 4))
+    client.subscribe("public/wide/t", "kept").close()
+    client.create_producer("public/wide/t").send(b"7")
+    cluster.http("DELETE", "/admin/v2/namespaces/public/wide/persistence")
     client.close()
     node = cluster.nodes[2]
     remove = partial(admin, cluster, "cluster", "remove-node", str(number(cluster, node)))
+    assert "ledgers need 4 storage nodes" in remove("--drain")[2]
+    code, _, error = admin(cluster, "namespaces", "delete", "public/wide", "--force")
+    assert code == 0, error
     with step("a storage node is drained and removed", load):
-        assert remove("--drain")[0] == 0
+        until("the drain is accepted", lambda: remove("--drain")[0] == 0)
         until("the drain is complete", lambda: remove()[0] == 0, 90)
         until("the removed node exits", lambda: not node.running())
     assert all(read_all(cluster, 1, topic) == [7] for topic in SINGLE)
-    code, _, error = admin(cluster, "namespaces", "delete", "public/single", "--force")
-    assert code == 0, error
 
 
 def check(cluster: Pools) -> None:

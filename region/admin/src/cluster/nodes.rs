@@ -6,7 +6,7 @@
 //! **Out of scope**  Raft membership (`server`), bundles of removed nodes (`cluster`), the replicas lost with the node
 //! (`last_replica`).
 
-use crate::cluster::last_replica::require_other_replicas;
+use crate::cluster::last_replica::{require_other_bookies, require_other_replicas, require_spares};
 use crate::handler::call::Call;
 use crate::handler::record::{Edit, edit_record};
 use crate::handler::step::{Context, Next, Step, Then};
@@ -140,7 +140,7 @@ pub(crate) fn remove(context: &Context<'_>, call: Call) -> Next {
     let view =
         core.cluster.view().filter(|view| view.nodes().any(|(id, ..)| id == node)).ok_or_else(|| unknown(node))?;
     if call.flag("drain") {
-        return drain(node);
+        return require_spares(node, move |_| drain(node));
     }
     check_removable(core, view, node, force)?;
     if force { delete_node(node, force) } else { require_other_replicas(node, move |_| delete_node(node, force)) }
@@ -151,7 +151,6 @@ fn drain(node: NodeId) -> Next {
     edit_record(keys::node_key(node), move |context, found| {
         let record = found.and_then(NodeRecord::decode).ok_or_else(|| unknown(node))?;
         let (core, directory) = (context.core, context.directory());
-        let others = core.bookies.iter().filter(|other| **other != node).count();
         let policies = directory.namespaces().filter_map(|(_, record)| record.policies.persistence.as_ref());
         let default = directory.defaults().persistence.bookkeeper_ensemble.max(1);
         let wanted = policies.map(|policy| policy.bookkeeper_ensemble).fold(default, u32::max);
@@ -162,12 +161,16 @@ fn drain(node: NodeId) -> Next {
         if !core.is_format_18_enabled() {
             return refuse("a node of the region runs an older version; upgrade every node");
         }
-        if (others as u64) < u64::from(wanted) {
-            return refuse(&format!("ledgers need {wanted} storage nodes, and {others} others are up; add one first"));
-        }
+        require_other_bookies(context, node, wanted)?;
+        // Two drains must not count on each other's node.
+        let others = core.cluster.view().into_iter().flat_map(|view| view.bookies()).filter(|(id, ..)| *id != node);
+        let compare = others.map(|(id, _, version)| {
+            let changed = ApiError::new(409, format!("node {id} changed just now: try again"));
+            (Compare::Version { key: keys::node_key(id), version }, changed)
+        });
         let value = NodeRecord { retiring: true, ..record }.encode();
         let writes = vec![Write::Put { key: keys::node_key(node), value }];
-        Ok(Edit { compare: Vec::new(), writes, response: no_content() })
+        Ok(Edit { compare: compare.collect(), writes, response: no_content() })
     })
 }
 
