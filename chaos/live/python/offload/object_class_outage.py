@@ -1,5 +1,6 @@
 """While the object store is down, only topics of the class `object` wait. Afterwards they have each message once, in order."""
 
+import shutil
 import sys
 import time
 from collections.abc import Iterator
@@ -79,6 +80,17 @@ def restart() -> None:
     assert drain(client, "restarted", 3) == ["0", "1", "2"]
 
 
+def lost_objects() -> None:
+    client = node.client()
+    client.create_producer("lost").send(b"lost")
+    client.close()
+    node.stop()
+    shutil.rmtree(store.root / node.name / ".journal")
+    node.start()
+    node.http("DELETE", f"{TOPICS}/lost?force=true")
+    node.client().create_producer("lost").send(b"new")
+
+
 if __name__ == "__main__":
     store = Directory(Path(sys.argv[1]).resolve())
     node = start(store.root.parent, store)
@@ -86,4 +98,4 @@ if __name__ == "__main__":
     node.http("PUT", f"{TOPICS}/disk")
     node.http("POST", f"{TOPICS}/disk/storageClass", "disk")
     clients = Clients(node.ports["kafka"])
-    run_checks([publishing, restart], [node])
+    run_checks([publishing, restart, lost_objects], [node])

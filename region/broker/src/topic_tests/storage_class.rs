@@ -133,3 +133,15 @@ fn a_topic_closes_during_an_outage_and_its_bytes_still_count() {
     publish_mebibytes(&mut broker, 2, 10);
     assert_eq!(held_entries(&broker), 64, "JournalWindow I3");
 }
+
+#[test]
+fn a_topic_that_waits_for_its_last_ledger_on_the_disks_does_not_stall_the_class() {
+    let mut broker = fixture(with_store());
+    set_class(&mut broker, StorageClass::Disk);
+    broker.hold_storage = true;
+    broker.publish(1, 0, "x");
+    set_class(&mut broker, StorageClass::Object);
+    publish_mebibytes(&mut broker, 1, 3);
+    broker.advance(11 * SECOND);
+    assert_eq!(broker.broker.limits.journal.stalled_topics(), 0);
+}

@@ -8,16 +8,32 @@ use managed::OffloadRule;
 use tenancy::EffectiveOffload;
 
 impl TopicLog {
+    /// Whether pending entries wait for the store. After a change of class they first wait for the last ledger on the disks.
+    pub(crate) fn writes_to_journal(&self) -> bool {
+        self.settings.is_object
+            && self
+                .ledger
+                .store()
+                .record()
+                .ledgers
+                .last()
+                .is_none_or(|last| last.closed_ms.is_some() || last.is_in_journal())
+    }
+
+    pub(crate) fn has_journal_ledgers(&self) -> bool {
+        self.ledger.store().record().ledgers.iter().any(|ledger| ledger.is_in_journal())
+    }
+
     /// Reports the in-flight bytes to the window of the topic's class.
     pub fn report_in_flight(&self, env: &mut TopicEnv<'_>) {
         let (now, tenant, appender) = (env.now.mono, self.name.tenant(), self.ledger.appender());
-        let to_disks = if self.is_gone() || self.settings.is_object { 0 } else { appender.in_flight_bytes() };
+        let to_disks = if self.is_gone() || self.writes_to_journal() { 0 } else { appender.in_flight_bytes() };
         env.limits.shares.observe(now, tenant, self.slot, to_disks);
         if matches!(self.phase, Phase::Deleting | Phase::Gone { .. }) {
             return env.limits.journal.abandon(now, tenant, self.slot);
         }
         let bytes = appender.pending_bytes() + appender.pending() as u64 * ENTRY_OVERHEAD_BYTES;
-        env.limits.journal.observe(now, tenant, self.slot, bytes, self.settings.is_object);
+        env.limits.journal.observe(now, tenant, self.slot, bytes, self.writes_to_journal());
     }
 
     /// Whether messages are refused until the object store responds.
@@ -43,8 +59,7 @@ impl TopicLog {
     /// Ledgers must leave their journal even if the policy names a forbidden bucket. They then stay in the default one.
     pub(super) fn offload_rule(&self, core: &BrokerContext) -> Option<OffloadRule> {
         self.settings.offload_rule(&self.name, core).ok().or_else(|| {
-            let ledgers = &self.ledger.store().record().ledgers;
-            let uses_journal = self.settings.is_object || ledgers.iter().any(|ledger| ledger.is_in_journal());
+            let uses_journal = self.settings.is_object || self.has_journal_ledgers();
             let policy = uses_journal.then(EffectiveOffload::default)?;
             offload_rules::rule(core, self.name.namespace(), &policy).ok()
         })

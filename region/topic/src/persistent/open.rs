@@ -117,6 +117,7 @@ impl Topic {
                 self.loading = Some(Box::new(SubscriptionLoad { subs: Subscriptions::default(), remaining, options }));
                 self.load_subscriptions(env);
             }
+            ReplayProgress::Unreadable(_) | ReplayProgress::Corrupt(_) if self.delete_unreadable(env) => (),
             ReplayProgress::Unreadable(reason) => self.abort(reason, env),
             ReplayProgress::Corrupt(reason) => self.end(ErrorCode::Storage, reason, env),
         }

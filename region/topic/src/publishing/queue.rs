@@ -273,7 +273,7 @@ impl PublishQueue {
         let latest_ms = entry.time_ms;
         let stored =
             Some(PendingEntry { ctx, head, latest_ms, batch_index, sequence, idempotent, origin_offset, traced, txn });
-        let charged = if log.settings().is_object { 0 } else { charge(&source, bytes, env) };
+        let charged = if log.writes_to_journal() { 0 } else { charge(&source, bytes, env) };
         self.pending.push_back(PendingPublish { source, bytes, charged, stored, since: env.now.mono, on_close: None });
         Ok(())
     }

@@ -79,6 +79,12 @@ impl ClusterHandler {
         if !request.role.stores() && self.ready.get().is_none() {
             return Err("the region's storage nodes are still starting; retry later".to_owned());
         }
+        if request.newest_format < Some(18) && has_journals(self.meta()?).await? {
+            let address = &request.peer_address;
+            return Err(format!(
+                "the node at {address} cannot read the storage class object, which the region uses: upgrade it first"
+            ));
+        }
         match version_conflict(&request, &list_nodes(self.meta()?).await?) {
             // An older node can log only an error.
             Some(reason) if request.role.is_all() => Err(reason),
@@ -99,6 +105,11 @@ impl CallHandler for ClusterHandler {
     fn handle_call(&self, _from: Option<NodeId>, bytes: Bytes) -> CallFuture<'_> {
         Box::pin(self.dispatch(bytes))
     }
+}
+
+async fn has_journals(meta: &MetaHandle) -> Result<bool, String> {
+    let fences: Vec<()> = list(|request| meta.request(request), offload::keys::FENCES, |_, _| Some(())).await?;
+    Ok(!fences.is_empty())
 }
 
 /// Why the join would give the region both a node with a role and a node that ignores roles.

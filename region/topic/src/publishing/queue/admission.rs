@@ -38,7 +38,7 @@ impl Publishing {
     ) -> Result<(), Throttle> {
         let Publish { messages, bytes, is_idempotent } = publish;
         let Some(producer) = self.producers.get(key) else { return Ok(()) };
-        let is_object = log.settings().is_object;
+        let is_object = log.writes_to_journal();
         if std::mem::replace(&mut producer.is_object, is_object) != is_object
             && env.out.wire_protocol(key.conn).is_none()
         {
