@@ -334,6 +334,7 @@ impl Host {
 
     fn broker_options(&self, region: &Region, incarnation: u64, options: &Options) -> BrokerOptions {
         BrokerOptions {
+            zone_reads: options.has_zones,
             node: self.node,
             incarnation,
             shared: options.nodes > 1,

@@ -15,6 +15,7 @@ mod zones;
 
 use crate::errors::Error;
 use crate::frame::{Header, Response};
+use crate::metadata::Cluster;
 use crate::scope::{Scope, is_name_byte};
 use crate::task::{Effect, LOCAL, Output, Task, Tasks};
 use crate::throttle::ThrottleTime;
@@ -48,8 +49,9 @@ const NAME_BYTES_MAX: usize = 128;
 pub(crate) enum Finished {
     /// The reader is to be opened on this owner in another zone.
     Remote(ReaderSpec, NodeId),
-    /// The broker in the client's zone that is to serve this reader's partition.
-    ReadReplica(u64, Option<i32>),
+    /// The log of a new reader is known, and the client has named a zone.
+    Named(ReaderSpec),
+    Cluster(Arc<Cluster>),
     /// With the read replica.
     Opened(u64, Result<Box<Reader>, Error>, Option<i32>),
     Refreshed(u64, Option<Refreshed>),
@@ -71,8 +73,6 @@ struct Partition {
     used_at: Mono,
     /// The session of its reader.
     session: usize,
-    /// When a read replica was last looked for.
-    located_at: Mono,
 }
 
 /// The request in progress.
@@ -106,6 +106,11 @@ pub(crate) struct Fetcher {
     has_new_turns: bool,
     /// The zone that the client has named, which the region may not have.
     zone: Option<Arc<str>>,
+    /// `None` while it is loading, or without a zone.
+    cluster: Option<Arc<Cluster>>,
+    cluster_requested_at: Option<Mono>,
+    /// New readers that wait for `cluster`.
+    unplaced: Vec<ReaderSpec>,
     /// The index of the remote session on each owner.
     remotes: BTreeMap<NodeId, usize>,
     /// When partitions were redirected, by topic and index.
@@ -143,6 +148,9 @@ impl Fetcher {
             scope.topic(&topic.topic).map_err(|error| error.text)?;
         }
         self.set_zone(header.version, &request.rack_id, scope);
+        if self.cluster_requested_at.is_some_and(|at| now.since(at) >= zones::CLUSTER_AGE_MAX) {
+            self.load_cluster(now, scope, out);
+        }
         let mut session = std::mem::take(&mut self.session);
         let refusal = session.update(request, self.tag.wrapping_add(out.next_id())).err();
         if refusal.is_none() {
@@ -176,7 +184,6 @@ impl Fetcher {
                     let check = check.map(move |refreshed| Finished::Refreshed(id, refreshed.ok()));
                     self.tasks.start_on(reader.session, check, out);
                 }
-                self.locate_again(now, id, scope, out);
                 return id;
             }
             if self.by_id.get(&id).is_some_and(|partition| partition.is_redirected_at(offset)) {
@@ -190,21 +197,15 @@ impl Fetcher {
         self.ids.entry(topic.to_owned()).or_default().insert(index, id);
         self.by_id.insert(
             id,
-            Partition {
-                topic: topic.to_owned(),
-                index,
-                state: State::Opening,
-                used_at: now,
-                session: LOCAL,
-                located_at: now,
-            },
+            Partition { topic: topic.to_owned(), index, state: State::Opening, used_at: now, session: LOCAL },
         );
-        let zoned = self.zone.clone().map(|zone| (scope.clone(), zone));
+        let has_zone = self.zone.is_some();
+        self.load_cluster(now, scope, out);
         let opened = scope.log(topic, index).then(move |log| {
-            match (log.map(|log| ReaderSpec { id, name, log, offset, zone: None }), zoned) {
-                (Ok(spec), Some((scope, zone))) => zones::open(&scope, zone, index, spec),
-                (Ok(spec), None) => Reader::open(spec, LOCAL).map(move |opened| Finished::Opened(id, opened, None)),
-                (Err(error), _) => Task::Done(Finished::Opened(id, Err(error), None)),
+            match log.map(|log| ReaderSpec { id, name, log, offset, zone: None }) {
+                Ok(spec) if has_zone => Task::Done(Finished::Named(spec)),
+                Ok(spec) => Reader::open(spec, LOCAL).map(move |opened| Finished::Opened(id, opened, None)),
+                Err(error) => Task::Done(Finished::Opened(id, Err(error), None)),
             }
         });
         self.tasks.start(opened, out);
@@ -252,12 +253,8 @@ impl Fetcher {
                     }
                 }
                 Finished::Remote(spec, owner) => self.open_remote(spec, owner, out),
-                Finished::ReadReplica(id, replica) => {
-                    if let Some((replica, bounds)) = replica.zip(self.reader(id).map(|reader| reader.watermarks(false)))
-                    {
-                        self.redirect(now, id, replica, bounds, out);
-                    }
-                }
+                Finished::Named(spec) => self.open_in_zone(spec, out),
+                Finished::Cluster(cluster) => self.handle_cluster(now, cluster, out),
                 Finished::Opened(id, Ok(reader), Some(replica)) if self.may_redirect(now, id) => {
                     self.redirect(now, id, replica, reader.watermarks(false), out);
                     reader.close(out);
@@ -279,6 +276,7 @@ impl Fetcher {
         }
         if self.sweep_at.is_some_and(|at| at <= now) {
             self.remove_unnamed(|partition| now.since(partition.used_at) >= IDLE_MAX, out);
+            self.close_unused_sessions(out);
             self.redirected_at.retain(|_, at| now.since(*at) < zones::REDIRECT_INTERVAL);
             self.sweep_at = (!self.by_id.is_empty()).then_some(now + IDLE_MAX);
         }

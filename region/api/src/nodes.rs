@@ -98,7 +98,7 @@ pub struct NodeAddresses {
     /// `host:port` of the Kafka ports that are open.
     pub kafka: Option<String>,
     pub kafka_tls: Option<String>,
-    /// Known only within its region.
+    /// Known only within its region, and only with zone reads.
     #[serde(skip)]
     pub zone: Option<String>,
     /// The responding node is connected to it, and each can serve the other's topics in its own zone (ADR 0057).

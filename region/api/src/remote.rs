@@ -30,6 +30,8 @@ pub enum RemoteInput {
     Request(ClientRequest),
     /// The client has consumed events of this total [`ClientEvent::bytes`].
     Consumed(u64),
+    /// Ends the session before its connection closes.
+    Close,
 }
 
 /// What a remote session reports to its protocol.

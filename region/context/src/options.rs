@@ -16,6 +16,8 @@ pub struct BrokerOptions {
     pub incarnation: u64,
     /// Whether other nodes serve topics of this region as well.
     pub shared: bool,
+    /// Clients that name their zone are served there (ADR 0057).
+    pub zone_reads: bool,
     /// It only votes on automatic failovers.
     pub is_witness: bool,
     pub region_name: RegionName,
@@ -83,6 +85,7 @@ impl BrokerOptions {
             shards: Vec::new(),
             incarnation: 0,
             shared: false,
+            zone_reads: false,
             is_witness: false,
             region_name,
             region,

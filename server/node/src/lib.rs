@@ -24,7 +24,7 @@ pub mod tasks;
 mod zone_reader;
 
 pub use client_zones::ZoneTraffic;
-pub use relay::{RELAY_VERSION, RelayInput, RelayOutput};
+pub use relay::{RELAY_VERSION, RelayInput, RelayOutput, relay_version};
 pub use route::{ADMIN_OWNER, Input, Node, Output};
 pub use shard_message::ShardMessage;
 pub use zone_reader::ZoneReadStats;

@@ -47,6 +47,11 @@ pub const RELAY_VERSION: u32 = 2;
 /// The first version with references, and with the requests and events of a Kafka fetch.
 const ZONE_READS_VERSION: u32 = 2;
 
+/// The version that a node announces. Without zone reads it is an older one, so that other nodes send it no clients or references.
+pub fn relay_version(has_zone_reads: bool) -> u32 {
+    if has_zone_reads { RELAY_VERSION } else { ZONE_READS_VERSION - 1 }
+}
+
 /// The reason that ends a session which could not be opened. None of its requests has left this node.
 pub(crate) fn not_connected(owner: NodeId) -> String {
     format!("node {} is not connected", owner.node())
@@ -124,6 +129,7 @@ impl Relay {
             RelayInput::Client { id, input: RemoteInput::Consumed(bytes) } => {
                 self.origin.record_consumed(id, bytes, &mut self.links, fx);
             }
+            RelayInput::Client { id, input: RemoteInput::Close } => self.origin.close(id, &mut self.links, fx),
             RelayInput::Frame { from, bytes } => self.handle_frame(now, from, &bytes, fx),
             RelayInput::Serve { conn } => self.owner.serve(conn, &mut self.links, fx),
             RelayInput::PeerUp { node, version } => {

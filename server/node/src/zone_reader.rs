@@ -1,7 +1,7 @@
 //! Reads the bodies that an owner in another zone has sent as references: from a bookie of this node's zone, from a journal, or from
 //! an offloaded ledger (ADR 0057).
 //!
-//! The references of one session to one ledger form a queue, which has one request in flight for its first consecutive entries.
+//! The references of one session to one ledger form a queue, which has one request in flight for its first entries.
 //!
 //! **Invariants**
 //! - I1  every reference gets one [`ZoneReadEffect::Done`] within [`READ_TIMEOUT`].
@@ -35,6 +35,8 @@ const RETRY_DELAY_MIN: Duration = Duration::from_millis(5);
 /// How long an empty queue keeps the metadata of its ledger.
 const IDLE_MAX: Duration = Duration::from_secs(60);
 const READ_BYTES_MAX: u32 = 1 << 20;
+/// A read continues over so many entries without a reference: small ones, markers, or those of other consumers.
+const GAP_ENTRIES_MAX: u32 = 32;
 /// Allows for the head and the framing of a stored entry.
 const ENTRY_OVERHEAD_BYTES: u32 = 256;
 
@@ -114,12 +116,14 @@ impl Queue {
     fn next_request(&self, key: QueueKey, id: RequestId, core: &BrokerContext) -> Option<ZoneReadEffect> {
         let (ledger, from) = (key.ledger, self.waiting.front()?.1.position.entry);
         let (mut entries_max, mut bytes_max) = (0_u32, 0_u32);
-        for (entry, (_, reference)) in (from.0..).zip(&self.waiting) {
-            if reference.position.entry.0 != entry || bytes_max >= READ_BYTES_MAX {
+        for (_, reference) in &self.waiting {
+            let gap = u32::try_from(reference.position.entry.0 - from.0 - i64::from(entries_max)).unwrap_or(u32::MAX);
+            if gap > GAP_ENTRIES_MAX || bytes_max >= READ_BYTES_MAX {
                 break;
             }
-            entries_max += 1;
-            bytes_max = (bytes_max + ENTRY_OVERHEAD_BYTES).saturating_add(reference.length);
+            entries_max += gap + 1;
+            let skipped_bytes = reference.length.saturating_mul(gap).min(READ_BYTES_MAX);
+            bytes_max = (bytes_max + skipped_bytes + ENTRY_OVERHEAD_BYTES).saturating_add(reference.length);
         }
         Some(match &self.storage {
             None => {
@@ -157,12 +161,15 @@ impl Queue {
     }
 }
 
-/// This node if it has a replica of the entry, or else another one of its zone (I3). Every node reads a journal itself.
+/// This node if it has a replica of the entry, or else a live one of its zone (I3). Every node reads a journal itself.
 fn replica_in_zone(metadata: &LedgerMetadata, entry: EntryId, core: &BrokerContext) -> Option<NodeId> {
     let (own, bookies) = (core.options.node.node(), &metadata.fragment_of(entry).bookies);
     let zone = core.zone_of(own)?;
     let replicas = metadata.replication.write_set(entry).iter().filter_map(|slot| bookies.get(slot as usize).copied());
-    replicas.filter(|node| node.is_journal() || core.zone_of(*node) == Some(zone)).min_by_key(|node| *node != own)
+    let is_up = |node| core.cluster.view().is_none_or(|view| view.alive(node).is_some());
+    replicas
+        .filter(|node| node.is_journal() || (core.zone_of(*node) == Some(zone) && is_up(*node)))
+        .min_by_key(|node| *node != own)
 }
 
 #[derive(Debug, Default)]
@@ -216,7 +223,11 @@ impl ZoneReader {
             ZoneReadResponse::Store(Ok(StoreResponse::Entries(entries))) if !entries.is_empty() => entries,
             _ => return self.fail(key, queue, fx),
         };
-        for stored in entries {
+        let awaited = |queue: &Queue| queue.waiting.front().map(|(_, reference)| reference.position.entry.0);
+        for (entry, stored) in (awaited(&queue).unwrap_or(0)..).zip(entries) {
+            if awaited(&queue) != Some(entry) {
+                continue;
+            }
             let Some((reference, body)) = queue.resolve(stored, core) else { return self.fail(key, queue, fx) };
             self.stats.read_bytes += body.len() as u64;
             fx.push(ZoneReadEffect::Done { session: key.session, reference, body: Some(body) });

@@ -56,12 +56,14 @@ pub struct ReaderOptions {
 }
 
 impl ReaderOptions {
-    /// The bookie that a reader on the node `own` prefers: another one of its zone if it has no replica itself.
-    pub fn nearest(own: NodeId, metadata: &LedgerMetadata, zones: &Zones) -> NodeId {
+    /// The bookie that a reader on the node `own` prefers: an available one of its zone if it has no replica itself.
+    pub fn nearest(own: NodeId, metadata: &LedgerMetadata, zones: &Zones, available: &[NodeId]) -> NodeId {
         let zone = zones.of(own);
         let bookies = metadata.fragments.iter().rev().flat_map(|fragment| &fragment.bookies).copied();
         let near = bookies.filter(|bookie| !zone.is_empty() && zones.of(*bookie) == zone);
-        near.min_by_key(|bookie| *bookie != own).unwrap_or(own)
+        near.filter(|bookie| *bookie == own || available.contains(bookie))
+            .min_by_key(|bookie| *bookie != own)
+            .unwrap_or(own)
     }
 }
 

@@ -200,7 +200,10 @@ impl Context {
             read_timeout: self.options.bookie_timeout,
             speculate_after: SPECULATE_AFTER,
             reads_max: 16,
-            prefer: self.options.local_bookie.map(|own| ReaderOptions::nearest(own, metadata, &self.zones)),
+            prefer: self
+                .options
+                .local_bookie
+                .map(|own| ReaderOptions::nearest(own, metadata, &self.zones, &self.bookies)),
         }
     }
 

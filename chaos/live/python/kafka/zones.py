@@ -14,7 +14,7 @@ from cluster import Cluster
 from confluent_kafka import TopicPartition
 from confluent_kafka.admin import NewTopic
 from java_client import CLASSES, FAST_START
-from kafka.kafka_clients import Clients, result, run_checks
+from kafka_clients import Clients, result, run_checks
 from limbo import metric
 from listener_nodes import consecutive_ports
 from offload.stores import Directory
@@ -38,7 +38,7 @@ class ZonedCluster(Cluster):
         listener = f"a:kafka://127.0.0.1:{ports['zone_kafka']},a:http://127.0.0.1:{ports['zone_http']}"
         server = f'[server]\nkafka_port = {ports["kafka"]}\nadvertised_listeners = "{listener}"\nbind_addresses = "{listener}"\n'
         config: str = super().config(index, ports, founders, join)
-        return config.replace("[server]\n", server).replace("[node]\n", f'[node]\nzone = "{ZONES[index]}"\n')
+        return config.replace("[server]\n", server).replace("[node]\n", f'[node]\nzone_reads = true\nzone = "{ZONES[index]}"\n')
 
 
 def value(partition: int, offset: int) -> bytes:
@@ -206,6 +206,20 @@ def encrypted_and_offloaded() -> None:
             follow(topic, group, 1)
 
 
+def opted_out() -> None:
+    """First one node lacks the setting, as during an upgrade, and then all do."""
+    topic = Topic("opted-out")
+    for nodes in (cluster.nodes[:1], cluster.nodes[1:]):
+        for node in nodes:
+            node.stop()
+            Path(node.config).write_text(Path(node.config).read_text().replace("zone_reads = true", ""))
+            node.start()
+        with readers(topic) as group:
+            follow(topic, group, 2)
+        assert metric(nodes, READ) == 0
+    assert {node.rack for node in clients.admin.describe_cluster().result(20).nodes} == {None}
+
+
 if __name__ == "__main__":
     folder = Path(sys.argv[1]).resolve()
     assert run("master-key", "create", "--out", str(folder / "master.key"))[0] == 0
@@ -213,4 +227,4 @@ if __name__ == "__main__":
     cluster = ZonedCluster(str(folder), extra=f'{settings}[encryption]\nmaster_key_file = "{folder / "master.key"}"\n')
     clients = Clients(*(node.ports["kafka"] for node in cluster.nodes), settings=QUIET)
     until("every node is advertised", lambda: len(clients.admin.list_topics(timeout=20).brokers) >= len(ZONES))
-    run_checks([disk, java, websocket_consumer, object_class, encrypted_and_offloaded, killed_node], cluster.nodes)
+    run_checks([disk, java, websocket_consumer, object_class, encrypted_and_offloaded, killed_node, opted_out], cluster.nodes)

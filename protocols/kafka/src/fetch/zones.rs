@@ -22,24 +22,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 pub(super) const REDIRECT_INTERVAL: Duration = Duration::from_secs(30);
+pub(super) const CLUSTER_AGE_MAX: Duration = Duration::from_secs(5);
 /// The first version of Fetch with a rack and a preferred read replica.
 const READ_REPLICA_VERSION: i16 = 11;
-
-/// Opens a reader for a client that has named a zone, or finds the owner on which to open it.
-pub(super) fn open(scope: &Scope, zone: Arc<str>, index: i32, mut spec: ReaderSpec) -> Task<Finished> {
-    Cluster::load(scope).then(move |cluster| {
-        let (id, replica) = (spec.id, cluster.read_replica(&zone, index));
-        spec.zone = cluster.has_zone(&zone).then(|| zone.to_string());
-        let owner = match cluster.own_zone() == Some(&*zone) {
-            true => scope::lookup(spec.log.clone()).map(|found| Some(found.ok()?.relay_to?.node())),
-            false => Task::Done(None),
-        };
-        owner.then(move |owner| match owner.filter(|owner| cluster.can_follow(*owner)) {
-            Some(owner) => Task::Done(Finished::Remote(spec, owner)),
-            None => Reader::open(spec, LOCAL).map(move |opened| Finished::Opened(id, opened, replica)), // I2
-        })
-    })
-}
 
 impl Partition {
     /// Whether a redirect waits for a response, and holds for this offset (I2).
@@ -58,15 +43,53 @@ impl Fetcher {
         }
     }
 
-    /// Looks for a read replica from time to time, because the client's zone may have a broker again.
-    pub(super) fn locate_again(&mut self, now: Mono, id: u64, scope: &Scope, out: &mut Output) {
-        let Some(zone) = &self.zone else { return };
-        let Some(partition) = self.by_id.get_mut(&id) else { return };
-        if partition.session == LOCAL && now.since(partition.located_at) >= REDIRECT_INTERVAL {
-            partition.located_at = now; // I1
-            let (zone, index) = (Arc::clone(zone), partition.index);
-            let found = Cluster::load(scope).map(move |cluster| cluster.read_replica(&zone, index));
-            self.tasks.start(found.map(move |replica| Finished::ReadReplica(id, replica)), out);
+    /// Loads the brokers, unless that is in progress or the client has no zone.
+    pub(super) fn load_cluster(&mut self, now: Mono, scope: &Scope, out: &mut Output) {
+        if self.zone.is_some() && (self.cluster.take().is_some() || self.cluster_requested_at.is_none()) {
+            self.cluster_requested_at = Some(now);
+            self.tasks.start(Cluster::load(scope).map(Finished::Cluster), out);
+        }
+    }
+
+    /// Also redirects open readers, because the client's zone may have a broker again.
+    pub(super) fn handle_cluster(&mut self, now: Mono, cluster: Arc<Cluster>, out: &mut Output) {
+        self.cluster = Some(Arc::clone(&cluster));
+        std::mem::take(&mut self.unplaced).into_iter().for_each(|spec| self.open_in_zone(spec, out));
+        let Some(zone) = self.zone.clone().filter(|zone| cluster.has_zone(zone)) else { return };
+        for id in self.by_id.keys().copied().collect::<BTreeSet<_>>() {
+            if let Some(Partition { state: State::Open(reader), session: LOCAL, index, .. }) = self.by_id.get(&id)
+                && let Some(replica) = cluster.read_replica(&zone, *index)
+                && self.may_redirect(now, id)
+            {
+                let bounds = reader.watermarks(false);
+                self.redirect(now, id, replica, bounds, out);
+            }
+        }
+    }
+
+    /// Opens a reader here, or finds the owner on which to open it.
+    pub(super) fn open_in_zone(&mut self, mut spec: ReaderSpec, out: &mut Output) {
+        let Some(cluster) = self.cluster.clone() else { return self.unplaced.push(spec) };
+        let Some(partition) = self.by_id.get(&spec.id) else { return };
+        let zone = self.zone.as_deref().filter(|zone| cluster.has_zone(zone));
+        let (id, replica) = (spec.id, zone.and_then(|zone| cluster.read_replica(zone, partition.index)));
+        spec.zone = zone.map(str::to_owned);
+        let owner = match zone.is_some() && cluster.own_zone() == zone {
+            true => scope::lookup(spec.log.clone()).map(|found| Some(found.ok()?.relay_to?.node())),
+            false => Task::Done(None),
+        };
+        let opened = owner.then(move |owner| match owner.filter(|owner| cluster.can_follow(*owner)) {
+            Some(owner) => Task::Done(Finished::Remote(spec, owner)),
+            None => Reader::open(spec, LOCAL).map(move |opened| Finished::Opened(id, opened, replica)), // I2
+        });
+        self.tasks.start(opened, out);
+    }
+
+    /// Each counts as a connection of the tenant.
+    pub(super) fn close_unused_sessions(&mut self, out: &mut Output) {
+        let is_unused = |session: usize| self.by_id.values().all(|partition| partition.session != session);
+        for (_, session) in self.remotes.extract_if(.., |_, session| is_unused(*session)) {
+            out.effects.push(Effect::Remote(session, RemoteInput::Close));
         }
     }
 

@@ -111,7 +111,7 @@ fn addresses(id: NodeId, record: &NodeRecord, core: &BrokerContext) -> NodeAddre
         urls: record.broker_urls(),
         kafka: record.kafka_address.clone(),
         kafka_tls: record.kafka_tls_address.clone(),
-        zone: core.zone_of(id).map(str::to_owned),
+        zone: core.zone_of(id).filter(|_| core.options.zone_reads).map(str::to_owned),
         has_zone_reads: false,
     }
 }
@@ -124,7 +124,7 @@ fn own_addresses(core: &BrokerContext) -> NodeAddresses {
         urls: own.urls.clone(),
         kafka: own.kafka_address.clone(),
         kafka_tls: own.kafka_tls_address.clone(),
-        zone: core.zone_of(own.node).map(str::to_owned),
+        zone: core.zone_of(own.node).filter(|_| own.zone_reads).map(str::to_owned),
         has_zone_reads: false,
     }
 }

@@ -155,6 +155,12 @@ impl OriginSessions {
         }
     }
 
+    pub(super) fn close(&mut self, id: RemoteId, links: &mut Links, fx: &mut Effects<RelayEffect>) {
+        if let Some(session) = self.0.get_mut(&id) {
+            session.close(id, "the session is no longer needed", links, fx);
+        }
+    }
+
     pub(super) fn close_all_of(&mut self, conn: ConnId, links: &mut Links, fx: &mut Effects<RelayEffect>) {
         for (&id, session) in self.0.range_mut(RemoteId { conn, index: 0 }..=RemoteId { conn, index: usize::MAX }) {
             session.close(id, "the client has disconnected", links, fx);

@@ -34,6 +34,7 @@ impl Node {
     pub(super) fn handle_relay(&mut self, now: Now, mut input: RelayInput) {
         // The owner does not know the client's listener.
         if let RelayInput::Client { id, input: RemoteInput::Request(ClientRequest::Subscribe(request)) } = &mut input
+            && self.broker.core().options.zone_reads
             && let Some(zone) = self.client_zones.zone_of(id.conn)
         {
             request.metadata.insert(CLIENT_ZONE.to_owned(), zone.to_owned());
@@ -49,7 +50,7 @@ impl Node {
                 let core = broker.core();
                 let locate = |origin, consumer, position| {
                     let crosses_zones = core.zone_of(origin)? != core.zone_of(core.options.node)?;
-                    crosses_zones.then(|| broker.entry_source(consumer, position))?
+                    (crosses_zones && core.options.zone_reads).then(|| broker.entry_source(consumer, position))?
                 };
                 relay.handle_broker(now.mono, effect, locate, fx);
             });

@@ -76,12 +76,12 @@ fn describe(effect: ZoneReadEffect) -> String {
 }
 
 #[test]
-fn consecutive_entries_share_a_read_and_an_idle_queue_is_dropped() {
-    let mut fixture = Fixture::new(&[1, 2, 3, 8]);
-    assert_eq!(fixture.stored_on([1, 2]), ["read 1+3 on 2"]);
-    assert_eq!(fixture.entries(&[1, 2]), ["1 is 1", "2 is 2", "read 3+1 on 2"]);
-    assert_eq!(fixture.entries(&[3]), ["3 is 3", "read 8+1 on 2"]);
-    assert_eq!(fixture.entries(&[8]), ["8 is 8"]);
+fn nearby_entries_share_a_read_and_an_idle_queue_is_dropped() {
+    let mut fixture = Fixture::new(&[1, 3, 4, 80]);
+    assert_eq!(fixture.stored_on([1, 2]), ["read 1+4 on 2"]);
+    assert_eq!(fixture.entries(&[1, 2, 3]), ["1 is 1", "3 is 3", "read 4+1 on 2"]);
+    assert_eq!(fixture.entries(&[4]), ["4 is 4", "read 80+1 on 2"]);
+    assert_eq!(fixture.entries(&[80]), ["80 is 80"]);
     assert!(fixture.wait().is_empty() && fixture.reader.queues.is_empty());
 }
 

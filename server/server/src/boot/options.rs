@@ -25,6 +25,7 @@ pub(super) fn broker_options(
     store: Option<&StoreConfig>,
 ) -> BrokerOptions {
     BrokerOptions {
+        zone_reads: config.node.zone_reads,
         offload: store.map(|store| store.options.clone()),
         node: me.node,
         incarnation: me.incarnation,

@@ -118,7 +118,7 @@ impl ClusterStartup {
             incarnation: 0,
             cookie,
             address: config.peer_address(),
-            relay_version: if relays { node::RELAY_VERSION } else { 0 },
+            relay_version: if relays { node::relay_version(config.node.zone_reads) } else { 0 },
             supports_shards: true,
         };
         let peers = PeerConfig {

@@ -19,6 +19,8 @@ pub struct NodeConfig {
     pub own_address: Option<String>,
     /// Rack or availability zone: the replicas of an entry are spread over as many zones as possible.
     pub zone: Option<String>,
+    /// Whether clients that name their zone are served there.
+    pub zone_reads: bool,
     /// How long a metadata voter may be down before a live node replaces it.
     pub voter_grace_s: u64,
     /// The directory of the region's CA, with the same contents on every node; `DATA/identity` when `None`.
@@ -65,6 +67,10 @@ impl ServerConfig {
     pub(super) fn check_node(&self) -> Result<(), ConfigError> {
         self.check_role()?;
         let node = &self.node;
+        if node.zone_reads && !node.encrypt_entries {
+            let rule = "reads in a client's zone need remote sessions: set [node] encrypt_entries = true";
+            return Err(ConfigError::new("[node] zone_reads", rule));
+        }
         for address in node.seed_nodes.iter().chain(&node.join) {
             let port =
                 address.rsplit_once(':').and_then(|(host, port)| (!host.is_empty()).then(|| port.parse::<u16>()));

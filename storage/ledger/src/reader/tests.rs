@@ -364,6 +364,8 @@ fn a_node_without_a_replica_prefers_the_newest_bookie_of_its_zone() {
     let setup = Setup::new(3, 3, 2, None);
     let zones = [(2, "a"), (12, "a"), (20, "a"), (21, "b")].map(|(node, zone)| (NodeId(node), zone.to_owned()));
     let zones = crate::Zones::from_iter(zones);
-    let nearest = |own| ReaderOptions::nearest(NodeId(own), setup.reader.metadata(), &zones).0;
+    let nearest =
+        |own| ReaderOptions::nearest(NodeId(own), setup.reader.metadata(), &zones, &[NodeId(2), NodeId(12)]).0;
     assert_eq!([2, 20, 21, 22].map(nearest), [2, 12, 21, 22]);
+    assert_eq!(ReaderOptions::nearest(NodeId(20), setup.reader.metadata(), &zones, &[NodeId(2)]), NodeId(2));
 }

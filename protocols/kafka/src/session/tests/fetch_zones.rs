@@ -55,6 +55,7 @@ impl Fixture {
                     Effect::Request(request) => self.respond(LOCAL, request),
                     Effect::Remote(session, RemoteInput::Request(request)) => self.respond(session, request),
                     Effect::Remote(session, RemoteInput::Open(_)) => self.remotes.push(session),
+                    Effect::Remote(session, RemoteInput::Close) => self.remotes.retain(|own| *own != session),
                     _ => (),
                 }
             }
@@ -146,4 +147,6 @@ fn a_follower_serves_its_own_zone_and_replaces_a_lost_session() {
     assert_eq!(follower.run(), not_leader);
     assert_eq!(follower.fetch(b'a', 0), Some(SERVED));
     assert!(matches!(follower.remotes[..], [first, second] if first < second));
+    follower.now = follower.now + Duration::from_secs(30);
+    assert_eq!((follower.run(), follower.remotes.len()), (None, 1), "the unused session is closed");
 }
