@@ -135,6 +135,11 @@ fn mqtt_shards_agree_on_retained_messages_after_a_move_to_a_region_whose_clock_i
 }
 
 #[test]
+fn a_resent_qos_2_message_waits_for_a_first_copy_that_the_object_store_holds_up() {
+    assert_passes(Kind::ObjectProtocols.options(13), "object-protocols");
+}
+
+#[test]
 fn transaction_seeds_pass() {
     assert_workload_passes(Workload::Transactions, 0..24);
 }

@@ -179,7 +179,11 @@ impl AnyTopic<'_> {
 
     pub fn consumer_stats(&self, name: &SubscriptionName, key: ConsumerKey, now: Now) -> Option<ConsumerReport> {
         match self {
-            Self::Persistent(topic) => topic.path.subs.named(name)?.consumer_stats(key, topic.path.log.ledger(), now),
+            Self::Persistent(topic) => {
+                let mut report = topic.path.subs.named(name)?.consumer_stats(key, topic.path.log.ledger(), now)?;
+                report.backlog += topic.pending_mqtt_backlog(name);
+                Some(report)
+            }
             Self::NonPersistent(topic) => topic.subs.get(name)?.consumer_stats(key, now),
         }
     }

@@ -40,7 +40,9 @@ pub(super) fn ledger_outside_journals(
     reached: &mut BTreeSet<Path>,
 ) -> Option<String> {
     let prefix = format!("{}{}/{}/", keys::MANAGED_LEDGERS, NAMESPACE.0, NAMESPACE.1);
-    logs(region.metadata()).filter(|(log, ..)| log.starts_with(&prefix)).find_map(|(log, record, chain)| {
+    // The state of services and coordinators stays on the disks.
+    let has_class = |log: &str| log.starts_with(&prefix) && !log.contains("/__transaction_");
+    logs(region.metadata()).filter(|(log, ..)| has_class(log)).find_map(|(log, record, chain)| {
         let mut ledgers = chain.iter().copied().chain(record.attached_ledgers().map(|ledger| ledger.id));
         let on_disks = ledgers.find(|ledger| !checker.has_seen(*ledger) && region.has_key(&ledger.key()))?;
         reached.extend(chain.iter().any(|ledger| checker.has_seen(*ledger)).then_some(Path::ClassChanged));

@@ -29,6 +29,8 @@ use tenancy::keys::Key;
 
 /// Longest delay of a write that was reported as failed; below [`offload::PendingUpload::WRITE_TIMEOUT`].
 const LATE: [Time; 3] = [SECOND, 20 * SECOND, 200 * SECOND];
+/// Longest delay of a request that hangs; a journal repeats a write sooner.
+const HANG: Time = 8 * SECOND;
 /// How long requests fail again at the end, when most objects are deleted.
 const FAULTY_COLLECTION: Time = 15 * SECOND;
 /// Time for the collector, which includes its longest backoff.
@@ -76,12 +78,18 @@ pub(super) struct ObjectStores {
     buckets: Vec<Bucket>,
     is_down_until_published: bool,
     rng: Rng,
+    hangs: Rng,
 }
 
 impl ObjectStores {
     pub(super) fn new(options: &Options, seed: &Rng) -> Self {
         let buckets = (0..options.regions).map(|_| Bucket::default()).collect();
-        Self { buckets, is_down_until_published: false, rng: seed.fork("object store") }
+        Self {
+            buckets,
+            is_down_until_published: false,
+            rng: seed.fork("object store"),
+            hangs: seed.fork("hung requests"),
+        }
     }
 
     pub(super) fn is_down(&self, region: usize, now: Time) -> bool {
@@ -125,7 +133,10 @@ pub(super) fn send(world: &mut World, by: ShardRef, id: RequestId, request: Stor
         object_class::record_request(world, by, request);
     }
     let (region, reply) = (world.hosts[by.host].region, Some((by, id)));
-    schedule(world, offload.delay, ObjectEvent::Request { region, reply, request });
+    let hangs = offload.class.is_some()
+        && matches!(world.phase, Phase::Faults { .. })
+        && world.objects.hangs.percent(offload.errors / 10);
+    schedule(world, if hangs { HANG } else { offload.delay }, ObjectEvent::Request { region, reply, request });
 }
 
 pub(super) fn handle(world: &mut World, event: ObjectEvent) {

@@ -62,6 +62,10 @@ impl Producers {
         self.by_key.get_mut(&key).map(Box::as_mut)
     }
 
+    pub(crate) fn contains(&self, key: ProducerKey) -> bool {
+        self.by_key.contains_key(&key)
+    }
+
     pub fn len(&self) -> usize {
         self.by_key.len()
     }

@@ -195,6 +195,14 @@ impl PublishQueue {
         self.pending.iter().filter(|pending| is_client(&pending.source)).count() as u64
     }
 
+    /// The number of pending entries up to the last one that has timed out, or whose producer is gone.
+    pub(crate) fn count_through_abandoned(&self, is_connected: impl Fn(ProducerKey) -> bool) -> u64 {
+        let is_abandoned = |source: &Source| {
+            matches!(source, Source::TimedOut) || source.producer().is_some_and(|key| !is_connected(key))
+        };
+        self.pending.iter().rposition(|pending| is_abandoned(&pending.source)).map_or(0, |last| last as u64 + 1)
+    }
+
     /// Whether any producer waits for a response. Timed-out publishes precede all others.
     pub(crate) fn is_awaited(&self) -> bool {
         let mut from_clients =
