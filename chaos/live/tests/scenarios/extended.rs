@@ -146,7 +146,7 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     // Nodes are removed replaced and refused by name while publishing goes on.
     timed("membership.py", 51),
     // Brokers join, leave and are killed, and a storage node is drained, while clients publish.
-    timed("scale/node_roles.py", 100),
+    timed("storage/node_roles.py", 100),
     // Nodes join leave and are replaced while others are cut off frozen or killed.
     timed("changes_under_faults.py", 33),
     // A region that suffers one fault after another loses nothing acknowledged.

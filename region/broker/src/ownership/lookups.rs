@@ -32,6 +32,9 @@ const BACKGROUND_ASSIGNMENTS_MAX: usize = 4;
 /// How long a lookup waits for the takeover of a bundle whose owner is not connected.
 pub(crate) const TAKEOVER_MAX: Duration = Duration::from_secs(5);
 
+/// The same for a handover between brokers. One that stops at a limited rate keeps serving its bundles for longer.
+const HANDOVER_MAX: Duration = Duration::from_secs(1);
+
 /// Index of the namespace record's compare in an assignment transaction.
 const NAMESPACE_CONDITION: u32 = 2;
 
@@ -107,8 +110,10 @@ impl Bundles {
         let isolated = env.core.cluster.view().is_some_and(|view| view.is_isolated());
         let lookups = &mut self.lookups;
         let owner = env.core.cluster.owner(&bundle);
+        let is_handed_over = is_handed_over(&bundle, env.core);
+        let until = if is_handed_over { until.min(env.now.mono + HANDOVER_MAX) } else { until };
         let changes = match owner {
-            Owner::Remote(node) => lookups.lost.contains(&node.node()),
+            Owner::Remote(node) => lookups.lost.contains(&node.node()) || is_handed_over,
             Owner::Local { moving_to, .. } => moving_to.is_some() || self.releasing.contains_key(&bundle),
             Owner::Unowned => false,
         };
@@ -297,6 +302,12 @@ fn reachable_by(conn: ConnId, owner: LookupResult, namespace: &NamespaceName, en
         }
     }
     owner
+}
+
+/// Whether another node with the role `broker` is closing the bundle's topics. A client that is sent there would back off.
+fn is_handed_over(bundle: &BundleId, core: &BrokerContext) -> bool {
+    let (Some(view), Owner::Remote(owner)) = (core.cluster.view(), core.cluster.owner(bundle)) else { return false };
+    view.node(owner).is_some_and(|record| !record.role.stores() && (record.draining || view.is_moving(bundle)))
 }
 
 /// Why a bundle cannot be assigned to any node.

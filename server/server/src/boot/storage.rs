@@ -16,9 +16,14 @@ use broker::Broker;
 use meta::{MetaOptions, MetaStore, Watch};
 use node::Input;
 use quic::Identity;
+use std::time::Duration;
 
 /// The node id in a single-node region.
 pub(super) const STANDALONE_NODE: NodeId = NodeId(1);
+
+const FIRST_LOG_FILE_POLL: Duration = Duration::from_millis(10);
+/// A full disk gets no log file, and must not prevent the start.
+const FIRST_LOG_FILE_WAIT_MAX: Duration = Duration::from_secs(10);
 
 pub(super) struct Storage {
     pub(super) meta: MetaStore,
@@ -82,6 +87,13 @@ pub(super) fn disk_set(config: &ServerConfig, me: LocalNode, logs: Logs) -> Disk
     }
 }
 
+/// Waits for the preallocation: a node that has taken an incarnation cannot start again without a log file (`data_dir` I1).
+async fn first_log_file(config: &ServerConfig) {
+    while Layout::check(config).is_ok_and(|layout| !layout.state().log) {
+        tokio::time::sleep(FIRST_LOG_FILE_POLL).await;
+    }
+}
+
 pub(super) async fn open_metadata(
     config: &ServerConfig,
     identity: &Identity,
@@ -97,6 +109,9 @@ pub(super) async fn open_metadata(
     let handle = meta.handle();
     if let Some(startup) = &mut startup {
         startup.wait_for_metadata(config, &handle).await?;
+        if config.node.role.stores() && !startup.membership.identity.has_started() {
+            let _ = tokio::time::timeout(FIRST_LOG_FILE_WAIT_MAX, first_log_file(config)).await;
+        }
     }
     let number = records::region_number(&handle, config, identity).await?;
     super::journals::guard(config, &handle).await?;
