@@ -139,7 +139,7 @@ def restore_with_encryption() -> None:
     assert run("master-key", "create", "--out", str(key))[0] == 0
     target = start(folder / "encrypted", own, f'[encryption]\nmaster_key_file = "{key}"\nall_tenants = true\n')
     try:
-        cli(target, "restore", "--from", str(folder / "backup"))
+        cli(target, "restore", "--from", str(folder / "backup"), "--existing=replace")
         target.kill()
         target.start()
         assert drain(target.client(), "pulsar", 2) == [PAYLOAD.decode()] * 2

@@ -129,6 +129,8 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     waiting("offload/object_class_outage.py", 60),
     // Changes of class, and a killed or paused owner, lose nothing.
     waiting("offload/object_class_cluster.py", 40),
+    // The class waits for the last upgrade, and then keeps older versions out.
+    waiting("offload/object_class_upgrade.py", 25),
     // Every route of the Java admin client answers as the table of routes says.
     busy("admin_routes.py", 65),
     // Policies without effect are reported and survive restart export and backup.
