@@ -22,7 +22,8 @@ from offload.tiered import toml
 from region import free_ports, run, until
 
 ZONES, PARTITIONS = "abc", range(6)
-RECORD_BYTES, BATCH_RECORDS, ROUNDS = 1000, 32, 30
+# The metric includes heartbeats and the commit of each flush, which do not grow with the batches.
+RECORD_BYTES, BATCH_RECORDS, ROUNDS = 1000, 128, 15
 ROUND_BYTES = len(PARTITIONS) * BATCH_RECORDS * RECORD_BYTES
 CROSSED, READ = "meridian_cross_zone_sent_bytes_total", "meridian_zone_read_bytes_total"
 TOPICS = "/admin/v2/persistent/public/default"
