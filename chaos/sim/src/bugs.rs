@@ -275,6 +275,9 @@ impl Bug {
             Self::OriginsUnordered => primary.failovers == 0 && !geo.loses_region && !geo.fault_free,
             // Only these read from a new primary while the former one is cut off.
             Self::TransactionsReplicatedInPart => primary.protected && primary.failovers > 0 && options.regions == 2,
+            Self::Journal("Journal(CommitIgnoresFence)") => {
+                options.cluster.resets > 0 && options.meta_delay == crate::queue::MS
+            }
             Self::Journal(_) => options.cluster.takeovers.is_some(),
             _ => true,
         }

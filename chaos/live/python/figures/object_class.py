@@ -92,12 +92,16 @@ def started(options: argparse.Namespace, delay_ms: int, counts_requests: bool = 
     with tempfile.TemporaryDirectory(dir=options.directory) as data, ExitStack() as stack:
         bench = Bench(data, options.seconds, counts_requests or delay_ms > 0, stack)
         bench.store.proxy.delay = delay_ms / 1000
-        yield bench
+        try:
+            yield bench
+        except Exception:
+            print(bench.region.logged()[-3000:])
+            raise
 
 
 def publish(options: argparse.Namespace, delay_ms: int) -> Figures:
     with started(options, delay_ms) as bench:
-        rate, size = bench.run("publish", "--connections", 8, "--window", 128)["mb_per_s"], bench.object_bytes()
+        rate, size = bench.run("publish", "--connections", 8, "--window", options.window)["mb_per_s"], bench.object_bytes()
         raw, _ = bench.raw_puts(size, CONCURRENT_PUTS)
     return {"object_bytes": size, "publish_mb_s": rate, "raw_put_mb_s": raw, "publish_to_raw_put": rate / raw}
 
@@ -171,6 +175,7 @@ def main() -> None:
     parser.add_argument("--rows", nargs="*", choices=list(rows), default=list(rows), help="the rows of the class object")
     parser.add_argument("--delays", nargs="+", type=int, default=[0, 50], help="milliseconds added to each request")
     parser.add_argument("--seconds", type=float, default=5, help="the duration of a load, and of its baseline")
+    parser.add_argument("--window", type=int, default=128, help="batches of 128 KiB in flight on each of 8 connections")
     parser.add_argument("--topics", type=int, default=10_000, help="the number of slow topics")
     parser.add_argument("--slow-seconds", type=float, default=30, help="how long those publish, and then are idle")
     parser.add_argument("--older", type=Path, help="a binary with which to compare the class disk")

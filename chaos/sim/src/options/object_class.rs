@@ -1,6 +1,6 @@
 //! Options of runs with the storage class `object`.
 
-use super::{Offload, Options, Pins, Recovery, Scale, Variant, Workload};
+use super::{ClusterOptions, Offload, Options, Pins, Recovery, Scale, Variant, Workload};
 use crate::queue::{MS, SECOND, Time};
 use base::Rng;
 
@@ -40,11 +40,48 @@ impl Options {
             10 => Self::of_protected_seed(seed),
             11 => Self::of_scale_seed(Variant::Repair, seed),
             12 => Self::of_lease_seed(seed),
+            13 => return Self::of_stale_owner_seed(seed),
             14 => Self::of_recovery_seed(seed),
             15 => Self::of_tenants_seed(seed),
             _ => Self::of_takeover_seed(seed),
         };
         Self { seed, ..base }.with_object_class().with_drawn_roles()
+    }
+
+    /// Owners that are taken for dead learn it late, while everything else is fast. So they keep writing after a recovery.
+    fn of_stale_owner_seed(seed: u64) -> Self {
+        let base = Self::of_reset_seed(seed).with_object_class();
+        let class = base.object_class().map(|class| ObjectClass {
+            flush_interval: 50 * MS,
+            changes: 0,
+            starts_on_disks: false,
+            ..class
+        });
+        Self {
+            offload: base.offload.map(|offload| Offload { class, delay: MS, errors: 0, outages: 0, ..offload }),
+            cluster: ClusterOptions {
+                peer_delay: MS,
+                resets: 16,
+                partitions: 0,
+                meta_unknown: 0,
+                watch_lag: 2 * SECOND,
+                ..base.cluster
+            },
+            topics: 2,
+            messages: 100,
+            batch_max: 1,
+            payload_max: 16,
+            pause_max: 160 * MS,
+            faults_for: 8 * SECOND,
+            client_delay: MS,
+            disk_delay: MS,
+            meta_delay: MS,
+            ledger_entries: 1000,
+            crashes: 0,
+            unloads: 0,
+            slow_disks: 0,
+            ..base
+        }
     }
 
     /// The options of a seed for each workload that publishes, in turn.
