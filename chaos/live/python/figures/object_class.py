@@ -17,9 +17,9 @@ from typing import Any
 
 import pulsar
 from measured_server import report
-from offload.stores import OWNER_STAMP, SeaweedFS
+from offload.stores import OWNER_STAMP, SeaweedFS, succeeds
 from offload.tiered import TieredRegion
-from region import BINARY
+from region import BINARY, until
 
 FLUSH_INTERVAL_MS = 250
 # As many as a node's journal has in flight.
@@ -46,6 +46,8 @@ class Bench:
     def __init__(self, directory: str, seconds: float, is_proxied: bool, stack: ExitStack) -> None:
         self.directory, self.seconds = directory, seconds
         self.store = SeaweedFS(directory, stack).wait()
+        # SeaweedFS takes about 20 s for the first object that needs a volume.
+        until("SeaweedFS has a volume", lambda: succeeds(lambda: self.store.request("PUT", "warm", os.urandom(1 << 20))), 90)
         if is_proxied:
             self.store.port = int(self.store.proxy.url.rsplit(":", 1)[1])
         endpoint = f"http://127.0.0.1:{self.store.port}"
