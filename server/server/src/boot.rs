@@ -244,9 +244,6 @@ fn spawn_cluster_tasks(
     task::spawn(pool, "leadership", cluster::events::forward_leadership(meta.clone(), shards.clone()));
     let grace = Duration::from_secs(config.node.voter_grace_s);
     task::spawn(pool, "voters", cluster::voters::manage_voters(meta.clone(), shards.clone(), grace));
-    if !config.node.role.stores() {
-        task::spawn(pool, "removal", cluster::brokers::exit_when_removed(meta.clone()));
-    }
     pool.block_on(cluster::voters::wait_for_voters(meta, config.node.seed_nodes.len()));
     startup.handler.set_ready();
 }

@@ -6,7 +6,7 @@ use std::sync::OnceLock;
 /// Storage failed: continuing could acknowledge data that is not durable.
 pub(crate) const EXIT_IO: i32 = 70;
 /// Another process holds this node's identity.
-pub(crate) const EXIT_BUSY: i32 = 75;
+const EXIT_BUSY: i32 = 75;
 
 static EXIT_HOOK: OnceLock<fn()> = OnceLock::new();
 

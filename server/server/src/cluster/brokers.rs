@@ -1,9 +1,8 @@
 //! Removal of brokers that are gone. A broker joins as a new node at each start (ADR 0056).
 
-use crate::stop;
 use base::NodeId;
 use membership::NodeRecord;
-use meta::{MetaHandle, MetaRole};
+use meta::MetaHandle;
 use meta_api::{Compare, MetaRequest, MetaResponse};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -15,7 +14,6 @@ const STOPPED_GRACE: Duration = Duration::from_secs(10);
 const SILENT_GRACE: Duration = Duration::from_secs(30);
 /// A joining broker first receives all metadata.
 const JOINING_GRACE: Duration = Duration::from_secs(240);
-const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// How long a node may be down before it is removed; `None` if only an operator removes it.
 pub(super) fn grace(node: NodeId, nodes: &BTreeMap<NodeId, NodeRecord>) -> Option<Duration> {
@@ -36,13 +34,4 @@ pub(super) async fn remove(meta: &MetaHandle, node: NodeId, record: &NodeRecord)
     if matches!(response, MetaResponse::Committed { .. }) {
         tracing::info!("broker {node} at {} is gone, and its record is removed", record.peer_address);
     }
-}
-
-/// A broker that was removed while it was cut off receives no more metadata, and so does not see its record go.
-pub(crate) async fn exit_when_removed(meta: MetaHandle) {
-    while meta.status().role != MetaRole::Removed {
-        tokio::time::sleep(POLL_INTERVAL).await;
-    }
-    tracing::error!("this broker was removed from the region while it was unreachable; stopping. Start it again");
-    stop::exit_now(stop::EXIT_BUSY);
 }

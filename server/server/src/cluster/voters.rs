@@ -12,9 +12,10 @@
 use super::brokers;
 use super::handler::{list_alive, list_nodes};
 use crate::shard_set::ShardSet;
+use crate::stop;
 use base::NodeId;
 use membership::NodeRecord;
-use meta::{MemberChange, MemberError, MetaHandle, MetaStatus};
+use meta::{MemberChange, MemberError, MetaHandle, MetaRole, MetaStatus};
 use node::Input;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -134,7 +135,11 @@ pub(crate) async fn manage_voters(meta: MetaHandle, shards: ShardSet, grace: Dur
     let (mut downs, mut notified) = (DownSince::default(), None);
     loop {
         ticks.tick().await;
-        let MetaStatus { is_leader, voters, learners, .. } = meta.status();
+        let MetaStatus { is_leader, voters, learners, role, node, .. } = meta.status();
+        // The leader may disconnect a removed node before that node sees its record go.
+        if role == MetaRole::Removed {
+            stop::identity_lost(&format!("node {node} was removed from this region"));
+        }
         let now = Some((voters.clone(), learners.clone()));
         if notified != now {
             let input = |()| Input::Members { voters: voters.clone(), learners: learners.clone() };
