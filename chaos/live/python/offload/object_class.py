@@ -18,12 +18,10 @@ POLICY, TOPICS = "/admin/v2/namespaces/public/default/storageClass", "/admin/v2/
 PAYLOAD = b"only in the object store"
 
 
-def start(folder: Path, store: Directory, extra: str = "", journal_seconds: int = 1) -> Server:
+def start(folder: Path, store: Directory, extra: str = "") -> Server:
     config = folder / "server.toml"
-    config.write_text(toml(store, 1000, flush_interval_ms=20, journal_seconds=journal_seconds) + extra)
-    server = Server(str(folder), "standalone", f"--config={config}", protocols=("kafka", "mqtt", "amqp"))
-    prepare(server)
-    return server
+    config.write_text(toml(store, 1000, flush_interval_ms=20, journal_seconds=1) + extra)
+    return Server(str(folder), "standalone", f"--config={config}", protocols=("kafka", "mqtt", "amqp"))
 
 
 def cli(server: Region, *words: str) -> str:
@@ -139,7 +137,8 @@ def restore_with_encryption() -> None:
     assert run("master-key", "create", "--out", str(key))[0] == 0
     target = start(folder / "encrypted", own, f'[encryption]\nmaster_key_file = "{key}"\nall_tenants = true\n')
     try:
-        cli(target, "restore", "--from", str(folder / "backup"), "--existing=replace")
+        cli(target, "restore", "--from", str(folder / "backup"))
+        assert "storageClass=object" in str(target.http("GET", f"{TOPICS}/pulsar/internalStats?metadata=true"))
         target.kill()
         target.start()
         assert drain(target.client(), "pulsar", 2) == [PAYLOAD.decode()] * 2
@@ -157,6 +156,7 @@ if __name__ == "__main__":
     folder = Path(sys.argv[1]).resolve()
     store = Directory(folder)
     node = start(folder, store)
+    prepare(node)
     clients = Clients(node.ports["kafka"])
     checks = [settings, protocols, transactions, compaction, restore_without_a_store, restore_with_encryption, deletion]
     run_checks(checks, [node])

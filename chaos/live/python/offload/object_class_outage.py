@@ -16,6 +16,7 @@ from offload.stores import Directory
 from offload.tiered import diagnose
 from region import drain, until
 from services.fixtures import amqp_channel
+from workload import prepare
 
 FLOOD_MIB = 150
 
@@ -94,6 +95,7 @@ def lost_objects() -> None:
 if __name__ == "__main__":
     store = Directory(Path(sys.argv[1]).resolve())
     node = start(store.root.parent, store)
+    prepare(node)
     node.http("POST", POLICY, "object")
     node.http("PUT", f"{TOPICS}/disk")
     node.http("POST", f"{TOPICS}/disk/storageClass", "disk")

@@ -16,8 +16,8 @@ use std::collections::BTreeSet;
 /// The namespace property that holds `STAGE own|guest FLAGS` while a restore is unfinished.
 pub(super) const MARK: &str = "meridian.restore";
 /// Policies that affect how messages are stored, and so are set before publishing.
-const STORAGE_POLICIES: [&str; 5] =
-    ["persistence", "bookieAffinity", "antiAffinity", "deduplication", "deduplicationEnabled"];
+const STORAGE_POLICIES: [&str; 6] =
+    ["storageClass", "persistence", "bookieAffinity", "antiAffinity", "deduplication", "deduplicationEnabled"];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Stage {
