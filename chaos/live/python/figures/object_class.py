@@ -164,7 +164,7 @@ def disk_class(options: argparse.Namespace) -> Figures:
     flags = ["--program", f"new={BINARY}", "--program", f"old={options.older}", "--rows", ",".join(fields)]
     with tempfile.TemporaryDirectory(dir=options.directory) as data:
         result = run_bench(data, "all", *flags, "--rounds", options.rounds, "--duration", f"{options.seconds * 1000:.0f}ms")
-    for row in result["rows"]:
+    for row in result["rows"].values():
         medians = next(figure["medians"] for figure in row["figures"] if figure["field"] == fields[row["scenario"]])
         figures[f"disk_{row['scenario']}_to_older"] = medians["new"] / medians["old"]
     return figures
