@@ -20,13 +20,7 @@ impl Broker {
         let handle = self.clients.handles.consumers.get(consumer.conn, consumer.consumer_id)?;
         let log = self.topics.by_slot.get(&handle.slot)?.path.log.ledger();
         let record = log.chain().contains(position).then(|| log.store().record())?;
-        let params = match record.ledgers.binary_search_by_key(&position.ledger, |ledger| ledger.id) {
-            Ok(index) => record.ledgers[index].key,
-            // The ledger is in a page of the record, and may have a key there.
-            Err(_) if self.core.keyring.tenant(handle.topic.tenant()).is_some() => return None,
-            Err(_) => None,
-        };
-        let key = params.map(|params| (handle.topic.clone(), params));
+        let key = record.key_of(position.ledger).map(|params| (handle.topic.clone(), params));
         Some(EntrySource { is_released: position.ledger <= record.offloaded().released, key })
     }
 }

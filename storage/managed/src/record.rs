@@ -409,7 +409,7 @@ impl ManagedRecord {
     }
 
     /// The key parameters of a ledger of the chain.
-    pub(crate) fn key_of(&self, ledger: LedgerId) -> Option<KeyParams> {
+    pub fn key_of(&self, ledger: LedgerId) -> Option<KeyParams> {
         self.ledger(ledger)?.key
     }
 

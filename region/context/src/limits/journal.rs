@@ -100,7 +100,7 @@ impl JournalWindow {
 
     fn remove(&mut self, slot: OwnerId) -> Option<Flight> {
         let flight = self.flights.remove(&slot)?;
-        self.bytes -= flight.bytes;
+        self.bytes -= flight.bytes; // I1
         self.stalled_bytes -= if flight.is_stalled { flight.bytes } else { 0 };
         Some(flight)
     }
