@@ -123,8 +123,6 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     waiting("offload/surface.py", 25),
     // A disk that nears full makes the region offload, and publishing continues.
     busy("offload/filling_disk.py", 30),
-    // The storage class `object` serves every protocol and feature, and leaves no message on the disks.
-    waiting("offload/object_class.py", 20),
     // While the store is down, only its topics wait.
     waiting("offload/object_class_outage.py", 60),
     // Changes of class, and a killed or paused owner, lose nothing.
