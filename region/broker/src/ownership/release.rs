@@ -87,7 +87,10 @@ impl Bundles {
         self.releasing.remove(&bundle);
         match env.core.cluster.owner(&bundle) {
             // Unloaded and kept: no other node takes bundles.
-            Owner::Local { moving_to: None, .. } => load_replicated(&bundle, env),
+            Owner::Local { moving_to: None, .. } => {
+                load_replicated(&bundle, env);
+                self.retry_lookups(&bundle, env);
+            }
             // The target node is no longer alive: release the bundle for the next lookup to assign.
             Owner::Local { moving_to: Some(_), .. } => {
                 let Some(request) = env.core.cluster.view().and_then(|view| view.release(&bundle)) else { return };

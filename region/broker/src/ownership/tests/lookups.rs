@@ -46,3 +46,19 @@ fn coordinators_are_not_announced_until_every_node_is_upgraded() {
     let [Command::PartitionMetadataResponse(response)] = &fixture.responses[..] else { panic!("no response") };
     assert_eq!((response.error(), response.message()), (ServerError::NotAllowedError, api::txn::NEEDS_UPGRADE));
 }
+
+#[test]
+fn a_lookup_continues_as_soon_as_an_unloaded_bundle_stays_on_its_node() {
+    let mut fixture = TwoNodeBroker::new(true);
+    fixture.assign_to(1);
+    fixture.connect();
+    let (namespace, range) = fixture.broker.core().bundle_of(&topic()).unwrap();
+    let record = membership::OwnerRecord { node: NodeId(1), incarnation: 1, epoch: 1, moving_to: Some(NodeId(1)) };
+    fixture.delayed = Some(Vec::new());
+    fixture.put(keys::owner_key(&namespace, range), record.encode());
+    look_up(&mut fixture);
+    assert!(fixture.responses.is_empty(), "{:?}", fixture.responses);
+    fixture.delayed.take().unwrap().into_iter().for_each(|input| fixture.handle(input));
+    let [Command::LookupTopicResponse(found)] = &fixture.responses[..] else { panic!("{:?}", fixture.responses) };
+    assert_eq!(found.broker_service_url.as_deref(), Some("pulsar://one:6650"));
+}
