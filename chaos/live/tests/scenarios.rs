@@ -146,7 +146,7 @@ const MERGE_CHECK: &[Scenario] = &[
     busy("encryption.py", 32),
     // The storage class `object` serves every protocol and feature, and leaves no message on the disks.
     waiting("offload/object_class.py", 20),
-// Write caching loses nothing in a crash, and only the end of a log in a power loss.
+    // Write caching loses nothing in a crash, and only the end of a log in a power loss.
     waiting("storage/write_caching.py", 10),
     // Data directories of older versions open whole and go on.
     waiting("old_folders.py", 30),
