@@ -97,6 +97,7 @@ impl JournalChecker {
         })
     }
 
+    /// J4 is checked with this, in `world::object_class`.
     pub(crate) fn has_seen(&self, ledger: LedgerId) -> bool {
         self.ledgers.contains_key(&ledger)
     }
