@@ -97,9 +97,9 @@ impl JournalChecker {
         })
     }
 
-    /// J4 is checked with this, in `world::object_class`.
+    /// Whether a ledger is or was in a journal, for `world::object_class`.
     pub(crate) fn has_seen(&self, ledger: LedgerId) -> bool {
-        self.ledgers.contains_key(&ledger)
+        self.ledgers.contains_key(&ledger) // J4
     }
 
     /// J5.
