@@ -21,11 +21,15 @@ pub enum Kind {
     FailingStore,
     Variant(Variant),
     Workload(Workload),
+    Roles,
+    Zones,
     Mixed,
     Memory,
     RoleQuota,
     Caching,
     PowerLoss,
+    Object,
+    ObjectProtocols,
 }
 
 impl Kind {
@@ -33,9 +37,11 @@ impl Kind {
         let mut all = vec![Self::Run, Self::Cluster, Self::Takeover, Self::Reset, Self::Tenants, Self::Resubscribe];
         all.extend([Self::Recreate, Self::Geo, Self::Primary, Self::Protected, Self::Lease]);
         all.extend([Self::Recovery, Self::Offload, Self::FailingStore]);
+        all.extend([Self::Roles, Self::Zones]);
         all.extend(Variant::ALL.map(Self::Variant));
         all.extend(Workload::ALL.map(Self::Workload));
         all.extend([Self::Mixed, Self::Memory, Self::RoleQuota, Self::Caching, Self::PowerLoss]);
+        all.extend([Self::Object, Self::ObjectProtocols]);
         all
     }
 
@@ -58,11 +64,15 @@ impl Kind {
             Self::FailingStore => "failing-store",
             Self::Variant(variant) => variant.name(),
             Self::Workload(workload) => workload.name(),
+            Self::Roles => "roles",
+            Self::Zones => "zones",
             Self::Mixed => "mixed",
             Self::Memory => "memory",
             Self::RoleQuota => "role-quota",
             Self::Caching => "caching",
             Self::PowerLoss => "power-loss",
+            Self::Object => "object",
+            Self::ObjectProtocols => "object-protocols",
         }
     }
 
@@ -96,11 +106,15 @@ impl Kind {
                 Options::of_workload_seed(feature, seed)
             }
             Self::Workload(workload) => Options::compose(vec![workload], seed, pins),
+            Self::Roles => Options::of_roles_seed(seed, pins),
+            Self::Zones => Options::of_zones_seed(seed, pins),
             Self::Mixed => Options::of_mixed_seed(seed, pins),
             Self::Memory => Options::of_memory_seed(seed, pins),
             Self::RoleQuota => Options::of_role_quota_seed(seed),
             Self::Caching => Options::of_caching_seed(seed),
             Self::PowerLoss => Options::of_power_loss_seed(seed),
+            Self::Object => Options::of_object_seed(seed),
+            Self::ObjectProtocols => Options::of_object_protocols_seed(seed, pins),
         };
         let topology = pins.topology.unwrap_or(options.geo.shape);
         options.with_shape(topology)

@@ -4,17 +4,21 @@ mod caching;
 mod composition;
 mod geo;
 mod limits;
+mod object_class;
 mod offload;
 mod primary;
 mod recovery;
+mod roles;
 mod scale;
 mod workload;
+mod zones;
 
 pub use caching::Caching;
 pub use composition::{Composition, Geography, Pins, Support};
 pub use geo::{GeoOptions, REGIONS_MAX, Topology};
 pub(crate) use limits::MEMORY_QUOTA_BYTES;
 pub use limits::TenantLimit;
+pub use object_class::ObjectClass;
 pub use offload::Offload;
 pub use primary::PrimaryOptions;
 pub use recovery::Recovery;
@@ -33,6 +37,9 @@ pub struct Options {
     pub regions: usize,
     /// Nodes of each region; `scale` may give the first one more.
     pub nodes: u64,
+    /// See [`Self::with_roles`].
+    pub has_roles: bool,
+    pub has_zones: bool,
     pub topics: u64,
     pub producers_per_topic: u64,
     /// Per producer.
@@ -151,6 +158,8 @@ impl Options {
             seed,
             regions: 2,
             nodes: 1,
+            has_roles: false,
+            has_zones: false,
             topics: rng.range(1, 2),
             producers_per_topic: rng.range(1, 2),
             messages: rng.range(20, 120),
@@ -404,7 +413,7 @@ impl Options {
         words.push(&size);
         words.extend(self.composition.map(|composition| composition.geography.name()));
         words.extend(self.scale.filter(|scale| scale.shards_max > 1).map(|_| "shards"));
-        words.extend(self.offload.map(|_| "offload"));
+        words.extend(self.offload.map(|offload| if offload.class.is_some() { "object" } else { "offload" }));
         words.extend(self.removes_region().then_some("region-removal"));
         words.extend(self.geo.fault_free.then_some("fault-free"));
         words.join(" ")

@@ -135,6 +135,11 @@ fn mqtt_shards_agree_on_retained_messages_after_a_move_to_a_region_whose_clock_i
 }
 
 #[test]
+fn a_resent_qos_2_message_waits_for_a_first_copy_that_the_object_store_holds_up() {
+    assert_passes(Kind::ObjectProtocols.options(13), "object-protocols");
+}
+
+#[test]
 fn transaction_seeds_pass() {
     assert_workload_passes(Workload::Transactions, 0..24);
 }
@@ -177,8 +182,25 @@ fn assert_reaches(kind: Kind, paths: &[Path]) {
 }
 
 #[test]
+fn consumers_read_in_their_zones_and_fall_back_to_the_owner() {
+    assert_reaches(Kind::Zones, &[Path::ZoneRead, Path::ZoneReadFailed]);
+}
+
+#[test]
 fn shards_serve_topics_while_their_number_changes() {
     assert_reaches(Kind::Variant(Variant::Shards), &[Path::ShardDelivered, Path::ShardsAdded, Path::ShardsRemoved]);
+}
+
+#[test]
+fn journals_are_merged_and_taken_over_while_the_class_changes() {
+    let paths = [
+        Path::LateJournalWrite,
+        Path::LevelMerged,
+        Path::OtherJournalRead,
+        Path::AbsentJournalMerged,
+        Path::ClassChanged,
+    ];
+    assert_reaches(Kind::Object, &paths);
 }
 
 #[test]
@@ -260,6 +282,8 @@ fn rules_broken_by(bug: Bug) -> &'static [&'static str] {
         Bug::GatewayFollowsLeader => &["G1:"],
         Bug::AcksOvertakeOutput => &["P1:"],
         Bug::OriginsUnordered => &["P2:"],
+        Bug::Journal("Journal(CommitIgnoresFence)") => &["J3:"],
+        Bug::Journal(_) => &["J2:"],
         Bug::Lease(_) => &["F5:"],
         Bug::Caching(_, Kind::Caching) => &["B1:"],
         Bug::Caching(..) => &["W2:"],
@@ -315,6 +339,13 @@ fn each_bug_of_protected_namespaces_is_caught_by_a_seed_that_passes_without_it()
 #[test]
 fn each_bug_of_write_caching_is_caught_by_a_seed_that_passes_without_it() {
     for bug in Bug::CACHING {
+        assert_passes(bug.kind().options(assert_caught(bug, SEEDS_TO_CATCH)), bug.kind().name());
+    }
+}
+
+#[test]
+fn each_bug_of_journals_is_caught_by_a_seed_that_passes_without_it() {
+    for bug in Bug::JOURNAL {
         assert_passes(bug.kind().options(assert_caught(bug, SEEDS_TO_CATCH)), bug.kind().name());
     }
 }

@@ -222,6 +222,7 @@ export interface Member {
   zone: string | null;
   up: boolean;
   draining: boolean;
+  role?: "all" | "broker" | "storage";
   metadata: string;
   bundles: number;
   shards?: { bundles: number }[];
@@ -276,6 +277,7 @@ export interface Stats {
   bytesOutCounter: number;
   storageSize: number;
   offloadedStorageSize: number;
+  storageClass?: string;
   lastOffloadSuccessTimeStamp: number;
   lastOffloadFailureTimeStamp: number;
   backlogSize: number;

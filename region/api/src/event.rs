@@ -189,6 +189,11 @@ pub enum ClientEvent {
     PublishThrottled(Duration),
     /// A quota delays this client's next `Stored`.
     DispatchThrottled(Duration),
+    /// The producer's messages now have the storage class `object`, which needs more of them in flight, or no longer have it.
+    StorageClass {
+        producer_id: u64,
+        is_object: bool,
+    },
     Stored(Box<crate::offsets::StoredDelivery>),
     Group(Box<crate::group::GroupResponse>),
     Service(crate::hosted::ServiceEvent),
@@ -328,6 +333,15 @@ impl ClientEvent {
             Self::Nodes(list) => Some(list.request_id),
             Self::Offsets(response) => Some(response.request_id),
             Self::Group(response) => Some(response.request_id),
+            _ => None,
+        }
+    }
+
+    /// The body of a delivery.
+    pub fn body(&self) -> Option<&Bytes> {
+        match self {
+            Self::Entry(entry) => Some(&entry.body),
+            Self::Stored(entry) => Some(&entry.data.body),
             _ => None,
         }
     }

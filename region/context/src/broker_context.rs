@@ -251,6 +251,11 @@ impl BrokerContext {
         self.is_known_by_all_nodes(17)
     }
 
+    /// The same for data format 18: storage classes and node roles.
+    pub fn is_format_18_enabled(&self) -> bool {
+        self.is_known_by_all_nodes(18)
+    }
+
     pub(crate) fn is_known_by_all_nodes(&self, format: u32) -> bool {
         self.cluster.view().into_iter().flat_map(View::nodes).all(|(_, record, _)| record.newest_format >= Some(format))
     }
@@ -284,7 +289,8 @@ impl BrokerContext {
 
     /// Whether entries of clients are refused for lack of space.
     pub fn is_log_full(&self) -> bool {
-        self.log_full
+        let is_full = |bookie| self.cluster.view().is_some_and(|view| view.is_full(bookie));
+        self.log_full || matches!(self.bookies[..], [only] if is_full(only) && !self.node_role().stores())
     }
 
     /// Records whether this node's bookie is full, and returns the alarm text if that changed. A full bookie blocks publishing

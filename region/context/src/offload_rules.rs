@@ -33,6 +33,33 @@ pub fn store(core: &BrokerContext) -> Result<&OffloadOptions, &'static str> {
     if nodes.all(|(_, record, _)| record.newest_format >= Some(7)) { Ok(options) } else { Err(NEEDS_UPGRADE) }
 }
 
+/// Checks that the region can write the storage class `object`. Otherwise its topics write to the disks.
+///
+/// # Errors
+/// What is missing, and the remedy.
+pub fn check_object_class(core: &BrokerContext) -> Result<(), String> {
+    const REMEDY: &str = "set [offload] driver and bucket on every node";
+    let region = &core.options.region_name;
+    if core.options.offload.is_none() {
+        return Err(format!("the storage class object needs an object store, and region {region} has none: {REMEDY}"));
+    }
+    // A joining node describes itself only with its first incarnation.
+    for (node, record, _) in core.cluster.view().into_iter().flat_map(View::nodes).filter(|one| one.1.incarnation > 0) {
+        if record.newest_format < Some(18) {
+            return Err(format!(
+                "the storage class object needs data format 18: upgrade every node of region {region}"
+            ));
+        }
+        if record.lacks_store {
+            return Err(format!(
+                "the storage class object needs an object store, and node {} has none: {REMEDY}",
+                node.0
+            ));
+        }
+    }
+    Ok(())
+}
+
 /// The rule for a topic of this namespace. While a disk of the region is nearly full, no threshold or lag applies.
 ///
 /// # Errors
@@ -47,12 +74,13 @@ pub fn rule(core: &BrokerContext, namespace: &NamespaceName, policy: &EffectiveO
             threshold_bytes: Some(0),
             threshold_age: None,
             deletion_lag: Duration::ZERO,
+            journal_age: Duration::ZERO,
         });
     }
     let (threshold_bytes, threshold_age) = thresholds(options, policy);
     let lag = |millis| u64::try_from(millis).map_or(Duration::MAX, Duration::from_millis);
     let deletion_lag = policy.deletion_lag_ms.map_or(options.deletion_lag, lag);
-    Ok(OffloadRule { destination, threshold_bytes, threshold_age, deletion_lag })
+    Ok(OffloadRule { destination, threshold_bytes, threshold_age, deletion_lag, journal_age: options.journal_age })
 }
 
 /// Whether a threshold applies to a topic with this policy.
@@ -166,6 +194,8 @@ mod tests {
             threshold_age: None,
             deletion_lag: Duration::ZERO,
             early_percent: 0,
+            flush_interval: Duration::from_millis(250),
+            journal_age: Duration::from_secs(300),
         }
     }
 

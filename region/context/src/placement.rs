@@ -4,13 +4,24 @@ use crate::BrokerContext;
 use api::event::{BrokerError, ErrorCode, LookupResult};
 use base::{NamespaceName, NodeId, TopicName};
 use ledger::Zones;
-use membership::{BundleId, Owner, Ownership};
+use membership::{BundleId, NodeRole, Owner, Ownership};
 use meta_api::Compare;
 use tenancy::ServiceTopic;
 use tenancy::service::Kind;
 use wire::commands::BrokerUrls;
 
 impl BrokerContext {
+    pub fn node_role(&self) -> NodeRole {
+        self.cluster.view().map_or(NodeRole::All, |view| view.role(view.me()))
+    }
+
+    /// The id under which this shard counts usage.
+    pub fn usage_id(&self) -> NodeId {
+        let own = self.options.node;
+        let inherited = self.cluster.view().and_then(|view| view.node(own.node())?.usage_id);
+        inherited.map_or(own, |id| id.shard(own.shard_index()))
+    }
+
     /// The bundle that holds a topic; `None` when its namespace does not exist.
     pub fn bundle_of(&self, topic: &TopicName) -> Option<BundleId> {
         let policies = self.directory.namespace(topic.namespace())?;
@@ -89,13 +100,13 @@ impl BrokerContext {
         let wanted = policies
             .and_then(|policies| policies.persistence.as_ref())
             .map_or(0, |persistence| persistence.bookkeeper_ensemble);
-        let nodes = view.nodes().count();
+        let nodes = view.bookies().count();
         if usize::try_from(wanted).is_ok_and(|wanted| wanted <= nodes) {
             return Ok(());
         }
         let text = format!(
-            "the persistence policy of namespace {} wants {wanted} bookies and the region has {nodes} nodes: lower \
-             bookkeeperEnsemble or add nodes",
+            "the persistence policy of namespace {} wants {wanted} bookies and the region has {nodes} nodes that store \
+             entries: lower bookkeeperEnsemble or add nodes with the role storage or all",
             topic.namespace()
         );
         Err((ErrorCode::Storage, text))
@@ -109,6 +120,16 @@ impl BrokerContext {
 }
 
 impl BrokerContext {
+    /// The zone of a node or of one of its shards.
+    pub fn zone_of(&self, node: NodeId) -> Option<&str> {
+        Some(self.zones.of(node.node())).filter(|zone| !zone.is_empty())
+    }
+
+    /// Whether any node of the region is in a zone of this name.
+    pub fn has_zone(&self, name: &str) -> bool {
+        self.cluster.view().is_some_and(|view| view.nodes().any(|(node, ..)| self.zone_of(node) == Some(name)))
+    }
+
     /// The bookies' zones, including the namespace's bookie preferences.
     pub fn zones_of(&self, namespace: &NamespaceName) -> Zones {
         self.cluster.view().and_then(|view| view.zones_of(namespace)).unwrap_or_else(|| self.zones.clone())

@@ -10,6 +10,7 @@
 //!
 //! **Out of scope**  Protocol decisions; sockets, files, clocks.
 
+mod client_zones;
 mod fair_limiter;
 mod gateway;
 mod lanes;
@@ -20,7 +21,10 @@ mod route;
 mod shard_commands;
 mod shard_message;
 pub mod tasks;
+mod zone_reader;
 
-pub use relay::{RELAY_VERSION, RelayInput, RelayOutput};
+pub use client_zones::ZoneTraffic;
+pub use relay::{RELAY_VERSION, RelayInput, RelayOutput, relay_version};
 pub use route::{ADMIN_OWNER, Input, Node, Output};
 pub use shard_message::ShardMessage;
+pub use zone_reader::ZoneReadStats;

@@ -10,19 +10,23 @@ mod bookies;
 mod disks;
 mod gateways;
 mod io;
+mod journals;
 mod limiters;
 mod offloading;
 mod peers;
 mod remote;
 mod shards;
 mod transit;
+mod zone_reads;
 
 pub use io::{Input, Output};
 
+use crate::client_zones::ClientZones;
 use crate::lanes::{LaneEffect, Lanes};
 use crate::orphans::Orphans;
 use crate::peer_requests::PeerRequests;
 use crate::relay::{Relay, RelayEffect};
+use crate::zone_reader::{ZoneReadEffect, ZoneReadResponse, ZoneReader};
 use admin::{AdminApi, AdminEffect};
 use api::io::{BrokerEffect, BrokerInput};
 use base::{Effects, Mono, NodeId, Now, OwnerId, earliest};
@@ -34,7 +38,7 @@ use membership::{
     Auditor, AuditorEffect, AuditorOptions, BalanceOptions, Balancer, Controller, ControllerEffect, ControllerInput,
     View,
 };
-use offloader::{Collector, Uploader, UploaderEffect};
+use offloader::{Collector, JournalEffect, Journals, Uploader, UploaderEffect};
 use std::collections::{BTreeSet, VecDeque};
 use wire::cluster::ClusterFrame;
 
@@ -50,7 +54,9 @@ enum Step {
     Auditor(AuditorEffect),
     Gateway(LaneEffect),
     Relay(RelayEffect),
+    ZoneRead(ZoneReadEffect),
     Uploader(UploaderEffect),
+    Journal(JournalEffect),
 }
 
 /// The state machines of one shard of a process.
@@ -64,9 +70,12 @@ pub struct Node {
     balancer: Balancer,
     uploader: Uploader,
     collector: Collector,
+    journals: Option<Journals>,
     orphans: Orphans,
     gateway: Lanes,
     relay: Relay,
+    client_zones: ClientZones,
+    zone_reader: ZoneReader,
     transit: RelayRouter,
     /// The auditor's view in a single-node region.
     sole_view: Option<View>,
@@ -95,6 +104,7 @@ impl Node {
         let uploader = Uploader::new(Component::Uploader.id(), id, broker.core().options.incarnation);
         let mut node = Self {
             id,
+            journals: journals::start(now, &broker.core().options),
             broker: broker.with_protocol(&pulsar_protocol::Pulsar),
             bookie: bookie.into(),
             admin,
@@ -106,6 +116,8 @@ impl Node {
             orphans: Orphans::new(Component::Orphans.id(), listing.below.region()),
             gateway: Lanes::new(id),
             relay,
+            client_zones: ClientZones::default(),
+            zone_reader: ZoneReader::default(),
             transit: RelayRouter::new(region),
             sole_view: None,
             requests: PeerRequests::default(),
@@ -181,30 +193,9 @@ impl Node {
         match input {
             Input::Shard { from, message } => shards::handle_message(self, now, from, message, out),
             Input::Client(input) => self.handle_client(now, input),
-            Input::Relay(input) => self.with_relay(|relay, broker, fx| {
-                relay.handle(now.mono, input, |conn| broker.authenticated_client(conn), fx);
-            }),
+            Input::Relay(input) => self.handle_relay(now, input),
             Input::Disk(input) => disks::handle(self, now, input, out),
-            Input::Meta { id, response } => match Component::of(id.owner) {
-                Some(Component::Admin) => {
-                    self.with_admin(|admin, core, fx| admin.handle_meta(now, id, response, core, fx));
-                }
-                Some(Component::Controller) => self.control(now, ControllerInput::Meta { id, response }),
-                Some(Component::Auditor) => {
-                    self.audit(|auditor, view, fx| auditor.handle_meta(now, id, response, view, fx))
-                }
-                Some(Component::Bookie) => self.handle_ledger_check(id, &response),
-                Some(Component::Orphans) => self.handle_orphans_meta(now, id, &response),
-                Some(Component::Balancer) => self.handle_balancer_meta(id, &response),
-                Some(Component::Collector) => self.collector.handle_meta(now, id, response),
-                Some(Component::Uploader) => {
-                    self.with_uploader(|uploader, fx| uploader.handle_meta(now, id, response, fx))
-                }
-                _ => {
-                    self.limiters.writes.complete(id);
-                    self.send_to_broker(now, BrokerInput::Meta { id, response });
-                }
-            },
+            Input::Meta { id, response } => self.dispatch_meta(now, id, response),
             Input::MetaEvents(events) => {
                 // This node may have been taken for dead, or another may have died before it sent its delete requests.
                 if events.iter().any(|event| event.key.starts_with(tenancy::keys::ALIVE)) {
@@ -214,13 +205,13 @@ impl Node {
                 shards::refresh(self, now, out);
                 gateways::refresh(self, now);
                 self.with_admin(|admin, core, fx| admin.poll(now, core, fx));
-                self.control(now, ControllerInput::ViewChanged);
+                self.handle_view_change(now);
                 self.audit(|auditor, view, _| auditor.handle_view(now, view));
             }
             Input::Lane { lane, event } => self.handle_connection(now, lane, event, out),
             Input::RegionUnsent { to, frame } => self.handle_unsent(now, to, frame),
             Input::Http { id, request } => {
-                self.broker.set_disks(disks::stats(&self.bookie));
+                self.broker.set_disks(disks::stats(self));
                 self.with_admin(|admin, core, fx| admin.handle_http(now, id, request, core, fx));
             }
             Input::Memory(budgets) => budgets.apply(&mut self.broker),
@@ -246,14 +237,38 @@ impl Node {
         }
     }
 
+    fn dispatch_meta(&mut self, now: Now, id: base::RequestId, response: meta_api::MetaResponse) {
+        match Component::of(id.owner) {
+            Some(Component::Admin) => {
+                self.with_admin(|admin, core, fx| admin.handle_meta(now, id, response, core, fx));
+            }
+            Some(Component::Controller) => self.control(now, ControllerInput::Meta { id, response }),
+            Some(Component::Auditor) => {
+                self.audit(|auditor, view, fx| auditor.handle_meta(now, id, response, view, fx))
+            }
+            Some(Component::ZoneReader) => self.handle_zone_read(now, id, ZoneReadResponse::Meta(response)),
+            Some(Component::Bookie) => self.handle_ledger_check(id, &response),
+            Some(Component::Orphans) => self.handle_orphans_meta(now, id, &response),
+            Some(Component::Balancer) => self.handle_balancer_meta(id, &response),
+            Some(Component::Collector) => self.collector.handle_meta(now, id, response),
+            Some(Component::Journals) => journals::with(self, |journals| journals.handle_meta(now, id, response)),
+            Some(Component::Uploader) => self.with_uploader(|uploader, fx| uploader.handle_meta(now, id, response, fx)),
+            _ => {
+                self.limiters.writes.complete(id);
+                self.send_to_broker(now, BrokerInput::Meta { id, response });
+            }
+        }
+    }
+
     pub fn next_deadline(&self) -> Option<Mono> {
         let leader = earliest(self.controller.next_deadline(), self.auditor.next_deadline());
         let leader = earliest(leader, earliest(self.balancer.next_deadline(), self.admin.next_deadline()));
         let broker = earliest(self.broker.next_deadline(), self.broker.usage_report_due());
         let broker = earliest(broker, earliest(self.limiters.next_deadline(), self.relay.next_deadline()));
-        let broker = earliest(broker, self.shards.commands.next_deadline());
+        let broker = earliest(broker, earliest(self.shards.commands.next_deadline(), self.zone_reader.next_deadline()));
         let broker = earliest(broker, self.gateway.next_deadline());
         let offloading = earliest(self.uploader.next_deadline(), self.collector.next_deadline());
+        let offloading = earliest(offloading, self.journals.as_ref().and_then(Journals::next_deadline));
         let storage = earliest(earliest(self.bookie.next_deadline(), self.orphans.next_deadline()), offloading);
         earliest(leader, earliest(broker, storage))
     }
@@ -270,6 +285,9 @@ impl Node {
         if self.admin.next_deadline().is_some_and(|at| at <= now.mono) {
             self.with_admin(|admin, core, fx| admin.on_deadline(now, core, fx));
         }
+        if self.zone_reader.next_deadline().is_some_and(|at| at <= now.mono) {
+            self.with_zone_reader(|reader, core, fx| reader.on_deadline(now.mono, core, fx));
+        }
         if self.relay.next_deadline().is_some_and(|at| at <= now.mono) {
             self.with_relay(|relay, _, fx| relay.on_deadline(now.mono, fx));
         }
@@ -282,6 +300,7 @@ impl Node {
         if let Some((id, request)) = self.orphans.on_deadline(now.mono, || self.bookie.ledgers()) {
             out.push(Output::Meta { id, request });
         }
+        journals::on_deadline(self, now);
         self.control_deadline(now);
         self.report_load(now, out);
         self.report_usage(now);
@@ -358,8 +377,10 @@ impl Node {
                 Step::Auditor(AuditorEffect::Alarm { text }) => out.push(Output::Alarm { text }),
                 Step::Auditor(AuditorEffect::Bookie { to, request }) => self.send_to_bookie(now, to, request, out),
                 Step::Gateway(pass) => gateways::route(self, now, pass, out),
+                Step::ZoneRead(effect) => self.route_zone_read(now, effect, out),
                 Step::Relay(effect) => self.route_relay(now, effect, out),
                 Step::Admin(effect) => self.route_admin(now, effect, out),
+                Step::Journal(effect) => journals::route(self, now, effect, out),
                 Step::Uploader(effect) => self.route_uploader(now, effect, out),
             }
         }
@@ -367,7 +388,7 @@ impl Node {
 
     fn route_broker(&mut self, now: Now, effect: BrokerEffect, out: &mut Vec<Output>) {
         match effect {
-            BrokerEffect::Client(effect) => self.route_client(effect, out),
+            BrokerEffect::Client(effect) => self.route_client(now, effect, out),
             BrokerEffect::Bookie { to, request } => self.schedule_bookie(now, to, request, out),
             BrokerEffect::Meta { id, request } => self.schedule_meta(now, id, request, out),
             BrokerEffect::Region { to, group, frame } if self.view().is_none() => {

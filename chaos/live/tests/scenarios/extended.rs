@@ -87,6 +87,8 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     // A deletion under Kafka producers leaves no partition that the recreated topic lacks.
     busy("kafka/deletion.py", 10),
     busy("kafka/many_partitions.py", 15),
+    // Consumers that name their zone read there, in both storage classes, and continue when a node is killed.
+    busy("kafka/zones.py", 90),
     // Running Kafka clients follow a switchover without repeating a record, and a failover without skipping one.
     timed("kafka/regions.py", 60),
     // Groups with Kafka's consumer protocol follow new topics, and keep their assignments when the coordinator is killed.
@@ -121,6 +123,12 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     waiting("offload/surface.py", 25),
     // A disk that nears full makes the region offload, and publishing continues.
     busy("offload/filling_disk.py", 30),
+    // While the store is down, only its topics wait.
+    waiting("offload/object_class_outage.py", 60),
+    // Changes of class, and a killed or paused owner, lose nothing.
+    waiting("offload/object_class_cluster.py", 40),
+    // The class waits for the last upgrade, and then keeps older versions out.
+    waiting("offload/object_class_upgrade.py", 25),
     // Every route of the Java admin client answers as the table of routes says.
     busy("admin_routes.py", 65),
     // Policies without effect are reported and survive restart export and backup.
@@ -137,6 +145,8 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     timed("pattern_consumers.py", 7),
     // Nodes are removed replaced and refused by name while publishing goes on.
     timed("membership.py", 51),
+    // Brokers join, leave and are killed, and a storage node is drained, while clients publish.
+    timed("storage/node_roles.py", 100),
     // Nodes join leave and are replaced while others are cut off frozen or killed.
     timed("changes_under_faults.py", 33),
     // A region that suffers one fault after another loses nothing acknowledged.
@@ -233,6 +243,8 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     timed("geo/drill_three_nodes.py", 240),
     // The same with one-node regions, over links with 100 ms of round trip and 1% loss.
     busy("geo/drill_slow_link.py", 85),
+    // The drill with the storage class `object`, and a standby without a store.
+    busy("geo/drill_object_class.py", 85),
     // Consumers of every protocol can tell the messages that a lost region sends when it returns.
     waiting("geo/late_messages.py", 20),
     // After a failover, exactly-once pipelines of Kafka and Pulsar have each result once.
@@ -287,6 +299,8 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     busy("helm_chart.py", 31),
     // The Helm chart refuses upgrades that would fail or stop the region.
     waiting("deploy/helm_upgrade.py", 12),
+    // The Helm chart renders a pool of storage nodes and an autoscaled pool of brokers.
+    busy("deploy/helm_pools.py", 8),
     // Running out of files costs new connections and neither messages nor the server.
     waiting("few_files.py", 14),
     // A full disk refuses publishing and loses nothing.

@@ -11,6 +11,9 @@ pub enum Path {
     /// A node restarted with more shards, or with fewer.
     ShardsAdded,
     ShardsRemoved,
+    /// A node read a message in its zone for an owner in another, or failed to.
+    ZoneRead,
+    ZoneReadFailed,
     /// The write scheduler sliced a large record.
     SlicedWrite,
     /// A disk failed while its node ran.
@@ -33,6 +36,16 @@ pub enum Path {
     /// A region crashed, or failed over, while an MQTT message waited in its log for memory.
     CrashAwaitingMemory,
     FailoverAwaitingMemory,
+    JournalFlushed,
+    /// A flush or a merge reached the store after it was reported as failed.
+    LateJournalWrite,
+    /// The runs of a full level were merged.
+    LevelMerged,
+    /// A node read the journal of another, or merged that of an absent one.
+    OtherJournalRead,
+    AbsentJournalMerged,
+    /// A log had ledgers of both storage classes.
+    ClassChanged,
 }
 
 #[derive(Clone, Debug, Default)]

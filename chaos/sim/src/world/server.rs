@@ -168,6 +168,7 @@ impl World {
             gateways::record_output(self, by, &output);
             self.execute_one(by, output);
         }
+        super::zones::record_reads(self, by);
         self.arm(by);
     }
 
@@ -295,6 +296,9 @@ fn describe_input(input: &Input) -> String {
         Input::ClusterFrame { from, frame } => format!("from node {}: {}", from.0, describe_cluster(frame)),
         Input::Store { id, result: Ok(offload::StoreResponse::Entries(entries)) } => {
             format!("store {id:?}: {} entries", entries.len())
+        }
+        Input::Store { id, result: Ok(offload::StoreResponse::Run(_) | offload::StoreResponse::RunWritten(_)) } => {
+            format!("store {id:?}: run")
         }
         Input::Shard { from, .. } => format!("from shard {}", from.shard_index()),
         Input::PeerActivity { node } => format!("heard {}", node.0),

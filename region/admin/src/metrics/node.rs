@@ -25,6 +25,7 @@ const BROKER: &[Column<BrokerStats>] = &[
     sum("meridian_lookups_sent_home_total", "Lookups redirected to another region.", |own| number(own.primaries.redirected_total)),
     sum("meridian_consumers_sent_home_total", "Consumers redirected to another region.", |own| number(own.primaries.redirected_consumers_total)),
     sum("meridian_offload_deletion_suspended", "1 while the region cannot confirm that it alone owns its objects.", |own| number(u64::from(own.offloader.collector.is_suspended))),
+    sum("meridian_journal_stalled_topics", "Topics that refuse messages until the object store responds.", |own| number(own.offloader.stalled_topics)),
 ];
 
 /// Uses BookKeeper's names where they exist. Only the metadata leader reports under-replication; other nodes report 0.
@@ -60,6 +61,14 @@ const OFFLOADER: &[Column<OffloaderStats>] = &[
     sum("meridian_offload_abandoned_uploads_total", "Interrupted uploads that were found.", |own| number(own.collector.abandoned_uploads_total)),
     sum("meridian_offload_deletion_errors_total", "Failed requests to delete objects.", |own| number(own.collector.errors_total)),
     sum("meridian_offload_waiting_deletions", "Uploads whose deletion waits for the store.", |own| number(own.collector.waiting_uploads)),
+    sum("meridian_journal_flushes_total", "Objects that this node's journal has written.", |own| number(own.journal.flushes)),
+    sum("meridian_journal_flushed_bytes_total", "Bytes of those objects.", |own| number(own.journal.flushed_bytes)),
+    sum("meridian_journal_failed_flushes_total", "Writes of the journal that failed and are retried.", |own| number(own.journal.failed_flushes)),
+    sum("meridian_journal_merges_total", "Merges of small objects of a journal.", |own| number(own.journal.merges)),
+    sum("meridian_journal_merged_bytes_total", "Bytes that merges have written.", |own| number(own.journal.merged_bytes)),
+    sum("meridian_journal_runs", "Runs of objects in the journals that this node maintains.", |own| number(own.journal.runs)),
+    sum("meridian_journal_pending_bytes", "Bytes that wait for the object store.", |own| number(own.journal.pending_bytes)),
+    sum("meridian_journal_failing", "1 while the journal cannot write.", |own| number(u64::from(own.journal.is_failing))),
 ];
 
 #[rustfmt::skip]
@@ -76,6 +85,8 @@ const DISK: &[Column<DiskStats>] = &[
 const MEMBERS: &[Column<Members>] = &[
     sum("meridian_members", "Nodes that are members of the region.", |own| own.registered as f64),
     sum("meridian_members_up", "Members that are up; 1 on a node that has lost the majority.", |own| own.up as f64),
+    sum("meridian_brokers_up", "Members that are up and take bundles.", |own| own.brokers_up as f64),
+    sum("meridian_bookies_up", "Members that are up and take entries.", |own| own.bookies_up as f64),
 ];
 
 #[rustfmt::skip]
@@ -126,6 +137,8 @@ pub(super) fn add(families: &mut Families, cluster: &Labels, snapshot: &MetricsS
     let help = "There is no JVM: dashboards make their list of brokers from this name.";
     families.add("jvm_info", help, &cluster.and("runtime", "none"), 1.0);
     families.add_row(BROKER, cluster, broker);
+    let role = cluster.and("node_role", snapshot.members.role.name());
+    families.add("meridian_node_info", "The node's role, in a label.", &role, 1.0);
     families.add_row(MEMBERS, cluster, &snapshot.members);
     for (index, shard) in snapshot.members.shards.iter().enumerate().filter(|_| snapshot.options.shard_count() > 1) {
         families.add_row(SHARD, &cluster.and("shard", &index.to_string()), shard);

@@ -1,13 +1,22 @@
 //! Routing between the broker, its clients, and the relay that carries remote sessions.
 
 use super::{Node, Output, Step};
-use crate::relay::{Relay, RelayEffect, is_relayed};
+use crate::client_zones::ZoneTraffic;
+use crate::relay::{Relay, RelayEffect, RelayInput, is_relayed};
+use api::client::CLIENT_ZONE;
 use api::event::ClientEvent;
 use api::io::{BrokerInput, ClientEffect, ClientInput};
+use api::remote::RemoteInput;
+use api::request::ClientRequest;
 use base::{Effects, Now};
 use broker::Broker;
 
 impl Node {
+    /// The traffic of the clients that have named a zone, by that zone.
+    pub fn client_traffic(&self) -> &[(String, ZoneTraffic)] {
+        self.client_zones.traffic()
+    }
+
     pub(super) fn with_relay(&mut self, act: impl FnOnce(&mut Relay, &Broker, &mut Effects<RelayEffect>)) {
         let mut fx = Effects::new();
         act(&mut self.relay, &self.broker, &mut fx);
@@ -15,15 +24,36 @@ impl Node {
     }
 
     pub(super) fn handle_client(&mut self, now: Now, input: ClientInput) {
+        self.client_zones.record_input(&input, |name| self.broker.core().has_zone(name));
         if let ClientInput::Closed { conn } = input {
             self.with_relay(|relay, _, fx| relay.handle_closed(conn, fx));
         }
         self.send_to_broker(now, BrokerInput::Client(input));
     }
 
-    pub(super) fn route_client(&mut self, mut effect: ClientEffect, out: &mut Vec<Output>) {
+    pub(super) fn handle_relay(&mut self, now: Now, mut input: RelayInput) {
+        // The owner does not know the client's listener.
+        if let RelayInput::Client { id, input: RemoteInput::Request(ClientRequest::Subscribe(request)) } = &mut input
+            && self.broker.core().options.zone_reads
+            && let Some(zone) = self.client_zones.zone_of(id.conn)
+        {
+            request.metadata.insert(CLIENT_ZONE.to_owned(), zone.to_owned());
+        }
+        self.with_relay(|relay, broker, fx| {
+            relay.handle(now.mono, input, |conn| broker.authenticated_client(conn), fx)
+        });
+    }
+
+    pub(super) fn route_client(&mut self, now: Now, mut effect: ClientEffect, out: &mut Vec<Output>) {
         if is_relayed(effect.conn()) {
-            return self.with_relay(|relay, _, fx| relay.handle_broker(effect, fx));
+            return self.with_relay(|relay, broker, fx| {
+                let core = broker.core();
+                let locate = |origin, consumer, position| {
+                    let crosses_zones = core.zone_of(origin)? != core.zone_of(core.options.node)?;
+                    (crosses_zones && core.options.zone_reads).then(|| broker.entry_source(consumer, position))?
+                };
+                relay.handle_broker(now.mono, effect, locate, fx);
+            });
         }
         // The broker knows the owner, and the relay knows its version.
         if let ClientEffect::Emit { event: ClientEvent::Lookup { outcome: Ok(owner), .. }, .. } = &mut effect {
@@ -33,12 +63,19 @@ impl Node {
                 (owner.http_url, owner.https_url) = (None, None);
             }
         }
+        if let ClientEffect::Emit { event: ClientEvent::Nodes(list), .. } = &mut effect {
+            for node in list.nodes.iter_mut().filter(|node| node.zone.is_some()) {
+                node.has_zone_reads = self.relay.has_zone_reads(node.id);
+            }
+        }
+        self.client_zones.record_effect(&effect);
         out.push(Output::Client(effect));
     }
 
     pub(super) fn route_relay(&mut self, now: Now, effect: RelayEffect, out: &mut Vec<Output>) {
         match effect {
             RelayEffect::Broker(input) => self.send_to_broker(now, BrokerInput::Client(input)),
+            RelayEffect::Read(session, reference) => self.zone_reader.read(now.mono, session, reference),
             RelayEffect::Output(output) => out.push(Output::Relay(output)),
         }
     }

@@ -24,6 +24,8 @@ const FORMAT: u32 = entry::DATA_FORMAT_NEWEST;
 pub(super) const LABELLED_DISKS: u32 = 10;
 /// The format of a node whose log has had cached entries.
 const WRITE_CACHING: u32 = 17;
+/// The format of a node whose region has had a journal in the object store.
+pub(super) const JOURNALS: u32 = 18;
 /// The format that a version must know to open the directory, until the operator raises `data_format`. Format 4 does not count: its
 /// records are rare, older versions refuse each of them, and a higher number would prevent every rollback.
 const FORMAT_REQUIRED: u32 = 3;
@@ -99,9 +101,24 @@ pub(super) fn update(data: &Path, data_format: u32) -> Result<(), BootError> {
 
 /// Raises the format for write caching. The threads of several disks may call it at once.
 pub(super) fn require_write_caching(data: &Path) -> io::Result<()> {
+    require(data, WRITE_CACHING)
+}
+
+/// Raises the format while the server runs.
+pub(super) fn require(data: &Path, format: u32) -> io::Result<()> {
     static UPDATING: Mutex<()> = Mutex::new(());
     let _guard = UPDATING.lock();
-    update(data, WRITE_CACHING).map_err(|error| io::Error::other(error.to_string()))
+    update(data, format).map_err(|error| io::Error::other(error.to_string()))
+}
+
+/// Returns a hook that keeps older versions off this directory, since they would take every node for a bookie and a broker.
+pub(super) fn roles_hook(data: &Path) -> crate::watch::RolesHook {
+    let data = data.to_owned();
+    Box::new(move || {
+        if let Err(error) = tokio::task::block_in_place(|| require(&data, membership::ROLES_FORMAT)) {
+            tracing::warn!("{error}; do not start a version without node roles on this data directory");
+        }
+    })
 }
 
 fn write(path: &Path, contents: &FormatFile) -> io::Result<()> {

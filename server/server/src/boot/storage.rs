@@ -1,6 +1,6 @@
 //! Opens the data directory, the message log and the metadata store.
 
-use super::{format, records};
+use super::{format, records, role};
 use crate::boot_error::{BootError, io_error};
 use crate::cluster::startup::{ClusterStartup, LocalNode};
 use crate::config::ServerConfig;
@@ -16,9 +16,14 @@ use broker::Broker;
 use meta::{MetaOptions, MetaStore, Watch};
 use node::Input;
 use quic::Identity;
+use std::time::Duration;
 
 /// The node id in a single-node region.
 pub(super) const STANDALONE_NODE: NodeId = NodeId(1);
+
+const FIRST_LOG_FILE_POLL: Duration = Duration::from_millis(10);
+/// A full disk gets no log file, and must not prevent the start.
+const FIRST_LOG_FILE_WAIT_MAX: Duration = Duration::from_secs(10);
 
 pub(super) struct Storage {
     pub(super) meta: MetaStore,
@@ -36,6 +41,7 @@ pub(super) fn lock_data_dir(config: &ServerConfig) -> Result<(DataLock, DataDirS
     let lock = DataLock::try_acquire(&config.data).map_err(io_error(format!("lock the data directory {data}")))?;
     let lock = lock.ok_or_else(|| BootError::Busy(config.data.clone()))?;
     format::check(&config.data)?;
+    role::prepare(config)?;
     let dir_state = Layout::check(config)?.state();
     dir_state.check(config)?;
     format::update(&config.data, config.data_format)?;
@@ -47,6 +53,9 @@ pub(super) fn open_log(
     dir_state: DataDirState,
     node: NodeHandle,
 ) -> Result<(Disks, Logs), BootError> {
+    if !config.node.role.stores() {
+        return Ok(Disks::none());
+    }
     let layout = Layout::check(config)?;
     if layout.is_labelled() {
         format::update(&config.data, format::LABELLED_DISKS)?;
@@ -78,6 +87,13 @@ pub(super) fn disk_set(config: &ServerConfig, me: LocalNode, logs: Logs) -> Disk
     }
 }
 
+/// Waits for the preallocation: a node that has taken an incarnation cannot start again without a log file (`data_dir` I1).
+async fn first_log_file(config: &ServerConfig) {
+    while Layout::check(config).is_ok_and(|layout| !layout.state().log) {
+        tokio::time::sleep(FIRST_LOG_FILE_POLL).await;
+    }
+}
+
 pub(super) async fn open_metadata(
     config: &ServerConfig,
     identity: &Identity,
@@ -93,8 +109,12 @@ pub(super) async fn open_metadata(
     let handle = meta.handle();
     if let Some(startup) = &mut startup {
         startup.wait_for_metadata(config, &handle).await?;
+        if config.node.role.stores() && !startup.membership.identity.has_started() {
+            let _ = tokio::time::timeout(FIRST_LOG_FILE_WAIT_MAX, first_log_file(config)).await;
+        }
     }
     let number = records::region_number(&handle, config, identity).await?;
+    super::journals::guard(config, &handle).await?;
     if config.create_defaults {
         records::create_defaults(&handle, &config.region, config.resources().shards).await?;
     }

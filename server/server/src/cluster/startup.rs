@@ -94,7 +94,7 @@ pub(crate) struct ClusterStartup {
     pub(crate) active: events::ActivePeers,
     pub(crate) address_book: AddressBook,
     pub(crate) membership: Membership,
-    handler: Arc<ClusterHandler>,
+    pub(crate) handler: Arc<ClusterHandler>,
     hello: Hello,
 }
 
@@ -118,7 +118,7 @@ impl ClusterStartup {
             incarnation: 0,
             cookie,
             address: config.peer_address(),
-            relay_version: if relays { node::RELAY_VERSION } else { 0 },
+            relay_version: if relays { node::relay_version(config.node.zone_reads) } else { 0 },
             supports_shards: true,
         };
         let peers = PeerConfig {
@@ -217,6 +217,7 @@ impl ClusterStartup {
             (record.shards, record.listeners) = (urls.shards(), urls.listeners(config));
             record.quic_url = urls.quic_url();
             record.gateways = u8::try_from(config.replication.gateways).ok();
+            record.lacks_store = !config.offload.has_store();
             record.peer_address = config.peer_address();
             record.zone.clone_from(&config.node.zone);
             record.version = Some(membership::VERSION.to_owned());

@@ -1,12 +1,14 @@
 //! `[node]` settings for multi-node regions.
 
 use super::{ConfigError, ServerConfig};
+use membership::NodeRole;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 /// Settings of one node in a multi-node region.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NodeConfig {
+    pub role: NodeRole,
     /// Peer addresses (`host:port`) of the nodes that bootstrap the region (`founders`); the same list on each of them.
     pub seed_nodes: Vec<String>,
     /// Node-to-node addresses of nodes to join, for a node that comes later.
@@ -17,6 +19,8 @@ pub struct NodeConfig {
     pub own_address: Option<String>,
     /// Rack or availability zone: the replicas of an entry are spread over as many zones as possible.
     pub zone: Option<String>,
+    /// Whether clients that name their zone are served there.
+    pub zone_reads: bool,
     /// How long a metadata voter may be down before a live node replaces it.
     pub voter_grace_s: u64,
     /// The directory of the region's CA, with the same contents on every node; `DATA/identity` when `None`.
@@ -43,8 +47,30 @@ impl NodeConfig {
 }
 
 impl ServerConfig {
+    fn check_role(&self) -> Result<(), ConfigError> {
+        let rule = match self.node.role {
+            NodeRole::Broker if self.node.join.is_empty() => {
+                "a broker stores nothing, so it can neither run alone nor be one of the founders: set [node] join to the \
+                 addresses of the region's storage nodes"
+            }
+            NodeRole::Broker if !self.storage.log_dirs.is_empty() || self.storage.metadata_dir.is_some() => {
+                "a broker stores nothing: remove [storage] log_dirs and metadata_dir, or use the role storage or all"
+            }
+            NodeRole::Storage if !self.node.is_multi_node() => {
+                "a storage node serves no topics, so it cannot run alone: set [node] founders or join, or use the role all"
+            }
+            NodeRole::All | NodeRole::Broker | NodeRole::Storage => return Ok(()),
+        };
+        Err(ConfigError::new("--node-role", rule))
+    }
+
     pub(super) fn check_node(&self) -> Result<(), ConfigError> {
+        self.check_role()?;
         let node = &self.node;
+        if node.zone_reads && !node.encrypt_entries {
+            let rule = "reads in a client's zone need remote sessions: set [node] encrypt_entries = true";
+            return Err(ConfigError::new("[node] zone_reads", rule));
+        }
         for address in node.seed_nodes.iter().chain(&node.join) {
             let port =
                 address.rsplit_once(':').and_then(|(host, port)| (!host.is_empty()).then(|| port.parse::<u16>()));

@@ -1,0 +1,76 @@
+//! A topic of the storage class `object` while the store does not confirm its writes.
+//!
+//! Its pending entries stay in the log's queue, in order, and are stored when the store returns. Its producers are closed and
+//! refused until then, so no later message overtakes one that failed, and deduplication recognizes those that are sent again.
+//!
+//! **Tests**  `region/broker/src/topic_tests/storage_class.rs`.
+
+use crate::call::TopicCall;
+use crate::log::Phase;
+use crate::{Topic, TopicEnv};
+use api::admin_command::{Force, TopicOp};
+use base::SubscriptionName;
+use std::time::Duration;
+use tenancy::service::{Shard, is_mqtt_log};
+
+/// How long a closing topic waits for a write, beyond the flush interval. The other topics of its bundle wait with it.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
+
+impl Topic {
+    /// Called periodically while the last receipt is `waited` ago.
+    pub fn handle_slow_store(&mut self, waited: Duration, env: &mut TopicEnv<'_>) {
+        let interval = env.core.options.offload.as_ref().map_or(Duration::ZERO, |options| options.flush_interval);
+        if matches!(self.path.log.phase(), Phase::Closing) && waited >= interval + CLOSE_TIMEOUT {
+            self.refuse_producers(env);
+            self.admin.unloaded(env.out);
+            self.abort(self.path.log.stall_reason(), env); // The next owner fences the ledger.
+        } else if self.path.log.is_store_stalled(env) {
+            self.refuse_producers(env);
+        }
+    }
+
+    /// Pending entries that an MQTT shard counts as its backlog. Their publisher no longer waits for them, so a resent QoS 2
+    /// message would otherwise pass the shard's barrier before its first copy is stored.
+    pub(crate) fn pending_mqtt_backlog(&self, subscription: &SubscriptionName) -> u64 {
+        let (log, publishing) = (&self.path.log, &self.path.publishing);
+        let is_shard = is_mqtt_log(log.name()) && Shard::is_subscription(subscription.as_str());
+        if !is_shard || !(log.settings().is_object || log.has_journal_ledgers()) {
+            return 0;
+        }
+        publishing.queue.count_through_abandoned(|key| publishing.producers.contains(key))
+    }
+
+    /// Runs a waiting forced deletion of a topic that cannot replay its log, because a lost object has no replica to wait for.
+    pub(super) fn delete_unreadable(&mut self, env: &mut TopicEnv<'_>) -> bool {
+        let is_deletion =
+            |call: &TopicCall| matches!(call, TopicCall::Admin { op: TopicOp::Delete { force: Force::Yes }, .. });
+        if !self.path.log.has_journal_ledgers() || !self.clients.waiters.iter().any(is_deletion) {
+            return false;
+        }
+        for call in std::mem::take(&mut self.clients.waiters) {
+            match call {
+                TopicCall::Admin { id, op: op @ TopicOp::Delete { force: Force::Yes } }
+                    if matches!(self.path.log.phase(), Phase::Opening(_)) =>
+                {
+                    self.handle_admin(id, op, env)
+                }
+                call => call.reject(api::event::ErrorCode::NotReady, "the topic is being deleted", env.out),
+            }
+        }
+        matches!(self.path.log.phase(), Phase::Deleting)
+    }
+
+    pub(super) fn refuse_producers(&mut self, env: &mut TopicEnv<'_>) {
+        let (log, publishing) = (&mut self.path.log, &mut self.path.publishing);
+        if publishing.producers.is_empty() && !publishing.queue.is_awaited() {
+            return;
+        }
+        let reason = log.stall_reason();
+        // After a send error, Pulsar's clients drop the connection, which other topics share.
+        publishing.queue.reject_pending(&reason, |key, env| env.out.wire_protocol(key.conn).is_none(), env);
+        publishing.queue.drop_responses(log, env);
+        publishing.reject_pending_producers(&reason, env);
+        publishing.disconnect_producers(env);
+        log.mark_all_producers_idle(env);
+    }
+}
