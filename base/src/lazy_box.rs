@@ -14,6 +14,12 @@ impl<K: 'static, V: 'static> Untouched for BTreeMap<K, V> {
     }
 }
 
+impl<T: 'static> Untouched for Vec<T> {
+    fn untouched() -> &'static Self {
+        const { &Self::new() }
+    }
+}
+
 /// Implements [`Untouched`] with the default value; a static cannot be generic.
 #[macro_export]
 macro_rules! untouched {

@@ -52,12 +52,20 @@ pub(crate) struct EntryCache {
     first_rank: u64,
     bytes: u64,
     history: LazyBox<History>,
+    counts: CacheCounts,
+}
+
+/// What was served from memory, and evicted from the ring.
+#[derive(Debug, Default)]
+pub(crate) struct CacheCounts {
+    pub(crate) hit_bytes: u64,
+    pub(crate) hit_entries: u32,
+    pub(crate) evicted_entries: u32,
 }
 
 /// Not allocated for a small, idle topic.
 #[derive(Debug, Default)]
 struct History {
-    evicted: u64,
     /// The size that would have served the readers. It shrinks while it is too small.
     lag_bytes: u64,
     /// The rank after the last read of a consumer.
@@ -153,7 +161,7 @@ impl EntryCache {
     fn pop(&mut self) {
         let Some(entry) = self.ring.pop_front() else { panic!("EntryCache I2: {} bytes of no entry", self.bytes) };
         self.first_rank += 1;
-        self.history.or_default().evicted += 1;
+        self.counts.evicted_entries = self.counts.evicted_entries.saturating_add(1);
         self.bytes -= cost(&entry);
     }
 
@@ -171,9 +179,14 @@ impl EntryCache {
         }
     }
 
-    /// Entries evicted since the last call.
-    pub(crate) fn take_evicted(&mut self) -> u64 {
-        self.history.if_used().map_or(0, |history| std::mem::take(&mut history.evicted))
+    pub(crate) fn count_hit(&mut self, entry: &Entry) {
+        self.counts.hit_entries = self.counts.hit_entries.saturating_add(1);
+        self.counts.hit_bytes += entry.data.len() as u64;
+    }
+
+    /// The counts since the last call.
+    pub(crate) fn take_counts(&mut self) -> CacheCounts {
+        std::mem::take(&mut self.counts)
     }
 
     pub(crate) fn bytes(&self) -> u64 {

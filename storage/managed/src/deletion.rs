@@ -5,6 +5,7 @@
 
 use crate::ManagedEffect;
 use crate::context::{Context, Fx};
+use base::lazy_box::LazyBox;
 use base::{LedgerId, Mono, NodeId, Now, RequestId};
 use wire::bookie::BookieRequest;
 
@@ -28,7 +29,7 @@ struct DeleteRequest {
 /// Unacknowledged delete requests.
 #[derive(Debug, Default)]
 pub(crate) struct LedgerDeletions {
-    in_flight: Vec<DeleteRequest>,
+    in_flight: LazyBox<Vec<DeleteRequest>>,
 }
 
 impl LedgerDeletions {
@@ -38,7 +39,7 @@ impl LedgerDeletions {
         for to in bookies {
             let mut request = DeleteRequest { id: cx.request_id(), to, ledger, due: now.mono, sent: 0 };
             request.send(now, cx, fx);
-            self.in_flight.push(request);
+            self.in_flight.or_default().push(request);
         }
     }
 
@@ -50,8 +51,11 @@ impl LedgerDeletions {
     }
 
     pub(crate) fn handle_deleted(&mut self, id: RequestId) {
-        self.in_flight.retain(|request| request.id != id);
-        self.in_flight.shrink_to(8);
+        let Some(in_flight) = self.in_flight.if_used() else { return };
+        in_flight.retain(|request| request.id != id);
+        if in_flight.is_empty() {
+            self.in_flight = LazyBox::default();
+        }
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
@@ -59,8 +63,9 @@ impl LedgerDeletions {
     }
 
     pub(crate) fn on_deadline(&mut self, now: Now, cx: &Context, fx: &mut Fx) {
-        self.in_flight.retain(|request| request.due > now.mono || request.sent < ATTEMPTS_MAX);
-        self.in_flight.iter_mut().filter(|request| request.due <= now.mono).for_each(|d| d.send(now, cx, fx));
+        let Some(in_flight) = self.in_flight.if_used() else { return };
+        in_flight.retain(|request| request.due > now.mono || request.sent < ATTEMPTS_MAX);
+        in_flight.iter_mut().filter(|request| request.due <= now.mono).for_each(|d| d.send(now, cx, fx));
     }
 
     pub(crate) fn awaits_any_of(&self, bookies: &[NodeId]) -> bool {

@@ -40,8 +40,6 @@ impl<'a> ReadEnv<'a> {
 pub struct ReadPath {
     cache: EntryCache,
     reads: LazyBox<Reads>,
-    /// Entries and bytes served from memory since the last `take_counts`.
-    hits: (u64, u64),
 }
 
 impl ReadPath {
@@ -61,8 +59,7 @@ impl ReadPath {
             None => self.reads.or_default().read(rank, limits, &mut env.with_cache(&self.cache)),
         };
         if let Read::Ready(entries) = &read {
-            self.hits.0 += entries.len() as u64;
-            self.hits.1 += entries.iter().map(|entry| entry.data.len() as u64).sum::<u64>();
+            entries.iter().for_each(|entry| self.cache.count_hit(entry));
         }
         read
     }
@@ -156,10 +153,11 @@ impl ReadPath {
 
     /// Read statistics since the last call.
     pub fn take_counts(&mut self) -> ReadCounts {
-        let (hit_entries, hit_bytes) = std::mem::take(&mut self.hits);
+        let counts = self.cache.take_counts();
+        let (hit_entries, hit_bytes) = (counts.hit_entries.into(), counts.hit_bytes);
         let (miss_entries, miss_bytes) = self.reads.if_used().map_or((0, 0), Reads::take_fetched);
-        let evicted_entries =
-            self.cache.take_evicted() + self.reads.if_used().map_or(0, |reads| reads.blocks_mut().take_evicted());
+        let evicted_entries = u64::from(counts.evicted_entries)
+            + self.reads.if_used().map_or(0, |reads| reads.blocks_mut().take_evicted());
         ReadCounts { hit_entries, hit_bytes, miss_entries, miss_bytes, evicted_entries }
     }
 
