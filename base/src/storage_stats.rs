@@ -81,4 +81,6 @@ pub struct JournalStats {
     pub pending_bytes: u64,
     /// The oldest of those waits for a write that has failed before.
     pub is_failing: bool,
+    /// A run is lost, or a recent read has met a missing or damaged object.
+    pub is_damaged: bool,
 }

@@ -160,6 +160,12 @@ groups:
           severity: critical
         annotations:
           summary: '{{ $value }} topics of {{ $labels.cluster }} refuse messages until the object store responds'
+      - alert: MeridianJournalDamaged
+        expr: max by (cluster) (meridian_journal_damaged) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Objects with messages of {{ $labels.cluster }} are missing or damaged'
       - alert: MeridianOffloadDeletionSuspended
         expr: max by (cluster) (meridian_offload_deletion_suspended) > 0
         for: 5m

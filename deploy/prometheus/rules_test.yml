@@ -286,6 +286,18 @@ tests:
           - exp_labels: {severity: critical, cluster: east}
             exp_annotations: {summary: 2 topics of east refuse messages until the object store responds}
 
+  - name: a lost journal object alerts at once
+    interval: 1m
+    input_series:
+      - {series: 'meridian_journal_damaged{cluster="east", instance="a"}', values: 1x2}
+      - {series: 'meridian_journal_damaged{cluster="west", instance="b"}', values: 0x2}
+    alert_rule_test:
+      - alertname: MeridianJournalDamaged
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: east}
+            exp_annotations: {summary: Objects with messages of east are missing or damaged}
+
   - name: suspended deletion alerts, the check after a start does not
     interval: 1m
     input_series:

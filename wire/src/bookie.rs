@@ -207,6 +207,11 @@ pub enum LacOutcome {
         lac: EntryId,
         last: EntryId,
     },
+    /// From a journal, which is a ledger's only bookie and knows its size in bytes. It never passes between nodes.
+    End {
+        last: EntryId,
+        length: u64,
+    },
     NoSuchLedger,
     Unknown,
 }

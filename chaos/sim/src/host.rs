@@ -412,6 +412,7 @@ fn offload_options(offload: Offload) -> OffloadOptions {
         early_percent: 100,
         flush_interval: Duration::from_nanos(offload.class.map_or(250 * MS, |class| class.flush_interval)),
         journal_age: Duration::from_nanos(offload.class.map_or(0, |class| class.journal_age)),
+        unclean_recovery: false,
     }
 }
 

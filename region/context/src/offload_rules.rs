@@ -196,6 +196,7 @@ mod tests {
             early_percent: 0,
             flush_interval: Duration::from_millis(250),
             journal_age: Duration::from_secs(300),
+            unclean_recovery: false,
         }
     }
 

@@ -22,4 +22,6 @@ pub struct OffloadOptions {
     pub flush_interval: Duration,
     /// How long a closed ledger of that class stays in its journal before it is offloaded.
     pub journal_age: Duration,
+    /// Lost objects of journals are given up, with their messages.
+    pub unclean_recovery: bool,
 }

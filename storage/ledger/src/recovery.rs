@@ -2,7 +2,7 @@
 //!
 //! **States**  Marking (metadata to InRecovery) → Fencing (fence + LAC of the current ensemble) → Copying (fencing reads from
 //! LAC + 1, written back as they arrive) → Closing (metadata to Closed) → Ended. After a lost compare-and-put the recovery restarts
-//! from the current metadata; if the ledger is already closed, it ends immediately.
+//! from the current metadata; if the ledger is already closed, it ends immediately. A journal reports the end with its fence, so nothing is copied.
 //!
 //! **Invariants**
 //! - I1  nothing is read before `ensemble − ack_quorum + 1` bookies of the current ensemble are durably fenced, and the
@@ -66,6 +66,8 @@ pub enum RecoveryEvent {
 pub enum RecoveryError {
     #[error("too few bookies of ledger {ledger} answer to recover it; bring them back, then try again")]
     BookiesUnavailable { ledger: LedgerId },
+    #[error("the object store does not return the journal of ledger {ledger}; run `meridian doctor`, then try again")]
+    JournalUnavailable { ledger: LedgerId },
     #[error("the metadata store does not answer for ledger {ledger}; try again")]
     MetadataUnavailable { ledger: LedgerId },
     #[error("ledger {ledger} was deleted")]
@@ -136,6 +138,9 @@ impl LedgerRecovery {
         match (&mut self.phase, response) {
             (Phase::Fencing { .. }, BookieResponse::Lac { outcome: LacOutcome::Lac { lac, .. }, .. }) => {
                 self.handle_fenced(now, from, lac, fx);
+            }
+            (Phase::Fencing { .. }, BookieResponse::Lac { outcome: LacOutcome::End { last, length }, .. }) => {
+                self.close(now, self.metadata.closed_at(last, length), fx);
             }
             (Phase::Copying(copying), BookieResponse::Read { id, outcome, .. }) => {
                 self.progressed |= copying.reads.handle_read(from, id, outcome);
@@ -315,16 +320,24 @@ impl LedgerRecovery {
         if copying.end_found && (copying.write_back.len() == 0 || early) {
             assert!(copying.write_back.len() == 0 || early, "LedgerRecovery I3: everything is written back");
             let closed = copying.closed_metadata();
-            let cas = MetadataCas::start(&mut self.ids, self.ledger, self.version, closed, now, fx);
-            self.phase = Phase::Closing(Box::new(cas));
+            self.close(now, closed, fx);
         }
+    }
+
+    fn close(&mut self, now: Now, closed: LedgerMetadata, fx: &mut RecoveryEffects) {
+        let cas = MetadataCas::start(&mut self.ids, self.ledger, self.version, closed, now, fx);
+        self.phase = Phase::Closing(Box::new(cas));
     }
 
     /// Handles a timeout of the outstanding bookie requests.
     fn retry(&mut self, now: Now, fx: &mut RecoveryEffects) {
         self.attempts = if self.progressed { 0 } else { self.attempts + 1 };
         if self.attempts > self.options.attempts_max {
-            return self.fail(RecoveryError::BookiesUnavailable { ledger: self.ledger }, fx);
+            let error = match self.metadata.journal() {
+                Some(_) => RecoveryError::JournalUnavailable { ledger: self.ledger },
+                None => RecoveryError::BookiesUnavailable { ledger: self.ledger },
+            };
+            return self.fail(error, fx);
         }
         self.wait_for_bookies(now);
         self.send_fences(fx);

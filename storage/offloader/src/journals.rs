@@ -142,10 +142,8 @@ impl Journals {
             BookieRequest::Add { id, ledger, entry, recovery: false, data, .. } if is_own => {
                 self.writer.add((from.shard, id), ledger, entry, data, env);
             }
-            // A recovery writes back only what it has read from this journal.
-            BookieRequest::Add { id, ledger, entry, recovery, .. } => {
-                let outcome = if recovery { AddOutcome::Stored } else { AddOutcome::Fenced };
-                env.respond(from.shard, to, BookieResponse::Added { id, ledger, entry, outcome });
+            BookieRequest::Add { id, ledger, entry, .. } => {
+                env.respond(from.shard, to, BookieResponse::Added { id, ledger, entry, outcome: AddOutcome::Fenced });
             }
             BookieRequest::Read { .. } | BookieRequest::ReadLac { .. } => {
                 journal.was_used = true;
@@ -193,11 +191,13 @@ impl Journals {
 
     pub fn stats(&self) -> JournalStats {
         let maintained = self.journals.values().filter(|journal| journal.maintenance.is_some());
+        let has_lost = maintained.clone().any(|journal| journal.runs.has_lost());
         let runs = maintained.map(|journal| journal.runs.count() as u64).sum();
         JournalStats {
             runs,
             pending_bytes: self.writer.pending_bytes(),
             is_failing: self.writer.is_failing(),
+            is_damaged: has_lost || self.env.now.mono < self.env.damaged_until,
             ..self.env.stats
         }
     }
@@ -237,11 +237,20 @@ impl Journals {
         let own = env.own_journal();
         let is_absent = |id: &NodeId| self.leads.as_ref().is_some_and(|live| !live.contains(&id.journal_writer()));
         let listed = items.iter().filter_map(|(key, _)| keys::journal_of_fence(key));
-        let maintained: BTreeSet<NodeId> = listed.filter(|id| *id == own || is_absent(id)).collect();
+        let (maintained, others): (BTreeSet<NodeId>, _) = listed.partition(|id| *id == own || is_absent(id));
         self.journals.retain(|id, journal| {
             journal.maintenance.take_if(|(merges, _)| *id != own && !maintained.contains(id) && merges.is_idle());
             std::mem::take(&mut journal.was_used) || journal.maintenance.is_some()
         });
+        // One node with this option finds the lost runs of all.
+        if env.options.unclean_recovery {
+            for id in others {
+                let journal = self.journals.entry(id).or_insert_with(|| Journal::new(id));
+                (env.journal, journal.was_used, journal.runs.is_stale) = (id, true, true);
+                journal.reader.start_refresh(&mut journal.runs, env);
+                self.due = earliest(self.due, journal.next_deadline());
+            }
+        }
         for id in maintained {
             let journal = self.journals.entry(id).or_insert_with(|| Journal::new(id));
             if journal.maintenance.is_some() && journal.runs.count() == 0 {

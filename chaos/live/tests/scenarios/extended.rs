@@ -125,6 +125,8 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     busy("offload/filling_disk.py", 30),
     // While the store is down, only its topics wait.
     waiting("offload/object_class_outage.py", 60),
+    // Lost journal objects are reported, and can be restored or given up.
+    waiting("offload/object_class_loss.py", 30),
     // Changes of class, and a killed or paused owner, lose nothing.
     waiting("offload/object_class_cluster.py", 40),
     // The class waits for the last upgrade, and then keeps older versions out.

@@ -69,6 +69,7 @@ const OFFLOADER: &[Column<OffloaderStats>] = &[
     sum("meridian_journal_runs", "Runs of objects in the journals that this node maintains.", |own| number(own.journal.runs)),
     sum("meridian_journal_pending_bytes", "Bytes that wait for the object store.", |own| number(own.journal.pending_bytes)),
     sum("meridian_journal_failing", "1 while the journal cannot write.", |own| number(u64::from(own.journal.is_failing))),
+    sum("meridian_journal_damaged", "1 while objects of a journal are missing or damaged.", |own| number(u64::from(own.journal.is_damaged))),
 ];
 
 #[rustfmt::skip]

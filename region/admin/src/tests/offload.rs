@@ -23,6 +23,7 @@ fn with_store() -> BrokerOptions {
         early_percent: 0,
         flush_interval: std::time::Duration::from_millis(250),
         journal_age: std::time::Duration::from_secs(300),
+        unclean_recovery: false,
     };
     BrokerOptions { offload: Some(offload), ..options() }
 }

@@ -29,6 +29,7 @@ fn region() -> Fixture {
         early_percent: 0,
         flush_interval: Duration::from_millis(250),
         journal_age: Duration::from_secs(300),
+        unclean_recovery: false,
     };
     let mut fixture = Fixture::with(BrokerOptions { offload: Some(offload), ..options() }).seed();
     fixture.now.wall_ms = NOW_MS;

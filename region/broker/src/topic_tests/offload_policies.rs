@@ -30,6 +30,7 @@ pub(super) fn with_store() -> BrokerOptions {
         early_percent: 80,
         flush_interval: Duration::from_millis(250),
         journal_age: Duration::from_secs(300),
+        unclean_recovery: false,
     };
     BrokerOptions { offload: Some(offload), ..options() }
 }

@@ -14,7 +14,9 @@ pub(super) fn start(now: Now, options: &BrokerOptions) -> Option<Journals> {
     let store = options.offload.as_ref().filter(|_| options.node.shard_index() == 0)?;
     let region = Destination::of_region(&store.bucket, &store.prefix, options.region_name.as_str());
     let (node, incarnation, flush_interval) = (options.node, options.incarnation, store.flush_interval);
-    Some(Journals::new(now, Component::Journals.id(), JournalOptions { node, incarnation, region, flush_interval }))
+    let options =
+        JournalOptions { node, incarnation, region, flush_interval, unclean_recovery: store.unclean_recovery };
+    Some(Journals::new(now, Component::Journals.id(), options))
 }
 
 pub(super) fn with(node: &mut Node, act: impl FnOnce(&mut Journals)) {

@@ -167,6 +167,7 @@ impl OffloadConfig {
             early_percent: u8::try_from(self.early_percent).unwrap_or(100),
             flush_interval: Duration::from_millis(self.flush_interval_ms),
             journal_age: Duration::from_secs(self.journal_s),
+            unclean_recovery: false,
         };
         let service = service.map_err(|error| ConfigError::new("[offload]", error.to_string()))?;
         Ok(StoreConfig { driver, service, options, cache: self.cache.clone(), threads: 1 })

@@ -424,3 +424,16 @@ fn i6_a_bookie_that_lost_power_denies_an_entry_only_if_waiting_is_in_vain() {
         assert_eq!(found, truncated, "{outcomes:?}");
     }
 }
+
+#[test]
+fn a_ledger_in_a_journal_is_closed_with_its_exact_length_or_the_error_names_the_store() {
+    let journal = NodeId(1).journal();
+    let start =
+        || Setup::of(LedgerMetadata::new(ReplicationConfig::SINGLE, vec![journal], 0).unwrap(), 0).fenced(&[], 0);
+    let (mut setup, outcome) = (start(), LacOutcome::End { last: EntryId(9), length: 123 });
+    setup.respond(journal.0, BookieResponse::Lac { id: setup.id_of(journal.0), ledger: LEDGER, outcome });
+    assert_eq!(setup.seen(), [closed(9, 123)]);
+    let mut setup = start();
+    let [.., last] = [200, 400, 600].map(|at| setup.tick(at));
+    assert_eq!(last, [Seen::Event(RecoveryEvent::Failed(RecoveryError::JournalUnavailable { ledger: LEDGER }))]);
+}

@@ -27,6 +27,8 @@ pub struct JournalOptions {
     pub region: Destination,
     /// Objects that are not full are written at least this far apart.
     pub flush_interval: Duration,
+    /// Lost objects of journals are given up, with their messages.
+    pub unclean_recovery: bool,
 }
 
 /// The sender of a request.
@@ -66,6 +68,8 @@ pub(super) struct Env {
     pub(super) options: JournalOptions,
     pub(super) fx: Vec<JournalEffect>,
     pub(super) stats: JournalStats,
+    /// The stats report a failed read until then.
+    pub(super) damaged_until: Mono,
     /// The journal that is being served. Request ids name it, so that a response is offered to no other.
     pub(super) journal: NodeId,
     owner: OwnerId,
@@ -86,6 +90,7 @@ impl Env {
             stats,
             owner,
             seq: 0,
+            damaged_until: Mono::default(),
             started_ms: now.wall_ms,
             next_alarm: Mono::default(),
         }

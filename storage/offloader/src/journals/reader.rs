@@ -5,21 +5,20 @@
 //! **Invariants**
 //! - I1  an entry is denied, and the end of a ledger reported, only after a refresh that began after the request arrived, and has
 //!   loaded every run that may have the ledger.
-//! - I2  for a fence, that refresh first changes the version of the journal's fence key. The reads of a recovery need no fence of their
-//!   own, because they follow the response of the ledger's only bookie.
+//! - I2  for a fence, that refresh first changes the version of the journal's fence key.
 //! - I3  a missing object may have been merged, so it counts as damaged only after [`ATTEMPTS_MAX`] refreshes.
 
-use super::env::{Env, Requester};
+use super::env::{Env, JournalEffect, Requester};
 use super::run_upload::refusal;
 use super::runs::Runs;
-use crate::call::{Event, MetaCall};
+use crate::call::{Event, MetaCall, MetaSender, garbage};
 use base::{EntryId, LedgerId, Mono};
 use bytes::Bytes;
-use meta_api::{MetaRequest, MetaResponse, Write};
+use meta_api::{Compare, MetaRequest, MetaResponse, Write};
 use offload::format::BLOCK_BYTES;
 use offload::journal::RunRecord;
 use offload::{JournalRequest, ReadRequest, StoreError, StoreErrorKind, StoreResponse, StoreResult, keys};
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 use wire::bookie::{BookieRequest, BookieResponse, LacOutcome, ReadOutcome, StoredEntry};
@@ -31,6 +30,8 @@ const EXTENTS_MAX: usize = 16;
 const LOADS_MAX: usize = 64;
 /// By then the sender of a waiting request has sent another.
 const WAIT_MAX: Duration = Duration::from_secs(10);
+/// How long the stats show that a read has met damaged entries.
+const DAMAGE_REPORTED_FOR: Duration = Duration::from_secs(300);
 
 #[derive(Debug)]
 struct Pending {
@@ -50,7 +51,7 @@ impl Pending {
 enum Refresh {
     Fencing(MetaCall),
     Listing(MetaCall),
-    Loading { unsent: Vec<RunRecord>, sent: BTreeSet<u64>, error: Option<StoreError> },
+    Loading { unsent: Vec<RunRecord>, sent: BTreeMap<u64, RunRecord>, error: Option<StoreError> },
 }
 
 #[derive(Debug, Default)]
@@ -112,7 +113,7 @@ impl Reader {
                 match (self.try_read(pending, runs, env), &result) {
                     (None, _) => (),
                     (Some(missed), Err(error)) if !has_listed || missed.needs_unloaded(runs) => {
-                        self.fail(missed, error, env)
+                        self.fail(missed, error, runs, env)
                     }
                     (Some(missed), _) => respond_with_end(&missed, runs, env),
                 }
@@ -128,15 +129,18 @@ impl Reader {
                 let outcome = ReadOutcome::Entries((from.0..).zip(entries.iter().cloned()).map(stored).collect());
                 env.respond(pending.from.shard, runs.journal, BookieResponse::Read { id, ledger, outcome });
             }
-            (Err(error), _) => self.fail(pending, error, env),
+            (Err(error), _) => self.fail(pending, error, runs, env),
             (Ok(_), _) => (),
         }
     }
 
-    fn fail(&mut self, pending: Pending, error: &StoreError, env: &mut Env) {
+    fn fail(&mut self, pending: Pending, error: &StoreError, runs: &Runs, env: &mut Env) {
         if error.kind == StoreErrorKind::Damaged && pending.failures < ATTEMPTS_MAX {
             self.waiting.push_back(Pending { failures: pending.failures + 1, ..pending }); // I3
         } else {
+            if error.kind == StoreErrorKind::Damaged && !pending.needs_unloaded(runs) {
+                env.damaged_until = env.now.mono + DAMAGE_REPORTED_FOR;
+            }
             env.alarm(format!("topics of the storage class object cannot be read: {error}"));
         }
     }
@@ -172,25 +176,46 @@ impl Refresh {
                         format!("metadata records {prefix} cannot be listed: run the same version on all nodes");
                     return Some(Err(StoreError::unavailable(problem)));
                 };
-                *self = Self::Loading { unsent: runs.finish_listing(records), sent: BTreeSet::new(), error: None };
+                *self = Self::Loading { unsent: runs.finish_listing(records), sent: BTreeMap::new(), error: None };
             }
-            Self::Loading { sent, error, .. } => match event {
-                Event::Store(id, result) if sent.remove(&id.seq) => match result.clone() {
+            Self::Loading { sent, error, .. } => {
+                let Event::Store(id, result) = event else { return None };
+                let record = sent.remove(&id.seq)?;
+                match result.clone() {
                     Ok(StoreResponse::Run(run)) => runs.handle_loaded(env.now.mono, run),
                     Ok(_) => *error = Some(StoreError::unavailable("the object store returned no directory")),
-                    Err(failure) => *error = Some(failure),
-                },
-                _ => return None,
-            },
+                    Err(failure) => {
+                        if failure.kind == StoreErrorKind::Damaged && runs.handle_damaged(&record) {
+                            handle_lost(&record, &failure, env);
+                        }
+                        *error = Some(failure);
+                    }
+                }
+            }
         }
         let Self::Loading { unsent, sent, error } = self else { return None };
         while sent.len() < LOADS_MAX
             && let Some(record) = unsent.pop()
         {
-            sent.insert(env.send_store(JournalRequest::Load(record)).seq);
+            sent.insert(env.send_store(JournalRequest::Load(record.clone())).seq, record);
         }
         sent.is_empty().then(|| error.take().map_or(Ok(()), Err))
     }
+}
+
+/// Reports a lost run. An unclean recovery removes it; if that request is lost, the next refresh repeats it.
+fn handle_lost(record: &RunRecord, error: &StoreError, env: &mut Env) {
+    if !env.options.unclean_recovery {
+        return env.alarm(format!("topics of the storage class object cannot be read: {error}"));
+    }
+    let (upload, (first, last)) = (&record.upload, record.ledgers);
+    let key = keys::run(env.journal, upload);
+    let compare = vec![Compare::Exists { key: key.clone() }];
+    let writes = vec![Write::Delete { key }, Write::Delete { key: keys::journal_reference(upload) }, garbage(upload)];
+    env.send_meta(MetaRequest::Txn { compare, writes });
+    let text =
+        format!("unclean recovery gives up object {}, with entries of ledgers {first} to {last}", record.object_key());
+    env.fx.push(JournalEffect::Alarm { text });
 }
 
 fn decode_listing(response: &MetaResponse) -> Option<Vec<RunRecord>> {
@@ -205,9 +230,12 @@ fn respond_with_end(pending: &Pending, runs: &Runs, env: &mut Env) {
             BookieResponse::Read { id, ledger, outcome: ReadOutcome::NoSuchEntry }
         }
         BookieRequest::ReadLac { id, ledger, .. } => {
-            // A recovery reads the entries above the LAC, and estimates the ledger's size from them.
-            let last = EntryId(runs.end_of(ledger).cast_signed() - 1);
-            BookieResponse::Lac { id, ledger, outcome: LacOutcome::Lac { lac: last.previous(), last } }
+            let (entries, length) = runs.size_of(ledger);
+            BookieResponse::Lac {
+                id,
+                ledger,
+                outcome: LacOutcome::End { last: EntryId(entries.cast_signed() - 1), length },
+            }
         }
         _ => return,
     };

@@ -3,8 +3,11 @@
 //! **Invariants**
 //! - I1  after a listing, the runs have every entry of an existing ledger that was committed before the listing began. One response
 //!   has all of a listing, and a commit of this node that overlaps it takes precedence.
+//! - I2  a run is lost only if its directory was missing or damaged both before and after a listing that has it. A merge removes the
+//!   record before the objects.
 
 use base::{LedgerId, Mono, NodeId};
+use offload::format::ENTRY_OVERHEAD;
 use offload::journal::{Row, Run, RunRecord};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -46,13 +49,22 @@ pub(super) struct Runs {
     pub(super) is_stale: bool,
     loaded: BTreeMap<String, LoadedRun>,
     unloaded: BTreeMap<String, RunRecord>,
+    /// Those of them whose directory was missing or damaged, and whether they are lost (I2).
+    damaged: BTreeMap<String, bool>,
     /// While a listing is in flight, the runs that this node has added or removed.
     changed: Option<BTreeSet<String>>,
 }
 
 impl Runs {
     pub(super) fn new(journal: NodeId) -> Self {
-        Self { journal, is_stale: false, loaded: BTreeMap::new(), unloaded: BTreeMap::new(), changed: None }
+        Self {
+            journal,
+            is_stale: false,
+            loaded: BTreeMap::new(),
+            unloaded: BTreeMap::new(),
+            damaged: BTreeMap::new(),
+            changed: None,
+        }
     }
 
     pub(super) fn count(&self) -> usize {
@@ -74,11 +86,25 @@ impl Runs {
         self.unloaded = records.into_iter().map(|record| (record.upload.id().to_owned(), record)).collect();
         self.unloaded.retain(|id, _| !changed.contains(id));
         self.loaded.retain(|id, _| self.unloaded.remove(id).is_some() || changed.contains(id)); // I1
+        self.damaged.retain(|id, _| self.unloaded.contains_key(id));
         self.unloaded.values().cloned().collect()
+    }
+
+    /// Returns whether the run is lost (I2).
+    pub(super) fn handle_damaged(&mut self, record: &RunRecord) -> bool {
+        let is_lost = self.damaged.contains_key(record.upload.id());
+        self.damaged.insert(record.upload.id().to_owned(), is_lost);
+        self.is_stale |= !is_lost;
+        is_lost
+    }
+
+    pub(super) fn has_lost(&self) -> bool {
+        self.damaged.values().any(|is_lost| *is_lost)
     }
 
     pub(super) fn handle_loaded(&mut self, now: Mono, run: Arc<Run>) {
         if let Some((id, _)) = self.unloaded.remove_entry(run.record.upload.id()) {
+            self.damaged.remove(&id);
             self.loaded.insert(id, LoadedRun::new(now, run));
         }
     }
@@ -111,10 +137,16 @@ impl Runs {
         self.loaded().find_map(|loaded| Some((&*loaded.run, loaded.run.find(ledger, entry)?)))
     }
 
-    /// The number of a ledger's entries.
-    pub(super) fn end_of(&self, ledger: LedgerId) -> u64 {
-        let last_rows = self.loaded().filter_map(|loaded| loaded.run.rows_of(ledger).last());
-        last_rows.map(|row| row.extent.end_entry()).max().unwrap_or(0)
+    /// The number of a ledger's entries, and their size. Extents that overlap count in proportion.
+    pub(super) fn size_of(&self, ledger: LedgerId) -> (u64, u64) {
+        let mut extents: Vec<_> =
+            self.loaded().flat_map(|loaded| loaded.run.rows_of(ledger)).map(|row| &row.extent).collect();
+        extents.sort_by_key(|extent| (extent.first_entry, std::cmp::Reverse(extent.entries)));
+        extents.into_iter().fold((0, 0), |(end, total), extent| {
+            let new_entries = extent.end_entry().saturating_sub(end).min(extent.entries);
+            let bytes = extent.index.saturating_sub(extent.start + extent.entries * ENTRY_OVERHEAD as u64);
+            (extent.end_entry().max(end), total + bytes * new_entries / extent.entries.max(1))
+        })
     }
 
     pub(super) fn ledger_after(&self, ledger: LedgerId) -> Option<LedgerId> {

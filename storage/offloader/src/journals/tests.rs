@@ -35,6 +35,16 @@ fn release(region: &mut Region) -> Vec<JournalEffect> {
     std::mem::take(&mut region.held)
 }
 
+/// The last entry of ledger 1 and its size, if the other node responds to a fence.
+fn fence(region: &mut Region) -> Option<(i64, u64)> {
+    region.responses.clear();
+    region.request(OTHER, BookieRequest::ReadLac { id: ID, ledger: LedgerId(1), fence: true });
+    match region.responses.pop()? {
+        BookieResponse::Lac { outcome: LacOutcome::End { last, length }, .. } => Some((last.0, length)),
+        other => panic!("{other:?}"),
+    }
+}
+
 fn is_commit(effect: &JournalEffect) -> bool {
     let JournalEffect::Meta { request: MetaRequest::Txn { writes, .. }, .. } = effect else { return false };
     writes.iter().any(|write| matches!(write, Write::Put { key, .. } if key.starts_with(keys::RUNS)))
@@ -66,7 +76,7 @@ fn a_paused_writer_confirms_nothing_of_a_recovered_ledger_and_continues_its_othe
     region.set_ledger(1, Some(open_metadata().in_recovery()));
     region.request(OTHER, BookieRequest::ReadLac { id: ID, ledger: LedgerId(1), fence: true });
     assert!(
-        matches!(region.responses.pop(), Some(BookieResponse::Lac { outcome: LacOutcome::Lac { last, .. }, .. }) if last.0 == 0)
+        matches!(region.responses.pop(), Some(BookieResponse::Lac { outcome: LacOutcome::End { last, .. }, .. }) if last.0 == 0)
     );
     release(&mut region).into_iter().for_each(|commit| region.execute(WRITER, commit));
     region.advance(INTERVAL);
@@ -97,6 +107,7 @@ fn a_commit_whose_response_is_lost_repeats_no_entry() {
     region.meta.apply(&request);
     region.advance(MINUTE);
     assert_eq!((outcomes(&mut region), region.runs(), region.read_all(1)), (vec![(1, 0, Stored)], 2, 1));
+    assert_eq!(fence(&mut region), Some((0, 13)));
     flush(&mut region, 1, 1..15, 10);
     region.meta.apply(&request);
     region.advance(MINUTE);
@@ -115,6 +126,8 @@ fn during_an_outage_repeated_adds_and_ledgers_that_were_taken_over_take_no_memor
     let stats = region.nodes[WRITER].stats();
     assert_eq!((stats.pending_bytes, stats.is_failing, outcomes(&mut region)), (1_000, true, vec![(1, 0, Fenced)]));
     assert!(region.alarms[0].contains("wait for the store: the object store is down"));
+    region.advance(MINUTE);
+    assert_eq!(region.nodes[WRITER].stats().failed_flushes - stats.failed_flushes, 12, "one attempt at a time");
     region.store.is_down = false;
     region.advance(MINUTE);
     assert_eq!(outcomes(&mut region), Vec::from_iter((0..10).map(|entry| (2, entry, Stored))));
@@ -186,4 +199,33 @@ fn a_deleted_ledger_leaves_a_large_object_after_an_hour() {
     region.advance(62 * MINUTE);
     let stored: usize = region.store.objects.values().map(|object| object.len()).sum();
     assert_eq!((stored >> 20, region.read_all(2)), (5, 1));
+}
+
+#[test]
+fn a_fence_reports_the_exact_size_of_uneven_entries() {
+    let mut region = Region::new(1);
+    flush(&mut region, 1, 0..9, 7);
+    flush(&mut region, 1, 9..10, 99_997);
+    assert_eq!(fence(&mut region), Some((9, 100_090)));
+}
+
+#[test]
+fn a_lost_run_is_reported_until_it_is_restored_or_an_unclean_recovery_gives_it_up() {
+    for is_restored in [true, false] {
+        let mut region = Region::new(1);
+        flush(&mut region, 1, 0..2, 7);
+        let lost = region.store.objects.pop_last();
+        region.nodes[WRITER].journals.clear();
+        region.advance(MINUTE);
+        assert!(region.nodes[WRITER].stats().is_damaged && fence(&mut region).is_none());
+        (region.nodes[OTHER].env.options.unclean_recovery, region.store.is_down) = (true, true);
+        region.advance(MINUTE);
+        assert_eq!(region.runs(), 2, "an outage is no loss");
+        region.store.objects.extend(lost.filter(|_| is_restored));
+        region.store.is_down = false;
+        region.advance(2 * MINUTE);
+        assert!(!region.nodes[WRITER].stats().is_damaged);
+        assert_eq!(fence(&mut region), Some(if is_restored { (1, 20) } else { (0, 10) }));
+        assert_deletion_leaves_nothing(&mut region, 1);
+    }
 }

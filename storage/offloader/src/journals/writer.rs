@@ -37,6 +37,8 @@ const LINGER: Duration = Duration::from_millis(5);
 const WRITE_TIMEOUT: Duration = Duration::from_secs(2);
 const SLOW_BYTES_PER_S: u64 = 2 << 20;
 const RETRY: Backoff = Backoff::from_millis(200, 5_000);
+/// After so many failures only the oldest batch is tried, because each attempt leaves an intent until the store returns.
+const OUTAGE_FAILURES: u32 = 5;
 
 /// The shard of a ledger's writer, and the id of any of its requests.
 type Sender = (NodeId, RequestId);
@@ -161,12 +163,13 @@ impl Writer {
     /// A batch records its intent while it still takes adds. One that must wait for others stays open until it is full.
     fn start_writes(&mut self, env: &mut Env) {
         let now = env.now.mono;
-        for batch in self.batches.iter_mut().take(WRITES_MAX) {
+        let is_down = self.batches.front().is_some_and(|oldest| oldest.failures >= OUTAGE_FAILURES);
+        for (index, batch) in self.batches.iter_mut().take(WRITES_MAX).enumerate() {
             if batch.open_until.take_if(|until| *until <= now).is_some() {
                 self.next_flush = now + env.options.flush_interval;
             }
             batch.retry_at.take_if(|at| *at <= now);
-            if batch.retry_at.is_none() {
+            if batch.retry_at.is_none() && (index == 0 || !is_down) {
                 let upload = batch.upload.get_or_insert_with(|| RunUpload::start(env.own_journal(), 1, env));
                 if batch.open_until.is_none() {
                     let flush = |upload| {
@@ -240,6 +243,10 @@ impl Writer {
                 _ => self.end_ledger(ledger, env),
             }
         }
+        self.batches
+            .iter_mut()
+            .take(WRITES_MAX)
+            .for_each(|batch| batch.failures = batch.failures.min(OUTAGE_FAILURES - 1));
         for batch in self.batches.drain(..count) {
             (env.stats.flushes, env.stats.flushed_bytes) =
                 (env.stats.flushes + 1, env.stats.flushed_bytes + batch.bytes);

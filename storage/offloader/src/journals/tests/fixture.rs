@@ -37,8 +37,13 @@ fn directory() -> Destination {
 }
 
 fn start(now: Now, node: usize) -> Journals {
-    let options =
-        JournalOptions { node: NodeId(node as u64 + 1), incarnation: 1, region: directory(), flush_interval: INTERVAL };
+    let options = JournalOptions {
+        node: NodeId(node as u64 + 1),
+        incarnation: 1,
+        region: directory(),
+        flush_interval: INTERVAL,
+        unclean_recovery: false,
+    };
     Journals::new(now, OwnerId(1), options)
 }
 
