@@ -92,7 +92,7 @@ impl Session {
             let is_starting = response["state"] == "starting"
                 || items(&response["items"]).iter().any(|one| one["state"] == "starting");
             if retries == RETRIES_MAX || !(status == 429 || is_starting) {
-                return if status < 300 { Ok(response) } else { Err(Error::new(status, text(&response["reason"]))) };
+                return if status < 300 { Ok(response) } else { Err(failure(method, path, status, &response)) };
             }
             retries += 1;
             self.backend.sleep(RETRY_PAUSE).await;
@@ -173,6 +173,16 @@ impl Session {
         all.sort_by(|a, b| a.name.cmp(&b.name));
         all.dedup_by(|a, b| a.name == b.name);
         Ok(all)
+    }
+}
+
+/// The error of an admin request, with a reason even if the response has none.
+fn failure(method: &str, path: &str, status: u16, response: &Value) -> Error {
+    match text(&response["reason"]) {
+        "" => {
+            Error::new(status, format!("{method} /admin/v2/{path} failed with status {status}; run `meridian doctor`"))
+        }
+        reason => Error::new(status, reason),
     }
 }
 

@@ -51,6 +51,15 @@ def objects_read_back_as_written(cluster):
         api.delete(*path, status=404)
 
 
+def any_node_deletes_a_virtual_host(cluster: ManagedCluster) -> None:
+    """Its only topic has the definitions, and another node owns that."""
+    cluster.boss.put("vhosts", "acme/remote")
+    cluster.boss.put("exchanges", "acme/remote", "events", type="topic", durable=True)
+    other = cluster.api("boss", (cluster.service_host("amqp", "acme/remote").index + 1) % 3)
+    other.delete("vhosts", "acme/remote")
+    other.get("vhosts", "acme/remote", status=404)
+
+
 def messages_counts_and_consumers(cluster):
     api, channel = cluster.boss, cluster.channel(VHOST)
     api.put("queues", VHOST, "work")
@@ -203,6 +212,7 @@ if __name__ == "__main__":
     nodes = ManagedCluster(sys.argv[1])
     checks = [
         objects_read_back_as_written,
+        any_node_deletes_a_virtual_host,
         messages_counts_and_consumers,
         callers_see_only_their_own,
         permissions_allow_no_more_than_they_say,

@@ -49,7 +49,8 @@ impl Caller {
             scheme: self.state.scheme,
             method: method_of(&method.parse().ok()?)?,
             path: path.to_owned(),
-            query: query.to_owned(),
+            // The client cannot follow a redirect to the admin port, so the node forwards to the topics' owners.
+            query: format!("redirect=false&{query}"),
             peer: self.state.address.to_string(),
             host: None,
             listener: None,
