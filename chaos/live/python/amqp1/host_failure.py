@@ -2,10 +2,10 @@
 
 import sys
 
+from amqp1.proton_clients import bodies, connect, take_all
 from proton import Message
 from proton.handlers import MessagingHandler
 from proton.reactor import Container, DurableSubscription
-from proton_clients import bodies, connect, take_all
 from services.fixtures import ThreeNodes, amqp_url, run_checks
 
 COUNT, IN_FLIGHT = 1_000, 50
@@ -60,10 +60,14 @@ def accepted_messages_survive(survivor, host):
             assert not missing, sorted(missing)
 
 
-if __name__ == "__main__":
-    cluster = ThreeNodes(sys.argv[1])
+def prepare(cluster):
+    """Creates the durable subscription. Returns the other nodes, and the one with the service."""
     with subscriber(cluster.nodes[0]) as first:
-        subscription = first.create_receiver(TOPIC, name="all", options=DurableSubscription())
-    service_host = cluster.service_host("amqp")
-    survivors = [node for node in cluster.nodes if node is not service_host]
+        _subscription = first.create_receiver(TOPIC, name="all", options=DurableSubscription())
+    host = cluster.service_host("amqp")
+    return [node for node in cluster.nodes if node is not host], host
+
+
+if __name__ == "__main__":
+    survivors, service_host = prepare(ThreeNodes(sys.argv[1]))
     run_checks([accepted_messages_survive], survivors, survivors[0], service_host)

@@ -146,5 +146,6 @@ def main(directory):
     lost_region(directory)
 
 
-main(sys.argv[1])
-os._exit(0)
+if __name__ == "__main__":
+    main(sys.argv[1])
+    os._exit(0)

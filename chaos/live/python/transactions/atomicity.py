@@ -10,9 +10,9 @@ import time
 from collections import Counter
 
 import pulsar
-import target
 from java_client import JavaProgram, exit_unless_built
 from region import until
+from transactions import target
 
 COUNT = int(os.environ.get("TRANSACTIONS", "300"))
 KILLS = int(os.environ.get("KILLS", "3"))
@@ -40,11 +40,8 @@ def watch(client, topic):
     return consumer, seen
 
 
-def main():
-    options = target.arguments(__doc__)
-    exit_unless_built("TransactionWorkers")
-    broker = target.start(options)
-    namespace, client = broker.create_namespace(), broker.client()
+def check(broker, namespace):
+    client = broker.client()
     source, *outputs = (f"persistent://{namespace}/{name}" for name in ("input", "a", "b", "c", "d"))
     publish_inputs(client, source)
     watchers = [watch(client, topic) for topic in outputs]
@@ -75,15 +72,20 @@ def main():
     assert not partial, sorted(partial)
     assert not visible & outcomes["aborted"], sorted(visible & outcomes["aborted"])
     assert outcomes["committed"] <= visible, sorted(outcomes["committed"] - visible)
-    assert options.external or not outcomes["unknown"], sorted(outcomes["unknown"])
+    assert isinstance(broker, target.External) or not outcomes["unknown"], sorted(outcomes["unknown"])
     for topic, values in zip(outputs, stored, strict=True):
         copies = Counter(int(value.split()[0]) for value in values)
         wrong = {number: copies[number] for number in range(COUNT) if copies[number] != 1}
         assert not wrong, f"inputs that are not in {topic} exactly once: {wrong}"
     stats = f"/admin/v2/{source.replace('://', '/')}/stats"
     until("every input is acknowledged", lambda: broker.http("GET", stats)["subscriptions"]["workers"]["msgBacklog"] == 0)
-    broker.stop()
+    client.close()
 
 
-main()
-os._exit(0)
+if __name__ == "__main__":
+    options = target.arguments(__doc__)
+    exit_unless_built("TransactionWorkers")
+    server = target.start(options)
+    check(server, server.create_namespace())
+    server.stop()
+    os._exit(0)

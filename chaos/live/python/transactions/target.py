@@ -38,8 +38,8 @@ class Target:
 
 
 class ThreeNodes(Target):
-    def __init__(self, directory):
-        self.cluster = Cluster(directory)
+    def __init__(self, directory, extra=""):
+        self.cluster = Cluster(directory, extra=extra)
         self.url, self.http, self.stop = self.cluster.url(), self.cluster.http, self.cluster.stop
         self.victims = itertools.cycle(["coordinator", "topic", "all"])
 
