@@ -6,6 +6,7 @@
 //! - I1  startup never waits for the store.
 //! - I2  each request gets exactly one response, also without a store.
 
+mod copies;
 mod markers;
 mod metrics;
 
@@ -15,12 +16,15 @@ use crate::metrics::ServerMetrics;
 use crate::node_handle::{NodeHandle, ShardInput};
 use crate::task;
 use base::{NodeId, RegionName, RequestId};
+use copies::Copies;
 use markers::Markers;
 use meta::MetaHandle;
 use meta_api::{MetaRequest, MetaResponse};
 use node::Input;
 use object::Driver;
-use offload::{Location, OwnerStamp, StoreError, StoreErrorKind, StoreRequest, StoreResponse, StoreResult};
+use offload::{
+    Destination, Location, OwnerStamp, StoreError, StoreErrorKind, StoreRequest, StoreResponse, StoreResult,
+};
 use serde::{Deserialize, Serialize};
 use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -85,6 +89,7 @@ struct NodeStore {
     executor: Executor,
     /// Only for the `filesystem` driver.
     markers: Option<Markers>,
+    copies: Copies,
     bucket: String,
     probe_directory: String,
     logged: Mutex<Option<Instant>>,
@@ -100,8 +105,8 @@ pub(crate) fn configure(config: &ServerConfig) -> Result<Option<StoreConfig>, Co
 
 pub(crate) fn start(
     config: Option<StoreConfig>,
-    region: &RegionName,
-    shared_node: Option<NodeId>,
+    server: &ServerConfig,
+    (node, shared_node): (NodeId, Option<NodeId>),
     (meta, metrics, pool): (&MetaHandle, &ServerMetrics, &Handle),
 ) -> Result<(StoreHandle, StoreThreads), BootError> {
     let Some(config) = config else {
@@ -111,11 +116,15 @@ pub(crate) fn start(
     let threads = runtime(config.threads).map_err(io_error("start the threads of tiered storage"))?;
     let (runtime, threads) = (threads.handle().clone(), StoreThreads(Some(threads)));
     let markers = (config.driver == Driver::Directory).then(|| Markers::new(meta.clone(), shared_node));
-    let store = Arc::new(runtime.block_on(NodeStore::open(config, region, markers))?);
-    let (watched, measured) = (Arc::clone(&store), Arc::clone(&store));
+    let destination = Destination::of_region(&config.options.bucket, &config.options.prefix, server.region.as_str());
+    let copies =
+        Copies::new(server, node, destination, meta.clone()).map_err(io_error("inspect the data directory"))?;
+    let store = Arc::new(runtime.block_on(NodeStore::open(config, &server.region, markers, copies))?);
+    let (guarded, watched, measured) = (Arc::clone(&store), Arc::clone(&store), Arc::clone(&store));
     // I1
     task::spawn(&runtime, "offload-startup", warn_at_startup(Some(Arc::clone(&store)), meta.clone()));
     task::spawn(&runtime, "offload-metrics", metrics::watch(move || measured.executor.stats(), metrics.clone()));
+    task::spawn(&runtime, "offload-copies", async move { guarded.copies.watch(&guarded).await });
     task::spawn(&runtime, "offload-markers", async move {
         if let Some(markers) = &watched.markers {
             markers.watch(&watched.bucket).await;
@@ -178,7 +187,8 @@ impl StoreHandle {
         task::spawn(&self.runtime, "store-check", async move {
             let mut report = store.check().await;
             if report.errors.is_empty() {
-                report.errors.extend(store.ownership_conflict(&meta).await);
+                report.errors.extend(store.copies.refusal());
+                report.errors.extend(store.ownership_conflict(&meta).await.ok().flatten());
             }
             drop(reply.send(report));
         });
@@ -187,14 +197,24 @@ impl StoreHandle {
 }
 
 impl NodeStore {
-    async fn open(config: StoreConfig, region: &RegionName, markers: Option<Markers>) -> Result<Self, BootError> {
+    async fn open(
+        config: StoreConfig,
+        region: &RegionName,
+        markers: Option<Markers>,
+        copies: Copies,
+    ) -> Result<Self, BootError> {
         let probe_directory = probe_directory(&config, region);
         let executor = Executor::open(Store::new(config.service), &config.cache).await;
         let executor = executor.map_err(io_error("create the cache of tiered storage"))?;
-        Ok(Self { executor, markers, bucket: config.options.bucket, probe_directory, logged: Mutex::default() })
+        Ok(Self { executor, markers, copies, bucket: config.options.bucket, probe_directory, logged: Mutex::default() })
     }
 
     async fn execute(&self, request: StoreRequest) -> StoreResult {
+        self.copies.admit(&request, self).await?;
+        Box::pin(self.execute_admitted(request)).await
+    }
+
+    async fn execute_admitted(&self, request: StoreRequest) -> StoreResult {
         let is_read = request.is_read() && !matches!(request, StoreRequest::Journal(_));
         let result = match &self.markers {
             Some(markers) => markers.guard(request, |request| self.executor.execute(request)).await,
@@ -222,12 +242,13 @@ impl NodeStore {
     }
 
     /// The problem and its remedy, if a copy of the region has used the store.
-    async fn ownership_conflict(&self, meta: &MetaHandle) -> Option<String> {
+    async fn ownership_conflict(&self, meta: &MetaHandle) -> Result<Option<String>, StoreError> {
         let request = MetaRequest::Get { key: offload::keys::OWNER.to_owned() };
-        let MetaResponse::Value(Some(stored)) = meta.request(request).await else { return None };
-        let stamp: OwnerStamp = serde_json::from_slice(&stored.value).ok()?;
-        let found = Box::pin(self.executor.execute(StoreRequest::ReadStamp(stamp.clone()))).await;
-        (found == Ok(StoreResponse::Stamp(Some(OwnerStamp::CONFLICT)))).then(|| stamp.describe_conflict())
+        let unavailable = || StoreError::unavailable("the region's owner stamp is unavailable: run `meridian doctor`");
+        let MetaResponse::Value(Some(stored)) = meta.request(request).await else { return Err(unavailable()) };
+        let stamp: OwnerStamp = serde_json::from_slice(&stored.value).ok().ok_or_else(unavailable)?;
+        let found = Box::pin(self.executor.execute(StoreRequest::ReadStamp(stamp.clone()))).await?;
+        Ok((found == StoreResponse::Stamp(Some(OwnerStamp::CONFLICT))).then(|| stamp.describe_conflict()))
     }
 
     fn log(&self, error: &StoreError) {

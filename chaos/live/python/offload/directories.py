@@ -8,7 +8,7 @@ from pathlib import Path
 from backups import FOREVER
 from cluster import Cluster
 from offload.stores import Directory
-from offload.tiered import AT_ONCE, TieredRegion, Topic, diagnose, toml
+from offload.tiered import AT_ONCE, TieredRegion, Topic, confirm_copy, diagnose, toml
 from region import until
 
 
@@ -42,7 +42,7 @@ def check_unmounted(folder, stack):
 
 
 def check_copied_data_directory(folder, stack):
-    """A topic is deleted in a copy of the data directory. The original keeps its objects."""
+    """A topic is deleted in an outdated copy that was confirmed by mistake. The original keeps its objects."""
     folder.mkdir()
     store = Directory(folder)
     region = TieredRegion(folder, store, **AT_ONCE)
@@ -62,6 +62,7 @@ def check_copied_data_directory(folder, stack):
     original = data.rename(folder / "original")
     copy.rename(data)
     region.start()
+    confirm_copy(region, store)
     topic.delete()
     until("the copy is recognized", lambda: f"delete object east/{stamp.name}" in region.logged())
     until("doctor reports it", lambda: stamp.name in diagnose(region)[1])

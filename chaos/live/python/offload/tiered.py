@@ -2,11 +2,13 @@
 
 import json
 import os
+import re
 import subprocess
 from pathlib import Path
 
 import pulsar
 from backups import FOREVER
+from offload.stores import Directory
 from region import BINARY, Region, until
 
 # Every closed ledger is offloaded and released without delay.
@@ -48,6 +50,13 @@ def doctor(*flags, variables=None):
 
 def diagnose(node):
     return doctor("--admin-url", f"http://{node.host}:{node.ports['http']}", "--timeout", "30s")
+
+
+def confirm_copy(node: Region, store: Directory) -> None:
+    """Follows doctor's advice for data directories that replace the original ones."""
+    advice = re.compile(r"never runs again, delete object (\S+)")
+    until("doctor reports the copy", lambda: advice.search(diagnose(node)[1]))
+    (store.root / advice.findall(diagnose(node)[1])[0]).unlink()
 
 
 class Topic:

@@ -129,6 +129,10 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     waiting("offload/object_class_loss.py", 30),
     // Changes of class, and a killed or paused owner, lose nothing.
     waiting("offload/object_class_cluster.py", 40),
+    // The class `object` with transactions, delayed messages and AMQP 1.0 through kills, and with competing tenants.
+    busy("offload/object_class_combinations.py", 90),
+    // A copy of the data directories takes no object from the original, and a move needs at most one confirmation.
+    waiting("offload/copied_directories.py", 35),
     // The class waits for the last upgrade, and then keeps older versions out.
     waiting("offload/object_class_upgrade.py", 25),
     // Every route of the Java admin client answers as the table of routes says.

@@ -57,7 +57,7 @@ pub(super) fn start(
     audit.load_tenants(&storage.watch.items);
     let tenant_data = Arc::new(TenantReader(audit.clone(), metrics.clone()));
     let (spans, last_spans) = spans::start(config, me.node, &metrics, &pool);
-    let (store, _store) = tiered::start(offload, &config.region, me.peer_id(), (&meta, &metrics, &pool))?;
+    let (store, _store) = tiered::start(offload, config, (me.node, me.peer_id()), (&meta, &metrics, &pool))?;
     let hub = Hub::new(config.worker.is_enabled(), clock.now().wall_ms);
     let workers = Arc::new(WorkerCalls::new(hub, spans.as_ref().map(FunctionSpans::of)));
     let hosts =
