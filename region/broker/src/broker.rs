@@ -210,6 +210,7 @@ impl Broker {
         let rest = earliest(self.topics.next_deadline(), self.bundles.next_deadline());
         let rest = earliest(rest, self.maintenance.next_deadline(&self.topics));
         let rest = earliest(rest, self.topics.accountant.next_deadline());
+        let rest = earliest(rest, self.out.handover_deadline());
         let rest = earliest(rest, self.sweeper.next_deadline(&self.topics.sweep));
         earliest(earliest(clients, self.next_regions_deadline()), rest)
     }
@@ -337,6 +338,7 @@ impl Broker {
                 self.router(now).with_bundles(Bundles::release);
                 if self.topics.touched.is_empty() {
                     self.txn_routing.flush(&mut self.out);
+                    self.out.settle_handover(now.mono, !self.bundles.is_releasing());
                     self.bundles.confirmations.settle(&self.core, &mut self.out);
                     return self.topics.flush_usage(now, &self.core, &mut self.out);
                 }

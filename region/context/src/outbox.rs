@@ -8,6 +8,7 @@
 //!   read still progress. A window reopens only through its own connection's writes, which wake its consumers.
 
 mod effect_queue;
+mod handover;
 mod unconfirmed;
 
 pub use unconfirmed::Discarded;
@@ -145,6 +146,7 @@ struct Window {
     listeners: Option<Box<Choice>>,
     /// Redirects of consumers that wait for their FLOW, by consumer id.
     redirects: BTreeMap<u64, BrokerUrls>,
+    awaits_handovers: bool,
 }
 
 impl Window {
@@ -156,6 +158,7 @@ impl Window {
             bytes_max: WINDOW_BYTES,
             listeners: None,
             redirects: BTreeMap::new(),
+            awaits_handovers: false,
         }
     }
 
@@ -186,6 +189,7 @@ impl Window {
 pub struct Outbox {
     effects: EffectQueue,
     topic_events: Vec<TopicEvent>,
+    handover: Option<handover::Handover>,
     windows: FixedMap<ConnId, Window>,
     unsent: TenantMemory,
     /// Replaces [`TENANT_UNSENT_BYTES_MAX`].
@@ -275,6 +279,9 @@ impl Outbox {
     pub fn emit(&mut self, conn: ConnId, mut event: ClientEvent) {
         let Self { windows, effects, .. } = self;
         let Some(window) = windows.get_mut(&conn) else { return };
+        if let Some(handover) = self.handover.as_mut().filter(|it| window.awaits_handovers && it.holds(&event)) {
+            return handover.held.push((conn, event));
+        }
         if let Some(name) = window.listeners.as_mut().and_then(|choice| choice.take_for(&event)) {
             let is_tls = if let Protocol::Wire(_, client) = window.protocol { Some(client.tls) } else { None };
             self.listeners.translate(&name, is_tls, &mut event);

@@ -201,6 +201,7 @@ impl Node {
                 if events.iter().any(|event| event.key.starts_with(tenancy::keys::ALIVE)) {
                     self.search_orphans_soon(now);
                 }
+                journals::flush_for_moves(self, now, &events);
                 self.send_to_broker(now, BrokerInput::MetaEvents(events));
                 shards::refresh(self, now, out);
                 gateways::refresh(self, now);
@@ -316,6 +317,7 @@ impl Node {
     /// Starts a graceful shutdown by closing every topic; finished when [`Node::is_idle`].
     pub fn begin_shutdown(&mut self, now: Now, out: &mut Vec<Output>) {
         let start = out.len();
+        journals::flush_for_handover(self, now);
         self.broker.begin_shutdown(now);
         self.collect();
         self.route(now, out);

@@ -167,6 +167,11 @@ impl Journals {
         }
     }
 
+    /// Ends the current flush interval early, for topics that are closing.
+    pub fn flush_soon(&mut self, now: Mono) {
+        self.writer.flush_soon(now);
+    }
+
     pub fn handle_meta(&mut self, now: Now, id: RequestId, response: MetaResponse) {
         self.handle(now, &Event::Meta(id, response));
     }

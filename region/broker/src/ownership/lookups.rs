@@ -32,8 +32,8 @@ const BACKGROUND_ASSIGNMENTS_MAX: usize = 4;
 /// How long a lookup waits for the takeover of a bundle whose owner is not connected.
 pub(crate) const TAKEOVER_MAX: Duration = Duration::from_secs(5);
 
-/// The same for a handover between brokers. One that stops at a limited rate keeps serving its bundles for longer.
-const HANDOVER_MAX: Duration = Duration::from_secs(1);
+/// The same for a broker that stops, which at a limited rate keeps serving its bundles for longer. Also limits held errors.
+pub(super) const HANDOVER_MAX: Duration = Duration::from_secs(1);
 
 /// Index of the namespace record's compare in an assignment transaction.
 const NAMESPACE_CONDITION: u32 = 2;
@@ -111,7 +111,8 @@ impl Bundles {
         let lookups = &mut self.lookups;
         let owner = env.core.cluster.owner(&bundle);
         let is_handed_over = is_handed_over(&bundle, env.core);
-        let until = if is_handed_over { until.min(env.now.mono + HANDOVER_MAX) } else { until };
+        let may_stay = is_handed_over && !env.core.cluster.view().is_some_and(|view| view.is_moving(&bundle));
+        let until = if may_stay { until.min(env.now.mono + HANDOVER_MAX) } else { until };
         let changes = match owner {
             Owner::Remote(node) => lookups.lost.contains(&node.node()) || is_handed_over,
             Owner::Local { moving_to, .. } => moving_to.is_some() || self.releasing.contains_key(&bundle),

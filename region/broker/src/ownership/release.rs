@@ -8,6 +8,7 @@
 //! **Out of scope**  Deciding to release a bundle (`membership::Balancer`, operators); splitting a bundle once its topics are closed
 //! (`split`).
 
+use crate::ownership::lookups::HANDOVER_MAX;
 use crate::ownership::{BundleEnv, BundleRequest, Bundles, OwnershipAction, load_replicated};
 use membership::{BundleId, Owner, Ownership};
 use meta_api::{MetaRequest, MetaResponse};
@@ -24,6 +25,9 @@ impl Bundles {
 
     /// Closes a bundle's topics; it is released once they are closed.
     pub(super) fn begin_release(&mut self, bundle: &BundleId, env: &mut BundleEnv<'_>) {
+        if !env.core.node_role().stores() {
+            env.out.begin_handover(env.now.mono + HANDOVER_MAX);
+        }
         env.push(OwnershipAction::Close(bundle.clone()));
         self.releasing.entry(bundle.clone()).or_insert(false);
     }

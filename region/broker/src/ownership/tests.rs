@@ -1,5 +1,6 @@
 //! Ownership tests: one broker of a two-node region, with liveness and owner records in an in-memory store.
 
+mod handover;
 mod late;
 mod lookups;
 mod new_topics;

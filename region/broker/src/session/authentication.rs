@@ -83,7 +83,11 @@ impl Authentication {
         match Self::authenticate(conn, &credentials, RefreshSupport::Unsupported, env) {
             AuthOutcome::Authenticated(identity) => {
                 Self::accept_api_client(conn, identity, env);
-                credentials.namespace.iter().for_each(|namespace| env.count_login(conn, namespace));
+                // Only Kafka's connections name a namespace.
+                if let Some(namespace) = &credentials.namespace {
+                    env.count_login(conn, namespace);
+                    env.router.out.set_awaits_handovers(conn);
+                }
             }
             AuthOutcome::KeysWanted { issuer } => {
                 self.fetch_keys(conn, issuer, PendingAuth::Authenticate(credentials), env)

@@ -5,6 +5,8 @@ use crate::shard_message::{Content, ShardMessage};
 use base::{NodeId, Now};
 use context::BrokerOptions;
 use context::owners::Component;
+use membership::OwnerRecord;
+use meta_api::MetaEvent;
 use offload::Destination;
 use offloader::{JournalEffect, JournalOptions, Journals, Requester};
 use wire::bookie::BookieRequest;
@@ -23,6 +25,22 @@ pub(super) fn with(node: &mut Node, act: impl FnOnce(&mut Journals)) {
     let Some(journals) = &mut node.journals else { return };
     act(journals);
     node.steps.extend(journals.drain_effects().map(Step::Journal));
+}
+
+/// A broker's topics close without waiting for the flush interval, because their clients pause meanwhile.
+pub(super) fn flush_for_handover(node: &mut Node, now: Now) {
+    if !node.broker.core().node_role().stores() {
+        with(node, |journals| journals.flush_soon(now.mono));
+    }
+}
+
+/// Flushes if a shard of this node is asked to hand over a bundle.
+pub(super) fn flush_for_moves(node: &mut Node, now: Now, events: &[MetaEvent]) {
+    let owners = events.iter().filter(|event| node.journals.is_some() && event.key.starts_with(tenancy::keys::OWNERS));
+    let mut records = owners.filter_map(|event| OwnerRecord::decode(event.value.as_deref()?));
+    if records.any(|record| record.moving_to.is_some() && record.node.node() == node.id) {
+        flush_for_handover(node, now);
+    }
 }
 
 pub(super) fn send(node: &mut Node, now: Now, journal: NodeId, request: BookieRequest, out: &mut Vec<Output>) {

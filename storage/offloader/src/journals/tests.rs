@@ -67,6 +67,19 @@ fn ledgers_share_one_object_per_interval_and_an_idle_journal_writes_none() {
 }
 
 #[test]
+fn a_handover_does_not_wait_for_the_flush_interval() {
+    let mut region = Region::new(1);
+    for entry in 0..2 {
+        region.add(1, entry, 10);
+        region.advance(INTERVAL / 10);
+    }
+    assert_eq!(outcomes(&mut region), [(1, 0, Stored)]);
+    region.nodes[WRITER].flush_soon(region.now.mono);
+    region.advance(INTERVAL / 10);
+    assert_eq!(outcomes(&mut region), [(1, 1, Stored)]);
+}
+
+#[test]
 fn a_paused_writer_confirms_nothing_of_a_recovered_ledger_and_continues_its_others() {
     let mut region = Region::new(2);
     flush(&mut region, 2, 0..1, 10);

@@ -7,7 +7,7 @@
 //! - I1  the committed entries of a ledger have no gap: adds are taken in order, and batches are committed in order.
 //! - I2  an add is `Stored` only after its commit, and only if its ledger was seen open since the fence key got the version that it had
 //!   at that commit. A fenced ledger may get entries beyond its final end, which nothing reads or confirms.
-//! - I3  batches that are not full end at least the flush interval apart.
+//! - I3  batches that are not full end at least the flush interval apart, except at a handover of bundles.
 
 use super::env::Env;
 use super::ledger_checks::{LedgerChecks, LedgerStatus};
@@ -113,6 +113,13 @@ impl Writer {
         }
         if is_first || batch.open_until.is_none() {
             self.start_writes(env);
+        }
+    }
+
+    pub(super) fn flush_soon(&mut self, now: Mono) {
+        self.next_flush = now;
+        if let Some(until) = self.batches.back_mut().and_then(|batch| batch.open_until.as_mut()) {
+            *until = (now + LINGER).min(*until);
         }
     }
 
