@@ -41,6 +41,7 @@ TABLES = ["topics enable-table", "topics table-status", "topics disable-table"]
 UNDOES = re.compile(r" (remove|delete|clear|revoke-|unsubscribe|truncate|skip|reset-namespace)")
 # The examples that this region refuses, and a word of the reason.
 REFUSALS = {
+    "cluster cancel-drain": "node",
     "cluster remove-node": "node",
     "clusters get-cluster-migration": "no migration",
     "topicPolicies set-shadow-topics": "412",

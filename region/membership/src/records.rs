@@ -74,7 +74,7 @@ pub struct NodeRecord {
     pub listeners: ListenerAddresses,
     #[serde(skip_serializing_if = "NodeRole::is_all")]
     pub role: NodeRole,
-    /// An operator drains the node's bookie: it gets no new entries, and its replicas are copied to others. A start clears it.
+    /// An operator drains the node's bookie: it gets no new entries, and its replicas are copied to others.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub retiring: bool,
     /// The id of a former broker whose usage counters this one continues, so that counters do not multiply with starts.

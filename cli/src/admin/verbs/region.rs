@@ -158,6 +158,7 @@ pub(super) fn nodes() -> Vec<Verb> {
             => Action::List("ID=id STATE=state LEDGERS=ledgers FREE=freeBytes SIZE=sizeBytes PATH=path");
         "remove-node" DELETE "cluster/nodes/{node}" [Field { help: "Override the server's safety check", ..FORCE }, DRAIN] Super
             "Permanently remove a node from this region";
+        "cancel-drain" DELETE "cluster/nodes/{node}/drain" [] Super "Stop draining a node, so that it gets new entries again";
     }
 }
 

@@ -174,6 +174,20 @@ fn drain(node: NodeId) -> Next {
     })
 }
 
+/// Lets a drained node take entries again. Replicas that were copied stay on the other nodes.
+pub(crate) fn cancel_drain(_context: &Context<'_>, call: Call) -> Next {
+    let node = NodeId(call.number("node")?);
+    edit_record(keys::node_key(node), move |_, found| {
+        let record = found.and_then(NodeRecord::decode).ok_or_else(|| unknown(node))?;
+        if !record.retiring {
+            return Err(ApiError::new(412, format!("node {node} is not being drained: see `cluster status`")));
+        }
+        let value = NodeRecord { retiring: false, ..record }.encode();
+        let writes = vec![Write::Put { key: keys::node_key(node), value }];
+        Ok(Edit { compare: Vec::new(), writes, response: no_content() })
+    })
+}
+
 fn unknown(node: NodeId) -> ApiError {
     ApiError::new(404, format!("the region has no node {node}: `cluster status` lists its nodes"))
 }

@@ -96,6 +96,7 @@ pub(super) const NODES: &[Route] = rows! { "admin/v2/cluster";
     Get "/quorum" (Broker ReadBroker) nodes::quorum;
     Get "/disks" (Broker ReadBroker) nodes::disks;
     Delete "/nodes/:node" (Broker WriteBroker) nodes::remove;
+    Delete "/nodes/:node/drain" (Broker WriteBroker) nodes::cancel_drain;
 };
 
 pub(super) const REVOKED: &[Route] = rows! { "admin/v2/meridian/revoked-tokens";

@@ -327,7 +327,7 @@ pub(crate) async fn take_incarnation(
         membership.identity.taking = Some(incarnation);
         membership.identity.store(data).map_err(|error| node_file_error(&error))?;
         record.incarnation = incarnation;
-        (record.draining, record.retiring) = (false, false);
+        record.draining = false;
         set_addresses(&mut record);
         let value = record.encode();
         let compare = vec![Compare::Version { key: key.clone(), version }];
