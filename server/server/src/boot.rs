@@ -49,6 +49,9 @@ use storage::{STANDALONE_NODE, disk_set, lock_data_dir, open_log, open_metadata}
 use supervisor::Supervisor;
 use tokio::runtime::{Handle, Runtime};
 
+const STANDALONE: LocalNode =
+    LocalNode { node: STANDALONE_NODE, incarnation: 0, shared: false, role: membership::NodeRole::All };
+
 /// A running server.
 #[derive(Debug)]
 pub struct Server {
@@ -114,7 +117,7 @@ impl Server {
         let urls = Urls::of(&config, listeners.ports.clone(), geo.local_addr());
         let meta = storage.meta.handle();
         let registered = startup.as_mut().map(|startup| pool.block_on(startup.register(&meta, &config, &urls)));
-        let me = registered.transpose()?.unwrap_or(LocalNode { node: STANDALONE_NODE, incarnation: 0, shared: false });
+        let me = registered.transpose()?.unwrap_or(STANDALONE);
         pool.block_on(records::publish_own_cluster(&meta, &config, &urls, me.shared, &mut storage.watch.items))?;
 
         let clock_sync = pool.block_on(ClockSync::start(startup.as_ref()));
@@ -243,7 +246,7 @@ fn spawn_cluster_tasks(
     }
     task::spawn(pool, "leadership", cluster::events::forward_leadership(meta.clone(), shards.clone()));
     let grace = Duration::from_secs(config.node.voter_grace_s);
-    task::spawn(pool, "voters", cluster::voters::manage_voters(meta.clone(), shards.clone(), grace));
+    task::spawn(pool, "voters", cluster::voters::manage_voters(meta.clone(), shards.clone(), grace, config.node.role));
     pool.block_on(cluster::voters::wait_for_voters(meta, config.node.seed_nodes.len()));
     startup.handler.set_ready();
 }

@@ -1,5 +1,7 @@
 //! Immediate process exit on fatal errors.
 
+use base::NodeId;
+use membership::NodeRole;
 use std::process::exit;
 use std::sync::OnceLock;
 
@@ -35,5 +37,17 @@ pub(crate) fn storage_failed(what: &str, error: &dyn std::fmt::Display) -> ! {
 /// Exits because this process may no longer act as its node; storage already rejects its writes.
 pub(crate) fn identity_lost(reason: &str) -> ! {
     tracing::error!("{reason}; stopping. To run another node, start it with an empty data directory");
+    exit_now(EXIT_BUSY)
+}
+
+/// Exits because the region has removed this node.
+pub(crate) fn removed(node: NodeId, role: NodeRole) -> ! {
+    if role.stores() {
+        identity_lost(&format!("node {node} was removed from this region"));
+    }
+    tracing::error!(
+        "broker {node} was removed from this region, after 30 s without contact or by an operator; stopping. Start it again \
+         with the same command, and it joins as a new node"
+    );
     exit_now(EXIT_BUSY)
 }

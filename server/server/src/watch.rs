@@ -108,7 +108,7 @@ fn apply_node_change((address_book, me, on_role): &NodeWatchers, key: &str, valu
                 me.node.0
             )),
             Some(_) => (),
-            None => stop::identity_lost(&format!("node {} was removed from this region", me.node.0)),
+            None => stop::removed(me.node, me.role),
         }
         return;
     }

@@ -121,6 +121,11 @@ pub enum PeerCodecError {
 }
 
 impl PeerRequest {
+    /// The forwarded writes; empty for any other request.
+    pub fn writes(&self) -> &[MetaRequest] {
+        if let Self::Write(batch) = self { batch.requests() } else { &[] }
+    }
+
     /// How long a transport needs to wait for the response.
     pub fn response_timeout(&self) -> Duration {
         match self {

@@ -54,6 +54,10 @@ impl ClusterHandler {
         match decode(bytes)? {
             Call::Meta(message) => {
                 let request = PeerRequest::decode(&message).map_err(|error| error.to_string())?;
+                let older = request.writes().iter().find_map(older_start);
+                if let Some(address) = older {
+                    check_older_start(self.meta()?, &address).await?;
+                }
                 let response = self.meta()?.handle_peer_request(request).await;
                 let response = response.map_err(|error| error.to_string())?;
                 response.encode().map(Bytes::from).map_err(|error| error.to_string())
@@ -79,11 +83,8 @@ impl ClusterHandler {
         if !request.role.stores() && self.ready.get().is_none() {
             return Err("the region's storage nodes are still starting; retry later".to_owned());
         }
-        if request.newest_format < Some(18) && has_journals(self.meta()?).await? {
-            let address = &request.peer_address;
-            return Err(format!(
-                "the node at {address} cannot read the storage class object, which the region uses: upgrade it first"
-            ));
+        if request.newest_format < Some(18) {
+            refuse_if_journals(self.meta()?, &request.peer_address).await?;
         }
         match version_conflict(&request, &list_nodes(self.meta()?).await?) {
             // An older node can log only an error.
@@ -107,9 +108,28 @@ impl CallHandler for ClusterHandler {
     }
 }
 
-async fn has_journals(meta: &MetaHandle) -> Result<bool, String> {
+/// The address of the node, if this request registers a start of a version that knows neither roles nor journals.
+fn older_start(request: &MetaRequest) -> Option<String> {
+    let MetaRequest::Txn { writes, .. } = request else { return None };
+    let [Write::Put { key, value }] = &writes[..] else { return None };
+    let record = key.strip_prefix(keys::NODES).and_then(|_| NodeRecord::decode(value))?;
+    (record.newest_format < Some(ROLES_FORMAT) && !record.draining).then_some(record.peer_address)
+}
+
+/// A member that was down when the region began to use roles or journals has a directory that older versions still open.
+async fn check_older_start(meta: &MetaHandle, address: &str) -> Result<(), String> {
+    if list_nodes(meta).await?.values().any(|record| !record.role.is_all()) {
+        return Err(too_old_for_roles(address));
+    }
+    refuse_if_journals(meta, address).await
+}
+
+async fn refuse_if_journals(meta: &MetaHandle, address: &str) -> Result<(), String> {
     let fences: Vec<()> = list(|request| meta.request(request), offload::keys::FENCES, |_, _| Some(())).await?;
-    Ok(!fences.is_empty())
+    if fences.is_empty() {
+        return Ok(());
+    }
+    Err(format!("the node at {address} cannot read the storage class object, which the region uses: upgrade it first"))
 }
 
 /// Why the join would give the region both a node with a role and a node that ignores roles.

@@ -11,6 +11,7 @@ use crate::data_dir::DataDirState;
 use crate::node_identity::IdentityMismatch;
 use crate::urls::Urls;
 use base::NodeId;
+use membership::NodeRole;
 use meta::{MetaHandle, MetaOptions, MetaRole, Start};
 use meta_api::{MetaRequest, MetaResponse};
 use net::peer::{Hello, PeerConfig, PeerEndpoint};
@@ -77,6 +78,7 @@ pub(crate) struct LocalNode {
     pub(crate) incarnation: u64,
     /// Whether the region may have other nodes.
     pub(crate) shared: bool,
+    pub(crate) role: NodeRole,
 }
 
 impl LocalNode {
@@ -225,7 +227,7 @@ impl ClusterStartup {
             record.data_format = Some(config.data_format).filter(|format| *format > entry::DATA_FORMAT_DEFAULT);
         });
         let record = record.await?;
-        let me = LocalNode { node: self.membership.node, incarnation: record.incarnation, shared: true };
+        let me = LocalNode { node: self.membership.node, incarnation: record.incarnation, shared: true, role: record.role };
         if self.hello.incarnation != me.incarnation {
             self.hello.incarnation = me.incarnation;
             self.endpoint.set_hello(self.hello.clone());

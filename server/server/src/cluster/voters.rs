@@ -14,7 +14,7 @@ use super::handler::{list_alive, list_nodes};
 use crate::shard_set::ShardSet;
 use crate::stop;
 use base::NodeId;
-use membership::NodeRecord;
+use membership::{NodeRecord, NodeRole};
 use meta::{MemberChange, MemberError, MetaHandle, MetaRole, MetaStatus};
 use node::Input;
 use std::collections::{BTreeMap, BTreeSet};
@@ -129,7 +129,7 @@ impl DownSince {
 }
 
 /// Reconciles the membership while the store runs, and notifies the shards of changes.
-pub(crate) async fn manage_voters(meta: MetaHandle, shards: ShardSet, grace: Duration) {
+pub(crate) async fn manage_voters(meta: MetaHandle, shards: ShardSet, grace: Duration, node_role: NodeRole) {
     let mut ticks = tokio::time::interval(POLL_INTERVAL);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     let (mut downs, mut notified) = (DownSince::default(), None);
@@ -138,7 +138,7 @@ pub(crate) async fn manage_voters(meta: MetaHandle, shards: ShardSet, grace: Dur
         let MetaStatus { is_leader, voters, learners, role, node, .. } = meta.status();
         // The leader may disconnect a removed node before that node sees its record go.
         if role == MetaRole::Removed {
-            stop::identity_lost(&format!("node {node} was removed from this region"));
+            stop::removed(node, node_role);
         }
         let now = Some((voters.clone(), learners.clone()));
         if notified != now {
