@@ -68,6 +68,8 @@ pub enum Bug {
     Caching(&'static str, Kind),
     /// The storage class `object`: a bug by its name for `base::seeded`.
     Journal(&'static str),
+    /// Node roles: a bug by its name for `base::seeded`.
+    Roles(&'static str),
     /// Recovery: a broker takes a producer that reconnects for a new one, and so drops sequence ids that it reuses.
     ReconnectUnnoticed,
     /// Recovery: ledger ids do not follow the clock, so a restored region uses them again.
@@ -203,6 +205,8 @@ impl Bug {
     /// A former owner confirms entries after a recovery; a merge drops a ledger that still exists.
     pub const JOURNAL: [Self; 2] =
         [Self::Journal("Journal(CommitIgnoresFence)"), Self::Journal("Journal(MergeDropsClosedLedger)")];
+    /// The placement of replicas, or of bundles, ignores roles.
+    pub const ROLES: [Self; 2] = [Self::Roles("Roles(BrokerStores)"), Self::Roles("Roles(StorageNodeServes)")];
     /// Bugs that are searched for in runs with tiered storage.
     pub const OFFLOAD: [Self; 7] = [
         Self::VerificationSkipped,
@@ -235,6 +239,7 @@ impl Bug {
             .chain(Self::LEASE)
             .chain(Self::CACHING)
             .chain(Self::JOURNAL)
+            .chain(Self::ROLES)
             .chain(Self::RECOVERY)
             .chain(Self::OFFLOAD)
             .chain(Self::SCALE.map(|(bug, _)| bug))
@@ -254,6 +259,7 @@ impl Bug {
             Self::TransactionsReplicatedInPart => Kind::Workload(Workload::Kafka),
             Self::Journal(_) => Kind::Object,
             Self::Lease(_) => Kind::Lease,
+            Self::Roles(_) => Kind::Roles,
             Self::Caching(_, kind) => kind,
             _ if CLUSTER.contains(&self) => Kind::Takeover,
             _ if GEO.contains(&self) => Kind::Geo,
@@ -295,6 +301,7 @@ impl Bug {
             Self::Managed(name)
             | Self::Link(name)
             | Self::Lease(name)
+            | Self::Roles(name)
             | Self::Journal(name)
             | Self::Caching(name, _) => Some(name),
             Self::AcksOvertakeOutput => Some("AcksOvertakeOutput"),

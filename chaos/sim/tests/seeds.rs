@@ -285,6 +285,8 @@ fn rules_broken_by(bug: Bug) -> &'static [&'static str] {
         Bug::Journal("Journal(CommitIgnoresFence)") => &["J3:"],
         Bug::Journal(_) => &["J2:"],
         Bug::Lease(_) => &["F5:"],
+        Bug::Roles("Roles(BrokerStores)") => &["N1:"],
+        Bug::Roles(_) => &["N2:"],
         Bug::Caching(_, Kind::Caching) => &["B1:"],
         Bug::Caching(..) => &["W2:"],
         Bug::TransactionsReplicatedInPart => &["was shown without record"],
@@ -344,8 +346,8 @@ fn each_bug_of_write_caching_is_caught_by_a_seed_that_passes_without_it() {
 }
 
 #[test]
-fn each_bug_of_journals_is_caught_by_a_seed_that_passes_without_it() {
-    for bug in Bug::JOURNAL {
+fn each_bug_of_journals_and_roles_is_caught_by_a_seed_that_passes_without_it() {
+    for bug in Bug::JOURNAL.into_iter().chain(Bug::ROLES) {
         assert_passes(bug.kind().options(assert_caught(bug, SEEDS_TO_CATCH)), bug.kind().name());
     }
 }

@@ -211,7 +211,8 @@ impl View {
 
     /// The role of a node, or of a shard's node.
     pub fn role(&self, node: NodeId) -> NodeRole {
-        self.node(node.node()).map_or(NodeRole::All, |record| record.role)
+        let record = self.node(node.node()).filter(|_| !base::seeded::is_active("Roles(StorageNodeServes)"));
+        record.map_or(NodeRole::All, |record| record.role)
     }
 
     /// The open nodes that may take bundles.
@@ -226,7 +227,7 @@ impl View {
 
     /// False for a broker, and for a node whose bookie is being drained.
     pub fn keeps_replicas(&self, node: NodeId) -> bool {
-        self.node(node.node()).is_none_or(|record| record.role.stores() && !record.retiring)
+        self.node(node.node()).is_none_or(|record| record.role.stores() && !record.retiring) || base::seeded::is_active("Roles(BrokerStores)")
     }
 
     /// The registered nodes that have a bookie.

@@ -134,6 +134,7 @@ def change_brokers(cluster: Pools, first: Node, load: Load) -> None:
         until("the silent broker is removed", partial(cluster.is_even, 1), 60)
         last.thaw()
         until("it exits", lambda: not last.running())
+    assert "Start it again with the same command" in Path(last.log.name).read_text()
 
 
 def drain_storage_node(cluster: Pools, load: Load) -> None:
@@ -153,11 +154,18 @@ def drain_storage_node(cluster: Pools, load: Load) -> None:
     client.close()
     node = cluster.nodes[2]
     remove = partial(admin, cluster, "cluster", "remove-node", str(number(cluster, node)))
+    cancel = partial(admin, cluster, "cluster", "cancel-drain", str(number(cluster, node)))
     assert "ledgers need 4 storage nodes" in remove("--drain")[2]
     code, _, error = admin(cluster, "namespaces", "delete", "public/wide", "--force")
     assert code == 0, error
-    with step("a storage node is drained and removed", load):
+    with step("a storage node is drained, restarted and removed", load):
         until("the drain is accepted", lambda: remove("--drain")[0] == 0)
+        assert cancel()[0] == 0
+        assert "is not being drained" in cancel()[2]
+        until("the drain is accepted again", lambda: remove("--drain")[0] == 0)
+        node.stop()
+        node.start()
+        until("the node is up", lambda: nodes(cluster)[number(cluster, node)]["up"])
         until("the drain is complete", lambda: remove()[0] == 0, 90)
         until("the removed node exits", lambda: not node.running())
     assert all(read_all(cluster, 1, topic) == [7] for topic in SINGLE)

@@ -153,6 +153,12 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     timed("membership.py", 51),
     // Brokers join, leave and are killed, and a storage node is drained, while clients publish.
     timed("storage/node_roles.py", 100),
+    // Producers and consumers of both storage classes miss nothing while brokers join and leave; prints their pauses.
+    timed("storage/broker_pauses.py", 30),
+    // A member that missed the first role cannot return with an older version.
+    timed("storage/roles_rollback.py", 15),
+    // MQTT sessions, AMQP queues, transactions and failovers while all brokers are replaced.
+    timed("geo/drill_roles.py", 90),
     // Nodes join leave and are replaced while others are cut off frozen or killed.
     timed("changes_under_faults.py", 33),
     // A region that suffers one fault after another loses nothing acknowledged.
