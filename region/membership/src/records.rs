@@ -48,6 +48,9 @@ pub struct NodeRecord {
     pub zone: Option<String>,
     /// The node gives its bundles away and gets no new ones, nor new ledgers.
     pub draining: bool,
+    /// A draining broker releases its bundles at a limited rate, and serves the others meanwhile.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub drains_gradually: bool,
     /// Binary version at the last start. A node of the first version drops the field, so it is never stale.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,

@@ -227,7 +227,8 @@ impl View {
 
     /// False for a broker, and for a node whose bookie is being drained.
     pub fn keeps_replicas(&self, node: NodeId) -> bool {
-        self.node(node.node()).is_none_or(|record| record.role.stores() && !record.retiring) || base::seeded::is_active("Roles(BrokerStores)")
+        self.node(node.node()).is_none_or(|record| record.role.stores() && !record.retiring)
+            || base::seeded::is_active("Roles(BrokerStores)")
     }
 
     /// The registered nodes that have a bookie.
@@ -391,10 +392,11 @@ impl View {
     }
 
     /// Marks this node as draining. `None` on shards other than 0, and when its record is not stored or says so already.
-    pub fn drain(&self) -> Option<MetaRequest> {
+    pub fn drain(&self, is_gradual: bool) -> Option<MetaRequest> {
         let stored = self.nodes.get(&self.me).filter(|stored| !stored.record.draining && stored.version != UNSTORED)?;
         let key = keys::node_key(self.me);
-        let record = NodeRecord { draining: true, ..stored.record.clone() };
+        let drains_gradually = is_gradual && !stored.record.role.stores();
+        let record = NodeRecord { draining: true, drains_gradually, ..stored.record.clone() };
         let compare = vec![Compare::Version { key: key.clone(), version: stored.version }];
         Some(MetaRequest::Txn { compare, writes: vec![Write::Put { key, value: record.encode() }] })
     }

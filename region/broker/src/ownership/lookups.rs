@@ -29,11 +29,8 @@ const WAITING_MAX: usize = 10_000;
 /// Maximum number of concurrent assignments that no client waits for.
 const BACKGROUND_ASSIGNMENTS_MAX: usize = 4;
 
-/// How long a lookup waits for the takeover of a bundle whose owner is not connected.
+/// How long a lookup waits for the takeover of a bundle whose owner is not connected, or for a handover.
 pub(crate) const TAKEOVER_MAX: Duration = Duration::from_secs(5);
-
-/// The same for a broker that stops, which at a limited rate keeps serving its bundles for longer. Also limits held errors.
-pub(super) const HANDOVER_MAX: Duration = Duration::from_secs(1);
 
 /// Index of the namespace record's compare in an assignment transaction.
 const NAMESPACE_CONDITION: u32 = 2;
@@ -110,11 +107,8 @@ impl Bundles {
         let isolated = env.core.cluster.view().is_some_and(|view| view.is_isolated());
         let lookups = &mut self.lookups;
         let owner = env.core.cluster.owner(&bundle);
-        let is_handed_over = is_handed_over(&bundle, env.core);
-        let may_stay = is_handed_over && !env.core.cluster.view().is_some_and(|view| view.is_moving(&bundle));
-        let until = if may_stay { until.min(env.now.mono + HANDOVER_MAX) } else { until };
         let changes = match owner {
-            Owner::Remote(node) => lookups.lost.contains(&node.node()) || is_handed_over,
+            Owner::Remote(node) => lookups.lost.contains(&node.node()) || is_handed_over(&bundle, env.core),
             Owner::Local { moving_to, .. } => moving_to.is_some() || self.releasing.contains_key(&bundle),
             Owner::Unowned => false,
         };
@@ -308,7 +302,8 @@ fn reachable_by(conn: ConnId, owner: LookupResult, namespace: &NamespaceName, en
 /// Whether another node with the role `broker` is closing the bundle's topics. A client that is sent there would back off.
 fn is_handed_over(bundle: &BundleId, core: &BrokerContext) -> bool {
     let (Some(view), Owner::Remote(owner)) = (core.cluster.view(), core.cluster.owner(bundle)) else { return false };
-    view.node(owner).is_some_and(|record| !record.role.stores() && (record.draining || view.is_moving(bundle)))
+    let broker = view.node(owner).filter(|record| !record.role.stores());
+    broker.is_some_and(|record| (record.draining && !record.drains_gradually) || view.is_moving(bundle))
 }
 
 /// Why a bundle cannot be assigned to any node.

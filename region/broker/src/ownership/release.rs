@@ -8,10 +8,13 @@
 //! **Out of scope**  Deciding to release a bundle (`membership::Balancer`, operators); splitting a bundle once its topics are closed
 //! (`split`).
 
-use crate::ownership::lookups::HANDOVER_MAX;
 use crate::ownership::{BundleEnv, BundleRequest, Bundles, OwnershipAction, load_replicated};
 use membership::{BundleId, Owner, Ownership};
 use meta_api::{MetaRequest, MetaResponse};
+use std::time::Duration;
+
+/// How long a broker holds errors for Kafka clients while it releases bundles.
+pub(super) const HANDOVER_MAX: Duration = Duration::from_secs(1);
 
 impl Bundles {
     /// Unloads a bundle on an operator's request. A sole node closes its topics and reopens them on use.
@@ -110,14 +113,14 @@ impl Bundles {
         if !env.core.options.shared {
             return; // No other node can take them.
         }
-        self.announce_draining(env);
+        self.announce_draining(false, env);
         for bundle in self.owned.keys().cloned().collect::<Vec<_>>() {
             self.begin_release(&bundle, env);
         }
     }
 
-    pub(super) fn announce_draining(&mut self, env: &mut BundleEnv<'_>) {
-        if let Some(request) = env.core.cluster.view().and_then(membership::View::drain)
+    pub(super) fn announce_draining(&mut self, is_gradual: bool, env: &mut BundleEnv<'_>) {
+        if let Some(request) = env.core.cluster.view().and_then(|view| view.drain(is_gradual))
             && !self.request_meta(request.clone(), BundleRequest::Drain { request }, env)
         {
             alarm_not_drained("too many pending requests", env);

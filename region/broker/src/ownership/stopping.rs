@@ -23,7 +23,7 @@ pub(super) struct Stopping {
 impl Bundles {
     /// Without a rate, all bundles are released at once. A repeated request replaces the rate.
     pub(crate) fn stop(&mut self, bundles_per_s: Option<NonZeroU32>, env: &mut BundleEnv<'_>) {
-        self.announce_draining(env);
+        self.announce_draining(bundles_per_s.is_some(), env);
         // All shards step through the same list, and each releases its own bundles.
         let view = env.core.cluster.view().filter(|_| env.core.options.shared);
         let of_node = view.into_iter().flat_map(|view| view.bundles_on(view.me().node()));

@@ -75,9 +75,9 @@ fn a_draining_node_gets_nothing_and_gives_up_what_it_has() {
     join(&mut store, &mut [&mut one], 1);
     let request = one.assign(&bundle(0), &BTreeMap::new()).unwrap().request;
     apply(&mut store, &mut [&mut one], &request);
-    let drain = one.drain().unwrap();
+    let drain = one.drain(false).unwrap();
     apply(&mut store, &mut [&mut one], &drain);
-    assert_eq!((one.drain(), one.open_nodes().count(), one.live_nodes().count()), (None, 0, 1));
+    assert_eq!((one.drain(false), one.open_nodes().count(), one.live_nodes().count()), (None, 0, 1));
     assert_eq!(one.assign(&bundle(1), &BTreeMap::new()), None);
     let release = one.release(&bundle(0)).unwrap();
     apply(&mut store, &mut [&mut one], &release);

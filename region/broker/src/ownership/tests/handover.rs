@@ -1,7 +1,7 @@
 //! Tests of what clients see while a node with the role `broker` hands over a bundle.
 
 use super::*;
-use crate::ownership::lookups::HANDOVER_MAX;
+use crate::ownership::release::HANDOVER_MAX;
 use api::event::{ClientEvent, ErrorCode};
 use api::request::{ClientRequest, CreateProducer, Credentials};
 use membership::{NodeRole, OwnerRecord};
@@ -59,4 +59,19 @@ fn a_lookup_does_not_name_a_broker_that_is_slow_to_close_a_moving_bundle() {
     fixture.assign_to(1);
     let [Command::LookupTopicResponse(found)] = &fixture.responses[..] else { panic!("{:?}", fixture.responses) };
     assert_eq!(found.broker_service_url.as_deref(), Some("pulsar://one:6650"));
+}
+
+#[test]
+fn a_lookup_names_a_stopping_broker_only_if_it_drains_gradually() {
+    for drains_gradually in [true, false] {
+        let mut fixture = TwoNodeBroker::new(true);
+        fixture.assign_to(2);
+        let record = fixture.broker.core().cluster.view().unwrap().node(NodeId(2)).unwrap().clone();
+        let record = NodeRecord { role: NodeRole::Broker, draining: true, drains_gradually, ..record };
+        fixture.put(keys::node_key(NodeId(2)), record.encode());
+        fixture.connect();
+        look_up(&mut fixture);
+        pass_limit(&mut fixture);
+        assert_eq!(fixture.responses.len(), usize::from(drains_gradually));
+    }
 }
