@@ -345,6 +345,7 @@ impl Host {
             topic_cache_bytes: options.offload.map_or(64 << 10, |offload| offload.cache_bytes),
             cache_bytes_max: 128 << 10,
             connections_max: 1000,
+            load_wait_max: options.object_class().map(|_| context::limits::journal::STORE_WAIT_MAX),
             data_format: options.data_format().unwrap_or(entry::DATA_FORMAT_DEFAULT),
             offload: options.offload.map(offload_options),
             sim_overrides: Some(SimOverrides {

@@ -19,7 +19,7 @@ use crate::metadata::Cluster;
 use crate::scope::{Scope, is_name_byte};
 use crate::task::{Effect, LOCAL, Output, Task, Tasks};
 use crate::throttle::ThrottleTime;
-use api::offsets::{LogBounds, StoredDelivery};
+use api::offsets::{LogBounds, SLOW_STORAGE, StoredDelivery};
 use base::{FixedMap, Mono, NodeId, earliest};
 use bytes::Bytes;
 use kafka_protocol::ResponseError as Code;
@@ -317,6 +317,8 @@ impl Fetcher {
                     return None; // I3
                 }
                 Some(State::Open(reader)) => available += reader.buffered_bytes + u64::from(reader.has_data()),
+                // Some clients repeat a failed fetch without a backoff.
+                Some(State::Failed(error)) if error.text.ends_with(SLOW_STORAGE) => (),
                 Some(State::Failed(_) | State::Redirected(..)) | None => is_due = true,
             }
         }

@@ -7,6 +7,9 @@ use crate::error::BrokerError;
 use base::{EntryData, Position};
 pub use tenancy::{KAFKA_RETENTION_MINUTES, KAFKA_TOPIC};
 
+/// Ends the error for a request that no longer waits for its topic. The topic has not moved, so an immediate retry is useless.
+pub const SLOW_STORAGE: &str = "its storage is slow or unavailable; try again, and check it with `meridian doctor`";
+
 /// Prefix of the topic properties that hold Kafka's configs.
 pub const KAFKA_CONFIG_PREFIX: &str = "kafka.";
 /// The topic property that counts their changes, so that regions keep the newest ones.

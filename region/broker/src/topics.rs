@@ -22,6 +22,7 @@ pub(crate) mod namespace_counters;
 mod queue_cleanup;
 pub(crate) mod refresh;
 mod retired;
+mod slow_loads;
 mod stats_paging;
 pub(crate) mod suspended;
 mod totals;
@@ -85,6 +86,7 @@ pub(crate) struct Topics {
     pub(crate) sweep: Sweep,
     pub(crate) retired: RetiredSubscriptions,
     pub(crate) suspended: suspended::SuspendedTopics,
+    slow_loads: slow_loads::SlowLoads,
     timers: Timers,
     cache: CacheUsage,
     /// The part of `cache` that was read from the log.
@@ -117,6 +119,7 @@ impl Topics {
             accountant: Accountant::new(rng.fork("accountant").next_u64()),
             sweep: Sweep::default(),
             suspended: Default::default(),
+            slow_loads: Default::default(),
             timers: Timers::default(),
             cache: CacheUsage::default(),
             blocks: CacheUsage::default(),
@@ -229,12 +232,20 @@ impl Topics {
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        base::earliest(base::earliest(self.timers.next(), self.suspended.timers.next()), self.retired.next_deadline())
+        let topics = base::earliest(self.timers.next(), self.slow_loads.timers.next());
+        base::earliest(base::earliest(topics, self.suspended.timers.next()), self.retired.next_deadline())
     }
 
     pub(crate) fn on_deadline(&mut self, env: &mut TopicEnv<'_>) {
         for (slot, waited) in env.limits.journal.on_deadline(env.now.mono) {
             self.with(slot, env, |topic, env| topic.handle_slow_store(waited, env));
+        }
+        for _ in 0..DUE_AT_ONCE_MAX {
+            let Some(slot) = self.slow_loads.timers.pop_due(env.now.mono) else { break };
+            if let Some(topic) = self.by_slot.get(&slot) {
+                self.slow_loads.record_timeout(env.now.mono, topic.path.log.name());
+                self.touched.insert(slot);
+            }
         }
         self.retired.on_deadline();
         self.close_suspended(env);
@@ -300,6 +311,7 @@ impl Topics {
                 self.touched.insert(slot);
             }
         }
+        self.slow_loads.observe(topic, env);
         topic.charge_memory();
         topic.backlog.track_backlog(&topic.path.log, &topic.path.subs, env);
         self.abandoned.observe(topic, env.now.mono);

@@ -41,6 +41,8 @@ pub struct BrokerOptions {
     pub message_bytes_max: u32,
     /// Idle time after which a connection is pinged; it is closed after twice this time.
     pub keep_alive: Duration,
+    /// How long a request that delays its connection waits for a topic of the class `disk` to load. `None`: no class has a limit.
+    pub load_wait_max: Option<Duration>,
     /// How often credentials are checked for expiry.
     pub auth_check: Duration,
     /// Bytes published and not yet durable, over all connections.
@@ -99,6 +101,7 @@ impl BrokerOptions {
             server_version: "Meridian".to_owned(),
             message_bytes_max: 5 << 20,
             keep_alive: Duration::from_secs(30),
+            load_wait_max: Some(Duration::from_secs(10)),
             auth_check: Duration::from_secs(60),
             pending_bytes_max: 64 << 20,
             topic_cache_bytes: 16 << 20,

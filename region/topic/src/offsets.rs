@@ -6,6 +6,8 @@
 //! **Invariants**
 //! - I1  every request gets exactly one response, and at most [`PENDING_MAX`] wait.
 //! - I2  no readable message at or after the requested offset is at or before `start_after`.
+//! - I3  a fetch, which delays its connection, waits at most [`STORE_WAIT_MAX`] for the object store. Its search then continues and
+//!   fills the caches. Until such a search succeeds, one runs at a time and no fetch waits for it.
 //!
 //! **Tests**  `region/broker/src/topic_tests/offsets.rs`.
 
@@ -22,10 +24,11 @@ use api::admin_command::AdminReply;
 use api::event::{BrokerError, ErrorCode};
 use api::io::ConnId;
 use api::log_command::LogOffsets;
-use api::offsets::{LogBounds, OffsetQuery, Offsets, ProducerInfo, TimedOffset};
+use api::offsets::{LogBounds, OffsetQuery, Offsets, ProducerInfo, SLOW_STORAGE, TimedOffset};
 use base::lazy_box::LazyBox;
 use base::{Mono, Now, Position, RegionId};
 use context::BrokerContext;
+use context::limits::journal::STORE_WAIT_MAX;
 use link::cursors::OffsetMap;
 use managed::{Entry, IndexSearch, IndexStep, Read};
 use record_time::{JobOutput, RecordSearch, TimeStep};
@@ -53,6 +56,8 @@ struct State {
     /// The first entry of an open transaction, and its first offset.
     unstable: Option<(Position, u64)>,
     retention: Option<RetentionCheck>,
+    /// I3
+    is_store_slow: bool,
 }
 
 base::untouched!(State);
@@ -65,6 +70,9 @@ struct Query {
     /// The position before the end.
     last: Position,
     stage: Stage,
+    /// I3
+    deadline: Option<Mono>,
+    has_timed_out: bool,
 }
 
 /// What a query reads.
@@ -107,7 +115,7 @@ impl OffsetQueries {
             let text = format!("topic {} is compacted; delete its records with tombstones", log.name());
             return call.respond(Err((ErrorCode::NotAllowed, text)), env.out);
         }
-        let mut query = Query { call, bounds: LogBounds::default(), last: Position::EARLIEST, stage: Stage::End };
+        let mut query = Query::new(call, LogBounds::default());
         // After a restart the state has not observed the entries that were trimmed.
         let last = log.state().observed().max(log.chain().dropped_up_to());
         let unstable = log.txns().as_used().and_then(|txns| txns.first_unstable()).filter(|first| *first <= last);
@@ -121,6 +129,13 @@ impl OffsetQueries {
         if self.state.pending.len() >= PENDING_MAX && !matches!(step, Step::Done { .. }) {
             let text = format!("{PENDING_MAX} searches for offsets are under way in topic {}; try again", log.name());
             return call.respond(Err((ErrorCode::TooMany, text)), env.out); // I1
+        }
+        let is_fetch = matches!(call.query, OffsetQuery::Offset(_)) && call.conn != ConnId::ADMIN;
+        if is_fetch && matches!(step, Step::Read { .. }) && log.settings().is_object {
+            if self.state.pending.values().any(|other| other.has_timed_out) {
+                return query.time_out(log, env); // I3
+            }
+            query.deadline = Some(if self.state.is_store_slow { env.now.mono } else { env.now.mono + STORE_WAIT_MAX });
         }
         self.run(query, step, log, env);
     }
@@ -151,12 +166,19 @@ impl OffsetQueries {
             log.skip_to_offset(queue.next_index);
         }
         let bounds = LogBounds { start: start_offset(log).min(queue.next_index), end: queue.next_index };
-        let query = Query { call, bounds, last: Position::EARLIEST, stage: Stage::End };
+        let query = Query::new(call, bounds);
         self.run(query, stored.map_or_else(failed, Step::Wait), log, env);
     }
 
     /// Runs after every input of a ready topic.
     pub(crate) fn settle(&mut self, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+        if let Some(state) = self.state.if_used() {
+            let now = env.now.mono;
+            for query in state.pending.values_mut().filter(|query| query.deadline.is_some_and(|at| at <= now)) {
+                query.time_out(log, env);
+                state.is_store_slow = true;
+            }
+        }
         let rule = time_rule::settle(env.now, log);
         if rule != self.state.retention.as_ref().map(|check| check.rule) {
             self.state.or_default().retention = rule.map(RetentionCheck::new);
@@ -167,7 +189,8 @@ impl OffsetQueries {
     }
 
     pub(crate) fn next_deadline(&self, log: &TopicLog) -> Option<Mono> {
-        self.state.retention.as_ref().filter(|_| log.is_ready())?.next_deadline()
+        let retention = self.state.retention.as_ref().and_then(RetentionCheck::next_deadline);
+        self.state.pending.values().filter_map(|query| query.deadline).chain(retention).min().filter(|_| log.is_ready())
     }
 
     fn retention(&mut self) -> Option<&mut RetentionCheck> {
@@ -190,7 +213,7 @@ impl OffsetQueries {
     pub(crate) fn end(&mut self, reason: &str, env: &mut TopicEnv<'_>) {
         for query in self.state.if_used().into_iter().flat_map(|state| std::mem::take(&mut state.pending).into_values())
         {
-            query.call.respond(Err((ErrorCode::NotReady, reason.to_owned())), env.out);
+            query.respond(Err((ErrorCode::NotReady, reason.to_owned())), env);
         }
     }
 
@@ -226,7 +249,10 @@ impl OffsetQueries {
                 }
             };
         };
-        query.call.respond(outcome, env.out);
+        if query.has_timed_out && outcome.is_ok() {
+            self.state.or_default().is_store_slow = false;
+        }
+        query.respond(outcome, env);
     }
 
     /// Takes the entries that the query has read.
@@ -246,6 +272,24 @@ impl OffsetQueries {
 }
 
 impl Query {
+    fn new(call: OffsetsCall, bounds: LogBounds) -> Self {
+        Self { call, bounds, last: Position::EARLIEST, stage: Stage::End, deadline: None, has_timed_out: false }
+    }
+
+    fn respond(&self, outcome: Result<Offsets, BrokerError>, env: &mut TopicEnv<'_>) {
+        if !self.has_timed_out {
+            self.call.respond(outcome, env.out); // I1
+        }
+    }
+
+    fn time_out(&mut self, log: &TopicLog, env: &mut TopicEnv<'_>) {
+        self.respond(
+            Err((ErrorCode::NotReady, format!("topic {} cannot be read now: {SLOW_STORAGE}", log.name()))),
+            env,
+        );
+        (self.deadline, self.has_timed_out) = (None, true);
+    }
+
     /// Starts the search once the end is known. `last` is the position before the offset `end`.
     fn begin(&mut self, end: u64, last: Position, log: &TopicLog) -> Step {
         let start = start_offset(log).min(end);

@@ -9,16 +9,19 @@ from pathlib import Path
 
 import pika
 import pulsar
-from kafka.kafka_clients import Clients, run_checks
+from confluent_kafka import TopicPartition
+from kafka.kafka_clients import TIMEOUT, Clients, run_checks, take, values
 from limbo import metric
 from offload.object_class import POLICY, TOPICS, start
 from offload.stores import Directory
 from offload.tiered import diagnose
 from region import drain, until
-from services.fixtures import amqp_channel
+from services.fixtures import Mqtt, amqp_channel, amqp_take
 from workload import prepare
 
 FLOOD_MIB = 150
+# Longer than an attempt to load a topic.
+OUTAGE_SECONDS = 20
 
 
 @contextmanager
@@ -64,6 +67,56 @@ def publishing() -> None:
     client.close()
 
 
+def kafka_loads() -> None:
+    """One producer and one consumer use both classes. `cold` is not loaded, and `loaded` has nothing in the caches."""
+    for topic, partitions, name in (("cold", 12, "object"), ("loaded", 1, "object"), ("fast", 1, "disk")):
+        clients.create(topic, partitions, {"storage.class": name})
+    clients.send("loaded", [{"value": bytes(100_000)}] * 100)
+    node.http("PUT", f"{TOPICS}/loaded/unload")
+    clients.send("cold", [record | {"partition": index} for index, record in enumerate(values(12))])
+    node.kill()
+    node.start()
+    clients.send("loaded", values(1))
+    producer = clients.producer({"enable.idempotence": True, "message.timeout.ms": 0})
+    producer.list_topics("fast", TIMEOUT)
+    with clients.consumer() as consumer:
+        with outage():
+            consumer.assign([TopicPartition("cold", 0, 0), TopicPartition("loaded", 0, 30), TopicPartition("fast", 0, 0)])
+            for index in range(12):
+                producer.produce("cold", b"during", partition=index)
+            end, delays = time.monotonic() + OUTAGE_SECONDS, []
+            while (started := time.monotonic()) < end:
+                producer.produce("fast", b"x")
+                assert take(consumer, 1)[0].topic() == "fast"
+                delays.append(time.monotonic() - started)
+            print(f"{len(delays)} round trips on the disks; the slowest in seconds: {sorted(delays)[-3:]}")
+            assert sum(delay for delay in delays if delay > 2) < 10
+        assert producer.flush(60) == 0
+        assert [record.value() for record in take(consumer, 73) if record.topic() == "cold"] == [b"0", b"during"]
+
+
+def service_loads() -> None:
+    """A publish to a queue that cannot be loaded delays no other channel of its connection."""
+    channel = amqp_channel(node)
+    for queue in ("cold-queue", "fast-queue"):
+        channel.queue_declare(queue, durable=True)
+    node.http("POST", f"{TOPICS}/fast-queue/storageClass", "disk")
+    channel.basic_publish("", "cold-queue", b"before")
+    with Mqtt(node) as mqtt:
+        assert not mqtt.publish("a", b"before").is_failure
+    node.kill()
+    with outage():
+        node.start()
+        started, channel = time.monotonic(), amqp_channel(node)
+        channel.connection.channel().basic_publish("", "cold-queue", b"during")
+        channel.basic_publish("", "fast-queue", b"x")
+        amqp_take(channel, "fast-queue", 1)
+        assert time.monotonic() - started < 10
+    assert [body for *_, body in amqp_take(channel, "cold-queue", 2)] == [b"before", b"during"]
+    with Mqtt(node) as mqtt:
+        assert not mqtt.publish("a", b"after").is_failure
+
+
 def restart() -> None:
     client = node.client()
     producer = client.create_producer("restarted", send_timeout_millis=0)
@@ -100,4 +153,4 @@ if __name__ == "__main__":
     node.http("PUT", f"{TOPICS}/disk")
     node.http("POST", f"{TOPICS}/disk/storageClass", "disk")
     clients = Clients(node.ports["kafka"])
-    run_checks([publishing, restart, lost_objects], [node])
+    run_checks([publishing, kafka_loads, service_loads, restart, lost_objects], [node])

@@ -124,7 +124,7 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     // A disk that nears full makes the region offload, and publishing continues.
     busy("offload/filling_disk.py", 30),
     // While the store is down, only its topics wait.
-    waiting("offload/object_class_outage.py", 60),
+    waiting("offload/object_class_outage.py", 100),
     // Lost journal objects are reported, and can be restored or given up.
     waiting("offload/object_class_loss.py", 30),
     // Changes of class, and a killed or paused owner, lose nothing.

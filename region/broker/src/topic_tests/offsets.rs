@@ -19,7 +19,7 @@ use wire::payload::BatchBuilder;
 use wire::pulsar::{MessageMetadata, SingleMessageMetadata};
 use wire::stored::StoredHead;
 
-const API: u64 = 50;
+pub(super) const API: u64 = 50;
 const SECOND: Duration = Duration::from_secs(1);
 const DAY: Duration = Duration::from_secs(86_400);
 
@@ -36,16 +36,21 @@ pub(super) fn open_as(broker: &mut TestBroker, credentials: Credentials) {
     assert_eq!(request(broker, ClientRequest::Authenticate(Box::new(credentials))), [ClientEvent::Connected]);
 }
 
-fn offsets_request(topic: &str, query: OffsetQuery, create: bool) -> ClientRequest {
+pub(super) fn offsets_request(topic: &str, query: OffsetQuery, create: bool) -> ClientRequest {
     ClientRequest::Offsets(Box::new(OffsetsRequest { request_id: 3, topic: topic.to_owned(), query, create }))
 }
 
-fn outcome(events: &[ClientEvent]) -> Result<Offsets, ErrorCode> {
+pub(super) fn outcome(events: &[ClientEvent]) -> Result<Offsets, ErrorCode> {
     let [ClientEvent::Offsets(response)] = events else { panic!("{events:?}") };
     response.outcome.clone().map_err(|(code, _)| code)
 }
 
-fn ask(broker: &mut TestBroker, topic: &str, query: OffsetQuery, create: bool) -> Result<Offsets, ErrorCode> {
+pub(super) fn ask(
+    broker: &mut TestBroker,
+    topic: &str,
+    query: OffsetQuery,
+    create: bool,
+) -> Result<Offsets, ErrorCode> {
     outcome(&request(broker, offsets_request(topic, query, create)))
 }
 

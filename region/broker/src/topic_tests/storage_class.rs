@@ -1,9 +1,13 @@
 //! Tests of the storage class `object`, with a bookie in place of the journal.
 
 use super::offload_policies::with_store;
+use super::offsets::{API, ask, offsets_request, open_as, outcome, request};
 use crate::fixture::clients::named;
-use crate::fixture::{TestBroker, options};
+use crate::fixture::{TOPIC, TestBroker, options};
 use api::admin_command::TopicOp;
+use api::event::{ClientEvent, ErrorCode};
+use api::offsets::OffsetQuery;
+use api::request::{ClientRequest, CreateProducer, Credentials};
 use base::TopicName;
 use context::BrokerOptions;
 use serde_json::json;
@@ -144,4 +148,54 @@ fn a_topic_that_waits_for_its_last_ledger_on_the_disks_does_not_stall_the_class(
     publish_mebibytes(&mut broker, 1, 3);
     broker.advance(11 * SECOND);
     assert_eq!(broker.broker.limits.journal.stalled_topics(), 0);
+}
+
+/// A restarted broker whose topic has five messages, and a client without a wire protocol.
+fn restarted(class: StorageClass) -> TestBroker {
+    let mut broker = fixture(with_store());
+    broker.release_storage();
+    set_class(&mut broker, class);
+    (0..5).for_each(|sequence| broker.publish(1, sequence, "x"));
+    broker.restart();
+    open_as(&mut broker, Credentials::default());
+    broker
+}
+
+fn assert_times_out(broker: &mut TestBroker, query: OffsetQuery, seconds: u32) {
+    assert!(request(broker, offsets_request(TOPIC, query, false)).is_empty());
+    broker.advance((seconds - 1) * SECOND);
+    assert!(!broker.events.contains_key(&API));
+    broker.advance(SECOND);
+    assert_eq!(outcome(&broker.events.remove(&API).unwrap()).err(), Some(ErrorCode::NotReady));
+    assert_eq!(ask(broker, TOPIC, query, false).err(), Some(ErrorCode::NotReady), "a retry does not wait");
+}
+
+#[test]
+fn only_pulsar_clients_keep_waiting_for_a_slow_load() {
+    for (class, seconds) in [(StorageClass::Object, 3), (StorageClass::Disk, 10)] {
+        let mut broker = restarted(class);
+        broker.hold_storage = true;
+        broker.connect(1);
+        broker.produce(1, named(1, "p"));
+        assert_times_out(&mut broker, OffsetQuery::Bounds, seconds);
+        let create = CreateProducer { topic: TOPIC.to_owned(), ..CreateProducer::default() };
+        let events = request(&mut broker, ClientRequest::CreateProducer(Box::new(create)));
+        assert!(matches!(events[..], [ClientEvent::Rejected { code: ErrorCode::NotReady, .. }]), "{events:?}");
+        assert!(broker.lines(1).is_empty());
+        broker.release_storage();
+        broker.advance(2 * SECOND);
+        assert_eq!(ask(&mut broker, TOPIC, OffsetQuery::Bounds, false).unwrap().bounds.end, 5);
+    }
+}
+
+#[test]
+fn a_fetch_stops_waiting_for_the_position_of_its_offset() {
+    let mut broker = restarted(StorageClass::Object);
+    ask(&mut broker, TOPIC, OffsetQuery::Bounds, false).unwrap();
+    broker.broker.topics.bound_caches(0);
+    broker.hold_journal = true;
+    assert_times_out(&mut broker, OffsetQuery::Offset(2), 3);
+    ask(&mut broker, TOPIC, OffsetQuery::Offset(5), false).unwrap();
+    broker.release_storage();
+    ask(&mut broker, TOPIC, OffsetQuery::Offset(2), false).unwrap();
 }

@@ -18,6 +18,8 @@ use std::time::Duration;
 
 /// A topic without a receipt for this long is stalled. Clients time out after 30 s without learning the cause.
 pub const STALL_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long a request that delays its connection waits for reads of the store.
+pub const STORE_WAIT_MAX: Duration = Duration::from_secs(3);
 /// The memory of an entry in flight, besides its data.
 pub const ENTRY_OVERHEAD_BYTES: u64 = 512;
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);

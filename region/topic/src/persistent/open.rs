@@ -22,6 +22,7 @@ use crate::subscriptions::creation::make_subscription;
 use crate::{Topic, TopicEnv};
 use api::client::Durability;
 use api::event::ErrorCode;
+use api::offsets::SLOW_STORAGE;
 use base::{OwnerId, RequestId, Rng, SubscriptionName, TopicName};
 use context::work::{STEP_UNITS_MAX, SUBSCRIPTIONS_PER_STEP};
 use managed::{Cursor, CursorId, SetName};
@@ -63,6 +64,27 @@ impl Topic {
             admin: Admin::default(),
             loading: None,
             has_spare_capacity: false,
+        }
+    }
+
+    pub fn is_loading(&self) -> bool {
+        matches!(self.path.log.phase(), Phase::Opening(_))
+    }
+
+    /// Whether a waiting call delays the other topics of its connection.
+    pub fn delays_connections(&self, env: &TopicEnv<'_>) -> bool {
+        !self.path.log.name().is_system() && self.clients.waiters.iter().any(|call| call.delays_connection(env.out))
+    }
+
+    /// Fails those calls with a retriable error.
+    pub fn release_connections(&mut self, env: &mut TopicEnv<'_>) {
+        let reason = format!("topic {} is still loading: {SLOW_STORAGE}", self.path.log.name());
+        for call in std::mem::take(&mut self.clients.waiters) {
+            if call.delays_connection(env.out) {
+                call.reject(ErrorCode::NotReady, &reason, env.out);
+            } else {
+                self.clients.waiters.push(call);
+            }
         }
     }
 
