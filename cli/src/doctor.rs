@@ -19,6 +19,7 @@ use client::runtime::block_on;
 use parity::pluralize;
 use serde_json::{Value, json};
 use server::preflight::StoreReport;
+use std::collections::BTreeSet;
 use target::{Target, TargetArgs};
 use term::format::OutputArgs;
 
@@ -101,8 +102,24 @@ fn certificate(name: &str, location: &str, ends_s: u64, now_s: u64) -> Finding {
     }
 }
 
+/// A warning for each setting in which the nodes' stores differ.
+fn store_differences(stores: &[&StoreReport]) -> Vec<Finding> {
+    let buckets: BTreeSet<_> = stores.iter().map(|store| store.bucket.clone()).collect();
+    let prefixes: BTreeSet<_> =
+        stores.iter().filter_map(|store| Some(format!("'{}'", store.prefix.as_ref()?))).collect();
+    let warning = |(setting, values): (&str, BTreeSet<String>)| {
+        let cause = format!("the nodes offload to different {setting}: {}", Vec::from_iter(values).join(", "));
+        Level::Warning.of("offload", cause).remedy("give all nodes the same [offload] settings")
+    };
+    [("buckets", buckets), ("prefixes", prefixes)]
+        .into_iter()
+        .filter(|(_, values)| values.len() > 1)
+        .map(warning)
+        .collect()
+}
+
 /// `location` says where the check ran. The errors already include remedies.
-fn offload_store(location: &str, StoreReport { bucket, passed, errors }: &StoreReport) -> Vec<Finding> {
+fn offload_store(location: &str, StoreReport { bucket, passed, errors, .. }: &StoreReport) -> Vec<Finding> {
     match &errors[..] {
         [] => vec![Level::Ok.of("offload", format!("bucket {bucket}{location} passed: {}", passed.join(", ")))],
         _ => errors

@@ -377,11 +377,8 @@ fn stores(facts: &Facts) -> Vec<Finding> {
         found
             .push(Problem.of("offload", cause).remedy("restore access to the object store; they resume by themselves"));
     }
-    let buckets = reports(facts).filter_map(|(_, report)| Some(report.store.as_ref().ok()?.as_ref()?.bucket.as_str()));
-    if let several @ [_, _, ..] = &Vec::from_iter(buckets.collect::<BTreeSet<_>>())[..] {
-        let cause = format!("the nodes offload to different buckets: {}", several.join(", "));
-        found.push(Warning.of("offload", cause).remedy("give all nodes the same [offload] settings"));
-    }
+    let stores: Vec<_> = reports(facts).filter_map(|(_, report)| report.store.as_ref().ok()?.as_ref()).collect();
+    found.extend(super::store_differences(&stores));
     found
 }
 
@@ -447,8 +444,9 @@ mod tests {
     #[rustfmt::skip]
     fn each_fault_of_a_region_has_its_findings_and_no_others() {
         type Row = (fn(&mut Facts), &'static [(Level, &'static str)], &'static str);
-        let rows: [Row; 29] = [
+        let rows: [Row; 30] = [
             (|_| (), &[], ""),
+            (|f| (1..=2).for_each(|id| of(f, id).store = Ok(Some(server::preflight::StoreReport { prefix: Some(id.to_string()), ..Default::default() }))), &[(Warning, "offload")], "prefixes: '1', '2'"),
             (|f| drop(f.reports.remove(&3)), &[(Problem, "nodes"), (Warning, "quorum")], "remove-node 3"),
             (|f| f.reports.extend([2, 3].map(|id| (id, Err("refused".into())))), &[(Problem, "nodes"), (Problem, "nodes"), (Problem, "quorum")], "not a majority"),
             (|f| f.status.nodes[0].metadata = "voter".into(), &[(Problem, "quorum"), (Note, "repair")], "none of them leads"),

@@ -106,6 +106,8 @@ pub struct BrokerContext {
     bookie_full: bool,
     /// A disk of the region is nearly full, so offload thresholds and lags do not apply.
     pub offloads_early: bool,
+    /// Of the default bucket, if that is a directory.
+    pub(crate) store_marker: Option<offload::DirectoryMarker>,
 }
 
 /// Membership of the region's metadata Raft group.
@@ -194,6 +196,7 @@ impl BrokerContext {
             log_full: false,
             bookie_full: false,
             offloads_early: false,
+            store_marker: None,
         }
     }
 

@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Bytes published on one connection and not yet durable before its socket is no longer read.
 pub const PENDING_BYTES_CONN_MAX: u64 = 16 * 1024 * 1024;
 /// Half of what one log accepts.
-const JOURNAL_WINDOW_MAX: u64 = 128 << 20;
+pub const JOURNAL_WINDOW_MAX: u64 = 128 << 20;
 
 /// Durable messages of one connection that may wait for other regions before its socket is paused.
 const RECEIPTS_CONN_MAX: u64 = 50_000;

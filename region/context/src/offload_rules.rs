@@ -57,7 +57,23 @@ pub fn check_object_class(core: &BrokerContext) -> Result<(), String> {
             ));
         }
     }
+    // A marker that no other node has looked for yet is no reason to refuse: writes wait for its confirmation.
+    let is_alone = || core.cluster.view().is_some_and(|view| view.nodes().count() == 1);
+    let unconfirmed = core.store_marker.as_ref().filter(|marker| core.options.shared && !marker.is_shared);
+    if unconfirmed.is_some_and(|marker| marker.is_missing_elsewhere || is_alone()) {
+        return Err(format!(
+            "the storage class object needs a shared store, and only one node of region {region} sees the directory of [offload] \
+             bucket: mount the same network file system at that path on all nodes"
+        ));
+    }
     Ok(())
+}
+
+/// Applies a change of a directory's metadata record.
+pub fn apply_marker(core: &mut BrokerContext, directory: &str, value: Option<&[u8]>) {
+    if core.options.offload.as_ref().is_some_and(|options| options.bucket == directory) {
+        core.store_marker = value.and_then(|value| serde_json::from_slice(value).ok());
+    }
 }
 
 /// The rule for a topic of this namespace. While a disk of the region is nearly full, no threshold or lag applies.

@@ -45,6 +45,8 @@ const BLOCKING_THREADS_MAX: usize = 192;
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct StoreReport {
     pub bucket: String,
+    /// `None` from an older version, or if the node does not run with a store.
+    pub prefix: Option<String>,
     /// The operations that succeeded.
     pub passed: Vec<String>,
     /// For each one that failed, a message with the remedy.
@@ -55,7 +57,7 @@ impl StoreReport {
     fn new(bucket: String, checks: Vec<Check>) -> Self {
         let passed =
             checks.iter().filter(|check| check.error.is_none()).map(|check| check.operation.to_owned()).collect();
-        Self { bucket, passed, errors: checks.into_iter().filter_map(|check| check.error).collect() }
+        Self { bucket, prefix: None, passed, errors: checks.into_iter().filter_map(|check| check.error).collect() }
     }
 }
 
@@ -91,6 +93,7 @@ struct NodeStore {
     markers: Option<Markers>,
     copies: Copies,
     bucket: String,
+    prefix: String,
     probe_directory: String,
     logged: Mutex<Option<Instant>>,
 }
@@ -179,7 +182,7 @@ impl StoreHandle {
     pub(crate) async fn check(&self) -> Option<StoreReport> {
         let Some(store) = self.store.clone() else {
             let bucket = first_location(&self.meta).await.ok()??.upload.bucket;
-            return Some(StoreReport { errors: vec![unreadable(&bucket)], bucket, passed: Vec::new() });
+            return Some(StoreReport { errors: vec![unreadable(&bucket)], bucket, ..StoreReport::default() });
         };
         let (reply, report) = oneshot::channel();
         let meta = self.meta.clone();
@@ -204,9 +207,18 @@ impl NodeStore {
         copies: Copies,
     ) -> Result<Self, BootError> {
         let probe_directory = probe_directory(&config, region);
+        let prefix = config.options.prefix.trim_matches('/').to_owned();
         let executor = Executor::open(Store::new(config.service), &config.cache).await;
         let executor = executor.map_err(io_error("create the cache of tiered storage"))?;
-        Ok(Self { executor, markers, copies, bucket: config.options.bucket, probe_directory, logged: Mutex::default() })
+        Ok(Self {
+            executor,
+            markers,
+            copies,
+            bucket: config.options.bucket,
+            prefix,
+            probe_directory,
+            logged: Mutex::default(),
+        })
     }
 
     async fn execute(&self, request: StoreRequest) -> StoreResult {
@@ -238,7 +250,7 @@ impl NodeStore {
         if checks.iter().all(|check| check.error.is_none()) {
             checks.extend(storage_io::tiered::check(self.executor.store(), &self.bucket, &self.probe_directory).await);
         }
-        StoreReport::new(self.bucket.clone(), checks)
+        StoreReport { prefix: Some(self.prefix.clone()), ..StoreReport::new(self.bucket.clone(), checks) }
     }
 
     /// The problem and its remedy, if a copy of the region has used the store.

@@ -11,6 +11,7 @@
 //! | `journals/runs/NODE/UPLOAD` | [`crate::journal::RunRecord`] | from the commit of a flush or a merge until the run is merged |
 //! | `journals/fences/NODE` | empty; every recovery changes its version | at least while the journal has runs |
 //! | `refs/UPLOAD/0` | empty | as long as a run holds this upload |
+//! | `directories/PATH` | [`crate::DirectoryMarker`] | from the first use of a directory as a bucket |
 //! | `owner` | [`crate::OwnerStamp`] | from the region's first start with a store |
 
 use crate::Upload;
@@ -22,6 +23,7 @@ pub const PENDING: &str = "/offload/pending/";
 pub const LOCATIONS: &str = "/offload/ledgers/";
 pub const DELETED: &str = "/offload/deleted/";
 pub const GARBAGE: &str = "/offload/garbage/";
+pub const DIRECTORIES: &str = "/offload/directories/";
 pub const OWNER: &str = "/offload/owner";
 pub const FENCES: &str = "/offload/journals/fences/";
 pub const RUNS: &str = "/offload/journals/runs/";

@@ -8,10 +8,12 @@
 pub mod format;
 pub mod journal;
 pub mod keys;
+mod marker;
 mod memory;
 mod record;
 mod request;
 
+pub use marker::DirectoryMarker;
 pub use memory::MemoryStore;
 pub use record::{
     Destination, Extent, LedgerDescription, Location, OwnerStamp, PendingUpload, TopicDescription, Upload,

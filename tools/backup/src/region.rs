@@ -172,11 +172,9 @@ impl Region {
         Ok(DEFAULTS.iter().filter_map(|name| Some(((*name).to_owned(), text(all.get(name)?)))).collect())
     }
 
-    /// False also if the caller may not read the region's settings.
+    /// Uses a route that every role may read.
     pub(super) async fn lacks_object_class(&self) -> Result<bool, Failure> {
-        let response = self.api.request("GET", "/admin/v2/brokers/configuration/runtime", None).await?;
-        Ok(response.is_success()
-            && !response.json()["storageClasses"].as_str().is_some_and(|all| all.contains("object")))
+        Ok(self.api.find("/admin/v2/meridian/console/caller").await?["hasObjectClass"] != true)
     }
 
     pub(super) async fn deduplicates(&self, topic: &TopicName) -> Result<bool, Failure> {

@@ -103,6 +103,8 @@ def check_not_shared(folder, stack):
     topic.publish(30)
     topic.await_error("no other node sees directory")
     assert topic.tiers() == "ol"
+    policy = "/admin/v2/namespaces/public/default/storageClass"
+    assert all("needs a shared store" in str(node.ask("POST", policy, "object")) for node in cluster.nodes)
     shared = machines.directories[creator.index] / "cold"
     for index, directory in enumerate(machines.directories):
         if index != creator.index:
@@ -111,6 +113,8 @@ def check_not_shared(folder, stack):
             (directory / "cold").symlink_to(shared)
     topic.await_tiers("r")
     assert diagnose(creator)[0] == {"ok"}
+    for name in ("object", "disk"):
+        creator.http("POST", policy, name)
     creator.kill()
     topic.check()
 

@@ -33,6 +33,7 @@ pub(crate) fn caller(context: &Context<'_>, call: Call) -> Next {
         "version": env!("CARGO_PKG_VERSION"),
         "role": core.authenticator.is_enabled().then_some(role),
         "isOperator": is_operator,
+        "hasObjectClass": context::offload_rules::check_object_class(core).is_ok(),
         "tenants": tenants.map(|(name, _)| name).collect::<Vec<_>>(),
         "namespaces": namespaces.map(|(name, _)| name).collect::<Vec<_>>(),
     }))))

@@ -26,6 +26,7 @@ impl Broker {
         prefixes.push(keys::PLACEMENT);
         prefixes.push(keys::USAGE);
         prefixes.push(keys::DELETED_TABLE_FILES);
+        prefixes.push(offload::keys::DIRECTORIES);
         prefixes.extend(membership::VIEW_PREFIXES);
         prefixes
     }
@@ -213,6 +214,8 @@ impl Broker {
             }
         } else if key.starts_with(keys::DELETED_TABLE_FILES) {
             router.core.deleted_tables.apply(event);
+        } else if let Some(directory) = key.strip_prefix(offload::keys::DIRECTORIES) {
+            context::offload_rules::apply_marker(router.core, directory, event.value.as_deref());
         } else if key.starts_with(keys::USAGE) {
             if let Some(tenant) = router.core.usage.apply(event) {
                 storage_quota::apply(&tenant, router);

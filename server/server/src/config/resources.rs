@@ -8,7 +8,7 @@ use super::{ConfigError, ServerConfig};
 use base::SHARDS_MAX;
 use bookie::BookieOptions;
 use context::BrokerOptions;
-use context::ingress::PENDING_BYTES_CONN_MAX;
+use context::ingress::{JOURNAL_WINDOW_MAX, PENDING_BYTES_CONN_MAX};
 use net::peer::PeerLimits;
 use std::fmt;
 use storage_io::disk::DiskOptions;
@@ -225,31 +225,37 @@ impl ServerConfig {
             }
         }
         let is_default = ResourcesConfig { shards: given.shards.or(Some(1)), ..*given } == ResourcesConfig::default();
-        match self.memory_shortage() {
+        // The window of the storage class `object` only causes a warning, because a node with a store may never use it.
+        match self.memory_shortage(0) {
             Some(rule) if !is_default => Err(ConfigError::new("[resources]", rule)),
             _ => Ok(()), // I2
         }
     }
 
     /// The budgets that ordinary traffic fills must leave room for topics, connections and metadata.
-    fn memory_shortage(&self) -> Option<String> {
+    fn memory_shortage(&self, journal_bytes: u64) -> Option<String> {
         let resources = self.resources();
         let offload = self.offload.driver.as_ref().map_or(0, |_| self.offload.cache.memory_bytes);
         let [entries, blocks, publishes, offload] =
             [resources.needed_cache_bytes, resources.block_cache_bytes, resources.publish_buffer_bytes, offload]
                 .map(|bytes| bytes / MIB);
         let limit = resources.memory_limit_bytes / MIB;
-        (entries + blocks + publishes + offload > limit * 2 / 3).then(|| {
+        let journal = journal_bytes / MIB;
+        (entries + blocks + publishes + offload + journal > limit * 2 / 3).then(|| {
+            let class =
+                if journal > 0 { format!(", plus {journal} MiB with the storage class object") } else { String::new() };
             format!(
                 "the entry cache ({entries} MiB), block cache ({blocks} MiB), offload cache ({offload} MiB) and \
-                 publish buffer ({publishes} MiB) take more than two thirds of the memory limit of {limit} MiB: \
+                 publish buffer ({publishes} MiB{class}) take more than two thirds of the memory limit of {limit} MiB: \
                  lower them or --shards, or raise --memory-limit"
             )
         })
     }
 
     pub(super) fn resource_warnings(&self) -> impl Iterator<Item = String> {
-        let Resources { shards, cores, memory_limit_bytes, .. } = self.resources();
+        let Resources { shards, cores, memory_limit_bytes, publish_buffer_bytes, .. } = self.resources();
+        let window = publish_buffer_bytes.min(JOURNAL_WINDOW_MAX * shards as u64);
+        let journal_bytes = if self.offload.driver.is_some() { window } else { 0 };
         let shards = (shards > cores).then(|| {
             format!("there are more shards ({shards}) than cores ({cores}), so they delay each other: lower --shards")
         });
@@ -259,7 +265,7 @@ impl ServerConfig {
                 "--memory-limit exceeds the {limit} MiB of this machine or its cgroup, which apply instead: lower it"
             )
         });
-        [shards, lowered, self.memory_shortage()].into_iter().flatten()
+        [shards, lowered, self.memory_shortage(journal_bytes)].into_iter().flatten()
     }
 }
 

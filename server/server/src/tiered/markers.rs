@@ -12,8 +12,9 @@ use base::NodeId;
 use meta::MetaHandle;
 use meta_api::{Compare, MetaRequest, MetaResponse, Versioned, Write};
 use offload::format::to_json;
-use offload::{ReadRequest, SearchRequest, StoreError, StoreErrorKind, StoreRequest, StoreResult};
-use serde::{Deserialize, Serialize};
+use offload::{
+    DirectoryMarker as Marker, ReadRequest, SearchRequest, StoreError, StoreErrorKind, StoreRequest, StoreResult,
+};
 use std::collections::BTreeSet;
 use std::hash::{BuildHasher, RandomState};
 use std::io;
@@ -21,17 +22,9 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 /// Followed by the directory's path.
-const KEY_PREFIX: &str = "/offload/directories/";
+const KEY_PREFIX: &str = offload::keys::DIRECTORIES;
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 const FILE_TIMEOUT: Duration = Duration::from_secs(20);
-
-#[derive(Serialize, Deserialize)]
-struct Marker {
-    name: String,
-    creator: Option<NodeId>,
-    /// Another node has seen it.
-    is_shared: bool,
-}
 
 pub(super) struct Markers {
     meta: MetaHandle,
@@ -96,7 +89,7 @@ impl Markers {
                 "cannot write to directory {bucket}: {error}: give this node's user access to it"
             ))
         })?;
-        let marker = Marker { name, creator: self.member, is_shared: false };
+        let marker = Marker { name, creator: self.member, is_shared: false, is_missing_elsewhere: false };
         if let MetaResponse::Conflict { .. } = self.put(bucket, &marker, None).await {
             // Another node was first. A marker that stays behind does no harm.
             let _ = run_on(&path, |path| std::fs::remove_dir(path)).await;
@@ -156,13 +149,14 @@ impl Markers {
         let path = Path::new(bucket).join(&marker.name);
         // Without a time limit, so that a hung file system holds only one thread.
         let own = path.clone();
-        let found = task::run_blocking(move || std::fs::metadata(own)).await;
-        found.transpose().map_err(|error| not_mounted(bucket, &path, &error))?;
-        if !marker.is_shared && self.member.is_some() && marker.creator != self.member {
+        let found = task::run_blocking(move || std::fs::metadata(own)).await.transpose();
+        let is_change = !marker.is_shared && (found.is_ok() || !marker.is_missing_elsewhere);
+        if is_change && self.member.is_some() && marker.creator != self.member {
+            let marker = Marker { is_shared: found.is_ok(), is_missing_elsewhere: found.is_err(), ..marker };
             // If this fails, the next round repeats it.
-            self.put(bucket, &Marker { is_shared: true, ..marker }, Some(stored.version)).await;
+            self.put(bucket, &marker, Some(stored.version)).await;
         }
-        Ok(())
+        found.map(drop).map_err(|error| not_mounted(bucket, &path, &error))
     }
 
     async fn put(&self, bucket: &str, marker: &Marker, version: Option<u64>) -> MetaResponse {

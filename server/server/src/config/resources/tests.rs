@@ -73,6 +73,7 @@ fn doubtful_settings_start_with_a_warning() {
         (32, "", "more than two thirds"),
         (1024, "offload.driver=S3 offload.cache_memory_bytes=900000000", "offload cache (858 MiB)"),
         (1024, "memory_limit_bytes=1T", "exceeds the 1024 MiB"),
+        (1024, "offload.driver=S3 offload.cache_memory_bytes=300000000 publish_buffer_bytes=100M", "plus 100 MiB"),
         (1024, "shards=3", "more shards (3) than cores (2)"),
     ] {
         let warnings = config(2, mebibytes, given).unwrap().warnings();
