@@ -181,7 +181,7 @@ impl AnyTopic<'_> {
         match self {
             Self::Persistent(topic) => {
                 let mut report = topic.path.subs.named(name)?.consumer_stats(key, topic.path.log.ledger(), now)?;
-                report.backlog += topic.pending_mqtt_backlog(name);
+                report.backlog += topic.path.pending_mqtt_backlog(name);
                 Some(report)
             }
             Self::NonPersistent(topic) => topic.subs.get(name)?.consumer_stats(key, now),

@@ -25,6 +25,7 @@ use link::cursors::{AckSync, ControlFrame, is_position_frame};
 use std::collections::BTreeMap;
 use subscription::env::{Env, SubId};
 use subscription::{MoveReply, Subscription};
+use tenancy::service::{Shard, is_mqtt_log};
 
 /// The four components that messages pass through.
 pub struct DataPath {
@@ -220,5 +221,16 @@ impl DataPath {
             self.request_replication(routed.id, env);
             self.replication.replicated.merge_ack_sync(routed, attempt, &mut self.log, &mut self.subs, env);
         }
+    }
+
+    /// Pending entries that an MQTT shard counts as its backlog. Their publisher no longer waits for them, so a resent QoS 2
+    /// message would otherwise pass the shard's barrier before its first copy is stored.
+    pub(crate) fn pending_mqtt_backlog(&self, subscription: &SubscriptionName) -> u64 {
+        let (log, publishing) = (&self.log, &self.publishing);
+        let is_shard = is_mqtt_log(log.name()) && Shard::is_subscription(subscription.as_str());
+        if !is_shard {
+            return 0;
+        }
+        publishing.queue.count_through_abandoned(|key| publishing.producers.contains(key))
     }
 }

@@ -12,6 +12,7 @@ from offload.stores import Directory
 from offload.tiered import toml
 from region import Region, drain, run, until
 from services.fixtures import Mqtt, Server, amqp_channel, amqp_take
+from tokens import Keys
 from workload import prepare
 
 POLICY, TOPICS = "/admin/v2/namespaces/public/default/storageClass", "/admin/v2/persistent/public/default"
@@ -132,6 +133,21 @@ def restore_without_a_store() -> None:
         target.kill()
 
 
+def login(keys: Keys, role: str) -> list[str]:
+    return ["--auth-plugin=token", f"--auth-params=token:{keys.token(role)}"]
+
+
+def restore_by_a_tenant_admin() -> None:
+    keys = Keys(str(folder), "secret")
+    target = Server(str(folder), "secured", f"--config={keys.config(folder / 'auth.toml')}", protocols=())
+    try:
+        cli(target, "admin", "tenants", "update", "public", "--admin-roles=owner", *login(keys, "admin"))
+        words = ("restore", "--from", str(folder / "backup"), "--only=persistent://public/default/pulsar")
+        assert "restored to the disks" in cli(target, *words, *login(keys, "owner"))
+    finally:
+        target.kill()
+
+
 def restore_with_encryption() -> None:
     own, key = Directory(folder / "encrypted"), folder / "master.key"
     assert run("master-key", "create", "--out", str(key))[0] == 0
@@ -158,5 +174,6 @@ if __name__ == "__main__":
     node = start(folder, store)
     prepare(node)
     clients = Clients(node.ports["kafka"])
-    checks = [settings, protocols, transactions, compaction, restore_without_a_store, restore_with_encryption, deletion]
+    checks = [settings, protocols, transactions, compaction, restore_without_a_store, restore_by_a_tenant_admin]
+    checks += [restore_with_encryption, deletion]
     run_checks(checks, [node])

@@ -15,7 +15,8 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 use tenancy::{StorageClass, keys};
 use wire::bookie::BookieRequest;
-use wire::pulsar::CommandProducer;
+use wire::pulsar::base_command::Command;
+use wire::pulsar::{CommandConsumerStats, CommandProducer, CommandSubscribe};
 
 const SECOND: Duration = Duration::from_secs(1);
 const OTHER: &str = "persistent://acme/orders/other";
@@ -198,4 +199,33 @@ fn a_fetch_stops_waiting_for_the_position_of_its_offset() {
     ask(&mut broker, TOPIC, OffsetQuery::Offset(5), false).unwrap();
     broker.release_storage();
     ask(&mut broker, TOPIC, OffsetQuery::Offset(2), false).unwrap();
+}
+
+fn backlog(broker: &mut TestBroker, conn: u64) -> u64 {
+    broker.send_command(conn, CommandConsumerStats { consumer_id: 1, request_id: 9 });
+    let received = broker.take_commands(conn);
+    let Some(Command::ConsumerStatsResponse(stats)) = received.last() else { panic!("{received:?}") };
+    stats.msg_backlog()
+}
+
+#[test]
+fn an_mqtt_shard_counts_the_pending_messages_of_a_former_host_in_both_classes() {
+    const MQTT: &str = "persistent://acme/orders/mqtt";
+    for class in [StorageClass::Disk, StorageClass::Object] {
+        let mut broker = TestBroker::new(with_store(), |_| ());
+        set_class(&mut broker, class);
+        (1..=3).for_each(|conn| broker.connect(conn));
+        broker.produce(1, CommandProducer { topic: MQTT.to_owned(), ..named(1, "p") });
+        for (conn, name) in [(2, "mqtt"), (3, "other")] {
+            let (topic, subscription) = (MQTT.to_owned(), name.to_owned());
+            broker.subscribe(conn, CommandSubscribe { topic, subscription, ..CommandSubscribe::default() });
+        }
+        broker.hold_storage = true;
+        broker.publish(1, 0, "x");
+        assert_eq!(backlog(&mut broker, 2), 0, "its publisher still waits for it");
+        broker.close(1);
+        assert_eq!([2, 3].map(|conn| backlog(&mut broker, conn)), [1, 0], "{class:?}");
+        broker.release_storage();
+        assert_eq!([2, 3].map(|conn| backlog(&mut broker, conn)), [1, 1]);
+    }
 }

@@ -9,9 +9,7 @@ use crate::call::TopicCall;
 use crate::log::Phase;
 use crate::{Topic, TopicEnv};
 use api::admin_command::{Force, TopicOp};
-use base::SubscriptionName;
 use std::time::Duration;
-use tenancy::service::{Shard, is_mqtt_log};
 
 /// How long a closing topic waits for a write, beyond the flush interval. The other topics of its bundle wait with it.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -27,17 +25,6 @@ impl Topic {
         } else if self.path.log.is_store_stalled(env) {
             self.refuse_producers(env);
         }
-    }
-
-    /// Pending entries that an MQTT shard counts as its backlog. Their publisher no longer waits for them, so a resent QoS 2
-    /// message would otherwise pass the shard's barrier before its first copy is stored.
-    pub(crate) fn pending_mqtt_backlog(&self, subscription: &SubscriptionName) -> u64 {
-        let (log, publishing) = (&self.path.log, &self.path.publishing);
-        let is_shard = is_mqtt_log(log.name()) && Shard::is_subscription(subscription.as_str());
-        if !is_shard || !(log.settings().is_object || log.has_journal_ledgers()) {
-            return 0;
-        }
-        publishing.queue.count_through_abandoned(|key| publishing.producers.contains(key))
     }
 
     /// Runs a waiting forced deletion of a topic that cannot replay its log, because a lost object has no replica to wait for.
