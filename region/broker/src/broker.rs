@@ -446,15 +446,6 @@ impl Broker {
         self.core.new_topics.holds_any(namespace.tenant(), |topic| topic.namespace() == namespace)
     }
 
-    /// Stores the under-replication stats of this node's auditor.
-    pub fn set_audit(&mut self, audit: membership::AuditStats) {
-        self.core.audit = audit;
-    }
-
-    pub fn set_offloader_stats(&mut self, stats: api::stats::OffloaderStats) {
-        self.core.offloader = stats;
-    }
-
     /// Starts a graceful shutdown by closing every topic; finished when [`Broker::is_idle`].
     pub fn begin_shutdown(&mut self, now: Now) {
         self.router(now).with_topics(|_| true, |topic, env| topic.begin_close(env));

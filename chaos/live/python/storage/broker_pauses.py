@@ -2,8 +2,8 @@
 
 Usage: broker_pauses.py DIRECTORY [ROUNDS]
 
-A producer's figure is the longest time from a send to its receipt, and a consumer's that from a send to its delivery. Clients have
-their default backoffs. The row "steady" shows the same without any change.
+A producer's figure is the longest time from a send to its receipt, and a consumer's that from a send to its delivery. Clients
+have their default backoffs. The row "steady" shows the same without any change.
 """
 
 import os

@@ -155,8 +155,6 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     timed("storage/node_roles.py", 100),
     // Producers and consumers of both storage classes miss nothing while brokers join and leave; prints their pauses.
     timed("storage/broker_pauses.py", 30),
-    // A member that missed the first role cannot return with an older version.
-    timed("storage/roles_rollback.py", 15),
     // MQTT sessions, AMQP queues, transactions and failovers while all brokers are replaced.
     timed("geo/drill_roles.py", 90),
     // Nodes join leave and are replaced while others are cut off frozen or killed.

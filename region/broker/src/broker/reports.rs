@@ -12,6 +12,15 @@ use tenancy::BundleRange;
 use wire::cluster::RateUsage;
 
 impl Broker {
+    /// Stores the under-replication stats of this node's auditor.
+    pub fn set_audit(&mut self, audit: membership::AuditStats) {
+        self.core.audit = audit;
+    }
+
+    pub fn set_offloader_stats(&mut self, stats: api::stats::OffloaderStats) {
+        self.core.offloader = stats;
+    }
+
     /// Broker-wide stats; computed without iterating over topics.
     pub fn stats(&self, now: Now) -> BrokerStats {
         BrokerStats {

@@ -267,6 +267,17 @@ mod tests {
     use meta_api::MetaState;
 
     #[test]
+    fn only_the_registration_of_an_older_version_is_checked() {
+        let is_checked = |key, newest_format| {
+            let value = NodeRecord { newest_format, ..NodeRecord::default() }.encode();
+            older_start(&MetaRequest::Txn { compare: Vec::new(), writes: vec![Write::Put { key, value }] }).is_some()
+        };
+        let formats = [None, Some(ROLES_FORMAT - 1), Some(ROLES_FORMAT)];
+        assert_eq!(formats.map(|format| is_checked(keys::node_key(NodeId(3)), format)), [true, true, false]);
+        assert!(!is_checked(keys::alive_key(NodeId(3)), None));
+    }
+
+    #[test]
     fn roles_and_older_versions_exclude_each_other_in_either_order() {
         let conflicts = |(role, newest_format), (member_role, member_format)| {
             let member = NodeRecord { role: member_role, newest_format: member_format, ..NodeRecord::default() };
