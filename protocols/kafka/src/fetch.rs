@@ -249,7 +249,7 @@ impl Fetcher {
             match finished {
                 Finished::Refreshed(id, refreshed) => {
                     if let Some(reader) = self.reader(id) {
-                        reader.handle_refreshed(now, refreshed);
+                        reader.handle_refreshed(now, refreshed, out);
                     }
                 }
                 Finished::Remote(spec, owner) => self.open_remote(spec, owner, out),

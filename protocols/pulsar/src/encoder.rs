@@ -17,11 +17,12 @@ use api::event::{
 use api::io::Outgoing;
 use api::protocol::ClientProfile;
 use base::Position;
-use bytes::{Bytes, BytesMut};
+use bytes::{Buf, Bytes, BytesMut};
 use wire::commands;
 use wire::commands::Listing;
-use wire::frame::encode_message_start;
+use wire::frame::{decode_command, encode_message_start};
 use wire::payload::ReplicatedBody;
+use wire::pulsar::base_command::Command;
 use wire::pulsar::{BaseCommand, CommandConsumerStatsResponse, FeatureFlags, ServerError};
 
 /// The challenge that requests new credentials. Java compares these bytes and treats any others as a step of a longer exchange.
@@ -245,6 +246,15 @@ pub(crate) fn message(delivery: Delivery<'_>, frames: &mut BytesMut) -> Outgoing
         }
     };
     Outgoing::Two(frames.split().freeze(), payload)
+}
+
+/// The consumer id and the message id in the header of a MESSAGE frame.
+pub fn delivered_entry(header: &Bytes) -> Option<(u64, Position)> {
+    let mut rest = header.get(size_of::<u32>()..)?;
+    let length = rest.try_get_u32().ok()? as usize;
+    let command = decode_command(&header.slice_ref(rest.get(..length)?)).ok()?;
+    let Command::Message(message) = command.command? else { return None };
+    Some((message.consumer_id, commands::position(&message.message_id)))
 }
 
 /// The first Pulsar protocol version that can redirect a producer or consumer to another region.

@@ -14,6 +14,8 @@ mod errors;
 mod scalable;
 mod transactions;
 
+pub use encoder::delivered_entry;
+
 use api::event::{ClientEvent, Delivery};
 use api::io::Outgoing;
 use api::protocol::{ClientProfile, Decoded, Receipt, WireProtocol};

@@ -50,6 +50,7 @@ mod topic_tests;
 mod topics;
 mod txn_routing;
 mod usage;
+mod zone_proxy;
 
 pub use crate::usage::reports::USAGE_KEY;
 pub use broker::Broker;

@@ -45,6 +45,8 @@ pub struct BrokerContext {
     pub bookies: Vec<NodeId>,
     /// The zone of each bookie.
     pub zones: Zones,
+    /// The nodes to which this one can proxy Pulsar clients. Empty without zone reads.
+    pub zone_peers: BTreeSet<NodeId>,
     /// How many nodes the region has, up or down.
     pub nodes: usize,
     /// Which bundles are ours.
@@ -151,6 +153,7 @@ impl BrokerContext {
             nodes: bookies.len(),
             bookies,
             zones: Zones::default(),
+            zone_peers: BTreeSet::new(),
             isolation: membership::Isolation::default(),
             cluster,
             audit: membership::AuditStats::default(),

@@ -31,6 +31,7 @@ pub mod tombstones;
 mod topic_quota;
 pub mod usage_view;
 pub mod work;
+pub mod zone_proxy;
 
 pub use broker_context::{BrokerContext, Members};
 pub use offloading::OffloadOptions;

@@ -81,7 +81,7 @@ impl Listeners {
     }
 
     /// Translates the addresses in an event. `is_tls` is set for a Pulsar client; others compare its URLs, and never connect to them.
-    pub(crate) fn translate(&self, name: &str, is_tls: Option<bool>, event: &mut ClientEvent) {
+    pub(crate) fn translate(&self, name: &str, is_tls: Option<bool>, is_proxied: bool, event: &mut ClientEvent) {
         match (event, is_tls) {
             _ if self.is_ordinary(name) => (),
             (ClientEvent::Lookup { outcome, .. }, Some(is_tls)) => {
@@ -91,6 +91,7 @@ impl Listeners {
                     return;
                 }
                 self.translate_lookup(name, owner);
+                owner.keep_address = is_proxied;
                 if !self.has(name) || if is_tls { &owner.urls.tls } else { &owner.urls.plain }.is_none() {
                     *outcome = Err((ErrorCode::NodeUnavailable, missing(name)));
                 }

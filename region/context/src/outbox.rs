@@ -276,7 +276,12 @@ impl Outbox {
     }
 
     /// Sends an event to a client; dropped if its connection is closed.
-    pub fn emit(&mut self, conn: ConnId, mut event: ClientEvent) {
+    pub fn emit(&mut self, conn: ConnId, event: ClientEvent) {
+        self.emit_proxied(conn, event, None);
+    }
+
+    /// Like [`Self::emit`]. A lookup tells a Pulsar client of this listener to connect through its service URL.
+    pub fn emit_proxied(&mut self, conn: ConnId, mut event: ClientEvent, listener: Option<&str>) {
         let Self { windows, effects, .. } = self;
         let Some(window) = windows.get_mut(&conn) else { return };
         if let Some(handover) = self.handover.as_mut().filter(|it| window.awaits_handovers && it.holds(&event)) {
@@ -284,7 +289,7 @@ impl Outbox {
         }
         if let Some(name) = window.listeners.as_mut().and_then(|choice| choice.take_for(&event)) {
             let is_tls = if let Protocol::Wire(_, client) = window.protocol { Some(client.tls) } else { None };
-            self.listeners.translate(&name, is_tls, &mut event);
+            self.listeners.translate(&name, is_tls, listener == Some(&*name), &mut event);
         }
         if effects.is_confirming() && event.needs_confirmation() {
             effects.unconfirmed().hold_connection(conn);

@@ -5,12 +5,14 @@
 //! outbound window until the client has consumed them, and requests are limited by credit. All sessions from one origin to one
 //! owner share a `link`. Between zones, `references` take the place of message bodies.
 //!
+//! A *tunnel* is a session that carries the frames of a Pulsar connection, including its handshake.
+//!
 //! **Invariants**
 //! - I1  a session's requests and events arrive in order and without gaps. After any loss the session ends on both nodes.
 //! - I2  every session that a protocol opens gets exactly one `RemoteEvent::Ended`, as its last event.
 //! - I3  no frame is sent to a node that has neither announced [`RELAY_VERSION`] nor sent one itself: an older node would close the
 //!   connection.
-//! - I4  credentials never leave the origin.
+//! - I4  credentials never leave the origin, except in a tunnel, whose client has addressed them to the owner.
 //!
 //! **Out of scope**  Finding the owner and reconnecting (the protocol), permissions and quotas (the owner's broker).
 //!
@@ -28,23 +30,26 @@ mod tests;
 
 pub(crate) use effect::RelayEffect;
 pub use effect::RelayOutput;
+pub(crate) use message::{is_tunnel, tunnel_of};
 pub(crate) use owner::is_relayed;
 pub(crate) use references::Reference;
 
-use api::client::ConsumerKey;
+use api::client::{ConnInfo, ConsumerKey};
 use api::io::{ClientEffect, ConnId};
 use api::remote::{AuthenticatedClient, RemoteEvent, RemoteId, RemoteInput};
 use base::{Effects, Mono, NodeId, Position};
 use broker::EntrySource;
 use bytes::Bytes;
 use link::{Frame, LinkKey, Links, Role};
+use message::ToOwner;
 use origin::OriginSessions;
 use owner::OwnerSessions;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use wire::frame::RawFrame;
 
 /// The version of the relay protocol, which nodes announce when they connect. Nodes without it announce 0.
 pub const RELAY_VERSION: u32 = 2;
-/// The first version with references, and with the requests and events of a Kafka fetch.
+/// The first version with references, tunnels, and the requests and events of a Kafka fetch.
 const ZONE_READS_VERSION: u32 = 2;
 
 /// The version that a node announces. Without zone reads it is an older one, so that other nodes send it no clients or references.
@@ -111,6 +116,38 @@ impl Relay {
         self.versions.get(&node.node()) >= Some(&ZONE_READS_VERSION)
     }
 
+    /// The connected nodes, or none while one of them lacks zone reads: a client's service URL may lead to that one.
+    pub(crate) fn zone_peers(&self) -> BTreeSet<NodeId> {
+        let nodes = self.versions.keys().map(|node| self.has_zone_reads(*node).then_some(*node));
+        nodes.collect::<Option<_>>().unwrap_or_default()
+    }
+
+    pub(crate) fn open_tunnel(
+        &mut self,
+        now: Mono,
+        conn: ConnId,
+        owner: NodeId,
+        mut info: ConnInfo,
+        fx: &mut Effects<RelayEffect>,
+    ) {
+        if !self.has_zone_reads(owner) {
+            return fx.push(RelayEffect::client(tunnel_of(conn), RemoteEvent::Ended(not_connected(owner)))); // I2, I3
+        }
+        let listener = info.listener.take().as_deref().map(str::to_owned);
+        self.links.connect(now, owner);
+        self.origin.open(tunnel_of(conn), owner, &ToOwner::OpenTunnel { info, listener }, &mut self.links, fx);
+    }
+
+    pub(crate) fn has_tunnel(&self, conn: ConnId) -> bool {
+        self.origin.has(tunnel_of(conn))
+    }
+
+    pub(crate) fn send_frames(&mut self, conn: ConnId, frames: Vec<RawFrame>, fx: &mut Effects<RelayEffect>) {
+        for frame in frames {
+            self.origin.send_request(tunnel_of(conn), &ToOwner::Frame(frame), &mut self.links, fx);
+        }
+    }
+
     /// `identify` returns the identity of a local connection.
     pub(crate) fn handle(
         &mut self,
@@ -124,7 +161,7 @@ impl Relay {
                 self.open(now, id, node, identify(id.conn), fx)
             }
             RelayInput::Client { id, input: RemoteInput::Request(request) } => {
-                self.origin.send_request(id, request, &mut self.links, fx);
+                self.origin.send_request(id, &ToOwner::Request(request), &mut self.links, fx);
             }
             RelayInput::Client { id, input: RemoteInput::Consumed(bytes) } => {
                 self.origin.record_consumed(id, bytes, &mut self.links, fx);
@@ -153,7 +190,7 @@ impl Relay {
             (_, Some(0)) => format!("node {} runs an older version without remote sessions", node.0), // I3
             (Some(client), Some(_)) => {
                 self.links.connect(now, node);
-                return self.origin.open(id, node, client, &mut self.links, fx);
+                return self.origin.open(id, node, &ToOwner::Open(Box::new(client)), &mut self.links, fx);
             }
         };
         fx.push(RelayEffect::client(id, RemoteEvent::Ended(reason))); // I2

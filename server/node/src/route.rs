@@ -17,6 +17,7 @@ mod peers;
 mod remote;
 mod shards;
 mod transit;
+mod tunnels;
 mod zone_reads;
 
 pub use io::{Input, Output};
@@ -192,7 +193,12 @@ impl Node {
     fn dispatch(&mut self, now: Now, input: Input, out: &mut Vec<Output>) {
         match input {
             Input::Shard { from, message } => shards::handle_message(self, now, from, message, out),
-            Input::Client(input) => self.handle_client(now, input),
+            Input::Client(input) => {
+                self.client_zones.record_input(&input, |name| self.broker.core().has_zone(name));
+                if let Some(input) = tunnels::forward(self, now, input, out) {
+                    self.handle_client(now, input);
+                }
+            }
             Input::Relay(input) => self.handle_relay(now, input),
             Input::Disk(input) => disks::handle(self, now, input, out),
             Input::Meta { id, response } => self.dispatch_meta(now, id, response),

@@ -156,7 +156,7 @@ impl Queue {
             stored = cipher.decrypt(reference.position.entry, &stored).ok()?;
         }
         // A slice would keep the whole block alive while a slow client holds one message.
-        let body = reference.matches(&stored.body).then(|| Bytes::copy_from_slice(&stored.body))?;
+        let body = Bytes::copy_from_slice(reference.find_in(&stored.body)?);
         Some((self.waiting.pop_front()?.1.id, body))
     }
 }

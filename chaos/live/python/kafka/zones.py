@@ -4,12 +4,15 @@ import base64
 import json
 import subprocess
 import sys
+import urllib.request
 from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
 from typing import Any
 
+import pulsar
 import websocket
+from cluster import QUIET as QUIET_LOGGER
 from cluster import Cluster
 from confluent_kafka import TopicPartition
 from confluent_kafka.admin import NewTopic
@@ -22,9 +25,11 @@ from offload.tiered import toml
 from region import free_ports, run, until
 
 ZONES, PARTITIONS = "abc", range(6)
-# The metric includes heartbeats and the commit of each flush, which do not grow with the batches.
-RECORD_BYTES, BATCH_RECORDS, ROUNDS = 1000, 128, 15
-ROUND_BYTES = len(PARTITIONS) * BATCH_RECORDS * RECORD_BYTES
+# A batch has at most 16 KiB, the default of Kafka's Java producer. A round has several for each partition.
+RECORD_BYTES, BATCH_BYTES, BATCH_RECORDS, ROUND_BATCHES, ROUNDS, LEDGER_ROUNDS = 1000, 16384, 16, 8, 8, 25
+ROUND_BYTES = len(PARTITIONS) * ROUND_BATCHES * BATCH_RECORDS * RECORD_BYTES
+# What one node's flush of the class `object` may send through Raft, whatever its size, with its share of merges and heartbeats.
+FLUSH_BYTES_MAX = 5000
 CROSSED, READ = "meridian_cross_zone_sent_bytes_total", "meridian_zone_read_bytes_total"
 TOPICS = "/admin/v2/persistent/public/default"
 QUIET = {"log_level": 2}
@@ -35,8 +40,8 @@ class ZonedCluster(Cluster):
 
     def config(self, index: int, ports: dict[str, int], founders: Any = None, join: Any = None) -> str:
         ports["kafka"], ports["zone_http"] = free_ports(2)
-        ports["zone_kafka"] = consecutive_ports(4)[0]
-        listener = f"a:kafka://127.0.0.1:{ports['zone_kafka']},a:http://127.0.0.1:{ports['zone_http']}"
+        ports["zone_kafka"], ports["zone_pulsar"] = consecutive_ports(8)[::4]
+        listener = ",".join(f"a:{scheme}://127.0.0.1:{ports['zone_' + scheme]}" for scheme in ("kafka", "http", "pulsar"))
         server = f'[server]\nkafka_port = {ports["kafka"]}\nadvertised_listeners = "{listener}"\nbind_addresses = "{listener}"\n'
         config: str = super().config(index, ports, founders, join)
         return config.replace("[server]\n", server).replace("[node]\n", f'[node]\nzone_reads = true\nzone = "{ZONES[index]}"\n')
@@ -50,21 +55,42 @@ def total(name: str) -> float:
     return float(metric([node for node in cluster.nodes if node.running()], name))
 
 
+def from_producers() -> float:
+    """The bytes that nodes have received from clients of other zones."""
+    lines = []
+    for node in cluster.nodes:
+        with urllib.request.urlopen(f"http://127.0.0.1:{node.ports['http']}/metrics", timeout=10) as page:
+            lines += [line for line in page.read().decode().splitlines() if line.startswith("meridian_cross_zone_received")]
+    return sum(float(line.split()[-1]) for line in lines if 'peer="client"' in line)
+
+
 class Topic:
-    def __init__(self, name: str, factor: int = 3) -> None:
+    """Its producer is in the zone `a`. With idempotence, librdkafka has only one batch of a partition in flight."""
+
+    def __init__(self, name: str, factor: int = 3, is_idempotent: bool = False) -> None:
         self.name, self.end = name, 0
         result(clients.admin.create_topics([NewTopic(name, len(PARTITIONS), factor)]))
         until(f"{name} has its leaders", lambda: len(clients.leaders(name)) == len(PARTITIONS))
-        self.producer = clients.producer({"enable.idempotence": True, "linger.ms": 1000, "message.timeout.ms": 90_000})
+        servers = ",".join(f"127.0.0.1:{node.ports['zone_kafka']}" for node in cluster.nodes)
+        settings = {
+            "enable.idempotence": is_idempotent,
+            "linger.ms": 100,
+            "message.timeout.ms": 90_000,
+            "batch.size": BATCH_BYTES,
+        }
+        self.producer = clients.producer({**settings, "bootstrap.servers": servers})
 
-    def publish(self, rounds: int = 1) -> None:
-        """Each round is one batch for each partition."""
+    def publish(self, rounds: int = 1, batches: int = ROUND_BATCHES) -> None:
         for _ in range(rounds):
-            for partition in PARTITIONS:
-                for offset in range(self.end, self.end + BATCH_RECORDS):
+            for offset in range(self.end, self.end + batches * BATCH_RECORDS):
+                for partition in PARTITIONS:
                     self.producer.produce(self.name, value(partition, offset), partition=partition)
             assert self.producer.flush(90) == 0
-            self.end += BATCH_RECORDS
+            self.end += batches * BATCH_RECORDS
+
+    def stored_bytes(self) -> list[int]:
+        """Of each partition, with the headers of the batches."""
+        return [cluster.http("GET", f"{TOPICS}/{self.name}-partition-{index}/stats")["bytesInCounter"] for index in PARTITIONS]
 
 
 class Reader:
@@ -87,37 +113,51 @@ def readers(topic: Topic, racks: tuple[str, ...] = tuple(ZONES)) -> Iterator[lis
         yield [Reader(topic, stack.enter_context(clients.consumer(settings={"client.rack": rack}))) for rack in racks]
 
 
-def follow(topic: Topic, group: list[Reader], rounds: int) -> None:
+def follow(topic: Topic, group: list[Reader], rounds: int, batches: int = ROUND_BATCHES) -> None:
     for _ in range(rounds):
-        topic.publish()
+        topic.publish(1, batches)
         for reader in group:
             reader.catch_up()
 
 
 @contextmanager
 def measured(what: str, published: int, low: float, high: float) -> Iterator[None]:
-    """Checks the bytes that nodes send to other zones, as a multiple of the published ones."""
+    """Checks all bytes that nodes send to other zones, as a multiple of the published ones."""
     before = total(CROSSED)
     yield
     ratio = (total(CROSSED) - before) / published
-    print(f"{what}: {ratio:.3f}", flush=True)
+    print(f"{what}, all bytes from nodes: {ratio:.3f}", flush=True)
     assert low <= ratio <= high, (what, ratio, total("meridian_zone_read_fallback_bytes_total"))
 
 
+@contextmanager
+def read_in_zones(what: str, topic: Topic, start: int) -> Iterator[None]:
+    """One reader per zone reads the bytes from `start`. Those of two readers cross zones, unless their nodes read them."""
+    before = total(READ)
+    yield
+    ratio = 2 - (total(READ) - before) / (sum(topic.stored_bytes()) - start)
+    print(f"{what}, message bytes to readers: {ratio:.3f}", flush=True)
+    assert ratio <= 0.1, (what, ratio)
+
+
 def check_traffic(name: str, copies: int) -> Topic:
-    """`copies` is the number of replicas outside the owner's zone."""
-    topic, published = Topic(name), ROUNDS * ROUND_BYTES
+    """`copies` is the number of replicas outside the owner's zone. Each has 2% of headers."""
+    topic, published, high, received = Topic(name), ROUNDS * ROUND_BYTES, 1.02 * copies + 0.1, from_producers()
     with measured(f"{name}, writes", published, copies, copies + 0.1):
         topic.publish(ROUNDS)
+    print(f"{name}, writes, message bytes from the producer: {(from_producers() - received) / published:.3f}", flush=True)
     with ExitStack() as stack:
-        with measured(f"{name}, reads of a backlog", published, 0, 0.1):
+        with read_in_zones(what := f"{name}, reads of a backlog", topic, 0), measured(what, published, 0, 0.1):
             group = stack.enter_context(readers(topic))
             for reader in group:
                 reader.catch_up()
-        read = total(READ)
-        with measured(f"{name}, writes and reads at the tail", published, copies, 1.02 * copies + 0.1):
+        what = f"{name}, writes and reads at the tail"
+        with read_in_zones(what, topic, sum(topic.stored_bytes())), measured(what, published, copies, high):
             follow(topic, group, ROUNDS)
-        assert total(READ) - read >= 2 * published
+        what, published = f"{name}, the same with one batch at a time", 3 * published // ROUND_BATCHES
+        flushes = 0 if copies else 3 * ROUNDS * len(ZONES) * FLUSH_BYTES_MAX / published
+        with read_in_zones(what, topic, sum(topic.stored_bytes())), measured(what, published, copies, high + flushes):
+            follow(topic, group, 3 * ROUNDS, 1)
     return topic
 
 
@@ -128,17 +168,87 @@ def disk() -> None:
     assert total(READ) == read, "the leaders serve clients without a known zone"
 
 
+def run_java(program: str, port: str, rack: str, topic: Topic) -> None:
+    classes, records = CLASSES.with_name("java-kafka"), ROUNDS * ROUND_BYTES // RECORD_BYTES
+    arguments = [f"127.0.0.1:{cluster.nodes[0].ports[port]}", rack, topic.name, str(records)]
+    subprocess.run(["java", *FAST_START, "-cp", f"{classes}:{classes}/*", program, *arguments], check=True, timeout=120)
+
+
 def java() -> None:
     """A zone's listener makes up for a low replication factor."""
-    classes = CLASSES.with_name("java-kafka")
     for name, factor, port, rack in (("java-rack", 3, "kafka", "b"), ("java-listener", 1, "zone_kafka", "")):
-        topic = Topic(name, factor)
+        topic, read = Topic(name, factor), total(READ)
         topic.publish(ROUNDS)
-        command, read = ["java", *FAST_START, "-cp", f"{classes}:{classes}/*", "KafkaZoneReader"], total(READ)
-        arguments = [f"127.0.0.1:{cluster.nodes[0].ports[port]}", rack, name, str(topic.end * len(PARTITIONS))]
         with measured(name, ROUNDS * ROUND_BYTES, 0, 0.1):
-            subprocess.run([*command, *arguments], check=True, timeout=120)
+            run_java("KafkaZoneReader", port, rack, topic)
         assert total(READ) > read
+
+
+def rack_aware_producer() -> None:
+    """KIP-1123: with the class `object`, no message of such a producer leaves its zone."""
+    with object_storage():
+        topic, received = Topic("rack-aware"), from_producers()
+        owners = [cluster.owner(f"persistent://public/default/{topic.name}-partition-{index}") for index in PARTITIONS]
+        assert set(owners) == set(cluster.nodes), "every zone has a leader"
+        with measured(topic.name, ROUNDS * ROUND_BYTES, 0, 0.1):
+            run_java("KafkaZoneWriter", "zone_kafka", "a", topic)
+        print(f"{topic.name}, message bytes from the producer: {from_producers() - received:.0f}", flush=True)
+        assert {owner for owner, stored in zip(owners, topic.stored_bytes(), strict=True) if stored} == {cluster.nodes[0]}
+
+
+class PulsarClient:
+    """A producer and a consumer on the listener of the zone `a`."""
+
+    def __init__(self, topic: str) -> None:
+        cluster.http("PUT", f"{TOPICS}/{topic}/partitions", len(PARTITIONS))
+        self.client = pulsar.Client(f"pulsar://127.0.0.1:{cluster.nodes[0].ports['zone_pulsar']}", logger=QUIET_LOGGER)
+        self.consumer = self.client.subscribe(topic, "all", consumer_type=pulsar.ConsumerType.Shared, receiver_queue_size=10)
+        self.producer = self.client.create_producer(topic, batching_enabled=False, send_timeout_millis=0)
+        self.sent: set[bytes] = set()
+
+    def publish(self, count: int, records: int = BATCH_RECORDS) -> set[bytes]:
+        bodies = {value(0, len(self.sent) + number) * records for number in range(count)}
+        for body in bodies:
+            self.producer.send_async(body, lambda *_: None)
+        self.producer.flush()
+        self.sent |= bodies
+        return bodies
+
+    def receive(self, missing: set[bytes]) -> None:
+        while missing:
+            message = self.consumer.receive(90_000)
+            assert message.data() in self.sent
+            missing.discard(message.data())
+            self.consumer.acknowledge(message)
+
+    def close(self) -> None:
+        self.client.close()
+
+
+def check_pulsar(name: str) -> None:
+    """Sends more than the windows of a tunnel hold. The consumer reads little ahead, so it gets most of it while measured."""
+    with closing(PulsarClient(name)) as client:
+        read, bodies = total(READ), client.publish(900)
+        with measured(f"{name}, reads of one consumer", sum(map(len, bodies)), 0, 0.1):
+            client.receive(bodies)
+        assert total(READ) > read
+        client.receive(client.publish(len(PARTITIONS), 2000))
+
+
+def pulsar_consumer() -> None:
+    check_pulsar("pulsar-disk")
+    with object_storage():
+        check_pulsar("pulsar-object")
+
+
+def pulsar_failures() -> None:
+    """First an owner is killed, and then the proxy."""
+    with closing(PulsarClient("pulsar-killed")) as client:
+        for victim in (cluster.nodes[1], cluster.nodes[0]):
+            bodies = client.publish(200)
+            victim.kill()
+            victim.start()
+            client.receive(bodies | client.publish(60))
 
 
 def websocket_consumer() -> None:
@@ -157,7 +267,7 @@ def websocket_consumer() -> None:
 
 
 def killed_node() -> None:
-    topic = Topic("killed")
+    topic = Topic("killed", is_idempotent=True)
     with readers(topic) as group:
         follow(topic, group, 3)
         victim = cluster.owner("persistent://public/default/killed-partition-0")
@@ -196,20 +306,20 @@ def encrypted_and_offloaded() -> None:
     check_traffic("encrypted", 2)
     with object_storage():
         topic = Topic("offloaded")
-        topic.publish(2 * ROUNDS + 10)
+        topic.publish(LEDGER_ROUNDS + 2)
 
         def is_released(partition: int) -> bool:
             stats = cluster.http("GET", f"{TOPICS}/offloaded-partition-{partition}/internalStats")
             return bool(stats["ledgers"][0].get("bookkeeperDeleted"))
 
         until("the first ledgers are released", lambda: all(map(is_released, PARTITIONS)), 60)
-        with measured("offloaded", (2 * ROUNDS + 10) * ROUND_BYTES, 0, 0.1), readers(topic) as group:
+        with measured("offloaded", (LEDGER_ROUNDS + 2) * ROUND_BYTES, 0, 0.1), readers(topic) as group:
             follow(topic, group, 1)
 
 
 def opted_out() -> None:
     """First one node lacks the setting, as during an upgrade, and then all do."""
-    topic = Topic("opted-out")
+    topic = Topic("opted-out", is_idempotent=True)
     for nodes in (cluster.nodes[:1], cluster.nodes[1:]):
         for node in nodes:
             node.stop()
@@ -217,6 +327,8 @@ def opted_out() -> None:
             node.start()
         with readers(topic) as group:
             follow(topic, group, 2)
+        with closing(PulsarClient(f"opted-out-{len(nodes)}")) as client:
+            client.receive(client.publish(12))
         assert metric(nodes, READ) == 0
     assert {node.rack for node in clients.admin.describe_cluster().result(20).nodes} == {None}
 
@@ -224,8 +336,9 @@ def opted_out() -> None:
 if __name__ == "__main__":
     folder = Path(sys.argv[1]).resolve()
     assert run("master-key", "create", "--out", str(folder / "master.key"))[0] == 0
-    settings = toml(Directory(folder), 2 * ROUNDS + 5, flush_interval_ms=50, journal_seconds=2)
+    settings = toml(Directory(folder), LEDGER_ROUNDS * ROUND_BATCHES, flush_interval_ms=50, journal_seconds=2)
     cluster = ZonedCluster(str(folder), extra=f'{settings}[encryption]\nmaster_key_file = "{folder / "master.key"}"\n')
     clients = Clients(*(node.ports["kafka"] for node in cluster.nodes), settings=QUIET)
     until("every node is advertised", lambda: len(clients.admin.list_topics(timeout=20).brokers) >= len(ZONES))
-    run_checks([disk, java, websocket_consumer, object_class, encrypted_and_offloaded, killed_node, opted_out], cluster.nodes)
+    checks = [disk, java, websocket_consumer, object_class, rack_aware_producer, pulsar_consumer, encrypted_and_offloaded]
+    run_checks([*checks, killed_node, pulsar_failures, opted_out], cluster.nodes)

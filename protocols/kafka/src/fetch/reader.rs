@@ -38,6 +38,10 @@ const REFRESH_SPACING: Duration = Duration::from_millis(2);
 /// How old the bounds may be while the reader is behind or gets messages, and otherwise.
 const ACTIVE_REFRESH: Duration = Duration::from_millis(100);
 const IDLE_REFRESH: Duration = Duration::from_secs(5);
+/// In place of [`ACTIVE_REFRESH`] for an owner in another zone, while its deliveries show the end of the log.
+const REMOTE_REFRESH: Duration = Duration::from_secs(1);
+/// An owner in another zone gets one acknowledgement for so many bytes, and one after each refresh.
+const REMOTE_ACK_BYTES: u64 = 256 << 10;
 
 /// A delivery, with the offset after it and its charge in the connection's window.
 struct Buffered {
@@ -77,6 +81,8 @@ pub(crate) struct Reader {
     pub buffered_bytes: u64,
     /// The last position that was delivered, or the one that the consumer started after.
     position: Position,
+    /// The last position that the client has received, and the bytes up to it, if they are not acknowledged yet.
+    unacked: Option<(Position, u64)>,
     /// All readable offsets below this one have been delivered.
     delivered: u64,
     /// Granted and not used yet. A large batch makes it negative.
@@ -130,6 +136,7 @@ impl Reader {
             buffer: VecDeque::new(),
             buffered_bytes: 0,
             position,
+            unacked: None,
             delivered: next,
             permits: 0,
             bytes_per_message: None,
@@ -282,13 +289,23 @@ impl Reader {
             self.buffered_bytes -= consumed;
             self.may_wait = true;
             out.consumed_on(self.session, consumed);
+            let bytes = consumed + self.unacked.map_or(0, |(_, bytes)| bytes);
+            self.unacked = Some((position, bytes));
+            if self.session == LOCAL || bytes >= REMOTE_ACK_BYTES {
+                self.acknowledge(out);
+            }
+        }
+        Ok(records)
+    }
+
+    fn acknowledge(&mut self, out: &mut Output) {
+        if let Some((position, _)) = self.unacked.take() {
             let acked = AckedIds::Cumulative(AckedId { position, ack_set: Vec::new() });
             out.request_on(
                 self.session,
                 ClientRequest::Ack(AckRequest { consumer_id: self.id, request_id: None, acked, txn: None }),
             );
         }
-        Ok(records)
     }
 
     /// Reads the bounds again if they are old. They are the high watermark, from which clients compute their lag.
@@ -300,7 +317,9 @@ impl Reader {
         let is_behind = self.is_behind();
         // Without permits, a reader that is behind only waits for its turn.
         let is_active = (is_behind && self.permits > 0) || self.has_data() || self.bounds.end > self.end_at_refresh;
-        self.refreshed_at.take_if(|at| now.since(*at) >= if is_active { ACTIVE_REFRESH } else { IDLE_REFRESH })?;
+        let is_at_tail = !is_behind && self.permits > 0 && !self.has_data();
+        let active = if is_at_tail && self.session != LOCAL { REMOTE_REFRESH } else { ACTIVE_REFRESH };
+        self.refreshed_at.take_if(|at| now.since(*at) >= if is_active { active } else { IDLE_REFRESH })?;
         let (consumer_id, may_have_gap) =
             (self.id, is_behind && self.permits > 0 && self.buffer.is_empty() && self.reads_empty_batches);
         Some(scope::offsets(self.log.clone(), OffsetQuery::Bounds).and_then(move |offsets| {
@@ -322,7 +341,8 @@ impl Reader {
         has_waited.then(|| self.refresh(now, 1))?.inspect(|_| self.is_checking_start = true)
     }
 
-    pub(super) fn handle_refreshed(&mut self, now: Mono, refreshed: Option<Refreshed>) {
+    pub(super) fn handle_refreshed(&mut self, now: Mono, refreshed: Option<Refreshed>, out: &mut Output) {
+        self.acknowledge(out);
         (self.refreshed_at, self.is_checking_start) = (Some(now), false);
         let Some(Refreshed { offsets: Offsets { bounds, durable_end, epochs, .. }, last }) = refreshed else { return };
         (self.epochs, self.durable_end) = (epochs, durable_end);

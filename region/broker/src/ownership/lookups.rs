@@ -278,7 +278,10 @@ impl Bundles {
             }
         };
         let outcome = outcome.map(|owner| reachable_by(conn, owner, &bundle.0, env));
-        env.out.emit(conn, ClientEvent::Lookup { request_id, outcome });
+        let (core, library) = (&*env.core, env.out.library(conn));
+        let listener =
+            outcome.as_ref().ok().and_then(|owner| core.proxied_listener(owner.relay_to?.node(), &bundle.0, library));
+        env.out.emit_proxied(conn, ClientEvent::Lookup { request_id, outcome }, listener);
     }
 }
 

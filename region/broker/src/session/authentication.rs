@@ -18,6 +18,8 @@ use api::protocol::ClientProfile;
 use api::request::{ClientRequest, ConnectRequest, Credentials};
 use auth::{AuthError, RefreshSupport};
 use base::ErrorClass;
+use context::BrokerContext;
+use context::zone_proxy::is_same_address;
 use std::time::Duration;
 use tenancy::{Authorization, CallerError, Interface};
 
@@ -149,7 +151,7 @@ impl Authentication {
     ) -> Result<(), BrokerError> {
         let core = &*env.router.core;
         let wanted = connect.target_broker.as_deref();
-        if let Some(wanted) = wanted.filter(|url| !is_own_address(url, &core.options.urls)) {
+        if let Some(wanted) = wanted.filter(|url| !is_own_address(url, core)) {
             let own = core.options.urls.plain.as_ref().or(core.options.urls.tls.as_ref());
             let text = format!(
                 "this connection asks to be proxied to {wanted}, but broker {} is not a proxy: \
@@ -253,13 +255,10 @@ impl Authentication {
 }
 
 /// Whether a client's proxy target, usually `host:port`, is this node's own address.
-fn is_own_address(wanted: &str, urls: &BrokerUrls) -> bool {
-    let address = |url: &str| {
-        let (_, address) = url.split_once("://").unwrap_or(("", url));
-        // Some clients leave the brackets of an IPv6 address out.
-        address.trim_end_matches('/').replace(['[', ']'], "").to_ascii_lowercase()
-    };
-    urls.plain.iter().chain(&urls.tls).any(|own| address(own) == address(wanted))
+fn is_own_address(wanted: &str, core: &BrokerContext) -> bool {
+    let BrokerUrls { plain, tls } = &core.options.urls;
+    plain.iter().chain(tls).any(|own| is_same_address(own, wanted))
+        || [false, true].into_iter().any(|is_tls| core.shard_at(wanted, is_tls) == Some(core.options.node))
 }
 
 /// The error code for an authentication error; clients retry only after `NotReady`.

@@ -1,7 +1,7 @@
 //! The relay's effects.
 
 use super::references::Reference;
-use api::io::{ClientInput, ConnId};
+use api::io::{ClientEffect, ClientInput, ConnId};
 use api::remote::{RemoteEvent, RemoteId};
 use base::NodeId;
 use bytes::Bytes;
@@ -29,6 +29,8 @@ pub(crate) enum RelayEffect {
     /// For this node's broker, from a client of another node.
     Broker(ClientInput),
     Output(RelayOutput),
+    /// For the socket of a tunnelled connection.
+    Socket(ClientEffect),
     /// For the zone reader, whose result goes to `Relay::handle_body`.
     Read(RemoteId, Reference),
 }

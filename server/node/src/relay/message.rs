@@ -4,7 +4,7 @@
 //! [`super::RELAY_VERSION`].
 
 use super::codec::{CodecError, CodecResult, Field, converted, records, variants};
-use super::references::Reference;
+use super::references::{Reference, ToClient};
 use api::admin_command::{Force, MessageIdView, StartAt};
 use api::client::{ConnInfo, Durability, KeyOrder, KeySharedMode, KeySharedSpec, SubType};
 use api::event::{
@@ -12,7 +12,7 @@ use api::event::{
     RelayTarget,
 };
 use api::hosted::{ServiceEvent, ServiceId, ServiceInput, ServiceRequest};
-use api::io::ConnId;
+use api::io::{ConnId, Outgoing};
 use api::leader_epoch::LeaderEpochs;
 use api::offsets::{LogBounds, OffsetQuery, Offsets, OffsetsRequest, OffsetsResponse, StoredDelivery};
 use api::remote::{AuthenticatedClient, RemoteId};
@@ -27,6 +27,7 @@ use bytes::Bytes;
 use crypt::{KeyParams, KeyVersion};
 use service::{Kind, Refusal};
 use std::time::Duration;
+use wire::frame::RawFrame;
 use wire::pulsar::{KeyValue, Schema};
 use wire::stored::EntryFormat;
 
@@ -34,6 +35,15 @@ use wire::stored::EntryFormat;
 pub(super) const MESSAGE_BYTES_MAX: usize = 15 << 20;
 /// Uncredited request bytes at which the origin pauses its client.
 pub(super) const REQUEST_WINDOW_BYTES: u64 = 1 << 20;
+
+/// The id of a Pulsar connection's tunnel. Protocols count their sessions up from 1.
+pub(crate) fn tunnel_of(conn: ConnId) -> RemoteId {
+    RemoteId { conn, index: usize::MAX }
+}
+
+pub(crate) fn is_tunnel(id: RemoteId) -> bool {
+    id == tunnel_of(id.conn)
+}
 
 /// A message from the origin.
 #[derive(Debug)]
@@ -45,6 +55,12 @@ pub(super) enum ToOwner {
     Close,
     /// The origin cannot read the body of the reference with this id.
     GetBody(u64),
+    /// In place of `Open`, for a Pulsar connection.
+    OpenTunnel {
+        info: ConnInfo,
+        listener: Option<String>,
+    },
+    Frame(RawFrame),
 }
 
 /// A message from the owner.
@@ -57,7 +73,7 @@ pub(super) enum ToOrigin {
     Closed(String),
     /// A delivery without its body.
     Referenced {
-        event: ClientEvent,
+        output: ToClient,
         reference: Box<Reference>,
     },
     /// The response to [`ToOwner::GetBody`].
@@ -65,6 +81,10 @@ pub(super) enum ToOrigin {
         reference: u64,
         body: Bytes,
     },
+    /// For the socket of a tunnel.
+    Frames(Outgoing),
+    /// The client of a tunnel may send frames of the full size.
+    Authenticated,
 }
 
 /// Encodes a session's id, followed by its message.
@@ -82,10 +102,15 @@ pub(super) fn decode<M: Field>(mut content: &[u8]) -> Option<(RemoteId, CodecRes
 }
 
 variants! {
-    ToOwner { 1 Open(client), 2 Request(request), 3 Consumed(bytes), 4 Close, 5 GetBody(reference), }
-    ToOrigin {
-        1 Event(event), 2 Credit(bytes), 3 Closed(reason), 4 Referenced { event, reference }, 5 Body { reference, body },
+    ToOwner {
+        1 Open(client), 2 Request(request), 3 Consumed(bytes), 4 Close, 5 GetBody(reference), 6 OpenTunnel { info, listener },
+        7 Frame(frame),
     }
+    ToOrigin {
+        1 Event(event), 2 Credit(bytes), 3 Closed(reason), 4 Referenced { output, reference }, 5 Body { reference, body },
+        6 Frames(bytes), 7 Authenticated,
+    }
+    ToClient { 1 Event(event), 2 Frames(bytes), }
 
     // `Authenticate` has no peer form, so credentials stay on the origin.
     ClientRequest {
@@ -170,6 +195,7 @@ variants! {
 
 records! {
     RemoteId { conn, index }
+    RawFrame { command, payload }
     ServiceId { namespace, kind }
     AuthenticatedClient { info, principal, original, is_original_verified }
     ConnInfo { peer, tls_common_name, tls; listener }
@@ -227,6 +253,9 @@ converted! {
         };
     EntryData as ((Bytes, Bytes), u32): |data| ((data.head.clone(), data.body.clone()), data.checksum()),
         |((head, body), checksum)| Some(EntryData::with_checksum(head, body, checksum));
+    Outgoing as (Bytes, Option<Bytes>):
+        |bytes| match bytes.clone() { Outgoing::One(all) => (all, None), Outgoing::Two(head, body) => (head, Some(body)) },
+        |parts| Some(match parts { (all, None) => Outgoing::One(all), (head, Some(body)) => Outgoing::Two(head, body) });
     Duration as u64: |time| u64::try_from(time.as_micros()).unwrap_or(u64::MAX), |us| Some(Duration::from_micros(us));
     RegionId as u8: |region| region.0, |number| Some(RegionId(number));
     KeyVersion as u32: |version| version.0, |number| Some(KeyVersion(number));

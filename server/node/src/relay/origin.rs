@@ -11,10 +11,9 @@
 use super::effect::RelayEffect;
 use super::link::Links;
 use super::message::{self, REQUEST_WINDOW_BYTES, ToOrigin, ToOwner};
-use super::references::HeldEvents;
-use api::io::ConnId;
-use api::remote::{AuthenticatedClient, RemoteEvent, RemoteId};
-use api::request::ClientRequest;
+use super::references::{HeldEvents, ToClient};
+use api::io::{ClientEffect, ConnId};
+use api::remote::{RemoteEvent, RemoteId};
 use base::{Effects, NodeId};
 use bytes::Bytes;
 use context::tenant_memory::GRAIN_BYTES;
@@ -52,6 +51,10 @@ impl Session {
         }
     }
 
+    fn pass_on(&mut self, id: RemoteId, output: ToClient, fx: &mut Effects<RelayEffect>) {
+        if self.held.is_empty() { fx.push(client_effect(id, output)) } else { self.held.push(output, None) }
+    }
+
     /// Pauses or resumes the client when the value crosses the window (I1).
     fn set_uncredited(&mut self, id: RemoteId, bytes: u64, fx: &mut Effects<RelayEffect>) {
         match (self.uncredited >= REQUEST_WINDOW_BYTES, bytes >= REQUEST_WINDOW_BYTES) {
@@ -60,6 +63,13 @@ impl Session {
             _ => (),
         }
         self.uncredited = bytes;
+    }
+}
+
+fn client_effect(id: RemoteId, output: ToClient) -> RelayEffect {
+    match output {
+        ToClient::Event(event) => RelayEffect::client(id, RemoteEvent::Event(event)),
+        ToClient::Frames(bytes) => RelayEffect::Socket(ClientEffect::Send { conn: id.conn, bytes }),
     }
 }
 
@@ -72,13 +82,17 @@ impl OriginSessions {
         &mut self,
         id: RemoteId,
         owner: NodeId,
-        client: AuthenticatedClient,
+        opening: &ToOwner,
         links: &mut Links,
         fx: &mut Effects<RelayEffect>,
     ) {
         let mut session = Session { owner, uncredited: 0, consumed: 0, closing: None, held: HeldEvents::default() };
-        session.send(id, &ToOwner::Open(Box::new(client)), links, fx);
+        session.send(id, opening, links, fx);
         assert!(self.0.insert(id, session).is_none(), "a protocol never reuses the index of {id:?}");
+    }
+
+    pub(super) fn has(&self, id: RemoteId) -> bool {
+        self.0.contains_key(&id)
     }
 
     fn open_session(&mut self, id: RemoteId) -> Option<&mut Session> {
@@ -88,7 +102,7 @@ impl OriginSessions {
     pub(super) fn send_request(
         &mut self,
         id: RemoteId,
-        request: ClientRequest,
+        request: &ToOwner,
         links: &mut Links,
         fx: &mut Effects<RelayEffect>,
     ) {
@@ -96,7 +110,7 @@ impl OriginSessions {
         if session.uncredited >= UNCREDITED_BYTES_MAX {
             return session.close(id, "the client sends faster than the topic's owner accepts", links, fx);
         }
-        let bytes = session.send(id, &ToOwner::Request(request), links, fx);
+        let bytes = session.send(id, request, links, fx);
         session.set_uncredited(id, session.uncredited + bytes, fx);
     }
 
@@ -125,13 +139,14 @@ impl OriginSessions {
                 fx.push(RelayEffect::client(id, RemoteEvent::Ended(reason)));
             }
             _ if session.closing.is_some() => (),
-            Ok(ToOrigin::Referenced { event, reference }) => {
-                session.held.push(event, Some(reference.id));
+            Ok(ToOrigin::Referenced { output, reference }) => {
+                session.held.push(output, Some(reference.id));
                 fx.push(RelayEffect::Read(id, *reference));
             }
             Ok(ToOrigin::Body { reference, body }) => self.handle_body(id, reference, Some(body), links, fx),
-            Ok(ToOrigin::Event(event)) if !session.held.is_empty() => session.held.push(event, None),
-            Ok(ToOrigin::Event(event)) => fx.push(RelayEffect::client(id, RemoteEvent::Event(event))),
+            Ok(ToOrigin::Event(event)) => session.pass_on(id, ToClient::Event(event), fx),
+            Ok(ToOrigin::Frames(bytes)) => session.pass_on(id, ToClient::Frames(bytes), fx),
+            Ok(ToOrigin::Authenticated) => fx.push(RelayEffect::Socket(ClientEffect::Authenticated { conn: id.conn })),
             Ok(ToOrigin::Credit(bytes)) => session.set_uncredited(id, session.uncredited.saturating_sub(bytes), fx),
             Err(error) => session.close(id, error.reason(), links, fx),
         }
@@ -150,8 +165,8 @@ impl OriginSessions {
             session.send(id, &ToOwner::GetBody(reference), links, fx);
             return;
         };
-        for event in session.held.fill(reference, body) {
-            fx.push(RelayEffect::client(id, RemoteEvent::Event(event)));
+        for output in session.held.fill(reference, body) {
+            fx.push(client_effect(id, output));
         }
     }
 

@@ -10,9 +10,9 @@
 
 use super::effect::{RelayEffect, RelayOutput};
 use super::link::Links;
-use super::message::{self, REQUEST_WINDOW_BYTES, ToOrigin, ToOwner};
-use super::references::RetainedBodies;
-use api::client::{CLIENT_ZONE, ConsumerKey};
+use super::message::{self, REQUEST_WINDOW_BYTES, ToOrigin, ToOwner, is_tunnel};
+use super::references::{RetainedBodies, ToClient};
+use api::client::{CLIENT_ZONE, ConnInfo, ConsumerKey};
 use api::io::{ClientEffect, ClientInput, ConnId};
 use api::remote::RemoteId;
 use api::request::ClientRequest;
@@ -36,7 +36,7 @@ struct Session {
     id: RemoteId,
     is_paused: bool,
     /// Requests that the broker has not taken yet, with their encoded sizes.
-    held: VecDeque<(ClientRequest, u64)>,
+    held: VecDeque<(ClientInput, u64)>,
     /// The origin has closed the session, after the requests in `held`.
     is_closing: bool,
     /// Credit that the origin has not been sent yet.
@@ -81,7 +81,12 @@ impl OwnerSessions {
                     let conn = self.insert(origin, id);
                     return fx.push(RelayEffect::Broker(ClientInput::RelayedClientOpened { conn, client }));
                 }
-                Ok(ToOwner::Request(_) | ToOwner::Consumed(_) | ToOwner::GetBody(_)) => return,
+                Ok(ToOwner::OpenTunnel { info, listener }) => {
+                    let (conn, info) =
+                        (self.insert(origin, id), ConnInfo { listener: listener.map(Into::into), ..info });
+                    return fx.push(RelayEffect::Broker(ClientInput::Opened { conn, info }));
+                }
+                Ok(ToOwner::Request(_) | ToOwner::Frame(_) | ToOwner::Consumed(_) | ToOwner::GetBody(_)) => return,
                 Ok(ToOwner::Close) => "the session is closed",
                 Err(error) => error.reason(),
             };
@@ -95,7 +100,11 @@ impl OwnerSessions {
                 if let ClientRequest::Subscribe(subscribe) = &request {
                     session.bodies.is_enabled |= subscribe.metadata.contains_key(CLIENT_ZONE);
                 }
-                session.held.push_back((request, content.len() as u64));
+                session.held.push_back((ClientInput::Request { conn, request }, content.len() as u64));
+            }
+            Ok(ToOwner::Frame(frame)) => {
+                session.bodies.is_enabled = true;
+                session.held.push_back((ClientInput::Frames { conn, frames: vec![frame] }, content.len() as u64));
             }
             Ok(ToOwner::Close) => session.is_closing = true,
             Ok(ToOwner::Consumed(bytes)) => {
@@ -108,7 +117,9 @@ impl OwnerSessions {
                     None => self.close(conn, "a message was requested after it was consumed", links, fx),
                 };
             }
-            Ok(ToOwner::Open(_)) => return self.close(conn, "the session was opened twice", links, fx),
+            Ok(ToOwner::Open(_) | ToOwner::OpenTunnel { .. }) => {
+                return self.close(conn, "the session was opened twice", links, fx);
+            }
             Err(error) => return self.close(conn, error.reason(), links, fx),
         }
         session.schedule(conn, fx);
@@ -131,9 +142,16 @@ impl OwnerSessions {
         let Some(session) = self.by_conn.get_mut(&conn) else { return };
         session.is_scheduled = false;
         let count = if session.is_paused { 0 } else { session.held.len().min(TURN_REQUESTS) };
-        for (request, bytes) in session.held.drain(..count) {
+        let mut batch = Vec::new();
+        for (input, bytes) in session.held.drain(..count) {
             session.credit += bytes;
-            fx.push(RelayEffect::Broker(ClientInput::Request { conn, request }));
+            match input {
+                ClientInput::Frames { frames, .. } => batch.extend(frames),
+                request => fx.push(RelayEffect::Broker(request)),
+            }
+        }
+        if !batch.is_empty() {
+            fx.push(RelayEffect::Broker(ClientInput::Frames { conn, frames: batch }));
         }
         if session.consumed > 0 {
             fx.push(RelayEffect::Broker(ClientInput::Written { conn, bytes: std::mem::take(&mut session.consumed) }));
@@ -156,25 +174,29 @@ impl OwnerSessions {
         links: &mut Links,
         fx: &mut Effects<RelayEffect>,
     ) {
-        match effect {
-            ClientEffect::Emit { conn, mut event } => {
-                let Some(Session { origin, bodies, .. }) = self.by_conn.get_mut(&conn) else { return };
-                let locate = |consumer_id, position| locate(*origin, ConsumerKey { conn, consumer_id }, position);
-                let message = match bodies.take_body(now, &mut event, locate) {
-                    Some(reference) => ToOrigin::Referenced { event, reference: Box::new(reference) },
-                    None => ToOrigin::Event(event),
-                };
-                self.send(conn, &message, links, fx);
-            }
-            ClientEffect::Close { conn, reason } => self.close(conn, &reason, links, fx),
+        let (conn, mut output) = match effect {
+            ClientEffect::Emit { conn, event } => (conn, ToClient::Event(event)),
+            ClientEffect::Send { conn, bytes } => (conn, ToClient::Frames(bytes)),
+            ClientEffect::Close { conn, reason } => return self.close(conn, &reason, links, fx),
             ClientEffect::PauseReads { conn } | ClientEffect::ResumeReads { conn } => {
-                if let Some(session) = self.by_conn.get_mut(&conn) {
-                    session.is_paused = matches!(effect, ClientEffect::PauseReads { .. });
-                    session.schedule(conn, fx);
-                }
+                let Some(session) = self.by_conn.get_mut(&conn) else { return };
+                session.is_paused = matches!(effect, ClientEffect::PauseReads { .. });
+                return session.schedule(conn, fx);
             }
-            ClientEffect::Send { .. } | ClientEffect::Authenticated { .. } | ClientEffect::StartHost { .. } => (),
-        }
+            ClientEffect::Authenticated { conn } if self.by_conn.get(&conn).is_some_and(|own| is_tunnel(own.id)) => {
+                return self.send(conn, &ToOrigin::Authenticated, links, fx);
+            }
+            ClientEffect::Authenticated { .. } | ClientEffect::StartHost { .. } => return,
+        };
+        let Some(Session { origin, bodies, .. }) = self.by_conn.get_mut(&conn) else { return };
+        let locate = |consumer_id, position| locate(*origin, ConsumerKey { conn, consumer_id }, position);
+        let reference = bodies.take_body(now, &mut output, locate);
+        let message = match (output, reference) {
+            (output, Some(reference)) => ToOrigin::Referenced { output, reference: Box::new(reference) },
+            (ToClient::Event(event), None) => ToOrigin::Event(event),
+            (ToClient::Frames(bytes), None) => ToOrigin::Frames(bytes),
+        };
+        self.send(conn, &message, links, fx);
     }
 
     fn send(&mut self, conn: ConnId, message: &ToOrigin, links: &mut Links, fx: &mut Effects<RelayEffect>) {

@@ -8,6 +8,7 @@
 //! **Tests**  `relay/tests/references.rs`.
 
 use api::event::ClientEvent;
+use api::io::Outgoing;
 use base::{LedgerId, Mono, Position};
 use broker::EntrySource;
 use bytes::Bytes;
@@ -32,17 +33,40 @@ pub(crate) struct Reference {
 }
 
 impl Reference {
-    pub(crate) fn matches(&self, body: &[u8]) -> bool {
-        body.len() == self.length as usize && crc32c::crc32c(body) == self.checksum
+    /// The delivered part of a stored body. That is only its end if Pulsar's protocol has added the origin region to the metadata.
+    pub(crate) fn find_in<'a>(&self, stored: &'a [u8]) -> Option<&'a [u8]> {
+        let body = &stored[stored.len().checked_sub(self.length as usize)?..];
+        (crc32c::crc32c(body) == self.checksum).then_some(body)
     }
 }
 
-/// The consumer, position and body of a delivery.
-fn delivery_parts(event: &mut ClientEvent) -> Option<(u64, Position, &mut Bytes)> {
-    match event {
-        ClientEvent::Entry(entry) => Some((entry.consumer_id, entry.position, &mut entry.body)),
-        ClientEvent::Stored(entry) => Some((entry.consumer_id, entry.position, &mut entry.data.body)),
-        _ => None,
+/// What a broker sends to a client: an event, or the encoded frames of a tunnel.
+#[derive(Debug)]
+pub(super) enum ToClient {
+    Event(ClientEvent),
+    Frames(Outgoing),
+}
+
+impl ToClient {
+    /// The charge in the connection's window.
+    fn bytes(&self) -> u64 {
+        match self {
+            Self::Event(event) => event.bytes(),
+            Self::Frames(frames) => frames.len() as u64,
+        }
+    }
+
+    /// The consumer, position and body of a delivery.
+    fn delivery_parts(&mut self) -> Option<(u64, Position, &mut Bytes)> {
+        match self {
+            Self::Event(ClientEvent::Entry(entry)) => Some((entry.consumer_id, entry.position, &mut entry.body)),
+            Self::Event(ClientEvent::Stored(entry)) => Some((entry.consumer_id, entry.position, &mut entry.data.body)),
+            Self::Frames(Outgoing::Two(header, body)) => {
+                let (consumer_id, position) = pulsar_protocol::delivered_entry(header)?;
+                Some((consumer_id, position, body))
+            }
+            _ => None,
+        }
     }
 }
 
@@ -63,11 +87,11 @@ impl RetainedBodies {
     pub(super) fn take_body(
         &mut self,
         now: Mono,
-        event: &mut ClientEvent,
+        event: &mut ToClient,
         locate: impl FnOnce(u64, Position) -> Option<EntrySource>,
     ) -> Option<Reference> {
         self.emitted_bytes += event.bytes();
-        let (consumer_id, position, body) = delivery_parts(event).filter(|_| self.is_enabled)?;
+        let (consumer_id, position, body) = event.delivery_parts().filter(|_| self.is_enabled)?;
         let length = u32::try_from(body.len()).ok().filter(|length| *length >= BODY_BYTES_MIN)?;
         if self.fallback_until.get(&position.ledger).is_some_and(|until| now < *until) {
             return None;
@@ -100,7 +124,7 @@ impl RetainedBodies {
 #[derive(Debug, Default)]
 pub(super) struct HeldEvents {
     /// Each with the id of its reference, if it lacks its body.
-    events: VecDeque<(ClientEvent, Option<u64>)>,
+    events: VecDeque<(ToClient, Option<u64>)>,
     bodies: BTreeMap<u64, Bytes>,
 }
 
@@ -109,19 +133,19 @@ impl HeldEvents {
         self.events.is_empty()
     }
 
-    pub(super) fn push(&mut self, event: ClientEvent, reference: Option<u64>) {
+    pub(super) fn push(&mut self, event: ToClient, reference: Option<u64>) {
         self.events.push_back((event, reference));
     }
 
     /// Returns the events that are complete now.
-    pub(super) fn fill(&mut self, reference: u64, body: Bytes) -> impl Iterator<Item = ClientEvent> {
+    pub(super) fn fill(&mut self, reference: u64, body: Bytes) -> impl Iterator<Item = ToClient> {
         self.bodies.insert(reference, body);
         std::iter::from_fn(move || self.pop())
     }
 
-    fn pop(&mut self) -> Option<ClientEvent> {
+    fn pop(&mut self) -> Option<ToClient> {
         if let (event, Some(reference)) = self.events.front_mut()? {
-            *delivery_parts(event)?.2 = self.bodies.remove(reference)?; // I2
+            *event.delivery_parts()?.2 = self.bodies.remove(reference)?; // I2
         }
         self.events.pop_front().map(|(event, _)| event)
     }

@@ -3,6 +3,7 @@
 mod brokers;
 mod messages;
 mod references;
+mod tunnels;
 
 use super::link::{HEARTBEAT_INTERVAL, SILENCE_MAX, WINDOW_BYTES};
 use super::message::{MESSAGE_BYTES_MAX, REQUEST_WINDOW_BYTES};
@@ -76,13 +77,14 @@ struct Pair {
     ready: Option<Vec<ConnId>>,
     /// The bodies that the origin has to read.
     reads: Vec<Reference>,
+    socket: Vec<ClientEffect>,
 }
 
 impl Pair {
     fn new() -> Self {
         let (relays, identity) = ([Relay::new(1), Relay::new(1)], Some(client("app")));
-        let (frames, inputs, events) = Default::default();
-        let mut pair = Self { now: Mono(0), relays, identity, frames, inputs, events, ready: None, reads: Vec::new() };
+        let (frames, inputs, events, reads, socket) = Default::default();
+        let mut pair = Self { now: Mono(0), relays, identity, frames, inputs, events, ready: None, reads, socket };
         pair.input(ORIGIN, RelayInput::PeerUp { node: OWNER, version: RELAY_VERSION });
         pair
     }
@@ -93,6 +95,7 @@ impl Pair {
         for effect in fx.drain() {
             match effect {
                 RelayEffect::Read(_, reference) => self.reads.push(reference),
+                RelayEffect::Socket(effect) => self.socket.push(effect),
                 RelayEffect::Broker(input) => self.inputs.push(input),
                 RelayEffect::Output(RelayOutput::Client { id, event }) => self.events.push((id, event)),
                 RelayEffect::Output(RelayOutput::Ready { conn }) => match &mut self.ready {

@@ -49,6 +49,7 @@ impl Node {
                 self.shards.connected.remove(&node);
                 shards::refresh(self, now, out);
                 self.with_relay(|relay, _, fx| relay.handle_peer_down(node, fx));
+                super::tunnels::refresh_peers(self);
                 self.control(now, ControllerInput::PeerDown { node, refused });
                 self.broker.set_peer(now, node, false);
                 self.collect();

@@ -1,8 +1,8 @@
 //! Routing between the broker, its clients, and the relay that carries remote sessions.
 
-use super::{Node, Output, Step};
+use super::{Node, Output, Step, tunnels};
 use crate::client_zones::ZoneTraffic;
-use crate::relay::{Relay, RelayEffect, RelayInput, is_relayed};
+use crate::relay::{Relay, RelayEffect, RelayInput, RelayOutput, is_relayed, is_tunnel};
 use api::client::CLIENT_ZONE;
 use api::event::ClientEvent;
 use api::io::{BrokerInput, ClientEffect, ClientInput};
@@ -24,7 +24,6 @@ impl Node {
     }
 
     pub(super) fn handle_client(&mut self, now: Now, input: ClientInput) {
-        self.client_zones.record_input(&input, |name| self.broker.core().has_zone(name));
         if let ClientInput::Closed { conn } = input {
             self.with_relay(|relay, _, fx| relay.handle_closed(conn, fx));
         }
@@ -39,9 +38,13 @@ impl Node {
         {
             request.metadata.insert(CLIENT_ZONE.to_owned(), zone.to_owned());
         }
+        let is_peer_up = matches!(input, RelayInput::PeerUp { .. });
         self.with_relay(|relay, broker, fx| {
             relay.handle(now.mono, input, |conn| broker.authenticated_client(conn), fx)
         });
+        if is_peer_up {
+            tunnels::refresh_peers(self);
+        }
     }
 
     pub(super) fn route_client(&mut self, now: Now, mut effect: ClientEffect, out: &mut Vec<Output>) {
@@ -76,6 +79,10 @@ impl Node {
         match effect {
             RelayEffect::Broker(input) => self.send_to_broker(now, BrokerInput::Client(input)),
             RelayEffect::Read(session, reference) => self.zone_reader.read(now.mono, session, reference),
+            RelayEffect::Socket(effect) => self.route_client(now, effect, out),
+            RelayEffect::Output(RelayOutput::Client { id, event }) if is_tunnel(id) => {
+                out.extend(tunnels::socket_effect(id.conn, event).map(Output::Client));
+            }
             RelayEffect::Output(output) => out.push(Output::Relay(output)),
         }
     }

@@ -1,0 +1,26 @@
+//! Recognizes the Pulsar connections that the relay tunnels to another shard (ADR 0057).
+
+use crate::broker::Broker;
+use crate::session::table::Phase;
+use api::client::{ConnId, ConnInfo};
+use api::protocol::Decoded;
+use api::request::ClientRequest;
+use base::{NodeId, Now};
+use std::collections::BTreeSet;
+use wire::frame::RawFrame;
+
+impl Broker {
+    /// Sets the nodes to which lookups may proxy clients.
+    pub fn set_zone_peers(&mut self, nodes: BTreeSet<NodeId>) {
+        self.core.zone_peers = nodes;
+    }
+
+    /// The shard that a new connection's CONNECT names, if that is another one.
+    pub fn proxy_target(&self, now: Now, conn: ConnId, frame: &RawFrame) -> Option<(NodeId, ConnInfo)> {
+        let session = self.sessions.get(&conn).filter(|session| matches!(session.phase, Phase::Handshaking { .. }))?;
+        let decoded = self.sessions.protocol?.decode(frame.clone(), now.wall_ms);
+        let Decoded::Request(ClientRequest::Connect(connect)) = decoded else { return None };
+        let shard = self.core.shard_at(connect.target_broker.as_deref()?, session.info.tls)?;
+        (shard != self.core.options.node).then(|| (shard, session.info.clone()))
+    }
+}
