@@ -9,6 +9,7 @@
 
 mod effect_queue;
 mod handover;
+mod redirects;
 mod unconfirmed;
 
 pub use unconfirmed::Discarded;
@@ -18,9 +19,9 @@ use crate::owners::{Component, NO_REPLY, TOPIC_REQUEST};
 use crate::scheduling::SchedulingClass;
 use crate::tenant_memory::{ConnMemory, GRAIN_BYTES, TenantMemory};
 use crate::work::WorkMeter;
-use api::client::{ConsumerKey, HANDLES_MAX};
+use api::client::ConsumerKey;
 use api::client_library::ClientLibrary;
-use api::event::{BrokerError, BrokerUrls, ClientEvent, Delivery, OwnedDelivery, Redirected};
+use api::event::{BrokerError, BrokerUrls, ClientEvent, Delivery, OwnedDelivery};
 use api::io::{AdminId, BrokerEffect, ClientEffect, ConnId, Outgoing};
 use api::offsets::StoredDelivery;
 use api::protocol::{ClientProfile, Receipt, WireProtocol};
@@ -331,36 +332,10 @@ impl Outbox {
         Ok(bytes)
     }
 
-    /// Sends a consumer whose SUBSCRIBE has just succeeded to other brokers. For [`ClientLibrary::Go`] that waits for the consumer's
-    /// FLOW, which shows that it has finished with this SUBSCRIBE.
-    pub fn redirect_new_consumer(&mut self, conn: ConnId, consumer_id: u64, urls: BrokerUrls) {
-        match self.windows.get_mut(&conn) {
-            Some(window) if window.protocol.library() == ClientLibrary::Go && window.redirects.len() < HANDLES_MAX => {
-                window.redirects.insert(consumer_id, urls);
-            }
-            _ => self.redirect_consumer(conn, consumer_id, urls),
-        }
-    }
-
-    /// Removes the redirect that waits for this consumer's FLOW, if there is one.
-    pub fn take_redirect(&mut self, conn: ConnId, consumer_id: u64) -> Option<BrokerUrls> {
-        self.windows.get_mut(&conn)?.redirects.remove(&consumer_id)
-    }
-
-    pub fn redirect_consumer(&mut self, conn: ConnId, consumer_id: u64, urls: BrokerUrls) {
-        self.emit(conn, ClientEvent::Redirect { handle: Redirected::Consumer(consumer_id), urls });
-        self.emit(conn, ClientEvent::ConsumerClosed { consumer_id });
-    }
-
     /// Closes a consumer from the broker's side: its client repeats the lookup, and its session forgets it.
     pub fn close_consumer(&mut self, ConsumerKey { conn, consumer_id }: ConsumerKey) {
         self.emit(conn, ClientEvent::ConsumerClosed { consumer_id });
         self.notify(TopicEvent::ConsumerGone { conn, consumer_id });
-    }
-
-    /// Whether a client can be redirected, which needs a URL for its kind of connection.
-    pub fn can_redirect(&self, conn: ConnId, urls: &BrokerUrls) -> bool {
-        self.wire_protocol(conn).is_some_and(|(wire, client)| wire.supports_redirects(client) && client.can_reach(urls))
     }
 
     /// Sends an error response.
