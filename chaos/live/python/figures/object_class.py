@@ -1,6 +1,8 @@
 """Measures the storage class `object` on SeaweedFS, beside plain PUTs. Writes `object_class.json` into DIRECTORY."""
 
 import argparse
+import base64
+import hashlib
 import json
 import os
 import queue
@@ -40,6 +42,12 @@ def run_bench(directory: str, *words: object) -> Any:
     return json.loads(subprocess.run(command, check=True, stdout=subprocess.PIPE).stdout)
 
 
+def checksum_headers(body: bytes) -> dict[str, str]:
+    """Those that the server sends by default."""
+    digest = hashlib.sha256(body).digest()
+    return {"x-amz-content-sha256": digest.hex(), "x-amz-checksum-sha256": base64.b64encode(digest).decode()}
+
+
 class Bench:
     """A new store and server. The server and the baseline take the same path to the store."""
 
@@ -72,7 +80,7 @@ class Bench:
         )
         return int(size / count)
 
-    def raw_puts(self, size: int, concurrency: int) -> tuple[float, list[float]]:
+    def raw_puts(self, size: int, concurrency: int, has_checksum: bool = False) -> tuple[float, list[float]]:
         """MB/s, and the milliseconds of each PUT. Ends the server first, so that its merges do not slow the baseline."""
         self.region.kill()
         body, start = os.urandom(size), time.perf_counter()
@@ -80,7 +88,8 @@ class Bench:
         def write(writer: int) -> list[float]:
             times: list[float] = []
             while (sent := time.perf_counter()) < start + self.seconds or len(times) < 2:
-                assert self.store.request("PUT", f"raw/{writer}-{len(times)}", body)[0] == 200
+                headers = checksum_headers(body) if has_checksum else None
+                assert self.store.request("PUT", f"raw/{has_checksum}-{writer}-{len(times)}", body, headers=headers)[0] == 200
                 times.append((time.perf_counter() - sent) * 1000)
             return times
 
@@ -105,7 +114,14 @@ def publish(options: argparse.Namespace, delay_ms: int) -> Figures:
     with started(options, delay_ms) as bench:
         rate, size = bench.run("publish", "--connections", 8, "--window", options.window)["mb_per_s"], bench.object_bytes()
         raw, _ = bench.raw_puts(size, CONCURRENT_PUTS)
-    return {"object_bytes": size, "publish_mb_s": rate, "raw_put_mb_s": raw, "publish_to_raw_put": rate / raw}
+        checked, _ = bench.raw_puts(size, CONCURRENT_PUTS, has_checksum=True)
+    return {
+        "object_bytes": size,
+        "publish_mb_s": rate,
+        "raw_put_mb_s": raw,
+        "publish_to_raw_put": rate / raw,
+        "publish_to_put_with_checksum": rate / checked,
+    }
 
 
 def latency(options: argparse.Namespace, delay_ms: int) -> Figures:

@@ -110,9 +110,10 @@ class SeaweedFS:
     def request(self, method, key="", body=b"", query="", headers=None):
         """Status and body of a signed request for an object or, without a key, the bucket."""
         path, now = urllib.parse.quote(f"/{BUCKET}/{key}".rstrip("/")), time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
-        signed = {"host": f"127.0.0.1:{self.port}", "x-amz-content-sha256": "UNSIGNED-PAYLOAD", "x-amz-date": now}
+        payload = (headers or {}).get("x-amz-content-sha256", "UNSIGNED-PAYLOAD")
+        signed = {"host": f"127.0.0.1:{self.port}", "x-amz-content-sha256": payload, "x-amz-date": now}
         lines = [method, path, query, *(f"{name}:{value}" for name, value in signed.items()), "", ";".join(signed)]
-        digest = hashlib.sha256("\n".join([*lines, "UNSIGNED-PAYLOAD"]).encode()).hexdigest()
+        digest = hashlib.sha256("\n".join([*lines, payload]).encode()).hexdigest()
         scope, signature = f"{now[:8]}/us-east-1/s3/aws4_request", f"AWS4{self.SECRET}".encode()
         for text in [*scope.split("/"), f"AWS4-HMAC-SHA256\n{now}\n{scope}\n{digest}"]:
             signature = hmac.digest(signature, text.encode(), "sha256")
