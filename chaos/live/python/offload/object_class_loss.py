@@ -23,7 +23,8 @@ def publish_and_lose(topic: Topic, later: int = 0) -> dict[Path, bytes]:
     before = objects()
     topic.publish(1)
     lost = {path: content for path, content in objects().items() if path not in before}
-    topic.publish(later)
+    if later:
+        topic.publish(later)
     for path in lost:
         path.unlink()
     return lost
@@ -49,7 +50,7 @@ for path, content in saved.items():
     path.write_bytes(content)
 restored.check()
 
-node.variables = node.variables | {"MERIDIAN_STORAGE__UNCLEAN_RECOVERY": "true"}
+node.variables = node.variables | {"MERIDIAN_OFFLOAD__UNCLEAN_RECOVERY": "true"}
 crash()
 cut.ids.pop()
 cut.publish(1)

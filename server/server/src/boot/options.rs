@@ -26,10 +26,7 @@ pub(super) fn broker_options(
 ) -> BrokerOptions {
     BrokerOptions {
         zone_reads: config.node.zone_reads,
-        offload: store.map(|store| context::OffloadOptions {
-            unclean_recovery: config.storage.unclean_recovery,
-            ..store.options.clone()
-        }),
+        offload: store.map(|store| store.options.clone()),
         node: me.node,
         incarnation: me.incarnation,
         shared: me.shared,

@@ -33,6 +33,7 @@ pub struct OffloadConfig {
     pub(super) early_percent: u16,
     pub(super) flush_interval_ms: u64,
     pub(super) journal_s: u64,
+    pub(super) unclean_recovery: bool,
     pub(super) cache: CacheOptions,
     pub(super) s3: S3Config,
     pub(super) gcs_bucket: Option<String>,
@@ -89,6 +90,7 @@ impl Default for OffloadConfig {
             early_percent: 80,
             flush_interval_ms: 250,
             journal_s: 300,
+            unclean_recovery: false,
             cache: CacheOptions { memory_bytes: 64 << 20, directory: None, disk_bytes: 1 << 30 },
             s3: S3Config::default(),
             gcs_bucket: None,
@@ -154,6 +156,11 @@ impl OffloadConfig {
         if self.journal_s > 86_400 {
             return Err(ConfigError::new("[offload] journal_seconds", "use at most 86400"));
         }
+        if self.unclean_recovery {
+            warnings.push(
+                "[offload] unclean_recovery can drop acknowledged messages: remove it once the topics open".to_owned(),
+            );
+        }
         let service = Service::new(self.service_options(driver, variable, warnings)?, variable);
         let service = service.and_then(|service| service.bucket(&bucket).map(|_| service));
         let options = OffloadOptions {
@@ -167,7 +174,7 @@ impl OffloadConfig {
             early_percent: u8::try_from(self.early_percent).unwrap_or(100),
             flush_interval: Duration::from_millis(self.flush_interval_ms),
             journal_age: Duration::from_secs(self.journal_s),
-            unclean_recovery: false,
+            unclean_recovery: self.unclean_recovery,
         };
         let service = service.map_err(|error| ConfigError::new("[offload]", error.to_string()))?;
         Ok(StoreConfig { driver, service, options, cache: self.cache.clone(), threads: 1 })

@@ -11,7 +11,7 @@
 use super::env::{Env, JournalEffect, Requester};
 use super::run_upload::refusal;
 use super::runs::Runs;
-use crate::call::{Event, MetaCall, MetaSender, garbage};
+use crate::call::{Event, MetaCall, MetaSender};
 use base::{EntryId, LedgerId, Mono};
 use bytes::Bytes;
 use meta_api::{Compare, MetaRequest, MetaResponse, Write};
@@ -203,7 +203,7 @@ impl Refresh {
     }
 }
 
-/// Reports a lost run. An unclean recovery removes it; if that request is lost, the next refresh repeats it.
+/// Reports a lost run. An unclean recovery removes its record, and leaves what remains of its objects for manual salvage.
 fn handle_lost(record: &RunRecord, error: &StoreError, env: &mut Env) {
     if !env.options.unclean_recovery {
         return env.alarm(format!("topics of the storage class object cannot be read: {error}"));
@@ -211,7 +211,7 @@ fn handle_lost(record: &RunRecord, error: &StoreError, env: &mut Env) {
     let (upload, (first, last)) = (&record.upload, record.ledgers);
     let key = keys::run(env.journal, upload);
     let compare = vec![Compare::Exists { key: key.clone() }];
-    let writes = vec![Write::Delete { key }, Write::Delete { key: keys::journal_reference(upload) }, garbage(upload)];
+    let writes = vec![Write::Delete { key }, Write::Delete { key: keys::journal_reference(upload) }];
     env.send_meta(MetaRequest::Txn { compare, writes });
     let text =
         format!("unclean recovery gives up object {}, with entries of ledgers {first} to {last}", record.object_key());

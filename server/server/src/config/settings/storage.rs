@@ -12,7 +12,7 @@ pub(super) const ROWS: &[Setting] = settings! {
     "storage" "metadata_dir" "" (plain_path config.storage.metadata_dir)
     /// IDs of disks that are gone for good. The node starts without them, and their ledgers are repaired from other nodes.
     "storage" "lost_disks" "" (list config.storage.lost_disks)
-    /// Lets open ledgers be closed without the entries that this node has lost, and gives up lost objects of the storage class `object`. Can drop acknowledged messages.
+    /// Lets open ledgers be closed without the entries that this node has lost. Can drop acknowledged messages.
     "storage" "unclean_recovery" "" (flag config.storage.unclean_recovery)
     /// Acknowledge messages before their fsync, unless a policy says otherwise. A power loss can lose them.
     "storage" "write_caching" "" (flag config.topics.write_caching)
