@@ -15,6 +15,11 @@ impl Broker {
         self.core.zone_peers = nodes;
     }
 
+    /// Counts a connection whose session has moved to another shard in this shard's limit, until it closes.
+    pub fn count_tunnel(&mut self, conn: ConnId) {
+        self.sessions.tunnels.insert(conn);
+    }
+
     /// The shard that a new connection's CONNECT names, if that is another one.
     pub fn proxy_target(&self, now: Now, conn: ConnId, frame: &RawFrame) -> Option<(NodeId, ConnInfo)> {
         let session = self.sessions.get(&conn).filter(|session| matches!(session.phase, Phase::Handshaking { .. }))?;

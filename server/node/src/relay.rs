@@ -148,6 +148,10 @@ impl Relay {
         }
     }
 
+    pub(crate) fn report_buffered(&mut self, conn: ConnId, bytes: usize, fx: &mut Effects<RelayEffect>) {
+        self.origin.send_request(tunnel_of(conn), &ToOwner::Buffered(bytes), &mut self.links, fx);
+    }
+
     /// `identify` returns the identity of a local connection.
     pub(crate) fn handle(
         &mut self,

@@ -2,6 +2,7 @@
 
 import base64
 import json
+import os
 import subprocess
 import sys
 import urllib.request
@@ -241,6 +242,19 @@ def pulsar_consumer() -> None:
         check_pulsar("pulsar-object")
 
 
+def pulsar_libraries() -> None:
+    """Java and Go use the proxy, and the CLI connects to the owner."""
+    url = f"pulsar://127.0.0.1:{cluster.nodes[0].ports['zone_pulsar']}"
+    names = (f"persistent://public/default/library-{number}" for number in range(100))
+    remote, received = (name for name in names if cluster.owner(name) is not cluster.nodes[0]), from_producers()
+    for command in (["java", *FAST_START, "-cp", f"{CLASSES}:{CLASSES}/*", "Exchange"], [str(CLASSES.with_name("go"))]):
+        subprocess.run(command, env={**os.environ, "URL": url, "TOPIC": next(remote)}, check=True, timeout=120)
+    assert from_producers() == received
+    code, _, error = run("produce", next(remote), "--service-url", url, "-m", "direct")
+    assert code == 0, error
+    until("the owner counts the message", lambda: from_producers() > received)
+
+
 def pulsar_failures() -> None:
     """First an owner is killed, and then the proxy."""
     with closing(PulsarClient("pulsar-killed")) as client:
@@ -341,4 +355,4 @@ if __name__ == "__main__":
     clients = Clients(*(node.ports["kafka"] for node in cluster.nodes), settings=QUIET)
     until("every node is advertised", lambda: len(clients.admin.list_topics(timeout=20).brokers) >= len(ZONES))
     checks = [disk, java, websocket_consumer, object_class, rack_aware_producer, pulsar_consumer, encrypted_and_offloaded]
-    run_checks([*checks, killed_node, pulsar_failures, opted_out], cluster.nodes)
+    run_checks([*checks, pulsar_libraries, killed_node, pulsar_failures, opted_out], cluster.nodes)

@@ -75,7 +75,8 @@ impl Clients {
         info.listener.iter().for_each(|name| env.router.out.set_listener(conn, name.clone()));
         env.router.ingress.open(conn);
         let options = &env.router.core.options;
-        let (max, over) = (options.connections_max, env.sessions.polled().len() as u64 >= options.connections_max);
+        let open = env.sessions.polled().len() + env.sessions.tunnels.len();
+        let (max, over) = (options.connections_max, open as u64 >= options.connections_max);
         env.sessions.insert(env.now, conn, Session::new(env.now, info, options));
         let limited = if env.router.ingress.is_memory_overrun {
             env.sessions.polled().len()

@@ -112,6 +112,8 @@ pub(crate) struct Sessions {
     by_conn: BTreeMap<ConnId, Session>,
     /// The sessions that are checked every second, and count for `connections_max`: all but those of services.
     polled: BTreeSet<ConnId>,
+    /// Connections whose sessions are on other shards. They count for `connections_max` too.
+    pub(crate) tunnels: BTreeSet<ConnId>,
     /// The number of sessions that are charged to a tenant.
     charged: usize,
     /// The protocol of connections that send frames.
@@ -200,6 +202,7 @@ impl Sessions {
 
     pub(crate) fn remove(&mut self, conn: &ConnId) -> Option<Session> {
         self.polled.remove(conn);
+        self.tunnels.remove(conn);
         self.by_conn.remove(conn).inspect(|session| self.charged -= usize::from(session.memory.is_some()))
     }
 

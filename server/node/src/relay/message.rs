@@ -61,6 +61,8 @@ pub(super) enum ToOwner {
         listener: Option<String>,
     },
     Frame(RawFrame),
+    /// The size of a tunnel's read buffer, which the owner charges to the tenant.
+    Buffered(usize),
 }
 
 /// A message from the owner.
@@ -104,7 +106,7 @@ pub(super) fn decode<M: Field>(mut content: &[u8]) -> Option<(RemoteId, CodecRes
 variants! {
     ToOwner {
         1 Open(client), 2 Request(request), 3 Consumed(bytes), 4 Close, 5 GetBody(reference), 6 OpenTunnel { info, listener },
-        7 Frame(frame),
+        7 Frame(frame), 8 Buffered(bytes),
     }
     ToOrigin {
         1 Event(event), 2 Credit(bytes), 3 Closed(reason), 4 Referenced { output, reference }, 5 Body { reference, body },

@@ -86,7 +86,13 @@ impl OwnerSessions {
                         (self.insert(origin, id), ConnInfo { listener: listener.map(Into::into), ..info });
                     return fx.push(RelayEffect::Broker(ClientInput::Opened { conn, info }));
                 }
-                Ok(ToOwner::Request(_) | ToOwner::Frame(_) | ToOwner::Consumed(_) | ToOwner::GetBody(_)) => return,
+                Ok(
+                    ToOwner::Request(_)
+                    | ToOwner::Frame(_)
+                    | ToOwner::Buffered(_)
+                    | ToOwner::Consumed(_)
+                    | ToOwner::GetBody(_),
+                ) => return,
                 Ok(ToOwner::Close) => "the session is closed",
                 Err(error) => error.reason(),
             };
@@ -105,6 +111,9 @@ impl OwnerSessions {
             Ok(ToOwner::Frame(frame)) => {
                 session.bodies.is_enabled = true;
                 session.held.push_back((ClientInput::Frames { conn, frames: vec![frame] }, content.len() as u64));
+            }
+            Ok(ToOwner::Buffered(bytes)) => {
+                session.held.push_back((ClientInput::Buffered { conn, bytes }, content.len() as u64));
             }
             Ok(ToOwner::Close) => session.is_closing = true,
             Ok(ToOwner::Consumed(bytes)) => {

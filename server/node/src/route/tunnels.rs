@@ -19,6 +19,7 @@ pub(super) fn forward(node: &mut Node, now: Now, input: ClientInput, out: &mut V
     {
         let conn = *conn;
         node.send_to_broker(now, BrokerInput::Client(ClientInput::Closed { conn })); // I1
+        node.broker.count_tunnel(conn);
         // The broker may have paused the connection, and has forgotten it now.
         out.push(Output::Client(ClientEffect::ResumeReads { conn }));
         node.with_relay(|relay, _, fx| relay.open_tunnel(now.mono, conn, owner, info, fx));
@@ -26,6 +27,9 @@ pub(super) fn forward(node: &mut Node, now: Now, input: ClientInput, out: &mut V
     match input {
         ClientInput::Frames { conn, frames } if node.relay.has_tunnel(conn) => {
             node.with_relay(|relay, _, fx| relay.send_frames(conn, frames, fx));
+        }
+        ClientInput::Buffered { conn, bytes } if node.relay.has_tunnel(conn) => {
+            node.with_relay(|relay, _, fx| relay.report_buffered(conn, bytes, fx));
         }
         ClientInput::Written { conn, bytes } if node.relay.has_tunnel(conn) => {
             node.handle_relay(now, RelayInput::Client { id: tunnel_of(conn), input: RemoteInput::Consumed(bytes) });

@@ -60,3 +60,12 @@ fn a_node_without_zone_reads_gets_no_tunnel_and_no_client_is_proxied_while_it_is
     pair.assert_ended("not connected");
     assert!(pair.frames.is_empty() && pair.relays[0].zone_peers().is_empty(), "Relay I3");
 }
+
+#[test]
+fn the_owner_is_told_of_a_partly_received_frame() {
+    let mut pair = Pair::new();
+    open(&mut pair);
+    pair.on(ORIGIN, |relay, fx| relay.report_buffered(CLIENT, 4096, fx));
+    pair.deliver();
+    assert!(matches!(pair.inputs.last(), Some(ClientInput::Buffered { bytes: 4096, .. })));
+}
