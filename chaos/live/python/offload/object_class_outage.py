@@ -71,7 +71,7 @@ def kafka_loads() -> None:
     """One producer and one consumer use both classes. `cold` is not loaded, and `loaded` has nothing in the caches."""
     for topic, partitions, name in (("cold", 12, "object"), ("loaded", 1, "object"), ("fast", 1, "disk")):
         clients.create(topic, partitions, {"storage.class": name})
-    clients.send("loaded", [{"value": bytes(100_000)}] * 100)
+    clients.send("loaded", [{"value": bytes(2_000)}] * 3_100, {"batch.num.messages": 1})
     node.http("PUT", f"{TOPICS}/loaded/unload")
     clients.send("cold", [record | {"partition": index} for index, record in enumerate(values(12))])
     node.kill()
@@ -92,7 +92,7 @@ def kafka_loads() -> None:
             print(f"{len(delays)} round trips on the disks; the slowest in seconds: {sorted(delays)[-3:]}")
             assert sum(delay for delay in delays if delay > 2) < 10
         assert producer.flush(60) == 0
-        assert [record.value() for record in take(consumer, 73) if record.topic() == "cold"] == [b"0", b"during"]
+        assert [record.value() for record in take(consumer, 3_073) if record.topic() == "cold"] == [b"0", b"during"]
 
 
 def service_loads() -> None:
