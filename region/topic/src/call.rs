@@ -13,7 +13,7 @@ use api::admin_command::{FailureKind, TopicOp};
 use api::client::{ConsumerKey, ProducerKey};
 use api::event::ErrorCode;
 use api::io::{AdminId, BrokerEffect, ConnId};
-use api::request::{AccessMode, AckedId};
+use api::request::AckedId;
 use base::{RegionId, RegionName, SubscriptionName};
 use context::outbox::{Outbox, TopicEvent};
 use wire::region::RegionFrame;
@@ -93,9 +93,7 @@ impl TopicCall {
     /// Whether responses about other topics may wait for this one. A Kafka client's first call to a topic is one of these.
     pub(crate) fn delays_connection(&self, out: &Outbox) -> bool {
         match self {
-            Self::Produce(spec) => {
-                matches!(spec.access, AccessMode::Shared) && out.wire_protocol(spec.key.conn).is_none()
-            }
+            Self::Produce(spec) => out.is_kafka(spec.key.conn),
             Self::Offsets(call) => call.conn != ConnId::ADMIN,
             _ => false,
         }

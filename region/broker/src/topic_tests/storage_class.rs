@@ -151,14 +151,15 @@ fn a_topic_that_waits_for_its_last_ledger_on_the_disks_does_not_stall_the_class(
     assert_eq!(broker.broker.limits.journal.stalled_topics(), 0);
 }
 
-/// A restarted broker whose topic has five messages, and a client without a wire protocol.
+/// A restarted broker whose topic has five messages, and a Kafka client.
 fn restarted(class: StorageClass) -> TestBroker {
     let mut broker = fixture(with_store());
     broker.release_storage();
     set_class(&mut broker, class);
     (0..5).for_each(|sequence| broker.publish(1, sequence, "x"));
     broker.restart();
-    open_as(&mut broker, Credentials::default());
+    let namespace = Some(TopicName::parse(TOPIC).unwrap().namespace().clone());
+    open_as(&mut broker, Credentials { namespace, ..Credentials::default() });
     broker
 }
 
@@ -172,7 +173,7 @@ fn assert_times_out(broker: &mut TestBroker, query: OffsetQuery, seconds: u32) {
 }
 
 #[test]
-fn only_pulsar_clients_keep_waiting_for_a_slow_load() {
+fn only_kafka_clients_stop_waiting_for_a_slow_load() {
     for (class, seconds) in [(StorageClass::Object, 3), (StorageClass::Disk, 10)] {
         let mut broker = restarted(class);
         broker.hold_storage = true;
@@ -180,11 +181,14 @@ fn only_pulsar_clients_keep_waiting_for_a_slow_load() {
         broker.produce(1, named(1, "p"));
         assert_times_out(&mut broker, OffsetQuery::Bounds, seconds);
         let create = CreateProducer { topic: TOPIC.to_owned(), ..CreateProducer::default() };
-        let events = request(&mut broker, ClientRequest::CreateProducer(Box::new(create)));
+        let events = request(&mut broker, ClientRequest::CreateProducer(Box::new(create.clone())));
         assert!(matches!(events[..], [ClientEvent::Rejected { code: ErrorCode::NotReady, .. }]), "{events:?}");
+        open_as(&mut broker, Credentials::default());
+        assert!(request(&mut broker, ClientRequest::CreateProducer(Box::new(create))).is_empty());
         assert!(broker.lines(1).is_empty());
         broker.release_storage();
         broker.advance(2 * SECOND);
+        assert!(matches!(broker.events.remove(&API).unwrap()[..], [ClientEvent::ProducerReady(_), ..]));
         assert_eq!(ask(&mut broker, TOPIC, OffsetQuery::Bounds, false).unwrap().bounds.end, 5);
     }
 }

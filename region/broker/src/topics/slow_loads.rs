@@ -1,6 +1,6 @@
 //! Limits how long a client waits for a topic to load. Kafka responds in order, so one such topic delays its whole connection.
 //!
-//! The load continues. Pulsar's clients and admin requests keep waiting, because they delay no other request.
+//! The load continues. Other protocols' producers and admin requests keep waiting, because they delay no other request.
 //!
 //! **Tests**  `region/broker/src/topic_tests/storage_class.rs`.
 

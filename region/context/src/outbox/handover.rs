@@ -34,6 +34,11 @@ impl Outbox {
         }
     }
 
+    /// Only Kafka's connections await handovers.
+    pub fn is_kafka(&self, conn: ConnId) -> bool {
+        self.windows.get(&conn).is_some_and(|window| window.awaits_handovers)
+    }
+
     /// A handover in progress keeps its deadline.
     pub fn begin_handover(&mut self, until: Mono) {
         self.handover.get_or_insert_with(|| Handover { until, held: Vec::new() });
