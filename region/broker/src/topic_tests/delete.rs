@@ -67,6 +67,17 @@ fn a_client_gets_a_retryable_error_during_deletion() {
 }
 
 #[test]
+fn a_forced_deletion_waits_for_one_in_progress() {
+    let mut broker = fixture();
+    broker.hold_meta = true;
+    for _ in 0..2 {
+        assert!(broker.topic_op(TopicOp::Delete { force: Force::Yes }).is_empty());
+    }
+    broker.release_meta();
+    assert!(matches!(broker.replies()[..], [AdminReply::Done, AdminReply::Done]));
+}
+
+#[test]
 fn the_policies_of_a_topic_end_with_it() {
     let mut broker = fixture();
     let policies = TopicPolicies { max_producers: Some(1), ..TopicPolicies::default() };

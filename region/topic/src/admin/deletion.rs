@@ -3,12 +3,13 @@
 use crate::TopicEnv;
 use crate::accounting::account::Account;
 use crate::admin::Admin;
+use crate::call::TopicCall;
 use crate::call::reply::{fail, reply};
 use crate::clients::Clients;
 use crate::data_path::DataPath;
 use crate::log::TopicLog;
 use crate::stats::lags::lags;
-use api::admin_command::{AdminFailure, AdminReply, FailureKind, Force};
+use api::admin_command::{AdminFailure, AdminReply, FailureKind, Force, TopicOp};
 use api::io::AdminId;
 use meta_api::Write;
 
@@ -56,6 +57,16 @@ impl Admin {
         path.replication.links.stop("the topic is deleted", env.out);
         self.pending.or_default().deleting.push(id);
         account.delete_when_counted(&mut path.log, env);
+    }
+
+    /// Whether the call is a forced deletion that now waits for the outcome of an earlier request to delete the topic.
+    pub(crate) fn join_deletion(&mut self, call: &TopicCall) -> bool {
+        let TopicCall::Admin { id, op: TopicOp::Delete { force: Force::Yes } } = call else { return false };
+        let joins = (1..crate::WAITERS_MAX).contains(&self.pending.deleting.len());
+        if joins {
+            self.pending.or_default().deleting.push(*id);
+        }
+        joins
     }
 
     /// The log is deleted; next are the topic's record and the metadata that only this topic uses.

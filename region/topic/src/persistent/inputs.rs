@@ -157,6 +157,9 @@ impl Topic {
     /// Handles a request now, or queues it until the topic is ready.
     pub fn handle_call(&mut self, call: TopicCall, env: &mut TopicEnv<'_>) {
         self.account.is_sweep_load = false;
+        if self.admin.join_deletion(&call) {
+            return;
+        }
         if !self.path.log.is_ready() || self.path.publishing.queue.is_closing() {
             return self.clients.queue_or_reject(call, &self.path.log, env);
         }
