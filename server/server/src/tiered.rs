@@ -191,7 +191,7 @@ impl StoreHandle {
             let mut report = store.check().await;
             if report.errors.is_empty() {
                 report.errors.extend(store.copies.refusal());
-                report.errors.extend(store.ownership_conflict(&meta).await.ok().flatten());
+                report.errors.extend(store.ownership_conflict(&meta).await);
             }
             drop(reply.send(report));
         });
@@ -222,7 +222,7 @@ impl NodeStore {
     }
 
     async fn execute(&self, request: StoreRequest) -> StoreResult {
-        self.copies.admit(&request, self).await?;
+        self.copies.admit(&request).await?;
         Box::pin(self.execute_admitted(request)).await
     }
 
@@ -254,13 +254,12 @@ impl NodeStore {
     }
 
     /// The problem and its remedy, if a copy of the region has used the store.
-    async fn ownership_conflict(&self, meta: &MetaHandle) -> Result<Option<String>, StoreError> {
+    async fn ownership_conflict(&self, meta: &MetaHandle) -> Option<String> {
         let request = MetaRequest::Get { key: offload::keys::OWNER.to_owned() };
-        let unavailable = || StoreError::unavailable("the region's owner stamp is unavailable: run `meridian doctor`");
-        let MetaResponse::Value(Some(stored)) = meta.request(request).await else { return Err(unavailable()) };
-        let stamp: OwnerStamp = serde_json::from_slice(&stored.value).ok().ok_or_else(unavailable)?;
-        let found = Box::pin(self.executor.execute(StoreRequest::ReadStamp(stamp.clone()))).await?;
-        Ok((found == StoreResponse::Stamp(Some(OwnerStamp::CONFLICT))).then(|| stamp.describe_conflict()))
+        let MetaResponse::Value(Some(stored)) = meta.request(request).await else { return None };
+        let stamp: OwnerStamp = serde_json::from_slice(&stored.value).ok()?;
+        let found = Box::pin(self.executor.execute(StoreRequest::ReadStamp(stamp.clone()))).await;
+        (found == Ok(StoreResponse::Stamp(Some(OwnerStamp::CONFLICT)))).then(|| stamp.describe_conflict())
     }
 
     fn log(&self, error: &StoreError) {

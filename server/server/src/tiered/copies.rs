@@ -19,7 +19,7 @@ use records::{Decision, Flag, Identity};
 use std::os::unix::fs::MetadataExt;
 use std::time::{Duration, UNIX_EPOCH};
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep, sleep_until, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 /// Several rounds of the owner stamp.
 const GRACE_PERIOD: Duration = Duration::from_secs(300);
@@ -28,6 +28,8 @@ const POLL_INTERVAL_UNKNOWN: Duration = Duration::from_millis(100);
 /// How long the other nodes have to clear the flag, before an operator is asked to.
 const PEER_TIMEOUT: Duration = Duration::from_secs(3);
 const STATUS_TIMEOUT: Duration = Duration::from_secs(10);
+const GRACE: &str =
+    "this node deletes no objects for five minutes after a reboot or a move, in case its volume is a clone";
 const UNKNOWN: &str =
     "the metadata is unavailable, so this node cannot check that the region owns its objects: run `meridian doctor`";
 
@@ -35,7 +37,7 @@ const UNKNOWN: &str =
 enum Status {
     Unknown,
     Original,
-    GraceUntil(Instant),
+    Grace,
     /// With the reason and the remedy.
     Refused(String),
 }
@@ -79,7 +81,7 @@ impl Copies {
     }
 
     /// Returns when the request may be executed.
-    pub(super) async fn admit(&self, request: &StoreRequest, store: &NodeStore) -> Result<(), StoreError> {
+    pub(super) async fn admit(&self, request: &StoreRequest) -> Result<(), StoreError> {
         // An offloaded ledger gets a new name, which no other copy knows.
         if request.is_read() || matches!(request, StoreRequest::Write { .. } | StoreRequest::Verify(_)) {
             return Ok(());
@@ -91,11 +93,10 @@ impl Copies {
         let refusal = match status {
             Status::Unknown => Some(UNKNOWN.to_owned()),
             Status::Refused(reason) => Some(reason), // I1
-            Status::GraceUntil(end) if matches!(request, StoreRequest::Delete(_) | StoreRequest::MarkLive { .. }) => {
-                sleep_until(end).await; // I2
-                store.ownership_conflict(&self.meta).await?
+            Status::Grace if matches!(request, StoreRequest::Delete(_) | StoreRequest::MarkLive { .. }) => {
+                Some(GRACE.to_owned()) // I2
             }
-            Status::Original | Status::GraceUntil(_) => None,
+            Status::Original | Status::Grace => None,
         };
         refusal.map_or(Ok(()), |reason| Err(StoreError::unavailable(reason)))
     }
@@ -112,7 +113,7 @@ impl Copies {
                     Decision::Register(request) => self.commit(request).await,
                     Decision::Remounted(request) => {
                         let end = *remounted.get_or_insert_with(Instant::now) + GRACE_PERIOD;
-                        self.set(Status::GraceUntil(end));
+                        self.set(Status::Grace);
                         if end <= Instant::now() {
                             self.commit(request).await;
                         }
@@ -151,6 +152,9 @@ impl Copies {
             let object = OwnerStamp { bucket, directory, id: flag.id, value: OwnerStamp::CONFLICT };
             Box::pin(store.execute_admitted(StoreRequest::WriteStamp(object.clone()))).await?;
             self.commit(flag.record_object(&object)).await;
+        } else {
+            // A running broker continues while a single node moves.
+            return Ok(self.status.borrow().clone());
         }
         Ok(Status::Unknown)
     }
@@ -160,10 +164,13 @@ impl Copies {
     }
 
     fn set(&self, status: Status) {
-        if self.status.send_replace(status.clone()) != status
-            && let Status::Refused(reason) = status
-        {
-            tracing::warn!("tiered storage: {reason}");
+        if self.status.send_replace(status.clone()) == status {
+            return;
+        }
+        match status {
+            Status::Refused(reason) => tracing::warn!("tiered storage: {reason}"),
+            Status::Grace => tracing::info!("tiered storage: {GRACE}"),
+            Status::Unknown | Status::Original => (),
         }
     }
 }
