@@ -393,10 +393,13 @@ impl View {
 
     /// Marks this node as draining. `None` on shards other than 0, and when its record is not stored or says so already.
     pub fn drain(&self, is_gradual: bool) -> Option<MetaRequest> {
-        let stored = self.nodes.get(&self.me).filter(|stored| !stored.record.draining && stored.version != UNSTORED)?;
+        let stored = self.nodes.get(&self.me).filter(|stored| stored.version != UNSTORED)?;
         let key = keys::node_key(self.me);
         let drains_gradually = is_gradual && !stored.record.role.stores();
         let record = NodeRecord { draining: true, drains_gradually, ..stored.record.clone() };
+        if record == stored.record {
+            return None;
+        }
         let compare = vec![Compare::Version { key: key.clone(), version: stored.version }];
         Some(MetaRequest::Txn { compare, writes: vec![Write::Put { key, value: record.encode() }] })
     }

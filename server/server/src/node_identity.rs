@@ -160,6 +160,11 @@ impl NodeIdentity {
         Ok(version.incarnation + 1)
     }
 
+    /// The incarnation that a start announces to the other nodes before it can read the metadata.
+    pub(crate) fn expected_incarnation(&self) -> u64 {
+        self.taking.unwrap_or(0).max(self.incarnation) + 1
+    }
+
     /// Marks the stamp after `held` as pending. Store the file before writing that stamp to the metadata (I1).
     pub(crate) fn next_stamp(&mut self, held: u64) -> u64 {
         let next = held + 1;

@@ -1,5 +1,6 @@
 """Brokers join, leave and are killed, and a storage node is drained, while Pulsar and Kafka clients publish."""
 
+import json
 import os
 import shutil
 import sys
@@ -137,6 +138,13 @@ def change_brokers(cluster: Pools, first: Node, load: Load) -> None:
     assert "Start it again with the same command" in Path(last.log.name).read_text()
 
 
+def leave_unregistered_start(node: Node) -> None:
+    """Leaves the directory as a start does whose registration was refused."""
+    file = Path(node.folder, "data/node.json")
+    identity = json.loads(file.read_text())
+    file.write_text(json.dumps(identity | {"taking": identity["incarnation"] + 1}))
+
+
 def drain_storage_node(cluster: Pools, load: Load) -> None:
     """Ledgers with one replica survive only if they are copied from the drained node itself."""
     cluster.http("PUT", "/admin/v2/namespaces/public/single")
@@ -164,6 +172,7 @@ def drain_storage_node(cluster: Pools, load: Load) -> None:
         assert "is not being drained" in cancel()[2]
         until("the drain is accepted again", lambda: remove("--drain")[0] == 0)
         node.stop()
+        leave_unregistered_start(node)
         node.start()
         until("the node is up", lambda: nodes(cluster)[number(cluster, node)]["up"])
         until("the drain is complete", lambda: remove()[0] == 0, 90)

@@ -299,6 +299,7 @@ pub(crate) async fn take_incarnation(
     membership: &mut Membership,
     set_addresses: impl Fn(&mut NodeRecord),
 ) -> Result<NodeRecord, BootError> {
+    let announced = membership.identity.expected_incarnation();
     let key = keys::node_key(membership.node);
     let mut retry = RetryLogger::default();
     loop {
@@ -337,7 +338,10 @@ pub(crate) async fn take_incarnation(
                 membership.identity.incarnation = incarnation;
                 membership.identity.taking = None;
                 membership.identity.store(data).map_err(|error| node_file_error(&error))?;
-                return Ok(record);
+                // After a start that never registered, one more is needed: the leader has seen the announced one.
+                if incarnation >= announced {
+                    return Ok(record);
+                }
             }
             MetaResponse::Unavailable { reason } => retry.wait(reason).await,
             // A concurrent write: the leader draining this node, or another process with this disk.

@@ -140,10 +140,8 @@ impl ClusterStartup {
         });
         let endpoint = Arc::new(endpoint.map_err(|error| BootError::Storage(error.to_string()))?);
         let membership = joining::load_or_join(config, &endpoint, &handler, cookie, folders).await?;
-        // The expected next incarnation, according to this disk.
-        let before = membership.identity.taking.unwrap_or(0).max(membership.identity.incarnation);
-        let hello =
-            Hello { node: Some(membership.node), incarnation: before + 1, cookie: membership.identity.cookie, ..hello };
+        let incarnation = membership.identity.expected_incarnation();
+        let hello = Hello { node: Some(membership.node), incarnation, cookie: membership.identity.cookie, ..hello };
         endpoint.set_hello(hello.clone());
         let mut known = membership.identity.members.clone();
         known.extend(membership.members.clone());
@@ -227,7 +225,8 @@ impl ClusterStartup {
             record.data_format = Some(config.data_format).filter(|format| *format > entry::DATA_FORMAT_DEFAULT);
         });
         let record = record.await?;
-        let me = LocalNode { node: self.membership.node, incarnation: record.incarnation, shared: true, role: record.role };
+        let me =
+            LocalNode { node: self.membership.node, incarnation: record.incarnation, shared: true, role: record.role };
         if self.hello.incarnation != me.incarnation {
             self.hello.incarnation = me.incarnation;
             self.endpoint.set_hello(self.hello.clone());
