@@ -53,7 +53,9 @@ impl GroupHost {
             return call.fail(GroupError::NotCoordinator, env.out);
         }
         if log.awaits_commits() && matches!(call.request.op, GroupOp::FetchOffsets { .. }) {
-            return call.fail(GroupError::Unavailable, env.out);
+            // librdkafka retries unstable offsets without a limit, but soon reports an unavailable coordinator to the application.
+            let is_stable = matches!(call.request.isolation, Isolation::Stable);
+            return call.fail(if is_stable { GroupError::UnstableOffsets } else { GroupError::Unavailable }, env.out);
         }
         match self.0.as_deref_mut() {
             Some(State::Running { coordinator, txns, .. }) => {

@@ -106,12 +106,15 @@ def check(drill: RolesDrill) -> None:
     drill.await_ready(east, west)
     drill.check_clients_after_failover(east, west, "failover")
     drill.clients.close()
-    east.kill()
-    west.kill()
 
 
 if __name__ == "__main__":
     exit_unless_built("TransactionShell")
-    check(RolesDrill(sys.argv[1]))
+    roles_drill = RolesDrill(sys.argv[1])
+    try:
+        check(roles_drill)
+    finally:
+        roles_drill.east.kill()
+        roles_drill.west.kill()
     print("passed", flush=True)
     os._exit(0)
