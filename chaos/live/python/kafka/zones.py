@@ -5,6 +5,7 @@ import json
 import os
 import subprocess
 import sys
+import time
 import urllib.request
 from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager
@@ -29,8 +30,10 @@ ZONES, PARTITIONS = "abc", range(6)
 # A batch has at most 16 KiB, the default of Kafka's Java producer. A round has several for each partition.
 RECORD_BYTES, BATCH_BYTES, BATCH_RECORDS, ROUND_BATCHES, ROUNDS, LEDGER_ROUNDS = 1000, 16384, 16, 8, 8, 25
 ROUND_BYTES = len(PARTITIONS) * ROUND_BATCHES * BATCH_RECORDS * RECORD_BYTES
-# What one node's flush of the class `object` may send through Raft, whatever its size, with its share of merges and heartbeats.
-FLUSH_BYTES_MAX = 5000
+# What one node's flush of the class `object` may send through Raft, whatever its size, with its share of merges.
+FLUSH_BYTES_MAX = 4000
+# Heartbeats, and the bounds that each follower requests once a second. Only the slow run has this allowance and the one above.
+BYTES_PER_SECOND_MAX = 8000
 CROSSED, READ = "meridian_cross_zone_sent_bytes_total", "meridian_zone_read_bytes_total"
 TOPICS = "/admin/v2/persistent/public/default"
 QUIET = {"log_level": 2}
@@ -122,12 +125,13 @@ def follow(topic: Topic, group: list[Reader], rounds: int, batches: int = ROUND_
 
 
 @contextmanager
-def measured(what: str, published: int, low: float, high: float) -> Iterator[None]:
+def measured(what: str, published: int, low: float, high: float, per_second: int = 0) -> Iterator[None]:
     """Checks all bytes that nodes send to other zones, as a multiple of the published ones."""
-    before = total(CROSSED)
+    before, started = total(CROSSED), time.monotonic()
     yield
     ratio = (total(CROSSED) - before) / published
     print(f"{what}, all bytes from nodes: {ratio:.3f}", flush=True)
+    high += per_second * (time.monotonic() - started) / published
     assert low <= ratio <= high, (what, ratio, total("meridian_zone_read_fallback_bytes_total"))
 
 
@@ -157,7 +161,10 @@ def check_traffic(name: str, copies: int) -> Topic:
             follow(topic, group, ROUNDS)
         what, published = f"{name}, the same with one batch at a time", 3 * published // ROUND_BATCHES
         flushes = 0 if copies else 3 * ROUNDS * len(ZONES) * FLUSH_BYTES_MAX / published
-        with read_in_zones(what, topic, sum(topic.stored_bytes())), measured(what, published, copies, high + flushes):
+        with (
+            read_in_zones(what, topic, sum(topic.stored_bytes())),
+            measured(what, published, copies, high + flushes, BYTES_PER_SECOND_MAX),
+        ):
             follow(topic, group, 3 * ROUNDS, 1)
     return topic
 
