@@ -142,6 +142,9 @@ impl LedgerRecovery {
             (Phase::Fencing { .. }, BookieResponse::Lac { outcome: LacOutcome::End { last, length }, .. }) => {
                 self.close(now, self.metadata.closed_at(last, length), fx);
             }
+            (Phase::Fencing { .. }, BookieResponse::Lac { outcome: LacOutcome::Unknown, .. }) if from.is_journal() => {
+                self.fail(RecoveryError::JournalUnavailable { ledger: self.ledger }, fx);
+            }
             (Phase::Copying(copying), BookieResponse::Read { id, outcome, .. }) => {
                 self.progressed |= copying.reads.handle_read(from, id, outcome);
                 self.advance(now, fx);

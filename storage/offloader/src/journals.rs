@@ -6,6 +6,7 @@
 //! **Invariants**
 //! - I1  nothing depends on who maintains a journal: every commit is conditional on what was read.
 //! - I2  a read that fails gets no response. Its sender tries again after its timeout, which limits the load on a failing store.
+//!   Only a fence that needs a lost run fails at once.
 //!
 //! **Out of scope**  Bounding the adds in flight (the broker), moving closed ledgers out (`uploader`), deleting objects (`collector`).
 //!

@@ -138,6 +138,15 @@ impl Reader {
         if error.kind == StoreErrorKind::Damaged && pending.failures < ATTEMPTS_MAX {
             self.waiting.push_back(Pending { failures: pending.failures + 1, ..pending }); // I3
         } else {
+            if let BookieRequest::ReadLac { id, ledger, .. } = pending.request
+                && runs.has_lost()
+            {
+                env.respond(
+                    pending.from.shard,
+                    runs.journal,
+                    BookieResponse::Lac { id, ledger, outcome: LacOutcome::Unknown },
+                );
+            }
             if error.kind == StoreErrorKind::Damaged && !pending.needs_unloaded(runs) {
                 env.damaged_until = env.now.mono + DAMAGE_REPORTED_FOR;
             }

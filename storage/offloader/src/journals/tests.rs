@@ -35,12 +35,13 @@ fn release(region: &mut Region) -> Vec<JournalEffect> {
     std::mem::take(&mut region.held)
 }
 
-/// The last entry of ledger 1 and its size, if the other node responds to a fence.
+/// The last entry of ledger 1 and its size, if the other node can fence it.
 fn fence(region: &mut Region) -> Option<(i64, u64)> {
     region.responses.clear();
     region.request(OTHER, BookieRequest::ReadLac { id: ID, ledger: LedgerId(1), fence: true });
     match region.responses.pop()? {
         BookieResponse::Lac { outcome: LacOutcome::End { last, length }, .. } => Some((last.0, length)),
+        BookieResponse::Lac { outcome: LacOutcome::Unknown, .. } => None,
         other => panic!("{other:?}"),
     }
 }
@@ -190,9 +191,7 @@ fn a_lost_object_is_reported_and_neither_ends_a_ledger_nor_stops_merges() {
     let mut region = Region::new(1);
     flush(&mut region, 1, 0..2, 10);
     region.store.objects.pop_last();
-    region.responses.clear();
-    region.request(OTHER, BookieRequest::ReadLac { id: ID, ledger: LedgerId(1), fence: true });
-    assert!(region.responses.is_empty() && region.alarms[0].contains("does not exist"));
+    assert!(fence(&mut region).is_none() && region.alarms[0].contains("does not exist"));
     region.set_ledger(2, Some(open_metadata()));
     region.add(2, 0, 10);
     region.advance(INTERVAL);

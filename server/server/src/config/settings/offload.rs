@@ -1,6 +1,6 @@
 //! `[offload]`: the object store of tiered storage, the defaults of offload policies, and the cache.
 
-use super::value::{list, number, path, text};
+use super::value::{flag, list, number, path, text};
 use super::{Setting, settings};
 use crate::config::offload::Secret;
 use object::{Addressing, Checksum};
