@@ -48,6 +48,7 @@ class ZonedCluster(Cluster):
         listener = ",".join(f"a:{scheme}://127.0.0.1:{ports['zone_' + scheme]}" for scheme in ("kafka", "http", "pulsar"))
         server = f'[server]\nkafka_port = {ports["kafka"]}\nadvertised_listeners = "{listener}"\nbind_addresses = "{listener}"\n'
         config: str = super().config(index, ports, founders, join)
+        config = config.replace("[node]\n", "[node]\nload_balancer_shedding_enabled = false\n")  # Owners stay while measured.
         return config.replace("[server]\n", server).replace("[node]\n", f'[node]\nzone_reads = true\nzone = "{ZONES[index]}"\n')
 
 
@@ -362,4 +363,4 @@ if __name__ == "__main__":
     clients = Clients(*(node.ports["kafka"] for node in cluster.nodes), settings=QUIET)
     until("every node is advertised", lambda: len(clients.admin.list_topics(timeout=20).brokers) >= len(ZONES))
     checks = [disk, java, websocket_consumer, object_class, rack_aware_producer, pulsar_consumer, encrypted_and_offloaded]
-    run_checks([*checks, pulsar_libraries, killed_node, pulsar_failures, opted_out], cluster.nodes)
+    run_checks([*checks, pulsar_libraries, pulsar_failures, killed_node, opted_out], cluster.nodes)
