@@ -4,7 +4,7 @@
 //! - I1  an unconfirmed copy deletes nothing, writes no journal, and leaves the owner stamp alone, so the original is unaffected.
 //! - I2  a node whose volume may be a clone deletes nothing for [`GRACE_PERIOD`], in which a running original finds the conflict.
 //!
-//! **Tests**  `copies/records.rs`; `offload/copied_directories.py`.
+//! **Tests**  `copies/records.rs`; `chaos/live/python/offload/copied_directories.py`.
 
 mod records;
 
