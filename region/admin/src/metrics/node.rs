@@ -26,6 +26,7 @@ const BROKER: &[Column<BrokerStats>] = &[
     sum("meridian_consumers_sent_home_total", "Consumers redirected to another region.", |own| number(own.primaries.redirected_consumers_total)),
     sum("meridian_offload_deletion_suspended", "1 while the region cannot confirm that it alone owns its objects.", |own| number(u64::from(own.offloader.collector.is_suspended))),
     sum("meridian_journal_stalled_topics", "Topics that refuse messages until the object store responds.", |own| number(own.offloader.stalled_topics)),
+    sum("meridian_journal_damaged", "1 while objects of a journal are missing or damaged.", |own| number(u64::from(own.offloader.journal.is_damaged))),
 ];
 
 /// Uses BookKeeper's names where they exist. Only the metadata leader reports under-replication; other nodes report 0.
@@ -69,7 +70,6 @@ const OFFLOADER: &[Column<OffloaderStats>] = &[
     sum("meridian_journal_runs", "Runs of objects in the journals that this node maintains.", |own| number(own.journal.runs)),
     sum("meridian_journal_pending_bytes", "Bytes that wait for the object store.", |own| number(own.journal.pending_bytes)),
     sum("meridian_journal_failing", "1 while the journal cannot write.", |own| number(u64::from(own.journal.is_failing))),
-    sum("meridian_journal_damaged", "1 while objects of a journal are missing or damaged.", |own| number(u64::from(own.journal.is_damaged))),
 ];
 
 #[rustfmt::skip]
