@@ -113,10 +113,7 @@ proptest! {
         checks::bookie_frames(&data);
         if let Ok((head, sent)) = StoredHead::decode_with_dedup_key(&data) {
             let mut out = BytesMut::new();
-            match sent {
-                Some(sent) => head.encode_with(None, Some(sent), &mut out),
-                None => head.encode(&mut out),
-            }
+            head.encode_with(StoredHead::txn_of(&data), sent, &mut out);
             prop_assert_eq!(&out, &data, "a stored head has one form");
         }
     }
