@@ -29,7 +29,17 @@ impl Suite {
     fn tools(self) -> &'static [&'static str] {
         match self {
             Self::MergeCheck => &["wasm"],
-            Self::All => &["wasm", "prometheus", "helm", "haproxy", "s3", "offload", "rabbitmq", "java-functions"],
+            Self::All => &[
+                "wasm",
+                "prometheus",
+                "helm",
+                "haproxy",
+                "s3",
+                "offload",
+                "rabbitmq",
+                "java-functions",
+                "postgres-versions",
+            ],
         }
     }
 
