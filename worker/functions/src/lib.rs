@@ -9,6 +9,7 @@
 
 pub mod abi;
 pub mod catalog;
+pub mod changes;
 pub mod guest;
 pub mod host;
 pub mod message;

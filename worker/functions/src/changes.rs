@@ -1,0 +1,53 @@
+//! What the PostgreSQL source tells the readers of its change events: message properties, and the table in a registered schema.
+
+use crate::message::Schema;
+use serde::{Deserialize, Serialize};
+
+/// On the delete of a key update: the new key, as JSON. Debezium's header has the same name.
+pub const NEW_KEY: &str = "__debezium.newkey";
+/// On the insert of a key update: the old key, as JSON.
+pub const OLD_KEY: &str = "__debezium.oldkey";
+/// On the truncations of one statement: the schema and name of each table, as JSON.
+pub const TRUNCATED: &str = "MERIDIAN_TRUNCATED";
+/// Has the value `last` on the last message of a table's snapshot.
+pub const SNAPSHOT: &str = "MERIDIAN_SNAPSHOT";
+
+/// The attribute `postgres` of a schema that the source has registered.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Table {
+    /// `events` or `rows`.
+    pub format: String,
+    pub schema: String,
+    pub table: String,
+    pub key: Vec<String>,
+    pub columns: Vec<Column>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Column {
+    pub name: String,
+    /// Its `attnum`, unless it was gone when the change was read.
+    pub id: Option<i16>,
+    /// The name of the built-in type, of an array's element or of a domain's base; `text` for all others.
+    #[serde(rename = "type")]
+    pub kind: String,
+    /// PostgreSQL's `atttypmod`, or -1.
+    pub modifier: i32,
+    pub is_array: bool,
+    /// A domain, whose values are strings of PostgreSQL's text whatever the type.
+    pub is_text: bool,
+    /// The type in SQL.
+    pub declared: String,
+}
+
+impl Table {
+    /// `None` for a schema of any other origin.
+    pub fn from_schema(schema: &Schema) -> Option<Self> {
+        #[derive(Deserialize)]
+        struct Definition {
+            postgres: Table,
+        }
+        serde_json::from_str::<Definition>(&schema.definition).ok().map(|definition| definition.postgres)
+    }
+}
