@@ -34,3 +34,4 @@ pub use private_ca::{GeneratedCertificates, ensure_certificates};
 pub use protocols::ProtocolSettings;
 pub use server::{Reloaded, ServerTls, ServerTlsOptions};
 pub use text::plain_text;
+pub use trust::{TrustStore, verify_x509_v1_signature};

@@ -6,8 +6,9 @@
 
 use crate::signature::signature_methods;
 use crate::tls::cert_file::FileError;
+use crate::tls::explain::Unusable;
 use crate::tls::pair::CertificateAndKey;
-use crate::tls::trust::{TrustStore, verify_x509_v1_signature};
+use crate::tls::trust::{TrustStore, is_x509_v1, verify_x509_v1_signature};
 use rustls::client::danger::{ServerCertVerified, ServerCertVerifier};
 use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
 use rustls::crypto::{CryptoProvider, WebPkiSupportedAlgorithms};
@@ -111,6 +112,9 @@ impl ServerCertVerifier for ServerVerifier {
             self.verify_chain(leaf, intermediates, now)?; // I1
         }
         if !self.allow_insecure && !self.any_host {
+            if is_x509_v1(leaf) {
+                return Err(Unusable::Version1.into());
+            }
             verify_server_name(&ParsedCertificate::try_from(leaf)?, host)?; // I1
         }
         Ok(ServerCertVerified::assertion())

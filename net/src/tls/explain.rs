@@ -1,7 +1,8 @@
 //! Error messages for failed handshakes, with the remedy.
 
 use crate::tls::certificate::date;
-use rustls::{AlertDescription, CertificateError, Error};
+use rustls::{AlertDescription, CertificateError, Error, OtherError};
+use std::sync::Arc;
 
 /// The signatures of certificates that `ring` verifies.
 pub(crate) const SUPPORTED_SIGNATURES: &str = "RSA, Ed25519, or ECDSA on P-256 or P-384, with SHA-256 or SHA-384";
@@ -19,6 +20,17 @@ pub(crate) enum Unusable {
          {SUPPORTED_SIGNATURES}"
     )]
     Signature,
+    #[error(
+        "is of X.509 version 1 and has no subject alternative name, so its host cannot be verified: issue it again with \
+         `openssl x509 -req -extfile FILE`, where FILE has `subjectAltName=DNS:HOST`"
+    )]
+    Version1,
+}
+
+impl From<Unusable> for Error {
+    fn from(cause: Unusable) -> Self {
+        CertificateError::Other(OtherError(Arc::new(cause))).into()
+    }
 }
 
 /// Describes a handshake error on the client side. The caller adds the names of its settings.

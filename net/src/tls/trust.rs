@@ -14,7 +14,7 @@ use crate::tls::revoked::Revoked;
 use rustls::client::danger::HandshakeSignatureValid;
 use rustls::crypto::{CryptoProvider, WebPkiSupportedAlgorithms, verify_tls13_signature_with_raw_key};
 use rustls::pki_types::{CertificateDer, SubjectPublicKeyInfoDer, UnixTime};
-use rustls::{CertificateError, DigitallySignedStruct, Error, OtherError, ProtocolVersion, RootCertStore};
+use rustls::{CertificateError, DigitallySignedStruct, Error, ProtocolVersion, RootCertStore};
 use std::path::Path;
 use std::sync::Arc;
 use x509_parser::oid_registry::{OID_NIST_EC_P521, OID_SIG_ECDSA_WITH_SHA512};
@@ -22,7 +22,7 @@ use x509_parser::prelude::{FromDer, X509Certificate, X509Version};
 
 /// The certificates of a trust file.
 #[derive(Clone, Debug)]
-pub(crate) struct TrustStore {
+pub struct TrustStore {
     /// The CA certificates.
     pub(crate) authorities: Arc<RootCertStore>,
     certificates: Vec<CertificateDer<'static>>,
@@ -51,7 +51,7 @@ impl TrustStore {
         causes.map(|cause| format!("{}: {cause}", path.display())).chain(self.damaged_crl.clone()).collect()
     }
 
-    pub(crate) fn of(certificates: Vec<CertificateDer<'static>>, provider: &CryptoProvider) -> Self {
+    pub fn of(certificates: Vec<CertificateDer<'static>>, provider: &CryptoProvider) -> Self {
         let mut authorities = RootCertStore::empty();
         let issuers = certificates.iter().filter(|certificate| {
             X509Certificate::from_der(certificate).is_ok_and(|(_, parsed)| may_issue(&parsed)) // I1
@@ -68,7 +68,10 @@ impl TrustStore {
 
     /// Verifies a certificate. `standard` checks it by Web PKI rules with the given intermediates; this adds revocation and the
     /// exceptions.
-    pub(crate) fn verify(
+    ///
+    /// # Errors
+    /// The certificate is not trusted.
+    pub fn verify(
         &self,
         leaf: &CertificateDer<'_>,
         intermediates: &[CertificateDer<'_>],
@@ -84,7 +87,7 @@ impl TrustStore {
             Err(_) if valid.len() < intermediates.len() => Err(CertificateError::Revoked.into()),
             // A self-signed CA certificate or X.509 version 1 that the trust file does not cover.
             Err(Error::InvalidCertificate(CertificateError::Other(_))) => Err(match self.unusable(leaf) {
-                Some(cause) => CertificateError::Other(OtherError(Arc::new(cause))).into(),
+                Some(cause) => cause.into(),
                 None => CertificateError::UnknownIssuer.into(),
             }),
             standard => standard,
@@ -130,6 +133,10 @@ impl TrustStore {
     }
 }
 
+pub(crate) fn is_x509_v1(certificate: &CertificateDer<'_>) -> bool {
+    X509Certificate::from_der(certificate).is_ok_and(|(_, parsed)| parsed.version() == X509Version::V1)
+}
+
 fn is_on_p521(certificate: &X509Certificate<'_>) -> bool {
     let curve = certificate.public_key().algorithm.parameters.as_ref();
     curve.is_some_and(|curve| curve.as_oid().is_ok_and(|oid| oid == OID_NIST_EC_P521))
@@ -161,7 +168,10 @@ fn may_issue(certificate: &X509Certificate<'_>) -> bool {
 }
 
 /// Verifies a handshake signature that rustls refused with `error`, if the certificate is of X.509 version 1.
-pub(crate) fn verify_x509_v1_signature(
+///
+/// # Errors
+/// The signature is wrong, or the certificate is of another version.
+pub fn verify_x509_v1_signature(
     error: Error,
     version: ProtocolVersion,
     message: &[u8],

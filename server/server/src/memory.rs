@@ -5,13 +5,13 @@
 //! - I1  each level of pressure ends below the size at which it starts, so that it does not flap.
 //! - I2  connected clients make progress at every level: memory that backpressure cannot free must not stop a node.
 
-use crate::config::machine::proc_bytes;
 use crate::config::{CACHE_BYTES_MIN, Resources};
 use crate::metrics::ServerMetrics;
 use crate::shard_set::ShardSet;
 use base::TenantName;
 use broker::MemoryBudgets;
 use context::ingress::PENDING_BYTES_CONN_MAX;
+use files::proc_bytes;
 use node::Input;
 use std::path::Path;
 use std::time::Duration;

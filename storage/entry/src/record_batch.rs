@@ -15,6 +15,7 @@ mod codec;
 mod pulsar;
 mod record;
 
+pub use codec::decompress;
 pub(crate) use pulsar::PRODUCER_NAME;
 pub use record::Record;
 

@@ -26,7 +26,7 @@ const CREDENTIALS: [(Key, &str, &[&str]); 8] = [
 /// A storage account.
 #[derive(Clone)]
 pub(crate) struct Account {
-    name: String,
+    pub(crate) name: String,
     url: Url,
     builder: MicrosoftAzureBuilder,
 }

@@ -43,12 +43,35 @@ pub enum Checksum {
     Off,
 }
 
+impl std::str::FromStr for Checksum {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        match text.to_ascii_lowercase().as_str() {
+            "" | "sha256" => Ok(Self::Sha256),
+            "crc64nvme" => Ok(Self::Crc64Nvme),
+            "off" => Ok(Self::Off),
+            _ => Err(format!("'{text}' is not sha256, crc64nvme or off")),
+        }
+    }
+}
+
 /// Server-side encryption of uploads.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Encryption {
     /// The value of `x-amz-server-side-encryption`: `AES256`, `aws:kms` or `aws:kms:dsse`.
     pub algorithm: String,
     pub kms_key_id: Option<String>,
+}
+
+impl Encryption {
+    pub const ALGORITHMS: &[&str] = &["AES256", "aws:kms", "aws:kms:dsse"];
+
+    /// From optional settings. A key alone implies `aws:kms`.
+    pub fn of(algorithm: Option<String>, kms_key_id: Option<String>) -> Option<Self> {
+        let algorithm = algorithm.or_else(|| kms_key_id.as_ref().map(|_| "aws:kms".to_owned()))?;
+        Some(Self { algorithm, kms_key_id })
+    }
 }
 
 impl Config {
@@ -81,12 +104,12 @@ impl Config {
                 builder = builder.with_config(key("aws_sse_kms_key_id")?, id);
             }
         }
-        self.credentials.configure(builder, &self.amazon("sts"))
+        self.credentials.configure(builder, &amazon_endpoint("sts", region))
     }
 
     /// The URL below which the objects are, without a trailing slash.
     pub(crate) fn bucket_url(&self) -> Result<String, Error> {
-        let mut url = parse_url("S3", &self.endpoint.clone().unwrap_or_else(|| self.amazon("s3")))?;
+        let mut url = parse_url("S3", &self.endpoint.clone().unwrap_or_else(|| amazon_endpoint("s3", &self.region)))?;
         // Amazon's wildcard certificates do not cover a bucket name with dots.
         let is_virtual = self.endpoint.is_none() && !self.bucket.contains('.');
         if self.addressing.map_or(is_virtual, |style| style == Addressing::VirtualHosted) {
@@ -99,11 +122,12 @@ impl Config {
         }
         Ok(parse_url("S3", url.as_str())?.as_str().trim_end_matches('/').to_owned())
     }
+}
 
-    fn amazon(&self, service: &str) -> String {
-        let domain = if self.region.starts_with("cn-") { "amazonaws.com.cn" } else { "amazonaws.com" };
-        format!("https://{service}.{}.{domain}", self.region)
-    }
+/// The URL of one of Amazon's services in a region.
+pub fn amazon_endpoint(service: &str, region: &str) -> String {
+    let domain = if region.starts_with("cn-") { "amazonaws.com.cn" } else { "amazonaws.com" };
+    format!("https://{service}.{region}.{domain}")
 }
 
 /// The error does not quote the URL, which may contain a password.

@@ -3,7 +3,7 @@
 use crate::Error;
 use crate::config::parse_url;
 use crate::profile::Profile;
-use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey as Key};
+use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey as Key, AwsCredential, AwsCredentialProvider};
 use std::sync::Arc;
 
 /// A source of credentials. Temporary ones are renewed before they expire, except in [`Self::Static`].
@@ -34,6 +34,20 @@ pub enum Credentials {
     },
     /// The role of an EC2 instance, from its metadata service.
     Instance,
+}
+
+/// Keys for signing requests to Amazon's other services.
+#[derive(Clone)]
+pub struct AwsIdentity(pub(crate) AwsCredentialProvider);
+
+impl AwsIdentity {
+    /// Temporary keys are cached, and renewed before they expire.
+    ///
+    /// # Errors
+    /// Their source cannot be reached, or refuses.
+    pub async fn keys(&self) -> Result<Arc<AwsCredential>, Error> {
+        Ok(self.0.get_credential().await?)
+    }
 }
 
 impl Credentials {

@@ -23,8 +23,8 @@ mod tests;
 mod transport;
 
 pub use bucket::Bucket;
-pub use config::{Addressing, Checksum, Config, Encryption};
-pub use credentials::Credentials;
+pub use config::{Addressing, Checksum, Config, Encryption, amazon_endpoint};
+pub use credentials::{AwsIdentity, Credentials};
 pub use driver::Driver;
 pub use error::{Error, Rejection};
 pub use profile::Profile;

@@ -5,7 +5,7 @@ use crate::bucket::Backend;
 use crate::cloud::{Cloud, Store};
 use crate::config::parse_url;
 use crate::transport::Transport;
-use crate::{Addressing, Bucket, Checksum, Config, Credentials, Driver, Encryption, Error, RetryPolicy};
+use crate::{Addressing, AwsIdentity, Bucket, Checksum, Config, Credentials, Driver, Encryption, Error, RetryPolicy};
 use net::http_client::{Proxies, Tls};
 use object_store::RetryConfig;
 use object_store::gcp::GoogleCloudStorageBuilder;
@@ -113,6 +113,25 @@ impl Service {
             Driver::Directory => Template::Directory,
         };
         Ok(Self { options, template })
+    }
+
+    /// The name of the storage account, if the store is Azure's.
+    pub fn azure_account(&self) -> Option<&str> {
+        if let Template::Azure(account) = &self.template { Some(&account.name) } else { None }
+    }
+
+    /// The identity that signs this service's requests. Sends no request.
+    ///
+    /// # Errors
+    /// [`Error::Config`] for a setting that cannot be used, or a store other than S3.
+    pub fn aws_identity(&self) -> Result<AwsIdentity, Error> {
+        // `object_store` builds its providers of credentials only as a part of a bucket.
+        match self.bucket("unused")?.0 {
+            Backend::Cloud(Cloud { store: Store::S3(store), .. }) => {
+                Ok(AwsIdentity(std::sync::Arc::clone(store.credentials())))
+            }
+            _ => Err(Error::Config("only S3 has an AWS identity".to_owned())),
+        }
     }
 
     /// Sends no request.

@@ -38,7 +38,7 @@ pub(crate) struct Settings {
     /// Name of this worker, unique in the region [default: from the host name and the directory]
     #[arg(long, value_parser = worker_id)]
     pub id: Option<String>,
-    /// Memory of all instances together [default: half of the machine's]
+    /// Memory of all instances together [default: half of the machine's, or of the cgroup's limit]
     #[arg(long, value_name = "SIZE", value_parser = size)]
     pub memory: Option<u64>,
     /// Also run Python and Java functions, as restricted processes
@@ -83,11 +83,7 @@ pub(crate) struct Settings {
 
 impl Settings {
     pub(crate) fn memory_bytes(&self) -> u64 {
-        let machine = rustix::system::sysinfo();
-        let container =
-            std::fs::read_to_string("/sys/fs/cgroup/memory.max").ok().and_then(|text| text.trim().parse().ok());
-        let available = (machine.totalram * u64::from(machine.mem_unit)).min(container.unwrap_or(u64::MAX));
-        self.memory.unwrap_or(available / 2)
+        self.memory.unwrap_or_else(|| available_memory(Path::new("/")) / 2)
     }
 
     pub(crate) fn client_config(&self) -> Result<ClientConfig, Failure> {
@@ -177,6 +173,14 @@ impl Settings {
         }
         Ok(secrets)
     }
+}
+
+/// The memory of the machine, or the limit of the worker's container or service. `root` holds `proc` and `sys`.
+pub(crate) fn available_memory(root: &Path) -> u64 {
+    files::memory_bytes(root).unwrap_or_else(|| {
+        let machine = rustix::system::sysinfo();
+        machine.totalram * u64::from(machine.mem_unit)
+    })
 }
 
 pub(crate) fn is_id_char(c: char) -> bool {

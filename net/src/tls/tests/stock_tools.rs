@@ -125,3 +125,16 @@ fn a_damaged_revocation_list_is_a_warning() {
     assert_eq!(warnings, ["a revocation list in it cannot be parsed and is not enforced: replace the list"]);
     assert_eq!(present(&server, &["good"]).name.as_deref(), Some("app"));
 }
+
+#[test]
+fn a_server_certificate_of_version_1_fails_only_the_check_of_the_host() {
+    // The trust file has no revocation list.
+    let (server, _) = load(options(&stock("revoked-v1.pem"), &stock("app.key"))).unwrap();
+    let connect = |client| handshake(&server, &client, "localhost").client;
+    let verifying = ClientTlsOptions { trust: Some(stock("ca.pem")), ..ClientTlsOptions::default() };
+    assert_eq!(connect(ClientTlsOptions { allow_insecure: true, ..trusting() }), Ok(()));
+    assert_eq!(connect(ClientTlsOptions { any_host: true, ..verifying.clone() }), Ok(()));
+    assert!(connect(ClientTlsOptions { any_host: true, ..trusting() }).unwrap_err().contains("unknown CA"));
+    let error = connect(verifying).unwrap_err();
+    assert!(error.contains("X.509 version 1") && error.contains("subjectAltName"), "{error}");
+}

@@ -11,7 +11,7 @@ mod encryption;
 mod file;
 #[doc(hidden)]
 pub mod fuzz;
-pub(crate) mod machine;
+mod machine;
 mod node;
 mod offload;
 mod resources;

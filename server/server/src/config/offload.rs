@@ -229,7 +229,6 @@ impl OffloadConfig {
                 ));
             }
         };
-        let algorithm = s3.sse.clone().or_else(|| s3.sse_kms_key_id.as_ref().map(|_| "aws:kms".to_owned()));
         Ok(ServiceOptions {
             endpoint: self.endpoint.clone().or_else(|| s3.endpoint.clone().filter(|_| driver == Driver::S3)),
             gcs_key_file: self.gcs_key_file.as_ref().map(|file| file.display().to_string()),
@@ -237,7 +236,7 @@ impl OffloadConfig {
             credentials,
             addressing: s3.addressing,
             checksum: s3.checksum,
-            encryption: algorithm.map(|algorithm| Encryption { algorithm, kms_key_id: s3.sse_kms_key_id.clone() }),
+            encryption: Encryption::of(s3.sse.clone(), s3.sse_kms_key_id.clone()),
             ..ServiceOptions::new(driver, RETRY, tls, Proxies::from_variables(variable, warnings))
         })
     }

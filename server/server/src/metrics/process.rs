@@ -1,7 +1,6 @@
 //! Resource usage of the process, from `/proc` and `/sys`. An unreadable resource has no limit and is not reported.
 
 use crate::clock::Clock;
-use crate::config::machine;
 use admin::{ProcessUsage, ResourceUsage};
 use base::Mono;
 use std::fs::read_to_string;
@@ -102,8 +101,8 @@ pub(super) fn cpu_s(root: &Path) -> Option<f64> {
 }
 
 fn memory(root: &Path) -> Option<ResourceUsage> {
-    let resident = machine::proc_bytes(&root.join("proc/self/status"), "VmRSS:")?;
-    Some(ResourceUsage { usage: resident as f64, limit: machine::memory_bytes(root)? as f64 })
+    let resident = files::proc_bytes(&root.join("proc/self/status"), "VmRSS:")?;
+    Some(ResourceUsage { usage: resident as f64, limit: files::memory_bytes(root)? as f64 })
 }
 
 fn number_in(file: &Path) -> Option<f64> {

@@ -20,7 +20,11 @@ const XERIAL_MAGIC: &[u8] = b"\x82SNAPPY\0";
 /// Snappy's best case is 64 bytes from 3, so a block that declares more is corrupt.
 const SNAPPY_RATIO_MAX: usize = 22;
 
-pub(super) fn decompress(codec: u16, mut input: &[u8]) -> Result<Cow<'_, [u8]>, EntryError> {
+/// Decompresses with the codec of this number in a batch's attributes.
+///
+/// # Errors
+/// The input is corrupt, or the result is larger than [`RECORDS_BYTES_MAX`].
+pub fn decompress(codec: u16, mut input: &[u8]) -> Result<Cow<'_, [u8]>, EntryError> {
     let output = match codec {
         0 => return Ok(Cow::Borrowed(input)),
         SNAPPY => return unsnappy(input).map(Cow::Owned),

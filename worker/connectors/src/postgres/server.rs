@@ -55,9 +55,7 @@ impl Server {
         }
         let name = ServerName::try_from(self.host.trim_matches(['[', ']']).to_owned()).map_err(Error::new)?;
         let stream = TlsConnector::from(self.tls.config(context)?).connect(name, socket).await;
-        stream
-            .map(split)
-            .map_err(|error| Error(format!("TLS with PostgreSQL failed: {error}; check sslRootCert and sslMode")))
+        stream.map(split).map_err(|error| super::tls::handshake_error(&error))
     }
 }
 

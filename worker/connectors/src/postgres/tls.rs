@@ -1,6 +1,7 @@
 //! libpq's TLS modes.
 
 use crate::framework::{Context, Error};
+use net::tls::{TrustStore, verify_x509_v1_signature};
 use rustls::client::danger::{ServerCertVerified, ServerCertVerifier};
 use rustls::crypto::WebPkiSupportedAlgorithms;
 use rustls::pki_types::pem::PemObject;
@@ -45,9 +46,11 @@ impl TlsSettings {
         let mut config = context.tls(self.ssl_root_cert.as_deref(), identity)?;
         if self.ssl_mode != SslMode::VerifyFull {
             let roots = self.ssl_root_cert.as_ref().map(|pem| {
+                let certificates: Vec<_> =
+                    CertificateDer::pem_slice_iter(pem.as_bytes()).map_while(Result::ok).collect();
                 let mut roots = RootCertStore::empty();
-                roots.add_parsable_certificates(CertificateDer::pem_slice_iter(pem.as_bytes()).map_while(Result::ok));
-                roots
+                roots.add_parsable_certificates(certificates.iter().cloned());
+                (roots, TrustStore::of(certificates, config.crypto_provider()))
             });
             let algorithms = config.crypto_provider().signature_verification_algorithms;
             Arc::make_mut(&mut config).dangerous().set_certificate_verifier(Arc::new(AnyHost { roots, algorithms }));
@@ -56,10 +59,17 @@ impl TlsSettings {
     }
 }
 
+pub(crate) fn handshake_error(error: &std::io::Error) -> Error {
+    let cause = error.get_ref().and_then(|inner| inner.downcast_ref());
+    let cause = cause.map_or_else(|| error.to_string(), net::tls::explain_server);
+    Error(format!("TLS with PostgreSQL failed: {cause}; check sslRootCert and sslMode"))
+}
+
 /// Ignores the host's name, and verifies the chain only if there are roots.
 #[derive(Debug)]
 struct AnyHost {
-    roots: Option<RootCertStore>,
+    /// The trust store adds the self-signed and version 1 certificates that libpq accepts.
+    roots: Option<(RootCertStore, TrustStore)>,
     algorithms: WebPkiSupportedAlgorithms,
 }
 
@@ -72,12 +82,20 @@ impl ServerCertVerifier for AnyHost {
         _: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, rustls::Error> {
-        if let Some(roots) = &self.roots {
-            let parsed = ParsedCertificate::try_from(certificate)?;
-            rustls::client::verify_server_cert_signed_by_trust_anchor(&parsed, roots, chain, now, self.algorithms.all)?;
+        if let Some((roots, trust)) = &self.roots {
+            trust.verify(certificate, chain, now, |chain| {
+                let parsed = ParsedCertificate::try_from(certificate)?;
+                rustls::client::verify_server_cert_signed_by_trust_anchor(
+                    &parsed,
+                    roots,
+                    chain,
+                    now,
+                    self.algorithms.all,
+                )
+            })?;
         }
         Ok(ServerCertVerified::assertion())
     }
 
-    net::signature_methods!();
+    net::signature_methods!(or_else = verify_x509_v1_signature);
 }

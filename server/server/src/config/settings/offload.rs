@@ -59,7 +59,7 @@ pub(super) const ROWS: &[Setting] = settings! {
     }
     /// Checksum header of uploads: `sha256`, `crc64nvme` or `off`.
     "offload" "s3_checksum" "" {
-        String, |s, v| checksum(v).map(|kind| s.config.offload.s3.checksum = kind), |_| "sha256".to_owned()
+        String, |s, v| v.parse::<Checksum>().map(|kind| s.config.offload.s3.checksum = kind), |_| "sha256".to_owned()
     }
     /// Server-side encryption: `AES256`, `aws:kms` or `aws:kms:dsse`. [default: the bucket's]
     "offload" "s3_sse" "" (text config.offload.s3.sse)
@@ -88,14 +88,5 @@ fn addressing(value: &str) -> Result<Option<Addressing>, String> {
         "path" => Ok(Some(Addressing::Path)),
         "virtual" => Ok(Some(Addressing::VirtualHosted)),
         _ => Err(format!("'{value}' is neither path nor virtual")),
-    }
-}
-
-fn checksum(value: &str) -> Result<Checksum, String> {
-    match value.to_ascii_lowercase().as_str() {
-        "" | "sha256" => Ok(Checksum::Sha256),
-        "crc64nvme" => Ok(Checksum::Crc64Nvme),
-        "off" => Ok(Checksum::Off),
-        _ => Err(format!("'{value}' is not sha256, crc64nvme or off")),
     }
 }
