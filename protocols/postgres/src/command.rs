@@ -21,11 +21,37 @@ pub(crate) enum Command {
     /// `None` is all prepared statements.
     Deallocate(Option<String>),
     DiscardAll,
+    Declare(Declaration),
+    Fetch(String, Direction),
+    Move(String, Direction),
+    /// `None` is all cursors.
+    Close(Option<String>),
+}
+
+/// `DECLARE name CURSOR FOR query`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Declaration {
+    pub name: String,
+    pub query: String,
+    pub is_binary: bool,
+    pub is_held: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Direction {
+    /// This many rows; backward if negative.
+    Forward(i64),
+    /// One row, counted from the start or, if negative, from the end.
+    Absolute(i64),
+    /// One row, counted from the current one.
+    Relative(i64),
 }
 
 /// The first statement of `script` that is not empty, and the bytes up to its end.
 pub(crate) fn next(script: &str) -> (Command, usize) {
     let (mut at, mut start, mut tokens) = (0, 0, Vec::new());
+    // The number of tokens before the first FOR, and the offset after it.
+    let mut first_for = None;
     while let Some(first) = script[at..].chars().next() {
         let token = &script[at..at + token_length(&script[at..], first)];
         at += token.len();
@@ -36,11 +62,48 @@ pub(crate) fn next(script: &str) -> (Command, usize) {
         } else if !(first.is_whitespace() || token.starts_with("--") || token.starts_with("/*"))
             && tokens.len() < TOKENS_MAX
         {
+            if token.eq_ignore_ascii_case("for") {
+                first_for.get_or_insert((tokens.len(), at));
+            }
             tokens.push(normalize(token));
         }
     }
     let tokens: Vec<_> = tokens.iter().map(String::as_str).collect();
-    (session_command(&tokens).unwrap_or_else(|| Command::Query(script[start..at].to_owned())), at)
+    let declared = first_for.and_then(|(count, offset)| declaration(&tokens[..count], &script[offset..at]));
+    let command = declared.or_else(|| session_command(&tokens));
+    (command.unwrap_or_else(|| Command::Query(script[start..at].to_owned())), at)
+}
+
+fn declaration(tokens: &[&str], query: &str) -> Option<Command> {
+    let ["declare", name, rest @ ..] = tokens else { return None };
+    let (options, is_held) = match rest {
+        [options @ .., "cursor", "with", "hold"] => (options, true),
+        [options @ .., "cursor", "without", "hold"] | [options @ .., "cursor"] => (options, false),
+        _ => return None,
+    };
+    options.iter().all(|option| ["binary", "asensitive", "insensitive", "no", "scroll"].contains(option)).then(|| {
+        let is_binary = options.contains(&"binary");
+        Command::Declare(Declaration { name: (*name).to_owned(), query: query.to_owned(), is_binary, is_held })
+    })
+}
+
+fn direction(tokens: &[&str]) -> Option<Direction> {
+    let count = |tokens: &[&str]| match tokens {
+        [] => Some(1),
+        ["all"] => Some(i64::MAX),
+        number => number.concat().parse::<i64>().ok(),
+    };
+    let ([tokens @ .., "from" | "in"] | tokens) = tokens;
+    Some(match tokens {
+        ["next"] => Direction::Forward(1),
+        ["prior"] => Direction::Forward(-1),
+        ["first"] => Direction::Absolute(1),
+        ["last"] => Direction::Absolute(-1),
+        ["absolute", number @ ..] => Direction::Absolute(number.concat().parse().ok()?),
+        ["relative", number @ ..] => Direction::Relative(number.concat().parse().ok()?),
+        ["backward", rest @ ..] => Direction::Forward(count(rest)?.saturating_neg()),
+        ["forward", rest @ ..] | rest => Direction::Forward(count(rest)?),
+    })
 }
 
 fn session_command(tokens: &[&str]) -> Option<Command> {
@@ -53,7 +116,9 @@ fn session_command(tokens: &[&str]) -> Option<Command> {
         ["savepoint", _] => Command::Ignored("SAVEPOINT"),
         ["release", ..] => Command::Ignored("RELEASE"),
         ["unlisten", _] => Command::Ignored("UNLISTEN"),
-        ["close", "all"] => Command::Ignored("CLOSE CURSOR ALL"),
+        ["close", name] => Command::Close((*name != "all").then(|| (*name).to_owned())),
+        ["fetch", rest @ .., name] => Command::Fetch((*name).to_owned(), direction(rest)?),
+        ["move", rest @ .., name] => Command::Move((*name).to_owned(), direction(rest)?),
         ["discard", "all"] => Command::DiscardAll,
         ["deallocate", .., name] => Command::Deallocate((*name != "all").then(|| (*name).to_owned())),
         ["set", "transaction", ..] | ["set", "session", "characteristics", ..] => Command::Ignored("SET"),

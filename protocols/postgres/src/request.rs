@@ -25,6 +25,12 @@ pub struct Binding {
     pub result_formats: Vec<u16>,
     /// What the session has set, by lower-case name.
     pub settings: BTreeMap<String, String>,
+    /// The database that the client has named at login.
+    #[serde(default)]
+    pub database: String,
+    /// The process ID that the client has received at login.
+    #[serde(default)]
+    pub process_id: u32,
 }
 
 /// A single format code applies to all values.

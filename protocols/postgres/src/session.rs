@@ -3,18 +3,20 @@
 //! A message that needs a worker changes nothing, and is handled again once the response has arrived. Transactions only keep
 //! portals and `SET LOCAL` alive, so an error does not abort one.
 
+mod cursor;
 mod prepared;
 #[cfg(test)]
 mod tests;
 
 use crate::backend::{self, message};
-use crate::command::{self, Command};
+use crate::command::{self, Command, Declaration, Direction};
 use crate::error::{Error, sql_state};
 use crate::frontend::{Fields, HEADER_BYTES, MESSAGE_BYTES_MAX, message_size};
 use crate::request::{Binding, Request};
 use crate::settings::{FIXED_SETTINGS, Settings};
 use crate::startup::Startup;
 use bytes::{Buf, Bytes, BytesMut};
+use cursor::Cursor;
 use prepared::{Named, Portal, ResultSet, Statement};
 use std::collections::VecDeque;
 use std::sync::{Arc, OnceLock};
@@ -63,7 +65,7 @@ impl Session {
     /// `key` identifies the session in a request to cancel.
     pub fn new(startup: Startup, key: u64) -> Result<Self, Error> {
         let mut session = Self {
-            settings: Settings::new(startup)?,
+            settings: Settings::new(startup, (key >> 32) as u32)?,
             statements: Named::new("prepared statement", STATEMENTS_MAX, sql_state::INVALID_STATEMENT_NAME),
             portals: Named::new("portal", PORTALS_MAX, sql_state::INVALID_CURSOR_NAME),
             script: None,
@@ -86,7 +88,9 @@ impl Session {
 
     /// Whether the client has yet to fetch a part of a result.
     pub fn holds_rows(&self) -> bool {
-        self.portals.values().any(|portal| portal.result.as_ref().is_some_and(|result| !result.rows.is_empty()))
+        self.portals.values().any(|portal| {
+            portal.cursor.is_some() || portal.result.as_ref().is_some_and(|result| !result.rows.is_empty())
+        })
     }
 
     /// An error ends the connection.
@@ -161,12 +165,17 @@ impl Session {
     }
 
     fn continue_script(&mut self, command: &Command, length: usize, is_first: bool) -> Result<(), Interrupt> {
-        if let Command::Query(query) = command {
-            let mut result = self.call(query, Binding { values: Some(Vec::new()), ..Binding::default() })?;
+        let binding = Binding { values: Some(Vec::new()), ..Binding::default() };
+        let result = match command {
+            Command::Query(query) => Some(self.call(query, binding.clone())?),
+            Command::Fetch(name, direction) => Some(self.fetch(name, *direction)?),
+            _ => None,
+        };
+        if let Some(mut result) = result {
             self.out.extend_from_slice(&result.columns);
-            self.send_rows(result.take_rows(0), true);
+            self.send_rows(command, result.take_rows(0), true);
         } else if is_first || *command != Command::Empty {
-            self.apply(command)?;
+            self.apply(command, binding)?;
         }
         match &mut self.script {
             Some((_, at)) if *command != Command::Empty => *at += length,
@@ -200,20 +209,30 @@ impl Session {
         let (statement, statement_bytes) = self.statements.get(fields.text()?)?.clone();
         let binding = fields.binding()?;
         let bytes = statement_bytes + body.len() + binding.values.as_deref().map_or(0, size_of_val);
-        self.portals.insert(name, Portal { statement, binding, result: None }, bytes)?;
+        self.portals.insert(name, Portal { statement, binding, result: None, cursor: None }, bytes)?;
         message(&mut self.out, b'2', &[]);
         Ok(())
     }
 
     fn describe_statement(&mut self, name: &str) -> Result<(), Interrupt> {
         let statement = Arc::clone(&self.statements.get(name)?.0);
-        if let Command::Query(query) = &statement.command {
-            let binding = Binding { types: statement.parameter_types.clone(), ..Binding::default() };
-            let result = self.call(query, binding)?.check_types(&statement)?;
-            self.out.extend([result.parameters, result.columns].concat());
-        } else {
-            backend::parameter_description(&mut self.out, &[]);
-            message(&mut self.out, b'n', &[]);
+        let binding = Binding { types: statement.parameter_types.clone(), ..Binding::default() };
+        let (parameters, columns) = match &statement.command {
+            Command::Query(query) => {
+                let result = self.call(query, binding)?.check_types(&statement)?;
+                (Some(result.parameters), Some(result.columns))
+            }
+            Command::Declare(declaration) => (Some(self.call(&declaration.query, binding)?.parameters), None),
+            Command::Fetch(cursor, _) => (None, Some(self.cursor(cursor)?.1)),
+            _ => (None, None),
+        };
+        match parameters {
+            Some(parameters) => self.out.extend_from_slice(&parameters),
+            None => backend::parameter_description(&mut self.out, &[]),
+        }
+        match columns {
+            Some(columns) => self.out.extend_from_slice(&columns),
+            None => message(&mut self.out, b'n', &[]),
         }
         Ok(())
     }
@@ -222,21 +241,98 @@ impl Session {
     fn result_of(&mut self, name: &str) -> Result<Option<&mut ResultSet>, Interrupt> {
         let portal = &self.portals.get(name)?.0;
         let statement = Arc::clone(&portal.statement);
-        if let (Command::Query(query), None) = (&statement.command, &portal.result) {
+        if portal.result.is_none() {
             let binding = Binding { types: statement.parameter_types.clone(), ..portal.binding.clone() };
-            self.portals.get(name)?.0.result = Some(self.call(query, binding)?.check_types(&statement)?);
+            let result = match &statement.command {
+                Command::Query(query) => self.call(query, binding)?,
+                Command::Fetch(cursor, direction) => {
+                    self.set_formats(cursor, binding.result_formats)?;
+                    self.fetch(cursor, *direction)?
+                }
+                _ => return Ok(None),
+            };
+            self.portals.get(name)?.0.result = Some(result.check_types(&statement)?);
         }
         Ok(self.portals.get(name)?.0.result.as_mut())
     }
 
     fn execute(&mut self, name: &str, rows_max: u32) -> Result<(), Interrupt> {
-        if let Some(result) = self.result_of(name)? {
-            let (rows, is_complete) = (result.take_rows(rows_max), result.rows.is_empty());
-            self.send_rows(rows, is_complete);
+        let portal = &mut self.portals.get(name)?.0;
+        let statement = Arc::clone(&portal.statement);
+        if let Some(cursor) = &mut portal.cursor {
+            let (rows, count) =
+                cursor.fetch(Direction::Forward(if rows_max == 0 { i64::MAX } else { rows_max.into() }));
+            self.send_rows(&statement.command, (rows, count), rows_max == 0 || count < rows_max);
             return Ok(());
         }
-        let statement = Arc::clone(&self.portals.get(name)?.0.statement);
-        Ok(self.apply(&statement.command)?)
+        if let Some(result) = self.result_of(name)? {
+            let (rows, is_complete) = (result.take_rows(rows_max), result.rows.is_empty());
+            self.send_rows(&statement.command, rows, is_complete);
+            return Ok(());
+        }
+        let binding = Binding { types: statement.parameter_types.clone(), ..self.portals.get(name)?.0.binding.clone() };
+        self.apply(&statement.command, binding)
+    }
+
+    fn declare(&mut self, declaration: &Declaration, mut binding: Binding) -> Result<(), Interrupt> {
+        let Declaration { name, query, is_binary, is_held } = declaration;
+        if !self.in_transaction && !is_held {
+            let reason = format!("cursor \"{name}\" needs a transaction; run BEGIN first, or declare it WITH HOLD");
+            return Err(Error::new(sql_state::NO_ACTIVE_TRANSACTION, reason).into());
+        }
+        if self.portals.get(name).is_ok() {
+            let reason = format!("cursor \"{name}\" already exists; close it, or use another name");
+            return Err(Error::new(sql_state::DUPLICATE_CURSOR, reason).into());
+        }
+        binding.result_formats = vec![u16::from(*is_binary)];
+        self.open_cursor(name, query, binding, *is_held)
+    }
+
+    fn open_cursor(&mut self, name: &str, query: &str, binding: Binding, is_held: bool) -> Result<(), Interrupt> {
+        let mut result = self.call(query, binding.clone())?;
+        let cursor = Some(Cursor::new(std::mem::take(&mut result.rows), is_held));
+        let values =
+            binding.values.iter().flatten().map(|value| size_of_val(value) + value.as_ref().map_or(0, String::len));
+        let bytes = name.len() + query.len() + values.sum::<usize>();
+        let command = Command::Query(query.to_owned());
+        let statement = Arc::new(Statement { command, parameter_types: Vec::new(), column_types: OnceLock::new() });
+        Ok(self.portals.insert(name, Portal { statement, binding, result: Some(result), cursor }, bytes)?)
+    }
+
+    /// A cursor and its RowDescription.
+    fn cursor(&mut self, name: &str) -> Result<(&mut Cursor, Bytes), Error> {
+        match self.portals.get(name) {
+            Ok((Portal { cursor: Some(cursor), result: Some(result), .. }, _)) => Ok((cursor, result.columns.clone())),
+            _ => Err(Error::new(sql_state::INVALID_CURSOR_NAME, format!("cursor \"{name}\" does not exist"))),
+        }
+    }
+
+    /// In the extended protocol, `FETCH` chooses the formats. The worker encodes the rows, so other formats run the query again.
+    fn set_formats(&mut self, name: &str, mut formats: Vec<u16>) -> Result<(), Interrupt> {
+        let first = formats.first().copied().unwrap_or(0);
+        if formats.iter().all(|format| *format == first) {
+            formats = vec![first];
+        }
+        let Cursor { is_used, is_held, .. } = *self.cursor(name)?.0;
+        let portal = &self.portals.get(name)?.0;
+        match &portal.statement.command {
+            _ if portal.binding.result_formats == formats => Ok(()),
+            Command::Query(query) if !is_used => {
+                let (query, binding) = (query.clone(), Binding { result_formats: formats, ..portal.binding.clone() });
+                self.open_cursor(name, &query, binding, is_held)
+            }
+            _ => {
+                let reason = format!(
+                    "cursor \"{name}\" cannot change between text and binary once it has moved; use one format"
+                );
+                Err(Error::new(sql_state::FEATURE_NOT_SUPPORTED, reason).into())
+            }
+        }
+    }
+
+    fn fetch(&mut self, name: &str, direction: Direction) -> Result<ResultSet, Error> {
+        let (cursor, columns) = self.cursor(name)?;
+        Ok(ResultSet { parameters: Bytes::new(), columns, rows: cursor.fetch(direction).0 })
     }
 
     fn call(&mut self, query: &str, binding: Binding) -> Result<ResultSet, Interrupt> {
@@ -245,18 +341,19 @@ impl Session {
         Ok(ResultSet::parse(response?)?)
     }
 
-    fn send_rows(&mut self, (rows, count): (Bytes, u32), is_complete: bool) {
+    fn send_rows(&mut self, command: &Command, (rows, count): (Bytes, u32), is_complete: bool) {
         self.queued.extend([std::mem::take(&mut self.out).into(), rows]);
         if is_complete {
-            backend::texts(&mut self.out, b'C', &[&format!("SELECT {count}")]);
+            let tag = if matches!(command, Command::Fetch(..)) { "FETCH" } else { "SELECT" };
+            backend::texts(&mut self.out, b'C', &[&format!("{tag} {count}")]);
         } else {
             message(&mut self.out, b's', &[]);
         }
     }
 
-    fn apply(&mut self, command: &Command) -> Result<(), Error> {
-        let tag = match command {
-            Command::Empty | Command::Query(_) => {
+    fn apply(&mut self, command: &Command, binding: Binding) -> Result<(), Interrupt> {
+        let tag: &str = match command {
+            Command::Empty | Command::Query(_) | Command::Fetch(..) => {
                 message(&mut self.out, b'I', &[]);
                 return Ok(());
             }
@@ -285,7 +382,22 @@ impl Session {
                 self.statements.clear();
                 "DEALLOCATE ALL"
             }
+            Command::Declare(declaration) => {
+                self.declare(declaration, binding)?;
+                "DECLARE CURSOR"
+            }
+            Command::Move(name, direction) => &format!("MOVE {}", self.cursor(name)?.0.fetch(*direction).1),
+            Command::Close(Some(name)) => {
+                self.portals.get(name)?;
+                self.portals.remove(name);
+                "CLOSE CURSOR"
+            }
+            Command::Close(None) => {
+                self.portals.retain(|portal| portal.cursor.is_none());
+                "CLOSE CURSOR ALL"
+            }
             Command::DiscardAll => {
+                self.portals.retain(|portal| portal.cursor.is_none());
                 self.statements.clear();
                 self.settings.reset("all");
                 "DISCARD ALL"
@@ -297,7 +409,7 @@ impl Session {
 
     fn end_transaction(&mut self) {
         self.in_transaction = false;
-        self.portals.clear();
+        self.portals.retain(|portal| portal.cursor.as_ref().is_some_and(|cursor| cursor.is_held));
         self.settings.local.clear();
     }
 

@@ -30,6 +30,8 @@ type Values = BTreeMap<String, String>;
 #[derive(Debug)]
 pub(crate) struct Settings {
     database: NamespaceName,
+    database_name: String,
+    process_id: u32,
     startup: Values,
     session: Values,
     /// Until the transaction ends.
@@ -37,10 +39,12 @@ pub(crate) struct Settings {
 }
 
 impl Settings {
-    pub(crate) fn new(startup: Startup) -> Result<Self, Error> {
+    pub(crate) fn new(startup: Startup, process_id: u32) -> Result<Self, Error> {
         startup.settings.iter().try_for_each(|(name, value)| check(name, value))?;
         Ok(Self {
             database: startup.namespace,
+            database_name: startup.database,
+            process_id,
             startup: startup.settings,
             session: Values::new(),
             local: Values::new(),
@@ -81,7 +85,9 @@ impl Settings {
             None => self.database.to_string(),
         };
         let timeout_ms = settings.get("statement_timeout").and_then(|text| milliseconds(text)).filter(|ms| *ms > 0);
-        Request { query: query.to_owned(), namespace, timeout_ms, postgres: Binding { settings, ..binding } }
+        let postgres =
+            Binding { settings, database: self.database_name.clone(), process_id: self.process_id, ..binding };
+        Request { query: query.to_owned(), namespace, timeout_ms, postgres }
     }
 }
 
@@ -90,6 +96,7 @@ fn check(name: &str, value: &str) -> Result<(), Error> {
     let remedy = match name {
         "client_encoding" if !["utf8", "unicode", "sqlascii"].contains(&letters().as_str()) => "use UTF8",
         "statement_timeout" if milliseconds(value).is_none() => "use a duration such as '500ms' or '10s'",
+        "meridian.lists" if !["json", "arrays"].contains(&value) => "use json or arrays",
         _ => return Ok(()),
     };
     Err(Error::new(sql_state::INVALID_PARAMETER_VALUE, format!("{name} cannot be \"{value}\"; {remedy}")))

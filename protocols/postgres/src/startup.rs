@@ -49,6 +49,7 @@ pub struct Startup {
     pub user: String,
     /// NegotiateProtocolVersion if the client has requested more than version 3.0, and otherwise empty.
     pub response: Vec<u8>,
+    pub(crate) database: String,
     pub(crate) namespace: NamespaceName,
     pub(crate) settings: BTreeMap<String, String>,
 }
@@ -74,7 +75,7 @@ impl Startup {
             body.extend(extensions.iter().flat_map(|name| name.bytes().chain([0])));
             backend::message(&mut response, b'v', &body);
         }
-        Ok(Self { namespace: namespace_of(&database, &user)?, user, response, settings })
+        Ok(Self { namespace: namespace_of(&database, &user)?, database, user, response, settings })
     }
 
     /// The HTTP `Authorization` header for a password message, and that message's size; `None` while it is incomplete.
@@ -102,7 +103,9 @@ fn namespace_of(database: &str, user: &str) -> Result<NamespaceName, Error> {
     // Clients send one of these names when they are given none. A dot needs no escaping in a URL.
     let default = || ["", user, "postgres"].contains(&database).then_some(("public", "default"));
     let parts = database.split_once('/').or_else(default).or_else(|| database.split_once('.'));
-    parts.and_then(|(tenant, local)| NamespaceName::new(tenant, local).ok()).ok_or_else(|| {
+    // Tools reconnect with the result of current_database(), which is the tenant.
+    let (tenant, local) = parts.unwrap_or((database, "default"));
+    NamespaceName::new(tenant, local).map_err(|_| {
         let reason =
             format!("database \"{database}\" is not a namespace; use TENANT/NAMESPACE, such as public/default");
         Error::new(sql_state::INVALID_CATALOG_NAME, reason)
@@ -118,7 +121,8 @@ mod tests {
         let found =
             ["a.b/c", "a.b", "ann.lee", "postgres"].map(|name| namespace_of(name, "ann.lee").unwrap().to_string());
         assert_eq!(found, ["a.b/c", "a/b", "public/default", "public/default"]);
-        assert!(namespace_of("orders", "ann").is_err());
+        assert_eq!(namespace_of("acme", "ann").unwrap().to_string(), "acme/default");
+        assert!(namespace_of("my shop", "ann").is_err());
     }
 
     #[test]

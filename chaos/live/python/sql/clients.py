@@ -107,7 +107,7 @@ def logins(sql):
             equal(connection.execute("select current_user").fetchall(), [("app",)])
     for options, reason in [
         ({"password": "wrong"}, "password"),
-        ({"dbname": "shop"}, "TENANT/NAMESPACE"),
+        ({"dbname": "my shop"}, "TENANT/NAMESPACE"),
         ({"client_encoding": "LATIN1"}, "use UTF8"),
         ({"port": sql.port("sql_tls"), "sslmode": "disable"}, "requires TLS"),
     ]:

@@ -1,5 +1,6 @@
 //! Prepared statements and portals, and the limits on them.
 
+use super::cursor::Cursor;
 use crate::command::Command;
 use crate::error::{Error, sql_state};
 use crate::frontend::{Fields, HEADER_BYTES, message_size};
@@ -23,6 +24,8 @@ pub(super) struct Portal {
     pub statement: Arc<Statement>,
     pub binding: Binding,
     pub result: Option<ResultSet>,
+    /// Set by `DECLARE`. It has the rows, and `result` only describes them.
+    pub cursor: Option<Cursor>,
 }
 
 /// A worker's response, as encoded messages.
@@ -108,6 +111,11 @@ impl<T> Named<T> {
 
     pub(super) fn remove(&mut self, name: &str) {
         self.bytes -= self.objects.remove(name).map_or(0, |(_, bytes)| bytes);
+    }
+
+    pub(super) fn retain(&mut self, keeps: impl Fn(&T) -> bool) {
+        self.objects.retain(|_, (object, _)| keeps(object));
+        self.bytes = self.objects.values().map(|(_, bytes)| bytes).sum();
     }
 
     pub(super) fn clear(&mut self) {

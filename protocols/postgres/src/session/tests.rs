@@ -51,6 +51,16 @@ fn a_portal_runs_once_and_lives_until_its_transaction_ends() {
 }
 
 #[test]
+fn a_cursor_runs_once_and_outlives_its_transaction_only_with_hold() {
+    let script =
+        b"Qbegin; declare c cursor for select 1; fetch 2 from c; fetch all c; fetch backward all in c; end; fetch c\0";
+    assert_eq!(exchange(&[script]), Ok(("CCTDDCTDCTDDDCCEZ".into(), 1)));
+    let held = b"Qdeclare c no scroll cursor with hold for select 1\0";
+    assert_eq!(exchange(&[held, held, b"Qfetch last c; close c; fetch c\0"]), Ok(("CZEZTDCCEZ".into(), 1)));
+    assert_eq!(exchange(&[b"Qdeclare c cursor for select 1\0"]), Ok(("EZ".into(), 0)));
+}
+
+#[test]
 fn a_changed_result_type_is_an_error_that_skips_messages_until_sync() {
     let messages = [PARSE, b"DS\0", b"Qset search_path = other\0", BIND, EXECUTE_TWO, BIND, b"S", BIND];
     assert_eq!(exchange(&messages), Ok(("1tTCZ2EZ2".into(), 2)));
