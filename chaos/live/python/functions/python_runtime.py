@@ -61,6 +61,18 @@ def plain_functions(f: Functions, _: Worker) -> None:
     assert texts(window, 2) == ["[7, 'drop']", "[1.5, 'é']"]
     f.send("plain-in", ["x" * 2_000_000])
     assert texts(plain, 1) == [repr("x" * 2_000_000)]
+    numbers = ["007", "42", "+4712345678", "1.50", "1e3", "1_000", "nan", "j"]
+    cases = {
+        "same": ("input", numbers),
+        "shout": ("input.upper()", [text.upper() for text in numbers]),
+        "formatted": ("f'<{input}>'", [f"<{text}>" for text in numbers]),
+        "doubled": ("input * 2", ["14", "84", "9424691356", "3.0", "2000.0", "2000", "nan", "2j"]),
+    }
+    for name, (expression, expected) in cases.items():
+        f.create(name, source(f"{name}.py", f"def process(input):\n    return {expression}\n"), py=f"{name}.py")
+        output = f.subscribe(f"{name}-out")
+        f.send(f"{name}-in", numbers)
+        assert texts(output, len(numbers)) == expected, name
 
 
 def context(f: Functions, _: Worker) -> None:

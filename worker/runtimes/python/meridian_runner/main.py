@@ -57,6 +57,8 @@ class Function:
         self._process, self._channel = target.process, channel
         self._context, self._inputs = Context(channel, setup["info"], config), Inputs(config, channel)
         self._has_window, self._has_output = bool(config.get("windowConfig")), bool(setup["info"]["output"])
+        # Without a context, a failed call has changed no state and published nothing.
+        self._may_repeat = not self.has_context and config.get("processingGuarantees") != "ATMOST_ONCE"
         self.output = Codec(
             config.get("outputSerdeClassName"), config.get("outputSchemaType"), config.get("outputTypeClassName"), {}
         )
@@ -66,7 +68,15 @@ class Function:
         values = self._inputs.decode(messages)
         value = values if self._has_window else values[0]
         self._context.message = messages[-1]
-        result = self._process(value, self._context) if self.has_context else self._process(value)
+        try:
+            result = self._process(value, self._context) if self.has_context else self._process(value)
+        except (AttributeError, TypeError) as error:
+            if not self._inputs.is_guessed_number(messages[0], value):
+                raise
+            if not self._may_repeat:
+                error.args = (f"{error}; the payload was passed as a number: for text, give the input the schema type string",)
+                raise
+            result = self._process(str(value))
         payload = self.output.encode(result) if result is not None and self._has_output else None
         if payload is not None:
             self._channel.send(frames.ONE_WAY_CALL, publish_call(None, payload, None, {}))

@@ -15,6 +15,32 @@ from .loader import SetupError, resolve
 DEFAULT_SERDE = "serde.IdentitySerDe"
 
 
+class SpelledNumber:
+    """A number that prints as its payload, such as 007 or +47, which Python would spell differently."""
+
+    text: str
+    plain: object
+
+    def __str__(self) -> str:
+        return self.text
+
+    def __reduce__(self) -> tuple[type, tuple[object]]:
+        return type(self.plain), (self.plain,)
+
+
+SPELLED: dict[type, type] = {kind: type(kind.__name__, (SpelledNumber, kind), {}) for kind in (int, float, complex)}
+NUMBERS = (*SPELLED, *SPELLED.values())
+
+
+def parse_number(kind: type, text: str) -> object:
+    plain = kind(text)
+    if str(plain) == text:
+        return plain
+    number = SPELLED[kind](plain)
+    number.text, number.plain = text, plain
+    return number
+
+
 class IdentitySerDe:
     """Pulsar's default: a payload is a number if it parses as one, or else text, or else bytes."""
 
@@ -23,9 +49,9 @@ class IdentitySerDe:
             text = payload.decode()
         except UnicodeDecodeError:
             return payload
-        for number in (int, float, complex):
+        for kind in SPELLED:
             try:
-                return number(text)
+                return parse_number(kind, text)
             except ValueError:
                 continue
         return text
@@ -33,7 +59,7 @@ class IdentitySerDe:
     def serialize(self, value: object) -> bytes:
         if isinstance(value, bytes):
             return value
-        if type(value) not in (str, int, float, complex):
+        if type(value) not in (str, *NUMBERS):
             raise TypeError(f"cannot publish a {type(value).__name__}; use str, bytes or a number, or set a SerDe or a schema")
         return str(value).encode()
 
@@ -68,6 +94,7 @@ class Codec:
             if info.schema_type().name not in ("BYTES", "NONE"):
                 self.schema = {"type": info.schema_type().name, "definition": info.schema().removeprefix("null")}
         self.is_avro = kind == "AVRO"
+        self.is_default = kind in ("", "NONE") and serde_name in (None, "", DEFAULT_SERDE)
 
 
 def load_schema(schema_type: str, record: Any, properties: object) -> Any:
@@ -114,6 +141,9 @@ class Inputs:
                 self._writer_schema = self._channel.exchange(CALL, SCHEMA + U32.pack(index))
             schemas.append(self._writer_schema)
         return list(map(self._decode, messages, schemas))
+
+    def is_guessed_number(self, message: Message, value: object) -> bool:
+        return type(value) in NUMBERS and self._topics[message.topic].is_default
 
     def _decode(self, message: Message, writer_schema: bytes | None) -> object:
         codec = self._topics.get(message.topic) or self._topics.setdefault(message.topic, self._find_codec(message.topic))
