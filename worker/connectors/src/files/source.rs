@@ -1,6 +1,8 @@
 //! Follows the files of a directory.
 
 mod csv;
+mod fields;
+mod indented;
 mod options;
 mod parse;
 mod position;
@@ -84,9 +86,12 @@ impl FileSource {
         for file in files {
             let is_quiet = !timeout.is_zero() && file.changed_at.elapsed() >= timeout;
             while file.unread() > 0 && file.stalled != Some(is_quiet) {
-                let unread = file.unread();
+                let (unread, reported) = (file.unread(), file.assumptions.clone());
                 match self.read(&directory, file, is_quiet).await {
-                    Ok(Some(batch)) => _ = writer.write(batch).await?,
+                    Ok(Some(batch)) => {
+                        file.has_failed = false;
+                        writer.write(batch).await?;
+                    }
                     Ok(None) => file.stalled = Some(is_quiet),
                     Err(problem) => {
                         if !std::mem::replace(&mut file.has_failed, true) {
@@ -94,6 +99,9 @@ impl FileSource {
                         }
                         break;
                     }
+                }
+                for assumption in file.assumptions.difference(&reported) {
+                    warn(&format!("{}: {assumption}", file.position.name));
                 }
                 lag = lag.saturating_sub(unread - file.unread());
                 set_lag(Lag::Bytes(lag));
@@ -122,7 +130,8 @@ impl FileSource {
         let offset = file.position.offset;
         // After a parse error, the file is not read again until it changes.
         file.stalled = Some(is_quiet);
-        let mut batch = parse::parse(&self.0, &chunk, is_quiet && chunk.ends_at(size), &mut file.position)?;
+        let mut batch =
+            parse::parse(&self.0, &chunk, is_quiet && chunk.ends_at(size), &mut file.position, &mut file.assumptions)?;
         file.stalled = None;
         batch.positions.push(file.saved());
         Ok((file.position.offset > offset).then_some(batch))

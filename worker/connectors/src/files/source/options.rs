@@ -14,6 +14,27 @@ pub(super) enum Format {
     Csv,
 }
 
+#[derive(Clone, Copy, PartialEq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum Quoting {
+    Double,
+    None,
+}
+
+#[derive(Clone, Copy, PartialEq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum Escape {
+    Backslash,
+    None,
+}
+
+#[derive(Clone, Copy, PartialEq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum EmptyRows {
+    Keep,
+    Skip,
+}
+
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Options {
@@ -25,6 +46,9 @@ pub(super) struct Options {
     pub(super) encoding: &'static Encoding,
     #[serde(default, deserialize_with = "delimiter")]
     pub(super) delimiter: Option<u8>,
+    pub(super) quoting: Option<Quoting>,
+    pub(super) escape: Option<Escape>,
+    pub(super) empty_rows: Option<EmptyRows>,
     pub(super) skip_lines: usize,
     pub(super) key_field: Option<String>,
     pub(super) polling_interval: u64,
@@ -36,6 +60,10 @@ impl Options {
         let options: Self = crate::files::settings::parse(settings)?;
         if options.key_field.is_some() && options.format == Format::Lines {
             return Err(Error::new("keyField needs the format json or csv"));
+        }
+        let has_csv_setting = options.quoting.is_some() || options.escape.is_some() || options.empty_rows.is_some();
+        if has_csv_setting && options.format != Format::Csv {
+            return Err(Error::new("quoting, escape and emptyRows need the format csv"));
         }
         Ok(options)
     }

@@ -20,6 +20,9 @@ pub(super) struct Position {
     checksums: [u32; 2],
     /// The offset is inside a line that is too long.
     pub(super) is_in_line: bool,
+    /// The offset is between the elements of a JSON array.
+    #[serde(default)]
+    pub(super) is_in_array: bool,
 }
 
 fn read(mut file: &File, offset: u64, length: u64) -> io::Result<Vec<u8>> {

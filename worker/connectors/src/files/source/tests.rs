@@ -34,8 +34,13 @@ impl SourceWriter for Fixture {
 
 impl Fixture {
     fn new(format: &str) -> Self {
-        let options = json!({"inputDirectory": "", "fileFilter": "log", "format": format, "encoding": "UTF-8",
+        Self::with(format, &[])
+    }
+
+    fn with(format: &str, settings: &[(&str, &str)]) -> Self {
+        let mut options = json!({"inputDirectory": "", "fileFilter": "log", "format": format, "encoding": "UTF-8",
             "skipLines": 0, "pollingInterval": 0, "lastLineTimeoutMs": 0});
+        settings.iter().for_each(|(name, value)| options[*name] = json!(value));
         let source = FileSource(Options::parse(options.as_object().unwrap()).unwrap());
         Self { directory: tempfile::tempdir().unwrap(), source, positions: Mutex::default(), output: Mutex::default() }
     }
@@ -68,7 +73,8 @@ async fn every_form_of_a_csv_file_gives_the_same_rows_while_it_grows() {
         let text = start.to_owned() + &plain.replace(',', delimiter).replace('$', end);
         let utf16 = |bytes: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(bytes).collect();
         for bytes in [text.as_bytes().to_vec(), utf16(u16::to_le_bytes), utf16(u16::to_be_bytes)] {
-            let (fixture, mut rows) = (Fixture::new("csv"), Vec::new());
+            let (fixture, mut rows) =
+                (Fixture::with("csv", &[("quoting", "double"), ("emptyRows", "skip")]), Vec::new());
             for byte in bytes {
                 rows.extend(fixture.append([byte]).read().await);
             }
@@ -79,18 +85,103 @@ async fn every_form_of_a_csv_file_gives_the_same_rows_while_it_grows() {
 
 #[tokio::test]
 async fn bad_input_is_reported_with_its_cause() {
-    let cases: [(&str, &[u8], &str); 6] = [
+    let cases: [(&str, &[u8], &str); 8] = [
+        ("csv", b"a,b\n1,\"x\" y\n", "quoting to none"),
+        ("json", b"{\n  \"a\": [\n    1\n  ]\n  \"b\": 2\n}\n", "at byte 0: the JSON value is invalid"),
         ("csv", b"a,b\n1,2,3\n", "log at byte 4: the row has 3 fields"),
         ("csv", b"a,b\n1,\xfc\n", "set encoding"),
         ("csv", b"Report,,\na,b,c\n", "skipLines"),
         ("csv", b"Report\na;b\n", "skipLines"),
-        ("json", b"{\"a\":\n", "one JSON value"),
+        ("json", b"{\"a\n", "one JSON value"),
         ("lines", b"\x1f\x8b\x08\n", "compressed"),
     ];
     for (format, bytes, cause) in cases {
         let output = Fixture::new(format).append(bytes).read().await;
         assert!(matches!(&output[..], [only] if only.starts_with('!') && only.contains(cause)), "{output:?}");
     }
+}
+
+/// The values of the column `b`, and the reports.
+async fn column_b(text: &str, settings: &[(&str, &str)]) -> (serde_json::Value, String) {
+    let output = Fixture::with("csv", settings).append(text).read().await;
+    let (reports, rows): (Vec<_>, Vec<_>) = output.into_iter().partition(|line| line.starts_with('!'));
+    (rows.iter().map(|row| row.parse::<serde_json::Value>().unwrap()["b"].take()).collect(), reports.concat())
+}
+
+#[tokio::test]
+async fn a_tab_separated_file_keeps_quotes_that_enclose_no_field() {
+    let values = ["\"Red\" paint", "\"open", "plain", "pipe 3\"", "end"];
+    for (header, rest) in [("a\tb\tc\n", "\t9\n"), ("a\tb\r\n", "\r\n")] {
+        let text = header.to_owned() + &values.map(|value| format!("1\t{value}{rest}")).concat();
+        let (found, reports) = column_b(&text, &[]).await;
+        assert!(found == json!(values) && reports.contains("set quoting"), "{found} {reports}");
+        assert_eq!(column_b(&text, &[("quoting", "none")]).await, (json!(values), String::new()));
+    }
+    assert_eq!(column_b("a\tb\n1\t\"x\n\"\"y\"\"\"\n2\t\"\t\"\n", &[]).await.0, json!(["x\n\"y\"", "\t"]));
+}
+
+#[tokio::test]
+async fn backslash_escapes_are_decoded_or_reported() {
+    let copy = "a\tb\n1\tx\\ty\\n\\\\\n2\t\\N\n3\t\\\\N\n4\tx\\\ny\n";
+    let quoted = "a,b\n1,\"say \\\"hi\\\", twice\"\n2,x\\,y\n";
+    for (text, values) in
+        [(copy, json!(["x\ty\n\\", null, "\\N", "x\ny"])), (quoted, json!(["say \"hi\", twice", "x,y"]))]
+    {
+        assert_eq!(column_b(text, &[("escape", "backslash")]).await, (values, String::new()));
+        assert!(column_b(text, &[]).await.1.contains("set escape to backslash"));
+    }
+    assert_eq!(column_b(quoted, &[]).await.0, json!([]));
+    assert_eq!(column_b("a,b\n1,\"C:\\temp\\\"\n", &[]).await.0, json!(["C:\\temp\\"]));
+}
+
+#[tokio::test]
+async fn rows_of_empty_fields_are_kept_or_reported() {
+    for text in ["a,b\n,\n\n1,2\n", "a\tb\r\n\t\r\n\r\n1\t2\r\n", "b\n\"\"\n2\n"] {
+        assert_eq!(column_b(text, &[("emptyRows", "keep")]).await, (json!(["", "2"]), String::new()));
+        let (found, reports) = column_b(text, &[]).await;
+        assert!(found == json!(["2"]) && reports.contains("set emptyRows"), "{found} {reports}");
+    }
+}
+
+#[tokio::test]
+async fn indented_json_gives_the_records_of_json_lines_while_it_grows() {
+    let (a, b) = (json!({"a": [1, {"b": "} \" ]\\"}], "c": {}}), json!({"\u{17b}": "\u{7b00} x"}));
+    let forms = [
+        format!("{a:#}\n{b:#}\n"),
+        format!("{a}\n{b:#}"),
+        format!("\u{feff}{:#}", json!([a, b])).replace('\n', "\r\n"),
+        format!("[{a},\n{b}]\n"),
+        format!("[ {a:#}, {b:#} ]"),
+        format!("[\n{a}\n]\n[\n{b}\n]\n"),
+    ];
+    for text in forms {
+        let utf16 = |bytes: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(bytes).collect();
+        for bytes in [text.as_bytes().to_vec(), utf16(u16::to_le_bytes), utf16(u16::to_be_bytes)] {
+            let (fixture, mut records) = (Fixture::new("json"), Vec::new());
+            for byte in bytes {
+                records.extend(fixture.append([byte]).read().await);
+            }
+            assert_eq!(records, [a.to_string(), b.to_string()], "{text:?}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_cut_line_of_json_does_not_affect_the_next() {
+    let line = r#"{"a":[{"b":1},{"c":[2,"x"]}],"d":3}"#;
+    for length in 1..line.len() {
+        let output = Fixture::new("json").append(format!("{}\n{line}\n{line}\n", &line[..length])).read().await;
+        assert!(output[0].contains("one JSON value") && output[1..] == [line, line], "{length}: {output:?}");
+    }
+}
+
+#[tokio::test]
+async fn an_indented_file_is_read_on_after_its_error_is_corrected() {
+    let fixture = Fixture::new("json");
+    let output = fixture.append("[\n 1,\n {\"a\" [\n 2\n]},\n 3\n]").read().await;
+    assert!(matches!(&output[..], [one, error] if one == "1" && error.contains("at byte 7")), "{output:?}");
+    fs::write(fixture.path("log"), "[\n 1,\n {\"a\": [\n 2\n]},\n 3\n]").unwrap();
+    assert_eq!(fixture.read().await, [r#"{"a":[2]}"#, "3"]);
 }
 
 #[tokio::test]

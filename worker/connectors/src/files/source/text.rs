@@ -64,6 +64,17 @@ impl<'a> Lines<'a> {
         Some(Line { text, is_invalid })
     }
 
+    /// The next code unit. Only ASCII characters are decoded correctly.
+    pub(super) fn next_unit(&mut self) -> Option<char> {
+        let unit = match *self.rest.split_off(..if self.encoding.is_ascii_compatible() { 1 } else { 2 })? {
+            [byte] => byte,
+            [low, 0] if self.encoding == UTF_16LE => low,
+            [0, low] if self.encoding == UTF_16BE => low,
+            _ => u8::MAX,
+        };
+        Some(unit.into())
+    }
+
     pub(super) fn next_filled(&mut self) -> Option<Line<'a>> {
         std::iter::from_fn(|| self.next_line()).find(|line| !line.is_blank())
     }

@@ -1,5 +1,6 @@
 //! Matches the files of the directory with positions, through renames, copies and truncations.
 
+use super::csv::Assumptions;
 use super::position::{Position, is_prefix};
 use crate::files::directory::{Directory, Entry};
 use crate::framework::{Error, Positions};
@@ -24,12 +25,23 @@ pub(super) struct Tracked {
     /// Set after a read without progress, to whether the time-out of the last line had passed.
     pub(super) stalled: Option<bool>,
     pub(super) has_failed: bool,
+    /// Those that have been reported.
+    pub(super) assumptions: Assumptions,
     misses: u32,
 }
 
 impl Tracked {
     fn new(number: u64, position: Position) -> Self {
-        Self { number, position, entry: None, changed_at: Instant::now(), stalled: None, has_failed: false, misses: 0 }
+        Self {
+            number,
+            position,
+            entry: None,
+            changed_at: Instant::now(),
+            stalled: None,
+            has_failed: false,
+            assumptions: Assumptions::new(),
+            misses: 0,
+        }
     }
 
     pub(super) fn unread(&self) -> u64 {
