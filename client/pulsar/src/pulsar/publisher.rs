@@ -101,6 +101,12 @@ impl Publisher {
         self.queued.entry(partition).or_default().push(message);
     }
 
+    pub fn queue_for_every_partition(&mut self, message: &Outgoing) {
+        for partition in 0..self.producers.len() {
+            self.queued.entry(partition).or_default().push(message.clone());
+        }
+    }
+
     /// The partitions that the next flush adds to a transaction.
     pub fn queued_partitions(&self) -> impl Iterator<Item = String> {
         self.queued.keys().filter(|_| self.topic.is_persistent()).map(|index| self.producers[*index].topic.clone())
