@@ -45,6 +45,7 @@ pub(super) async fn perform(
             );
             api.transfer(method, &path, Some(&component.form(&config, code.as_ref()))).await?
         }
+        WorkerAction::Mirror => return mirror(api, request, &flags, format).await,
         WorkerAction::Builtins => return builtins(api, &request.path, format).await,
         WorkerAction::SetPositions => api.request(method, &path()?, Some(&request.local["positions"])).await?,
         WorkerAction::ResetPositions => {
@@ -68,6 +69,20 @@ pub(super) async fn perform(
         }
     };
     show::print(&ensure_success(response)?.json(), format)
+}
+
+/// Creates the source, or updates it. Settings that are omitted stay as they are.
+async fn mirror(api: &Api, request: &Request, flags: &Value, format: OutputFormat) -> Result<(), Failure> {
+    let from_file = request.local["config"].as_str().map(manifest::load_function).transpose()?;
+    let given = settings(from_file.unwrap_or_default(), flags)?;
+    let path = path_of(Component::Source, &given)?;
+    let stored = api.request("GET", &path, None).await?;
+    let (method, stored) =
+        if stored.status == 404 { ("POST", Value::Null) } else { ("PUT", ensure_success(stored)?.json()) };
+    let tables = stored.get("mirror").filter(|tables| tables.is_object()).cloned().unwrap_or(Value::Bool(true));
+    let config = functions::overlay(&json!({"sourceType": "postgres", "mirror": tables}), &given);
+    let (path, form) = (path + request.path.trim_start_matches('/'), Component::Source.form(&config, None));
+    show::print(&ensure_success(api.transfer(method, &path, Some(&form)).await?)?.json(), format)
 }
 
 /// Replaces `fqfn` by its three parts.

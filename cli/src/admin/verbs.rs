@@ -192,6 +192,8 @@ pub(super) enum WorkerAction {
     Call,
     List,
     Deploy,
+    /// Creates or updates a source whose topics are mirrored in tables.
+    Mirror,
     Logs,
     Trigger,
     QueryState,

@@ -10,6 +10,7 @@
 pub mod abi;
 pub mod catalog;
 pub mod changes;
+pub mod fence;
 pub mod guest;
 pub mod host;
 pub mod message;

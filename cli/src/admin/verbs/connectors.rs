@@ -1,13 +1,13 @@
 //! Verbs for sources and sinks. As for functions, a path is relative to the connector that the flags name.
 
 use super::Action::{Connector, Unsupported, Worker};
-use super::WorkerAction::{Builtins, Call, Deploy, List, ResetPositions, Send, SetPositions};
+use super::WorkerAction::{Builtins, Call, Deploy, List, Mirror, ResetPositions, Send, SetPositions};
 use super::flags::{ON, YES};
 use super::{Permission, Verb};
 use crate::admin::field::{Field, key, local, path, query};
 use client::admin::functions::Component::{self, Sink, Source};
 use client::admin::value::GUARANTEES;
-use client::admin::value::Kind::{self, Bool, Bytes, Choice, File, Fraction, Json, Number, Text};
+use client::admin::value::Kind::{self, Bool, Bytes, Choice, File, Fraction, Json, Millis, Number, Seconds, Text};
 
 const TENANT: Field = key("--tenant", "tenant", Text, "The connector's tenant; public by default");
 const NAMESPACE: Field = key("--namespace", "namespace", Text, "The connector's namespace; `default` by default");
@@ -49,6 +49,18 @@ const OF_SOURCE: &[Field] = &[
     key("--schema-type -st", "schemaType", Text, FOR_JAVA),
     key("--deserialization-classname --deserializationClassName", "serdeClassName", Text, FOR_JAVA),
     key("--batch-source-config", "batchSourceConfig", Json, FOR_JAVA),
+];
+
+const OF_MIRROR: &[Field] = &[
+    local("--source-config-file", "config", File, "Settings in YAML or JSON; flags override them"),
+    key("--source-config", "configs", Json, "The settings of the source postgres: the database and its tables"),
+    key("--secrets", "secrets", Json, "Settings that are read from the worker's secrets"),
+    key("--text-columns", "mirror.textColumns", Kind::List, "Columns to store as strings; a change reloads the tables"),
+    key("--commit-interval", "mirror.commitIntervalMs", Millis, "How often changes are committed"),
+    key("--snapshot-retention", "mirror.snapshotRetentionSeconds", Seconds, "How long old snapshots are kept"),
+    key("--allow-unencrypted", "mirror.allowUnencrypted", ON, "Even if the tenant is encrypted; for super users"),
+    query("--reload", "reload", ON, "Empty all tables of the mirror, and read them again"),
+    query("--dry-run", "dryRun", ON, "Only validate the settings and test the connection"),
 ];
 
 const OF_SINK: &[Field] = &[
@@ -108,7 +120,10 @@ fn shared(kind: Component, settings: &[Field], example: &'static str) -> Vec<Ver
 pub(super) fn sources() -> Vec<Verb> {
     let set = named(&[local("--positions", "positions", Json, "Texts by key; null removes one").required()]);
     let reset = named(&[YES]);
+    let mirror = named(OF_MIRROR);
     let own = verbs! {
+        "mirror" PUT "/" mirror Admin "Mirror PostgreSQL tables in Iceberg tables, or change such a mirror"
+            "--name shop --source-config-file shop.yaml" => Connector(Source, Mirror);
         "get-positions" GET "/positions" NAMING Sources "How far a source has read" "--name orders"
             -> "Its positions by key" => Connector(Source, Call);
         "set-positions" PUT "/positions" set Sources "Change positions of a stopped source"

@@ -317,12 +317,37 @@ impl Client {
 
     /// A version of a topic's schema, or the latest.
     pub async fn schema(&self, topic: &str, schema_version: Option<Bytes>) -> Result<Option<Schema>, ClientError> {
-        let request = |request_id| CommandGetSchema { topic: topic.to_owned(), request_id, schema_version };
-        match self.owner(topic).await?.call(request).await {
-            Ok(Command::GetSchemaResponse(response)) => Ok(response.schema.as_ref().map(schema::from_wire)),
-            Err(error) if error.is(ServerError::TopicNotFound) => Ok(None),
-            other => other.and_then(|_| Err(ClientError::unexpected())),
-        }
+        let owner = self.owner(topic).await?;
+        get_schema(&owner, topic, schema_version).await
+    }
+}
+
+/// Reads a topic's latest schema repeatedly. It keeps its connection, because lookups count towards the tenant's quota.
+#[derive(Default)]
+pub struct LatestSchema(Option<Arc<Connection>>);
+
+impl LatestSchema {
+    pub async fn read(&mut self, client: &Client, topic: &str) -> Result<Option<Schema>, ClientError> {
+        let connection = match self.0.take().filter(|connection| connection.is_open()) {
+            Some(connection) => connection,
+            None => client.owner(topic).await?,
+        };
+        let schema = get_schema(&connection, topic, None).await?;
+        self.0 = Some(connection);
+        Ok(schema)
+    }
+}
+
+async fn get_schema(
+    connection: &Connection,
+    topic: &str,
+    schema_version: Option<Bytes>,
+) -> Result<Option<Schema>, ClientError> {
+    let request = |request_id| CommandGetSchema { topic: topic.to_owned(), request_id, schema_version };
+    match connection.call(request).await {
+        Ok(Command::GetSchemaResponse(response)) => Ok(response.schema.as_ref().map(schema::from_wire)),
+        Err(error) if error.is(ServerError::TopicNotFound) => Ok(None),
+        other => other.and_then(|_| Err(ClientError::unexpected())),
     }
 }
 

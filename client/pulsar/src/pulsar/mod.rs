@@ -50,7 +50,7 @@ pub use entry::message::{Message, MessageId, Outgoing};
 pub use entry_consumer::EntryConsumer;
 pub use entry_writer::EntryWriter;
 pub use inbox::Delivery;
-pub use lookup::Client;
+pub use lookup::{Client, LatestSchema};
 pub use pattern::TopicPattern;
 pub use producer::{Producer, Receipt};
 pub use publisher::Publisher;

@@ -107,6 +107,17 @@ impl Publisher {
         }
     }
 
+    pub fn queue_in_all_partitions(&mut self, message: &Outgoing) {
+        for partition in 0..self.producers.len() {
+            self.queued.entry(partition).or_default().push(message.clone());
+        }
+    }
+
+    /// The messages that are not flushed, in the order of each partition.
+    pub fn into_queued(self) -> impl Iterator<Item = Outgoing> {
+        self.queued.into_values().flatten()
+    }
+
     /// The partitions that the next flush adds to a transaction.
     pub fn queued_partitions(&self) -> impl Iterator<Item = String> {
         self.queued.keys().filter(|_| self.topic.is_persistent()).map(|index| self.producers[*index].topic.clone())
