@@ -107,12 +107,6 @@ impl Publisher {
         }
     }
 
-    pub fn queue_in_all_partitions(&mut self, message: &Outgoing) {
-        for partition in 0..self.producers.len() {
-            self.queued.entry(partition).or_default().push(message.clone());
-        }
-    }
-
     /// The messages that are not flushed, in the order of each partition.
     pub fn into_queued(self) -> impl Iterator<Item = Outgoing> {
         self.queued.into_values().flatten()
