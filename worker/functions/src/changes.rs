@@ -3,6 +3,8 @@
 use crate::message::Schema;
 use serde::{Deserialize, Serialize};
 
+/// On the truncations of a source that has mirror tables: its `textColumns`, as JSON.
+pub const MIRROR: &str = "MERIDIAN_MIRROR";
 /// On the delete of a key update: the new key, as JSON. Debezium's header has the same name.
 pub const NEW_KEY: &str = "__debezium.newkey";
 /// On the insert of a key update: the old key, as JSON.

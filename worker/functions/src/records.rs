@@ -7,6 +7,7 @@
 
 mod avro;
 mod avro_schema;
+mod change;
 mod column;
 mod conform;
 mod datum;
@@ -21,6 +22,7 @@ mod protobuf_schema;
 mod tests;
 mod types;
 
+pub use change::ChangeEvent;
 pub use conform::conform;
 pub use decoder::Decoder;
 pub use framing::{message_path, registry_id, registry_schema};

@@ -1,20 +1,19 @@
 //! Finds the schema of a message, whichever protocol has published it.
+//!
+//! **Invariants**
+//! - I1  the latest schema, and the absence of a schema, apply only to messages that were stored before they were read.
 
 use base::{NamespaceName, TopicName};
 use bytes::Bytes;
-use client::clock::now;
 use client::error::ClientError;
 use client::http::{HttpClient, encode};
-use client::pulsar::{Client, Received};
+use client::pulsar::{Client, LatestSchema, Received};
 use functions::message::Schema;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
 
 const CACHED_BYTES_MAX: usize = 16 << 20;
-/// How long a topic's latest schema, and the absence of an ID, are cached.
-const LIFETIME: Duration = Duration::from_secs(2);
 /// Binary payloads can look like ever new IDs. After this many, one listing of the registry replaces the lookups.
 const UNKNOWN_IDS_MAX: usize = 4;
 
@@ -34,9 +33,19 @@ struct Topic {
     name: TopicName,
     by_version: BTreeMap<Vec<u8>, Found>,
     by_id: BTreeMap<u32, Registered>,
-    latest: Option<(Instant, Found)>,
-    unknown_ids: BTreeMap<u32, Instant>,
-    listed_ids: Option<(Instant, Option<BTreeSet<u64>>)>,
+    reader: LatestSchema,
+    latest: Found,
+    recent: Recent,
+}
+
+/// What a new schema can make wrong.
+#[derive(Default)]
+struct Recent {
+    has_latest: bool,
+    unknown_ids: BTreeSet<u32>,
+    has_listed: bool,
+    /// `None` if the listing has failed.
+    listed_ids: Option<BTreeSet<u64>>,
 }
 
 struct Registered {
@@ -49,6 +58,18 @@ struct Registered {
 impl Schemas {
     pub fn new(client: Client, http: HttpClient) -> Self {
         Self { client, http, partitions: BTreeMap::new(), topics: Vec::new(), bytes: 0 }
+    }
+
+    /// Call it between receiving messages and resolving them (I1). For a `Reader`, once after opening it is enough.
+    pub fn expire(&mut self) {
+        for topic in &mut self.topics {
+            topic.recent = Recent::default();
+        }
+    }
+
+    /// Whether a message has needed its topic's latest schema since [`Self::expire`].
+    pub fn has_read_latest(&self) -> bool {
+        self.topics.iter().any(|topic| topic.recent.has_latest)
     }
 
     /// Sets the schema that the message names by a version or a Confluent ID, or else the latest one of its topic.
@@ -83,13 +104,15 @@ impl Schemas {
                 return Ok(());
             }
         }
-        if topic.latest.as_ref().is_none_or(|(read, _)| read.elapsed() > LIFETIME) {
-            let found = Box::pin(self.client.schema(&message.topic, None)).await?.map(Arc::new);
+        if !topic.recent.has_latest {
+            let found = Box::pin(topic.reader.read(&self.client, &message.topic)).await?;
             // Callers compare schemas by their addresses first.
-            let unchanged = topic.latest.take().map(|(_, old)| old).filter(|old| *old == found);
-            topic.latest = Some((now(), unchanged.unwrap_or(found)));
+            if topic.latest.as_deref() != found.as_ref() {
+                topic.latest = found.map(Arc::new);
+            }
+            topic.recent.has_latest = true;
         }
-        message.schema = topic.latest.as_ref().and_then(|(_, found)| found.clone());
+        message.schema.clone_from(&topic.latest);
         Ok(())
     }
 
@@ -103,8 +126,8 @@ impl Schemas {
         let name = TopicName::parse(partition).map_err(ClientError::failed)?.partitioned();
         let index = self.topics.iter().position(|topic| topic.name == name).unwrap_or(self.topics.len());
         if index == self.topics.len() {
-            let (by_version, by_id, latest, unknown_ids, listed_ids) = Default::default();
-            self.topics.push(Topic { name, by_version, by_id, latest, unknown_ids, listed_ids });
+            let (by_version, by_id, reader, latest, recent) = Default::default();
+            self.topics.push(Topic { name, by_version, by_id, reader, latest, recent });
         }
         self.partitions.insert(Arc::clone(partition), index);
         Ok(index)
@@ -113,24 +136,24 @@ impl Schemas {
 
 impl Topic {
     async fn look_up(&mut self, http: &HttpClient, id: u32) -> Result<Option<Registered>, ClientError> {
-        self.unknown_ids.retain(|_, asked| asked.elapsed() < LIFETIME);
-        if id > i32::MAX.cast_unsigned() || self.unknown_ids.contains_key(&id) {
+        let recent = &mut self.recent;
+        if id > i32::MAX.cast_unsigned() || recent.unknown_ids.contains(&id) {
             return Ok(None);
         }
         let namespace = self.name.namespace();
-        if self.unknown_ids.len() >= UNKNOWN_IDS_MAX {
-            if self.listed_ids.as_ref().is_none_or(|(listed, _)| listed.elapsed() > LIFETIME) {
+        if recent.unknown_ids.len() >= UNKNOWN_IDS_MAX {
+            if !recent.has_listed {
                 // A listing can be too large, or need a permission that single lookups do not.
                 let list = get(http, namespace, "schemas?deleted=true").await.ok().flatten();
                 let ids = list.and_then(|list| list.as_array()?.iter().map(|one| one["id"].as_u64()).collect());
-                self.listed_ids = Some((now(), ids));
+                (recent.has_listed, recent.listed_ids) = (true, ids);
             }
-            if matches!(&self.listed_ids, Some((_, Some(ids))) if !ids.contains(&id.into())) {
+            if recent.listed_ids.as_ref().is_some_and(|ids| !ids.contains(&id.into())) {
                 return Ok(None);
             }
         }
         let Some(found) = get(http, namespace, &format!("schemas/ids/{id}?format=resolved")).await? else {
-            self.unknown_ids.insert(id, now());
+            recent.unknown_ids.insert(id);
             return Ok(None);
         };
         let kind = found["schemaType"].as_str().unwrap_or("AVRO").to_owned();

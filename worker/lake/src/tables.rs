@@ -7,6 +7,7 @@
 //!
 //! **Tests**  `tests.rs`, and the scenarios in `chaos/live/python/tables`.
 
+mod changes;
 mod columns;
 mod convert;
 mod error;
@@ -27,20 +28,22 @@ mod sweep;
 mod table;
 #[cfg(test)]
 mod tests;
+mod times;
 mod version;
 mod write;
 mod writer;
 
+pub use changes::{Effect, MirrorState, SourceState, Version};
 pub use columns::{Columns, EVENT_TIME, KEY, OFFSET, PARTITION, PUBLISH_TIME, REGION, TIME};
+pub(crate) use columns::project;
 pub use convert::{Converter, ErrorRows};
 pub use file::{Bounds, DataFile};
-pub use latest::{Version, is_tombstone};
 pub use maintenance::Maintenance;
 pub use origin::Origin;
 pub use positions::Positions;
 pub use read::ParquetFile;
 pub use settings::{Mode, Period, Settings};
-pub use snapshot::Snapshot;
+pub use snapshot::{Snapshot, load_columns};
 pub use store::{ERRORS_SUFFIX, Location, Warehouse};
 pub use table::Totals;
 pub use version::MetadataFile;

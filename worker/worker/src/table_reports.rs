@@ -11,6 +11,7 @@ use std::sync::{Arc, Mutex};
 pub(crate) struct TableReport {
     pub running: bool,
     pub error: Option<String>,
+    pub warnings: Vec<String>,
     /// This and `totals` have the table, and then its error table.
     pub maintenance_errors: [Option<String>; 2],
     pub totals: [Totals; 2],

@@ -5,6 +5,7 @@ mod context;
 mod files;
 pub(crate) mod lifecycle;
 mod meter;
+pub(crate) mod mirror;
 pub(crate) mod record;
 mod scheduler;
 mod session;

@@ -1,5 +1,6 @@
 //! Decodes the payloads of one schema.
 
+use crate::changes::Table;
 use crate::message::Schema;
 use crate::records::column::Column;
 use crate::records::datum::Datum;
@@ -7,7 +8,7 @@ use crate::records::framing::{PREFIX_BYTES, read_path};
 use crate::records::input::Input;
 use crate::records::protobuf_schema::{Encoding, parse_native, parse_registered};
 use crate::records::types::{Type, Unit};
-use crate::records::{avro, avro_schema, json, json_schema, protobuf};
+use crate::records::{avro, avro_schema, change, json, json_schema, protobuf};
 use arrow_array::{ArrayRef, StructArray, make_array};
 use arrow_schema::{DataType, Field, Fields};
 use serde_json::Value;
@@ -26,12 +27,22 @@ impl Decoder {
     pub fn new(schema: Option<&Schema>) -> Result<Self, String> {
         let (name, definition) = schema.map_or(("NONE", ""), |schema| (&schema.kind, &schema.definition));
         let layout = Layout::new(name, definition).map_err(|reason| format!("the schema cannot be used: {reason}"))?;
+Ok(Self::with_layout(layout))
+    }
+
+    /// For the rows of a table's change events. `text_columns` are strings, whatever their types in PostgreSQL.
+    pub fn of_table(table: &Table, text_columns: &[String]) -> Result<Self, String> {
+        let kind = change::row_type(table, text_columns)?;
+        Ok(Self::with_layout(Layout { kind, format: Format::ChangedRow, has_prefix: false }))
+    }
+
+    fn with_layout(layout: Layout) -> Self {
         let root = layout.kind.to_arrow();
         let fields = match &root {
             DataType::Struct(fields) => fields.clone(),
             other => vec![Field::new("value", other.clone(), true)].into(),
         };
-        Ok(Self { layout, fields, column: Column::new(&root), root, bytes: 0 })
+        Self { layout, fields, column: Column::new(&root), root, bytes: 0 }
     }
 
     /// The fields of a record, or else one column `value`. All are nullable.
@@ -103,6 +114,7 @@ struct Layout {
 enum Format {
     Avro,
     Json,
+    ChangedRow,
     Protobuf(Encoding),
     /// Pulsar's primitive schemas, in big-endian byte order.
     Plain,
@@ -157,11 +169,15 @@ impl Layout {
             Format::Avro => avro::decode(&self.kind, body),
             Format::Json => json::decode(&self.kind, body),
             Format::Protobuf(encoding) => protobuf::decode(&self.kind, encoding, body),
+Format::ChangedRow => change::decode(&self.kind, body),
             Format::Plain => plain(&self.kind, body),
             Format::Instant => time_with_nanos(body, 1_000_000),
             Format::LocalDateTime => time_with_nanos(body, crate::records::datum::DAY_MICROS),
         });
-        decoded.map_err(|reason| format!("the payload does not match its schema: {reason}"))
+        decoded.map_err(|reason| match self.format {
+Format::ChangedRow => reason,
+_ => format!("the payload does not match its schema: {reason}"),
+})
     }
 }
 

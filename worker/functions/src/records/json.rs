@@ -13,9 +13,9 @@ use std::collections::BTreeMap;
 const SEPARATORS_MAX: usize = 1_000_000;
 
 #[derive(Deserialize, PartialEq, Eq, PartialOrd, Ord)]
-struct Text<'a>(#[serde(borrow)] Cow<'a, str>);
+pub(crate) struct Text<'a>(#[serde(borrow)] pub Cow<'a, str>);
 
-type Object<'a> = BTreeMap<Text<'a>, &'a RawValue>;
+pub(crate) type Object<'a> = BTreeMap<Text<'a>, &'a RawValue>;
 
 pub(crate) fn parse<'a, T: Deserialize<'a>>(payload: &'a [u8]) -> Result<T, String> {
     // A parsed value takes many times the size of its text.
@@ -30,7 +30,7 @@ pub(crate) fn decode<'a>(kind: &'a Type, payload: &'a [u8]) -> Result<Datum<'a>,
     read(kind, parse(payload)?, &mut Budget::default())
 }
 
-fn read<'a>(kind: &'a Type, raw: &'a RawValue, budget: &mut Budget) -> Result<Datum<'a>, String> {
+pub(crate) fn read<'a>(kind: &'a Type, raw: &'a RawValue, budget: &mut Budget) -> Result<Datum<'a>, String> {
     let json = raw.get();
     let object = || serde_json::from_str::<Object>(json).map_err(|_| format!("{json:.40} is not an object"));
     match kind.decoded() {

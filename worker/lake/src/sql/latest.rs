@@ -1,48 +1,74 @@
 //! The changes to a table of latest values that are still only in the log.
 
-use crate::sql::log::{BATCH_BYTES, LogRange, LogReader};
-use crate::tables::{
-    Bounds, Columns, Converter, KEY, PARTITION, PUBLISH_TIME, REGION, Snapshot, Version, is_tombstone,
-};
-use client::error::ClientError;
+use crate::tables::{Bounds, Effect, KEY, OFFSET, PARTITION, PUBLISH_TIME, REGION, Snapshot, Version, project};
 use client::pulsar::Received;
 use datafusion::arrow::array::{AsArray, BooleanArray, RecordBatch};
 use datafusion::arrow::compute::filter_record_batch;
-use datafusion::arrow::datatypes::{Int32Type, Schema, SchemaRef, TimestampMicrosecondType};
+use datafusion::arrow::datatypes::{Int32Type, Int64Type, Schema, SchemaRef, TimestampMicrosecondType};
 use datafusion::error::Result;
 use futures_util::TryStreamExt;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
-/// The latest message of each key, by partition.
 #[derive(Default)]
-pub(crate) struct Changes(BTreeMap<i32, HashMap<String, Received>>);
+pub(crate) struct Changes {
+    /// The latest message of each key, by partition.
+    latest: BTreeMap<i32, HashMap<String, Latest>>,
+    /// The partitions that have lost all their committed rows.
+    truncated: BTreeSet<i32>,
+    /// Some of their rows may be replaced already.
+    batches: Vec<RecordBatch>,
+}
 
-fn version(received: &Received) -> Version {
-    Version::new(received.message.publish_time_ms, received.ticket.stored().unwrap_or_default().origin_region())
+struct Latest {
+    offset: u64,
+    publish_time_ms: u64,
+    version: Version,
 }
 
 impl Changes {
-    pub(crate) async fn read(&mut self, range: LogRange) -> Result<(), ClientError> {
-        let (partition, mut reader) = (range.number.cast_signed(), LogReader::open(range).await?);
-        while let Some(received) = reader.next_message().await? {
-            // An undecodable message changes nothing, and only a conversion can tell.
-            if let (Ok(()), Some(key)) = (reader.convert(&received), &received.message.key) {
-                let latest = self.0.entry(partition).or_default();
-                if latest.get(key).is_none_or(|earlier| version(&received).replaces(version(earlier))) {
-                    latest.insert(key.clone(), received);
+    pub(crate) fn record(&mut self, partition: i32, Received { message, ticket }: Received, effect: Effect) {
+        match (effect, message.key) {
+            (Effect::Replace(version), Some(key)) => {
+                let (latest, offset) = (self.latest.entry(partition).or_default(), ticket.stored().unwrap_or_default().offset);
+                if latest.get(&key).is_none_or(|earlier| version.replaces(earlier.version)) {
+                    latest.insert(key, Latest { offset, publish_time_ms: message.publish_time_ms, version });
                 }
             }
-            if reader.rows.bytes() > BATCH_BYTES {
-                reader.rows.finish(&Schema::empty().into())?;
+            (Effect::Truncate, _) => {
+                self.latest.remove(&partition);
+                self.truncated.insert(partition);
             }
+            _ => (),
+        }
+    }
+
+    /// Takes the rows of recorded messages. Replaced rows are freed once they are the majority.
+    pub(crate) fn add_rows(&mut self, batches: Vec<RecordBatch>) -> Result<(), String> {
+        self.batches.extend(batches);
+        let keys: usize = self.latest.values().map(HashMap::len).sum();
+        if self.batches.iter().map(RecordBatch::num_rows).sum::<usize>() > 2 * keys {
+            self.batches = self.batches.iter().map(|batch| self.retain_latest(batch)).collect::<Result<_, _>>()?;
+            self.batches.retain(|batch| batch.num_rows() > 0);
         }
         Ok(())
     }
 
+    fn retain_latest(&self, batch: &RecordBatch) -> Result<RecordBatch, String> {
+        let keys = batch[PARTITION].as_primitive::<Int32Type>().values().iter().zip(batch[KEY].as_string::<i32>());
+        let kept = keys.zip(batch[OFFSET].as_primitive::<Int64Type>().values()).map(|((partition, key), offset)| {
+            self.find(*partition, key).is_some_and(|latest| latest.offset == offset.cast_unsigned())
+        });
+        filter_record_batch(batch, &BooleanArray::from(kept.collect::<Vec<_>>())).map_err(|error| error.to_string())
+    }
+
+    fn find(&self, partition: i32, key: Option<&str>) -> Option<&Latest> {
+        self.latest.get(&partition)?.get(key?)
+    }
+
     /// Drops the messages for which the table has a later value from another region.
     pub(crate) async fn drop_outdated(&mut self, snapshot: &Snapshot) -> Result<(), String> {
-        let times = self.0.values().flat_map(HashMap::values).map(|received| received.message.publish_time_ms);
+        let times = self.latest.values().flat_map(HashMap::values).map(|latest| latest.publish_time_ms);
         let Some(oldest_ms) = times.min() else { return Ok(()) };
         let can_win =
             |bounds: &Bounds| bounds.of(PUBLISH_TIME).is_none_or(|(_, last)| last.unsigned_abs() / 1000 >= oldest_ms);
@@ -67,24 +93,21 @@ impl Changes {
         let times = batch[PUBLISH_TIME].as_primitive::<TimestampMicrosecondType>();
         for (row, (key, time_us)) in batch[KEY].as_string::<i32>().iter().zip(times).enumerate() {
             let stored = Version::new(time_us.unwrap_or(0).unsigned_abs() / 1000, regions.value(row) as u8);
-            if let Some((latest, key)) = self.0.get_mut(&partitions.value(row)).zip(key)
-                && latest.get(key).is_some_and(|received| !version(received).replaces(stored))
+            if let Some((latest, key)) = self.latest.get_mut(&partitions.value(row)).zip(key)
+                && latest.get(key).is_some_and(|message| !message.version.replaces(stored))
+&& !self.truncated.contains(&partitions.value(row))
             {
                 latest.remove(key);
             }
         }
     }
 
-    pub(crate) fn rows(&self, columns: &Columns, schema: &SchemaRef) -> Result<Vec<RecordBatch>, String> {
-        let mut rows = Converter::new(columns.clone());
-        for received in self.0.values().flat_map(HashMap::values).filter(|received| !is_tombstone(received)) {
-            rows.push(received)?;
-        }
-        rows.finish(schema)
+    pub(crate) fn rows(&self, schema: &SchemaRef) -> Result<Vec<RecordBatch>, String> {
+        self.batches.iter().map(|batch| project(&self.retain_latest(batch)?, schema)).collect()
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.latest.is_empty() && self.truncated.is_empty()
     }
 
     /// Unless there are no changes, the last two columns are the partition and the key.
@@ -92,7 +115,7 @@ impl Changes {
         let (false, [.., partitions, keys]) = (self.is_empty(), batch.columns()) else { return Ok(batch) };
         let rows = partitions.as_primitive::<Int32Type>().values().iter().zip(keys.as_string::<i32>());
         let kept = rows.map(|(partition, key)| {
-            self.0.get(partition).zip(key).is_none_or(|(latest, key)| !latest.contains_key(key))
+            !self.truncated.contains(partition) && self.find(*partition, key).is_none()
         });
         Ok(filter_record_batch(&batch, &BooleanArray::from(kept.collect::<Vec<_>>()))?)
     }

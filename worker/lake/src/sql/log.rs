@@ -1,9 +1,10 @@
 //! Reads the messages of one partition that its table lacks.
 
 use crate::schemas::Schemas;
+use crate::sql::latest::Changes;
 use crate::sql::pruning::Ranges;
 use crate::sql::topic::Topic;
-use crate::tables::{Converter, ErrorRows, is_tombstone};
+use crate::tables::{Converter, Effect, ErrorRows, SourceState};
 use base::{LedgerId, TopicName};
 use client::error::ClientError;
 use client::http::encode;
@@ -15,7 +16,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
 use wire::pulsar::command_subscribe::InitialPosition;
 
-pub(crate) const BATCH_BYTES: usize = 2 << 20;
+const BATCH_BYTES: usize = 2 << 20;
 
 #[derive(Clone, Debug)]
 pub(crate) struct LogRange {
@@ -71,6 +72,7 @@ pub(crate) struct LogReader {
     has_skipped: bool,
     schemas: Schemas,
     pub rows: Converter,
+    pub state: SourceState,
     errors: Option<ErrorRows>,
 }
 
@@ -92,6 +94,7 @@ impl LogReader {
             has_skipped: later.is_some(),
             schemas: Schemas::new(source.client.clone(), source.http.clone()),
             rows: Converter::new(topic.columns.clone()),
+state: topic.source_state(range.number),
             errors: topic.error_columns.clone().map(ErrorRows::new).transpose()?,
             range,
         })
@@ -138,14 +141,23 @@ impl LogReader {
         Ok(None)
     }
 
-    /// Accepts the same messages as the table's writer. A tombstone adds no row.
-    pub(crate) fn convert(&mut self, received: &Received) -> Result<(), String> {
-        match received.message.key {
-            _ if !self.range.topic.needs_keys() || received.ticket.defect().is_some() => self.rows.push(received),
-            None => Err("the message has no key, which a table of latest values needs".to_owned()),
-            Some(_) if is_tombstone(received) => Ok(()),
-            Some(_) => self.rows.push(received),
+    /// Accepts the same messages as the table's writer.
+    pub(crate) fn convert(&mut self, received: &Received) -> Result<Effect, String> {
+        self.state.apply(self.range.topic.mode(), &mut self.rows, received)
+    }
+
+    /// Reads to the end, for a table with one row per key.
+    pub(crate) async fn read_changes(&mut self, changes: &mut Changes) -> Result<(), ClientError> {
+        while let Some(received) = self.next_message().await? {
+            // An undecodable message changes nothing.
+            if let Ok(effect) = self.convert(&received) {
+                changes.record(self.range.number.cast_signed(), received, effect);
+            }
+            if self.rows.bytes() > BATCH_BYTES {
+                changes.add_rows(self.rows.take()?)?;
+            }
         }
+        Ok(changes.add_rows(self.rows.take()?)?)
     }
 
     /// The rows of the next `messages_max` messages at most; `None` at the end.

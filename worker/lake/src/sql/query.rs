@@ -132,7 +132,7 @@ async fn add_tables(
     for (authorized, name) in topics {
         let topic = Arc::new(Topic::open(source, authorized).await?);
         opened.push(Arc::clone(&topic));
-        register(context, name, Arc::new(TopicProvider(topic)))?;
+        register(context, name, Arc::new(TopicProvider::open(topic).await?))?;
     }
     // Like PostgreSQL's catalogs, those of a PostgreSQL client cover one database.
     let catalog = system::Catalog::new(source, namespace, dialect.settings.is_some());

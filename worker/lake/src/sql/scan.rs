@@ -3,11 +3,12 @@
 mod execution;
 
 use crate::sql::latest::Changes;
-use crate::sql::log::LogRange;
+use crate::sql::log::{LogRange, LogReader};
 use crate::sql::pruning::{Ranges, UNBOUNDED};
 use crate::sql::topic::Topic;
-use crate::tables::{Bounds, KEY, PARTITION, Snapshot};
+use crate::tables::{Bounds, KEY, Mode, PARTITION, Snapshot};
 use async_trait::async_trait;
+use client::task::lock;
 use datafusion::arrow::datatypes::{Field, Fields, Schema, SchemaRef};
 use datafusion::arrow::temporal_conversions::timestamp_us_to_datetime;
 use datafusion::catalog::{Session, TableProvider};
@@ -17,19 +18,51 @@ use datafusion::logical_expr::{Expr, TableProviderFilterPushDown, TableType};
 use datafusion::physical_plan::ExecutionPlan;
 use execution::{Part, Scan, SharedScan, query_type};
 use futures_util::future::try_join_all;
+use std::fmt;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::SeqCst;
 
 const CONCURRENT_FILES: usize = 32;
 const EXPLAINED_PARTITIONS_MAX: usize = 8;
 
-#[derive(Debug)]
-pub(crate) struct TopicProvider(pub Arc<Topic>);
+pub(crate) struct TopicProvider {
+    topic: Arc<Topic>,
+    /// With field IDs.
+    schema: SchemaRef,
+    /// A mirror's log is read before the query is planned, because its events change the columns.
+    mirrored: Option<Arc<Changes>>,
+}
+
+impl TopicProvider {
+    pub(crate) async fn open(topic: Arc<Topic>) -> Result<Self> {
+        if topic.snapshot().is_none_or(|snapshot| snapshot.mode != Mode::Mirror) {
+            return Ok(Self { schema: Arc::clone(&topic.schema), topic, mirrored: None });
+        }
+        let (partition, mut changes) = (topic.partitions[0].clone(), Changes::default());
+        let range = LogRange { topic: Arc::clone(&topic), partition, number: 0, ranges: Ranges::ALL };
+        let reader = Box::pin(read_changes(range, &mut changes)).await?;
+        // After a gap, neither the columns nor the state are reliable, and the query starts again.
+        let may_have_gap = topic.may_have_gap().await?;
+        topic.source.is_stale.fetch_or(may_have_gap, SeqCst);
+        lock(&topic.possibly_trimmed).clear();
+        if let Some(problem) = reader.state.mirror.problem() {
+            return Err(topic.unreadable(problem));
+        }
+        Ok(Self { schema: reader.rows.columns.arrow(), topic, mirrored: Some(Arc::new(changes)) })
+    }
+}
+
+impl fmt::Debug for TopicProvider {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}", self.topic.name)
+    }
+}
 
 #[async_trait]
 impl TableProvider for TopicProvider {
     /// Without field IDs, which DataFusion would compare between the inputs of a union.
     fn schema(&self) -> SchemaRef {
-        let fields = self.0.schema.fields().iter().map(|field| Field::new(field.name(), query_type(field), true));
+        let fields = self.schema.fields().iter().map(|field| Field::new(field.name(), query_type(field), true));
         Arc::new(Schema::new(fields.collect::<Fields>()))
     }
 
@@ -48,15 +81,15 @@ impl TableProvider for TopicProvider {
         filters: &[Expr],
         limit: Option<usize>,
     ) -> Result<Arc<dyn ExecutionPlan>> {
-        let topic = &self.0;
-        let mut columns = projection.cloned().unwrap_or_else(|| (0..topic.schema.fields().len()).collect());
-        let names: Vec<_> = columns.iter().map(|index| topic.schema.field(*index).name().as_str()).collect();
+        let topic = &self.topic;
+        let mut columns = projection.cloned().unwrap_or_else(|| (0..self.schema.fields().len()).collect());
+        let names: Vec<_> = columns.iter().map(|index| self.schema.field(*index).name().as_str()).collect();
         let mut scan = Scan {
             topic: Arc::clone(topic),
             output: self.schema().project(&columns)?.into(),
-            input: topic.schema.project(&columns)?.into(),
+            input: self.schema.project(&columns)?.into(),
             parts: Vec::new(),
-            changes: Changes::default(),
+            changes: Arc::default(),
             limit: limit.filter(|_| filters.is_empty()),
             threads: session.config().target_partitions(),
             file_rows: 0,
@@ -64,10 +97,15 @@ impl TableProvider for TopicProvider {
         };
         scan.explanation.extend(scan.limit.map(|limit| format!("limit={limit}")));
         // The log comes first, before retention removes what the table commits meanwhile.
-        Box::pin(add_log(&mut scan, filters)).await?;
+        scan.changes = match &self.mirrored {
+            Some(changes) => Arc::clone(changes),
+            None => Arc::new(Box::pin(add_log(&mut scan, filters)).await?),
+        };
+        let rows = scan.changes.rows(&scan.input).map_err(|error| topic.unreadable(error))?;
+        scan.parts.extend(rows.into_iter().map(Part::Rows));
         if !scan.changes.is_empty() {
-            columns.extend([topic.schema.index_of(PARTITION)?, topic.schema.index_of(KEY)?]);
-            scan.input = topic.schema.project(&columns)?.into();
+            columns.extend([self.schema.index_of(PARTITION)?, self.schema.index_of(KEY)?]);
+            scan.input = self.schema.project(&columns)?.into();
         }
         if let Some(snapshot) = topic.snapshot() {
             add_files(&mut scan, snapshot, filters).await?;
@@ -76,30 +114,36 @@ impl TableProvider for TopicProvider {
     }
 }
 
-async fn add_log(scan: &mut Scan, filters: &[Expr]) -> Result<()> {
-    let (topic, mut explained) = (&scan.topic, Vec::new());
+async fn read_changes(range: LogRange, changes: &mut Changes) -> Result<LogReader> {
+    let topic = Arc::clone(&range.topic);
+    let mut reader = LogReader::open(range).await.map_err(|error| topic.unreadable(error))?;
+    reader.read_changes(changes).await.map_err(|error| topic.unreadable(error))?;
+    Ok(reader)
+}
+
+/// The log of a table of latest values is read at once, and returned as changes.
+async fn add_log(scan: &mut Scan, filters: &[Expr]) -> Result<Changes> {
+    let (topic, mut explained, mut changes) = (&scan.topic, Vec::new(), Changes::default());
     for partition in &topic.partitions {
         let number = partition.partition().unwrap_or(0);
         let Some(ranges) = Ranges::of_partition(filters, number) else { continue };
         let range = LogRange { topic: Arc::clone(topic), partition: partition.clone(), number, ranges };
-        if topic.snapshot().is_some_and(|snapshot| snapshot.latest_values) {
+        if topic.snapshot().is_some_and(|snapshot| snapshot.mode == Mode::Latest) {
             // A message that does not match still replaces a row that does.
             let whole = LogRange { ranges: Ranges::ALL, ..range };
             explained.push(explain(&whole));
-            scan.changes.read(whole).await.map_err(|error| topic.unreadable(error))?;
+            Box::pin(read_changes(whole, &mut changes)).await?;
         } else {
             explained.push(explain(&range));
             scan.parts.push(Part::Log(Box::new(range)));
         }
     }
     if let Some(snapshot) = topic.snapshot() {
-        scan.changes.drop_outdated(snapshot).await.map_err(|error| topic.unreadable(error))?;
-        let rows = scan.changes.rows(&topic.columns, &scan.input).map_err(|error| topic.unreadable(error))?;
-        scan.parts.extend(rows.into_iter().map(Part::Rows));
+        changes.drop_outdated(snapshot).await.map_err(|error| topic.unreadable(error))?;
     }
     scan.explanation.push(format!("log_partitions={}/{}", explained.len(), topic.partitions.len()));
     scan.explanation.extend(explained.into_iter().flatten().take(EXPLAINED_PARTITIONS_MAX));
-    Ok(())
+    Ok(changes)
 }
 
 /// `None` if it is read whole.

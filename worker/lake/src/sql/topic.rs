@@ -2,7 +2,7 @@
 
 use crate::sql::error::{external, failed};
 use crate::sql::source::Source;
-use crate::tables::{Columns, ERRORS_SUFFIX, ErrorRows, Location, Snapshot};
+use crate::tables::{Columns, ERRORS_SUFFIX, ErrorRows, Location, Mode, Snapshot, SourceState};
 use base::TopicName;
 use client::pulsar::{Received, Start};
 use client::task::lock;
@@ -74,7 +74,9 @@ impl Topic {
         let columns_of =
             |table: &Option<(_, Snapshot)>| table.as_ref().map_or_else(Columns::new, |(_, at)| at.columns.clone());
         let mut columns = columns_of(&table);
-        if let (Err(reason), None, None) = (columns.add(latest.as_ref()), &table, &errors_name) {
+        // A mirror's columns are those of its last event.
+        let is_mirror = table.as_ref().is_some_and(|(_, snapshot)| snapshot.mode == Mode::Mirror);
+        if !is_mirror && let (Err(reason), None, None) = (columns.add(latest.as_ref()), &table, &errors_name) {
             let reason = format!(
                 "the schema of {name} has no columns: {reason}; {}{ERRORS_SUFFIX} has the payloads",
                 name.local()
@@ -105,8 +107,12 @@ impl Topic {
             .map(|(_, snapshot)| snapshot)
     }
 
-    pub(crate) fn needs_keys(&self) -> bool {
-        self.table.as_ref().is_some_and(|(_, snapshot)| snapshot.latest_values)
+    pub(crate) fn mode(&self) -> Mode {
+        self.table.as_ref().map_or(Mode::Append, |(_, snapshot)| snapshot.mode)
+    }
+
+    pub(crate) fn source_state(&self, partition: u32) -> SourceState {
+        self.table.as_ref().map(|(_, snapshot)| snapshot.positions.source(partition)).unwrap_or_default()
     }
 
     /// Where the log continues the table; `None` without a table.

@@ -1,8 +1,10 @@
 //! The columns of a table, and how they follow the schemas of its messages.
 //!
 //! Columns are only added or widened. A field that does not fit the column of its name gets the column `NAME_2`, and so on.
+//! Only a mirror drops and replaces columns.
 
 use crate::tables::error::{Result, text};
+use crate::tables::times;
 use arrow_array::{RecordBatch, RecordBatchOptions, new_null_array};
 use arrow_schema::{DataType, Field, Fields, SchemaRef};
 use iceberg::arrow::{arrow_type_to_type, schema_to_arrow_schema};
@@ -33,11 +35,17 @@ const FIELD_COMMENT: &str = "Values of the field ";
 /// With nested ones.
 const COLUMNS_MAX: i32 = 2000;
 const DEPTH_MAX: usize = 20;
+const WARNINGS_MAX: usize = 10;
 
 #[derive(Clone, Debug)]
 pub struct Columns {
     fields: Vec<NestedFieldRef>,
     arrow: SchemaRef,
+    /// The schema of the files, in which `text_times` are strings.
+    stored: SchemaRef,
+    /// The IDs of times of day. The native ones are from earlier versions, or from other programs.
+    text_times: BTreeSet<i32>,
+    native_times: BTreeSet<i32>,
     last_id: i32,
     /// Whether numbers also fit a double or string column. A query without a table shows no column `NAME_2` for them.
     pub converts_numbers: bool,
@@ -62,7 +70,7 @@ impl Columns {
             .into_iter()
             .zip(types)
             .map(|(name, kind)| NestedField::optional(metadata_id(name), name, kind).into());
-        Self::from_fields(fields.collect(), 11).expect("the metadata columns are valid")
+        Self::from_fields(fields.collect(), 11, BTreeSet::new()).expect("the metadata columns are valid")
     }
 
     pub(crate) fn of(metadata: &TableMetadata) -> Result<Self> {
@@ -72,14 +80,21 @@ impl Columns {
                 "another program has dropped or renamed the column {name}; restore the table's schema"
             ));
         }
-        Self::from_fields(schema.as_struct().fields().to_vec(), metadata.last_column_id())
+        let listed = metadata.properties().get(times::PROPERTY).map_or("", String::as_str);
+        let text_times = listed.split(',').filter_map(|id| id.parse().ok()).collect();
+        let fields = times::retype(schema.as_struct().fields(), &text_times, &PrimitiveType::Time);
+        Self::from_fields(fields, metadata.last_column_id(), times::ids_of(schema, &PrimitiveType::Time))
     }
 
-    fn from_fields(fields: Vec<NestedFieldRef>, last_id: i32) -> Result<Self> {
+    fn from_fields(fields: Vec<NestedFieldRef>, last_id: i32, native_times: BTreeSet<i32>) -> Result<Self> {
         let schema = Schema::builder().with_fields(fields.clone()).build().map_err(text)?;
+        let text_times = &times::ids_of(&schema, &PrimitiveType::Time) - &native_times;
         Ok(Self {
-            fields,
             arrow: Arc::new(schema_to_arrow_schema(&schema).map_err(text)?),
+            stored: Arc::new(schema_to_arrow_schema(&stored_schema(&fields, &text_times)?).map_err(text)?),
+            fields,
+            text_times,
+            native_times,
             last_id,
             converts_numbers: false,
         })
@@ -90,7 +105,36 @@ impl Columns {
     }
 
     pub(crate) fn iceberg(&self) -> Result<Schema> {
-        Schema::builder().with_fields(self.fields.clone()).build().map_err(text)
+        stored_schema(&self.fields, &self.text_times)
+    }
+
+    pub(crate) fn stored(&self) -> SchemaRef {
+        Arc::clone(&self.stored)
+    }
+
+    /// The table property that goes with [`Self::iceberg`].
+    pub(crate) fn property(&self) -> (String, String) {
+        (times::PROPERTY.to_owned(), self.text_times.iter().map(i32::to_string).collect::<Vec<_>>().join(","))
+    }
+
+    /// What the users of other engines must know.
+    pub fn warnings(&self) -> Vec<String> {
+        let Ok(schema) = self.iceberg() else { return Vec::new() };
+        let (mut seen, mut warnings) = (BTreeSet::new(), Vec::new());
+        for (id, name) in BTreeMap::from_iter(schema.field_id_to_name_map()) {
+            let problem = if !seen.insert(name.to_lowercase()) {
+                "differs from another only in letter case, which Spark and DuckDB ignore; rename the field"
+            } else if self.native_times.contains(id) {
+                "has the type time, so Spark cannot read this table; a new table stores it as a string"
+            } else if self.text_times.contains(id) {
+                "is stored as a string, because Spark cannot read a table with the type time"
+            } else {
+                continue;
+            };
+            warnings.push(format!("column {name:.100} {problem}"));
+        }
+        warnings.truncate(WARNINGS_MAX);
+        warnings
     }
 
     /// With nested ones.
@@ -101,6 +145,21 @@ impl Columns {
     /// Adds what the messages of this schema need.
     pub fn add(&mut self, schema: Option<&functions::message::Schema>) -> Result<()> {
         self.bind(functions::records::Decoder::new(schema)?.fields()).map(drop)
+    }
+
+    /// Makes the columns equal to the fields, and returns their IDs. A column that cannot be widened is replaced by an empty one.
+    pub(crate) fn replace(&mut self, fields: &Fields) -> Result<Vec<i32>> {
+        let types: BTreeMap<_, _> = fields.iter().map(|field| (field.name().as_str(), field.data_type())).collect();
+        let mut kept = self.fields.clone();
+        kept.retain(|column| {
+            metadata_id(&column.name) > 0
+                || types.get(field_name(column)).is_some_and(|kind| keeps_values(&column.field_type, kind))
+        });
+        let mut next = Self::from_fields(kept, self.last_id, BTreeSet::new())?;
+        let ids = next.bind(fields)?;
+        next.fields.sort_by_cached_key(|column| ids.iter().position(|id| *id == column.id).unwrap_or(usize::MAX));
+        *self = Self::from_fields(next.fields, next.last_id, BTreeSet::new())?;
+        Ok(ids)
     }
 
     /// Finds or adds a column for each field, and returns their IDs. After an error, nothing has changed.
@@ -152,9 +211,25 @@ impl Columns {
         }
         if columns != self.fields {
             columns.sort_by_key(|column| METADATA.contains(&column.name.as_str()));
-            *self = Self { converts_numbers: self.converts_numbers, ..Self::from_fields(columns, ids.last)? };
+let changed = Self::from_fields(columns, ids.last, self.native_times.clone())?;
+*self = Self { converts_numbers: self.converts_numbers, ..changed };
         }
         Ok(bound)
+    }
+}
+
+fn stored_schema(fields: &[NestedFieldRef], text_times: &BTreeSet<i32>) -> Result<Schema> {
+    Schema::builder().with_fields(times::retype(fields, text_times, &PrimitiveType::String)).build().map_err(text)
+}
+
+/// Whether a mirror's column stays when its type changes. The source does not read rows again for a decimal's precision.
+fn keeps_values(old: &Type, new: &DataType) -> bool {
+    match (old, new) {
+        (Type::List(old), DataType::List(new)) => keeps_values(&old.element_field.field_type, new.data_type()),
+        (Type::Primitive(old), _) if let Ok(Type::Primitive(new)) = arrow_type_to_type(new) => {
+            promote(old, &new).is_some_and(|wider| *wider == new || matches!(wider, PrimitiveType::Decimal { .. }))
+        }
+        _ => false,
     }
 }
 

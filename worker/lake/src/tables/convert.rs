@@ -2,7 +2,6 @@
 
 use crate::tables::columns::{Columns, project, with_id};
 use crate::tables::error::{Result, text};
-use crate::tables::positions::{partition_of, stored};
 use arrow_array::builder::{
     ArrayBuilder, Int32Builder, Int64Builder, LargeBinaryBuilder, MapBuilder, MapFieldNames, StringBuilder,
     TimestampMicrosecondBuilder,
@@ -45,6 +44,10 @@ impl Converter {
 
     /// Adds a message whose schema is resolved, or nothing after an error.
     pub fn push(&mut self, received: &Received) -> Result<()> {
+        self.push_value(received, received.message.value.as_deref())
+    }
+
+    pub(crate) fn push_value(&mut self, received: &Received, value: Option<&[u8]>) -> Result<()> {
         if let Some(defect) = received.ticket.defect() {
             return Err(format!("the entry cannot be read: {defect}"));
         }
@@ -54,13 +57,30 @@ impl Converter {
             self.batches.push(rows.finish()?);
         }
         let before = rows.decoder.bytes();
-        rows.decoder.append(received.message.value.as_deref())?;
+        rows.decoder.append(value)?;
         // Columns that the schema lacks take memory too.
         let bytes =
             (rows.decoder.bytes() - before + rows.metadata.push(received, stored)).max(8 * self.columns.count());
         rows.bytes += bytes;
         self.bytes += bytes;
         Ok(())
+    }
+
+    pub(crate) fn has_schema(&self, schema: &Arc<Schema>) -> bool {
+        self.by_schema.iter().any(|(known, _)| known.as_ref().is_some_and(|known| Arc::ptr_eq(known, schema)))
+    }
+
+    /// Makes this the only schema, and the fields of its decoder the only columns.
+    pub(crate) fn replace_schema(&mut self, schema: &Arc<Schema>, decoder: Decoder) -> Result<()> {
+        self.close_batches()?;
+        let rows = Rows { ids: self.columns.replace(decoder.fields())?, decoder, metadata: MetadataColumns::new(), bytes: 0 };
+        self.by_schema = vec![(Some(Arc::clone(schema)), Ok(rows))];
+        self.bytes += self.empty_batch_bytes();
+        Ok(())
+    }
+
+    fn empty_batch_bytes(&self) -> usize {
+        (64 << 10) + 256 * self.columns.count()
     }
 
     fn index_of(&mut self, schema: &Option<Arc<Schema>>) -> Result<usize> {
@@ -75,8 +95,7 @@ impl Converter {
         let rows = Decoder::new(schema.as_deref()).and_then(|decoder| {
             Ok(Rows { ids: self.columns.bind(decoder.fields())?, decoder, metadata: MetadataColumns::new(), bytes: 0 })
         });
-        // The fixed size of a batch.
-        self.bytes += (64 << 10) + 256 * self.columns.count();
+self.bytes += self.empty_batch_bytes();
         self.by_schema.push((schema.clone(), rows));
         Ok(self.by_schema.len() - 1)
     }
@@ -212,4 +231,16 @@ impl MetadataColumns {
             .collect();
         RecordBatch::try_new(Arc::new(arrow_schema::Schema::new(fields)), arrays).map_err(text)
     }
+}
+
+/// A topic without partitions is its own partition 0, as for Kafka clients.
+pub(crate) fn partition_of(received: &Received) -> u32 {
+    received.message.id.partition.max(0).cast_unsigned()
+}
+
+pub(crate) fn stored(received: &Received) -> Result<Stored> {
+    received
+        .ticket
+        .stored()
+        .ok_or_else(|| format!("the node of {} sends no offsets; upgrade it", received.message.topic))
 }

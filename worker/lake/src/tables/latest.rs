@@ -3,11 +3,11 @@
 //! The keys of each data file are cached as sorted hashes. Files that do not fit the cache are read again for each commit.
 
 use crate::tables::columns::{Columns, KEY, OFFSET, PARTITION, PUBLISH_TIME, REGION, metadata_id};
-use crate::tables::convert::TIME_MAX_MS;
+use crate::tables::convert::partition_of;
 use crate::tables::error::{Result, text};
 use crate::tables::file::DataFile;
 use crate::tables::manifests::Change;
-use crate::tables::positions::partition_of;
+use crate::tables::changes::{Effect, Version};
 use crate::tables::read::{ParquetFile, deleted_rows};
 use crate::tables::store::Store;
 use crate::tables::table::Table;
@@ -18,7 +18,7 @@ use arrow_array::{BooleanArray, RecordBatch};
 use arrow_select::filter::filter_record_batch;
 use client::pulsar::{Received, Stored};
 use futures_util::TryStreamExt;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::hash::{BuildHasher, RandomState};
 
 /// Per data file.
@@ -30,32 +30,13 @@ type KeyHash = [u32; 3];
 /// Sorted, with row numbers.
 type FileKeys = Vec<(KeyHash, u32, Version)>;
 
-/// A publish time, with the origin region in the lowest byte.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Version(u64);
-
-impl Version {
-    pub fn new(publish_time_ms: u64, region: u8) -> Self {
-        Self((publish_time_ms.min(TIME_MAX_MS) << 8) | u64::from(region))
-    }
-
-    /// As in compaction, the log's order decides within a region, and the publish time between regions.
-    pub fn replaces(self, earlier: Self) -> bool {
-        self.0 as u8 == earlier.0 as u8 || self > earlier
-    }
-}
-
-/// Whether a message deletes its key, by the rule of compaction.
-pub fn is_tombstone(received: &Received) -> bool {
-    let is_kafka = received.ticket.stored().is_some_and(|stored| stored.is_kafka);
-    received.message.value.as_ref().is_none_or(|value| value.is_empty() && !is_kafka)
-}
-
 #[derive(Default)]
 pub(crate) struct KeyIndex {
     seeds: [RandomState; 2],
-    /// The offset of each key's last message since the previous commit.
-    changed: HashMap<KeyHash, (u64, Version)>,
+    /// The partition and offset of each key's last message since the previous commit.
+    changed: HashMap<KeyHash, (u32, u64, Version)>,
+    /// The partitions that lose all their committed rows.
+    truncated: BTreeSet<u32>,
     by_file: BTreeMap<String, FileKeys>,
     pub cached_bytes: usize,
 }
@@ -71,11 +52,22 @@ impl KeyIndex {
         rows.map(|(partition, key)| self.hash(partition.cast_unsigned(), key)).collect()
     }
 
-    pub(crate) fn record(&mut self, received: &Received, at: Stored) {
-        let key = self.hash(partition_of(received), received.message.key.as_deref());
-        let version = Version::new(received.message.publish_time_ms, at.origin_region());
-        if self.changed.get(&key).is_none_or(|(_, earlier)| version.replaces(*earlier)) {
-            self.changed.insert(key, (at.offset, version));
+    pub(crate) fn record(&mut self, received: &Received, at: Stored, effect: Effect) {
+        let partition = partition_of(received);
+        match effect {
+            Effect::None => (),
+            Effect::Replace(version) => {
+                let key = self.hash(partition, received.message.key.as_deref());
+                if self.changed.get(&key).is_none_or(|(.., earlier)| version.replaces(*earlier)) {
+                    self.changed.insert(key, (partition, at.offset, version));
+                }
+            }
+            Effect::Truncate => {
+                self.changed.retain(|_, (own, ..)| *own != partition);
+                self.truncated.insert(partition);
+                // The cache does not know the partitions of its keys.
+                self.by_file.clear();
+            }
         }
     }
 
@@ -89,23 +81,28 @@ impl KeyIndex {
         let retain = |batch: RecordBatch| {
             let rows = self.hashes(&batch).into_iter().zip(batch[OFFSET].as_primitive::<Int64Type>().values());
             let latest: Vec<_> = rows
-                .map(|(key, offset)| changed.get(&key).is_some_and(|(last, _)| *last == offset.cast_unsigned()))
+                .map(|(key, offset)| changed.get(&key).is_some_and(|(_, last, _)| *last == offset.cast_unsigned()))
                 .collect();
             filter_record_batch(&batch, &BooleanArray::from(latest)).map_err(text)
         };
         batches.into_iter().map(retain).collect()
     }
 
-    /// Deletes the table's rows of the changed keys.
+    /// Deletes the table's rows of the changed keys and the truncated partitions.
     pub(crate) async fn delete_replaced(&mut self, table: &Table, cache_bytes_max: usize) -> Result<Change> {
         let (mut change, mut cached) = (Change::default(), std::mem::take(&mut self.by_file));
         self.cached_bytes = 0;
         for file in table.files(|_| true)? {
-            let mut keys = match cached.remove(&file.path) {
-                Some(keys) => keys,
+            let is_truncated = |partition: i64| self.truncated.contains(&(partition as u32));
+            if file.bounds.of(PARTITION).is_some_and(|(first, last)| (first..=last).all(is_truncated)) {
+                change.removed.extend(file.paths());
+                continue;
+            }
+            let (mut keys, mut rows) = match cached.remove(&file.path) {
+                Some(keys) => (keys, Vec::new()),
                 None => Box::pin(self.read_keys(&table.store, &file)).await?,
             };
-            let mut rows = self.take_rows(&mut keys);
+            rows.extend(self.take_rows(&mut keys));
             if self.cached_bytes + size_of_val(&keys[..]) <= cache_bytes_max {
                 self.cached_bytes += size_of_val(&keys[..]);
                 self.by_file.insert(file.path.clone(), keys);
@@ -122,40 +119,44 @@ impl KeyIndex {
             }
             tokio::task::yield_now().await;
         }
+self.truncated.clear();
         Ok(change)
     }
 
-    async fn read_keys(&self, store: &Store, file: &DataFile) -> Result<FileKeys> {
+    /// Returns the rows of truncated partitions separately.
+    async fn read_keys(&self, store: &Store, file: &DataFile) -> Result<(FileKeys, Vec<i64>)> {
         let schema = Columns::new()
             .arrow()
             .project(&[PARTITION, PUBLISH_TIME, KEY, REGION].map(|name| metadata_id(name) as usize - 1));
         let parquet = ParquetFile::open(store, file).await?;
         let (mut keys, mut batches, mut rows) =
             (Vec::new(), parquet.read_all(schema.map_err(text)?.into())?, 0..DELETED);
+let mut truncated = Vec::new();
         while let Some(batch) = batches.try_next().await? {
             let live = rows.by_ref().filter(|row| parquet.deleted.binary_search(&i64::from(*row)).is_err());
             let times = batch[PUBLISH_TIME].as_primitive::<TimestampMicrosecondType>().iter();
             let versions = times
                 .zip(batch[REGION].as_primitive::<Int32Type>().values())
                 .map(|(time_us, region)| Version::new(time_us.unwrap_or(0).unsigned_abs() / 1000, *region as u8));
-            keys.extend(
-                self.hashes(&batch)
-                    .into_iter()
-                    .zip(live)
-                    .zip(versions)
-                    .map(|((key, row), version)| (key, row, version)),
-            );
+let partitions = batch[PARTITION].as_primitive::<Int32Type>().values();
+for (((key, row), version), partition) in self.hashes(&batch).into_iter().zip(live).zip(versions).zip(partitions) {
+    if self.truncated.contains(&partition.cast_unsigned()) {
+        truncated.push(i64::from(row));
+    } else {
+        keys.push((key, row, version));
+    }
+}
             tokio::task::yield_now().await;
         }
         keys.sort_unstable();
         keys.shrink_to_fit();
-        Ok(keys)
+        Ok((keys, truncated))
     }
 
     /// Returns the rows of a file that are replaced, and forgets the changes that are older than its rows.
     fn take_rows(&mut self, keys: &mut FileKeys) -> Vec<i64> {
         let mut rows = Vec::new();
-        self.changed.retain(|key, (_, version)| {
+        self.changed.retain(|key, (.., version)| {
             let found = keys.binary_search_by_key(key, |(hash, ..)| *hash).ok();
             let Some(index) = found.filter(|index| keys[*index].1 != DELETED) else { return true };
             let is_newer = version.replaces(keys[index].2);

@@ -51,9 +51,9 @@ pub(crate) fn plan(table: &Table, now_ms: i64) -> Result<Option<Vec<DataFile>>> 
 }
 
 pub(crate) async fn rewrite(table: &Table, files: &[DataFile]) -> Result<Change> {
-    let mut writer = FileWriter::new(table.columns.arrow(), files[0].partition.clone())?;
+    let mut writer = FileWriter::new(table.columns.stored(), files[0].partition.clone())?;
     for file in files {
-        let mut batches = ParquetFile::open(&table.store, file).await?.read_all(table.columns.arrow())?;
+        let mut batches = ParquetFile::open(&table.store, file).await?.read_all(table.columns.stored())?;
         while let Some(batch) = batches.try_next().await? {
             writer.write(&batch).await?;
         }

@@ -3,6 +3,8 @@
 //! Regions order their entries differently after a failover, but each keeps the order of one origin region (ADR 0016). The last
 //! entry of each origin therefore describes the same set of messages everywhere.
 
+use crate::tables::changes::SourceState;
+use crate::tables::convert::partition_of;
 use crate::tables::error::Result;
 use client::pulsar::{Position, Received, Start, Stored};
 use iceberg::spec::{Snapshot, TableMetadata};
@@ -26,6 +28,8 @@ struct Partition {
     next_message_id: Option<Position>,
     /// The last entry, by the number of its origin region.
     origins: BTreeMap<u8, Position>,
+    #[serde(default, skip_serializing_if = "SourceState::is_empty")]
+    source: SourceState,
 }
 
 impl Positions {
@@ -54,6 +58,14 @@ impl Positions {
     pub fn contains(&self, received: &Received) -> bool {
         let known = self.0.get(&partition_of(received)).zip(received.ticket.stored());
         known.is_some_and(|(partition, at)| partition.origins.get(&at.origin_region()) >= Some(&at.origin))
+    }
+
+    pub fn source(&self, partition: u32) -> SourceState {
+        self.0.get(&partition).map(|one| one.source.clone()).unwrap_or_default()
+    }
+
+    pub(crate) fn source_mut(&mut self, partition: u32) -> &mut SourceState {
+        &mut self.0.entry(partition).or_default().source
     }
 
     pub(crate) fn of_snapshot(snapshot: &Snapshot) -> Option<Self> {
@@ -87,14 +99,3 @@ impl Positions {
     }
 }
 
-/// A topic without partitions is its own partition 0, as for Kafka clients.
-pub(crate) fn partition_of(received: &Received) -> u32 {
-    received.message.id.partition.max(0).cast_unsigned()
-}
-
-pub(crate) fn stored(received: &Received) -> Result<Stored> {
-    received
-        .ticket
-        .stored()
-        .ok_or_else(|| format!("the node of {} sends no offsets; upgrade it", received.message.topic))
-}

@@ -19,6 +19,8 @@ pub struct Settings {
 pub enum Mode {
     Append,
     Latest,
+    /// Latest values from change events. A worker that does not know this mode cannot read the record, and leaves the table alone.
+    Mirror,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -61,7 +63,7 @@ impl Settings {
                 .map_err(|error| format!("{name} is invalid: {:.300}", error.to_string()))?;
             has_period |= name == "partitionBy";
         }
-        if settings.mode == Mode::Latest && !has_period {
+        if settings.mode != Mode::Append && !has_period {
             settings.partition_by = Period::None;
         }
         let rules = [

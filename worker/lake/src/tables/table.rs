@@ -23,6 +23,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 const LATEST_VALUES: &str = "meridian.latest-values";
+const MIRROR: &str = "meridian.mirror";
 
 #[derive(Clone)]
 pub(crate) struct Table {
@@ -50,7 +51,9 @@ pub struct Totals {
 impl Table {
     pub(crate) async fn create(location: &Location, settings: Settings, columns: &Columns) -> Result<()> {
         let properties = [
-            (LATEST_VALUES.to_owned(), (settings.mode == Mode::Latest).to_string()),
+            (LATEST_VALUES.to_owned(), (settings.mode != Mode::Append).to_string()),
+(MIRROR.to_owned(), (settings.mode == Mode::Mirror).to_string()),
+columns.property(),
             ("write.metadata.previous-versions-max".to_owned(), (VERSIONS_KEPT - 1).to_string()),
         ];
         // The builder numbers the fields of the first schema anew, so that has only the metadata columns.
@@ -89,8 +92,17 @@ impl Table {
         Ok(Self { store, version, metadata, manifests, columns, positions, history, is_stale: false })
     }
 
+    pub(crate) fn mode(&self) -> Mode {
+        let is_set = |name: &str| self.metadata.properties().get(name).is_some_and(|value| value == "true");
+        match (is_set(LATEST_VALUES), is_set(MIRROR)) {
+            (_, true) => Mode::Mirror,
+            (true, false) => Mode::Latest,
+            (false, false) => Mode::Append,
+        }
+    }
+
     pub(crate) fn has_latest_values(&self) -> bool {
-        self.metadata.properties().get(LATEST_VALUES).is_some_and(|value| value == "true")
+        self.mode() != Mode::Append
     }
 
     /// The data files that `is_wanted` selects, and all that have deleted rows.
@@ -130,6 +142,7 @@ impl Table {
         let schema = self.columns.iceberg()?;
         if schema.as_struct() != self.metadata.current_schema().as_struct() {
             let builder = TableMetadata::clone(&self.metadata).into_builder(None).add_current_schema(schema);
+let builder = builder.and_then(|builder| builder.set_properties([self.columns.property()].into()));
             self.metadata = Arc::new(builder.and_then(TableMetadataBuilder::build).map_err(text)?.metadata);
         }
         // JavaScript reads IDs below 2^53 exactly.

@@ -1,5 +1,7 @@
 //! Tables in a temporary directory, with injected faults and competing writers.
 
+mod changes;
+
 use crate::tables::error::Result;
 use crate::tables::store::Store;
 use crate::tables::store::faults::STEPS_LEFT;

@@ -3,13 +3,14 @@
 //! The error table commits first, and has positions of its own. If the table's commit does not follow, the next writer reverts it:
 //! with a newer schema, other messages may fail when they are read again.
 
+use crate::tables::changes::MirrorState;
 use crate::tables::columns::Columns;
-use crate::tables::convert::{Converter, ErrorRows};
+use crate::tables::convert::{Converter, ErrorRows, partition_of, stored};
 use crate::tables::error::Result;
-use crate::tables::latest::{KeyIndex, is_tombstone};
+use crate::tables::latest::KeyIndex;
 use crate::tables::maintenance::Maintenance;
 use crate::tables::manifests::Change;
-use crate::tables::positions::{Positions, partition_of, stored};
+use crate::tables::positions::Positions;
 use crate::tables::settings::{Mode, Settings};
 use crate::tables::store::Location;
 use crate::tables::table::{Table, Totals};
@@ -23,8 +24,6 @@ use std::sync::Arc;
 use tokio::sync::Mutex;
 
 const BUFFER_BYTES: usize = 64 << 20;
-/// A commit has whole entries, and the rows of one can take far more memory than its payloads.
-const BUFFER_BYTES_MAX: usize = 4 * BUFFER_BYTES;
 /// Bounds the files of a commit while a long history is read.
 const HOURS_MAX: usize = 100;
 
@@ -43,6 +42,7 @@ pub struct Writer {
     errors: Target,
     rows: Converter,
     error_rows: ErrorRows,
+    mode: Mode,
     keys: Option<KeyIndex>,
     hours: BTreeSet<u64>,
 }
@@ -74,7 +74,7 @@ impl Target {
         let operation =
             if change.added.is_empty() && change.removed.is_empty() { Operation::Append } else { Operation::Overwrite };
         for (partition, batches) in partitioning::split(table.metadata.default_partition_spec(), rows)? {
-            let mut file = FileWriter::new(columns.arrow(), partition)?;
+            let mut file = FileWriter::new(columns.stored(), partition)?;
             for batch in batches {
                 file.write(&batch).await?;
             }
@@ -99,12 +99,22 @@ impl Writer {
         let maintenance =
             [&main, &errors].map(|target| Maintenance { table: Arc::clone(&target.table), sweep_at_ms: 0 });
         let (rows, error_rows) = (Converter::new(columns), ErrorRows::new(error_columns)?);
-        let keys = main.table.lock().await.has_latest_values().then(KeyIndex::default);
-        Ok((Self { main, errors, rows, error_rows, keys, hours: BTreeSet::new() }, maintenance))
+        let mode = main.table.lock().await.mode();
+let keys = (mode != Mode::Append).then(KeyIndex::default);
+        Ok((Self { main, errors, rows, error_rows, mode, keys, hours: BTreeSet::new() }, maintenance))
     }
 
     pub fn positions(&self) -> &Positions {
         &self.main.positions
+    }
+
+    pub fn columns(&self) -> &Columns {
+        &self.rows.columns
+    }
+
+    /// `None` in other modes.
+    pub fn mirror(&self) -> Option<MirrorState> {
+        (self.mode == Mode::Mirror).then(|| self.main.positions.source(0).mirror)
     }
 
     /// Takes the messages of each partition in order, with their schemas. It skips those that the table has.
@@ -125,18 +135,11 @@ impl Writer {
     }
 
     fn add_row(&mut self, received: &Received, at: Stored) -> Result<()> {
-        if self.rows.bytes() > BUFFER_BYTES_MAX {
-            return Err("the rows of its batch take too much memory; send smaller batches".to_owned());
-        }
-        let Some(keys) = self.keys.as_mut().filter(|_| received.ticket.defect().is_none()) else {
-            return self.rows.push(received);
-        };
-
-        received.message.key.as_ref().ok_or("the message has no key, which a table of latest values needs")?;
-        if !is_tombstone(received) {
-            self.rows.push(received)?;
-        }
-        keys.record(received, at);
+let source = self.main.positions.source_mut(partition_of(received));
+let effect = source.apply(self.mode, &mut self.rows, received)?;
+if let Some(keys) = &mut self.keys {
+    keys.record(received, at, effect);
+}
         Ok(())
     }
 

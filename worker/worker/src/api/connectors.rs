@@ -1,6 +1,7 @@
 //! The routes of docs/reference/connectors-api.md.
 
 mod deploy;
+mod mirror;
 mod positions;
 
 use super::http::{Reply, Request, Response, no_route, not_found, split_instance};

@@ -45,10 +45,12 @@ pub(super) async fn handle(worker: &Worker, request: &Request, namespace: Namesp
         let warning = directory.map(|path| {
             format!("all workers of all regions must share the directory {path}; otherwise give --tables a bucket")
         });
-        return Ok(Response {
-            warnings: warning.into_iter().collect(),
-            ..Response::json(&status(worker, &table).await)
-        });
+        let location = table.location(&worker.settings);
+        let columns = timeout(PEER_TIMEOUT, Box::pin(lake::tables::load_columns(&location))).await;
+        // The status reports a store that fails.
+        let mut warnings = columns.ok().and_then(Result::ok).map(|columns| columns.warnings()).unwrap_or_default();
+        warnings.extend(warning);
+        return Ok(Response { warnings, ..Response::json(&status(worker, &table).await) });
     }
     let catalog =
         Box::pin(worker.catalogs.current(&worker.region, name.namespace())).await?.ok_or_else(|| no_table(&name))?;
@@ -107,6 +109,7 @@ async fn status(worker: &Worker, table: &Table) -> Value {
         "settings": record.settings,
         "state": state,
         "error": error,
+        "warnings": report.warnings,
         "worker": writer,
         "rows": totals.rows,
         "errorRows": errors.rows,

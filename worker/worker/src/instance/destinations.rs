@@ -2,6 +2,7 @@
 
 use super::Instance;
 use crate::environment::Environment;
+use crate::tables::mirror::{self, Mirror};
 use base::{Domain, TopicName};
 use client::clock::now;
 use client::error::ClientError;
@@ -35,6 +36,7 @@ pub(super) struct Destinations<'a> {
     by_topic: BTreeMap<TopicName, Vec<usize>>,
     queued: BTreeSet<usize>,
     discovered: Instant,
+    mirror: Option<Mirror>,
     /// The owner resets it when they are durable.
     pub dead_letters: u64,
 }
@@ -42,7 +44,9 @@ pub(super) struct Destinations<'a> {
 impl<'a> Destinations<'a> {
     pub(super) fn new(instance: &'a Instance, environment: &'a Environment, client: &'a Client) -> Self {
         let (producers, by_topic, queued) = Default::default();
-        Self { instance, environment, client, producers, by_topic, queued, discovered: now(), dead_letters: 0 }
+// `open` reports invalid settings.
+let mirror = Mirror::parse(&instance.function.record.config).unwrap_or_default();
+        Self { instance, environment, client, producers, by_topic, queued, discovered: now(), mirror, dead_letters: 0 }
     }
 
     /// Opens the producers of a batch. A topic that refuses them fails the session, so its messages wait for the remedy.
@@ -81,8 +85,9 @@ impl<'a> Destinations<'a> {
             return Ok(*index);
         }
         Box::pin(super::inputs::keep_unprocessed(self.client, self.instance.spec(), topic)).await?;
+let target = Box::pin(mirror::prepare_topic(&self.instance.worker, &self.instance.function, topic)).await?;
         let publisher =
-            Box::pin(self.instance.worker.region.publisher(self.client, topic, schema.map(Arc::as_ref))).await;
+            Box::pin(self.instance.worker.region.publisher(self.client, &target, schema.map(Arc::as_ref))).await;
         let publisher = publisher.map_err(|error| format!("cannot publish to {topic}: {error}"))?;
         indexes.push(self.producers.len());
         self.producers.push(Producer { topic: topic.clone(), schema: schema.cloned(), publisher });
@@ -104,6 +109,7 @@ impl<'a> Destinations<'a> {
         let mut refused = Vec::new();
         for mut message in messages {
             message.is_copy = true;
+if let Some(mirror) = &self.mirror { mirror.mark(&mut message); }
             let check = |index: usize| self.producers[index].publisher.check(&message).map(|()| index);
             match routes[&message.topic].clone().and_then(check) {
                 Ok(index) => self.producers[index].publisher.queue(message),
@@ -114,6 +120,9 @@ impl<'a> Destinations<'a> {
     }
 
     pub(super) async fn queue_dead_letter(&mut self, message: Output, cause: &str) -> Result<(), ClientError> {
+if self.mirror.is_some() {
+    return Err(format!("a mirror cannot skip a change: {}", self.environment.redact(cause)).into());
+}
         self.environment.warn(&format!("dead letter: {cause}"));
         let mut cause = self.environment.redact(cause);
         cause.truncate(cause.floor_char_boundary(CAUSE_BYTES_MAX));

@@ -3,7 +3,7 @@
 use crate::region::Region;
 use base::TopicName;
 use client::error::ClientError;
-use client::pulsar::{Client, Publisher, Receipt, Transaction};
+use client::pulsar::{Client, LatestSchema, Publisher, Receipt, Transaction};
 use functions::message::{Output, Schema};
 use functions::spec::{Order, Spec};
 use std::collections::BTreeMap;
@@ -24,6 +24,8 @@ pub(super) struct Outbox<'a> {
     region: &'a Region,
     client: Client,
     output_schema: Option<Schema>,
+    /// Set if the output is JSON that the topic's latest schema describes.
+    latest: Option<LatestSchema>,
     /// By full name; `None` is the output topic.
     publishers: BTreeMap<Option<String>, Publisher>,
     pub bytes: usize,
@@ -41,6 +43,7 @@ impl<'a> Outbox<'a> {
             spec,
             region,
             client: client.clone(),
+latest: (defined.is_none() && spec.output_schema == Some("JSON")).then(LatestSchema::default),
             output_schema: defined,
             publishers: BTreeMap::new(),
             bytes: 0,
@@ -60,6 +63,26 @@ impl<'a> Outbox<'a> {
         }
         outbox.publishers.insert(None, region.publisher(client, topic, outbox.output_schema.as_ref()).await?);
         Ok(outbox)
+    }
+
+    /// The output topic's JSON schema, if it has changed. Under the old one, readers would drop the new fields of queued messages.
+    pub(super) async fn changed_schema(&mut self) -> Result<Option<Schema>, ClientError> {
+        let Some(latest) = &mut self.latest else { return Ok(None) };
+        let queued = self.publishers.get(&None).and_then(|publisher| publisher.queued_partitions().next());
+        let Some(partition) = queued else { return Ok(None) };
+        let found = Box::pin(latest.read(&self.client, &partition)).await?;
+        Ok(found.filter(|schema| schema.kind == "JSON" && Some(schema) != self.output_schema.as_ref()))
+    }
+
+    /// Also applies to the queued messages. Nothing may be in flight.
+    pub(super) async fn set_schema(&mut self, schema: Schema) -> Result<(), ClientError> {
+        if let Some((old, topic)) = self.publishers.remove(&None).zip(self.spec.output.as_ref()) {
+            let mut publisher = self.region.publisher(&self.client, topic, Some(&schema)).await?;
+            old.into_queued().for_each(|message| publisher.queue(message));
+            self.publishers.insert(None, publisher);
+        }
+        self.output_schema = Some(schema);
+        Ok(())
     }
 
     /// Takes all messages or none, and leaves `outputs` empty.

@@ -130,6 +130,10 @@ impl<'a, 'r> Session<'a, 'r> {
             }
             self.process_batch((4 * commit_time).clamp(BATCH_TIME_MIN, BATCH_TIME_MAX)).await?;
             let commit_started = now();
+            if let Some(schema) = self.outbox.changed_schema().await? {
+                self.committer.drain().await?;
+                Box::pin(self.outbox.set_schema(schema)).await?;
+            }
             let mut changes = self.runner.host.state.take_changes();
             changes.extend(self.windows.iter_mut().flat_map(Windows::save));
             self.committer

@@ -11,7 +11,7 @@ use crate::region::Login;
 use async_trait::async_trait;
 use client::clock::{now, wall_ms};
 use client::error::ClientError;
-use client::pulsar::{Receipt, Ticket, in_log};
+use client::pulsar::{Receipt, Received, Ticket, in_log};
 use connectors::framework::{BatchLimits, Context, DeadLetters, Lag};
 use functions::message::{FromInput, Message, Output};
 use futures_util::future::BoxFuture;
@@ -41,7 +41,7 @@ pub(super) async fn run(
     let sink = environment.sink()?;
     let mut limits = sink.batch_limits();
     limits.bytes = limits.bytes.min(instance.spec().limits.memory_bytes as usize / 3);
-    let (mut inputs, (messages, unreadable, tickets)) = (Inputs::new(instance, client), Default::default());
+    let (mut inputs, received) = (Inputs::new(instance, client), Vec::new());
     inputs.consumer = inputs.consumer.lenient();
     let schemas = sink.decodes_values().then(|| Schemas::new(client.clone(), http.clone()));
     let mut reader = Reader {
@@ -50,9 +50,7 @@ pub(super) async fn run(
         inputs,
         schemas,
         limits,
-        messages,
-        unreadable,
-        tickets,
+received,
         bytes: 0,
         due: now(),
     };
@@ -101,9 +99,7 @@ struct Reader<'a> {
     inputs: Inputs,
     schemas: Option<Schemas>,
     limits: BatchLimits,
-    messages: Vec<Message>,
-    unreadable: Vec<Unreadable>,
-    tickets: Vec<Ticket>,
+    received: Vec<Received>,
     bytes: usize,
     /// When the batch is written even if it is not full.
     due: Instant,
@@ -117,12 +113,12 @@ impl Reader<'_> {
         batches: mpsc::Sender<Batch<'t>>,
     ) -> Result<Result<(), ClientError>, ClientError> {
         let (mut refresh_at, mut state, mut last_bytes) = (now() + REFRESH_INTERVAL, Ok(()), 0);
-        while state.is_ok() || !self.tickets.is_empty() {
-            self.collect().await?;
+        while state.is_ok() || !self.received.is_empty() {
+            self.collect().await;
             let in_flight = if turn.available_permits() == 0 { last_bytes } else { 0 };
             self.instance.stats.report().memory_bytes =
                 (in_flight + self.bytes + self.inputs.consumer.buffered_bytes()) as u64;
-            let (has_messages, is_complete) = (!self.tickets.is_empty(), self.is_full() || state.is_err());
+            let (has_messages, is_complete) = (!self.received.is_empty(), self.is_full() || state.is_err());
             let is_due = has_messages && (is_complete || self.due <= now());
             tokio::select! {
                 biased;
@@ -137,9 +133,10 @@ impl Reader<'_> {
                     state = result;
                 },
                 Ok(permit) = turn.acquire(), if is_due => {
-                    let ack: Acknowledgement = Box::pin(self.inputs.consumer.ack(std::mem::take(&mut self.tickets), None));
-                    last_bytes = std::mem::take(&mut self.bytes);
-                    let batch = (std::mem::take(&mut self.messages), std::mem::take(&mut self.unreadable), ack, permit);
+let (messages, unreadable, tickets) = self.take_resolved().await?;
+let ack: Acknowledgement = Box::pin(self.inputs.consumer.ack(tickets, None));
+last_bytes = std::mem::take(&mut self.bytes);
+let batch = (messages, unreadable, ack, permit);
                     batches.send(batch).await.map_err(ClientError::failed)?;
                 }
                 () = sleep_until(self.due.into()), if has_messages && !is_due => (),
@@ -149,40 +146,50 @@ impl Reader<'_> {
     }
 
     fn is_full(&self) -> bool {
-        self.tickets.len() >= self.limits.messages || self.bytes >= self.limits.bytes
+        self.received.len() >= self.limits.messages || self.bytes >= self.limits.bytes
     }
 
-    async fn collect(&mut self) -> Result<(), ClientError> {
-        let before = self.tickets.len();
+    async fn collect(&mut self) {
+        let before = self.received.len();
         if before == 0 {
             self.due = now() + self.limits.linger;
         }
         while !self.is_full()
             && let Some(mut received) = self.inputs.consumer.try_next()
         {
-            match &mut self.schemas {
-                Some(schemas) => schemas.resolve(&mut received).await?,
-                None => self.inputs.consumer.resolve_schema(&mut received).await?,
-            }
             // A redelivery may have another ID, but has the same position.
             let id = &mut received.message.id;
             (id.ledger, id.entry) = in_log(id.ledger, id.entry);
             self.bytes += received.message.bytes();
-            match received.ticket.defect() {
-                Some(defect) => self.unreadable.push((received.message, format!("the entry cannot be read: {defect}"))),
-                None => self.messages.push(received.message),
-            }
-            self.tickets.push(received.ticket);
-            if self.tickets.len().is_multiple_of(MESSAGES_PER_POLL) {
+self.received.push(received);
+            if self.received.len().is_multiple_of(MESSAGES_PER_POLL) {
                 tokio::task::yield_now().await;
             }
         }
-        if self.tickets.len() > before {
+        if self.received.len() > before {
             let mut report = self.instance.stats.report();
-            report.total.received += (self.tickets.len() - before) as u64;
+            report.total.received += (self.received.len() - before) as u64;
             report.last_invocation_ms = wall_ms();
         }
-        Ok(())
+    }
+
+    /// The batch is complete before its schemas are read, so none of them is older than a message.
+    async fn take_resolved(&mut self) -> Result<(Vec<Message>, Vec<Unreadable>, Vec<Ticket>), ClientError> {
+        let count = self.received.len();
+        let (mut messages, mut unreadable, mut tickets) = (Vec::with_capacity(count), Vec::new(), Vec::with_capacity(count));
+        self.schemas.iter_mut().for_each(Schemas::expire);
+        for mut received in self.received.drain(..) {
+            match &mut self.schemas {
+                Some(schemas) => schemas.resolve(&mut received).await?,
+                None => self.inputs.consumer.resolve_schema(&mut received).await?,
+            }
+            match received.ticket.defect() {
+                Some(defect) => unreadable.push((received.message, format!("the entry cannot be read: {defect}"))),
+                None => messages.push(received.message),
+            }
+            tickets.push(received.ticket);
+        }
+        Ok((messages, unreadable, tickets))
     }
 
     /// Returns the backlog.

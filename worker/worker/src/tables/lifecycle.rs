@@ -9,7 +9,7 @@ use crate::worker::Worker;
 use base::{Domain, TopicName};
 use client::clock::wall_ms;
 use functions::state::Change;
-use lake::tables::{Columns, ERRORS_SUFFIX, Location, Settings};
+use lake::tables::{Columns, ERRORS_SUFFIX, Location, Mode, Settings};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use std::collections::{BTreeMap, BTreeSet};
@@ -93,7 +93,7 @@ pub(crate) async fn enable(
         Some(request) => changed_settings(kept.as_ref().map(|record| record.settings), request, is_operator)?,
         None => old.as_ref().ok_or_else(|| no_table(name))?.record.settings,
     };
-    topic::check_encryption(region, name, settings).await?;
+    topic::check_encryption(region, name.namespace(), settings).await?;
     let (here, incarnation, mut rows) = (region.view().region.clone(), info.incarnation, Vec::new());
     let record = match kept {
         Some(record) if request.is_some() => TableRecord { settings, ..record },
@@ -107,6 +107,8 @@ pub(crate) async fn enable(
             check_room(worker, &catalog, old.is_none())?;
             let (id, mut columns) = (random_id(), Columns::new());
             let schema = Box::pin(catalog.client.schema(&name.to_string(), None)).await?;
+// A mirror's columns come with its first event.
+let schema = schema.filter(|_| settings.mode != Mode::Mirror);
             if let (Some(Err(reason)), Some(_)) = (schema.map(|schema| columns.add(Some(&schema))), request) {
                 return Err(ApiError::new(412, format!("{name} cannot have a table: {reason}")));
             }
@@ -127,7 +129,7 @@ pub(crate) async fn enable(
     Ok(table)
 }
 
-fn changed_settings(
+pub(super) fn changed_settings(
     old: Option<Settings>,
     request: &Map<String, Value>,
     is_operator: bool,

@@ -14,7 +14,7 @@ use client::pulsar::{Client, Consumer, ConsumerOptions, Position, Reader, Receiv
 use client::task::lock;
 use futures_util::future::try_join_all;
 use lake::schemas::Schemas;
-use lake::tables::{Maintenance, Writer};
+use lake::tables::{Maintenance, MirrorState, Writer};
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 use tokio::sync::watch;
@@ -25,6 +25,9 @@ use wire::pulsar::command_subscribe::InitialPosition;
 const QUEUE_SIZE: u32 = 50_000;
 /// The work between two yields, and the least that an early commit has.
 const SLICE_BYTES: usize = 512 << 10;
+/// Messages that name no schema share one request for the latest: this many bytes of them, or those of this interval.
+const GROUP_BYTES: usize = 4 << 20;
+const GROUP_INTERVAL: Duration = Duration::from_millis(20);
 const TOPIC_CHECK_INTERVAL: Duration = Duration::from_secs(4);
 const TOPIC_CHECKS_PER_ENCRYPTION_CHECK: u64 = 15;
 /// While nothing is committed.
@@ -39,7 +42,7 @@ pub(super) async fn run(context: &Context) -> Result<(), ClientError> {
         return Ok(());
     }
     Box::pin(files::report(region, table, None)).await?;
-    topic::check_encryption(region, name, record.settings).await?;
+    topic::check_encryption(region, name.namespace(), record.settings).await?;
     let (writer, [main, errors]) =
         Box::pin(Writer::open(&table.location(&worker.settings), record.settings, info.partitions.max(1))).await?;
     let client = Client::for_worker(region.config.service.clone(), region.config.caller.clone());
@@ -90,7 +93,7 @@ async fn topic_changed(context: &Context, known: &TopicInfo) {
     for round in 1u64.. {
         sleep(TOPIC_CHECK_INTERVAL).await;
         let is_encrypted = round.is_multiple_of(TOPIC_CHECKS_PER_ENCRYPTION_CHECK)
-            && topic::check_encryption(region, &table.topic, table.record.settings)
+            && topic::check_encryption(region, table.topic.namespace(), table.record.settings)
                 .await
                 .is_err_and(|error| error.status == 412);
         if is_encrypted || topic::describe(region, &table.topic, None).await.is_ok_and(|info| info != *known) {
@@ -156,14 +159,7 @@ impl Session<'_> {
             Box::pin(self.commit()).await?;
         }
         loop {
-            while let Some(received) = self.consumer.try_next() {
-                if received.ticket.ends_entry()
-                    && let Some((ledger, entry @ 1..)) = received.ticket.stored().map(|stored| stored.resume_at)
-                {
-                    self.acks.insert(received.ticket.partition(), (ledger, entry - 1));
-                }
-                self.push(received).await?;
-            }
+            self.push_prefetched().await?;
             let waited = match self.due {
                 Some(due) => timeout_at(due.into(), self.consumer.wait(true)).await.ok(),
                 None => Some(self.consumer.wait(true).await),
@@ -175,6 +171,33 @@ impl Session<'_> {
         }
     }
 
+    async fn push_prefetched(&mut self) -> Result<(), ClientError> {
+        let (started, mut group, mut bytes) = (now(), Vec::new(), 0);
+        // Only unversioned messages gain from waiting in a group.
+        let bytes_max = if self.schemas.has_read_latest() { GROUP_BYTES } else { SLICE_BYTES };
+        while let Some(received) = self.consumer.try_next() {
+            bytes += received.message.bytes();
+            let is_last = bytes >= bytes_max && received.ticket.ends_entry();
+            group.push(received);
+            if is_last {
+                break;
+            }
+        }
+        self.schemas.expire();
+        for received in group {
+            if received.ticket.ends_entry()
+                && let Some((ledger, entry @ 1..)) = received.ticket.stored().map(|stored| stored.resume_at)
+            {
+                self.acks.insert(received.ticket.partition(), (ledger, entry - 1));
+            }
+            self.push(received).await?;
+        }
+        if bytes < SLICE_BYTES && self.schemas.has_read_latest() {
+            sleep(GROUP_INTERVAL.saturating_sub(started.elapsed())).await;
+        }
+        Ok(())
+    }
+
     /// Reads what the table lacks before the subscription's backlog: a compacted history, or messages that were skipped there.
     async fn backfill(&mut self, client: &Client, partition: &TopicName, end: Position) -> Result<(), ClientError> {
         let start = self.writer.positions().start(partition.partition().unwrap_or(0));
@@ -182,6 +205,7 @@ impl Session<'_> {
             return Ok(());
         }
         let mut reader = Reader::open(client, partition, start, true).await?;
+self.schemas.expire();
         loop {
             match reader.next().await {
                 Ok(Some(received)) if received.ticket.stored().is_none_or(|at| at.position < end) => {
@@ -248,6 +272,15 @@ impl Session<'_> {
         {
             let mut report = lock(&self.context.report);
             (report.running, report.error, report.totals) = (true, None, totals);
+            report.warnings = self.writer.columns().warnings();
+            if let Some(mirror) = self.writer.mirror() && let Some(problem) = mirror.problem() {
+                report.running = false;
+                if mirror == MirrorState::Waiting {
+                    report.warnings.push(problem);
+                } else {
+                    report.error = Some(problem);
+                }
+            }
         }
         let acks = std::mem::take(&mut self.acks).into_iter();
         try_join_all(acks.map(|(partition, last)| self.consumer.ack_up_to(partition, last))).await.map(drop)

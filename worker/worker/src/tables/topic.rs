@@ -2,7 +2,7 @@
 
 use crate::error::ApiError;
 use crate::region::{Region, unless_missing};
-use base::TopicName;
+use base::{NamespaceName, TopicName};
 use lake::tables::{ERRORS_SUFFIX, Settings};
 use serde::Deserialize;
 use serde_json::json;
@@ -29,8 +29,8 @@ pub(crate) async fn describe(region: &Region, topic: &TopicName, caller: Option<
     serde_json::from_slice(&response.body).map_err(ApiError::unavailable)
 }
 
-pub(crate) async fn check_encryption(region: &Region, topic: &TopicName, settings: Settings) -> Result<(), ApiError> {
-    let tenant = topic.tenant();
+pub(crate) async fn check_encryption(region: &Region, namespace: &NamespaceName, settings: Settings) -> Result<(), ApiError> {
+    let tenant = namespace.tenant();
     if settings.allow_unencrypted
         || region.call("GET", &format!("/admin/v2/tenants/{tenant}/encryption"), None).await?.json()["state"] == "off"
     {
@@ -39,7 +39,7 @@ pub(crate) async fn check_encryption(region: &Region, topic: &TopicName, setting
     Err(ApiError::new(
         412,
         format!(
-            "tenant {tenant} is encrypted at rest, and its key does not cover tables; a super user can pass --allow-unencrypted to enable-table"
+            "tenant {tenant} is encrypted at rest, and its key does not cover tables; a super user can pass --allow-unencrypted"
         ),
     ))
 }

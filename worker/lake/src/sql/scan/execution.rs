@@ -48,7 +48,7 @@ pub(super) struct Scan {
     /// The columns of `output` with their field IDs, and then those that `changes` needs.
     pub input: SchemaRef,
     pub parts: Vec<Part>,
-    pub changes: Changes,
+    pub changes: Arc<Changes>,
     /// A hint: the plan applies it.
     pub limit: Option<usize>,
     pub threads: usize,

@@ -1,0 +1,67 @@
+//! Completes and checks the settings of a source that has mirror tables.
+
+use crate::api::http::Request;
+use crate::error::ApiError;
+use crate::tables::mirror::Mirror;
+use crate::worker::Worker;
+use functions::catalog::{Function, Scope};
+use functions::name::FunctionName;
+use serde_json::{Value, json};
+
+/// Leaves other connectors as they are.
+pub(super) async fn complete(
+    worker: &Worker,
+    request: &Request,
+name: &FunctionName,
+builtin: &str,
+    config: &mut Value,
+    old: Option<&Function>,
+) -> Result<(), ApiError> {
+    let refusal = |status: u16, reason: &str| ApiError::new(status, format!("mirror {name}: {reason}"));
+    let old = old.map(|old| &old.record.config);
+    let old_mirror = old.and_then(|old| Mirror::parse(old).ok().flatten());
+    let Some(mirror) = Mirror::parse(config).map_err(|reason| refusal(400, &reason))? else {
+        return old_mirror.map_or(Ok(()), |_| Err(refusal(400, "mirror cannot be turned off; delete the source")));
+    };
+    if builtin != "postgres" {
+        return Err(refusal(400, "only the source postgres has the setting mirror; remove it"));
+    }
+    if request.scope != Scope::Tenant {
+        return Err(refusal(403, "a mirror enables tables, so only an admin of the tenant may deploy it"));
+    }
+    mirror.check(worker, &name.namespace, old_mirror.as_ref(), request.is_operator != Some(false)).await?;
+    let reloads = request.flag("reload") || old_mirror.is_none_or(|old| old.text_columns != mirror.text_columns);
+    add_defaults(config, &name.local, old, reloads);
+    let prefix = &config["configs"]["topicPrefix"];
+    let shares_topics = |other: &Function| {
+        other.name.namespace == name.namespace && other.name != *name && other.record.config["configs"]["topicPrefix"] == *prefix
+    };
+    match worker.catalogs.functions(&worker.region).iter().find(|other| shares_topics(other)) {
+        Some(other) => Err(refusal(409, &format!("source {} has the same topicPrefix; set another", other.name))),
+        None => Ok(()),
+    }
+}
+
+/// `snapshotVersion` never falls, so a request that is repeated after a reload changes nothing.
+fn add_defaults(config: &mut Value, name: &str, old: Option<&Value>, reloads: bool) {
+    // Empty objects are not stored.
+    if config["mirror"].as_object().is_some_and(|own| own.values().all(|value| value.is_null() || *value == json!([]))) {
+        config["mirror"] = true.into();
+    }
+    let (own, old) = (&mut config["configs"], old.map(|old| &old["configs"]));
+    own["mirror"] = true.into();
+    if own["topicPrefix"].as_str().is_none_or(str::is_empty) {
+        own["topicPrefix"] = old.and_then(|old| old["topicPrefix"].as_str()).unwrap_or(name).into();
+    }
+    if let Some(old) = old {
+        let least = snapshot_version(old) + u64::from(reloads || old["topicPrefix"] != own["topicPrefix"]);
+        if snapshot_version(own) < least {
+            own["snapshotVersion"] = least.into();
+        }
+    }
+}
+
+fn snapshot_version(configs: &Value) -> u64 {
+    let version = &configs["snapshotVersion"];
+    version.as_u64().or_else(|| version.as_str()?.trim().parse().ok()).unwrap_or(1)
+}
