@@ -8,8 +8,9 @@ use base::{NamespaceName, TenantName};
 use client::access::{AuthSettings, ClientConfig, ClientSettings, Credentials, Security};
 use client::admin::yaml::read_text;
 use client::exit::Failure;
-use migrate::{Filter, KafkaOptions, Login, Mechanism, Options, Origin, RabbitOptions};
+use migrate::{Filter, KafkaOptions, Mechanism, Options, Origin, RabbitOptions, SaslOptions};
 use regex::Regex;
+use std::path::PathBuf;
 use term::flags::{AdminApiArgs, HEADING};
 use term::format::OutputArgs;
 
@@ -77,7 +78,7 @@ struct SourceArgs {
     /// Pulsar's admin API or RabbitMQ's management API, http://host:port or https://host:port
     #[arg(long, help_heading = SOURCE, value_name = "URL")]
     from_admin: Option<String>,
-    /// File with the token of a Pulsar super user, or token:… for the token itself
+    /// File with the token of a Pulsar super user or for Kafka's OAUTHBEARER, or token:… for the token itself
     #[arg(long, help_heading = SOURCE, value_name = "FILE")]
     from_auth_token: Option<String>,
     /// User for Kafka's SASL, for RabbitMQ, or for Pulsar's basic authentication
@@ -86,9 +87,21 @@ struct SourceArgs {
     /// File with that user's password
     #[arg(long, help_heading = SOURCE, value_name = "FILE", requires = "from_user")]
     from_password_file: Option<String>,
-    /// PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512 [default: PLAIN]
-    #[arg(long, help_heading = SOURCE, value_name = "NAME", value_parser = Mechanism::parse, requires = "from_user")]
+    /// PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or AWS_MSK_IAM [default: PLAIN, or OAUTHBEARER with its flags]
+    #[arg(long, help_heading = SOURCE, value_name = "NAME", value_parser = Mechanism::parse)]
     from_sasl_mechanism: Option<Mechanism>,
+    /// Token endpoint for Kafka's OAUTHBEARER; --from-user and --from-password-file give the client's ID and secret
+    #[arg(long, help_heading = SOURCE, value_name = "URL", requires = "from_user")]
+    from_oauth_endpoint: Option<String>,
+    /// Scope to request from that endpoint
+    #[arg(long, help_heading = SOURCE, value_name = "SCOPE", requires = "from_oauth_endpoint")]
+    from_oauth_scope: Option<String>,
+    /// CA certificates for verifying that endpoint [default: the system trust store]
+    #[arg(long, help_heading = SOURCE, value_name = "FILE", requires = "from_oauth_endpoint")]
+    from_oauth_trust_certs: Option<PathBuf>,
+    /// Extension of an OAUTHBEARER login, such as logicalCluster=lkc-123; repeatable
+    #[arg(long, help_heading = SOURCE, value_name = "NAME=VALUE")]
+    from_sasl_extension: Vec<String>,
     /// CA certificates for verifying the source [default: the system trust store]
     #[arg(long, help_heading = SOURCE, value_name = "FILE")]
     from_tls_trust_certs: Option<String>,
@@ -98,12 +111,36 @@ struct SourceArgs {
     /// Private key of that certificate [default: in the same file]
     #[arg(long, help_heading = SOURCE, value_name = "FILE", requires = "from_tls_cert")]
     from_tls_key: Option<String>,
-    /// A Confluent schema registry to copy with its IDs
+    /// A Confluent schema registry to copy with its IDs; URL/contexts/.NAME selects a context
     #[arg(long, help_heading = SOURCE, value_name = "URL")]
     from_registry: Option<String>,
     /// File with USER:PASSWORD for the registry
     #[arg(long, help_heading = SOURCE, value_name = "FILE", requires = "from_registry")]
     from_registry_auth: Option<String>,
+}
+
+impl SourceArgs {
+    /// The flags that only a Kafka source takes, and whether each is given.
+    fn kafka_flags(&self) -> [(&'static str, bool); 4] {
+        [
+            ("--from-sasl-mechanism", self.from_sasl_mechanism.is_some()),
+            ("--from-sasl-extension", !self.from_sasl_extension.is_empty()),
+            ("--from-oauth-endpoint", self.from_oauth_endpoint.is_some()),
+            ("--from-registry", self.from_registry.is_some()),
+        ]
+    }
+
+    fn sasl(&self, user_and_password: Option<(String, String)>) -> SaslOptions {
+        SaslOptions {
+            mechanism: self.from_sasl_mechanism,
+            user_and_password,
+            token: self.from_auth_token.clone(),
+            token_endpoint: self.from_oauth_endpoint.clone(),
+            token_endpoint_trust: self.from_oauth_trust_certs.clone(),
+            scope: self.from_oauth_scope.clone(),
+            extensions: self.from_sasl_extension.clone(),
+        }
+    }
 }
 
 pub(crate) fn run(args: MigrateArgs) -> Result<(), Failure> {
@@ -145,8 +182,9 @@ fn origin(args: &MigrateArgs) -> Result<Origin, Failure> {
         "amqps" => rabbitmq(args, AmqpUrl::parse(servers)?, Security::Tls, auth, login),
         _ if args.move_messages => Err(Failure::usage("--move-messages is for a source with amqp:// or amqps://")),
         scheme @ ("pulsar" | "pulsar+ssl") => {
-            if into.is_some() || source.from_registry.is_some() || source.from_sasl_mechanism.is_some() {
-                return Err(Failure::usage("--into, --from-registry and --from-sasl-mechanism are for a Kafka source"));
+            let mut foreign = source.kafka_flags().into_iter().chain([("--into", into.is_some())]);
+            if let Some((flag, _)) = foreign.find(|(_, is_given)| *is_given) {
+                return Err(Failure::usage(format!("{flag} is for a Kafka source")));
             }
             let admin = source
                 .from_admin
@@ -161,10 +199,12 @@ fn origin(args: &MigrateArgs) -> Result<Origin, Failure> {
             Ok(Origin::Pulsar(access))
         }
         scheme @ ("kafka" | "kafka+ssl") => {
-            if !tenant.is_empty() || !namespace.is_empty() || source.from_admin.is_some() || auth.auth_token.is_some() {
-                let rule = "--tenant, --namespace, --from-admin and --from-auth-token are for a Pulsar source";
+            if !tenant.is_empty() || !namespace.is_empty() || source.from_admin.is_some() {
+                let rule = "--tenant, --namespace and --from-admin are for a Pulsar source";
                 return Err(Failure::usage(rule).hint("--into names the namespace for Kafka's topics"));
             }
+            // The brokers' token must not reach the registry.
+            let auth = AuthSettings { auth_token: None, ..auth };
             let mut caller = ClientConfig::of(vec![ClientSettings { auth, ..ClientSettings::default() }])?.caller;
             if let Some(text) = read_secret(source.from_registry_auth.as_deref())? {
                 let (user, password) = text
@@ -172,12 +212,11 @@ fn origin(args: &MigrateArgs) -> Result<Origin, Failure> {
                     .ok_or_else(|| Failure::config("--from-registry-auth must contain USER:PASSWORD"))?;
                 caller.auth = Credentials::Basic { user: user.to_owned(), password: password.to_owned() };
             }
-            let mechanism = source.from_sasl_mechanism.unwrap_or(Mechanism::Plain);
             Ok(Origin::Kafka(Box::new(KafkaOptions {
                 bootstrap: servers.to_owned(),
                 uses_tls: scheme == "kafka+ssl",
                 caller,
-                login: login.map(|(user, password)| Login { mechanism, user, password }),
+                sasl: source.sasl(login),
                 registry_url: source.from_registry.clone(),
                 namespace: into
                     .clone()
@@ -205,10 +244,8 @@ fn rabbitmq(
         ("--verify", args.verify),
         ("--accept-gaps", args.accept_gaps),
         ("--from-auth-token", source.from_auth_token.is_some()),
-        ("--from-sasl-mechanism", source.from_sasl_mechanism.is_some()),
-        ("--from-registry", source.from_registry.is_some()),
     ];
-    if let Some((flag, _)) = foreign.into_iter().find(|(_, is_given)| *is_given) {
+    if let Some((flag, _)) = foreign.into_iter().chain(source.kafka_flags()).find(|(_, is_given)| *is_given) {
         return Err(Failure::usage(format!("{flag} is not for a RabbitMQ source")));
     }
     if has_filter && !args.move_messages {

@@ -1,5 +1,6 @@
 //! Record batches as Kafka stores them, with transaction markers and without Meridian's limit on the number of records.
 
+use crate::legacy;
 use bytes::{Buf, BufMut, Bytes};
 use entry::kafka::{Batch, Record};
 use entry::{EntryError, EntryFormat};
@@ -8,6 +9,7 @@ use std::ops::Range;
 
 const LENGTH_AT: usize = 8;
 const LEADER_EPOCH_AT: usize = 12;
+pub(crate) const MAGIC_AT: usize = 16;
 const CRC_AT: usize = 17;
 const ATTRIBUTES_AT: usize = 21;
 const FLAGS_AT: usize = 22;
@@ -98,20 +100,32 @@ pub(crate) fn transactional(batch: Bytes) -> Bytes {
     batch.into()
 }
 
+/// The size of the first batch or message, if it is complete. Kafka cuts the last one at the size limit of a fetch.
+pub(crate) fn first_len(records: &[u8]) -> Option<usize> {
+    let length = LEADER_EPOCH_AT + records.get(LENGTH_AT..LEADER_EPOCH_AT)?.get_u32() as usize;
+    (length <= records.len()).then_some(length)
+}
+
 /// The committed batches of a fetch from `next`, which it advances. `aborted` has each transaction's first offset and producer.
+/// Messages of the old formats are converted until they have used up `conversion_budget`, in bytes.
 pub(crate) fn committed(
     mut records: Bytes,
     mut aborted: Vec<(i64, i64)>,
     next: &mut i64,
+    conversion_budget: &mut usize,
 ) -> Result<Vec<RecordBatch>, EntryError> {
     aborted.sort_unstable_by(|one, other| other.cmp(one));
     let (mut batches, mut aborting) = (Vec::new(), BTreeSet::new());
-    while let Some(mut length) = records.get(LENGTH_AT..LEADER_EPOCH_AT) {
-        let length = LEADER_EPOCH_AT + length.get_u32() as usize;
-        if length > records.len() {
-            break; // Kafka cuts the last batch at the size limit.
-        }
-        let batch = RecordBatch::parse(records.split_to(length))?;
+    while let Some(length) = first_len(&records) {
+        let batch = match legacy::is_legacy(&records) {
+            false => RecordBatch::parse(records.split_to(length))?,
+            true if *conversion_budget == 0 => break,
+            true => {
+                let batch = legacy::take_batch(&mut records)?;
+                *conversion_budget = conversion_budget.saturating_sub(batch.bytes.len());
+                batch
+            }
+        };
         let (flags, producer, end) =
             (batch.bytes[FLAGS_AT], (&batch.bytes[PRODUCER_AT..]).get_i64(), batch.offsets.end);
         while let Some((_, producer)) = aborted.pop_if(|(first, _)| *first < end) {
@@ -151,7 +165,7 @@ mod tests {
             .collect();
         records.pop();
         let mut next = 0;
-        let found = committed(records.into(), vec![(2, 7)], &mut next).unwrap();
+        let found = committed(records.into(), vec![(2, 7)], &mut next, &mut 0).unwrap();
         assert_eq!((found.iter().map(|batch| batch.offsets.start).collect::<Vec<_>>(), next), (vec![0, 3, 6], 8));
     }
 

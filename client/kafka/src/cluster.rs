@@ -51,6 +51,7 @@ impl Cluster {
     ) -> Result<(Connection, R::Response), Error> {
         let pooled = {
             let mut idle = self.idle();
+            idle.retain(|one| !one.is_expiring());
             idle.iter().rposition(|one| to.is_none_or(|to| one.address == *to)).map(|index| idle.remove(index))
         };
         // The broker may have closed an idle connection. Every request is safe to repeat.

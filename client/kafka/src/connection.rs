@@ -1,9 +1,11 @@
 //! One authenticated connection to a broker, with at most one request in flight.
 
 use crate::apis::{Api, name};
+use crate::bearer::{Bearer, is_error_challenge};
 use crate::error::{Error, check};
 use crate::layout::{self, ITEMS_MAX};
-use crate::sasl::{Login, Mechanism};
+use crate::oauth::renewal_time;
+use crate::sasl::{Login, Mechanism, Password};
 use bytes::{BufMut, Bytes, BytesMut};
 use kafka_protocol::messages::{ResponseHeader, SaslAuthenticateRequest, SaslHandshakeRequest};
 use kafka_protocol::protocol::{Decodable, Encodable};
@@ -14,6 +16,7 @@ use std::time::Duration;
 use std::{fmt, io};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
+use tokio::time::Instant;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 const RESPONSE_BYTES_MAX: usize = 32 << 20;
@@ -68,6 +71,7 @@ pub(crate) struct Connection {
     pub(crate) address: Address,
     stream: Box<dyn Stream>,
     correlation_id: i32,
+    replace_at: Option<Instant>,
 }
 
 async fn bounded<T>(address: &Address, io: impl Future<Output = io::Result<T>>) -> Result<T, Error> {
@@ -78,10 +82,18 @@ async fn bounded<T>(address: &Address, io: impl Future<Output = io::Result<T>>) 
              runs Kafka 2.5 or later"
         )),
         io::ErrorKind::InvalidData => Error::Failed(format!(
-            "Kafka broker {address}: {error}; check the port, whether it uses TLS, and the trusted CA certificates"
+            "Kafka broker {address}: {}; check the port, whether it uses TLS, and the trusted CA certificates",
+            explain(&error)
         )),
         _ => Error::Unavailable(format!("cannot reach Kafka broker {address}: {error}")),
     })
+}
+
+fn explain(error: &io::Error) -> String {
+    match error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>()) {
+        Some(cause @ rustls::Error::InvalidCertificate(_)) => net::tls::explain_server(cause),
+        _ => error.to_string(),
+    }
 }
 
 impl Connection {
@@ -93,42 +105,74 @@ impl Connection {
             let host = ServerName::try_from(address.host.to_string()).map_err(io::Error::other)?;
             Ok(Box::new(tokio_rustls::TlsConnector::from(tls).connect(host, socket).await?))
         };
-        let mut connection =
-            Self { address: address.clone(), stream: bounded(address, connect).await?, correlation_id: 0 };
-        if let Some(login) = &config.login {
-            connection.log_in(login).await?;
+        let mut connection = Self {
+            address: address.clone(),
+            stream: bounded(address, connect).await?,
+            correlation_id: 0,
+            replace_at: None,
+        };
+        match &config.login {
+            None => (),
+            Some(Login::Password(login)) => connection.log_in(login).await?,
+            Some(Login::Bearer(login)) => connection.present_token(login).await?,
         }
         Ok(connection)
     }
 
-    async fn log_in(&mut self, login: &Login) -> Result<(), Error> {
-        let mechanism = login.mechanism.name();
+    /// Whether the broker will soon close it, because its login expires (KIP-368).
+    pub(crate) fn is_expiring(&self) -> bool {
+        self.replace_at.is_some_and(|time| time <= Instant::now())
+    }
+
+    async fn select(&mut self, mechanism: Mechanism) -> Result<(), Error> {
+        let mechanism = mechanism.name();
         let response = self.call(&SaslHandshakeRequest::default().with_mechanism(name(mechanism))).await?;
         let offered = response.mechanisms.iter().map(|one| one.as_str()).collect::<Vec<_>>().join(", ");
-        check(response.error_code, format!("{mechanism} login at {}, which offers [{offered:.200}]", self.address))?;
+        check(response.error_code, format!("{mechanism} login at {}, which offers [{offered:.200}]", self.address))
+    }
+
+    async fn present_token(&mut self, login: &Bearer) -> Result<(), Error> {
+        self.select(Mechanism::OAuthBearer).await?;
+        let outcome = match self.authenticate(login.message().await?, login.remedy()).await {
+            Ok(challenge) if is_error_challenge(&challenge) => Err(self.refusal(&challenge, login.remedy())),
+            other => other.map(drop),
+        };
+        if outcome.is_err() {
+            login.discard_token().await;
+        }
+        outcome
+    }
+
+    async fn log_in(&mut self, login: &Password) -> Result<(), Error> {
+        const REMEDY: &str = "check the user name and password";
+        self.select(login.mechanism).await?;
         let random = ring::rand::generate(&ring::rand::SystemRandom::new());
         let nonce = u128::from_be_bytes(random.map_err(|_| Error::Failed("cannot read entropy".into()))?.expose());
-        let challenge = self.authenticate(login.first_message(&nonce.to_string())).await?;
+        let challenge = self.authenticate(login.first_message(&nonce.to_string()), REMEDY).await?;
         if login.mechanism == Mechanism::Plain {
             return Ok(());
         }
         if let Some((proof, verifier)) = login.final_messages(&nonce.to_string(), &challenge)
-            && self.authenticate(proof).await?.split(',').next() == Some(&verifier)
+            && self.authenticate(proof, REMEDY).await?.split(',').next() == Some(&verifier)
         {
             return Ok(());
         }
         Err(Error::Failed(format!("Kafka broker {} sent an invalid SCRAM response; check its address", self.address)))
     }
 
-    async fn authenticate(&mut self, message: String) -> Result<String, Error> {
+    /// `remedy` ends the error if the broker refuses.
+    async fn authenticate(&mut self, message: String, remedy: &str) -> Result<String, Error> {
         let response = self.call(&SaslAuthenticateRequest::default().with_auth_bytes(message.into())).await?;
-        if response.error_code == 0 {
-            return Ok(String::from_utf8_lossy(&response.auth_bytes).into_owned());
+        if response.error_code != 0 {
+            return Err(self.refusal(response.error_message.as_deref().unwrap_or_default(), remedy));
         }
-        let (address, reason) = (&self.address, response.error_message.as_deref().unwrap_or_default());
-        Err(Error::Failed(format!(
-            "Kafka broker {address} refused the login: {reason:.300}; check the user name and password"
-        )))
+        let lifetime_ms = u64::try_from(response.session_lifetime_ms).ok().filter(|lifetime| *lifetime > 0);
+        self.replace_at = lifetime_ms.and_then(|lifetime| renewal_time(Duration::from_millis(lifetime)));
+        Ok(String::from_utf8_lossy(&response.auth_bytes).into_owned())
+    }
+
+    fn refusal(&self, reason: &str, remedy: &str) -> Error {
+        Error::Failed(format!("Kafka broker {} refused the login: {reason:.300}; {remedy}", self.address))
     }
 
     pub(crate) async fn call<R: Api>(&mut self, request: &R) -> Result<R::Response, Error> {

@@ -12,6 +12,8 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 const FETCH_BYTES: i32 = 2 << 20;
+/// Messages of the old formats are decompressed on arrival. Those beyond this size are fetched again.
+const CONVERTED_BYTES: usize = 16 << 20;
 const READ_COMMITTED: i8 = 1;
 
 #[derive(Debug)]
@@ -51,7 +53,7 @@ impl<'a> Fetcher<'a> {
             }
         };
         check(response.error_code, &self.leader)?;
-        let (mut all, mut has_more) = (Vec::new(), false);
+        let (mut all, mut has_more, mut budget) = (Vec::new(), false, CONVERTED_BYTES);
         for found in response.responses {
             let mut partition = Partition { topic: found.topic.as_str().into(), index: 0 };
             for data in found.partitions {
@@ -61,14 +63,14 @@ impl<'a> Fetcher<'a> {
                 check(data.error_code, format_args!("offset {start} in {partition}"))?;
                 let aborted =
                     data.aborted_transactions.iter().flatten().map(|one| (one.first_offset, one.producer_id.0));
-                let batches = committed(data.records.unwrap_or_default(), aborted.collect(), next)
+                let batches = committed(data.records.unwrap_or_default(), aborted.collect(), next, &mut budget)
                     .map_err(|error| Error::Failed(format!("offset {next} in {partition} cannot be read: {error}")))?;
                 has_more |= *next < data.last_stable_offset.min(prefetch_below);
                 let (partition, high_watermark) = (partition.clone(), data.high_watermark);
                 all.push(Fetched { partition, offsets: start..*next, batches, high_watermark });
             }
         }
-        if has_more {
+        if has_more && !connection.is_expiring() {
             connection.send(&self.request(wait_ms)).await?;
             self.prefetching = Some(connection);
         } else {

@@ -4,25 +4,32 @@
 //! a [`Fetcher`] reads committed batches without decoding them, and a [`Producer`] writes transactions. There is no background
 //! task, and no response can cause a panic or an allocation out of proportion to its size.
 //!
-//! **Out of scope**  Group membership, Kerberos, OAUTHBEARER, and the message formats before Kafka 0.11.
+//! **Out of scope**  Group membership and Kerberos.
 //!
-//! **Tests**  unit tests beside the pure parts; `chaos/live/python/kafka/migration.py`.
+//! **Tests**  unit tests beside the pure parts; `chaos/live/python/kafka/migration.py` and `token_logins.py`.
 
 pub mod admin;
 mod apis;
 mod batch;
+mod bearer;
 mod cluster;
 mod connection;
 mod error;
 mod fetch;
 mod layout;
+mod legacy;
+mod msk;
+mod oauth;
 mod producer;
 mod sasl;
 
 pub use batch::RecordBatch;
+pub use bearer::{Bearer, TokenSource};
 pub use cluster::Cluster;
 pub use connection::{Address, Config, Dialer, Dialing};
 pub use error::Error;
 pub use fetch::{Fetched, Fetcher};
+pub use msk::{AwsKeys, KeySource, MskSigner};
+pub use oauth::{ClientCredentials, TokenEndpoint};
 pub use producer::{Producer, partition_of};
-pub use sasl::{Login, Mechanism};
+pub use sasl::{Login, Mechanism, Password};

@@ -1,9 +1,11 @@
-//! The client's messages in SASL PLAIN (RFC 4616) and SCRAM (RFC 5802).
+//! The SASL mechanisms, and the client's messages in PLAIN (RFC 4616) and SCRAM (RFC 5802).
 
+use crate::bearer::Bearer;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use ring::{digest, hmac, pbkdf2};
 use std::num::NonZeroU32;
+use std::sync::Arc;
 
 /// What Kafka allows. Fewer would expose the password, and more would block the thread.
 const ITERATIONS: std::ops::RangeInclusive<u32> = 4096..=16_384;
@@ -13,30 +15,41 @@ pub enum Mechanism {
     Plain,
     ScramSha256,
     ScramSha512,
+    OAuthBearer,
+    /// On the wire it is OAUTHBEARER, with a signed URL as the token.
+    AwsMskIam,
 }
 
 impl Mechanism {
-    pub const NAMES: &[&str] = &["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"];
+    pub const NAMES: &[&str] = &["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER", "AWS_MSK_IAM"];
 
     pub fn parse(text: &str) -> Result<Self, String> {
-        let mut all = [Self::Plain, Self::ScramSha256, Self::ScramSha512].into_iter();
+        let mut all =
+            [Self::Plain, Self::ScramSha256, Self::ScramSha512, Self::OAuthBearer, Self::AwsMskIam].into_iter();
         all.find(|one| one.name().eq_ignore_ascii_case(text.trim()))
             .ok_or_else(|| format!("the SASL mechanism must be one of {}", Self::NAMES.join(", ")))
     }
 
-    pub(crate) fn name(self) -> &'static str {
+    pub fn name(self) -> &'static str {
         Self::NAMES[self as usize]
     }
 }
 
 #[derive(Clone)]
-pub struct Login {
+pub enum Login {
+    Password(Password),
+    Bearer(Arc<Bearer>),
+}
+
+#[derive(Clone)]
+pub struct Password {
+    /// PLAIN or SCRAM.
     pub mechanism: Mechanism,
     pub user: String,
     pub password: String,
 }
 
-impl Login {
+impl Password {
     pub(crate) fn first_message(&self, nonce: &str) -> String {
         match self.mechanism {
             Mechanism::Plain => format!("\0{}\0{}", self.user, self.password),
@@ -73,7 +86,7 @@ mod tests {
 
     #[test]
     fn scram_refuses_a_foreign_nonce_and_extreme_iteration_counts() {
-        let login = Login { mechanism: Mechanism::ScramSha256, user: "a,b=".into(), password: "secret".into() };
+        let login = Password { mechanism: Mechanism::ScramSha256, user: "a,b=".into(), password: "secret".into() };
         assert_eq!(login.first_message("abc"), "n,,n=a=2Cb=3D,r=abc");
         assert!(login.final_messages("abc", "r=abcd,s=AAAA,i=4096").is_some());
         for challenge in ["r=xbcd,s=AAAA,i=4096", "r=abcd,s=AAAA,i=1", "r=abcd,s=AAAA,i=4000000000", ""] {

@@ -2,6 +2,7 @@
 
 mod configs;
 mod feed;
+pub(crate) mod login;
 mod registry;
 
 use crate::options::KafkaOptions;
@@ -36,13 +37,14 @@ fn in_kafka(name: &TopicName) -> Partition {
 
 impl<'a> KafkaSource<'a> {
     pub(crate) fn new(context: &'a Context<'a>, options: &'a KafkaOptions) -> Result<Self, Failure> {
-        let bootstrap =
+        let bootstrap: Vec<_> =
             options.bootstrap.split(',').map(Address::parse).collect::<Result<_, _>>().map_err(Failure::usage)?;
         let tls = options.uses_tls.then(|| options.caller.tls()).transpose().map_err(Failure::config)?;
         let dialer: Dialer = Box::new(|to| {
             Box::pin(async move { TcpStream::connect((&*to.host, to.port)).await.map_err(|error| error.to_string()) })
         });
-        let cluster = Cluster::new(Config { bootstrap, dialer, tls, login: options.login.clone() });
+        let login = options.sasl.login(&bootstrap, options.uses_tls)?;
+        let cluster = Cluster::new(Config { bootstrap, dialer, tls, login });
         let registry = options.registry_url.as_deref().map(|url| Registry::new(url, options)).transpose()?;
         context.warn(
             "ACLs, users, quotas and transactional IDs are not copied; retention counts from the time of the copy",
@@ -118,7 +120,7 @@ impl Source for KafkaSource<'_> {
     fn namespace<'a>(&'a self, _: &'a NamespaceName) -> Pending<'a, Value> {
         Box::pin(async {
             if let Some(registry) = &self.registry {
-                registry.subjects().await?; // A wrong URL fails the plan.
+                registry.subjects(self.context).await?; // A wrong URL fails the plan.
             }
             Ok(json!({}))
         })
@@ -147,7 +149,7 @@ impl Source for KafkaSource<'_> {
     fn copy_schemas<'a>(&'a self, _: &'a [TopicName]) -> Pending<'a, ()> {
         Box::pin(async {
             let Some(registry) = &self.registry else { return Ok(()) };
-            registry.copy(&self.context.target).await
+            registry.copy(self.context).await
         })
     }
 

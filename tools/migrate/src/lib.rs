@@ -33,7 +33,8 @@ mod verify;
 mod writer;
 
 pub use amqp::namespace_of;
-pub use kafka_client::{Login, Mechanism};
+pub use kafka::login::SaslOptions;
+pub use kafka_client::Mechanism;
 pub use options::{Filter, KafkaOptions, Options, Origin, RabbitOptions, pattern};
 pub use report::{Observer, Plan, State, Status};
 

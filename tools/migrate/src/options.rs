@@ -1,8 +1,8 @@
 //! What to migrate, from where and to where.
 
+use crate::kafka::login::SaslOptions;
 use base::{NamespaceName, TenantName, TopicName};
 use client::access::{Caller, ClientConfig, Security};
-use kafka_client::Login;
 use regex::Regex;
 
 pub struct Options {
@@ -46,7 +46,7 @@ pub struct KafkaOptions {
     pub uses_tls: bool,
     /// The TLS settings, and the credentials for the registry.
     pub caller: Caller,
-    pub login: Option<Login>,
+    pub sasl: SaslOptions,
     pub registry_url: Option<String>,
     /// The namespace that gets the topics.
     pub namespace: NamespaceName,

@@ -3,6 +3,7 @@
 //! **Tests**  `chaos/live/python/kafka/source_and_sink.py`.
 
 mod convert;
+mod login;
 mod settings;
 mod sink;
 mod source;

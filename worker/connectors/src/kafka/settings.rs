@@ -3,8 +3,9 @@
 use crate::framework::Presence::{Default, Optional, Required};
 use crate::framework::SettingType::{Choice, Flag, List, Secret, Text};
 use crate::framework::{Context, Error, Setting, Settings};
+use crate::kafka::login::Sasl;
 use kafka_client::admin::{self, Metadata};
-use kafka_client::{Address, Cluster, Config, Dialer, Login, Mechanism};
+use kafka_client::{Address, Cluster, Config, Dialer, Mechanism};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use std::sync::Arc;
@@ -22,6 +23,17 @@ macro_rules! settings {
         "saslMechanism", Choice(Mechanism::NAMES), Default("PLAIN"), "The SASL mechanism";
         "saslUsername", Text, Optional, "The SASL user";
         "saslPassword", Secret, Optional, "The SASL password";
+        "saslExtensions", List, Optional, "For OAUTHBEARER, as NAME=VALUE";
+        "oauthToken", Secret, Optional, "A fixed token for OAUTHBEARER";
+        "oauthTokenEndpoint", Text, Optional, "The URL that issues tokens for OAUTHBEARER";
+        "oauthClientId", Text, Optional, "The client's ID at that endpoint";
+        "oauthClientSecret", Secret, Optional, "The client's secret";
+        "oauthScope", Text, Optional, "The scope to request";
+        "oauthTrustCerts", Text, Optional, "CA certificates of that endpoint in PEM; by default the system's";
+        "awsAccessKeyId", Secret, Optional, "The access key for AWS_MSK_IAM";
+        "awsSecretAccessKey", Secret, Optional, "Its secret";
+        "awsSessionToken", Secret, Optional, "For temporary keys";
+        "awsRegion", Text, Optional, "By default the region in the brokers' names";
         "tlsTrustCerts", Text, Optional, "CA certificates in PEM; by default the system's";
         "tlsCertificate", Text, Optional, "A client certificate in PEM";
         "tlsKey", Secret, Optional, "The key of the client certificate in PEM";
@@ -47,9 +59,8 @@ pub(crate) fn parse<T: DeserializeOwned>(settings: Settings) -> Result<T, Error>
 pub(crate) struct Access {
     bootstrap_servers: Vec<String>,
     security_protocol: String,
-    sasl_mechanism: String,
-    sasl_username: Option<String>,
-    sasl_password: Option<String>,
+    #[serde(flatten)]
+    sasl: Sasl,
     tls_trust_certs: Option<String>,
     tls_certificate: Option<String>,
     tls_key: Option<String>,
@@ -63,8 +74,7 @@ impl Access {
         if !self.uses_tls() && (self.tls_trust_certs.is_some() || self.tls_key.is_some()) {
             return Err(Error::new("certificates need TLS; set securityProtocol to SSL or SASL_SSL"));
         }
-        self.bootstrap()?;
-        self.login().map(drop)
+        self.sasl.validate(&self.security_protocol, &self.bootstrap()?)
     }
 
     fn uses_tls(&self) -> bool {
@@ -76,28 +86,18 @@ impl Access {
         addresses.map_err(|error| Error(format!("bootstrapServers: {error}")))
     }
 
-    fn login(&self) -> Result<Option<Login>, Error> {
-        match (self.security_protocol.starts_with("SASL"), self.sasl_username.clone(), self.sasl_password.clone()) {
-            (false, None, None) => Ok(None),
-            (true, Some(user), Some(password)) => {
-                Ok(Some(Login { mechanism: Mechanism::parse(&self.sasl_mechanism)?, user, password }))
-            }
-            _ => Err(Error::new(
-                "a login needs saslUsername, saslPassword, and securityProtocol SASL_SSL or SASL_PLAINTEXT",
-            )),
-        }
-    }
-
     /// A client whose every connection passes the tenant's grants.
     pub(crate) fn cluster(&self, context: &Arc<dyn Context>) -> Result<Cluster, Error> {
         let identity = self.tls_certificate.as_deref().zip(self.tls_key.as_deref());
         let tls = self.uses_tls().then(|| context.tls(self.tls_trust_certs.as_deref(), identity)).transpose()?;
+        let bootstrap = self.bootstrap()?;
+        let login = self.sasl.login(&self.security_protocol, &bootstrap, context)?;
         let context = Arc::clone(context);
         let dialer: Dialer = Box::new(move |to| {
             let context = Arc::clone(&context);
             Box::pin(async move { context.connect(&to.host, to.port).await.map_err(|error| error.0) })
         });
-        Ok(Cluster::new(Config { bootstrap: self.bootstrap()?, dialer, tls, login: self.login()? }))
+        Ok(Cluster::new(Config { bootstrap, dialer, tls, login }))
     }
 
     /// The connection test: the login works, the topics exist, and all brokers are granted.
@@ -106,8 +106,7 @@ impl Access {
             let granted = context.check_host(&broker.host, broker.port);
             granted.map_err(|error| format!("Kafka advertises the broker {broker}: {error}"))?;
         }
-        let is_exposed = self.security_protocol == "SASL_PLAINTEXT" && self.sasl_mechanism == "PLAIN";
-        Ok(Vec::from_iter(is_exposed.then(|| "the password is sent in plaintext; use SASL_SSL".to_owned())))
+        Ok(self.sasl.warnings(&self.security_protocol))
     }
 }
 
