@@ -212,6 +212,7 @@ def check_worker() -> None:
     host = "east-meridian-broker.messages.svc.cluster.local"
     tables = {"location": "s3://lake/east", "endpoint": "http://store:9000", "region": "eu", "credentialsSecret": "lake"}
     settings = {"enabled": True, "allowHosts": ["acme=db:5432"], "tables": tables}
+    settings |= {"serviceAccountName": "lake", "podLabels": {"azure.workload.identity/use": "true"}}
     for values, url, secret_names in (
         (OPEN, f"http://{host}:8080", set()),
         (GUARDED, f"https://{host}:8443", {"east-token-admin", "east-tls-broker"}),
@@ -223,6 +224,7 @@ def check_worker() -> None:
         pod = one(objects, "Deployment")["spec"]["template"]
         selector = one(objects, "StatefulSet")["spec"]["selector"]["matchLabels"]
         assert not selector.items() <= pod["metadata"]["labels"].items(), "the nodes' Services must not select workers"
+        assert (pod["spec"]["serviceAccountName"], pod["metadata"]["labels"]["azure.workload.identity/use"]) == ("lake", "true")
         assert one(objects, "PodMonitor")["spec"]["podMetricsEndpoints"][1]["path"] == "/metrics/functions"
         [container] = pod["spec"]["containers"]
         options = dict(word.split("=", 1) for word in container["args"][1:])

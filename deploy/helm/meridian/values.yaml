@@ -67,6 +67,10 @@ meridian:
       region: ""
       # A Secret with the store's environment variables, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
       credentialsSecret: ""
+    # An existing ServiceAccount, such as one that is bound to a cloud role for the tables. Connectors never use that role.
+    serviceAccountName: ""
+    # Azure's workload identity needs azure.workload.identity/use: "true".
+    podLabels: {}
     # Options of `meridian-worker run`, such as --memory, --secrets-dir and --process-functions.
     extraArgs: []
     resources:

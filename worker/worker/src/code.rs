@@ -125,8 +125,15 @@ async fn compile(source: &Path, target: &Path) -> Result<(), String> {
     let mut command = tokio::process::Command::new("/proc/self/exe");
     command.arg("compile").args([source, target]).env_clear().stdin(Stdio::null()).kill_on_drop(true);
     let too_slow = |_| format!("the module did not compile within {} s; make it smaller", COMPILE_TIMEOUT.as_secs());
-    let output = tokio::time::timeout(COMPILE_TIMEOUT, command.output()).await.map_err(too_slow)?;
-    let output = output.map_err(|error| format!("the worker cannot start its compiler: {error}"))?;
+    let failed = |error: std::io::Error| format!("the worker cannot run its compiler: {error}");
+    let child = command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().map_err(failed)?;
+    let too_large = runtimes::memory::POOL.compiler_exceeds_limit(child.id().unwrap_or_default());
+    let output = tokio::select! {
+        output = tokio::time::timeout(COMPILE_TIMEOUT, child.wait_with_output()) => output.map_err(too_slow)?.map_err(failed)?,
+        () = too_large => {
+            return Err("the worker has too little memory to compile the module; make it smaller, or give the worker more".to_owned());
+        }
+    };
     let errors = String::from_utf8_lossy(&output.stderr);
     match errors.trim().strip_prefix("meridian-worker: ") {
         _ if output.status.success() => Ok(()),

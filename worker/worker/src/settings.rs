@@ -7,6 +7,7 @@ use connectors::framework::{Grants, HostGrant};
 use functions::catalog::Function;
 use functions::guest::Limits;
 use functions::spec::Secret;
+use lake::tables::{Uploads, Warehouse};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
@@ -74,6 +75,15 @@ pub(crate) struct Settings {
     /// Region of that S3 bucket
     #[arg(long, value_name = "REGION")]
     tables_region: Option<String>,
+    /// Checksum header of uploads to that S3 bucket [default: sha256]
+    #[arg(long, value_name = "KIND", value_parser = ["sha256", "crc64nvme", "off"], ignore_case = true)]
+    tables_checksum: Option<String>,
+    /// Server-side encryption in that S3 bucket [default: the bucket's]
+    #[arg(long, value_name = "KIND", value_parser = ["AES256", "aws:kms", "aws:kms:dsse"])]
+    tables_sse: Option<String>,
+    /// KMS key for that encryption; implies aws:kms
+    #[arg(long, value_name = "KEY")]
+    tables_sse_kms_key_id: Option<String>,
     #[command(flatten)]
     pub sql: crate::sql::Settings,
     /// Read the token from standard input, and stop when that closes
@@ -83,7 +93,7 @@ pub(crate) struct Settings {
 
 impl Settings {
     pub(crate) fn memory_bytes(&self) -> u64 {
-        self.memory.unwrap_or_else(|| available_memory(Path::new("/")) / 2)
+        self.memory.unwrap_or_else(|| available_memory() / 2)
     }
 
     pub(crate) fn client_config(&self) -> Result<ClientConfig, Failure> {
@@ -103,16 +113,41 @@ impl Settings {
         ClientConfig::of(vec![settings])
     }
 
-    pub(crate) fn warehouse(&self) -> Result<lake::tables::Warehouse, String> {
+    fn configured_warehouse(&self) -> Result<Warehouse, String> {
         let place = self.tables.clone().unwrap_or_else(|| self.data.join("tables").display().to_string());
-        lake::tables::Warehouse::new(&place, self.tables_endpoint.clone(), self.tables_region.clone())
+        let uploads = Uploads {
+            checksum: self.tables_checksum.clone(),
+            sse: self.tables_sse.clone(),
+            sse_kms_key_id: self.tables_sse_kms_key_id.clone(),
+        };
+        Warehouse::new(&place, self.tables_endpoint.clone(), self.tables_region.clone())
+            .and_then(|warehouse| warehouse.with_uploads(uploads))
             .map_err(|reason| format!("--tables is invalid: {reason}"))
+    }
+
+    /// For new tables, whose metadata must name the place that has their files.
+    pub(crate) fn warehouse(&self) -> Result<Warehouse, String> {
+        let mut warehouse = self.configured_warehouse()?;
+        warehouse.url = warehouse.effective_url();
+        Ok(warehouse)
+    }
+
+    pub(crate) fn check_warehouse(&self) -> Result<(), String> {
+        let (configured, effective) = (self.configured_warehouse()?.url, self.warehouse()?.url);
+        if configured != effective {
+            tracing::warn!(
+                "--tables is {configured}, but the environment names another Azure account, so tables are written to \
+                 {effective}; name the same account in both"
+            );
+        }
+        Ok(())
     }
 
     /// This worker may reach the same bucket at another endpoint.
     pub(crate) fn reachable(&self, location: &lake::tables::Location) -> lake::tables::Location {
         let mut location = location.clone();
-        if let Some(own) = self.warehouse().ok().filter(|own| own.url == location.warehouse.url) {
+        if let Some(mut own) = self.warehouse().ok().filter(|own| own.url == location.warehouse.effective_url()) {
+            own.url.clone_from(&location.warehouse.url);
             location.warehouse = own;
         }
         location
@@ -175,9 +210,9 @@ impl Settings {
     }
 }
 
-/// The memory of the machine, or the limit of the worker's container or service. `root` holds `proc` and `sys`.
-pub(crate) fn available_memory(root: &Path) -> u64 {
-    files::memory_bytes(root).unwrap_or_else(|| {
+/// The memory of the machine, or the limit of the worker's container or service.
+pub(crate) fn available_memory() -> u64 {
+    files::memory_bytes(Path::new("/")).unwrap_or_else(|| {
         let machine = rustix::system::sysinfo();
         machine.totalram * u64::from(machine.mem_unit)
     })

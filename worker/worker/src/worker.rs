@@ -35,7 +35,8 @@ pub(crate) struct Worker {
 impl Worker {
     pub(crate) fn new(settings: Settings) -> Result<Self, Failure> {
         let region = Region::new(settings.client_config()?);
-        settings.warehouse().map_err(Failure::config)?;
+        settings.check_warehouse().map_err(Failure::config)?;
+        runtimes::memory::POOL.configure(settings.memory_bytes(), crate::settings::available_memory());
         let failed = |error| Failure::io(settings.data.display(), error);
         // The directory holds native code, so nobody else may write to it.
         DirBuilder::new().recursive(true).mode(0o700).create(settings.data.join("code")).map_err(failed)?;

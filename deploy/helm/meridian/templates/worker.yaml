@@ -26,12 +26,12 @@ spec:
     matchLabels: {{- toYaml $selector | nindent 6 }}
   template:
     metadata:
-      labels: {{- toYaml $labels | nindent 8 }}
+      labels: {{- toYaml (merge (dict) $labels ($worker.podLabels | default dict)) | nindent 8 }}
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext: {{- include "meridian.podSecurity" . | nindent 8 }}
-      {{- range $key, $value := pick $worker "nodeSelector" "tolerations" "topologySpreadConstraints" }}
+      {{- range $key, $value := pick $worker "nodeSelector" "serviceAccountName" "tolerations" "topologySpreadConstraints" }}
       {{- with $value }}
       {{ $key }}: {{- toYaml . | nindent 8 }}
       {{- end }}

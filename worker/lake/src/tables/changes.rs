@@ -64,9 +64,13 @@ pub enum MirrorState {
     /// Before the truncation that starts the first snapshot.
     #[default]
     Waiting,
-    Following { text_columns: Vec<String> },
+    Following {
+        text_columns: Vec<String>,
+    },
     /// Events are skipped until the next truncation.
-    Stopped { cause: String },
+    Stopped {
+        cause: String,
+    },
 }
 
 impl MirrorState {
@@ -74,7 +78,9 @@ impl MirrorState {
     pub fn problem(&self) -> Option<String> {
         let remedy = "run `meridian admin sources mirror --name SOURCE --reload`";
         match self {
-            Self::Waiting => Some(format!("the mirror waits for a snapshot; if its source has sent one already, {remedy}")),
+            Self::Waiting => {
+                Some(format!("the mirror waits for a snapshot; if its source has sent one already, {remedy}"))
+            }
             Self::Following { .. } => None,
             Self::Stopped { cause } => Some(format!("the mirror has stopped at {cause}. To continue, {remedy}")),
         }
@@ -111,7 +117,10 @@ impl MirrorState {
     /// Keeps the first cause (I1).
     fn stop(&mut self, message: &Message, reason: &str) {
         if !matches!(self, Self::Stopped { .. }) {
-            let place = message.key.as_ref().map_or_else(|| format!("message {}", message.id), |key| format!("the key {key:.100}"));
+            let place = message
+                .key
+                .as_ref()
+                .map_or_else(|| format!("message {}", message.id), |key| format!("the key {key:.100}"));
             *self = Self::Stopped { cause: format!("{place}: {reason:.500}") };
         }
     }

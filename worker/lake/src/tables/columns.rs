@@ -211,8 +211,8 @@ impl Columns {
         }
         if columns != self.fields {
             columns.sort_by_key(|column| METADATA.contains(&column.name.as_str()));
-let changed = Self::from_fields(columns, ids.last, self.native_times.clone())?;
-*self = Self { converts_numbers: self.converts_numbers, ..changed };
+            let changed = Self::from_fields(columns, ids.last, self.native_times.clone())?;
+            *self = Self { converts_numbers: self.converts_numbers, ..changed };
         }
         Ok(bound)
     }

@@ -73,7 +73,8 @@ impl Converter {
     /// Makes this the only schema, and the fields of its decoder the only columns.
     pub(crate) fn replace_schema(&mut self, schema: &Arc<Schema>, decoder: Decoder) -> Result<()> {
         self.close_batches()?;
-        let rows = Rows { ids: self.columns.replace(decoder.fields())?, decoder, metadata: MetadataColumns::new(), bytes: 0 };
+        let rows =
+            Rows { ids: self.columns.replace(decoder.fields())?, decoder, metadata: MetadataColumns::new(), bytes: 0 };
         self.by_schema = vec![(Some(Arc::clone(schema)), Ok(rows))];
         self.bytes += self.empty_batch_bytes();
         Ok(())
@@ -95,7 +96,7 @@ impl Converter {
         let rows = Decoder::new(schema.as_deref()).and_then(|decoder| {
             Ok(Rows { ids: self.columns.bind(decoder.fields())?, decoder, metadata: MetadataColumns::new(), bytes: 0 })
         });
-self.bytes += self.empty_batch_bytes();
+        self.bytes += self.empty_batch_bytes();
         self.by_schema.push((schema.clone(), rows));
         Ok(self.by_schema.len() - 1)
     }

@@ -1,10 +1,18 @@
 //! Expires snapshots. Every commit writes all of them again, so their number and size are limited as well as their age.
+//!
+//! Iceberg's retention `policy` keeps further snapshots, beyond these limits.
+
+mod policy;
+#[cfg(test)]
+mod tests;
+
+pub(crate) use policy::{allows_deletion, ancestors, is_disabled, number};
 
 use crate::tables::error::{Result, text};
-use iceberg::spec::{MAIN_BRANCH, TableMetadata, TableMetadataBuilder};
-use serde::Deserialize;
+use iceberg::spec::{TableMetadata, TableMetadataBuilder};
+use policy::Policy;
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 const SNAPSHOTS_MAX: usize = 200;
 const SUMMARY_BYTES_MAX: usize = 1 << 20;
@@ -13,23 +21,20 @@ const SCHEMAS_MAX: usize = 20;
 #[derive(Clone)]
 pub(crate) struct History {
     pub retention_ms: i64,
-    /// The snapshots of other programs' tags and branches.
-    pinned: BTreeSet<i64>,
+    policy: Policy,
 }
 
 impl History {
-    /// The `iceberg` crate does not list a table's references.
     pub(crate) fn new(metadata_json: &[u8]) -> Result<Self> {
-        #[derive(Deserialize)]
-        struct References {
-            refs: Option<BTreeMap<String, serde_json::Value>>,
-        }
-        let References { refs } = serde_json::from_slice(metadata_json).map_err(text)?;
-        let others = refs.into_iter().flatten().filter(|(name, _)| name != MAIN_BRANCH);
-        Ok(Self { retention_ms: i64::MAX, pinned: others.filter_map(|(_, one)| one["snapshot-id"].as_i64()).collect() })
+        Ok(Self { retention_ms: i64::MAX, policy: Policy::new(metadata_json)? })
     }
 
-    pub(crate) fn expired(&self, metadata: &TableMetadata, now_ms: i64) -> Vec<i64> {
+    /// Whether a commit would remove a snapshot, a tag or a branch.
+    pub(crate) fn has_expired(&self, metadata: &TableMetadata, now_ms: i64) -> bool {
+        !self.expired(metadata, now_ms).is_empty() || !self.policy.expired_refs(metadata, now_ms).is_empty()
+    }
+
+    fn expired(&self, metadata: &TableMetadata, now_ms: i64) -> Vec<i64> {
         let mut snapshots: Vec<_> = metadata.snapshots().collect();
         snapshots.sort_by_key(|snapshot| Reverse(snapshot.sequence_number()));
         let (mut bytes, mut schemas, mut replaced_ms) = (0, BTreeSet::new(), now_ms);
@@ -40,10 +45,11 @@ impl History {
             bytes <= SUMMARY_BYTES_MAX && schemas.len() <= SCHEMAS_MAX && age_ms < self.retention_ms
         });
         let old = snapshots[kept.count()..].iter().map(|snapshot| snapshot.snapshot_id());
-        old.filter(|id| !self.pinned.contains(id) && Some(*id) != metadata.current_snapshot_id()).collect()
+        let retained = self.policy.retained(metadata, now_ms);
+        old.filter(|id| !retained.contains(id)).collect()
     }
 
-    /// Starts the next version, without expired snapshots and unused schemas.
+    /// Starts the next version, without expired references and snapshots, and without unused schemas.
     pub(crate) fn trim(
         &self,
         metadata: &TableMetadata,
@@ -56,6 +62,8 @@ impl History {
             .filter(|id| !used.contains(id) && *id < metadata.current_schema_id().saturating_sub(SCHEMAS_MAX as i32))
             .collect();
         let builder = metadata.clone().into_builder(Some(previous_url));
+        let builder =
+            self.policy.expired_refs(metadata, now_ms).into_iter().fold(builder, TableMetadataBuilder::remove_ref);
         builder.remove_snapshots(&self.expired(metadata, now_ms)).remove_schemas(&unused).map_err(text)
     }
 }

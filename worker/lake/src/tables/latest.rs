@@ -2,12 +2,12 @@
 //!
 //! The keys of each data file are cached as sorted hashes. Files that do not fit the cache are read again for each commit.
 
+use crate::tables::changes::{Effect, Version};
 use crate::tables::columns::{Columns, KEY, OFFSET, PARTITION, PUBLISH_TIME, REGION, metadata_id};
 use crate::tables::convert::partition_of;
 use crate::tables::error::{Result, text};
 use crate::tables::file::DataFile;
 use crate::tables::manifests::Change;
-use crate::tables::changes::{Effect, Version};
 use crate::tables::read::{ParquetFile, deleted_rows};
 use crate::tables::store::Store;
 use crate::tables::table::Table;
@@ -119,7 +119,7 @@ impl KeyIndex {
             }
             tokio::task::yield_now().await;
         }
-self.truncated.clear();
+        self.truncated.clear();
         Ok(change)
     }
 
@@ -131,21 +131,23 @@ self.truncated.clear();
         let parquet = ParquetFile::open(store, file).await?;
         let (mut keys, mut batches, mut rows) =
             (Vec::new(), parquet.read_all(schema.map_err(text)?.into())?, 0..DELETED);
-let mut truncated = Vec::new();
+        let mut truncated = Vec::new();
         while let Some(batch) = batches.try_next().await? {
             let live = rows.by_ref().filter(|row| parquet.deleted.binary_search(&i64::from(*row)).is_err());
             let times = batch[PUBLISH_TIME].as_primitive::<TimestampMicrosecondType>().iter();
             let versions = times
                 .zip(batch[REGION].as_primitive::<Int32Type>().values())
                 .map(|(time_us, region)| Version::new(time_us.unwrap_or(0).unsigned_abs() / 1000, *region as u8));
-let partitions = batch[PARTITION].as_primitive::<Int32Type>().values();
-for (((key, row), version), partition) in self.hashes(&batch).into_iter().zip(live).zip(versions).zip(partitions) {
-    if self.truncated.contains(&partition.cast_unsigned()) {
-        truncated.push(i64::from(row));
-    } else {
-        keys.push((key, row, version));
-    }
-}
+            let partitions = batch[PARTITION].as_primitive::<Int32Type>().values();
+            for (((key, row), version), partition) in
+                self.hashes(&batch).into_iter().zip(live).zip(versions).zip(partitions)
+            {
+                if self.truncated.contains(&partition.cast_unsigned()) {
+                    truncated.push(i64::from(row));
+                } else {
+                    keys.push((key, row, version));
+                }
+            }
             tokio::task::yield_now().await;
         }
         keys.sort_unstable();

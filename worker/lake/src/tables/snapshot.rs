@@ -6,9 +6,9 @@ use crate::tables::file::DataFile;
 use crate::tables::positions::Positions;
 use crate::tables::read::ParquetFile;
 use crate::tables::settings::Mode;
-use crate::tables::version::MetadataFile;
 use crate::tables::store::{Location, Store};
 use crate::tables::table::Table;
+use crate::tables::version::MetadataFile;
 
 pub struct Snapshot {
     pub columns: Columns,

@@ -1,17 +1,15 @@
 //! Where a table's files are, and access to them. Nothing outside the table's directory is read or deleted.
 
-use crate::tables::error::{Result, text};
+use crate::tables::error::Result;
+use crate::tables::warehouse::Warehouse;
 use base::TopicName;
 use bytes::Bytes;
-use client::access::Caller;
-use client::task::lock;
 use futures_util::future::try_join_all;
-use object::{Bucket, Driver, RetryPolicy, Service, ServiceOptions};
+use object::Bucket;
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::ops::Range;
-use std::sync::{Arc, Mutex};
-use std::time::Duration;
+use std::sync::Arc;
 
 /// Added to the name of a table, it names its error table.
 pub const ERRORS_SUFFIX: &str = "__errors";
@@ -22,70 +20,6 @@ pub(crate) const PARALLEL_REQUESTS: usize = 8;
 const WRITER: &str = "regions/writer";
 /// With a region's name: that region has deleted the table's namespace.
 const RELEASED: &str = "released/";
-const RETRY_TIME: Duration = Duration::from_secs(5);
-
-/// Tables share connections and temporary credentials.
-static BUCKETS: Mutex<BTreeMap<Warehouse, Arc<Bucket>>> = Mutex::new(BTreeMap::new());
-
-/// The directory or bucket of many tables. Credentials come from the environment.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Warehouse {
-    pub url: String,
-    pub endpoint: Option<String>,
-    pub region: Option<String>,
-}
-
-impl Warehouse {
-    /// `place` is a directory or a URL.
-    pub fn new(place: &str, endpoint: Option<String>, region: Option<String>) -> Result<Self> {
-        let (scheme, rest) = place.trim().split_once("://").unwrap_or(("file", place));
-        let url = match scheme.to_ascii_lowercase().as_str() {
-            "file" => format!("file://{}", std::path::absolute(rest).map_err(text)?.display()),
-            scheme => format!("{scheme}://{rest}"),
-        };
-        let warehouse = Self { url: url.trim_end_matches('/').to_owned(), endpoint, region };
-        warehouse.parts()?;
-        Ok(warehouse)
-    }
-
-    pub fn directory(&self) -> Option<&str> {
-        self.url.strip_prefix("file://")
-    }
-
-    /// The driver, the bucket and the prefix.
-    fn parts(&self) -> Result<(Driver, &str, &str)> {
-        let (scheme, rest) = self.url.split_once("://").unwrap_or_default();
-        let (bucket, prefix) = rest.split_once('/').unwrap_or((rest, ""));
-        Ok(match (scheme, bucket.split_once('@')) {
-            ("file", _) => (Driver::Directory, rest, ""),
-            ("s3" | "s3a", None) => (Driver::S3, bucket, prefix),
-            ("gs", None) => (Driver::Gcs, bucket, prefix),
-            ("abfss", Some((container, _))) => (Driver::Azure, container, prefix),
-            _ => {
-                return Err(
-                    "use a directory, s3://BUCKET/PREFIX, gs://BUCKET/PREFIX or abfss://CONTAINER@HOST/PREFIX".into()
-                );
-            }
-        })
-    }
-
-    fn bucket(&self) -> Result<Arc<Bucket>> {
-        let mut buckets = lock(&BUCKETS);
-        if let Some(bucket) = buckets.get(self) {
-            return Ok(Arc::clone(bucket));
-        }
-        let ((driver, name, _), caller) = (self.parts()?, Caller::anonymous());
-        let tls =
-            net::http_client::Tls { config: Arc::new(move || caller.tls()), explain: client::stream::explain_tls };
-        let retry = RetryPolicy { duration: RETRY_TIME, report: |_| () };
-        let mut options = ServiceOptions::new(driver, retry, tls, net::http_client::Proxies::from_env(&mut Vec::new()));
-        (options.endpoint, options.region) = (self.endpoint.clone(), self.region.clone());
-        let bucket = Service::new(options, |name| std::env::var(name).ok()).and_then(|service| service.bucket(name));
-        let bucket = Arc::new(bucket.map_err(|error| format!("cannot open {}: {error}", self.url))?);
-        buckets.insert(self.clone(), Arc::clone(&bucket));
-        Ok(bucket)
-    }
-}
 
 /// The directory of one table.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

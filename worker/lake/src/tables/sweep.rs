@@ -6,7 +6,7 @@
 use crate::tables::error::{Result, text};
 use crate::tables::store::OWN_PREFIX;
 use crate::tables::table::Table;
-use crate::tables::{manifests, version};
+use crate::tables::{history, manifests, version};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use tokio::sync::Mutex;
@@ -32,15 +32,19 @@ pub(crate) async fn sweep(shared: &Mutex<Table>, now_ms: i64) -> Result<i64> {
         if (previous.time_ms..due_ms).contains(&now_ms) {
             return Ok(due_ms);
         }
-        if !previous.names.is_empty() || !table.history.expired(&table.metadata, now_ms).is_empty() {
+        if !history::allows_deletion(&table.metadata) {
+            return Ok(now_ms.saturating_add(table.history.retention_ms));
+        }
+        if !previous.names.is_empty() || table.history.has_expired(&table.metadata, now_ms) {
             table.fence(now_ms).await?;
         }
         table.clone()
     };
     let mut names = BTreeSet::from_iter(store.list("").await?);
-    names.retain(|name| match version::number(name) {
-        Some(number) => number + version::VERSIONS_KEPT <= table.version,
-        None => name.ends_with(".tmp") || name.split_once('/').is_some_and(|(_, file)| file.starts_with(OWN_PREFIX)),
+    let mut versions = version::StoredVersions::among(&names);
+    versions.delete_below(&store, version::first_kept(&table.metadata, table.version), usize::MAX).await?;
+    names.retain(|name| {
+        name.ends_with(".tmp") || name.split_once('/').is_some_and(|(_, file)| file.starts_with(OWN_PREFIX))
     });
     remove_used(&table, &mut names).await?;
     let (old, new): (Vec<_>, Vec<_>) = names.into_iter().partition(|name| previous.names.contains(name));

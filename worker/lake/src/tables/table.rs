@@ -12,7 +12,7 @@ use crate::tables::manifests::{self, Change, Entry, Manifest, NextSnapshot};
 use crate::tables::positions::Positions;
 use crate::tables::settings::{Mode, Settings};
 use crate::tables::store::{Location, Store};
-use crate::tables::version::{self, MetadataFile, VERSIONS_KEPT};
+use crate::tables::version::{self, MetadataFile, StoredVersions, VERSIONS_KEPT};
 use iceberg::spec::ManifestContentType::{Data, Deletes};
 use iceberg::spec::{
     FormatVersion, MAIN_BRANCH, ManifestContentType, Operation, Snapshot, SortOrder, Summary, TableMetadata,
@@ -34,6 +34,7 @@ pub(crate) struct Table {
     pub columns: Columns,
     pub positions: Positions,
     pub history: History,
+    stored_versions: StoredVersions,
     /// A commit has failed, so the store may have a later version.
     pub is_stale: bool,
 }
@@ -52,8 +53,8 @@ impl Table {
     pub(crate) async fn create(location: &Location, settings: Settings, columns: &Columns) -> Result<()> {
         let properties = [
             (LATEST_VALUES.to_owned(), (settings.mode != Mode::Append).to_string()),
-(MIRROR.to_owned(), (settings.mode == Mode::Mirror).to_string()),
-columns.property(),
+            (MIRROR.to_owned(), (settings.mode == Mode::Mirror).to_string()),
+            columns.property(),
             ("write.metadata.previous-versions-max".to_owned(), (VERSIONS_KEPT - 1).to_string()),
         ];
         // The builder numbers the fields of the first schema anew, so that has only the metadata columns.
@@ -89,7 +90,17 @@ columns.property(),
             None => Vec::new(),
         };
         let (columns, positions, history) = (Columns::of(&metadata)?, Positions::of(&metadata)?, History::new(&json)?);
-        Ok(Self { store, version, metadata, manifests, columns, positions, history, is_stale: false })
+        Ok(Self {
+            store,
+            version,
+            metadata,
+            manifests,
+            columns,
+            positions,
+            history,
+            stored_versions: StoredVersions::default(),
+            is_stale: false,
+        })
     }
 
     pub(crate) fn mode(&self) -> Mode {
@@ -142,7 +153,7 @@ columns.property(),
         let schema = self.columns.iceberg()?;
         if schema.as_struct() != self.metadata.current_schema().as_struct() {
             let builder = TableMetadata::clone(&self.metadata).into_builder(None).add_current_schema(schema);
-let builder = builder.and_then(|builder| builder.set_properties([self.columns.property()].into()));
+            let builder = builder.and_then(|builder| builder.set_properties([self.columns.property()].into()));
             self.metadata = Arc::new(builder.and_then(TableMetadataBuilder::build).map_err(text)?.metadata);
         }
         // JavaScript reads IDs below 2^53 exactly.
@@ -164,6 +175,7 @@ let builder = builder.and_then(|builder| builder.set_properties([self.columns.pr
             totals.into_iter().chain(deleted).map(|(name, total)| (format!("total-{name}"), total.to_string())),
         );
         summary.extend(self.positions.properties()); // I1
+        summary.insert(version::ADDED_IN.to_owned(), (self.version + 1).to_string());
         let snapshot = Snapshot::builder()
             .with_snapshot_id(id)
             .with_parent_snapshot_id(self.metadata.current_snapshot_id())
@@ -207,6 +219,7 @@ let builder = builder.and_then(|builder| builder.set_properties([self.columns.pr
     }
 
     async fn publish(&mut self, snapshot: Option<Snapshot>, now_ms: i64) -> Result<()> {
+        self.stored_versions.trim(&self.store, &self.metadata, self.version).await?;
         let mut builder = self.history.trim(&self.metadata, self.store.url(&version::name(self.version)), now_ms)?;
         if let Some(snapshot) = snapshot {
             builder = builder.set_branch_snapshot(snapshot, MAIN_BRANCH).map_err(text)?;

@@ -100,7 +100,7 @@ impl Writer {
             [&main, &errors].map(|target| Maintenance { table: Arc::clone(&target.table), sweep_at_ms: 0 });
         let (rows, error_rows) = (Converter::new(columns), ErrorRows::new(error_columns)?);
         let mode = main.table.lock().await.mode();
-let keys = (mode != Mode::Append).then(KeyIndex::default);
+        let keys = (mode != Mode::Append).then(KeyIndex::default);
         Ok((Self { main, errors, rows, error_rows, mode, keys, hours: BTreeSet::new() }, maintenance))
     }
 
@@ -135,11 +135,11 @@ let keys = (mode != Mode::Append).then(KeyIndex::default);
     }
 
     fn add_row(&mut self, received: &Received, at: Stored) -> Result<()> {
-let source = self.main.positions.source_mut(partition_of(received));
-let effect = source.apply(self.mode, &mut self.rows, received)?;
-if let Some(keys) = &mut self.keys {
-    keys.record(received, at, effect);
-}
+        let source = self.main.positions.source_mut(partition_of(received));
+        let effect = source.apply(self.mode, &mut self.rows, received)?;
+        if let Some(keys) = &mut self.keys {
+            keys.record(received, at, effect);
+        }
         Ok(())
     }
 

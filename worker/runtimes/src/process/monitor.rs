@@ -2,6 +2,7 @@
 //!
 //! It is a thread and not a task because the kernel kills the child when the *thread* that started it exits.
 
+use crate::memory::{EXHAUSTED, POOL};
 use crate::process::launch::SCRATCH;
 use functions::guest::{Limits, Usage};
 use rustix::process::{Pid, Signal, kill_process};
@@ -16,7 +17,6 @@ use tempfile::TempDir;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-const SAMPLE_INTERVAL: Duration = Duration::from_millis(100);
 const DISK_INTERVAL: Duration = Duration::from_secs(5);
 const THREADS_MAX: u64 = 256;
 const FILES_MAX: u64 = 200_000;
@@ -90,7 +90,8 @@ fn enforce(
 ) -> io::Result<Exit> {
     let mut budget = CpuBudget { cores: f64::from(limits.cpu_millis) / 1000.0, seconds: startup_cpu.as_secs_f64() };
     let (mut sampled_at, mut disk_checked_at, mut was_throttled) = (Instant::now(), Instant::now(), false);
-    while dropped.recv_timeout(SAMPLE_INTERVAL) == Err(RecvTimeoutError::Timeout) {
+    let mut reservation = POOL.reserve();
+    while dropped.recv_timeout(reservation.sample_interval()) == Err(RecvTimeoutError::Timeout) {
         if let Some(status) = child.try_wait()? {
             return Ok(Exit::Exited(status.to_string()));
         }
@@ -99,6 +100,9 @@ fn enforce(
         let (previous, now) = (usage.send_replace(sample), Instant::now());
         if sample.memory_bytes > limits.memory_bytes {
             return Ok(Exit::Killed(memory_error(limits.memory_bytes)));
+        }
+        if !reservation.resize(sample.memory_bytes) {
+            return Ok(Exit::Killed(EXHAUSTED.to_owned()));
         }
         // Without its main thread, a process reports no memory.
         if sample.memory_bytes == 0 && threads > 1 {
@@ -174,6 +178,8 @@ fn fits(directory: &Path, bytes_max: u64) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    const SAMPLE_INTERVAL: Duration = Duration::from_millis(100);
 
     #[test]
     fn a_busy_process_gets_its_share_however_long_it_was_idle() {

@@ -60,7 +60,8 @@ fn execute(args: &[OsString]) -> Result<Infallible, Box<dyn Error>> {
     let policy: Policy = serde_json::from_slice(policy.as_encoded_bytes())?;
     // Detaches from the operator's terminal.
     process::setsid()?;
-    // If the machine runs out of memory, the kernel kills functions before the server.
+    // If the machine runs out of memory, the kernel kills functions before the server. Kubernetes kills the whole
+    // container instead, which `crate::memory` prevents.
     let _ = std::fs::write("/proc/self/oom_score_adj", "1000");
     limit_resources(&policy)?;
     restrict_access(&policy)?;

@@ -1,5 +1,6 @@
 //! One memory limit for all memories and tables of a guest.
 
+use crate::memory::{EXHAUSTED, POOL, Reservation};
 use wasmtime::{ResourceLimiter, Result, ensure};
 
 /// Each memory reserves 4 GiB of address space.
@@ -10,9 +11,14 @@ const INSTANCES_MAX: usize = 64;
 pub(crate) struct MemoryBudget {
     pub(crate) used: u64,
     pub(crate) limit: u64,
+    reservation: Reservation<'static>,
 }
 
 impl MemoryBudget {
+    pub(crate) fn new(limit: u64) -> Self {
+        Self { used: 0, limit, reservation: POOL.reserve() }
+    }
+
     /// Traps at the limit. After a mere refusal, the guest would abort with a message that does not name the limit.
     fn grow(&mut self, current: usize, desired: usize, maximum: Option<usize>, unit: usize) -> Result<bool> {
         if maximum.is_some_and(|maximum| desired > maximum) {
@@ -24,6 +30,7 @@ impl MemoryBudget {
             "it exceeded its memory limit of {} MiB; use less, or raise --ram",
             self.limit >> 20
         );
+        ensure!(self.reservation.resize(used), "{}", EXHAUSTED);
         self.used = used;
         Ok(true)
     }

@@ -50,7 +50,7 @@ impl Sandbox {
         wasi.ctx().table.set_max_capacity(RESOURCES_MAX);
         let sandbox = Self {
             host: Box::default(),
-            budget: MemoryBudget { used: 0, limit: limits.memory_bytes },
+            budget: MemoryBudget::new(limits.memory_bytes),
             error: None,
             memory: None,
             response: Vec::new(),

@@ -5,7 +5,7 @@ use crate::framework::{Context, Error};
 use async_trait::async_trait;
 use bytes::Bytes;
 use net::http_client::{Proxies, Tls};
-use object::{Addressing, Bucket, Checksum, Credentials, Driver, RetryPolicy, Service, ServiceOptions};
+use object::{Addressing, Bucket, Checksum, Credentials, Driver, Encryption, RetryPolicy, Service, ServiceOptions};
 use serde::Deserialize;
 use std::time::Duration;
 use url::Url;
@@ -25,6 +25,9 @@ pub(super) struct BucketOptions {
     secret_access_key: String,
     session_token: Option<String>,
     tls_trust_certs: Option<String>,
+    checksum: Option<String>,
+    sse: Option<String>,
+    sse_kms_key_id: Option<String>,
 }
 
 pub(super) struct BucketStore {
@@ -43,11 +46,27 @@ impl BucketOptions {
         if !self.access_key_id.is_ascii() || self.session_token.as_ref().is_some_and(|token| !token.is_ascii()) {
             return Err(Error::new("accessKeyId and sessionToken must be ASCII"));
         }
+        if let Some(key) = &self.sse_kms_key_id
+            && (self.sse.as_deref() == Some("AES256") || !key.bytes().all(|byte| byte.is_ascii_graphic()))
+        {
+            return Err(Error::new(
+                "sseKmsKeyId must be a key's ID, alias or ARN, and needs sse aws:kms or aws:kms:dsse",
+            ));
+        }
         Ok(self)
     }
 
+    /// Amazon's Object Lock needs the header, and some other stores reject it.
+    fn checksum(&self, host: &str) -> Result<Checksum, Error> {
+        match &self.checksum {
+            Some(kind) => kind.parse().map_err(Error),
+            None if host.trim_end_matches(".cn").ends_with(".amazonaws.com") => Ok(Checksum::Sha256),
+            None => Ok(Checksum::Off),
+        }
+    }
+
     fn url(&self) -> Result<Url, Error> {
-        let endpoint = self.endpoint.clone().unwrap_or_else(|| format!("https://s3.{}.amazonaws.com", self.region));
+        let endpoint = self.endpoint.clone().unwrap_or_else(|| object::amazon_endpoint("s3", &self.region));
         let url = Url::parse(&endpoint).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
         url.ok_or_else(|| Error::new("endpoint must be like https://HOST:PORT, and region like eu-central-1"))
     }
@@ -60,7 +79,7 @@ impl BucketOptions {
             "https" => Ok(context.tls(self.tls_trust_certs.as_deref(), None)?),
             _ => Err("the endpoint is plaintext".to_owned()),
         };
-        let tls = Tls::loaded(tls, |error| format!("{error}; check tlsTrustCerts"));
+        let tls = Tls::loaded(tls, |error| format!("{}; check tlsTrustCerts", net::tls::explain_server(error)));
         let options = ServiceOptions {
             endpoint: Some(url.to_string()),
             region: Some(self.region.clone()),
@@ -71,8 +90,8 @@ impl BucketOptions {
             }),
             // The other style would contact a host that was not checked.
             addressing: Some(Addressing::Path),
-            // Amazon's Object Lock needs the header, and some other stores reject it.
-            checksum: if host.ends_with(".amazonaws.com") { Checksum::Sha256 } else { Checksum::Off },
+            checksum: self.checksum(host)?,
+            encryption: Encryption::of(self.sse.clone(), self.sse_kms_key_id.clone()),
             ..ServiceOptions::new(Driver::S3, RETRY, tls, Proxies::default())
         };
         let bucket =
@@ -115,5 +134,22 @@ impl Store for BucketStore {
 
     async fn delete(&self, path: &str) -> Result<(), Error> {
         self.bucket.delete(&self.key(path)).await.map_err(|error| self.explain(&error))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_default_endpoint_is_in_the_regions_partition() {
+        for (region, host) in
+            [("eu-west-1", "s3.eu-west-1.amazonaws.com"), ("cn-north-1", "s3.cn-north-1.amazonaws.com.cn")]
+        {
+            let json = serde_json::json!({"bucket": "b", "region": region, "accessKeyId": "a", "secretAccessKey": "s"});
+            let options: BucketOptions = serde_json::from_value(json).unwrap();
+            assert_eq!(options.url().unwrap().host_str(), Some(host));
+            assert_eq!(options.checksum(host).unwrap(), Checksum::Sha256);
+        }
     }
 }

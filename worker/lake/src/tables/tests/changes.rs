@@ -11,12 +11,14 @@ use std::sync::Arc;
 
 /// An event of a table whose only column has this type.
 fn event(offset: u64, op: &str, key: u64, kind: &str, value: &Value) -> Received {
-    let column = json!({"name": "v", "type": kind, "modifier": -1, "isArray": false, "isText": false, "declared": kind});
+    let column =
+        json!({"name": "v", "type": kind, "modifier": -1, "isArray": false, "isText": false, "declared": kind});
     let table = json!({"format": "events", "schema": "public", "table": "t", "key": ["v"], "columns": [column]});
     let mut received = message(offset, key, b"");
     let after = (op == "c").then(|| json!({"v": value}));
     received.message.value = Some(json!({"op": op, "after": after}).to_string().into());
-    received.message.schema = Some(Arc::new(Schema { kind: "JSON".into(), definition: json!({"postgres": table}).to_string() }));
+    received.message.schema =
+        Some(Arc::new(Schema { kind: "JSON".into(), definition: json!({"postgres": table}).to_string() }));
     if op == "t" {
         (received.message.key, received.message.properties) = (None, vec![(MIRROR.to_owned(), "[]".to_owned())]);
     }
