@@ -75,7 +75,10 @@ pub(crate) fn decode<'a>(kind: &'a Type, row: &'a [u8]) -> Result<Datum<'a>, Str
     let values = columns.iter().map(|(name, kind)| {
         let raw = *object.get(&Text(name.into())).ok_or_else(|| format!("the row lacks the column {name}"))?;
         read(kind, raw, &mut budget).map_err(|reason| {
-            format!("column {name} cannot hold {:.40} ({reason}); change the value, or add the column to textColumns", raw.get())
+            format!(
+                "column {name} cannot hold {:.40} ({reason}); change the value, or add the column to textColumns",
+                raw.get()
+            )
         })
     });
     values.collect::<Result<_, _>>().map(Datum::Many)

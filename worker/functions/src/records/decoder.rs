@@ -27,7 +27,7 @@ impl Decoder {
     pub fn new(schema: Option<&Schema>) -> Result<Self, String> {
         let (name, definition) = schema.map_or(("NONE", ""), |schema| (&schema.kind, &schema.definition));
         let layout = Layout::new(name, definition).map_err(|reason| format!("the schema cannot be used: {reason}"))?;
-Ok(Self::with_layout(layout))
+        Ok(Self::with_layout(layout))
     }
 
     /// For the rows of a table's change events. `text_columns` are strings, whatever their types in PostgreSQL.
@@ -169,15 +169,15 @@ impl Layout {
             Format::Avro => avro::decode(&self.kind, body),
             Format::Json => json::decode(&self.kind, body),
             Format::Protobuf(encoding) => protobuf::decode(&self.kind, encoding, body),
-Format::ChangedRow => change::decode(&self.kind, body),
+            Format::ChangedRow => change::decode(&self.kind, body),
             Format::Plain => plain(&self.kind, body),
             Format::Instant => time_with_nanos(body, 1_000_000),
             Format::LocalDateTime => time_with_nanos(body, crate::records::datum::DAY_MICROS),
         });
         decoded.map_err(|reason| match self.format {
-Format::ChangedRow => reason,
-_ => format!("the payload does not match its schema: {reason}"),
-})
+            Format::ChangedRow => reason,
+            _ => format!("the payload does not match its schema: {reason}"),
+        })
     }
 }
 

@@ -30,7 +30,8 @@ impl Changes {
     pub(crate) fn record(&mut self, partition: i32, Received { message, ticket }: Received, effect: Effect) {
         match (effect, message.key) {
             (Effect::Replace(version), Some(key)) => {
-                let (latest, offset) = (self.latest.entry(partition).or_default(), ticket.stored().unwrap_or_default().offset);
+                let (latest, offset) =
+                    (self.latest.entry(partition).or_default(), ticket.stored().unwrap_or_default().offset);
                 if latest.get(&key).is_none_or(|earlier| version.replaces(earlier.version)) {
                     latest.insert(key, Latest { offset, publish_time_ms: message.publish_time_ms, version });
                 }
@@ -95,7 +96,7 @@ impl Changes {
             let stored = Version::new(time_us.unwrap_or(0).unsigned_abs() / 1000, regions.value(row) as u8);
             if let Some((latest, key)) = self.latest.get_mut(&partitions.value(row)).zip(key)
                 && latest.get(key).is_some_and(|message| !message.version.replaces(stored))
-&& !self.truncated.contains(&partitions.value(row))
+                && !self.truncated.contains(&partitions.value(row))
             {
                 latest.remove(key);
             }
@@ -114,9 +115,8 @@ impl Changes {
     pub(crate) fn remove_replaced(&self, batch: RecordBatch) -> Result<RecordBatch> {
         let (false, [.., partitions, keys]) = (self.is_empty(), batch.columns()) else { return Ok(batch) };
         let rows = partitions.as_primitive::<Int32Type>().values().iter().zip(keys.as_string::<i32>());
-        let kept = rows.map(|(partition, key)| {
-            !self.truncated.contains(partition) && self.find(*partition, key).is_none()
-        });
+        let kept =
+            rows.map(|(partition, key)| !self.truncated.contains(partition) && self.find(*partition, key).is_none());
         Ok(filter_record_batch(&batch, &BooleanArray::from(kept.collect::<Vec<_>>()))?)
     }
 }

@@ -94,7 +94,7 @@ impl LogReader {
             has_skipped: later.is_some(),
             schemas: Schemas::new(source.client.clone(), source.http.clone()),
             rows: Converter::new(topic.columns.clone()),
-state: topic.source_state(range.number),
+            state: topic.source_state(range.number),
             errors: topic.error_columns.clone().map(ErrorRows::new).transpose()?,
             range,
         })

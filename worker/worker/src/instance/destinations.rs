@@ -44,8 +44,8 @@ pub(super) struct Destinations<'a> {
 impl<'a> Destinations<'a> {
     pub(super) fn new(instance: &'a Instance, environment: &'a Environment, client: &'a Client) -> Self {
         let (producers, by_topic, queued) = Default::default();
-// `open` reports invalid settings.
-let mirror = Mirror::parse(&instance.function.record.config).unwrap_or_default();
+        // `open` reports invalid settings.
+        let mirror = Mirror::parse(&instance.function.record.config).unwrap_or_default();
         Self { instance, environment, client, producers, by_topic, queued, discovered: now(), mirror, dead_letters: 0 }
     }
 
@@ -85,7 +85,7 @@ let mirror = Mirror::parse(&instance.function.record.config).unwrap_or_default()
             return Ok(*index);
         }
         Box::pin(super::inputs::keep_unprocessed(self.client, self.instance.spec(), topic)).await?;
-let target = Box::pin(mirror::prepare_topic(&self.instance.worker, &self.instance.function, topic)).await?;
+        let target = Box::pin(mirror::prepare_topic(&self.instance.worker, &self.instance.function, topic)).await?;
         let publisher =
             Box::pin(self.instance.worker.region.publisher(self.client, &target, schema.map(Arc::as_ref))).await;
         let publisher = publisher.map_err(|error| format!("cannot publish to {topic}: {error}"))?;
@@ -109,7 +109,9 @@ let target = Box::pin(mirror::prepare_topic(&self.instance.worker, &self.instanc
         let mut refused = Vec::new();
         for mut message in messages {
             message.is_copy = true;
-if let Some(mirror) = &self.mirror { mirror.mark(&mut message); }
+            if let Some(mirror) = &self.mirror {
+                mirror.mark(&mut message);
+            }
             let check = |index: usize| self.producers[index].publisher.check(&message).map(|()| index);
             match routes[&message.topic].clone().and_then(check) {
                 Ok(index) => self.producers[index].publisher.queue(message),
@@ -120,9 +122,9 @@ if let Some(mirror) = &self.mirror { mirror.mark(&mut message); }
     }
 
     pub(super) async fn queue_dead_letter(&mut self, message: Output, cause: &str) -> Result<(), ClientError> {
-if self.mirror.is_some() {
-    return Err(format!("a mirror cannot skip a change: {}", self.environment.redact(cause)).into());
-}
+        if self.mirror.is_some() {
+            return Err(format!("a mirror cannot skip a change: {}", self.environment.redact(cause)).into());
+        }
         self.environment.warn(&format!("dead letter: {cause}"));
         let mut cause = self.environment.redact(cause);
         cause.truncate(cause.floor_char_boundary(CAUSE_BYTES_MAX));

@@ -43,7 +43,7 @@ impl<'a> Outbox<'a> {
             spec,
             region,
             client: client.clone(),
-latest: (defined.is_none() && spec.output_schema == Some("JSON")).then(LatestSchema::default),
+            latest: (defined.is_none() && spec.output_schema == Some("JSON")).then(LatestSchema::default),
             output_schema: defined,
             publishers: BTreeMap::new(),
             bytes: 0,

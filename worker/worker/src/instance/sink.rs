@@ -44,16 +44,8 @@ pub(super) async fn run(
     let (mut inputs, received) = (Inputs::new(instance, client), Vec::new());
     inputs.consumer = inputs.consumer.lenient();
     let schemas = sink.decodes_values().then(|| Schemas::new(client.clone(), http.clone()));
-    let mut reader = Reader {
-        instance,
-        environment: &environment,
-        inputs,
-        schemas,
-        limits,
-received,
-        bytes: 0,
-        due: now(),
-    };
+    let mut reader =
+        Reader { instance, environment: &environment, inputs, schemas, limits, received, bytes: 0, due: now() };
     // Subscribing comes first: it excludes the previous instance, and shows the lag while the other system is down.
     let backlog = Box::pin(reader.refresh()).await?;
     let opened = sink.open(Arc::clone(&environment) as Arc<dyn Context>).await;
@@ -121,26 +113,26 @@ impl Reader<'_> {
             let (has_messages, is_complete) = (!self.received.is_empty(), self.is_full() || state.is_err());
             let is_due = has_messages && (is_complete || self.due <= now());
             tokio::select! {
-                biased;
-                _ = self.instance.stopped() => return Ok(Ok(())),
-                () = sleep_until(refresh_at.into()) => {
-                    Box::pin(self.refresh()).await?;
-                    refresh_at = now() + REFRESH_INTERVAL;
-                }
-                result = self.inputs.consumer.wait(!is_complete), if state.is_ok() => if result.is_err() {
-                    // If the subscription is still this instance's, the messages before the error are written.
-                    self.inputs.consumer.backlog_entries().await.or_else(|_| result.clone().map(|()| 0))?;
-                    state = result;
-                },
-                Ok(permit) = turn.acquire(), if is_due => {
-let (messages, unreadable, tickets) = self.take_resolved().await?;
-let ack: Acknowledgement = Box::pin(self.inputs.consumer.ack(tickets, None));
-last_bytes = std::mem::take(&mut self.bytes);
-let batch = (messages, unreadable, ack, permit);
-                    batches.send(batch).await.map_err(ClientError::failed)?;
-                }
-                () = sleep_until(self.due.into()), if has_messages && !is_due => (),
-            }
+                            biased;
+                            _ = self.instance.stopped() => return Ok(Ok(())),
+                            () = sleep_until(refresh_at.into()) => {
+                                Box::pin(self.refresh()).await?;
+                                refresh_at = now() + REFRESH_INTERVAL;
+                            }
+                            result = self.inputs.consumer.wait(!is_complete), if state.is_ok() => if result.is_err() {
+                                // If the subscription is still this instance's, the messages before the error are written.
+                                self.inputs.consumer.backlog_entries().await.or_else(|_| result.clone().map(|()| 0))?;
+                                state = result;
+                            },
+                            Ok(permit) = turn.acquire(), if is_due => {
+            let (messages, unreadable, tickets) = self.take_resolved().await?;
+            let ack: Acknowledgement = Box::pin(self.inputs.consumer.ack(tickets, None));
+            last_bytes = std::mem::take(&mut self.bytes);
+            let batch = (messages, unreadable, ack, permit);
+                                batches.send(batch).await.map_err(ClientError::failed)?;
+                            }
+                            () = sleep_until(self.due.into()), if has_messages && !is_due => (),
+                        }
         }
         Ok(state)
     }
@@ -161,7 +153,7 @@ let batch = (messages, unreadable, ack, permit);
             let id = &mut received.message.id;
             (id.ledger, id.entry) = in_log(id.ledger, id.entry);
             self.bytes += received.message.bytes();
-self.received.push(received);
+            self.received.push(received);
             if self.received.len().is_multiple_of(MESSAGES_PER_POLL) {
                 tokio::task::yield_now().await;
             }
@@ -176,7 +168,8 @@ self.received.push(received);
     /// The batch is complete before its schemas are read, so none of them is older than a message.
     async fn take_resolved(&mut self) -> Result<(Vec<Message>, Vec<Unreadable>, Vec<Ticket>), ClientError> {
         let count = self.received.len();
-        let (mut messages, mut unreadable, mut tickets) = (Vec::with_capacity(count), Vec::new(), Vec::with_capacity(count));
+        let (mut messages, mut unreadable, mut tickets) =
+            (Vec::with_capacity(count), Vec::new(), Vec::with_capacity(count));
         self.schemas.iter_mut().for_each(Schemas::expire);
         for mut received in self.received.drain(..) {
             match &mut self.schemas {

@@ -107,8 +107,8 @@ pub(crate) async fn enable(
             check_room(worker, &catalog, old.is_none())?;
             let (id, mut columns) = (random_id(), Columns::new());
             let schema = Box::pin(catalog.client.schema(&name.to_string(), None)).await?;
-// A mirror's columns come with its first event.
-let schema = schema.filter(|_| settings.mode != Mode::Mirror);
+            // A mirror's columns come with its first event.
+            let schema = schema.filter(|_| settings.mode != Mode::Mirror);
             if let (Some(Err(reason)), Some(_)) = (schema.map(|schema| columns.add(Some(&schema))), request) {
                 return Err(ApiError::new(412, format!("{name} cannot have a table: {reason}")));
             }

@@ -72,7 +72,11 @@ impl Mirror {
 /// Creates a mirror's topic and table before the first message, and keeps other connectors away from them.
 ///
 /// Returns where to publish. A mirror uses one partition, because changes of columns must be ordered with all rows.
-pub(crate) async fn prepare_topic(worker: &Worker, connector: &Function, name: &TopicName) -> Result<TopicName, ApiError> {
+pub(crate) async fn prepare_topic(
+    worker: &Worker,
+    connector: &Function,
+    name: &TopicName,
+) -> Result<TopicName, ApiError> {
     let region = &worker.region;
     let catalog = worker.catalogs.all(region).into_iter().find(|catalog| catalog.namespace == *name.namespace());
     let table = catalog.and_then(|catalog| Table::find(&catalog, &name.partitioned()));

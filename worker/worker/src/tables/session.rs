@@ -205,7 +205,7 @@ impl Session<'_> {
             return Ok(());
         }
         let mut reader = Reader::open(client, partition, start, true).await?;
-self.schemas.expire();
+        self.schemas.expire();
         loop {
             match reader.next().await {
                 Ok(Some(received)) if received.ticket.stored().is_none_or(|at| at.position < end) => {
@@ -273,7 +273,9 @@ self.schemas.expire();
             let mut report = lock(&self.context.report);
             (report.running, report.error, report.totals) = (true, None, totals);
             report.warnings = self.writer.columns().warnings();
-            if let Some(mirror) = self.writer.mirror() && let Some(problem) = mirror.problem() {
+            if let Some(mirror) = self.writer.mirror()
+                && let Some(problem) = mirror.problem()
+            {
                 report.running = false;
                 if mirror == MirrorState::Waiting {
                     report.warnings.push(problem);

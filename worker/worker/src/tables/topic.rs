@@ -29,7 +29,11 @@ pub(crate) async fn describe(region: &Region, topic: &TopicName, caller: Option<
     serde_json::from_slice(&response.body).map_err(ApiError::unavailable)
 }
 
-pub(crate) async fn check_encryption(region: &Region, namespace: &NamespaceName, settings: Settings) -> Result<(), ApiError> {
+pub(crate) async fn check_encryption(
+    region: &Region,
+    namespace: &NamespaceName,
+    settings: Settings,
+) -> Result<(), ApiError> {
     let tenant = namespace.tenant();
     if settings.allow_unencrypted
         || region.call("GET", &format!("/admin/v2/tenants/{tenant}/encryption"), None).await?.json()["state"] == "off"

@@ -27,7 +27,8 @@ pub(super) async fn deploy(worker: &Worker, request: &Request, runtime: Runtime,
     let given = form.json::<Value>(&format!("{kind}Config"))?.filter(Value::is_object);
     let given = given.ok_or_else(|| invalid(format!("the form needs the field {kind}Config, with a JSON object")))?;
     let builtin = builtin_of(runtime, &form, &given, old).map_err(invalid)?;
-    let mut config = merge(builtin, given, old.map(|old| &old.record.config), request.flag("replace")).map_err(invalid)?;
+    let mut config =
+        merge(builtin, given, old.map(|old| &old.record.config), request.flag("replace")).map_err(invalid)?;
     if runtime == Runtime::Source {
         Box::pin(super::mirror::complete(worker, request, name, builtin.name, &mut config, old)).await?;
     }

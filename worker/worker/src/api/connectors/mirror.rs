@@ -12,8 +12,8 @@ use serde_json::{Value, json};
 pub(super) async fn complete(
     worker: &Worker,
     request: &Request,
-name: &FunctionName,
-builtin: &str,
+    name: &FunctionName,
+    builtin: &str,
     config: &mut Value,
     old: Option<&Function>,
 ) -> Result<(), ApiError> {
@@ -34,7 +34,9 @@ builtin: &str,
     add_defaults(config, &name.local, old, reloads);
     let prefix = &config["configs"]["topicPrefix"];
     let shares_topics = |other: &Function| {
-        other.name.namespace == name.namespace && other.name != *name && other.record.config["configs"]["topicPrefix"] == *prefix
+        other.name.namespace == name.namespace
+            && other.name != *name
+            && other.record.config["configs"]["topicPrefix"] == *prefix
     };
     match worker.catalogs.functions(&worker.region).iter().find(|other| shares_topics(other)) {
         Some(other) => Err(refusal(409, &format!("source {} has the same topicPrefix; set another", other.name))),
@@ -45,7 +47,8 @@ builtin: &str,
 /// `snapshotVersion` never falls, so a request that is repeated after a reload changes nothing.
 fn add_defaults(config: &mut Value, name: &str, old: Option<&Value>, reloads: bool) {
     // Empty objects are not stored.
-    if config["mirror"].as_object().is_some_and(|own| own.values().all(|value| value.is_null() || *value == json!([]))) {
+    if config["mirror"].as_object().is_some_and(|own| own.values().all(|value| value.is_null() || *value == json!([])))
+    {
         config["mirror"] = true.into();
     }
     let (own, old) = (&mut config["configs"], old.map(|old| &old["configs"]));
