@@ -19,7 +19,7 @@ pub use error::Error;
 pub use grants::{Grants, HostGrant};
 pub use settings::{separate_secrets, validate};
 pub use sink::{BatchLimits, DeadLetters, Sink, SinkWriter};
-pub use source::{Batch, Positions, Rejection, Source, SourceWriter, Webhook};
+pub use source::{Barrier, Batch, Positions, Rejection, Source, SourceWriter, TopicSchema, TopicSchemas, Webhook};
 pub use watermark::Watermark;
 
 use serde_json::{Map, Value};

@@ -181,7 +181,16 @@ impl Context for Environment {
 
     fn set_error(&self, error: Option<&str>) {
         let mut report = self.stats.report();
+        report.has_gap &= error.is_some();
         (report.running, report.error) = (error.is_none(), error.map(|text| self.redact(text)).unwrap_or_default());
+    }
+
+    fn report_gap(&self, cause: &str) {
+        self.warn(cause);
+        self.set_error(Some(cause));
+        let mut report = self.stats.report();
+        (report.has_gap, report.activity) = (true, "stopped at a gap".to_owned());
+        (report.lag_messages, report.lag_bytes) = (None, None);
     }
 
     fn warn(&self, problem: &str) {

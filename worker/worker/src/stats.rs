@@ -69,6 +69,7 @@ pub(crate) struct Report {
     pub activity: String,
     pub lag_messages: Option<u64>,
     pub lag_bytes: Option<u64>,
+    pub has_gap: bool,
 }
 
 impl Report {

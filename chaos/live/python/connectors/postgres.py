@@ -159,18 +159,18 @@ def a_gap_is_reported_until_a_new_snapshot_is_requested():
         ("was invalidated", invalidate, "bool_and(wal_status = 'lost')"),
         ("no longer exists", "select pg_drop_replication_slot(slot_name) from pg_replication_slots", "count(*) = 0"),
     ]
-    for problem, statements, condition in faults:
+    for version, (problem, statements, condition) in enumerate(faults, 2):
         sources.call("POST", "gaps/stop")
         eventually(lambda: pg.sql("select active from pg_replication_slots"), "f")
         script = f"update gaps set id = 2; {statements}; select {condition} from pg_replication_slots"
         eventually(lambda script=script: pg.admin(script).splitlines()[-1], "t")
         sources.call("POST", "gaps/start")
         sources.reports("gaps", problem)
-    pg.admin("alter system reset max_slot_wal_keep_size; select pg_reload_conf()")
-    sources.reports("gaps", "set snapshotVersion to 2")
-    configs = pg.settings | {"tables": "public.gaps", "snapshotVersion": 2}
-    sources.update("gaps", configs=configs)
-    assert changes(consumer, 2) == [("t", "gaps", None), ("r", "gaps", {"id": 2})]
+        pg.admin("alter system reset max_slot_wal_keep_size; select pg_reload_conf()")
+        sources.reports("gaps", f"set snapshotVersion to {version}")
+        configs = pg.settings | {"tables": "public.gaps", "snapshotVersion": version}
+        sources.update("gaps", configs=configs)
+        assert changes(consumer, 2) == [("t", "gaps", None), ("r", "gaps", {"id": 2})]
 
     pg.admin("grant create on database postgres to app; create table gaps (id int primary key)", "postgres")
     pg.admin("alter table gaps owner to app", "postgres")

@@ -51,6 +51,10 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     timed("connectors/postgres_failover.py", 15),
     // It does so too if no position of the source was replicated.
     waiting("connectors/postgres_early_failover.py", 10),
+    // Change capture after a restore, a promoted standby and an altered publication.
+    waiting("connectors/postgres_gaps.py", 45),
+    // Change capture through DDL, with schemas, and with tables that are unsafe to publish.
+    waiting("connectors/postgres_ddl.py", 60),
     // Files and objects are read and written once, through rotation, kills and failed uploads.
     waiting("connectors/files.py", 20),
     // Tables follow permissions, a failover with late messages, and a restore.

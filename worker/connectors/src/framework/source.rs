@@ -58,6 +58,24 @@ pub enum Rejection {
     Unavailable,
 }
 
+/// A schema that follows the other system, whose changes the topic cannot veto.
+#[derive(Clone, Debug, PartialEq)]
+pub struct TopicSchema {
+    pub schema: Arc<Schema>,
+    /// Compatible with all versions of the connector. It is registered between two that are incompatible with each other.
+    pub transition: Arc<Schema>,
+}
+
+/// By the topic that messages name.
+pub type TopicSchemas = BTreeMap<Option<String>, TopicSchema>;
+
+/// Messages that apply to all keys, so that no message of their partition may pass them.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Barrier {
+    OnePartition,
+    EveryPartition,
+}
+
 /// Its parts are committed in one transaction. It should have at most about 4 MiB.
 #[derive(Debug, Default)]
 pub struct Batch {
@@ -65,6 +83,9 @@ pub struct Batch {
     pub messages: Vec<Output>,
     /// The schema of all `messages`.
     pub schema: Option<Arc<Schema>>,
+    /// Replace `schema` for some topics.
+    pub topic_schemas: Arc<TopicSchemas>,
+    pub barrier: Option<Barrier>,
     /// Input that cannot be read, with the cause, for the dead-letter topic.
     pub rejected: Vec<(Output, String)>,
     /// `None` removes a position.

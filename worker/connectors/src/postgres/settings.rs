@@ -43,6 +43,9 @@ pub(crate) const SOURCE: &[Setting] = with_server![
         "Raise it to start again with a new slot and snapshot"
     ),
     setting("publicationName", Text, Optional, "An existing publication, for a role that does not own the tables"),
+    setting("resnapshot", Flag, Default("true"), "Reads a table again after DDL that changes its rows"),
+    setting("registerSchema", Flag, Default("false"), "Registers a schema for each version of a table"),
+    setting("mirror", Flag, Default("false"), "Publishes what a mirror needs: schemas, whole rows and empty tables"),
 ];
 
 pub(crate) const SINK: &[Setting] = with_server![
@@ -69,7 +72,16 @@ pub(crate) struct SourceSettings {
     pub(crate) snapshot: bool,
     pub(crate) snapshot_version: u64,
     pub(crate) publication_name: Option<String>,
+    pub(crate) resnapshot: bool,
+    register_schema: bool,
+    pub(crate) mirror: bool,
     pub(crate) database: String,
+}
+
+impl SourceSettings {
+    pub(crate) fn has_schema(&self) -> bool {
+        self.register_schema || self.mirror
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Deserialize)]

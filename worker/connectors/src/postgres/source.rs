@@ -2,16 +2,21 @@
 //!
 //! The topics always hold the *covered* rows of each table as of the stream's position, and the stream publishes only changes of
 //! covered rows. To cover more, the source exports a snapshot, streams up to its LSN, and reads the remaining rows in key order.
-//! The first start, an interrupted snapshot and an added table are all this one case.
+//! The first start, an interrupted snapshot, an added table and DDL that changes rows are all this one case.
 
 mod capture;
 mod catalog;
+mod columns;
 mod events;
+mod history;
 mod json;
+mod layout;
 mod pgoutput;
 mod progress;
+mod publication;
 mod publisher;
 mod replication;
+mod schema;
 mod session;
 mod slot;
 mod snapshot;
@@ -24,7 +29,9 @@ use crate::framework::{Context, Error, Guarantee, Positions, Settings, Source, S
 use crate::postgres::server::Server;
 use crate::postgres::settings::{self, Format, SourceSettings};
 use async_trait::async_trait;
-use progress::Progress;
+use history::History;
+use progress::{Origin, Progress};
+use publication::Poller;
 use publisher::Publisher;
 use replication::Replication;
 use session::Session;
@@ -59,6 +66,12 @@ pub(crate) fn configure(settings: Settings) -> Result<Box<dyn Source>, Error> {
             "rows of several tables cannot share a topic; set topicPrefix, or use the format events",
         ));
     }
+    if has_several && settings.has_schema() && settings.topic_prefix.is_none() {
+        return Err(Error::new("tables with registered schemas cannot share a topic; set topicPrefix"));
+    }
+    if settings.mirror && (settings.format == Format::Rows || !settings.snapshot || !settings.resnapshot) {
+        return Err(Error::new("a mirror needs the format events, snapshot and resnapshot; remove these settings"));
+    }
     Ok(Box::new(PostgresSource { server, settings }))
 }
 
@@ -72,7 +85,8 @@ impl Source for PostgresSource {
         let session = Session::open(&self.server, &self.settings, &*context).await?;
         slot::check_server(&session).await?;
         Replication::connect(&self.server, &*context).await?;
-        let selection = catalog::select(&session).await?;
+        let mut selection = catalog::select(&session).await?;
+        selection.warnings.extend(slot::server_warning(&session).await?);
         selection.errors.into_iter().next().map_or(Ok(selection.warnings), |error| Err(Error(error)))
     }
 
@@ -82,38 +96,76 @@ impl Source for PostgresSource {
         positions: Positions,
         writer: &dyn SourceWriter,
     ) -> Result<Infallible, Error> {
-        let session = Session::open(&self.server, &self.settings, &*context).await?;
         let mut progress = Progress::load(&positions, context.region(), context.failovers())?;
         progress.property = crate::postgres::fence::property(&*context);
-        let publisher = Publisher::new(writer);
-        slot::check_server(&session).await?;
-        let origin = slot::identify(&session, &progress).await?;
-        loop {
-            // Decoding fails at changes that are older than the publication, so it precedes the slot.
-            let tables = catalog::publish(&session).await?;
-            if progress.origin.as_ref() != Some(&origin) {
-                progress.restart(origin.clone(), slot::create(&session).await?);
-            }
-            if progress.has_replaced(&tables) {
-                // The stream may still have changes that were made before the table was renamed or replaced.
-                stream::run(&session, &publisher, &mut progress, Until::Lsn(session.current_lsn().await?)).await?;
-            }
-            let incomplete = progress.reconcile(&tables, &self.settings);
-            publisher.flush(&mut progress).await?;
-            if !incomplete.is_empty() {
-                let snapshot = Snapshot::export(&session).await?;
-                stream::run(&session, &publisher, &mut progress, Until::Lsn(snapshot.lsn)).await?;
-                for table in incomplete {
-                    snapshot.read(table, &publisher, &mut progress).await?;
-                }
-            }
-            stream::run(&session, &publisher, &mut progress, Until::TablesChange(&tables)).await?;
+        if progress.origin.as_ref().is_none_or(|origin| origin.version != self.settings.snapshot_version) {
+            (progress.origin, progress.history) = (None, History::default());
         }
+        if progress.history.gap.is_none() {
+            let session = Session::open(&self.server, &self.settings, &*context).await?;
+            let Err(error) = Box::pin(start(&session, &Publisher::new(writer), &mut progress)).await;
+            progress.history.gap =
+                Some(session.found_gap.get().filter(|_| progress.origin.is_some()).ok_or(error)?.clone());
+            let number = writer.write(progress.take_batch()).await?;
+            writer.committed().wait_for(|committed| *committed >= number).await.map_err(Error::new)?;
+        }
+        context.report_gap(&progress.history.gap.unwrap_or_default());
+        std::future::pending().await
     }
 
     async fn clean_up(&self, context: Arc<dyn Context>) -> Result<(), Error> {
         let session = Session::open(&self.server, &self.settings, &*context).await?;
         slot::drop_all_but(&session, "").await?;
         session.database.execute(&format!("DROP PUBLICATION IF EXISTS {}", session.own_name())).await
+    }
+}
+
+async fn start(session: &Session<'_>, publisher: &Publisher<'_>, progress: &mut Progress) -> Result<Infallible, Error> {
+    slot::check_server(session).await?;
+    if let Some(warning) = slot::server_warning(session).await? {
+        session.context.warn(&warning);
+    }
+    let origin = slot::identify(session, progress).await?;
+    // Another publication has other transactions.
+    if progress.history.publication.take_if(|known| known.name != session.publication()).is_some() {
+        progress.history.track_from(progress.position.commit_lsn);
+    }
+    let poller = Poller::new(session, progress.history.publication.clone());
+    tokio::select! {
+        result = Box::pin(poller.run()) => result,
+        result = Box::pin(follow(session, &poller, &origin, publisher, progress)) => result,
+    }
+}
+
+async fn follow(
+    session: &Session<'_>,
+    poller: &Poller<'_>,
+    origin: &Origin,
+    publisher: &Publisher<'_>,
+    progress: &mut Progress,
+) -> Result<Infallible, Error> {
+    loop {
+        // Decoding fails at changes that are older than the publication, so it precedes the slot.
+        let published = poller.read().await?;
+        progress.history.publication.clone_from(&published.publication);
+        if progress.origin.is_none() {
+            progress.restart(origin.clone(), slot::create(session).await?);
+        }
+        if progress.has_altered(&published) {
+            // The stream may still have changes that were made before the DDL.
+            stream::run(session, publisher, progress, Until::Lsn(session.current_lsn().await?)).await?;
+        }
+        progress.reconcile(&published.tables, session.settings);
+        progress.adopt(&published, session.settings).iter().for_each(|warning| session.context.warn(warning));
+        publisher.flush(progress).await?;
+        let incomplete: Vec<_> = published.tables.iter().filter(|table| progress.needs_snapshot(table)).collect();
+        if !incomplete.is_empty() {
+            let snapshot = Snapshot::export(session).await?;
+            stream::run(session, publisher, progress, Until::Lsn(snapshot.lsn)).await?;
+            for table in incomplete {
+                snapshot.read(table, publisher, progress).await?;
+            }
+        }
+        stream::run(session, publisher, progress, Until::TablesChange(poller)).await?;
     }
 }

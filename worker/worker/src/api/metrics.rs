@@ -36,8 +36,9 @@ const PULSAR_IO_METRICS: [Metric; 5] = [
     ("pulsar_KIND_last_invocation", "Time of the last message, in Unix milliseconds.", |r| r.last_invocation_ms as f64),
 ];
 /// An unknown value is NaN, and is left out.
-const CONNECTOR_METRICS: [Metric; 7] = [
+const CONNECTOR_METRICS: [Metric; 8] = [
     ("meridian_connector_up", "Whether an instance that should run does.", |r| f64::from(r.running)),
+    ("meridian_connector_gap", "Whether a source has stopped because input is missing.", |r| f64::from(r.has_gap)),
     ("meridian_connector_lag_messages", "Messages or entries that wait.", |r| {
         r.lag_messages.map_or(f64::NAN, |n| n as f64)
     }),

@@ -118,6 +118,7 @@ fn connector_status(runtime: Runtime, report: &Report) -> Value {
         "numDeadLetters": report.dead_letters,
         "lagMessages": report.lag_messages,
         "lagBytes": report.lag_bytes,
+        "gap": report.has_gap,
         count: report.total.user_errors,
         latest: errors(&report.user_errors),
         "numSystemExceptions": report.total.system_errors,

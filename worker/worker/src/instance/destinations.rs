@@ -7,11 +7,12 @@ use base::{Domain, TopicName};
 use client::clock::now;
 use client::error::ClientError;
 use client::pulsar::{Client, Publisher, Receipt, Transaction};
-use connectors::framework::{Batch, Context};
+use connectors::framework::{Barrier, Batch, Context, TopicSchema};
 use functions::message::{Output, Schema};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+use wire::pulsar::ServerError::IncompatibleSchema;
 
 /// Beyond this number, all are closed after a commit.
 const PRODUCERS_MAX: usize = 4096;
@@ -55,7 +56,10 @@ impl<'a> Destinations<'a> {
         for Output { topic: name, .. } in &batch.messages {
             if !routes.contains_key(name) {
                 let route = match self.resolve(name.as_deref()) {
-                    Ok(topic) => Ok(self.open(&topic, batch.schema.as_ref()).await?),
+                    Ok(topic) => Ok(match batch.topic_schemas.get(name) {
+                        Some(own) => Box::pin(self.open_evolving(&topic, own)).await?,
+                        None => self.open(&topic, batch.schema.as_ref()).await?,
+                    }),
                     Err(reason) => Err(reason),
                 };
                 routes.insert(name.clone(), route);
@@ -79,6 +83,30 @@ impl<'a> Destinations<'a> {
         }
     }
 
+    async fn open_evolving(&mut self, topic: &TopicName, own: &TopicSchema) -> Result<usize, ClientError> {
+        let refusal = match self.open(topic, Some(&own.schema)).await {
+            Err(error) if error.is(IncompatibleSchema) => error,
+            result => return result,
+        };
+        let transition = match self.open(topic, Some(&own.transition)).await {
+            Err(error) if error.is(IncompatibleSchema) => {
+                return Err(format!(
+                    "{refusal}; allow schema updates, delete the topic's schema, or use another topic"
+                )
+                .into());
+            }
+            result => result?,
+        };
+        match self.open(topic, Some(&own.schema)).await {
+            // The strategy is transitive. Later batches must find this producer without another attempt.
+            Err(error) if error.is(IncompatibleSchema) => {
+                self.producers[transition].schema = Some(Arc::clone(&own.schema));
+                Ok(transition)
+            }
+            result => result,
+        }
+    }
+
     async fn open(&mut self, topic: &TopicName, schema: Option<&Arc<Schema>>) -> Result<usize, ClientError> {
         let indexes = self.by_topic.entry(topic.clone()).or_default();
         if let Some(index) = indexes.iter().find(|index| self.producers[**index].schema.as_ref() == schema) {
@@ -88,7 +116,10 @@ impl<'a> Destinations<'a> {
         let target = Box::pin(mirror::prepare_topic(&self.instance.worker, &self.instance.function, topic)).await?;
         let publisher =
             Box::pin(self.instance.worker.region.publisher(self.client, &target, schema.map(Arc::as_ref))).await;
-        let publisher = publisher.map_err(|error| format!("cannot publish to {topic}: {error}"))?;
+        let publisher = publisher.map_err(|error| match format!("cannot publish to {topic}: {error}") {
+            reason if error.is(IncompatibleSchema) => ClientError::Refused(IncompatibleSchema, reason),
+            reason => reason.into(),
+        })?;
         indexes.push(self.producers.len());
         self.producers.push(Producer { topic: topic.clone(), schema: schema.cloned(), publisher });
         Ok(self.producers.len() - 1)
@@ -104,7 +135,12 @@ impl<'a> Destinations<'a> {
     }
 
     /// Queues the messages, and returns those that the broker would refuse.
-    pub(super) fn queue(&mut self, messages: Vec<Output>, routes: &Routes) -> Vec<(Output, String)> {
+    pub(super) fn queue(
+        &mut self,
+        messages: Vec<Output>,
+        routes: &Routes,
+        barrier: Option<Barrier>,
+    ) -> Vec<(Output, String)> {
         self.queued.extend(routes.values().flatten());
         let mut refused = Vec::new();
         for mut message in messages {
@@ -114,6 +150,9 @@ impl<'a> Destinations<'a> {
             }
             let check = |index: usize| self.producers[index].publisher.check(&message).map(|()| index);
             match routes[&message.topic].clone().and_then(check) {
+                Ok(index) if barrier == Some(Barrier::EveryPartition) => {
+                    self.producers[index].publisher.queue_for_every_partition(&message);
+                }
                 Ok(index) => self.producers[index].publisher.queue(message),
                 Err(reason) => refused.push((message, reason)),
             }

@@ -160,11 +160,13 @@ impl<'q> GroupCommit<'_, 'q> {
 
     async fn add(&mut self, (number, batch, permit): Queued<'q>) -> Result<(), ClientError> {
         let routes = self.destinations.route(&batch).await?;
-        if self.destinations.would_reorder(&routes) {
+        // Batching by key sorts the messages of a commit.
+        let commits_alone = batch.barrier.is_some() && self.queue.instance.spec().batching.by_key;
+        if commits_alone || self.destinations.would_reorder(&routes) {
             Box::pin(self.commit()).await?;
         }
         let count = batch.messages.len();
-        let refused = self.destinations.queue(batch.messages, &routes);
+        let refused = self.destinations.queue(batch.messages, &routes, batch.barrier);
         self.group.messages += (count - refused.len()) as u64;
         for (message, cause) in batch.rejected.into_iter().chain(refused) {
             self.destinations.queue_dead_letter(message, &cause).await?;
@@ -177,10 +179,16 @@ impl<'q> GroupCommit<'_, 'q> {
         }
         self.group.positions.extend(batch.positions);
         self.group.permits.push(permit);
+        if commits_alone {
+            Box::pin(self.commit()).await?;
+        }
         Ok(())
     }
 
     async fn commit(&mut self) -> Result<(), ClientError> {
+        if self.group.permits.is_empty() {
+            return Ok(());
+        }
         let (group, partitions) = (std::mem::take(&mut self.group), self.destinations.queued_partitions());
         if !partitions.is_empty() || !group.positions.is_empty() {
             let mut changes: Vec<_> =

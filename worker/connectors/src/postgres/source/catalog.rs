@@ -1,12 +1,13 @@
-//! Finds the tables to capture, and keeps the source's publication equal to them.
+//! Finds the tables to capture, and the reasons why others cannot be captured.
 
+use super::columns::TREE;
 use super::session::Session;
 use crate::framework::Error;
-use crate::postgres::database::list;
 use crate::postgres::name::TableName;
 use crate::postgres::settings::Format;
 use postgres_protocol::escape::{escape_identifier, escape_literal};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 
 pub(super) const TABLES_MAX: usize = 1000;
 
@@ -39,6 +40,14 @@ struct Candidate {
     #[serde(flatten)]
     table: Table,
     has_identity: bool,
+    /// The replica identity of each partition has the table's key, or all columns if there is none.
+    has_uniform_identity: bool,
+    has_virtual_identity: bool,
+    has_generated: bool,
+    has_money: bool,
+    has_unlogged: bool,
+    /// The OIDs of the tables that inherit from it.
+    children: Vec<u32>,
     is_owned: bool,
     is_readable: bool,
     is_published: bool,
@@ -50,6 +59,13 @@ impl Candidate {
         Some(if !self.has_identity {
             "publishing a table without a replica identity would make its UPDATEs fail; add a primary key, or set \
              REPLICA IDENTITY FULL on it and its partitions"
+        } else if self.has_virtual_identity && settings.publication_name.is_none() {
+            "publishing a table with a virtual generated column and REPLICA IDENTITY FULL would make its UPDATEs fail; use \
+             a primary key with REPLICA IDENTITY DEFAULT, or a stored column"
+        } else if let Some(defect) = self.defect(session).filter(|_| settings.mirror) {
+            defect
+        } else if table.key.is_empty() && settings.mirror {
+            "it has no key, which a mirror needs; add a primary key that is not deferrable"
         } else if table.key.is_empty() && settings.format == Format::Rows {
             "the format rows needs a key; add a primary key, or use the format events"
         } else if settings.publication_name.is_some() && !self.is_published {
@@ -63,6 +79,39 @@ impl Candidate {
             return None;
         })
     }
+
+    /// Why its events may not add up to its rows.
+    fn defect(&self, session: &Session<'_>) -> Option<&'static str> {
+        Some(if !self.has_uniform_identity {
+            "the updates and deletes of a partition do not identify their rows; give every partition the table's replica identity"
+        } else if self.has_unlogged {
+            "PostgreSQL does not report the changes of its unlogged partitions; run ALTER TABLE ... SET LOGGED on them"
+        } else if self.has_money && session.money_scale != 2 {
+            "events show money with two decimals, but the database's lc_monetary has another number; use the type numeric"
+        } else {
+            return None;
+        })
+    }
+
+    fn warnings(&self, session: &Session<'_>, captured: &BTreeSet<u32>) -> Vec<&'static str> {
+        let mut warnings = Vec::from_iter(self.defect(session));
+        if self.children.iter().any(|child| !captured.contains(child)) {
+            warnings.push(
+                "the rows of tables that inherit from it are not captured; give each a primary key, and add it to the \
+                 setting tables or set topicPrefix",
+            );
+        }
+        if self.table.is_partitioned && self.table.key.is_empty() {
+            warnings.push(
+                "a new partition does not inherit REPLICA IDENTITY FULL, so its UPDATEs would fail; set that in the \
+                 transaction that creates it, or add a primary key",
+            );
+        }
+        if self.has_generated && session.settings.mirror && session.settings.publication_name.is_none() {
+            warnings.push("its generated columns are not mirrored; compute them in queries");
+        }
+        warnings
+    }
 }
 
 #[derive(Default)]
@@ -70,49 +119,69 @@ pub(super) struct Selection {
     pub(super) tables: Vec<Table>,
     /// Problems of tables that the settings name.
     pub(super) errors: Vec<String>,
-    /// Problems of tables that only a wildcard matches.
+    /// Problems of tables that only a wildcard matches, and of captured tables.
     pub(super) warnings: Vec<String>,
 }
 
 fn query(session: &Session<'_>) -> String {
     let names: Vec<_> = session.settings.tables.iter().map(TableName::condition).collect();
     let (names, publication) = (names.join(" OR "), escape_literal(&session.publication()));
-    // The stream lacks generated columns, so an index with one identifies no row.
+    let (has_descendants, is_own) =
+        (session.settings.topic_prefix.is_some(), session.settings.publication_name.is_none());
+    let column = "SELECT FROM pg_attribute WHERE attrelid = part.oid AND NOT attisdropped";
+    // Events lack generated columns, so an index with one identifies no row.
+    let key_of = |table: &str| {
+        format!(
+            "ARRAY(SELECT attname FROM pg_index JOIN pg_attribute ON attrelid = indrelid
+                AND attnum = ANY((indkey::int2[])[0:indnkeyatts - 1])
+              WHERE indrelid = {table}.oid AND indisvalid AND indimmediate
+                AND CASE {table}.relreplident WHEN 'i' THEN indisreplident WHEN 'n' THEN false ELSE indisprimary END
+                AND NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = indrelid AND attnum = ANY(indkey) AND attgenerated <> '')
+              ORDER BY array_position(indkey::int2[], attnum))"
+        )
+    };
+    let (key, part_key) = (key_of("c"), key_of("part"));
     format!(
-        "WITH keys AS NOT MATERIALIZED (
-           SELECT indrelid, (indkey::int2[])[0:indnkeyatts - 1] AS columns FROM pg_index JOIN pg_class t ON t.oid = indrelid
-           WHERE indisvalid AND indimmediate
-             AND CASE relreplident WHEN 'i' THEN indisreplident WHEN 'n' THEN false ELSE indisprimary END
-             AND NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = indrelid AND attnum = ANY(indkey) AND attgenerated <> ''))
-         SELECT json_build_object(
+        "WITH RECURSIVE selected(oid) AS (
+           SELECT c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE relkind IN ('r', 'p') AND ({names})
+           UNION SELECT inhrelid FROM selected JOIN pg_inherits ON inhparent = oid WHERE {has_descendants})
+         SELECT to_jsonb(parts) || jsonb_build_object(
            'oid', c.oid::int8, 'schema', n.nspname, 'name', c.relname, 'is_partitioned', c.relkind = 'p',
-           'key', ARRAY(SELECT attname FROM keys JOIN pg_attribute ON attrelid = indrelid AND attnum = ANY(columns)
-                        WHERE indrelid = c.oid ORDER BY array_position(columns, attnum)),
-           'membership', r.oid::int8,
-           'has_identity', NOT EXISTS (
-             SELECT FROM pg_class part WHERE part.oid = ANY(c.oid || ARRAY(SELECT relid::oid FROM pg_partition_tree(c.oid)))
-               AND part.relreplident <> 'f' AND NOT EXISTS (SELECT FROM keys WHERE indrelid = part.oid)),
+           'key', {key}, 'membership', r.oid::int8,
+           'children', ARRAY(SELECT inhrelid::int8 FROM pg_inherits WHERE inhparent = c.oid AND c.relkind = 'r'),
            'is_owned', pg_has_role(c.relowner, 'USAGE'),
            'is_readable', has_table_privilege(c.oid, 'SELECT'),
-           'is_published', (p.pubinsert AND p.pubupdate AND p.pubdelete AND p.pubtruncate
+           'is_published', (NOT {is_own} AND p.pubinsert AND p.pubupdate AND p.pubdelete AND p.pubtruncate
              AND coalesce(to_json(r) ->> 'prqual', to_json(r) ->> 'prattrs') IS NULL
              AND (n.nspname, c.relname) IN (SELECT schemaname, tablename FROM pg_publication_tables WHERE pubname = {publication})
            ) IS TRUE)
          FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+           CROSS JOIN LATERAL (SELECT
+               bool_and(part.relreplident = 'f' OR {part_key} <> '{{}}') AS has_identity,
+               bool_and(part.relreplident = 'f' OR part.relkind = 'p' OR part.oid = c.oid
+                 OR {key} <> '{{}}' AND {part_key} @> {key}) AS has_uniform_identity,
+               bool_or(part.relreplident = 'f' AND EXISTS ({column} AND attgenerated = 'v' OFFSET 0)) AS has_virtual_identity,
+               bool_or(EXISTS ({column} AND attgenerated <> '' OFFSET 0)) AS has_generated,
+               bool_or(EXISTS ({column} AND atttypid IN ('money'::regtype, 'money[]'::regtype) OFFSET 0)) AS has_money,
+               bool_or(part.relkind = 'r' AND part.relpersistence = 'u') AS has_unlogged
+             FROM pg_class part WHERE part.oid = ANY({TREE})) parts
            LEFT JOIN pg_publication p ON p.pubname = {publication}
            LEFT JOIN pg_publication_rel r ON r.prpubid = p.oid AND r.prrelid = c.oid
          WHERE c.relkind IN ('r', 'p') AND c.relpersistence = 'p' AND NOT c.relispartition
-           AND c.relname <> 'meridian_sink_positions' AND ({names})
-         ORDER BY c.oid LIMIT {TABLES_MAX} + 1"
+           AND c.relname <> 'meridian_sink_positions' AND c.oid = ANY(ARRAY(TABLE selected))
+         ORDER BY NOT ({names}), c.oid LIMIT {TABLES_MAX} + 1"
     )
 }
 
 pub(super) async fn select(session: &Session<'_>) -> Result<Selection, Error> {
-    let candidates: Vec<Candidate> = session.database.query(&query(session)).await?;
-    if candidates.len() > TABLES_MAX {
+    let mut candidates: Vec<Candidate> = session.database.query(&query(session)).await?;
+    let (mut selection, names) = (Selection::default(), &session.settings.tables);
+    // Descendants come last. Those beyond the limit cause a warning about their parent.
+    let is_selected = |table: &Table| names.iter().any(|name| name.matches(&table.schema, &table.name));
+    if candidates.get(TABLES_MAX).is_some_and(|extra| is_selected(&extra.table)) {
         return Err(Error(format!("more than {TABLES_MAX} tables match; divide them among several sources")));
     }
-    let (mut selection, names) = (Selection::default(), &session.settings.tables);
+    candidates.truncate(TABLES_MAX);
     for name in names {
         if !candidates.iter().any(|found| name.matches(&found.table.schema, &found.table.name)) {
             let problems = if name.is_wildcard() { &mut selection.warnings } else { &mut selection.errors };
@@ -121,41 +190,18 @@ pub(super) async fn select(session: &Session<'_>) -> Result<Selection, Error> {
             ));
         }
     }
+    let captured = candidates.iter().filter(|own| own.problem(session).is_none()).map(|own| own.table.oid).collect();
     for candidate in candidates {
+        let Table { schema, name, .. } = &candidate.table;
         let Some(problem) = candidate.problem(session) else {
+            let warnings = candidate.warnings(session, &captured);
+            selection.warnings.extend(warnings.iter().map(|warning| format!("table {schema}.{name}: {warning}")));
             selection.tables.push(candidate.table);
             continue;
         };
-        let Table { schema, name, .. } = &candidate.table;
         let is_named = names.iter().any(|own| !own.is_wildcard() && own.matches(schema, name));
         let problems = if is_named { &mut selection.errors } else { &mut selection.warnings };
         problems.push(format!("table {schema}.{name} is not captured: {problem}"));
     }
     Ok(selection)
-}
-
-/// Returns the tables whose changes the stream has from now on.
-pub(super) async fn publish(session: &Session<'_>) -> Result<Vec<Table>, Error> {
-    let (database, name) = (&session.database, session.own_name());
-    let publication =
-        format!("(SELECT oid FROM pg_publication WHERE pubname = {})", escape_literal(&session.publication()));
-    let exists: bool = database.value(&format!("EXISTS {publication}")).await?;
-    let tables = select(session).await?.tables;
-    if let Some(name) = &session.settings.publication_name {
-        return if exists { Ok(tables) } else { Err(Error(format!("publication {name} does not exist; create it"))) };
-    }
-    if !exists {
-        database.execute(&format!("CREATE PUBLICATION {name} WITH (publish_via_partition_root)")).await?;
-    }
-    let oids = list(tables.iter().map(|table| table.oid.to_string()));
-    let others = format!(
-        "SELECT to_json(prrelid::regclass) FROM pg_publication_rel WHERE prpubid = {publication} AND prrelid <> ALL('{{{oids}}}')"
-    );
-    for other in database.query::<String>(&others).await? {
-        database.execute(&format!("ALTER PUBLICATION {name} DROP TABLE ONLY {other}")).await?;
-    }
-    for table in tables.iter().filter(|table| table.membership.is_none()) {
-        database.execute(&format!("ALTER PUBLICATION {name} ADD TABLE {}", table.scope())).await?;
-    }
-    Ok(select(session).await?.tables.into_iter().filter(|table| table.membership.is_some()).collect())
 }

@@ -1,11 +1,15 @@
 //! Builds the messages for the rows of one table.
 
 use super::catalog::Table;
+use super::columns::Details;
 use super::json::{quote, write_value};
 use super::pgoutput::{Cell, Column, Transaction};
 use super::progress::{KeyPart, Progress};
+use super::schema;
+use crate::framework::{Barrier, TopicSchema};
 use crate::postgres::settings::{Format, SourceSettings};
 use crate::postgres::types::{ColumnType, Scalar, UNAVAILABLE};
+use functions::changes::TRUNCATED;
 use functions::message::Output;
 
 /// The part of an event that is the same for a whole transaction or snapshot.
@@ -31,18 +35,30 @@ pub(super) struct Encoder {
     /// The columns' names, as JSON.
     labels: Vec<String>,
     source: String,
-    topic: Option<String>,
+    pub(super) topic: Option<String>,
+    pub(super) schema: Option<TopicSchema>,
     format: Format,
 }
 
 impl Encoder {
-    pub(super) fn new(table: &Table, columns: Vec<Column>, settings: &SourceSettings) -> Self {
+    pub(super) fn new(table: &Table, columns: Vec<Column>, details: &[Details], settings: &SourceSettings) -> Self {
         let find = |name: &String| columns.iter().position(|column| column.name == *name);
         let key = table.key.iter().take(32).map(find).collect::<Option<Vec<_>>>();
+        let identity: Vec<_> = (0..columns.len()).filter(|index| columns[*index].is_key).collect();
+        // The table may have had another key when the change was made.
+        let is_current = |key: &Vec<usize>| {
+            identity.is_empty() || (key.len() == identity.len() && key.iter().all(|index| identity.contains(index)))
+        };
+        let key = key.filter(is_current).unwrap_or(identity);
+        let registered = settings.has_schema().then(|| {
+            let described = columns.iter().zip(details).map(|(column, details)| schema::describe(column, details));
+            let names = key.iter().map(|index| columns[*index].name.clone());
+            schema::build(table, names.collect(), described.collect(), settings.format)
+        });
         let (database, schema, name) = (quote(&settings.database), quote(&table.schema), quote(&table.name));
         Self {
-            // The key's columns had other names when the change was made.
-            key: key.unwrap_or_else(|| (0..columns.len()).filter(|index| columns[*index].is_key).collect()),
+            schema: registered,
+            key,
             labels: columns.iter().map(|column| quote(&column.name) + ":").collect(),
             source: format!(r#","source":{{"db":{database},"schema":{schema},"table":{name},"#),
             topic: settings
@@ -73,28 +89,42 @@ impl Encoder {
         after: Option<&[Cell<'_>]>,
         stamp: &Stamp,
     ) -> Output {
-        let object = |row, columns: &mut dyn Iterator<Item = usize>| {
-            let mut json = String::with_capacity(32);
-            self.write_row(&mut json, row, columns);
-            json
-        };
-        let key =
-            after.or(before).filter(|_| !self.key.is_empty()).map(|row| object(row, &mut self.key.iter().copied()));
+        let key = after.or(before).filter(|_| !self.key.is_empty()).map(|row| self.key_json(row));
         let value = match self.format {
             Format::Events => Some(self.event(op, before, after, stamp)),
-            Format::Rows => after.map(|row| object(row, &mut (0..row.len()))),
+            Format::Rows => after.map(|row| self.object(row, 0..row.len())),
         };
         let event_time_ms = stamp.transaction.time_ms;
         Output { topic: self.topic.clone(), key, value: value.map(Into::into), event_time_ms, ..Output::default() }
     }
 
-    pub(super) fn truncate(&self, stamp: &Stamp, progress: &mut Progress) {
-        if self.format == Format::Events {
-            return progress.push(self.message("t", None, None, stamp));
+    pub(super) fn key_json(&self, row: &[Cell<'_>]) -> String {
+        self.object(row, self.key.iter().copied())
+    }
+
+    fn object(&self, row: &[Cell<'_>], columns: impl Iterator<Item = usize>) -> String {
+        let mut json = String::with_capacity(32);
+        self.write_row(&mut json, row, columns);
+        json
+    }
+
+    /// The batch must have no rows.
+    pub(super) fn truncate(&self, stamp: &Stamp, property: Option<(&str, &str)>, progress: &mut Progress) {
+        let mut message = self.message("t", None, None, stamp);
+        if self.format == Format::Rows {
+            message.set_property(TRUNCATED, serde_json::json!([[self.table.schema, self.table.name]]).to_string());
         }
+        if let Some((name, value)) = property {
+            message.set_property(name, value.to_owned());
+        }
+        progress.push(message);
+        if self.format == Format::Events {
+            return progress.set_barrier(Barrier::OnePartition);
+        }
+        progress.set_barrier(Barrier::EveryPartition);
         let cause = format!(
             "table {} was truncated or is read again, and the format rows has no tombstones for its earlier rows; \
-             remove them downstream, or use the format events",
+             remove them in consumers that ignore the property {TRUNCATED}, or use the format events",
             self.table.quoted()
         );
         progress.reject(Output { value: Some(self.event("t", None, None, stamp).into()), ..Output::default() }, cause);

@@ -3,7 +3,7 @@
 use crate::framework::Error;
 use crate::postgres::server::malformed;
 use crate::postgres::types::ColumnType;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 /// 2000-01-01, in Unix milliseconds.
 const EPOCH_MS: u64 = 946_684_800_000;
@@ -21,6 +21,8 @@ pub(super) enum Cell<'a> {
 pub(super) struct Column {
     pub(super) name: String,
     pub(super) kind: ColumnType,
+    pub(super) type_oid: u32,
+    pub(super) modifier: i32,
     /// Part of the replica identity's index.
     #[serde(default)]
     pub(super) is_key: bool,
@@ -33,7 +35,7 @@ pub(super) struct Change<'a> {
     pub(super) new: Option<Vec<Cell<'a>>>,
 }
 
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq, Serialize, Deserialize)]
 pub(super) struct Transaction {
     pub(super) commit_lsn: u64,
     pub(super) time_ms: u64,
@@ -44,7 +46,7 @@ pub(super) enum Message<'a> {
     KeepAlive { sent_lsn: u64 },
     Begin(Transaction),
     Commit { end_lsn: u64 },
-    Relation { oid: u32, columns: Vec<Column> },
+    Relation { oid: u32, has_full_identity: bool, columns: Vec<Column> },
     Change { lsn: u64, change: Change<'a> },
     Truncate { lsn: u64, oids: Vec<u32> },
     Other,
@@ -71,10 +73,15 @@ pub(super) fn parse(body: &[u8]) -> Result<Message<'_>, Error> {
         b'R' => {
             let (oid, _schema, _table, [identity]) = (fields.u32()?, fields.name()?, fields.name()?, fields.array()?);
             let columns = (0..fields.column_count()?).map(|_| {
-                let ([flags], name, kind, _modifier) = (fields.array()?, fields.name()?, fields.u32()?, fields.u32()?);
-                Ok(Column { name: name.to_owned(), kind: kind.into(), is_key: flags & 1 == 1 && identity != b'f' })
+                let ([flags], name, type_oid) = (fields.array()?, fields.name()?.to_owned(), fields.u32()?);
+                let (modifier, is_key) = (fields.u32()?.cast_signed(), flags & 1 == 1 && identity != b'f');
+                Ok(Column { name, kind: type_oid.into(), type_oid, modifier, is_key })
             });
-            Message::Relation { oid, columns: columns.collect::<Result<_, Error>>()? }
+            Message::Relation {
+                oid,
+                has_full_identity: identity == b'f',
+                columns: columns.collect::<Result<_, Error>>()?,
+            }
         }
         b'I' | b'U' | b'D' => {
             let mut change = Change { oid: fields.u32()?, old: None, new: None };

@@ -1,12 +1,16 @@
 //! The source's positions, and the batch that commits with them.
 
 use super::catalog::{TABLES_MAX, Table};
-use crate::framework::{Batch, Error, Positions};
+use super::history::History;
+use super::layout::{Deviation, Layout, Repair, Tracked};
+use super::publication::Published;
+use crate::framework::{Barrier, Batch, Error, Positions, TopicSchema, TopicSchemas};
 use crate::postgres::settings::SourceSettings;
 use functions::message::Output;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 const BATCH_BYTES: usize = 1 << 20;
 
@@ -33,6 +37,14 @@ impl Position {
     }
 }
 
+#[derive(Serialize, Deserialize)]
+struct StoredPosition {
+    #[serde(flatten)]
+    position: Position,
+    #[serde(default)]
+    history: History,
+}
+
 /// Compares as the snapshot's query sorts.
 #[derive(Clone, Debug, PartialEq, PartialOrd, Serialize, Deserialize)]
 #[serde(untagged)]
@@ -42,9 +54,10 @@ pub(super) enum KeyPart {
 }
 
 /// The rows of a table that are published.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Coverage {
+    #[default]
     Empty,
     /// The published rows are outdated, so the next snapshot starts with a truncation.
     Stale,
@@ -52,16 +65,58 @@ pub(super) enum Coverage {
     Complete,
 }
 
-#[derive(Clone, Serialize, Deserialize)]
+/// The covered rows that are published again.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Refresh {
+    OneRow,
+    All,
+    After(Vec<KeyPart>),
+}
+
+#[derive(Clone, Default, Serialize, Deserialize)]
 pub(super) struct Entry {
     pub(super) table: Table,
     pub(super) coverage: Coverage,
+    /// Only with complete coverage.
+    refresh: Option<Refresh>,
+    pub(super) tracked: Option<Tracked>,
+    /// Its last snapshot was taken with the setting `mirror`.
+    #[serde(default)]
+    is_mirrored: bool,
+}
+
+impl Entry {
+    /// Returns the cause of a repair that the settings rule out.
+    fn adopt(&mut self, layout: &Layout, settings: &SourceSettings) -> Option<String> {
+        if !std::mem::replace(&mut self.is_mirrored, settings.mirror) && settings.mirror {
+            self.coverage = Coverage::Stale;
+        }
+        let tracked = self.tracked.get_or_insert_with(|| Tracked::new(layout.clone()));
+        let (repair, cause) = tracked.adopt(layout, &self.table.key)?;
+        match (repair, &self.coverage) {
+            (Repair::Sample, Coverage::Complete) if settings.mirror => _ = self.refresh.get_or_insert(Refresh::OneRow),
+            (Repair::Sample, _) | (_, Coverage::Empty | Coverage::Stale) => {}
+            _ if !settings.snapshot || !settings.resnapshot => return Some(cause),
+            (Repair::Refresh, Coverage::Complete) => self.refresh = Some(Refresh::All),
+            _ => self.coverage = Coverage::Stale,
+        }
+        None
+    }
+
+    fn has_layout(&self, layout: &Layout) -> bool {
+        self.tracked.as_ref().is_some_and(|tracked| tracked.layout == *layout && tracked.deviations.is_empty())
+    }
 }
 
 #[derive(Default)]
 pub(super) struct Progress {
     pub(super) origin: Option<Origin>,
     pub(super) position: Position,
+    pub(super) history: History,
+    /// Rows have shown a new deviation, so the catalog must be read again.
+    pub(super) has_deviation: bool,
+    schemas: Arc<TopicSchemas>,
     /// Added to each message.
     pub(super) property: Option<(String, String)>,
     entries: BTreeMap<String, Entry>,
@@ -86,7 +141,11 @@ impl Progress {
         let mut progress = Self::default();
         for (key, json) in positions {
             if key == "stream" {
-                (progress.origin, progress.position) = decode(json)?;
+                let (origin, StoredPosition { position, mut history }) = decode(json)?;
+                if history.stored_lsn != position.commit_lsn {
+                    history.track_from(position.commit_lsn);
+                }
+                (progress.origin, progress.position, progress.history) = (origin, position, history);
             } else if key != "region" && key != "failovers" {
                 progress.entries.insert(key.clone(), decode(json)?);
             }
@@ -96,8 +155,12 @@ impl Progress {
         if known != failovers || positions.get("region").is_none_or(|last| last != region) {
             progress.batch.positions.push(("region".to_owned(), Some(region.to_owned())));
             // After a failover, the topics can have more of a snapshot than the positions say.
-            for (key, entry) in progress.entries.iter_mut().filter(|(_, entry)| entry.coverage != Coverage::Complete) {
-                entry.coverage = Coverage::Stale;
+            for (key, entry) in &mut progress.entries {
+                match (&entry.coverage, &entry.refresh) {
+                    (Coverage::Complete, Some(Refresh::After(_))) => entry.refresh = Some(Refresh::All),
+                    (Coverage::Complete, _) => continue,
+                    _ => entry.coverage = Coverage::Stale,
+                }
                 progress.changed.insert(key.clone());
             }
         }
@@ -107,6 +170,7 @@ impl Progress {
     /// Continues on a new slot.
     pub(super) fn restart(&mut self, origin: Origin, lsn: u64) {
         (self.origin, self.position) = (Some(origin), Position::before(lsn));
+        self.history.track_from(lsn);
         self.invalidate(|_, _| true);
     }
 
@@ -119,19 +183,76 @@ impl Progress {
         }
     }
 
-    /// Whether a covered table's name or OID now belongs to a table that differs from it.
-    pub(super) fn has_replaced(&self, tables: &[Table]) -> bool {
+    /// Whether a covered table was altered, or its name or OID now belongs to a table that differs from it.
+    pub(super) fn has_altered(&self, published: &Published) -> bool {
         let covered = self.covered();
-        tables.iter().any(|table| {
+        published.tables.iter().any(|table| {
             let namesake = self.entries.get(&key_of(table)).map(|entry| entry.table.oid);
-            namesake.iter().chain([&table.oid]).filter_map(|oid| covered.get(oid)).any(|entry| entry.table != *table)
+            let mut entries = namesake.iter().chain([&table.oid]).filter_map(|oid| covered.get(oid));
+            entries.any(|entry| entry.table != *table || !entry.has_layout(&published.layouts[&table.oid]))
         })
     }
 
-    /// Adopts the current tables, and returns those that need a snapshot.
-    pub(super) fn reconcile<'a>(&mut self, tables: &'a [Table], settings: &SourceSettings) -> Vec<&'a Table> {
+    pub(super) fn layout(&self, table: &Table) -> Option<&Layout> {
+        Some(&self.entries.get(&key_of(table))?.tracked.as_ref()?.layout)
+    }
+
+    /// Stores how the rows that are being published differ from the table's layout.
+    pub(super) fn record(&mut self, table: &Table, deviations: impl IntoIterator<Item = Deviation>) {
+        let key = key_of(table);
+        let Some(tracked) = self.entries.get_mut(&key).and_then(|entry| entry.tracked.as_mut()) else { return };
+        for deviation in deviations {
+            let is_known =
+                matches!(&deviation, Deviation::Partition(oid) if tracked.layout.partitions.contains_key(oid));
+            if !is_known && tracked.deviations.insert(deviation) {
+                self.has_deviation = true;
+                self.changed.insert(key.clone());
+            }
+        }
+    }
+
+    /// Adopts the layouts of the reconciled tables, and returns warnings. The stream must have passed the DDL that led to them.
+    pub(super) fn adopt(&mut self, published: &Published, settings: &SourceSettings) -> Vec<String> {
+        let mut warnings = Vec::new();
+        self.has_deviation = false;
+        for table in &published.tables {
+            let (key, layout) = (key_of(table), &published.layouts[&table.oid]);
+            let Some(entry) = self.entries.get_mut(&key) else { continue };
+            if entry.has_layout(layout) && entry.is_mirrored == settings.mirror {
+                continue;
+            }
+            self.changed.insert(key);
+            warnings.extend(entry.adopt(layout, settings).map(|cause| {
+                let Table { schema, name, .. } = table;
+                format!("copies of table {schema}.{name} may differ from it: {cause}; raise snapshotVersion, with snapshot on")
+            }));
+        }
+        warnings
+    }
+
+    pub(super) fn needs_snapshot(&self, table: &Table) -> bool {
+        self.coverage(table) != Coverage::Complete || self.refresh(table).is_some()
+    }
+
+    pub(super) fn refresh(&self, table: &Table) -> Option<Refresh> {
+        self.entries.get(&key_of(table)).filter(|entry| entry.coverage == Coverage::Complete)?.refresh.clone()
+    }
+
+    pub(super) fn set_refresh(&mut self, table: &Table, refresh: Option<Refresh>) {
+        if let Some(entry) = self.entries.get_mut(&key_of(table)).filter(|entry| entry.refresh != refresh) {
+            entry.refresh = refresh;
+            self.changed.insert(key_of(table));
+        }
+    }
+
+    /// Adopts the current tables.
+    pub(super) fn reconcile(&mut self, tables: &[Table], settings: &SourceSettings) {
         let current: BTreeMap<_, _> = tables.iter().map(|table| (key_of(table), table)).collect();
         let oids: BTreeSet<_> = tables.iter().map(|table| table.oid).collect();
+        let interrupted = self.entries.iter().filter(|(key, entry)| current.get(*key) != Some(&&entry.table));
+        for table in interrupted.map(|(_, entry)| entry.table.clone()).collect::<Vec<_>>() {
+            self.record(&table, [Deviation::Interruption]);
+        }
         self.invalidate(|key, known| match current.get(key) {
             Some(table) => *table != known,
             // A dropped table stays covered, because the stream may still have changes of it.
@@ -153,8 +274,10 @@ impl Progress {
         }
         for table in tables {
             self.cover(table, if settings.snapshot { self.coverage(table) } else { Coverage::Complete });
+            if !settings.snapshot || !settings.resnapshot {
+                self.set_refresh(table, None);
+            }
         }
-        tables.iter().filter(|table| self.coverage(table) != Coverage::Complete).collect()
     }
 
     pub(super) fn coverage(&self, table: &Table) -> Coverage {
@@ -164,7 +287,8 @@ impl Progress {
     pub(super) fn cover(&mut self, table: &Table, coverage: Coverage) {
         let key = key_of(table);
         if self.entries.get(&key).is_none_or(|entry| entry.table != *table || entry.coverage != coverage) {
-            self.entries.insert(key.clone(), Entry { table: table.clone(), coverage });
+            let entry = self.entries.entry(key.clone()).or_default();
+            (entry.table, entry.coverage) = (table.clone(), coverage);
             self.changed.insert(key);
         }
     }
@@ -182,6 +306,20 @@ impl Progress {
         self.batch.messages.push(message);
     }
 
+    /// Whether the topic's messages have had another schema.
+    pub(super) fn replaces_schema(&self, topic: &Option<String>, schema: &TopicSchema) -> bool {
+        self.schemas.get(topic).is_some_and(|known| known != schema)
+    }
+
+    pub(super) fn set_schema(&mut self, topic: Option<String>, schema: TopicSchema) {
+        Arc::make_mut(&mut self.schemas).insert(topic, schema);
+    }
+
+    /// The batch must have only truncations.
+    pub(super) fn set_barrier(&mut self, barrier: Barrier) {
+        self.batch.barrier = Some(barrier);
+    }
+
     pub(super) fn reject(&mut self, message: Output, cause: String) {
         self.bytes += message.bytes();
         self.batch.rejected.push((message, cause));
@@ -192,13 +330,16 @@ impl Progress {
     }
 
     pub(super) fn is_full(&self) -> bool {
-        self.bytes >= BATCH_BYTES
+        self.bytes >= BATCH_BYTES || self.batch.barrier.is_some()
     }
 
     pub(super) fn take_batch(&mut self) -> Batch {
         let mut batch = std::mem::take(&mut self.batch);
         self.bytes = 0;
-        batch.positions.push(("stream".to_owned(), Some(serde_json::json!([self.origin, self.position]).to_string())));
+        batch.topic_schemas = Arc::clone(&self.schemas);
+        self.history.stored_lsn = self.position.commit_lsn;
+        let stored = StoredPosition { position: self.position, history: self.history.clone() };
+        batch.positions.push(("stream".to_owned(), Some(serde_json::json!([self.origin, stored]).to_string())));
         for key in std::mem::take(&mut self.changed) {
             let entry = self.entries.get(&key).map(|entry| serde_json::json!(entry).to_string());
             batch.positions.push((key, entry));

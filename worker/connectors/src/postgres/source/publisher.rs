@@ -1,5 +1,6 @@
 //! Writes batches, and tracks the LSN up to which they are durable.
 
+use super::events::Encoder;
 use super::progress::Progress;
 use crate::framework::{Error, SourceWriter};
 use client::task::lock;
@@ -29,6 +30,16 @@ impl<'a> Publisher<'a> {
         let mut batches = self.batches();
         batches.truncate(PENDING_MAX);
         batches.push_back((number, progress.position.commit_lsn));
+        Ok(())
+    }
+
+    /// Precedes an encoder's messages. A batch has one schema for each topic.
+    pub(super) async fn use_schema(&self, encoder: &Encoder, progress: &mut Progress) -> Result<(), Error> {
+        let Some(schema) = &encoder.schema else { return Ok(()) };
+        if progress.has_messages() && progress.replaces_schema(&encoder.topic, schema) {
+            self.flush(progress).await?;
+        }
+        progress.set_schema(encoder.topic.clone(), schema.clone());
         Ok(())
     }
 

@@ -1,6 +1,7 @@
 //! A replication connection, which `tokio-postgres` does not offer.
 
 use super::pgoutput::Fields;
+use super::session::SOURCE_SESSION;
 use crate::framework::{Context, Error};
 use crate::postgres::server::{Reader, SESSION, Server, Writer, disconnected, malformed, refused, with_login_timeout};
 use bytes::{Buf, BufMut, BytesMut};
@@ -39,8 +40,9 @@ impl Replication {
             ];
             connection.sender.send(|out| frontend::startup_message(parameters, out)).await?;
             connection.authenticate(server).await?;
-            connection.response().await?;
+            connection.response().await.map_err(explain_permission)?;
             connection.command(SESSION).await?;
+            connection.command(SOURCE_SESSION).await?;
             Ok(connection)
         }))
         .await
@@ -87,6 +89,13 @@ impl Replication {
             }
         }
     }
+}
+
+fn explain_permission(error: Error) -> Error {
+    if !error.0.contains("(SQLSTATE 42501)") {
+        return error;
+    }
+    Error(format!("{error}: ALTER ROLE ... REPLICATION, or on Amazon RDS and Aurora, GRANT rds_replication"))
 }
 
 impl Receiver {

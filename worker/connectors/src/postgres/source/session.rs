@@ -2,14 +2,25 @@
 
 use crate::framework::{Context, Error};
 use crate::postgres::database::Database;
-use crate::postgres::server::Server;
+use crate::postgres::server::{Server, malformed};
 use crate::postgres::settings::SourceSettings;
+use std::sync::OnceLock;
+
+/// For the source's connections. A policy that would hide rows causes an error, and a new slot may wait for any transaction.
+pub(super) const SOURCE_SESSION: &str =
+    "SET row_security = off; SET lock_timeout = 0; SET default_transaction_isolation = 'read committed'";
 
 pub(super) struct Session<'a> {
     pub(super) server: &'a Server,
     pub(super) settings: &'a SourceSettings,
     pub(super) context: &'a dyn Context,
     pub(super) database: Database,
+    /// PostgreSQL's major version.
+    pub(super) version: u32,
+    /// The decimals of `money` in the database's locale.
+    pub(super) money_scale: u32,
+    /// Set with the error that ends the run, if the stream cannot continue.
+    pub(super) found_gap: OnceLock<String>,
 }
 
 impl<'a> Session<'a> {
@@ -19,9 +30,20 @@ impl<'a> Session<'a> {
         context: &'a dyn Context,
     ) -> Result<Self, Error> {
         let database = Database::connect(server, context).await?;
-        // A policy that would hide rows then causes an error.
-        database.execute("SET row_security = off").await?;
-        Ok(Self { server, settings, context, database })
+        database.execute(SOURCE_SESSION).await?;
+        let query = "SET LOCAL lc_monetary TO DEFAULT;
+            SELECT json_build_array(current_setting('server_version_num')::int / 10000, scale(1::money::numeric))";
+        let (version, money_scale) = database.query(query).await?.pop().ok_or_else(malformed)?;
+        Ok(Self { server, settings, context, database, version, money_scale, found_gap: OnceLock::new() })
+    }
+
+    /// PostgreSQL 18 refuses an update if the replica identity has a generated column that is not published.
+    pub(super) fn publishes_generated_columns(&self) -> bool {
+        self.version >= 18 && self.settings.publication_name.is_none()
+    }
+
+    pub(super) fn has_failover_slots(&self) -> bool {
+        self.version >= 17
     }
 
     /// The name of the source's own publication, and the prefix of its slots. It needs no quotes.
@@ -41,11 +63,15 @@ impl<'a> Session<'a> {
         self.database.value("pg_current_wal_lsn() - '0/0'").await
     }
 
-    /// Adds the remedy to a problem after which the stream cannot continue.
+    /// Records a problem after which the stream cannot continue, even if its cause disappears.
     pub(super) fn gap(&self, problem: &str) -> Error {
+        Error::new(self.found_gap.get_or_init(|| self.with_remedy(problem)))
+    }
+
+    pub(super) fn with_remedy(&self, problem: &str) -> String {
         let next = self.settings.snapshot_version + 1;
-        Error(format!(
+        format!(
             "{problem}, so changes may be missing; set snapshotVersion to {next} to start again with a new snapshot"
-        ))
+        )
     }
 }

@@ -2,18 +2,21 @@
 
 use super::catalog::Table;
 use super::events::{Encoder, Stamp};
+use super::layout::Deviation;
 use super::pgoutput::{Cell, Column, Transaction};
-use super::progress::{Coverage, KeyPart, Progress};
+use super::progress::{Coverage, KeyPart, Progress, Refresh};
 use super::publisher::Publisher;
 use super::replication::Replication;
 use super::session::Session;
-use super::slot;
+use super::{columns, slot};
 use crate::framework::{Error, Lag};
 use crate::postgres::database::list;
 use crate::postgres::server::malformed;
 use crate::postgres::types::{ColumnType, Scalar};
+use functions::changes::SNAPSHOT;
 use futures_util::TryStreamExt;
 use postgres_protocol::escape::{escape_identifier, escape_literal};
+use std::future::ready;
 use std::pin::pin;
 use tokio_postgres::SimpleQueryMessage;
 use tokio_postgres::types::PgLsn;
@@ -57,35 +60,70 @@ impl<'a> Snapshot<'a> {
         let Session { database, context, settings, .. } = &self.session;
         context.set_activity(&format!("snapshot of {}.{}", table.schema, table.name));
         let mut rows_left = self.lock(table).await?;
-        let columns = format!(
-            "SELECT json_build_object('name', attname, 'kind', atttypid::int8) FROM pg_attribute
-             WHERE attrelid = {} AND attnum > 0 AND NOT attisdropped AND attgenerated = '' ORDER BY attnum",
-            table.oid
-        );
-        let encoder = Encoder::new(table, database.query(&columns).await?, settings);
-        let coverage = progress.coverage(table);
-        let last = if let Coverage::UpTo(last) = &coverage { bound(&encoder, last) } else { None };
-        if last.is_none() && coverage != Coverage::Empty {
-            encoder.truncate(&self.stamp, progress);
-        }
+        let encoder = self.describe(table, progress).await?;
+        publisher.use_schema(&encoder, progress).await?;
+        progress.history.base_lsn = self.lsn;
+        let (coverage, refresh) = (progress.coverage(table), progress.refresh(table));
+        let last = match (&coverage, &refresh) {
+            (Coverage::UpTo(last), _) | (_, Some(Refresh::After(last))) => bound(&encoder, last),
+            _ => None,
+        };
+        let is_from_start = last.is_none();
+        let query =
+            if refresh == Some(Refresh::OneRow) { select(&encoder) + " LIMIT 1" } else { query(&encoder, last) };
         let explain = |error| database.explain(&error);
-        let mut messages = pin!(database.client.simple_query_raw(&query(&encoder, last)).await.map_err(explain)?);
-        while let Some(message) = messages.try_next().await.map_err(explain)? {
-            let SimpleQueryMessage::Row(row) = message else { continue };
+        let messages = database.client.simple_query_raw(&query).await.map_err(explain)?;
+        let mut rows = pin!(messages.try_filter_map(|message| {
+            ready(Ok(if let SimpleQueryMessage::Row(row) = message { Some(row) } else { None }))
+        }));
+        let mut next = rows.try_next().await.map_err(explain)?;
+        // Only a truncation can show a mirror the columns of an empty table.
+        let truncates = if refresh.is_some() { settings.mirror && next.is_none() } else { coverage != Coverage::Empty };
+        if is_from_start && truncates {
+            encoder.truncate(&self.stamp, Some((SNAPSHOT, if next.is_some() { "first" } else { "last" })), progress);
+            if next.is_some() {
+                progress.cover(table, Coverage::Stale);
+                publisher.flush(progress).await?;
+            }
+        }
+        while let Some(row) = next {
+            next = rows.try_next().await.map_err(explain)?;
             let cells = (0..encoder.columns.len()).map(|index| Ok(row.try_get(index)?.map_or(Cell::Null, Cell::Text)));
             let cells = cells.collect::<Result<Vec<_>, _>>().map_err(explain)?;
-            progress.push(encoder.message("r", None, Some(&cells), &self.stamp));
+            let mut message = encoder.message("r", None, Some(&cells), &self.stamp);
+            if next.is_none() {
+                message.set_property(SNAPSHOT, "last".to_owned());
+            }
+            progress.push(message);
             rows_left = rows_left.saturating_sub(1);
-            if progress.is_full() {
-                let key = encoder.sort_key(&cells);
-                progress.cover(table, if key.is_empty() { Coverage::Stale } else { Coverage::UpTo(key) });
+            if progress.is_full() && next.is_some() {
+                match encoder.sort_key(&cells) {
+                    key if key.is_empty() => progress.cover(table, Coverage::Stale),
+                    key if refresh.is_some() => progress.set_refresh(table, Some(Refresh::After(key))),
+                    key => progress.cover(table, Coverage::UpTo(key)),
+                }
                 context.set_lag(Lag::Messages(rows_left));
                 publisher.flush(progress).await?;
             }
         }
         progress.cover(table, Coverage::Complete);
+        progress.set_refresh(table, None);
         publisher.flush(progress).await?;
         database.execute("ROLLBACK TO unlocked").await
+    }
+
+    /// The table is locked, but may have been altered since its layout was read.
+    async fn describe(&self, table: &Table, progress: &mut Progress) -> Result<Encoder, Error> {
+        let columns = columns::current(&self.session, table.oid).await?;
+        let details = columns::details(&self.session, table.oid, &columns).await?;
+        let mut deviations = progress.layout(table).map(|layout| layout.deviations(&columns)).unwrap_or_default();
+        if table.is_partitioned {
+            let query =
+                format!("SELECT to_json(relid::oid::int8) FROM pg_partition_tree({}) WHERE level > 0", table.oid);
+            deviations.extend(self.session.database.query(&query).await?.into_iter().map(Deviation::Partition));
+        }
+        progress.record(table, deviations);
+        Ok(Encoder::new(table, columns, &details, self.session.settings))
     }
 
     /// Returns an estimate of the rows. A table that was rewritten after the snapshot started would appear empty.
@@ -125,8 +163,12 @@ fn bound(encoder: &Encoder, last: &[KeyPart]) -> Option<String> {
     parts.collect::<Option<Vec<_>>>().filter(|parts| parts.len() == last.len()).map(list)
 }
 
-fn query(encoder: &Encoder, last: Option<String>) -> String {
+fn select(encoder: &Encoder) -> String {
     let columns = list(encoder.columns.iter().map(|column| escape_identifier(&column.name)));
+    format!("SELECT {columns} FROM {}", encoder.table.scope())
+}
+
+fn query(encoder: &Encoder, last: Option<String>) -> String {
     let key = list(encoder.key.iter().map(|index| {
         let column = &encoder.columns[*index];
         let name = escape_identifier(&column.name);
@@ -134,5 +176,5 @@ fn query(encoder: &Encoder, last: Option<String>) -> String {
     }));
     let filter = last.map(|last| format!("WHERE ({key}) > ({last})")).unwrap_or_default();
     let order = if key.is_empty() { "" } else { "ORDER BY" };
-    format!("SELECT {columns} FROM {} {filter} {order} {key}", encoder.table.scope())
+    format!("{} {filter} {order} {key}", select(encoder))
 }

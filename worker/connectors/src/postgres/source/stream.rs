@@ -1,36 +1,41 @@
 //! Reads the slot. Confirmations and monitoring run beside the reader, which a full queue can block for any time.
 
 use super::capture::Capture;
-use super::catalog::{self, Table};
+use super::history::{RESTORED, Replay};
+use super::pgoutput::Message;
 use super::progress::Progress;
+use super::publication::Poller;
 use super::publisher::Publisher;
 use super::replication::{Receiver, Replication, Sender};
 use super::session::Session;
 use super::toast::ToastReader;
-use super::{pgoutput, slot};
+use super::{columns, pgoutput, slot};
 use crate::framework::{Error, Lag};
 use crate::postgres::server::disconnected;
 use postgres_protocol::escape::escape_identifier;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout};
 
 const LINGER: Duration = Duration::from_millis(10);
 const CONFIRM_INTERVAL: Duration = Duration::from_millis(500);
-/// For positions without messages, the lag, and the list of tables.
+/// For positions without messages, and the lag.
 const IDLE_INTERVAL: Duration = Duration::from_secs(2);
+/// Decoding never passes a change that was made while the publication did not exist, or whose text has no form in UTF-8.
+const PERMANENT_ERRORS: [&str; 3] = ["(SQLSTATE 42704)", "(SQLSTATE 22021)", "(SQLSTATE 22P05)"];
 
 #[derive(Clone, Copy)]
 pub(super) enum Until<'a> {
     Lsn(u64),
-    TablesChange(&'a [Table]),
+    TablesChange(&'a Poller<'a>),
 }
 
 struct Stream<'a> {
     session: &'a Session<'a>,
     publisher: &'a Publisher<'a>,
-    /// The reader stops when it has reached this.
-    stop_lsn: AtomicU64,
+    until: Until<'a>,
+    /// The replay has ended.
+    is_verified: AtomicBool,
 }
 
 pub(super) async fn run(
@@ -39,8 +44,9 @@ pub(super) async fn run(
     progress: &mut Progress,
     until: Until<'_>,
 ) -> Result<(), Error> {
-    let lsn = progress.position.commit_lsn;
-    slot::acquire(session, lsn).await?;
+    let confirmed_lsn = slot::acquire(session, progress.position.commit_lsn).await?;
+    let replay = Replay::new(&progress.history, confirmed_lsn, progress.position.commit_lsn);
+    let lsn = replay.start_lsn;
     let mut connection = Replication::connect(session.server, session.context).await?;
     let start = format!(
         "START_REPLICATION SLOT {} LOGICAL {:X}/{:X} (proto_version '1', publication_names '{}')",
@@ -55,35 +61,45 @@ pub(super) async fn run(
         Until::TablesChange(_) => ("streaming changes", u64::MAX),
     };
     session.context.set_activity(&format!("{activity} from slot {}", session.slot()));
-    let stream = Stream { session, publisher, stop_lsn: end_lsn.into() };
+    let stream = Stream { session, publisher, until, is_verified: replay.is_verified.into() };
     let capture = Capture::new(session.settings, progress, end_lsn);
-    let result = tokio::select! {
+    tokio::select! {
         biased;
         result = stream.confirm(connection.sender) => result,
-        result = stream.monitor(until) => result,
-        result = stream.read(connection.receiver, capture, progress) => result,
-    };
-    // The publication did not exist when a change was made.
-    result.map_err(|error| if error.0.contains("(SQLSTATE 42704)") { session.gap(&error.0) } else { error })
+        result = stream.report_lag() => result,
+        result = Box::pin(stream.read(connection.receiver, replay, capture, progress)) => result,
+    }
 }
 
 impl Stream<'_> {
     async fn read(
         &self,
         mut receiver: Receiver,
+        mut replay: Replay,
         mut capture: Capture<'_>,
         progress: &mut Progress,
     ) -> Result<(), Error> {
-        let mut toast = ToastReader::new(&self.session.database);
+        let mut toast = ToastReader::new(self.session);
         let (mut flushed, mut flushed_at, mut last_read) = (progress.position, Instant::now(), 0);
-        while progress.position.commit_lsn < self.stop_lsn.load(Relaxed) {
-            let message = receiver.buffered()?;
+        while !replay.is_verified || !self.has_ended(progress) {
+            let message = receiver.buffered().map_err(|error| self.classify(error))?;
             match &message {
-                Some((b'd', body)) => {
-                    if let Some(row) = capture.apply(pgoutput::parse(body)?, progress)? {
-                        progress.push(toast.complete(row).await?);
+                Some((b'd', body)) => match self.verify(pgoutput::parse(body)?, &mut replay)? {
+                    Message::Relation { oid, has_full_identity, columns } if capture.covers(oid) => {
+                        toast.forget(oid);
+                        let details = columns::details(self.session, oid, &columns).await?;
+                        let encoder = capture.describe(oid, has_full_identity, columns, details);
+                        self.publisher.use_schema(encoder, progress).await?;
                     }
-                }
+                    message => {
+                        if matches!(message, Message::Truncate { .. }) && progress.has_messages() {
+                            self.publisher.flush(progress).await?;
+                        }
+                        if let Some(row) = capture.apply(message, progress)? {
+                            toast.complete(row, progress).await?;
+                        }
+                    }
+                },
                 Some((b'c' | b'C', _)) => return Err(disconnected("the server is shutting down")),
                 _ => {}
             }
@@ -105,31 +121,39 @@ impl Stream<'_> {
         self.publisher.flush(progress).await
     }
 
-    /// Also serves as the keep-alive.
+    fn has_ended(&self, progress: &Progress) -> bool {
+        match self.until {
+            Until::Lsn(lsn) => progress.position.commit_lsn >= lsn,
+            Until::TablesChange(poller) => progress.has_deviation || poller.has_changed(),
+        }
+    }
+
+    fn verify<'m>(&self, message: Message<'m>, replay: &mut Replay) -> Result<Message<'m>, Error> {
+        if !replay.is_verified {
+            if !replay.check(&message) {
+                return Err(self.session.gap(RESTORED));
+            }
+            self.is_verified.store(replay.is_verified, Relaxed);
+        }
+        Ok(message)
+    }
+
+    fn classify(&self, error: Error) -> Error {
+        if PERMANENT_ERRORS.iter().any(|code| error.0.contains(code)) { self.session.gap(&error.0) } else { error }
+    }
+
+    /// Also serves as the keep-alive. A confirmation during the replay would discard the evidence of a restore.
     async fn confirm(&self, mut sender: Sender) -> Result<(), Error> {
         loop {
-            sender.confirm(self.publisher.durable_lsn()).await?;
+            sender.confirm(if self.is_verified.load(Relaxed) { self.publisher.durable_lsn() } else { 0 }).await?;
             sleep(CONFIRM_INTERVAL).await;
         }
     }
 
-    async fn monitor(&self, until: Until<'_>) -> Result<(), Error> {
-        let (context, mut reported) = (self.session.context, Vec::new());
+    async fn report_lag(&self) -> Result<(), Error> {
         loop {
             let lsn = self.session.current_lsn().await?;
-            context.set_lag(Lag::Bytes(lsn.saturating_sub(self.publisher.written_lsn())));
-            if let Until::TablesChange(tables) = until {
-                let selection = catalog::select(self.session).await?;
-                let problems = [selection.warnings, selection.errors].concat();
-                problems
-                    .iter()
-                    .filter(|problem| !reported.contains(*problem))
-                    .for_each(|problem| context.warn(problem));
-                reported = problems;
-                if selection.tables != tables {
-                    self.stop_lsn.store(0, Relaxed);
-                }
-            }
+            self.session.context.set_lag(Lag::Bytes(lsn.saturating_sub(self.publisher.written_lsn())));
             sleep(IDLE_INTERVAL).await;
         }
     }

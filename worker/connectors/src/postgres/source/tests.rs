@@ -2,8 +2,9 @@
 
 use super::capture::Capture;
 use super::catalog::Table;
+use super::history::{History, Replay};
 use super::pgoutput::{self, Cell, Change, Column, Message, Transaction};
-use super::progress::{Coverage, KeyPart, Position, Progress};
+use super::progress::{Coverage, KeyPart, Position, Progress, Refresh};
 use super::publisher::Publisher;
 use crate::framework::{Batch, Error, SourceWriter};
 use crate::postgres::settings::SourceSettings;
@@ -12,8 +13,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use tokio::sync::watch;
 
 fn settings() -> SourceSettings {
-    let settings =
-        json!({"tables": ["t"], "format": "events", "snapshot": true, "snapshotVersion": 1, "database": "d"});
+    let settings = json!({"tables": ["t"], "format": "events", "snapshot": true, "snapshotVersion": 1, "database": "d",
+        "resnapshot": true, "registerSchema": false, "mirror": false});
     serde_json::from_value(settings).unwrap()
 }
 
@@ -31,9 +32,10 @@ fn covering(coverage: Coverage) -> Progress {
 fn capture(progress: &mut Progress, changes: &[(u64, Option<&str>, &str)]) -> Vec<String> {
     let settings = settings();
     let mut capture = Capture::new(&settings, progress, u64::MAX);
+    let id = Column { name: "id".into(), kind: 23.into(), type_oid: 23, modifier: -1, is_key: true };
+    capture.describe(1, false, vec![id], Vec::new());
     let mut apply = |message| assert!(capture.apply(message, progress).unwrap().is_none());
     apply(Message::Begin(Transaction { commit_lsn: 100, time_ms: 1, xid: 1 }));
-    apply(Message::Relation { oid: 1, columns: vec![Column { name: "id".into(), kind: 23.into(), is_key: true }] });
     for &(lsn, old, new) in changes {
         let row = |key| vec![Cell::Text(key)];
         apply(Message::Change { lsn, change: Change { oid: 1, old: old.map(row), new: Some(row(new)) } });
@@ -100,7 +102,8 @@ fn a_replaced_or_republished_table_is_stale_but_a_dropped_one_is_drained() {
         let mut progress = covering(Coverage::Complete);
         progress.reconcile(&[], &settings());
         assert_eq!(progress.coverage(&table()), Coverage::Complete);
-        assert_eq!(progress.reconcile(&[changed], &settings()).len(), 1);
+        progress.reconcile(&[changed], &settings());
+        assert!(progress.needs_snapshot(&table()));
         assert_eq!(progress.coverage(&table()), Coverage::Stale);
     }
 }
@@ -110,6 +113,66 @@ fn a_truncated_message_is_an_error() {
     let message = [b"w", &[0; 24][..], b"R\0\0\0\x01s\0t\0d\0\x01\x01id\0\0\0\0\x17\0\0\0\0"].concat();
     assert!(pgoutput::parse(&message).is_ok());
     assert!((0..message.len()).all(|length| pgoutput::parse(&message[..length]).is_err()));
+}
+
+#[test]
+fn changes_beyond_an_interrupted_refresh_are_published() {
+    let mut progress = resumed(covering(Coverage::Complete), 0);
+    let refresh = Some(Refresh::After(vec![KeyPart::Integer(20)]));
+    progress.set_refresh(&table(), refresh.clone());
+    let mut progress = resumed(progress, 0);
+    assert_eq!(progress.refresh(&table()), refresh);
+    assert_eq!(capture(&mut progress, &[(1, Some("30"), "31")]), ["d30", "c31"]);
+}
+
+fn transaction(commit_lsn: u64, time_ms: u64) -> Transaction {
+    Transaction { commit_lsn, time_ms, xid: 7 }
+}
+
+fn history() -> History {
+    History { timeline: Some(2), last: Some(transaction(100, 1)), base_lsn: 10, ..History::default() }
+}
+
+/// Streams transactions, which are an LSN and a time, to a source at `position`.
+fn is_same_log(confirmed_lsn: u64, position: u64, transactions: &[(u64, u64)]) -> bool {
+    let mut replay = Replay::new(&history(), confirmed_lsn, position);
+    let changes = transactions.iter().flat_map(|&(lsn, time_ms)| {
+        let truncate = Message::Truncate { lsn, oids: Vec::new() };
+        [Message::Begin(transaction(lsn, time_ms)), truncate, Message::Commit { end_lsn: lsn + 8 }]
+    });
+    let [first, last] = [confirmed_lsn, 900].map(|sent_lsn| [Message::KeepAlive { sent_lsn }]);
+    let mut messages = first.into_iter().chain(changes).chain(last);
+    messages.all(|message| replay.is_verified || replay.check(&message)) && replay.is_verified
+}
+
+#[test]
+fn a_replay_accepts_only_the_log_that_was_read() {
+    assert!(is_same_log(50, 200, &[(100, 1), (200, 2)]));
+    assert!(is_same_log(100, 100, &[(100, 1), (150, 2)]), "an interrupted transaction");
+    assert!(is_same_log(120, 200, &[]), "the last transaction is confirmed");
+    assert!(!is_same_log(50, 200, &[]), "it is lost");
+    assert!(!is_same_log(100, 100, &[(100, 2)]), "another has its LSN and ID");
+    assert!(!is_same_log(50, 200, &[(100, 1), (150, 2)]), "one would be skipped");
+    assert!(!is_same_log(120, 200, &[(150, 2)]));
+}
+
+#[test]
+fn a_new_timeline_must_have_the_last_transaction_and_snapshot() {
+    let file = "1\t0/8\tno recovery target\n\n2\t0/70\tno recovery target\n\n3\t0/F0\tat restore point\n";
+    assert_eq!(history().fork_lsn(file), Some(0x70));
+    assert_eq!(History { last: Some(transaction(0x70, 1)), ..history() }.fork_lsn(file), None);
+    assert_eq!(History { base_lsn: 0x78, ..history() }.fork_lsn(file), None);
+    assert_eq!(History { timeline: Some(4), ..history() }.fork_lsn(file), None, "a sibling");
+}
+
+#[test]
+fn positions_without_a_history_or_layout_continue() {
+    let stream = json!([{"version": 1, "system": 2, "database": 3}, {"commit_lsn": 90, "change_lsn": 0, "ordinal": 0}]);
+    let rows = [("stream", stream), (r#"table/"public"."t""#, json!({"table": table(), "coverage": "complete"}))];
+    let progress =
+        Progress::load(&rows.map(|(key, json)| (key.to_owned(), json.to_string())).into(), "east", 0).unwrap();
+    assert!(!progress.needs_snapshot(&table()));
+    assert!(Replay::new(&progress.history, 50, 90).is_verified);
 }
 
 struct Writer(AtomicU64, watch::Sender<u64>);

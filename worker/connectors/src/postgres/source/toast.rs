@@ -1,63 +1,118 @@
 //! Reads large values that the stream omits from the table. They may be newer than the change; a later change then follows.
 
 use super::capture::Row;
-use super::pgoutput::Cell;
+use super::columns;
+use super::layout::Deviation;
+use super::pgoutput::{Cell, Column};
+use super::progress::Progress;
+use super::session::Session;
 use crate::framework::Error;
-use crate::postgres::database::{Database, list};
-use functions::message::Output;
+use crate::postgres::database::list;
+use crate::postgres::server::malformed;
 use futures_util::TryStreamExt;
 use postgres_protocol::escape::{escape_identifier, escape_literal};
+use std::collections::BTreeMap;
 use std::pin::pin;
 use std::time::Duration;
-use tokio_postgres::error::SqlState;
 use tokio_postgres::{SimpleQueryMessage, SimpleQueryRow};
 
+/// A table as it is now. A dropped one has no columns.
+struct Current {
+    name: String,
+    columns: Vec<Column>,
+}
+
+/// The indexes of the cells that were queried, and their values if the row exists.
+type Found = (Vec<usize>, Option<SimpleQueryRow>);
+
+impl Current {
+    /// The unchanged cells whose columns still exist with the same type, and a query for them.
+    fn query(&self, row: &Row<'_, '_>) -> Option<(Vec<usize>, String)> {
+        let Row { encoder, cells, .. } = row;
+        let exists = |index: &usize| {
+            let Column { name, type_oid, .. } = &encoder.columns[*index];
+            self.columns.iter().any(|own| own.name == *name && own.type_oid == *type_oid)
+        };
+        let wanted: Vec<_> = (0..cells.len()).filter(|index| cells[*index] == Cell::Unchanged).filter(exists).collect();
+        if wanted.is_empty() || !encoder.key.iter().all(exists) {
+            return None;
+        }
+        let name = |index: &usize| escape_identifier(&encoder.columns[*index].name);
+        let key = encoder.key.iter().map(|index| match cells[*index] {
+            // COALESCE gives the literal the column's type, which `=` does not do for a composite.
+            Cell::Text(text) => format!("{0} = coalesce({1}, {0})", name(index), escape_literal(text)),
+            _ => "false".to_owned(),
+        });
+        // If a type has changed meanwhile, the table is read again.
+        let types = wanted.iter().map(|at| format!("pg_typeof({})::oid = {}", name(at), encoder.columns[*at].type_oid));
+        let (names, filter) = (list(wanted.iter().map(name)), key.chain(types).collect::<Vec<_>>().join(" AND "));
+        let only = if encoder.table.is_partitioned { "" } else { "ONLY" };
+        Some((wanted, format!("SELECT {names} FROM {only} {} WHERE {filter}", self.name)))
+    }
+}
+
 pub(super) struct ToastReader<'a> {
-    database: &'a Database,
+    session: &'a Session<'a>,
+    tables: BTreeMap<u32, Current>,
     visible_xid: u32,
 }
 
 impl<'a> ToastReader<'a> {
-    pub(super) fn new(database: &'a Database) -> Self {
-        Self { database, visible_xid: 0 }
+    pub(super) fn new(session: &'a Session<'a>) -> Self {
+        Self { session, tables: BTreeMap::new(), visible_xid: 0 }
     }
 
-    /// The placeholder remains if the row or column no longer exists.
-    pub(super) async fn complete(&mut self, row: Row<'_, '_>) -> Result<Output, Error> {
-        let Row { encoder, stamp, op, cells } = row;
-        self.await_visible(stamp.transaction.xid).await?;
-        let missing: Vec<_> = (0..cells.len()).filter(|index| cells[*index] == Cell::Unchanged).collect();
-        let names =
-            |indexes: &[usize]| list(indexes.iter().map(|index| escape_identifier(&encoder.columns[*index].name)));
-        let key = list(encoder.key.iter().map(|index| match cells[*index] {
-            Cell::Text(text) => escape_literal(text),
-            _ => "NULL".to_owned(),
-        }));
-        let query = format!(
-            "SELECT {} FROM {} WHERE ({}) = ({key})",
-            names(&missing),
-            encoder.table.scope(),
-            names(&encoder.key)
-        );
-        let found = match self.first_row(&query).await {
-            Err(error) if matches!(error.code(), Some(&SqlState::UNDEFINED_TABLE | &SqlState::UNDEFINED_COLUMN)) => {
-                None
-            }
-            found => found.map_err(|error| self.database.explain(&error))?,
+    /// The table may have been altered.
+    pub(super) fn forget(&mut self, oid: u32) {
+        self.tables.remove(&oid);
+    }
+
+    /// Publishes the row. A placeholder remains if the row or its column no longer exists.
+    pub(super) async fn complete(&mut self, row: Row<'_, '_>, progress: &mut Progress) -> Result<(), Error> {
+        self.await_visible(row.stamp.transaction.xid).await?;
+        let (encoder, was_cached) = (row.encoder, self.tables.contains_key(&row.encoder.table.oid));
+        let (queried, found) = match self.fetch(&row).await {
+            Err(_) if was_cached => self.fetch(&row).await?,
+            result => result?,
         };
-        let mut cells = cells;
-        for (column, index) in missing.into_iter().enumerate() {
-            if let Some(Ok(value)) = found.as_ref().map(|row| row.try_get(column)) {
-                cells[index] = value.map_or(Cell::Null, Cell::Text);
+        let mut row = row;
+        for (index, cell) in row.cells.iter_mut().enumerate().filter(|(_, cell)| **cell == Cell::Unchanged) {
+            match (queried.binary_search(&index), &found) {
+                (Ok(at), Some(found)) => {
+                    *cell = found.try_get(at).map_err(|_| malformed())?.map_or(Cell::Null, Cell::Text)
+                }
+                (Ok(_), None) => {}
+                (Err(_), _) => {
+                    progress.record(&encoder.table, [Deviation::Column(encoder.columns[index].name.clone(), None)])
+                }
             }
         }
-        Ok(encoder.message(op, None, Some(&cells), stamp))
+        progress.push(row.into_message());
+        Ok(())
+    }
+
+    /// An error removes the table from the cache.
+    async fn fetch(&mut self, row: &Row<'_, '_>) -> Result<Found, Error> {
+        let (oid, database) = (row.encoder.table.oid, &self.session.database);
+        let table = match self.tables.remove(&oid) {
+            Some(table) => table,
+            None => Current {
+                name: database.value(&format!("{oid}::oid::regclass")).await?,
+                columns: columns::current(self.session, oid).await?,
+            },
+        };
+        let found = match table.query(row) {
+            Some((wanted, query)) => (wanted, self.first_row(&query).await.map_err(|error| database.explain(&error))?),
+            None => Found::default(),
+        };
+        self.tables.insert(oid, table);
+        Ok(found)
     }
 
     /// A commit is in the log before queries see it. The transaction holds its own lock until they do.
     async fn await_visible(&mut self, xid: u32) -> Result<(), Error> {
         let is_running = format!("EXISTS (SELECT FROM pg_locks WHERE transactionid = '{xid}')");
-        while self.visible_xid != xid && self.database.value::<bool>(&is_running).await? {
+        while self.visible_xid != xid && self.session.database.value::<bool>(&is_running).await? {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
         self.visible_xid = xid;
@@ -65,7 +120,7 @@ impl<'a> ToastReader<'a> {
     }
 
     async fn first_row(&self, query: &str) -> Result<Option<SimpleQueryRow>, tokio_postgres::Error> {
-        let mut messages = pin!(self.database.client.simple_query_raw(query).await?);
+        let mut messages = pin!(self.session.database.client.simple_query_raw(query).await?);
         while let Some(message) = messages.try_next().await? {
             if let SimpleQueryMessage::Row(row) = message {
                 return Ok(Some(row));
