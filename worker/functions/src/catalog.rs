@@ -63,6 +63,9 @@ pub struct FunctionRecord {
     /// What a connector achieves with its settings.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub guarantee: Option<String>,
+    /// False if a version created it whose pipelines had no order.
+    #[serde(default)]
+    pub is_ordered_by_default: bool,
     pub stopped: BTreeSet<u32>,
     /// Requested restarts, by instance.
     pub restarts: BTreeMap<u32, u64>,

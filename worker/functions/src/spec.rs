@@ -19,6 +19,7 @@ pub use json::{differences, merge, normalize, redact, restore_secrets};
 
 pub use entry::message::Batching;
 
+use crate::catalog::FunctionRecord;
 use crate::guest::Limits;
 use crate::window::{Clock, WindowSpec};
 use base::{SubscriptionName, TopicName};
@@ -28,6 +29,8 @@ use std::collections::BTreeMap;
 
 const PARALLELISM_MAX: u64 = 256;
 const WINDOW_MAX: u64 = 1 << 40;
+const UNORDERED_INSTANCES: &str =
+    "the instances of this step share its messages in no order; set retainOrdering to true, or to false to accept that";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Runtime {
@@ -118,9 +121,13 @@ pub struct Spec {
     pub output_schema: Option<&'static str>,
     pub batching: Batching,
     pub forwards_properties: bool,
+    /// The output has the schema of its input.
+    pub forwards_schema: bool,
     pub log_topic: Option<TopicName>,
     pub guarantee: Guarantee,
     pub order: Order,
+    /// The default of a pipeline's step: a failed message holds back only those that depend on it, and delays are honoured.
+    pub has_pipeline_order: bool,
     /// The retries of a failed message, and its topic afterwards. `None` retries without end.
     pub dead_letters: Option<(u64, TopicName)>,
     pub window: Option<WindowSpec>,
@@ -160,9 +167,11 @@ impl Spec {
             output_schema: inputs::schema_type(&mut fields, "outputSchemaType")?,
             batching: batching(&mut fields)?,
             forwards_properties: fields.flag("forwardSourceMessageProperty")?.unwrap_or(true),
+            forwards_schema: fields.flag("forwardSourceSchema")?.unwrap_or(false),
             log_topic: fields.topic("logTopic")?,
             guarantee,
             order: order(&mut fields, guarantee)?,
+            has_pipeline_order: false,
             dead_letters: dead_letters(&mut fields)?,
             window: fields.nested("windowConfig", window)?.flatten(),
             parallelism: fields.number("parallelism", 1..=PARALLELISM_MAX)?.unwrap_or(1) as u32,
@@ -181,10 +190,36 @@ impl Spec {
         if spec.window.is_some() {
             spec.order = Order::Partition;
         }
+        let names_order = ["retainOrdering", "retainKeyOrdering"].iter().any(|name| config.get(name).is_some());
+        if spec.pipeline.is_some() && spec.order == Order::None && !names_order {
+            spec.order_by_default();
+        }
         // The next function of a pipeline may order by key too.
         spec.batching.by_key |= spec.order == Order::Key;
         spec.check()?;
         Ok(spec)
+    }
+
+    fn order_by_default(&mut self) {
+        if self.runtime == Runtime::Java {
+            self.warnings.push(
+                "Pulsar's Java runtime retries a message after later ones; to keep the order, set processingGuarantees to \
+                 EFFECTIVELY_ONCE, or else set retainOrdering to false"
+                    .to_owned(),
+            );
+        } else if self.guarantee != Guarantee::AtMostOnce {
+            (self.order, self.has_pipeline_order) = (Order::Partition, true);
+        } else if self.parallelism > 1 {
+            self.warnings.push(UNORDERED_INSTANCES.to_owned());
+        }
+    }
+
+    /// A step that was created before pipelines were ordered keeps its Shared subscription, and so all its instances stay busy.
+    pub fn adapt_to(&mut self, record: &FunctionRecord) {
+        if self.has_pipeline_order && !record.is_ordered_by_default {
+            self.order = Order::None;
+            self.warnings.extend((self.parallelism > 1).then(|| UNORDERED_INSTANCES.to_owned()));
+        }
     }
 
     fn check(&mut self) -> Result<(), String> {
@@ -193,6 +228,13 @@ impl Spec {
             return Err(format!(
                 "the function would feed itself: it consumes {topic} and publishes to it; use another topic"
             ));
+        }
+        if self.forwards_schema
+            && (self.runtime == Runtime::Java || self.window.is_some() || self.output_schema.is_some())
+        {
+            return Err(
+                "forwardSourceSchema does not work with Java, windows or outputSchemaType; remove it".to_owned()
+            );
         }
         if self.window.is_some() && matches!(self.guarantee, Guarantee::Manual | Guarantee::AtMostOnce) {
             return Err("a function with windows needs the guarantee ATLEAST_ONCE or EFFECTIVELY_ONCE".to_owned());
@@ -220,6 +262,12 @@ impl Spec {
     /// Whether the worker commits outputs, state and acknowledgements in one transaction.
     pub fn is_transactional(&self) -> bool {
         self.runtime != Runtime::Java && (self.guarantee == Guarantee::EffectivelyOnce || self.window.is_some())
+    }
+
+    /// Whether it processes the changes of a database table in their order, across keys.
+    pub fn orders_changes(&self) -> bool {
+        self.order == Order::Partition
+            || (self.parallelism == 1 && (self.order == Order::Key || self.has_pipeline_order))
     }
 
     pub fn consumes(&self, topic: &TopicName) -> bool {

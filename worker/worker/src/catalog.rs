@@ -159,11 +159,9 @@ impl Catalog {
 
     fn parse(&self, name: &str, row: &[u8]) -> Result<Function, String> {
         let record: FunctionRecord = serde_json::from_slice(row).map_err(|error| error.to_string())?;
-        Ok(Function {
-            name: FunctionName::new(self.namespace.clone(), name)?,
-            spec: Spec::parse(&record.config)?,
-            record,
-        })
+        let mut spec = Spec::parse(&record.config)?;
+        spec.adapt_to(&record);
+        Ok(Function { name: FunctionName::new(self.namespace.clone(), name)?, spec, record })
     }
 
     pub(crate) fn function(&self, name: &FunctionName) -> Option<Arc<Function>> {

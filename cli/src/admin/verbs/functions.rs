@@ -42,6 +42,7 @@ const SETTINGS: &[Field] = &[
     key("--producer-config", "producerConfig", Json, "Producer settings"),
     key("--batch-builder", "batchBuilder", Choice("DEFAULT KEY_BASED"), "How outputs are batched"),
     key("--forward-source-message-property", "forwardSourceMessageProperty", Bool, "Copy properties to the output"),
+    key("--forward-source-schema", "forwardSourceSchema", Bool, "Give each output the schema of its input"),
     key("--log-topic --logTopic", "logTopic", Text, "The topic for log lines"),
     key("--processing-guarantees --processingGuarantees", "processingGuarantees", Choice(GUARANTEES), "The guarantee"),
     key("--retain-ordering --retainOrdering", "retainOrdering", ON, "Process each partition in order"),

@@ -76,6 +76,11 @@ impl Ticket {
         self.entry.redeliveries
     }
 
+    /// Unix milliseconds; 0 if the message is not delayed. Only a shared subscription waits for this time.
+    pub fn deliver_at_ms(&self) -> u64 {
+        self.entry.deliver_at_ms
+    }
+
     pub fn schema_version(&self) -> Option<&[u8]> {
         self.entry.schema_version.as_deref()
     }
@@ -123,6 +128,7 @@ pub(super) struct Entry {
     pub messages: u32,
     pub producer_name: String,
     pub redeliveries: u32,
+    pub deliver_at_ms: u64,
     pub earlier_chunks: Vec<Position>,
     pub schema_version: Option<Bytes>,
     /// Of the first message.
@@ -265,6 +271,7 @@ impl Decoder {
             return Err(Unreadable::Encrypted);
         }
         entry.messages = metadata.num_messages_in_batch().unsigned_abs();
+        entry.deliver_at_ms = u64::try_from(metadata.deliver_at_time()).unwrap_or(0);
         entry.schema_version = metadata.schema_version.take().filter(|version| !version.is_empty());
         let origin = template.origin.clone().or_else(|| metadata.replicated_from.take().map(Arc::from));
         entry.producer_name = std::mem::take(&mut metadata.producer_name);

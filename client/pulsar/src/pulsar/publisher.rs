@@ -17,6 +17,11 @@ const CHUNKS_MAX: usize = 1000;
 const PROPERTIES_MAX: usize = 1022;
 const PROPERTY_BYTES_MAX: usize = 62 << 10;
 
+/// Such a message keeps its place among all others: it may be a table's truncation, or the update of a row's key.
+fn may_affect_other_keys(message: &Outgoing) -> bool {
+    batch_key(message).is_none() || message.properties.iter().any(|(name, _)| name.starts_with("__debezium."))
+}
+
 /// Collects messages by partition until [`Self::flush`].
 pub struct Publisher {
     producers: Vec<Producer>,
@@ -122,7 +127,9 @@ impl Publisher {
         self.round_robin = (self.round_robin + usize::from(!self.queued.is_empty())) % self.producers.len();
         for (index, mut messages) in std::mem::take(&mut self.queued) {
             if batching.by_key {
-                messages.sort_by(|a, b| batch_key(a).cmp(&batch_key(b)));
+                for run in messages.split_mut(may_affect_other_keys) {
+                    run.sort_by(|a, b| batch_key(a).cmp(&batch_key(b)));
+                }
             }
             receipts.extend(self.producers[index].send(&messages, batching, crate::clock::wall_ms(), transaction));
         }

@@ -32,6 +32,29 @@ fn the_stored_form_is_stable_and_has_one_spelling() {
 }
 
 #[test]
+fn a_step_of_a_pipeline_is_ordered_unless_it_opts_out() {
+    let order =
+        |extra| Spec::parse(&config(&extra).unwrap()).map(|spec| (spec.order, spec.has_pipeline_order)).unwrap();
+    assert_eq!(order(json!({})), (Order::None, false));
+    assert_eq!(order(json!({"pipeline": "p"})), (Order::Partition, true));
+    assert_eq!(order(json!({"pipeline": "p", "retainOrdering": false})), (Order::None, false));
+    assert_eq!(order(json!({"pipeline": "p", "retainKeyOrdering": true})), (Order::Key, false));
+    assert_eq!(order(json!({"pipeline": "p", "processingGuarantees": "EFFECTIVELY_ONCE"})), (Order::Partition, false));
+    let java = Spec::parse(&config(&json!({"pipeline": "p", "wasm": null, "jar": "f.jar"})).unwrap()).unwrap();
+    assert!(java.warnings[0].contains("to keep the order"));
+}
+
+#[test]
+fn a_step_of_an_earlier_version_keeps_its_shared_subscription() {
+    let stored = config(&json!({"pipeline": "p", "parallelism": 2})).unwrap();
+    let record = json!({"id": "1", "version": 1, "createdMs": 1, "region": "r", "scope": "tenant", "config": stored,
+        "code": {"sha256": "", "bytes": 0}, "stopped": [], "restarts": {}});
+    let mut spec = Spec::parse(&stored).unwrap();
+    spec.adapt_to(&serde_json::from_value(record).unwrap());
+    assert_eq!((spec.order, spec.has_pipeline_order, spec.warnings.len()), (Order::None, true, 1));
+}
+
+#[test]
 fn i1_a_setting_that_cannot_take_effect_is_named() {
     let refused = [
         (json!({"paralelism": 2}), "paralelism is unknown"),

@@ -13,7 +13,7 @@ use bytes::Bytes;
 use client::clock::wall_ms;
 use functions::catalog::{Code, FUNCTIONS, Function, FunctionRecord};
 use functions::name::FunctionName;
-use functions::spec::{self, Runtime, Spec};
+use functions::spec::{self, Order, Runtime, Spec};
 use serde_json::{Map, Value, json};
 use std::sync::Arc;
 
@@ -24,6 +24,12 @@ pub(super) async fn deploy(worker: &Worker, request: &Request, name: &FunctionNa
     let (config, spec) = settings(worker, request, &form, name, old)?;
     let mut warnings = spec.warnings.clone();
     warnings.extend(old.into_iter().flat_map(|old| abandoned_subscriptions(&old.spec, &spec)));
+    if spec.has_pipeline_order && spec.order == Order::Partition && spec.parallelism > 1 {
+        warnings.push(format!(
+            "step {} keeps the order, so its input needs {} partitions to use all instances; or set retainOrdering to false",
+            name.local, spec.parallelism
+        ));
+    }
     let slots = worker.slots.of(name.namespace.tenant());
     let (content, _slot) = match (form.bytes("data"), form.text("url")) {
         (None, Some(url)) => {
@@ -90,7 +96,8 @@ fn settings(
     }
     let validate = || {
         let config = spec::normalize(name, given)?;
-        let spec = Spec::parse(&config)?;
+        let mut spec = Spec::parse(&config)?;
+        old.into_iter().for_each(|old| spec.adapt_to(&old.record));
         old.map_or(Ok(()), |old| spec.check_update(&old.spec))?;
         worker.settings.check_grants(name.namespace.tenant().as_str(), &spec.limits)?;
         if !worker.region.workers().iter().any(|worker| worker.runs(spec.runtime)) {
@@ -194,6 +201,7 @@ pub(super) fn new_record(
                 config,
                 code,
                 guarantee: None,
+                is_ordered_by_default: true,
                 stopped,
                 restarts,
             }

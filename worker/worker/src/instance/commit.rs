@@ -4,6 +4,7 @@
 //! - I1  an input is acknowledged only after its outputs and state changes are durable.
 //! - I2  outside a transaction, the state changes only after the outputs are durable. A function that uses the state to skip
 //!   repeated inputs therefore loses no output.
+//! - I3  acknowledgements are sent in the order of their batches. Otherwise a restart could repeat an old input without the newer ones.
 
 use super::Instance;
 use super::outbox::Outbox;
@@ -13,7 +14,9 @@ use client::error::ClientError;
 use client::pulsar::{Client, Consumer, Coordinator, Receipt, Ticket};
 use functions::placement::stable_hash;
 use functions::state::Change;
+use futures_util::FutureExt;
 use std::time::Duration;
+use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 
 const IN_FLIGHT_MAX: usize = 64;
@@ -60,6 +63,8 @@ pub(super) struct Committer<'a> {
     /// Commits without state or transaction, which overlap with further work. Each returns its size.
     in_flight: JoinSet<Result<usize, ClientError>>,
     pub in_flight_bytes: usize,
+    /// Completes when the last of them has sent its acknowledgements, or has failed.
+    last_sent: Option<oneshot::Receiver<Result<(), ClientError>>>,
 }
 
 impl<'a> Committer<'a> {
@@ -79,6 +84,7 @@ impl<'a> Committer<'a> {
             pace,
             in_flight: JoinSet::new(),
             in_flight_bytes: 0,
+            last_sent: None,
         })
     }
 
@@ -106,11 +112,23 @@ impl<'a> Committer<'a> {
                 writer.write(changes, follower).await?;
             }
         }
-        let acknowledge = consumer.ack(acks, None);
+        // Without a budget, the first poll sends all requests.
+        let mut acknowledge = Box::pin(tokio::task::coop::unconstrained(consumer.ack(acks, None)));
+        let (sent, on_sent) = oneshot::channel();
+        let previous = self.last_sent.replace(on_sent);
         self.in_flight_bytes += bytes;
         self.in_flight.spawn(async move {
-            Receipt::all(receipts).await?; // I1
-            acknowledge.await.map(|()| bytes)
+            let mut ready = Receipt::all(receipts).await.map(drop); // I1
+            if let Some(previous) = previous {
+                ready = previous.await.map_err(ClientError::failed)?.and(ready); // I3
+            }
+            let outcome = if ready.is_ok() { (&mut acknowledge).now_or_never() } else { Some(ready) };
+            drop(sent.send(outcome.clone().unwrap_or(Ok(()))));
+            match outcome {
+                Some(result) => result?,
+                None => acknowledge.await?,
+            }
+            Ok(bytes)
         });
         while self.in_flight.len() >= IN_FLIGHT_MAX || self.in_flight_bytes > IN_FLIGHT_BYTES_MAX {
             self.next_completion().await?;

@@ -4,9 +4,10 @@ use crate::region::Region;
 use base::TopicName;
 use client::error::ClientError;
 use client::pulsar::{Client, LatestSchema, Publisher, Receipt, Transaction};
-use functions::message::{Output, Schema};
+use functions::message::{Message, Output, Schema};
 use functions::spec::{Order, Spec};
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 /// For one invocation. Beyond this number, producers are also closed after a commit.
 const TOPICS_MAX: usize = 256;
@@ -23,7 +24,7 @@ pub(super) struct Outbox<'a> {
     spec: &'a Spec,
     region: &'a Region,
     client: Client,
-    output_schema: Option<Schema>,
+    output_schema: Option<Arc<Schema>>,
     /// Set if the output is JSON that the topic's latest schema describes.
     latest: Option<LatestSchema>,
     /// By full name; `None` is the output topic.
@@ -44,13 +45,13 @@ impl<'a> Outbox<'a> {
             region,
             client: client.clone(),
             latest: (defined.is_none() && spec.output_schema == Some("JSON")).then(LatestSchema::default),
-            output_schema: defined,
+            output_schema: defined.map(Arc::new),
             publishers: BTreeMap::new(),
             bytes: 0,
         };
-        let Some(topic) = &spec.output else { return Ok(outbox) };
+        let Some(topic) = spec.output.as_ref().filter(|_| !spec.forwards_schema) else { return Ok(outbox) };
         if let (None, Some(kind)) = (&outbox.output_schema, spec.output_schema) {
-            outbox.output_schema = Some(match client.schema(&topic.to_string(), None).await? {
+            outbox.output_schema = Some(Arc::new(match client.schema(&topic.to_string(), None).await? {
                 Some(registered) if registered.kind == kind => registered,
                 _ if matches!(kind, "JSON" | "AVRO" | "PROTOBUF" | "PROTOBUF_NATIVE") => {
                     return Err(format!(
@@ -59,9 +60,9 @@ impl<'a> Outbox<'a> {
                     .into());
                 }
                 _ => Schema { kind: kind.to_owned(), definition: String::new() },
-            });
+            }));
         }
-        outbox.publishers.insert(None, region.publisher(client, topic, outbox.output_schema.as_ref()).await?);
+        outbox.publishers.insert(None, region.publisher(client, topic, outbox.output_schema.as_deref()).await?);
         Ok(outbox)
     }
 
@@ -71,7 +72,7 @@ impl<'a> Outbox<'a> {
         let queued = self.publishers.get(&None).and_then(|publisher| publisher.queued_partitions().next());
         let Some(partition) = queued else { return Ok(None) };
         let found = Box::pin(latest.read(&self.client, &partition)).await?;
-        Ok(found.filter(|schema| schema.kind == "JSON" && Some(schema) != self.output_schema.as_ref()))
+        Ok(found.filter(|schema| schema.kind == "JSON" && Some(schema) != self.output_schema.as_deref()))
     }
 
     /// Also applies to the queued messages. Nothing may be in flight.
@@ -81,8 +82,18 @@ impl<'a> Outbox<'a> {
             old.into_queued().for_each(|message| publisher.queue(message));
             self.publishers.insert(None, publisher);
         }
-        self.output_schema = Some(schema);
+        self.output_schema = Some(Arc::new(schema));
         Ok(())
+    }
+
+    pub(super) fn lacks_schema_of(&self, input: &Message) -> bool {
+        self.spec.forwards_schema && self.output_schema != input.schema
+    }
+
+    /// Nothing may be queued or in flight.
+    pub(super) fn forward_schema(&mut self, schema: Option<Arc<Schema>>) {
+        self.output_schema = schema;
+        self.publishers.remove(&None);
     }
 
     /// Takes all messages or none, and leaves `outputs` empty.
@@ -121,7 +132,7 @@ impl<'a> Outbox<'a> {
                 if self.publishers.len() >= publishers_max {
                     return Err(Refusal::Message(format!("one invocation publishes to at most {TOPICS_MAX} topics")));
                 }
-                let schema = self.output_schema.as_ref().filter(|_| output.topic.is_none());
+                let schema = self.output_schema.as_deref().filter(|_| output.topic.is_none());
                 let open = async {
                     // The topic may have been deleted since the deployment.
                     super::inputs::keep_unprocessed(&self.client, self.spec, topic).await?;
@@ -145,8 +156,8 @@ impl<'a> Outbox<'a> {
         if topic.is_system() {
             return Err(format!("topic {topic} is reserved; use another name"));
         }
-        // An Exclusive subscription ignores delays.
-        if self.spec.consumes(topic) && (output.deliver_at_ms == 0 || self.spec.order == Order::Partition) {
+        let ignores_delays = self.spec.order == Order::Partition && !self.spec.has_pipeline_order;
+        if self.spec.consumes(topic) && (output.deliver_at_ms == 0 || ignores_delays) {
             return Err(format!(
                 "the function would feed itself: it consumes {topic}; publish to another topic, or with a delay and without ordering"
             ));

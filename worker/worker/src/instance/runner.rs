@@ -102,6 +102,10 @@ impl<'a> Runner<'a> {
         for output in outputs {
             if output.topic.is_none() && work.window.is_none() {
                 output.inherit_key(input);
+                // Python sees a tombstone as an empty value.
+                if input.value.is_none() && self.instance.spec().runtime == Runtime::Python {
+                    output.value.take_if(|value| value.is_empty());
+                }
                 if self.instance.spec().forwards_properties {
                     output.inherit_properties(input);
                 }

@@ -2,21 +2,22 @@
 //!
 //! **Invariants**
 //! - I1  a failed invocation changes no state and publishes nothing but its log.
-//! - I2  with ordering, nothing is processed while a failed input waits, so acknowledgements have no gaps.
+//! - I2  with ordering, nothing is processed while a failed input waits, so acknowledgements have no gaps. With the order of a
+//!   pipeline, this holds for each key, and for all changes of a database.
 //!
-//! **Tests**  `chaos/live/python/functions/model.py`, `chaos/live/python/functions/exactly_once.py`.
+//! **Tests**  `model.py`, `exactly_once.py` and `order.py` in `chaos/live/python/functions`.
 
 use super::Instance;
 use super::commit::{Committer, Pace};
 use super::inputs::Inputs;
 use super::outbox::{Outbox, Refusal};
-use super::retries::{Retries, Work};
+use super::retries::{Retries, Work, is_change};
 use super::runner::Runner;
 use super::store::Store;
 use client::clock::{now, wall_ms};
 use client::error::ClientError;
 use client::pulsar::{Client, Received, Ticket};
-use functions::message::{FromInput, MessageId, Output};
+use functions::message::{FromInput, Message, MessageId, Output};
 use functions::spec::{Guarantee, Order};
 use functions::window::{WindowSpec, Windows};
 use std::collections::{BTreeMap, VecDeque};
@@ -36,6 +37,8 @@ const TAKEN_WORK_MS: f64 = 100.0;
 const UNACKNOWLEDGED_MAX: usize = 50_000;
 const MIXED_BATCHES: &str =
     "keys may be out of order, because a producer puts several in one batch; batch by key, or use retainOrdering";
+const UNORDERED_CHANGES: &str =
+    "the changes of a database can be reordered, so a copy can differ from its source; set retainOrdering";
 
 pub(super) struct Session<'a, 'r> {
     instance: &'a Instance,
@@ -47,6 +50,8 @@ pub(super) struct Session<'a, 'r> {
     retries: Retries,
     /// Retries and new messages take turns.
     has_retried: bool,
+    /// Whether it reads the changes of a database without their order, judged by the first message.
+    reorders_changes: Option<bool>,
     taken: VecDeque<Received>,
     /// For the next commit.
     acks: Vec<Ticket>,
@@ -86,6 +91,7 @@ impl<'a, 'r> Session<'a, 'r> {
             windows,
             retries,
             has_retried: false,
+            reorders_changes: None,
             taken,
             acks,
             unacknowledged,
@@ -130,17 +136,27 @@ impl<'a, 'r> Session<'a, 'r> {
             }
             self.process_batch((4 * commit_time).clamp(BATCH_TIME_MIN, BATCH_TIME_MAX)).await?;
             let commit_started = now();
-            if let Some(schema) = self.outbox.changed_schema().await? {
-                self.committer.drain().await?;
-                Box::pin(self.outbox.set_schema(schema)).await?;
-            }
-            let mut changes = self.runner.host.state.take_changes();
-            changes.extend(self.windows.iter_mut().flat_map(Windows::save));
-            self.committer
-                .commit(&mut self.outbox, changes, &self.inputs.consumer, std::mem::take(&mut self.acks))
-                .await?;
+            self.commit().await?;
             commit_time = commit_started.elapsed();
         }
+    }
+
+    async fn commit(&mut self) -> Result<(), ClientError> {
+        if let Some(schema) = self.outbox.changed_schema().await? {
+            self.committer.drain().await?;
+            Box::pin(self.outbox.set_schema(schema)).await?;
+        }
+        let mut changes = self.runner.host.state.take_changes();
+        changes.extend(self.windows.iter_mut().flat_map(Windows::save));
+        self.committer.commit(&mut self.outbox, changes, &self.inputs.consumer, std::mem::take(&mut self.acks)).await
+    }
+
+    /// Another schema needs another producer, which must not overtake the previous one.
+    async fn forward_schema(&mut self, input: &Message) -> Result<(), ClientError> {
+        self.commit().await?;
+        self.committer.drain().await?;
+        self.outbox.forward_schema(input.schema.clone());
+        Ok(())
     }
 
     async fn prune_producers(&mut self) -> Result<(), ClientError> {
@@ -153,17 +169,22 @@ impl<'a, 'r> Session<'a, 'r> {
         let waiting = self.retries.bytes + self.windows.as_ref().map_or(0, Windows::bytes);
         self.runner.record_usage(self.inputs.consumer.buffered_bytes() + self.committer.in_flight_bytes + waiting);
         let (blocker, mut report) = (self.blocker(), self.instance.stats.report());
-        (report.running, report.error) = (
-            true,
-            blocker.or_else(|| self.inputs.has_mixed_batches.then_some(MIXED_BATCHES)).unwrap_or_default().to_owned(),
-        );
+        let problem = blocker
+            .or_else(|| self.reorders_changes?.then_some(UNORDERED_CHANGES))
+            .or_else(|| self.inputs.has_mixed_batches.then_some(MIXED_BATCHES));
+        (report.running, report.error) = (true, problem.unwrap_or_default().to_owned());
         blocker.is_some()
     }
 
     fn blocker(&self) -> Option<&'static str> {
         let spec = self.instance.spec();
         // I2
-        if self.retries.is_full() || (spec.order != Order::None && self.retries.due_at().is_some()) {
+        let is_strict = spec.order != Order::None && !spec.has_pipeline_order;
+        if self.retries.is_full() && spec.has_pipeline_order {
+            Some(
+                "new messages wait behind too many that fail or are delayed; set maxMessageRetries, or retainOrdering to false",
+            )
+        } else if self.retries.is_full() || self.retries.holds_all() || (is_strict && self.retries.due_at().is_some()) {
             Some("new messages wait behind one that fails; update the function, or set maxMessageRetries")
         } else if self.windows.as_ref().is_some_and(|windows| windows.bytes() as u64 > spec.limits.memory_bytes / 4) {
             Some("new messages wait, because open windows take a quarter of the function's memory; raise --ram")
@@ -193,6 +214,9 @@ impl<'a, 'r> Session<'a, 'r> {
             if self.windows.is_some() && work.window.is_none() {
                 Box::pin(self.add_to_window(work, now_ms)).await?;
                 continue;
+            }
+            if let Some(input) = work.messages.first().filter(|input| self.outbox.lacks_schema_of(input)) {
+                Box::pin(self.forward_schema(input)).await?;
             }
             match self.attempt(&mut work).await? {
                 Ok(()) => {
@@ -226,17 +250,35 @@ impl<'a, 'r> Session<'a, 'r> {
         let is_due =
             |windows: &&Windows| self.retries.due_at().is_none() && windows.due_at().is_some_and(|due| due <= now_ms);
         if let Some((bounds, messages)) = self.windows.as_ref().filter(is_due).and_then(Windows::peek) {
-            return Ok(Some(Work { messages, window: Some(bounds), ticket: None, failures: 0 }));
+            return Ok(Some(Work { messages, window: Some(bounds), ..Work::default() }));
         }
-        let received = if self.blocker().is_some() { None } else { self.receive().await? };
-        let Some(mut received) = received else { return Ok(self.retries.take_due(now_ms)) };
-        self.inputs.consumer.resolve_schema(&mut received).await?;
-        if self.instance.spec().order == Order::Key && self.instance.spec().parallelism > 1 {
+        while self.blocker().is_none()
+            && let Some(mut received) = self.receive().await?
+        {
+            self.inputs.consumer.resolve_schema(&mut received).await?;
+            if let Some(work) = self.admit(received, now_ms) {
+                return Ok(Some(work));
+            }
+        }
+        Ok(self.retries.take_due(now_ms))
+    }
+
+    /// `None` if the message must wait.
+    fn admit(&mut self, received: Received, now_ms: u64) -> Option<Work> {
+        let (spec, due_ms) = (self.instance.spec(), received.ticket.deliver_at_ms());
+        self.reorders_changes.get_or_insert_with(|| !spec.orders_changes() && is_change(&received.message));
+        if spec.order == Order::Key && spec.parallelism > 1 {
             self.inputs.observe_key(&received.message);
         }
         self.instance.stats.report().total.received += 1;
-        let ticket = (self.instance.spec().guarantee != Guarantee::AtMostOnce).then_some(received.ticket);
-        Ok(Some(Work { messages: vec![received.message], window: None, ticket, failures: 0 }))
+        let ticket = (spec.guarantee != Guarantee::AtMostOnce).then_some(received.ticket);
+        let work = Work { messages: vec![received.message], ticket, ..Work::default() };
+        // An Exclusive subscription ignores delays.
+        if due_ms > now_ms && spec.has_pipeline_order && spec.order == Order::Partition {
+            self.retries.schedule(work, due_ms);
+            return None;
+        }
+        self.retries.admit(work)
     }
 
     async fn receive(&mut self) -> Result<Option<Received>, ClientError> {
@@ -306,6 +348,7 @@ impl<'a, 'r> Session<'a, 'r> {
     }
 
     fn finish(&mut self, work: Work) {
+        self.retries.release(work.holds);
         self.acks.extend(work.ticket);
         self.windows.iter_mut().for_each(Windows::complete);
     }
@@ -339,6 +382,9 @@ impl<'a, 'r> Session<'a, 'r> {
         if is_finished {
             self.finish(work)
         } else {
+            if spec.has_pipeline_order {
+                self.retries.hold_dependents(&mut work);
+            }
             self.retries.add(work, wall_ms())
         }
         Ok(())
