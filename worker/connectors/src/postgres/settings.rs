@@ -57,7 +57,7 @@ pub(crate) const SINK: &[Setting] = with_server![
         "With insert, no row is updated or deleted"
     ),
     setting("key", List, Optional, "The columns of a unique index; by default the primary key"),
-    setting("unknownFields", Choice(&["wait", "ignore", "reject"]), Default("wait"), "For a field without a column"),
+    setting("unknownFields", Choice(&["wait", "ignore", "reject"]), Default("wait"), "For a field or a change that the table cannot hold"),
     setting("timeUnit", Choice(&["s", "ms", "us", "ns"]), Optional, "The unit of numbers in columns of times"),
     setting("sourceTable", Text, Optional, "Skips the change events of other tables"),
     setting("batchSize", Number(1, 100_000), Default("20000"), "The most messages in a transaction"),

@@ -4,6 +4,8 @@ mod apply;
 mod fields;
 mod operation;
 mod positions;
+mod precision;
+mod related;
 mod statement;
 mod table;
 #[cfg(test)]
@@ -16,8 +18,9 @@ use crate::postgres::server::Server;
 use crate::postgres::settings::{self, SinkSettings};
 use async_trait::async_trait;
 use functions::message::Message;
-use operation::Converter;
+use operation::{Converter, Stop};
 use positions::PositionTable;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 use table::Table;
@@ -25,6 +28,8 @@ use table::Table;
 /// The time-out ends the transaction of a frozen worker, whose locks would block its successor.
 const SESSION: &str = "SET idle_in_transaction_session_timeout = '2min'; \
     SELECT set_config('synchronous_commit', 'on', false) WHERE current_setting('synchronous_commit') = 'off'";
+/// The number of different warnings in one session.
+const WARNINGS_MAX: usize = 100;
 
 struct PostgresSink {
     server: Server,
@@ -41,13 +46,13 @@ pub(crate) fn configure(settings: Settings) -> Result<Box<dyn Sink>, Error> {
 
 impl PostgresSink {
     /// Creates the table of positions in a transaction that ends with the statement `end`.
-    async fn prepare(&self, context: &dyn Context, end: &str) -> Result<Writer, Error> {
-        let database = Database::connect(&self.server, context).await?;
+    async fn prepare(&self, context: Arc<dyn Context>, end: &str) -> Result<Writer, Error> {
+        let database = Database::connect(&self.server, &*context).await?;
         database.execute(SESSION).await?;
         let table = Table::describe(&database, &self.settings).await?;
-        let positions = PositionTable::new(&table.schema, context);
+        let positions = PositionTable::new(&table.schema, &*context);
         positions.create(&database, end).await?;
-        Ok(Writer { database, settings: self.settings.clone(), positions, table })
+        Ok(Writer { context, database, settings: self.settings.clone(), positions, table, warned: BTreeSet::new() })
     }
 }
 
@@ -62,29 +67,52 @@ impl Sink for PostgresSink {
     }
 
     async fn check(&self, context: Arc<dyn Context>) -> Result<Vec<String>, Error> {
-        let Writer { database, table, .. } = self.prepare(&*context, "ROLLBACK").await?;
+        let Writer { database, table, .. } = self.prepare(context, "ROLLBACK").await?;
         database.execute(&statement::probe(&table)).await?;
-        let lacks_key = table.key.is_empty() && self.settings.insert_mode == settings::InsertMode::Upsert;
-        Ok(Vec::from_iter(
-            lacks_key.then(|| format!("table {} has no primary key, so rows are only inserted", table.name)),
-        ))
+        let mut warnings = table.warnings(&database).await?;
+        if table.key.is_empty() && self.settings.insert_mode == settings::InsertMode::Upsert {
+            warnings.push(format!(
+                "table {} has no primary key, so rows are only inserted, unless their source table has none either",
+                table.name
+            ));
+        }
+        Ok(warnings)
     }
 
     async fn open(&self, context: Arc<dyn Context>) -> Result<Box<dyn SinkWriter>, Error> {
-        Ok(Box::new(self.prepare(&*context, "COMMIT").await?))
+        let writer = self.prepare(context, "COMMIT").await?;
+        writer.positions.set_target(&writer.database, &writer.table.name).await?;
+        Ok(Box::new(writer))
     }
 }
 
 struct Writer {
+    context: Arc<dyn Context>,
     database: Database,
     settings: SinkSettings,
     positions: PositionTable,
     table: Table,
+    warned: BTreeSet<String>,
 }
 
 #[async_trait]
 impl SinkWriter for Writer {
-    async fn write(&mut self, messages: &[Message], dead_letters: &mut dyn DeadLetters) -> Result<(), Error> {
+    /// Commits the messages before one that must wait. Another sink may need their rows, and the remedy may not suit them.
+    async fn write(&mut self, mut messages: &[Message], dead_letters: &mut dyn DeadLetters) -> Result<(), Error> {
+        let mut result = Ok(());
+        while let Err(Stop { error, message }) = self.transact(messages, dead_letters).await {
+            let index =
+                message.and_then(|(topic, id)| messages.iter().position(|one| one.id == id && one.topic == topic));
+            let Some(index) = index.filter(|index| *index > 0) else { return Err(error) };
+            self.database.execute("ROLLBACK").await?;
+            (messages, result) = (&messages[..index], Err(error));
+        }
+        result
+    }
+}
+
+impl Writer {
+    async fn transact(&mut self, messages: &[Message], dead_letters: &mut dyn DeadLetters) -> Result<(), Stop> {
         let database = &self.database;
         // The lock keeps the description true. A deferred constraint would fail the commit, and not name its row.
         let begin = format!(
@@ -93,18 +121,19 @@ impl SinkWriter for Writer {
         );
         database.execute(&begin).await?;
         self.table = Table::describe(database, &self.settings).await?;
-        let mut unwritten = self.positions.advance(database, messages).await?.into_iter();
+        let unwritten = self.positions.advance(database, messages).await?;
+        let mut unwritten = unwritten.as_slice();
         let source_table = self.positions.source_table(database).await?;
         let (mut converter, mut rejected) =
             (Converter::new(&self.table, &self.settings, source_table.clone()), Vec::new());
         let mut chunk = Vec::new();
-        while !chunk.is_empty() || unwritten.len() > 0 {
+        while !chunk.is_empty() || !unwritten.is_empty() {
             // The next chunk is converted while the server works.
             let convert = async {
                 tokio::task::yield_now().await;
                 converter.chunk(&mut unwritten, &mut rejected)
             };
-            let apply = apply::apply(database, &self.table, &chunk, self.settings.unknown_fields);
+            let apply = apply::apply(database, &self.table, &chunk, &self.settings);
             let (refused, next) = tokio::try_join!(apply, convert)?;
             rejected.extend(refused);
             chunk = next;
@@ -117,6 +146,11 @@ impl SinkWriter for Writer {
             rejected.sort_by_key(|(message, _)| message.id);
             dead_letters.send(rejected).await?;
         }
-        database.execute("COMMIT").await
+        for warning in converter.warnings {
+            if self.warned.len() < WARNINGS_MAX && self.warned.insert(warning.clone()) {
+                self.context.warn(&warning);
+            }
+        }
+        Ok(database.execute("COMMIT").await?)
     }
 }

@@ -1,46 +1,79 @@
 //! Executes operations in their order, and finds those that the table refuses by bisection.
 
-use super::operation::{Action, Operation, Rejected};
+use super::operation::{Action, OR_REJECT, Operation, Rejected, Stop};
+use super::related::{self, Related};
 use super::statement::{self, Statement};
 use super::table::Table;
 use crate::framework::Error;
 use crate::postgres::database::Database;
-use crate::postgres::settings::UnknownFields;
+use crate::postgres::fence;
+use crate::postgres::settings::{InsertMode, SinkSettings, UnknownFields};
+use functions::message::INPUT_TOPIC;
 use futures_util::FutureExt;
 use tokio_postgres::Client;
 use tokio_postgres::error::DbError;
 use tokio_postgres::types::{ToSql, Type};
 
 const PIPELINE_DEPTH: usize = 64;
-/// The SQLSTATEs that a row's content causes: duplicates, values, constraints, view checks, limits, a trigger's exception, and
-/// the syntax errors of some types' input. Every other error stops the sink.
-const ROW_ERRORS: [&str; 7] = ["21", "22", "23", "44", "54", "P0001", "42601"];
+/// The SQLSTATEs that a row's content causes: duplicates, values, constraints, view checks, limits, a trigger's exception, the
+/// syntax errors of some types' input, and the update of an identity. Every other error stops the sink.
+const ROW_ERRORS: [&str; 8] = ["21", "22", "23", "44", "54", "P0001", "42601", "428C9"];
+
+enum Failure<'t> {
+    Database(tokio_postgres::Error),
+    /// A [`Statement::problem`].
+    Problem(&'static str),
+    /// The action of a foreign key has changed this table.
+    Cascade(&'t Related),
+}
 
 pub(super) async fn apply<'m>(
     database: &Database,
     table: &Table,
     operations: &[Operation<'m>],
-    policy: UnknownFields,
-) -> Result<Rejected<'m>, Error> {
+    settings: &SinkSettings,
+) -> Result<Rejected<'m>, Stop> {
     let (mut parts, mut rejected) = (vec![operations], Vec::new());
     while let Some(part) = parts.pop().filter(|part| !part.is_empty()) {
-        let Err(error) = attempt(&database.client, table, part).await else { continue };
-        if !error.code().is_some_and(|state| ROW_ERRORS.iter().any(|class| state.code().starts_with(class))) {
-            return Err(database.explain(&error));
-        }
-        database.execute("ROLLBACK TO part; RELEASE part").await?;
-        if let [operation] = part {
-            if let Some(remedy) = error.as_db_error().and_then(|error| reason_to_wait(table, operation, error, policy))
-            {
-                return Err(Error(format!("{}; {remedy}", database.explain(&error))));
-            }
-            rejected.push((operation.message, database.explain(&error).0));
-        } else {
+        let Some(failure) = attempt(database, table, part).await? else { continue };
+        let [operation] = part else {
             let (first, second) = part.split_at(part.len() / 2);
             parts.extend([second, first]);
+            continue;
+        };
+        let (cause, remedy) = match failure {
+            Failure::Database(error) => (
+                database.explain(&error).0,
+                error.as_db_error().and_then(|error| reason_to_wait(table, operation, error, settings)),
+            ),
+            Failure::Problem(problem) => {
+                // Without a key, rows can differ between a change of the columns and the snapshot that follows it.
+                let waits = settings.unknown_fields == UnknownFields::Wait && !operation.key.is_empty();
+                (
+                    format!("table {} {problem}", table.name),
+                    (waits && !may_be_repeated(operation)).then(|| OR_REJECT.to_owned()),
+                )
+            }
+            Failure::Cascade(other) => (
+                format!(
+                    "a foreign key would carry the change of {} to rows of {} that the source may keep",
+                    table.name, other.name
+                ),
+                Some(format!("if that table does not catch up, {}", related::REMEDY)),
+            ),
+        };
+        match remedy {
+            Some(remedy) => return Err(Stop::at(operation.message, &format!("{cause}; {remedy}"))),
+            None => rejected.push((operation.message, cause)),
         }
     }
     Ok(rejected)
+}
+
+/// Functions, Debezium and region failovers repeat events. These can conflict with newer rows, and the events after them
+/// repair that, so the sink must not wait.
+fn may_be_repeated(Operation { message, is_debezium, .. }: &Operation<'_>) -> bool {
+    *is_debezium || message.property(INPUT_TOPIC).is_some() || fence::term_of(message).is_some()
 }
 
 /// The remedy, if the operation is valid and the database is not ready for it.
@@ -48,42 +81,73 @@ fn reason_to_wait(
     table: &Table,
     operation: &Operation<'_>,
     error: &DbError,
-    policy: UnknownFields,
-) -> Option<&'static str> {
+    settings: &SinkSettings,
+) -> Option<String> {
     // The source table has accepted the event's values, so it was altered before this one.
-    let alter = (operation.is_event && policy == UnknownFields::Wait)
-        .then_some("alter the column like the source's, or set unknownFields to reject");
-    let is_null = |index| operation.cells.contains(&(index, None));
+    let waits = operation.is_copy && settings.unknown_fields == UnknownFields::Wait;
+    let alter = |what: &str| waits.then(|| format!("alter the {what} like the source's, {OR_REJECT}"));
+    let is_null = |index| operation.change.cells.contains(&(index, None));
     match error.code().code() {
-        _ if operation.action == Action::Truncate => {
-            Some("the source table was truncated, so let the sink delete all rows")
+        "23503" | "23001" if operation.is_copy => {
+            Some(format!("if the other table does not catch up, {}", related::REMEDY))
         }
-        "22001" | "22003" | "22P02" => alter,
-        "23502" if error.column().and_then(|name| table.find(name)).is_some_and(is_null) => alter,
-        "23503" if operation.is_event => Some("if the other table does not catch up, drop the foreign key"),
-        "23514" if error.constraint().is_none() && error.table().is_some() => Some("create the partition"),
-        _ => None,
+        _ if operation.change.action == Action::Truncate => {
+            Some("the source table was truncated, so let the sink delete all rows".to_owned())
+        }
+        "428C9" => Some("alter the column with SET GENERATED BY DEFAULT".to_owned()),
+        "22001" | "22003" | "22P02" => alter("column"),
+        "23502" if error.column().and_then(|name| table.find(name)).is_some_and(is_null) => alter("column"),
+        "23514" if error.constraint().is_none() && error.table().is_some() => Some("create the partition".to_owned()),
+        // The source could not read a large value, because a later event deletes the row.
+        "23502" if operation.has_placeholder => None,
+        "23505" | "23P01" if may_be_repeated(operation) => None,
+        _ if settings.insert_mode == InsertMode::Insert => None,
+        "23505" | "23P01" => waits.then(|| format!("drop the constraint, {OR_REJECT}")),
+        _ => alter("table"),
     }
 }
 
-async fn attempt(
-    client: &Client,
-    table: &Table,
-    mut operations: &[Operation<'_>],
-) -> Result<(), tokio_postgres::Error> {
-    let plain = |sql: &str| Statement { sql: sql.to_owned(), parameters: Vec::new() };
-    let (mut first, mut last) = (Some(plain("SAVEPOINT part")), Some(plain("RELEASE part")));
-    while last.is_some() {
+/// Applies all operations, or none.
+async fn attempt<'t>(
+    database: &Database,
+    table: &'t Table,
+    part: &[Operation<'_>],
+) -> Result<Option<Failure<'t>>, Error> {
+    let is_protected = |other: &&Related| {
+        !other.is_heir && part.iter().any(|one| one.change.is_transient || (one.is_copy && other.is_copy))
+    };
+    let protected: Vec<_> = table.related.iter().filter(is_protected).collect();
+    let before = related::changed_rows(database, &protected).await?;
+    let failure = match execute_all(&database.client, table, part).await {
+        Err(Failure::Database(error))
+            if !error.code().is_some_and(|state| ROW_ERRORS.iter().any(|class| state.code().starts_with(class))) =>
+        {
+            return Err(database.explain(&error));
+        }
+        Err(failure) => Some(failure),
+        Ok(()) => {
+            let after = related::changed_rows(database, &protected).await?;
+            (0..protected.len()).find(|at| before.get(*at) != after.get(*at)).map(|at| Failure::Cascade(protected[at]))
+        }
+    };
+    database.execute(if failure.is_some() { "ROLLBACK TO part; RELEASE part" } else { "RELEASE part" }).await?;
+    Ok(failure)
+}
+
+async fn execute_all(client: &Client, table: &Table, mut operations: &[Operation<'_>]) -> Result<(), Failure<'static>> {
+    let mut statements = vec![Statement { sql: "SAVEPOINT part".to_owned(), ..Statement::default() }];
+    while !operations.is_empty() {
         let mut requests = Vec::new();
         while requests.len() < PIPELINE_DEPTH
-            && let Some(statement) =
-                first.take().or_else(|| statement::next(table, &mut operations)).or_else(|| last.take())
+            && let Some(next) = statement::next(table, &mut operations)
         {
-            // The first poll sends the request, which fixes the order.
-            let mut request = Box::pin(execute(client, statement));
-            match (&mut request).now_or_never() {
-                Some(result) => requests.push(std::future::ready(result).left_future()),
-                None => requests.push(request.right_future()),
+            for statement in statements.drain(..).chain(next) {
+                // The first poll sends the request, which fixes the order.
+                let mut request = Box::pin(execute(client, statement));
+                match (&mut request).now_or_never() {
+                    Some(result) => requests.push(std::future::ready(result).left_future()),
+                    None => requests.push(request.right_future()),
+                }
             }
         }
         for request in requests {
@@ -93,8 +157,12 @@ async fn attempt(
     Ok(())
 }
 
-async fn execute(client: &Client, statement: Statement<'_>) -> Result<u64, tokio_postgres::Error> {
+async fn execute(client: &Client, statement: Statement<'_>) -> Result<(), Failure<'static>> {
     let parameters: Vec<_> =
         statement.parameters.iter().map(|array| (array as &(dyn ToSql + Sync), Type::TEXT_ARRAY)).collect();
-    client.execute_typed(&statement.sql, &parameters).await
+    let rows = client.execute_typed(&statement.sql, &parameters).await.map_err(Failure::Database)?;
+    match statement.problem {
+        Some(problem) if rows > 0 => Err(Failure::Problem(problem)),
+        _ => Ok(()),
+    }
 }

@@ -1,25 +1,38 @@
 //! Converts rows, tombstones and change events to operations on the table.
 
+mod event;
+
 use super::fields::Fields;
 use super::table::Table;
 use super::values::{self, Hint};
 use crate::framework::Error;
-use crate::postgres::settings::{InsertMode, SinkSettings, TimeUnit, UnknownFields};
+use crate::postgres::settings::{SinkSettings, TimeUnit, UnknownFields};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use functions::message::{Message, Schema};
+use functions::changes;
+use functions::message::{Message, MessageId, Schema};
 use functions::records::Decoder;
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 const CHUNK_MESSAGES: usize = 2000;
 const CHUNK_BYTES: usize = 4 << 20;
+pub(super) const OR_REJECT: &str = "or set unknownFields to reject to make the message a dead letter";
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Action {
     Write,
+    /// Of a row that must exist, because the message lacks some of its values.
+    Update,
+    /// An update of the key. With `replaces`, a row that has the new key already is from an earlier delivery.
+    Move {
+        replaces: bool,
+    },
     Delete,
+    /// These change one of the equal rows of a table without a key.
+    UpdateOne,
+    DeleteOne,
     Truncate,
 }
 
@@ -27,11 +40,51 @@ pub(super) enum Action {
 type Cells = Vec<(usize, Option<String>)>;
 pub(super) type Rejected<'m> = Vec<(&'m Message, String)>;
 
-pub(super) struct Operation<'m> {
-    pub(super) message: &'m Message,
+pub(super) struct Change {
     pub(super) action: Action,
     pub(super) cells: Cells,
-    pub(super) is_event: bool,
+    /// The row's previous key; in a table without one, all its previous values.
+    pub(super) old: Cells,
+    /// The deleted rows come back, after a key update or with a snapshot. The rows that refer to them must stay.
+    pub(super) is_transient: bool,
+}
+
+impl Change {
+    fn new(action: Action, cells: Cells) -> Self {
+        Self { action, cells, old: Vec::new(), is_transient: false }
+    }
+}
+
+pub(super) struct Operation<'m> {
+    pub(super) message: &'m Message,
+    pub(super) change: Change,
+    /// The columns that identify the row.
+    pub(super) key: &'m [usize],
+    /// It repeats the change of another table.
+    pub(super) is_copy: bool,
+    /// The table must store exactly its values.
+    pub(super) is_verified: bool,
+    pub(super) is_debezium: bool,
+    pub(super) has_placeholder: bool,
+}
+
+/// Why a batch was not written.
+pub(super) struct Stop {
+    pub(super) error: Error,
+    /// The message for which the table is not ready. Those before it can be written.
+    pub(super) message: Option<(Arc<str>, MessageId)>,
+}
+
+impl Stop {
+    pub(super) fn at(Message { topic, id, .. }: &Message, cause: &str) -> Self {
+        Self { error: Error(format!("message {id} of {topic}: {cause}")), message: Some((Arc::clone(topic), *id)) }
+    }
+}
+
+impl From<Error> for Stop {
+    fn from(error: Error) -> Self {
+        Self { error, message: None }
+    }
 }
 
 enum Refusal {
@@ -47,7 +100,7 @@ impl<T: Into<String>> From<T> for Refusal {
     }
 }
 
-type Outcome = Result<Option<(Action, Cells)>, Refusal>;
+type Outcome = Result<Option<Change>, Refusal>;
 
 pub(super) struct Converter<'a> {
     table: &'a Table,
@@ -58,8 +111,18 @@ pub(super) struct Converter<'a> {
     hints: BTreeMap<String, Hint>,
     /// The last change event came from Debezium's PostgreSQL connector, whose units follow from a column's precision.
     is_debezium: bool,
-    /// The current message is a change event.
-    is_event: bool,
+    /// The schema of the last message, and whether it is the PostgreSQL source's.
+    registered: Option<Arc<Schema>>,
+    is_captured: bool,
+    /// These describe the current message.
+    is_copy: bool,
+    is_snapshot: bool,
+    has_placeholder: bool,
+    key: &'a [usize],
+    has_chosen_key: bool,
+    /// The columns that have a warning.
+    rounded: BTreeSet<usize>,
+    pub(super) warnings: BTreeSet<String>,
     /// Without the setting `sourceTable`: the schema and table of all change events so far.
     pub(super) source_table: Option<[String; 2]>,
 }
@@ -73,29 +136,51 @@ impl<'a> Converter<'a> {
             schema: String::new(),
             hints: BTreeMap::new(),
             is_debezium: false,
-            is_event: false,
+            registered: None,
+            is_captured: false,
+            is_copy: false,
+            is_snapshot: false,
+            has_placeholder: false,
+            key: &table.key,
+            has_chosen_key: false,
+            rounded: BTreeSet::new(),
+            warnings: BTreeSet::new(),
             source_table,
         }
     }
 
     /// Converts the next few messages.
-    pub(super) fn chunk<'m>(
+    pub(super) fn chunk(
         &mut self,
-        messages: impl Iterator<Item = &'m Message>,
-        rejected: &mut Rejected<'m>,
-    ) -> Result<Vec<Operation<'m>>, Error> {
+        messages: &mut &[&'a Message],
+        rejected: &mut Rejected<'a>,
+    ) -> Result<Vec<Operation<'a>>, Stop> {
         let (mut operations, mut bytes) = (Vec::new(), 0);
-        for message in messages.take(CHUNK_MESSAGES) {
-            match self.convert(message) {
-                Ok(Some((action, cells))) => {
-                    bytes += cells.iter().map(|(_, text)| 32 + text.as_ref().map_or(0, String::len)).sum::<usize>();
-                    operations.push(Operation { message, action, cells, is_event: self.is_event });
+        for _ in 0..CHUNK_MESSAGES {
+            let Some(&message) = messages.split_off_first() else { break };
+            let outcome = match self.convert(message) {
+                Ok(Some(change)) if !message.properties.is_empty() => self.join_key_update(message, messages, change),
+                other => other,
+            };
+            match outcome {
+                Ok(Some(change)) => {
+                    let cells = change.cells.iter().chain(&change.old);
+                    bytes += cells.map(|(_, text)| 32 + text.as_ref().map_or(0, String::len)).sum::<usize>();
+                    let Self { key, is_copy, is_debezium, has_placeholder, .. } = *self;
+                    let is_verified = self.is_verified();
+                    operations.push(Operation {
+                        message,
+                        change,
+                        key,
+                        is_copy,
+                        is_verified,
+                        is_debezium,
+                        has_placeholder,
+                    });
                 }
                 Ok(None) => {}
                 Err(Refusal::Message(cause)) => rejected.push((message, cause)),
-                Err(Refusal::Table(cause)) => {
-                    return Err(Error(format!("message {} of {}: {cause}", message.id, message.topic)));
-                }
+                Err(Refusal::Table(cause)) => return Err(Stop::at(message, &cause)),
             }
             if bytes >= CHUNK_BYTES {
                 break;
@@ -104,15 +189,57 @@ impl<'a> Converter<'a> {
         Ok(operations)
     }
 
+    fn is_verified(&self) -> bool {
+        self.is_copy && self.settings.unknown_fields != UnknownFields::Ignore
+    }
+
+    /// Refuses a message that the table cannot hold. A copy waits, because it would otherwise differ from its source.
+    fn mismatch(&self, cause: String) -> Refusal {
+        if self.is_copy && self.settings.unknown_fields == UnknownFields::Wait {
+            Refusal::Table(format!("{cause}; {OR_REJECT}"))
+        } else {
+            Refusal::Message(cause)
+        }
+    }
+
+    /// Notes whether the PostgreSQL source has registered the message's schema, and warns of columns of another type.
+    fn read_schema(&mut self, message: &Message) {
+        self.registered.clone_from(&message.schema);
+        let source = message.schema.as_deref().and_then(changes::Table::from_schema);
+        (self.is_captured, self.has_chosen_key) = (source.is_some(), false);
+        let Some(source) = source.filter(|source| {
+            self.settings.source_table.as_ref().is_none_or(|wanted| wanted.matches(&source.schema, &source.table))
+        }) else {
+            return;
+        };
+        for theirs in source.columns {
+            let Some(own) = self.table.find(&theirs.name).map(|index| &self.table.columns[index]) else { continue };
+            // Whether a type has its schema in its name depends on the search path.
+            if own.declared.rsplit('.').next() != theirs.declared.rsplit('.').next() {
+                self.warnings.insert(format!(
+                    "column {} of table {} is {}, and the source's is {:.200}, so values are converted; give both one type",
+                    own.name, self.table.name, own.declared, theirs.declared
+                ));
+            }
+        }
+    }
+
     fn convert(&mut self, message: &Message) -> Outcome {
-        self.is_event = false;
+        if self.registered != message.schema {
+            self.read_schema(message);
+        }
+        (self.is_copy, self.is_snapshot, self.has_placeholder) = (self.is_captured, false, false);
         let json = self.json(message)?;
         let Some(fields) = self.unwrap(&json)? else {
             // A tombstone names no table. The event before it has deleted the row.
             if self.settings.source_table.is_some() {
                 return Ok(None);
             }
-            return Ok(Some((Action::Delete, self.message_key(message)?)));
+            if message.property(changes::TRUNCATED).is_some() {
+                return self.truncation(message, message.property(changes::SNAPSHOT).is_some()).map(Some);
+            }
+            self.choose_key(message)?;
+            return Ok(Some(Change::new(Action::Delete, self.message_key(message)?)));
         };
         if let Some(op) = fields.text("op")
             && (fields.get("after").or_else(|| fields.get("before")).is_some()
@@ -122,14 +249,17 @@ impl<'a> Converter<'a> {
             return self.event(message, &op, &fields);
         }
         self.is_debezium = false;
+        // A table that stores events as its rows is no copy.
+        self.is_copy = self.is_copy && fields.get("after").is_none();
+        self.choose_key(message)?;
         let mut cells = self.row(&fields)?;
         let lacks = |index: &usize| cells.binary_search_by_key(index, |cell| cell.0).is_err();
-        if self.table.key.iter().any(|index| self.table.columns[*index].is_required && lacks(index)) {
+        if self.key.iter().any(|index| self.table.columns[*index].is_required && lacks(index)) {
             let missing: Cells = self.message_key(message)?.into_iter().filter(|cell| lacks(&cell.0)).collect();
             cells.extend(missing);
             cells.sort_unstable();
         }
-        Ok(Some((Action::Write, cells)))
+        Ok(Some(Change::new(Action::Write, cells)))
     }
 
     /// A table with the columns of an event stores the events themselves.
@@ -147,7 +277,7 @@ impl<'a> Converter<'a> {
         };
         let needs_decoder = |schema: &&Arc<Schema>| match schema.kind.as_str() {
             "NONE" | "BYTES" | "STRING" => false,
-            "JSON" => schema.definition.contains("logicalType"),
+            "JSON" => !self.is_captured && schema.definition.contains("logicalType"),
             _ => true,
         };
         let Some(schema) = message.schema.as_ref().filter(needs_decoder) else {
@@ -174,85 +304,23 @@ impl<'a> Converter<'a> {
         envelope.map_or(Ok(fields), |(_, payload)| parse(payload))
     }
 
-    fn event(&mut self, message: &Message, op: &str, event: &Fields<'_>) -> Outcome {
-        let source = event.object("source");
-        let origin = |name| source.as_ref().and_then(|source| source.text(name));
-        self.is_event = true;
-        if !self.accepts(origin("schema").as_deref().unwrap_or("public"), &origin("table").unwrap_or_default())? {
-            return Ok(None);
-        }
-        self.is_debezium = origin("connector").is_some_and(|name| name == "postgresql");
-        let appends = self.settings.insert_mode == InsertMode::Insert;
-        Ok(Some(match op {
-            "u" if self.table.key.is_empty() && !appends => {
-                return Err("an update needs a key; add a primary key".into());
-            }
-            "c" | "r" | "u" => {
-                let after = event.object("after").ok_or("the change event has no row in 'after'")?;
-                let cells = self.row(&after)?;
-                if cells.len() < self.table.columns.len() {
-                    self.check_complete(&after)?;
-                }
-                (Action::Write, cells)
-            }
-            "d" => match event.object("before") {
-                Some(before) => (Action::Delete, self.key(&before)?),
-                None => (Action::Delete, self.message_key(message)?),
-            },
-            "t" if appends => return Err("insertMode insert does not apply a truncation".into()),
-            "t" if message.id.partition >= 0 => {
-                return Err(
-                    "a truncation is not ordered with the topic's other partitions; delete the earlier rows manually"
-                        .into(),
-                );
-            }
-            "t" => (Action::Truncate, Vec::new()),
-            _ => return Err(format!("the change event has the unknown op '{op:.20}'").into()),
-        }))
-    }
-
-    /// The deletes and truncations of another table must not reach the target.
-    fn accepts(&mut self, schema: &str, table: &str) -> Result<bool, Refusal> {
-        if let Some(wanted) = &self.settings.source_table {
-            return Ok(wanted.matches(schema, table));
-        }
-        if [schema, table].iter().any(|name| name.len() > 512 || name.contains('\0')) {
-            return Err("the change event's source has an invalid schema or table".into());
-        }
-        let first = self.source_table.get_or_insert_with(|| [schema, table].map(str::to_owned));
-        if *first == [schema, table] {
-            return Ok(true);
-        }
-        Err(Refusal::Table(format!("the events are of both {} and {schema}.{table}; set sourceTable", first.join("."))))
-    }
-
-    /// An event has all columns of its table, so a missing one means that the tables differ.
-    fn check_complete(&self, row: &Fields<'_>) -> Result<(), Refusal> {
-        let Table { name, columns, .. } = self.table;
-        let mut is_missing: Vec<_> = columns.iter().map(|column| column.is_required).collect();
-        row.0.iter().filter_map(|(field, _)| self.table.find(field)).for_each(|index| is_missing[index] = false);
-        let Some((column, _)) = columns.iter().zip(is_missing).find(|(_, is_missing)| *is_missing) else {
-            return Ok(());
-        };
-        Err(Refusal::Table(format!(
-            "table {name} requires the column {}, which the event lacks; give it a default",
-            column.name
-        )))
-    }
-
-    fn row(&self, fields: &Fields<'_>) -> Result<Cells, Refusal> {
+    fn row(&mut self, fields: &Fields<'_>) -> Result<Cells, Refusal> {
         let (table, mut cells, mut unknown) =
             (self.table, Vec::with_capacity(self.table.columns.len().min(fields.0.len())), None);
         for (name, json) in &fields.0 {
             match table.find(name) {
-                Some(index) if table.columns[index].is_generated || values::is_unavailable(json) => {}
+                Some(_) if !self.is_snapshot && values::is_unavailable(json) => self.has_placeholder = true,
+                // Debezium lists generated columns whose values it does not have.
+                Some(index) if table.columns[index].is_generated && (!self.is_verified() || self.is_debezium) => {}
                 Some(index) => cells.push(self.cell(index, name, json)?),
                 None if *json != "null" => unknown = unknown.or(Some(name)),
                 None => {}
             }
         }
         if cells.is_empty() {
-            return Err(format!("no field of the message is a column of table {}", table.name).into());
+            return Err(
+                self.mismatch(format!("no field of the message is a column of table {}; add the columns", table.name))
+            );
         }
         let policy = self.settings.unknown_fields;
         if let Some(name) = unknown.filter(|_| policy != UnknownFields::Ignore) {
@@ -261,48 +329,71 @@ impl<'a> Converter<'a> {
         }
         cells.sort_unstable();
         match cells.windows(2).find(|pair| pair[0].0 == pair[1].0) {
-            Some(pair) => Err(format!("two fields match the column {}", table.columns[pair[0].0].name).into()),
+            Some(pair) => {
+                Err(self
+                    .mismatch(format!("two fields match the column {}; add the other", table.columns[pair[0].0].name)))
+            }
             None => Ok(cells),
         }
     }
 
-    fn cell(&self, index: usize, field: &str, json: &str) -> Result<(usize, Option<String>), String> {
+    fn cell(&mut self, index: usize, field: &str, json: &str) -> Result<(usize, Option<String>), Refusal> {
         let column = &self.table.columns[index];
         let by_precision = if (0..=3).contains(&column.modifier) { TimeUnit::Ms } else { TimeUnit::Us };
         let mut hint = self.hints.get(field).copied().unwrap_or_default();
         hint.unit = hint.unit.or(self.settings.time_unit).or_else(|| self.is_debezium.then_some(by_precision));
-        let text =
-            values::to_text(json, column.kind, hint).map_err(|cause| format!("column {}: {cause}", column.name))?;
+        let text = values::to_text(json, column.kind, hint)
+            .map_err(|cause| self.mismatch(format!("column {}: {cause}", column.name)))?;
+        let is_kept = match &text {
+            _ if !self.is_verified() && self.rounded.contains(&index) => true,
+            Some(text) => column.keeps(text, json),
+            None => json == "null" || !self.is_copy,
+        };
+        if !is_kept {
+            let subject = format!("column {} of table {} is {}", column.name, self.table.name, column.declared);
+            if self.is_verified() {
+                return Err(self.mismatch(format!(
+                    "{subject}, which would change the value {json:.60}; alter the column like the source's, or set \
+                     unknownFields to ignore to store the changed value"
+                )));
+            }
+            self.rounded.insert(index);
+            self.warnings.insert(format!("{subject}, which rounds or cuts values; alter it to keep them whole"));
+        }
         Ok((index, text))
     }
 
-    fn key(&self, fields: &Fields<'_>) -> Result<Cells, String> {
-        if self.table.key.is_empty() {
-            return Err("a delete needs insertMode upsert and a table with a key".to_owned());
+    fn key_of(&mut self, fields: &Fields<'_>) -> Result<Cells, Refusal> {
+        let (table, key) = (self.table, self.key);
+        if key.is_empty() {
+            return Err("a delete needs insertMode upsert and a table with a key".into());
         }
-        let cells = self.table.key.iter().map(|index| {
-            let field = fields.0.iter().find(|(name, json)| *json != "null" && self.table.find(name) == Some(*index));
-            let (name, json) =
-                field.ok_or_else(|| format!("the key column {} has no value", self.table.columns[*index].name))?;
+        let cells = key.iter().map(|index| {
+            let field = fields.0.iter().find(|(name, json)| *json != "null" && table.find(name) == Some(*index));
+            let (name, json) = field.ok_or_else(|| {
+                let name = &table.columns[*index].name;
+                self.mismatch(format!("the key column {name} has no value; give the table the key of its messages"))
+            })?;
             self.cell(*index, name, json)
         });
         cells.collect()
     }
 
-    /// The message's key is a JSON object, or the text of a single column.
-    fn message_key(&mut self, message: &Message) -> Result<Cells, String> {
-        let mut key = message.key.clone().ok_or("neither the message's value nor its key has the table's key")?;
-        if message.key_is_binary {
-            key = STANDARD
-                .decode(key)
-                .ok()
-                .and_then(|key| String::from_utf8(key).ok())
-                .ok_or("the message's key is not text")?;
+    fn message_key(&mut self, message: &Message) -> Result<Cells, Refusal> {
+        let key = message.key.as_deref().ok_or("neither the message's value nor its key has the table's key")?;
+        if !message.key_is_binary {
+            return self.parse_key(key);
         }
-        match (self.unwrap(&key), &self.table.key[..]) {
-            (Ok(Some(fields)), _) => self.key(&fields),
-            (_, [index]) => Ok(vec![(*index, Some(key.clone()))]),
-            _ => self.key(&Fields(Vec::new())),
+        let key = STANDARD.decode(key).ok().and_then(|key| String::from_utf8(key).ok());
+        self.parse_key(&key.ok_or("the message's key is not text")?)
+    }
+
+    /// A key is a JSON object, or the text of a single column.
+    fn parse_key(&mut self, key: &str) -> Result<Cells, Refusal> {
+        match (self.unwrap(key), self.key) {
+            (Ok(Some(fields)), _) => self.key_of(&fields),
+            (_, [index]) => Ok(vec![(*index, Some(key.to_owned()))]),
+            _ => self.key_of(&Fields(Vec::new())),
         }
     }
 }

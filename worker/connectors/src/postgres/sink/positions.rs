@@ -16,6 +16,21 @@ pub(super) struct PositionTable {
     region: String,
 }
 
+/// The tables of a schema that sinks write; `None` if the role may not find out.
+pub(super) async fn targets(database: &Database, schema: &str) -> Result<Option<Vec<String>>, Error> {
+    let is_readable = format!(
+        "(SELECT has_table_privilege(oid, 'SELECT') AND has_schema_privilege(relnamespace, 'USAGE') FROM pg_class
+          WHERE relname = 'meridian_sink_positions' AND relnamespace = {}::regnamespace)",
+        escape_literal(schema)
+    );
+    let query = format!("SELECT watermark FROM {schema}.meridian_sink_positions WHERE region = '' AND topic = ''");
+    Ok(match database.value::<Option<bool>>(&is_readable).await? {
+        Some(true) => Some(database.query(&query).await?),
+        Some(false) => None,
+        None => Some(Vec::new()),
+    })
+}
+
 impl PositionTable {
     pub(super) fn new(schema: &str, context: &dyn Context) -> Self {
         let sink = format!("{}/{}", context.name(), context.id());
@@ -86,6 +101,11 @@ impl PositionTable {
 
     pub(super) async fn set_source_table(&self, database: &Database, table: &[String; 2]) -> Result<(), Error> {
         database.execute(&self.upsert(&self.owner, &BTreeMap::from([("", table)]), "stored")).await
+    }
+
+    /// Tells other sinks that this one writes the table. Its row has an empty region and topic.
+    pub(super) async fn set_target(&self, database: &Database, table: &str) -> Result<(), Error> {
+        database.execute(&self.upsert(&self.shared, &BTreeMap::from([("", table)]), "excluded")).await
     }
 
     fn upsert(&self, owner: &str, by_topic: &impl serde::Serialize, winner: &str) -> String {

@@ -1,5 +1,6 @@
 //! Tests of the conversion of values.
 
+use super::precision::Precision;
 use super::values::{Hint, is_unavailable, to_text};
 use crate::postgres::settings::TimeUnit;
 use crate::postgres::types::{ColumnType, Scalar};
@@ -45,4 +46,36 @@ fn times_are_never_guessed() {
 fn a_deeply_nested_array_is_refused() {
     let json = "[".repeat(20_000) + &"]".repeat(20_000);
     assert!(to_text(&json, ColumnType::Array(Scalar::Text), Hint::default()).is_err());
+}
+
+#[test]
+fn values_that_a_type_would_round_or_cut_are_found() {
+    let cases: [(&str, i32, &[&str], &[&str]); 13] = [
+        ("numeric", 655_366, &["1.25", "1.2500", "-0.000", "NaN", "12345e-2", "1200e-4"], &["0.0049", "1e-3"]),
+        ("numeric", 329_730, &["1200", "0", "1e2"], &["1210", "100.5"]),
+        ("money", -1, &["-$1,234.56"], &["1.005"]),
+        ("int4", -1, &["7", "-7"], &["007", "+7"]),
+        ("float4", -1, &["1.1", "3.4028235e+38", "16777216", "-Infinity", "1.0000000"], &["16777217", "0.123456789"]),
+        ("float8", -1, &["0.30000000000000004", "9.999999999999999e+22"], &["9007199254740993"]),
+        ("varchar", 7, &["éé "], &["abc "]),
+        ("char", -1, &["a", "\\303"], &["ab"]),
+        ("date", -1, &["0044-03-15 BC", "2024-01-01T00:00:00Z"], &["2024-01-01T10:00:00", "2024-01-01 00:00:00.5"]),
+        (
+            "timestamp",
+            1,
+            &["2024-01-01T10:00:00.500Z", "-infinity"],
+            &["2024-01-01 10:00:00.75", "2024-01-01 10:00+02"],
+        ),
+        ("time", -1, &["10:00:00.123456"], &["2024-01-01T10:00:00", "10:00:00-05"]),
+        ("interval", 589_823, &["P1Y2M3D", "PT0S"], &["P1DT2M"]),
+        ("interval", 0x7fff_0001, &["PT1.5S"], &["PT1.25S"]),
+    ];
+    for (name, modifier, kept, changed) in cases {
+        let precision = Precision::from((name.to_owned(), modifier));
+        for text in kept.iter().chain(changed) {
+            let array = format!("[0:1]={{NULL,\"{}\"}}", text.replace('\\', "\\\\"));
+            let found = [precision.keeps(text, true), precision.keeps_elements(&array, true)];
+            assert_eq!(found, [kept.contains(text); 2], "{text} as {precision:?}");
+        }
+    }
 }
