@@ -31,6 +31,9 @@ pub struct Binding {
     /// The process ID that the client has received at login.
     #[serde(default)]
     pub process_id: u32,
+    /// The names of its open cursors and portals.
+    #[serde(default)]
+    pub cursors: Vec<String>,
 }
 
 /// A single format code applies to all values.

@@ -336,8 +336,10 @@ impl Session {
     }
 
     fn call(&mut self, query: &str, binding: Binding) -> Result<ResultSet, Interrupt> {
-        let response =
-            self.response.take().ok_or_else(|| Interrupt::Call(Box::new(self.settings.request(query, binding))))?;
+        let Some(response) = self.response.take() else {
+            let cursors = self.portals.names().filter(|name| !name.is_empty()).cloned().collect();
+            return Err(Interrupt::Call(Box::new(self.settings.request(query, Binding { cursors, ..binding }))));
+        };
         Ok(ResultSet::parse(response?)?)
     }
 

@@ -40,7 +40,7 @@ const LEVELS: &[(Kind, &[&str])] = &[
     (Kind::Io, &["server", "live", "bench", "playground", "migrate"]),
     (Kind::Io, &["meridian", "xtask"]),
     // The worker's workspace is above all others, so that the server cannot depend on it.
-    (Kind::Pure, &["functions"]),
+    (Kind::Pure, &["functions", "pg-catalog"]),
     (Kind::Io, &["runtimes"]),
     (Kind::Io, &["connectors", "lake"]),
     (Kind::Io, &["meridian-worker"]),

@@ -105,6 +105,10 @@ impl<T> Named<T> {
         self.objects.get_mut(name).ok_or_else(missing)
     }
 
+    pub(super) fn names(&self) -> impl Iterator<Item = &String> {
+        self.objects.keys()
+    }
+
     pub(super) fn values(&self) -> impl Iterator<Item = &T> {
         self.objects.values().map(|(object, _)| object)
     }
