@@ -86,7 +86,10 @@ mod tests {
     /// The signatures are those of `aws-msk-iam-sasl-signer-python` for the same keys and time.
     #[test]
     fn the_signature_is_that_of_amazons_signer() {
-        for (token, signature) in [(None, "SIG0"), (Some("a/b+c="), "SIG1")] {
+        for (token, signature) in [
+            (None, "c6d9c08e081544f01ae1b1da7107407920ee2d96f0ab4a681266a67617063ff9"),
+            (Some("a/b+c="), "976301a153e869421809e764b650785e402a1c8d7b7fbf1db4da6a44c00f517a"),
+        ] {
             let keys =
                 AwsKeys { key_id: "id".into(), secret: "secret".into(), session_token: token.map(str::to_owned) };
             let url = signed_url(&keys, "eu-west-1", DateTime::from_timestamp(1_700_000_000, 0).unwrap());

@@ -342,6 +342,18 @@ def tls_modes_verify_as_in_libpq():
     connection_test(sources, "check sslRootCert", sslMode="verify-full", sslRootCert=trusted)
     connection_test(sources, "check sslRootCert", sslMode="require", sslRootCert=wrong)
 
+    stock = Path(__file__).parents[4] / "net/fixtures/stock"
+    shutil.copyfile(stock / "revoked-v1.pem", pg.data / "server.crt")
+    shutil.copyfile(stock / "app.key", pg.data / "server.key")
+    trusted = (stock / "ca.pem").read_text()
+    for version in ("TLSv1.2", "TLSv1.3"):
+        pg.admin(f"alter system set ssl_max_protocol_version = '{version}'; select pg_reload_conf()")
+        eventually(lambda: pg.admin("show ssl_max_protocol_version"), version)
+        connection_test(sources, None)
+        connection_test(sources, None, sslMode="verify-ca", sslRootCert=trusted)
+        connection_test(sources, "unknown CA", sslMode="verify-ca", sslRootCert=wrong)
+        connection_test(sources, "X.509 version 1", sslMode="verify-full", sslRootCert=trusted)
+
 
 with ExitStack() as stack:
     pg = Postgres(FOLDER, stack, DateStyle="German", TimeZone="Asia/Kolkata", bytea_output="escape")

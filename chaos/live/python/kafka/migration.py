@@ -1,11 +1,14 @@
 """`meridian migrate` from Kafka, and the logins of both kinds of source."""
 
 import json
+from contextlib import ExitStack
+from urllib.parse import unquote
 
 from confluent_kafka import OFFSET_END, TopicPartition
 from confluent_kafka.admin import ConfigResource, NewPartitions
 from kafka_clients import TIMEOUT, Clients, KafkaServer, result, run_checks, values
 from migrate.fixture import FOLDER, MESSAGES, Migration, from_pulsar
+from offload.proxy import serve
 from other_cluster import OtherCluster, contents
 from region import until
 from scram_and_certificates import ACME, BOSS, MECHANISMS, PASSWORD, PasswordServer, sasl
@@ -206,6 +209,41 @@ def logins_and_registry():
     assert inbound.once(f"--auth-token=token:{server.token}")["messages"] == 3
 
 
+def registry_contexts():
+    inner = json.dumps({"type": "enum", "name": "Inner", "symbols": ["A"]})
+    outer = json.dumps({"type": "record", "name": "Outer", "fields": [{"name": "a", "type": "Inner"}]})
+    references = [{"name": "Inner", "subject": ":.staging:a", "version": 1}]
+    versions = {
+        "a": {"id": 1, "schema": '"long"'},
+        ":.staging:a": {"id": 1, "schema": inner},
+        ":.staging:b": {"id": 2, "schema": outer, "references": references},
+        ":.mixed:b": {"id": 1, "schema": outer, "references": references},
+    }
+    pages = {"/subjects": list(versions), "/config": {"compatibilityLevel": "FULL"}}
+    pages["/config/:.staging:"] = {"compatibilityLevel": "NONE"}
+    for subject, version in versions.items():
+        pages |= {f"/subjects/{subject}/versions": [1], f"/subjects/{subject}/versions/1": version | {"version": 1}}
+
+    def respond(request, _):
+        page = pages.get(unquote(request.path.split("?")[0]))
+        return 200 if page else 404, {}, json.dumps(page or {"error_code": 40401}).encode()
+
+    with ExitStack() as stack:
+        migration, flag = migration_of(old.new_topic("contexts")), f"--from-registry=http://127.0.0.1:{serve(respond, stack)}"
+        assert "context '.staging' is not copied" in migration.run("--dry-run", flag)
+        assert "no subject in the context" in migration.run("--dry-run", f"{flag}/contexts/.absent", code=1)
+        assert "another context" in migration.run("--yes", "--once", "--into=public/mixed", f"{flag}/contexts/.mixed", code=1)
+        for name, path, subjects, first, level in (
+            ("main", "", ["a"], "long", "FULL"),
+            ("staging", "/contexts/.staging/", ["a", "b"], "Inner", "NONE"),
+        ):
+            migration.once(f"--into=public/{name}", flag + path)
+            registry = f"/schema-registry/namespaces/public/{name}"
+            assert target.http("GET", f"{registry}/subjects") == subjects
+            assert first in target.http("GET", f"{registry}/schemas/ids/1")["schema"]
+            assert target.http("GET", f"{registry}/config")["compatibilityLevel"] == level
+
+
 def kills_and_transactions():
     topic = old.new_topic("orders", 2)
     migration = migration_of(f"(new-)?{topic}")
@@ -231,4 +269,4 @@ if __name__ == "__main__":
     new, servers = Clients(target.ports["kafka"], settings={"log_level": 2}), [target, *old.nodes]
     checks = [configs_codecs_and_deleted_records, target_that_cannot_take_the_topic, logins_and_registry, kills_and_transactions]
     checks += [topic_recreated_between_two_observations, stragglers_after_the_switch, deleted_aborted_records_are_no_gap]
-    run_checks([*checks, expired_tombstone], servers)
+    run_checks([*checks, expired_tombstone, registry_contexts], servers)

@@ -52,7 +52,7 @@ def serve(respond, stack):
             if cut:
                 self.connection.shutdown(socket.SHUT_RDWR)
 
-        do_GET = do_PUT = do_DELETE = handle_any
+        do_GET = do_PUT = do_POST = do_DELETE = handle_any
 
     server = Server(("127.0.0.1", 0), Handler)
     threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()

@@ -67,6 +67,10 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     waiting("connectors/tenants_in_cluster.py", 60),
     // A table in S3 stays exact while workers are killed within commits, and while its bucket is gone.
     busy("tables/faults.py", 20),
+    // Uploads have the configured checksum and encryption, and a table in Azure names the right account.
+    busy("tables/cloud_settings.py", 15),
+    // A function that outgrows the worker is stopped while it grows.
+    busy("functions/memory_limit.py", 10),
     // SQL reads a table and the log after it exactly once, on three nodes, and prunes both.
     busy("sql/queries.py", 20),
     // The console draws pipelines, controls functions, connectors and tables, and runs SQL.
@@ -105,6 +109,8 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     waiting("kafka/group_backup.py", 15),
     // The Kafka source and sink are exactly-once through kills, and reach only granted brokers.
     waiting("kafka/source_and_sink.py", 20),
+    // Migration and connectors log in with OAUTHBEARER and MSK's IAM; a connector has only its tenant's keys and grants.
+    waiting("kafka/token_logins.py", 15),
     // A source that starts at the latest records skips no later one in a failover.
     waiting("kafka/source_failover.py", 10),
     // Kafka clients log in with SASL, also over TLS, and reach only what their role may.
