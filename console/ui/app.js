@@ -1,19 +1,19 @@
 // Generated from console/src by `npm run bundle`. Holds preact 11.3.0 (MIT) and htm 3.1.1 (Apache-2.0): see LICENSES.txt.
 var G,ss,Ma,Le,Vn,zt,rs,Vt,is,Hn,Wn,Pa,dt=Symbol.for("pv"),Gt={},Qt=[],Na=/^m(i|n|o|s|text|space)$/,as=Array.isArray,zn=Qt.slice,je=Object.assign;function qe(e){e&&e.parentNode&&e.remove()}function cs(e,t,n){var o,s,r,i={},c=arguments.length;for(r in t)r=="key"?o=t[r]:r=="ref"&&typeof e!="function"?s=t[r]:i[r]=t[r];return c>2&&(i.children=c>3?zn.call(arguments,2):n),pt(e,i,o,s,null)}function pt(e,t,n,o,s){var r={type:e,props:t,key:n,ref:o,__k:null,__:null,__b:0,__e:null,__c:null,constructor:dt,__v:s||++ss,__i:-1,__u:0};return!s&&G.vnode&&G.vnode(r),r}function Kt(e){return e.children}function Wt(e,t){this.props=e,this.context=t,this.__g=0}function Ve(e,t){if(t!=null){for(var n;t<e.__k.length;t++)if((n=e.__k[t])&&n.__e)return n.__e;if(typeof e.type!="function"||e.props.__P)return null}return e.__&&Ve(e.__,e.__i+1)}function ns(e){(8&e.__g||(e.__g|=8,Le.push(e),zt++))&&Vn==G.debounceRendering||((Vn=G.debounceRendering)||queueMicrotask)(ls)}function ls(){try{for(var e,t,n,o,s,r,i,c=1;Le.length;)if(G.__k&&G.__k(),Le.length>c&&Le.sort(rs),e=Le.shift(),
-c=Le.length,e&&8&e.__g&&(s=e.__P)&&(o=(t=e.__v).__e,r=[],i=[],(n=je({constructor:dt},t)).__v=t.__v+1,G.vnode&&G.vnode(n),Gn(s,n,t,e.__n,s.namespaceURI,32&t.__u?[o]:null,r,o||Ve(t),32&t.__u,i),n.__v=t.__v,n.__.__k[n.__i]=n,ms(r,n,i),t.__=t.__e=null,n.__e!=o))for(;(n=n.__)&&n.__c&&!n.props.__P;)n.__e=null,n.__k.some(function(l){return l&&(n.__e=l.__e)})}finally{(zt=Le.length)&&(Vn||queueMicrotask)(ls)}}function us(e,t,n,o,s,r,i,c,l,p,u){var m,f,d,$,_,g,x,O=o.__k||Qt;for(as(t)||(t=[t]),l=La(n,t,O,l,
-g=t.length),m=0;m<g;m++)(d=n.__k[m])!=null&&(f=~d.__i&&O[d.__i]||Gt,d.__i=m,x=Gn(e,d,f,s,r,i,c,l,p,u),$=d.__e,(f.ref!=d.ref||8&f.__u)&&(f.ref&&Qn(f.ref,null,d,f),d.ref&&u.push(d.ref,d.__c||$,d)),_=_||$,!(4&d.__u)||d.__v&&l&&l==f.__e&&typeof d.type=="function"?typeof d.type=="function"&&x!==void 0?l=x:$&&(l=$.nextSibling):l=ps(d,l,e,!f.__v),f.__&&(f.__=f.__e=null),d.__u&=-21);return n.__e=_,l}function La(e,t,n,o,s){var r,i,c,l,p,u,m,f,d,$=n.length,_=$,g=0,x=0,O=e.__k=Array(s);for(r=0;r<s;r++)(i=t[r])!=
-null&&typeof i!="boolean"&&typeof i!="function"?(typeof i!="object"||i.constructor===String?i=O[r]=pt(null,i):as(i)?i=O[r]=pt(Kt,{children:i}):i.constructor===dt&&i.__b?i=O[r]=pt(i.type,i.props,i.key,i.ref,i.__v):O[r]=i,l=r+g,i.__=e,i.__b=e.__b+1,c=null,~(p=i.__i=Aa(i,n,l,_))&&(_--,(c=n[p])&&(c.__u|=2)),c&&c.__v?(i.__u|=16,p==l-1?g--:p==l+1?g++:p!=l&&(p>l?g--:g++,x=1)):(~p||(s>$?g--:s<$&&g++),typeof i.type!="function"&&(i.__u|=4))):O[r]=null;if(x){for(u=[],m=[],r=0;r<s;r++)if((i=O[r])&&16&i.__u){
+c=Le.length,e&&8&e.__g&&(s=e.__P)&&(o=(t=e.__v).__e,r=[],i=[],(n=je({constructor:dt},t)).__v=t.__v+1,G.vnode&&G.vnode(n),Gn(s,n,t,e.__n,s.namespaceURI,32&t.__u?[o]:null,r,o||Ve(t),32&t.__u,i),n.__v=t.__v,n.__.__k[n.__i]=n,ms(r,n,i),t.__=t.__e=null,n.__e!=o))for(;(n=n.__)&&n.__c&&!n.props.__P;)n.__e=null,n.__k.some(function(l){return l&&(n.__e=l.__e)})}finally{(zt=Le.length)&&(Vn||queueMicrotask)(ls)}}function us(e,t,n,o,s,r,i,c,l,p,u){var m,f,d,$,_,g,E,O=o.__k||Qt;for(as(t)||(t=[t]),l=La(n,t,O,l,
+g=t.length),m=0;m<g;m++)(d=n.__k[m])!=null&&(f=~d.__i&&O[d.__i]||Gt,d.__i=m,E=Gn(e,d,f,s,r,i,c,l,p,u),$=d.__e,(f.ref!=d.ref||8&f.__u)&&(f.ref&&Qn(f.ref,null,d,f),d.ref&&u.push(d.ref,d.__c||$,d)),_=_||$,!(4&d.__u)||d.__v&&l&&l==f.__e&&typeof d.type=="function"?typeof d.type=="function"&&E!==void 0?l=E:$&&(l=$.nextSibling):l=ps(d,l,e,!f.__v),f.__&&(f.__=f.__e=null),d.__u&=-21);return n.__e=_,l}function La(e,t,n,o,s){var r,i,c,l,p,u,m,f,d,$=n.length,_=$,g=0,E=0,O=e.__k=Array(s);for(r=0;r<s;r++)(i=t[r])!=
+null&&typeof i!="boolean"&&typeof i!="function"?(typeof i!="object"||i.constructor===String?i=O[r]=pt(null,i):as(i)?i=O[r]=pt(Kt,{children:i}):i.constructor===dt&&i.__b?i=O[r]=pt(i.type,i.props,i.key,i.ref,i.__v):O[r]=i,l=r+g,i.__=e,i.__b=e.__b+1,c=null,~(p=i.__i=Aa(i,n,l,_))&&(_--,(c=n[p])&&(c.__u|=2)),c&&c.__v?(i.__u|=16,p==l-1?g--:p==l+1?g++:p!=l&&(p>l?g--:g++,E=1)):(~p||(s>$?g--:s<$&&g++),typeof i.type!="function"&&(i.__u|=4))):O[r]=null;if(E){for(u=[],m=[],r=0;r<s;r++)if((i=O[r])&&16&i.__u){
 for(g=0,f=u.length;g<f;)u[d=g+f>>1]<i.__i?g=d+1:f=d;u[g]=i.__i,m[r]=g+1}for(g=u.length;r--;)m[r]&&(m[r]==g?g--:O[r].__u|=4)}if(_)for(r=0;r<$;r++)!(c=n[r])||2&c.__u||(c.__e==o&&(o=Ve(c)),Kn(c,c));return o}function ps(e,t,n,o){var s,r,i,c,l;if(typeof e.type=="function"){if(e.props.__P)return t;if(s=e.__k)for(r=0;r<s.length;r++)(i=s[r])&&(i.__=e,t=ps(i,t,n,!1));return t}for(t&&!t.parentNode&&(t=Ve(e))&&!t.parentNode&&(t=null),c=e.__e,l=t;l&&l.nodeType==8;)l=l.nextSibling;for(c!=l&&(!o&&n.moveBefore&&
 c.parentNode?n.moveBefore(c,t):n.insertBefore(c,t||null)),t=c;(t=t&&t.nextSibling)&&t.nodeType==8&&!t.data.startsWith("$s"););return t}function Aa(e,t,n,o){var s,r=e.key,i=e.type,c=t[n],l=c&&!(2&c.__u);if(c===null&&r==null||l&&r==c.key&&i==c.type)return n;if(o>(l?1:0)){for(s=n-1;s>=0;s--)if((c=t[s])&&!(2&c.__u)&&r==c.key&&i==c.type)return s;for(s=n+1;s<t.length;s++)if((c=t[s])&&!(2&c.__u)&&r==c.key&&i==c.type)return s}return-1}function os(e,t,n){n==null&&(n=""),t[0]=="-"?e.setProperty(t,n):e[t]=n}function jt(e,t,n,o,s){var r,i;if(t=="style")if(typeof n=="string")e.style.cssText=n;else{if(typeof o=="string"&&(e.style.cssText=o=""),
 o)for(t in o)n&&t in n||os(e.style,t);if(n)for(t in n)o&&n[t]===o[t]||os(e.style,t,n[t])}else if(t[0]=="o"&&t[1]=="n")typeof n!="function"&&(n=null),(e.__e||(e.__e={}))[t]=n,n&&typeof o=="function"||(i=Wn[t]||(Wn[t]=Ra(t)),(e.__a||(e.__a={}))[t]=Hn,r=t!=(t=t.replace(is,"$1")),(t=t.slice(2))[0]<"a"&&(t=t.toLowerCase()),n?e.addEventListener(t,i,r):e.removeEventListener(t,i,r));else{if(s=="http://www.w3.org/2000/svg")t=t.replace(/xlink(H|:h)/,"h").replace(/sName$/,"s");else if(t!="width"&&t!="heigh\
-t"&&t!="href"&&t!="list"&&t!="form"&&t!="tabIndex"&&t!="download"&&t!="rowSpan"&&t!="colSpan"&&t!="role"&&t!="popover"&&t in e)try{return void(e[t]=n??"")}catch{}if(typeof n=="function")return;n==null||n===!1&&t[4]!="-"?e.removeAttribute(t):e.setAttribute(t,t=="popover"&&n==1?"":n)}}function Ra(e){return function(t){var n=this.__e;if(n){if(n=n[e],t[Vt]==null)t[Vt]=Hn++;else if(t[Vt]<this.__a[e])return;return n(G.event?G.event(t):t)}}}function Gn(e,t,n,o,s,r,i,c,l,p){var u,m,f,d,$,_,g,x,O,w,M,Te,
-Oe,oe,we,es,Ne,Fe,Ce=t.type;if(t.constructor!==dt)return null;128&n.__u&&(l=32&n.__u,u=n.__c.__z)&&(t.__u|=l,m=r=[],u.nodeType==8?c=Ht(u,r):r.push(u),c=r[0]||c),(u=G.__b)&&u(t);e:if(typeof Ce=="function"){f=i.length;try{if(x=t.props,O=(u=Ce.prototype)&&u.render,w=(u=Ce.contextType)&&o[u.__c],M=u?w?w.props.value:u.__:o,(d=n.__c)?(t.__c=d,2&d.__g&&(d.__g|=1)):(O?t.__c=d=new Ce(x,M):(t.__c=d=new Wt(x,M),d.constructor=Ce,d.render=Da),w&&w.sub(d),d.state||(d.state={}),d.__n=o,d.__g|=8,d.__h=[],d.__k=
-[]),O&&(d.__s||(d.__s=d.state),Ce.getDerivedStateFromProps&&(d.__s==d.state&&(d.__s=je({},d.__s)),je(d.__s,Ce.getDerivedStateFromProps(x,d.__s)))),$=d.props,_=d.state,d.__v=t,n.__c){if(x!==$&&O&&!Ce.getDerivedStateFromProps&&d.componentWillReceiveProps&&d.componentWillReceiveProps(x,M),t.__v==n.__v&&!(8&d.__g)||!(4&d.__g)&&d.shouldComponentUpdate&&d.shouldComponentUpdate(x,d.__s,M)===!1){t.__v!=n.__v&&(d.props=x,d.state=d.__s,d.__g&=-9),t.__e=n.__e,t.__k=n.__k,t.__k.some(function(he){he&&(he.__=
-t)}),Qt.push.apply(d.__h,d.__k),d.__k=[],d.__h.length&&i.push(d),c=Ve(n);break e}d.componentWillUpdate&&d.componentWillUpdate(x,d.__s,M),O&&d.componentDidUpdate&&d.__h.push(function(){d.componentDidUpdate($,_,g)})}else O&&!Ce.getDerivedStateFromProps&&d.componentWillMount&&d.componentWillMount(),O&&d.componentDidMount&&d.__h.push(d.componentDidMount);d.context=M,d.props=x,d.__P=e,d.__g&=-5,Te=G.__r,Oe=O?1:25;do d.__g&=-9,Te&&Te(t),u=d.render(d.props,d.state=d.__s,d.context);while(8&d.__g&&--Oe);
-O&&(Qt.push.apply(d.__h,d.__k),d.__k=[]),d.state=d.__s,d.getChildContext&&(o=je({},o,d.getChildContext())),O&&n.__c&&d.getSnapshotBeforeUpdate&&(g=d.getSnapshotBeforeUpdate($,_)),oe=u&&u.type===Kt&&u.key==null?u.props.children:u,x.__P&&(u=c,s=(e=x.__P).namespaceURI,l=r=null,n.props&&n.props.__P!=e&&(n.__k.some(function(he){he&&Kn(he,he)}),n.__k=null),c=n.__k&&Ve(n,0)),c=us(e,oe,t,n,o,s,r,i,c,l,p),x.__P&&(t.__e=null,c=u),t.__u&=-161,m&&m.some(qe),d.__h.length&&i.push(d),1&d.__g&&(d.__g&=-4)}catch(he){
+t"&&t!="href"&&t!="list"&&t!="form"&&t!="tabIndex"&&t!="download"&&t!="rowSpan"&&t!="colSpan"&&t!="role"&&t!="popover"&&t in e)try{return void(e[t]=n??"")}catch{}if(typeof n=="function")return;n==null||n===!1&&t[4]!="-"?e.removeAttribute(t):e.setAttribute(t,t=="popover"&&n==1?"":n)}}function Ra(e){return function(t){var n=this.__e;if(n){if(n=n[e],t[Vt]==null)t[Vt]=Hn++;else if(t[Vt]<this.__a[e])return;return n(G.event?G.event(t):t)}}}function Gn(e,t,n,o,s,r,i,c,l,p){var u,m,f,d,$,_,g,E,O,w,M,Te,
+Oe,oe,we,es,Ne,Fe,Ce=t.type;if(t.constructor!==dt)return null;128&n.__u&&(l=32&n.__u,u=n.__c.__z)&&(t.__u|=l,m=r=[],u.nodeType==8?c=Ht(u,r):r.push(u),c=r[0]||c),(u=G.__b)&&u(t);e:if(typeof Ce=="function"){f=i.length;try{if(E=t.props,O=(u=Ce.prototype)&&u.render,w=(u=Ce.contextType)&&o[u.__c],M=u?w?w.props.value:u.__:o,(d=n.__c)?(t.__c=d,2&d.__g&&(d.__g|=1)):(O?t.__c=d=new Ce(E,M):(t.__c=d=new Wt(E,M),d.constructor=Ce,d.render=Da),w&&w.sub(d),d.state||(d.state={}),d.__n=o,d.__g|=8,d.__h=[],d.__k=
+[]),O&&(d.__s||(d.__s=d.state),Ce.getDerivedStateFromProps&&(d.__s==d.state&&(d.__s=je({},d.__s)),je(d.__s,Ce.getDerivedStateFromProps(E,d.__s)))),$=d.props,_=d.state,d.__v=t,n.__c){if(E!==$&&O&&!Ce.getDerivedStateFromProps&&d.componentWillReceiveProps&&d.componentWillReceiveProps(E,M),t.__v==n.__v&&!(8&d.__g)||!(4&d.__g)&&d.shouldComponentUpdate&&d.shouldComponentUpdate(E,d.__s,M)===!1){t.__v!=n.__v&&(d.props=E,d.state=d.__s,d.__g&=-9),t.__e=n.__e,t.__k=n.__k,t.__k.some(function(he){he&&(he.__=
+t)}),Qt.push.apply(d.__h,d.__k),d.__k=[],d.__h.length&&i.push(d),c=Ve(n);break e}d.componentWillUpdate&&d.componentWillUpdate(E,d.__s,M),O&&d.componentDidUpdate&&d.__h.push(function(){d.componentDidUpdate($,_,g)})}else O&&!Ce.getDerivedStateFromProps&&d.componentWillMount&&d.componentWillMount(),O&&d.componentDidMount&&d.__h.push(d.componentDidMount);d.context=M,d.props=E,d.__P=e,d.__g&=-5,Te=G.__r,Oe=O?1:25;do d.__g&=-9,Te&&Te(t),u=d.render(d.props,d.state=d.__s,d.context);while(8&d.__g&&--Oe);
+O&&(Qt.push.apply(d.__h,d.__k),d.__k=[]),d.state=d.__s,d.getChildContext&&(o=je({},o,d.getChildContext())),O&&n.__c&&d.getSnapshotBeforeUpdate&&(g=d.getSnapshotBeforeUpdate($,_)),oe=u&&u.type===Kt&&u.key==null?u.props.children:u,E.__P&&(u=c,s=(e=E.__P).namespaceURI,l=r=null,n.props&&n.props.__P!=e&&(n.__k.some(function(he){he&&Kn(he,he)}),n.__k=null),c=n.__k&&Ve(n,0)),c=us(e,oe,t,n,o,s,r,i,c,l,p),E.__P&&(t.__e=null,c=u),t.__u&=-161,m&&m.some(qe),d.__h.length&&i.push(d),1&d.__g&&(d.__g&=-4)}catch(he){
 if(i.length=f,t.__v=null,l||r)if(he&&he.then){if(t.__u|=128|l,r){for(~(Ne=r.indexOf(c||void 0))||(Ne=r.length);(Fe=r[Ne-1])&&Fe.nodeType==8;)Ne--;for(;Ne<r.length;Ne++)if(Fe=r[Ne])if(r[Ne]=null,we){if(Fe==es)break}else{if(Fe.nodeType!=8)break;Fe.data.startsWith("$s")&&(es=Ht(we=Fe))}}if(!we){for(;c&&c.nodeType==8&&c.nextSibling;)c=c.nextSibling;we=c}(u=Ht(we=t.__c.__z||(t.__c.__z=we)))?(t.__e=we,c=u):t.__e=c,c=c&&c.nextSibling}else r&&r.some(qe);else t.__e=n.__e;t.__k||(t.__k=n.__k||[]),t.__k.some(
 function(ts){ts&&(ts.__=t)}),he&&he.then||ds(t),(u=n.__c)&&u.__v!=t&&((t.__c=u).__v=t),G.__e(he,t,n)}}else c=t.__e=Ia(n.__e,t,n,o,s,r,i,l,p,e);return(u=G.diffed)&&u(t),c}function Ht(e,t){if(e&&e.nodeType==8&&e.data.startsWith("$s"))for(var n=1;e=e.nextSibling;){if(e.nodeType==8){if(e.data.startsWith("$s"))n++;else if(e.data.startsWith("/$s")&&!--n)return e}t&&t.push(e)}}function ds(e){e&&(e.__c&&(e.__c.__g|=4),e.__k&&e.__k.some(ds))}function ms(e,t,n){for(var o=0;o<n.length;)Qn(n[o++],n[o++],n[o++]);
-G.__c&&G.__c(t,e),e.some(function(s){try{e=s.__h,s.__h=[],e.some(function(r){r.call(s)})}catch(r){G.__e(r,s.__v)}})}function Ia(e,t,n,o,s,r,i,c,l,p){var u,m,f,d,$,_,g,x,O=n.props||Gt,w=t.props,M=t.type;if(M=="svg"?s="http://www.w3.org/2000/svg":M=="math"?s="http://www.w3.org/1998/Math/MathML":s||(s="http://www.w3.org/1999/xhtml"),r){for(u=0;u<r.length;u++)if(($=r[u])&&(M?$.localName==M:$.nodeType==3)){e=$,r[u]=null;break}}if(!e){if(x=p.ownerDocument||document,!M)return x.createTextNode(w);e=x.createElementNS(
+G.__c&&G.__c(t,e),e.some(function(s){try{e=s.__h,s.__h=[],e.some(function(r){r.call(s)})}catch(r){G.__e(r,s.__v)}})}function Ia(e,t,n,o,s,r,i,c,l,p){var u,m,f,d,$,_,g,E,O=n.props||Gt,w=t.props,M=t.type;if(M=="svg"?s="http://www.w3.org/2000/svg":M=="math"?s="http://www.w3.org/1998/Math/MathML":s||(s="http://www.w3.org/1999/xhtml"),r){for(u=0;u<r.length;u++)if(($=r[u])&&(M?$.localName==M:$.nodeType==3)){e=$,r[u]=null;break}}if(!e){if(E=p.ownerDocument||document,!M)return E.createTextNode(w);e=E.createElementNS(
 s,M,w.is?w:p),c&&(G.__m&&G.__m(t,r),c=!1),r=null}if(M){if(p=M=="template"&&e.content||e,r=M=="textarea"&&w.defaultValue!=null?null:r&&zn.call(p.childNodes),!c&&r)for(O={},u=0;u<e.attributes.length;u++)O[($=e.attributes[u]).name]=$.value;for(u in O)$=O[u],u=="dangerouslySetInnerHTML"?f=$:u=="children"||u in w||u=="value"&&"defaultValue"in w||u=="checked"&&"defaultChecked"in w||jt(e,u,null,$,s);for(u in w)$=w[u],u=="children"?d=$:u=="dangerouslySetInnerHTML"?m=$:u=="value"?_=$:u=="checked"?g=$:c&&
 typeof $!="function"||O[u]===$||jt(e,u,$,O[u],s);m?(c||f&&(m.__html==f.__html||m.__html==e.innerHTML)||(e.innerHTML=m.__html),t.__k=[]):(f&&(e.textContent=""),(M=="foreignObject"||s=="http://www.w3.org/1998/Math/MathML"&&Na.test(M))&&(s="http://www.w3.org/1999/xhtml"),us(p,d,t,n,o,s,r,i,r?r[0]:n.__k&&Ve(n,0),c,l),r&&r.some(qe)),c&&M!="textarea"||(u="value",M=="progress"&&_==null?e.removeAttribute(u):_==null||_===e[u]&&(M!="progress"||_)||jt(e,u,_,O[u],s),u="checked",g!=null&&g!=e[u]&&jt(e,u,g,O[u],
 s))}else O===w||c&&e.data==w||(e.data=w);return e}function Qn(e,t,n,o){try{typeof e=="function"?t?t.__x=e(t)||1:o&&(o=o.__c||o.__e)&&(t=o.__x)&&(o.__x=null,typeof t=="function"?t():e(null)):e.current=t}catch(s){G.__e(s,n)}}function Kn(e,t,n){var o,s,r,i;if(G.unmount&&G.unmount(e),!(o=e.ref)||o.current&&o.current!=e.__e||Qn(o,null,t,e),o=e.__c){if(o.componentWillUnmount)try{o.componentWillUnmount()}catch(c){G.__e(c,t)}o.__P=o.__n=null}if(o=e.__k)for(i=0;i<o.length;i++)o[i]&&Kn(o[i],t,typeof e.type!=
@@ -55,10 +55,10 @@ return e<1e3?`${Math.max(0,Math.round(e))} ms`:e<12e4?`${Math.floor(e/1e3)} s`:e
       <a href=${N(t,{name:n,tab:r})} aria-current=${r===s?"page":void 0}>
         ${i} ${c&&a`<span class="tag">${c}</span>`}</a>`)}
   </nav>`,W=({label:e,value:t,about:n})=>a`
-  <div class="tile"><span class="dim">${e}</span><strong>${t}</strong><span class="dim">${n}</span></div>`,v=(e,t)=>a`<span class="state ${e}">${t}</span>`,E=({tone:e,children:t})=>a`<div class="notice ${e}" role=${e==="bad"?"alert":"status"}>${t}</div>`,S=({of:{data:e,error:t}})=>a`
-  ${t&&a`<${E} tone="bad">${t}${e&&" The data shown may be out of date."}<//>`}
+  <div class="tile"><span class="dim">${e}</span><strong>${t}</strong><span class="dim">${n}</span></div>`,v=(e,t)=>a`<span class="state ${e}">${t}</span>`,x=({tone:e,children:t})=>a`<div class="notice ${e}" role=${e==="bad"?"alert":"status"}>${t}</div>`,S=({of:{data:e,error:t}})=>a`
+  ${t&&a`<${x} tone="bad">${t}${e&&" The data shown may be out of date."}<//>`}
   ${!e&&!t&&a`<p class="empty" role="status">Loading…</p>`}
-  ${e?.gaps?.map(n=>a`<${E} tone="warn">Node ${n.node} is missing from these numbers. ${n.reason}<//>`)}`;function Ze(e,t,n){let o=t>0?Math.min(1,e/t):0,s=o>=.95?"bad":o>=.8?"warn":"";return a`<span class="gauge ${s}"><span class="bar"><i style=${{width:`${o*100}%`}}></i></span>${n}</span>`}function le(e,t=!1){let{domain:n,tenant:o,namespace:s,local:r}=V(e)??{local:e},i=`${o}/${s}`;return a`
+  ${e?.gaps?.map(n=>a`<${x} tone="warn">Node ${n.node} is missing from these numbers. ${n.reason}<//>`)}`;function Ze(e,t,n){let o=t>0?Math.min(1,e/t):0,s=o>=.95?"bad":o>=.8?"warn":"";return a`<span class="gauge ${s}"><span class="bar"><i style=${{width:`${o*100}%`}}></i></span>${n}</span>`}function le(e,t=!1){let{domain:n,tenant:o,namespace:s,local:r}=V(e)??{local:e},i=`${o}/${s}`;return a`
     ${n==="non-persistent"&&a`<span class="dim">non-persistent://</span>`}
     ${!t&&a`<a class="dim" href=${N("namespace",{name:i})}>${i}/</a>`}
     <a class="name" href=${N("topic",{name:e})}><bdi>${r}</bdi></a>`}var wt=e=>a`<a class="name" href=${N("namespace",{name:e})}>${e}</a>`;function et(e,t,n){return n?v("warn","Blocked: too many unacked"):e?v("good",C(e,"consumer")):v(t?"warn":"idle","No consumers")}function cn(e){return e?.phase==="leaving"?v("warn",`Switching from ${e.home} to ${e.to}`):e?.home??a`<span class="dim">None (active-active)</span>`}var ln=({total:e,topicCount:t})=>a`
@@ -104,12 +104,12 @@ scope:e,query:t,isTab:n=!1}){let o=t.get("search")??"",s=Math.min(so,Math.max(1,
     <section class="panel" hidden=${!c&&s===1}>${$}</section>`}var sc=8,rc=500,ot=({runtime:e})=>e==="SOURCE"?"source":e==="SINK"?"sink":"function";function dn(e,t,...n){let o=n.find(s=>s==="."||s==="..");if(o)throw new Error(`A browser cannot address \u201C${o}\u201D: use meridian admin ${e}s.`);return[`admin/v3/${e}s${Q(t)}`,...n.map(encodeURIComponent)].join("/")}var He=(e,...t)=>dn("function",e,...t);async function mn(e){let t=r=>h(`${dn(r,e)}?details=true`),n=await Promise.allSettled([t("source"),t("sink")]),o=n.flatMap(r=>r.status==="rejected"?[r.reason]:
 []),s=o.find(r=>o.length>1||!(r instanceof J&&r.status===403));if(s)throw s;return n.flatMap(r=>r.status==="fulfilled"?r.value:[])}var tr=e=>h(`${He(e)}?details=true`);function We(e){let t=V(e);return t?`${t.tenant}/${t.namespace}`:""}function nr({inputs:e,patterns:t,subscription:n},o){let s=new Set([...e.map(te),...t.map(We)]),r=o.filter(({name:i,topic:c})=>i===n&&(s.has(c)||s.has(We(c))));return r.length?r.reduce((i,c)=>i+c.backlog,0):null}async function or(e){let t=new Set(e.flatMap(r=>[...r.
 inputs,r.output??"",r.deadLetterTopic??""])),o=[...new Set([...t,...e.flatMap(r=>r.patterns)].map(We).filter(Boolean))].slice(0,sc).map(r=>{let i=[...t].filter(c=>We(c)===r).slice(0,rc);return Promise.all([nt(r,St),_t(r,i)])}),s=(await Promise.allSettled(o)).flatMap(r=>r.status==="fulfilled"?[r.value]:[]);return{subscriptions:s.flatMap(([{rows:r}])=>r),topics:new Map(s.flatMap(([,{sums:r}])=>[...r])),gaps:s.at(0)?.[0].gaps}}var A={autocomplete:"off",autocapitalize:"off",spellcheck:!1};function vt({title:e,onClose:t,children:n}){let o=Y(null);return ge(()=>o.current?.showModal(),[]),a`<dialog ref=${o} aria-label=${e} onClose=${t}><h2>${e}</h2>${n}</dialog>`}var Tt=e=>e.currentTarget.closest("dialog")?.close();function z({title:e,verb:t,isReady:n=!0,isDangerous:o,repeats:s,run:r,onClose:i,children:c}){let[{isBusy:l,result:p,error:u},m]=k({}),f=Y(null),d=!!p&&!s;ge(()=>{d&&f.current?.focus()},[d]);let $=n&&!l&&!d,_=ce(
-async g=>{if($){m({isBusy:!0});try{let x=await r(g);x?m({result:x}):f.current?.click()}catch(x){m({error:ue(x)})}}});return a`
+async g=>{if($){m({isBusy:!0});try{let E=await r(g);E?m({result:E}):f.current?.click()}catch(E){m({error:ue(E)})}}});return a`
     <${vt} title=${e} onClose=${i}>
       <form onSubmit=${_}>
         <fieldset disabled=${l} hidden=${d}>${c}</fieldset>
-        ${u&&a`<${E} tone="bad">${u}<//>`}
-        ${p&&a`<${E} tone="good">${p}<//>`}
+        ${u&&a`<${x} tone="bad">${u}<//>`}
+        ${p&&a`<${x} tone="good">${p}<//>`}
         <footer>
           <button type="button" ref=${f} onClick=${Tt}>${p||l?"Close":"Cancel"}</button>
           ${!d&&a`<button class=${o?"danger":"primary"} disabled=${!$}>${l?"Working\u2026":t}</button>`}
@@ -169,7 +169,7 @@ rt, and keep their stored state."}];function po({path:e,name:t,verb:n,effect:o,o
       <${W} label="Received" value=${t(n=>n.numReceived)} />
       <${W} label="Processed" value=${t(n=>n.numSuccessfullyProcessed)} />
       <${W} label="Errors" value=${t(dr)} />
-    </div>`}var mo=e=>e?.owner&&a`, owned by <bdi>${e.owner}</bdi>`,fo=e=>e?.ownerError&&a`<${E} tone="bad">${e.ownerError}<//>`;function kc({namespace:e,name:t,query:n}){let o=y(()=>h(He(e,t,"status")),[],ne),{dialog:s,open:r}=B(o.reload),i=He(e,t),c=o.data?.instances,l=lo.find(p=>p.tab===n.get("tab"))??lo[0];return a`
+    </div>`}var mo=e=>e?.owner&&a`, owned by <bdi>${e.owner}</bdi>`,fo=e=>e?.ownerError&&a`<${x} tone="bad">${e.ownerError}<//>`;function kc({namespace:e,name:t,query:n}){let o=y(()=>h(He(e,t,"status")),[],ne),{dialog:s,open:r}=B(o.reload),i=He(e,t),c=o.data?.instances,l=lo.find(p=>p.tab===n.get("tab"))??lo[0];return a`
     <${K} title=${t} about=${a`Function in <a href=${pr(e)}>${e}</a>${mo(o.data)}`}>
       ${yc.map(p=>a`<button disabled=${!c} onClick=${()=>r(po,{path:i,name:t,...p})}>${p.verb}…</button>`)}
       <button disabled=${!c} onClick=${()=>r(wc,{namespace:e,name:t})}>Delete…</button>
@@ -182,12 +182,12 @@ rt, and keep their stored state."}];function po({path:e,name:t,verb:n,effect:o,o
         <${xe} label="Function sections" view="function" name="${e}/${t}" tabs=${lo} shown=${l.tab} />
         <${l.Tab} path=${i} namespace=${e} name=${t} instances=${c} query=${n} />
       </section>`}
-    ${s}`}function _n({kind:e,Page:t,query:n}){let o=(n.get("name")??"").split("/");return o.length!==3||o.some(s=>/^\.{0,2}$/.test(s))?a`<${E} tone="bad">“${o.join("/")}” is not a ${e} name: use tenant/namespace/${e}.<//>`:a`<${t} kind=${e} namespace="${o[0]}/${o[1]}" name=${o[2]} query=${n} />`}var mr=({query:e})=>a`<${_n} kind="function" Page=${kc} query=${e} />`;async function vc(e){try{let[t,n]=await Promise.all([tr(e),mn(e).catch(()=>[])]);return{rows:[...t,...n.filter(o=>o.pipeline)]}}catch(t){if(t instanceof J&&t.status===501)return{};throw t}}function Tc({name:e,pipeline:t,inputs:n,patterns:o,output:s},r){let i=[...n,...o,s].map(c=>c?.split("/").at(-1));return[e,t,...i].some(c=>c?.toLowerCase().includes(r.trim().toLowerCase()))}function $o(e,t){let{error:n,lastError:o,running:s,stopped:r,parallelism:i}=t,c=n&&s+r<i;return!c&&!o?null:a`
-    <${E} tone=${c?"bad":"warn"}>
+    ${s}`}function _n({kind:e,Page:t,query:n}){let o=(n.get("name")??"").split("/");return o.length!==3||o.some(s=>/^\.{0,2}$/.test(s))?a`<${x} tone="bad">“${o.join("/")}” is not a ${e} name: use tenant/namespace/${e}.<//>`:a`<${t} kind=${e} namespace="${o[0]}/${o[1]}" name=${o[2]} query=${n} />`}var mr=({query:e})=>a`<${_n} kind="function" Page=${kc} query=${e} />`;async function vc(e){try{let[t,n]=await Promise.all([tr(e),mn(e).catch(()=>[])]);return{rows:[...t,...n.filter(o=>o.pipeline)]}}catch(t){if(t instanceof J&&t.status===501)return{};throw t}}function Tc({name:e,pipeline:t,inputs:n,patterns:o,output:s},r){let i=[...n,...o,s].map(c=>c?.split("/").at(-1));return[e,t,...i].some(c=>c?.toLowerCase().includes(r.trim().toLowerCase()))}function $o(e,t){let{error:n,lastError:o,running:s,stopped:r,parallelism:i}=t,c=n&&s+r<i;return!c&&!o?null:a`
+    <${x} tone=${c?"bad":"warn"}>
       <p class="clamped">${Et(e,t)}${c?` is not running: ${n}`:`, latest error: ${o}`}</p>
     <//>`}function xc({namespace:e,graphs:t}){let n=t.flatMap(r=>r.functions),o=y(()=>or(n),n.map(r=>r.name),ne).data,s=t.map(({pipeline:r,functions:i,total:c},l)=>a`
     ${r!==t[l-1]?.pipeline&&a`<h2 class="pipeline">${r?a`Pipeline <bdi>${r}</bdi>`:"Without a pipeline"}</h2>`}
-    ${i.length<c&&a`<${E} tone="idle">This page shows ${i.length} of the graph's ${C(c,"function")}.<//>`}
+    ${i.length<c&&a`<${x} tone="idle">This page shows ${i.length} of the graph's ${C(c,"function")}.<//>`}
     <${ur} namespace=${e} functions=${i} traffic=${o} />
     ${i.map(p=>$o(e,p))}`);return a`<${S} of=${{data:o??{}}} />${s}`}function fr({namespace:e,query:t}){let n=y(()=>vc(e),[e],L),o=t.get("search")??"";if(!n.data)return a`<${S} of=${n} />`;if(!n.data.rows)return a`<p class="empty">Functions need a worker, and none is connected.
       ${" "}Install <code>meridian-worker</code> beside <code>meridian</code>, and start the server with <code>--worker</code>.</p>`;let s=n.data.rows.filter(l=>Tc(l,o)),r=ar(s),i=Math.max(1,Math.min(parseInt(t.get("page")??"")||1,r.length)),c=o?"No function matches.":a`No functions yet. Deploy one with <code>meridian admin functions create</code>.`;return a`
@@ -237,13 +237,13 @@ _.get("user")).trim();if(!g)return o("Enter a user name.");Ae({user:g,password:S
     <main class="login">
       <form ref=${i} class="panel" onSubmit=${m}>
         <h1 class="brand"><img src="icon.svg" alt="" />Meridian</h1>
-        ${(n||e)&&a`<${E} tone=${n?"bad":"warn"}>${n||e}<//>`}
+        ${(n||e)&&a`<${x} tone=${n?"bad":"warn"}>${n||e}<//>`}
         ${c&&a`<button type="button" class="primary" onClick=${()=>Is().catch(u)}>Use single sign-on</button>`}
         ${d}
         <button class=${c?"":"primary"}>Log in</button>
         <button type="button" class="link" onClick=${f}>${s?"Use a token":"Use a user name and password"}</button>
         <p class="dim">${$}</p>
-        ${!isSecureContext&&a`<${E} tone="warn">This connection is not encrypted: the ${s?"password":"token"} is sent in plaintext.<//>`}
+        ${!isSecureContext&&a`<${x} tone="warn">This connection is not encrypted: the ${s?"password":"token"} is sent in plaintext.<//>`}
       </form>
     </main>`}var Ic=2e3,kr={topic:["read","write","create","delete","alter","describe","describe-configs","alter-configs","all"],group:["read","describe","delete","all"],"transactional-id":["write","describe","all"],namespace:["create","describe","alter","all"]},Tr=({resource:e,name:t,pattern:n})=>t?`${e} ${t}${n==="prefixed"?"*":""}`:e,xr=e=>`${e.effect} ${e.role} ${e.operation} on ${Tr(e)}`;async function Dc(e,t){let n=[],o=new URLSearchParams(t?{role:t}:{});for(;;){let s=await h(`${e}?${o}`);if(n.push(...s.
 acls),!s.next||n.length>=Ic)return{...s,acls:n};o.set("after",s.next)}}var vr=e=>e.map(t=>a`<option value=${t}>${t}</option>`);function Bc({path:e,onClose:t}){let[n,o]=k("topic"),s=async i=>{let[c,l,p]=["role","name","effect"].map(f=>String(i.get(f)??"").trim()),u=/.\*$/.test(l)?{name:l.slice(0,-1),pattern:"prefixed"}:{name:l},m=i.getAll("operation").map(f=>({role:c,resource:n,...u,operation:f,effect:p}));if(!m.length)throw new Error("Select at least one operation.");await h(e,{method:"POST",body:{
@@ -270,8 +270,8 @@ return a`
       </div>
     </header>
     <${S} of=${s} />
-    ${p===!1&&a`<${E} tone="warn">Authorization is off, so this server enforces no ACLs.<//>`}
-    ${l&&a`<${E} tone="warn">Only the first ${b(c.length)} ACLs are shown. Filter by role, or use <code>meridian acl list</code>.<//>`}
+    ${p===!1&&a`<${x} tone="warn">Authorization is off, so this server enforces no ACLs.<//>`}
+    ${l&&a`<${x} tone="warn">Only the first ${b(c.length)} ACLs are shown. Filter by role, or use <code>meridian acl list</code>.<//>`}
     ${c&&a`<div class="grants"><${T} columns=${u} rows=${c} empty="No ACLs." /></div>`}
     ${r}`}async function fe({protocol:e,namespace:t},n,o={},s="GET"){let r=n.find(c=>c==="."||c==="..");if(r)throw new Error(`A browser cannot address \u201C${r}\u201D: use meridian admin ${e}.`);let i=n.map(c=>`/${encodeURIComponent(c)}`).join("");return h(`admin/v2/meridian/${e}${Q(t)}${i}?${new URLSearchParams(o)}`,{method:s})}var Fc="50",Or=(e,t)=>N("namespace",{name:e.namespace,tab:e.protocol,...t}),st=(e,t)=>a`<a class="name" href=${Or(e,{item:t})}><bdi>${t}</bdi></a>`,X=(e,t,n="third name")=>({title:e,kind:n,cell:o=>a`<bdi>${o[t]}</bdi>`}),de=(e,t,n="")=>({title:e,kind:`number ${n}`,cell:o=>o[t]===null?"\u2013":b(o[t])}),Ot=(e,t)=>Object.keys(t).filter(n=>e[n]).map(n=>t[n]).join(", ");function yn({service:e,query:t,sections:n,Item:o}){let s=y(()=>fe(e,[]),[e],L).data,r=n.find(c=>c.section===t.get("section"))??n[0],
 i=t.get("item");return a`
@@ -293,14 +293,14 @@ i=t.get("item");return a`
       <button disabled=${!o} onClick=${()=>D({after:o})}>Next</button>
     </footer>`;return a`
     <${S} of=${e} />
-    ${e.data?.truncated&&a`<${E} tone="warn">There are more than these.<//>`}
+    ${e.data?.truncated&&a`<${x} tone="warn">There are more than these.<//>`}
     ${e.data&&a`<${T} columns=${t} rows=${e.data.items} empty=${n} />`}
     ${(e.after||o)&&s}`}var wn=({name:e,facts:t,explanation:n,children:o})=>a`
   <header><h2><bdi>${e}</bdi></h2><div class="tools">${o}</div></header>
   <div class="facts">
     ${Object.entries(t).map(([s,r])=>r&&a`<p><span class="dim">${s}</span> <bdi>${r}</bdi></p>`)}
   </div>
-  ${n.length>0&&a`<${E} tone="idle">${n.map(s=>a`<p>${s}</p>`)}<//>`}`;var Cr={durable:"durable",exclusive:"exclusive",autoDelete:"auto-delete",internal:"internal",delayed:"delayed"},Mr={title:"Features",kind:"extra",cell:e=>Ot(e,Cr)},Pr=e=>e.type==="stream",Ct=e=>Object.entries(e).map(([t,n])=>`${t}=${JSON.stringify(n)}`).join(", "),Nr=e=>[X("Exchange","source"),{title:"Routing key",kind:"third name",cell:t=>a`<bdi>${t.routingKey}</bdi> <bdi class="dim">${Ct(t.arguments)}</bdi>`},{title:"Destination",kind:"third name",cell:({destination:t,destinationType:n})=>n===
+  ${n.length>0&&a`<${x} tone="idle">${n.map(s=>a`<p>${s}</p>`)}<//>`}`;var Cr={durable:"durable",exclusive:"exclusive",autoDelete:"auto-delete",internal:"internal",delayed:"delayed"},Mr={title:"Features",kind:"extra",cell:e=>Ot(e,Cr)},Pr=e=>e.type==="stream",Ct=e=>Object.entries(e).map(([t,n])=>`${t}=${JSON.stringify(n)}`).join(", "),Nr=e=>[X("Exchange","source"),{title:"Routing key",kind:"third name",cell:t=>a`<bdi>${t.routingKey}</bdi> <bdi class="dim">${Ct(t.arguments)}</bdi>`},{title:"Destination",kind:"third name",cell:({destination:t,destinationType:n})=>n===
 "queue"?st(e,t):a`<span class="dim">exchange</span> <bdi>${t}</bdi>`}];function qc(e){let t=[{title:"Queue",kind:"wide",cell:n=>st(e.service,n.name)},X("Type","type","extra"),X("Policy","policy","name extra"),Mr,{title:"State",cell:n=>et(n.consumers,Pr(n)?0:n.messagesReady,!1)},de("Ready","messagesReady"),de("Unacked","messagesUnacknowledged","extra")];return a`
     <${rt} label="Queue name" name="item" />
     <${ve} page=${ke(e,"queues")} columns=${t} empty="No AMQP client has declared a queue." />`}var jc=[X("Consumer","name"),X("Selector","selector","third name extra"),X("Connection","connection","extra"),de("Prefetch","prefetch"),de("Unacked","unacknowledged")];function Vc({service:e,name:t}){let n=["queues",t],o=y(()=>fe(e,n),[e,t],L),{dialog:s,open:r}=B(o.reload),i=o.data;if(!i)return a`<${S} of=${o} />`;let c={title:"Purge the queue",verb:"Purge",name:t,run:async()=>`Purged ${C((await fe(e,
@@ -323,12 +323,12 @@ s",total:"bindings",View:zc},{section:"policies",title:"Policies",total:"policie
         ${p&&a`<option value="" disabled>Select…</option>`}
         ${r?.map(d=>a`<option value=${d}>${d}</option>`)}
       </select>
-    <//>`,f=p?`${e} \u201C${o}\u201D does not exist. Create it first, or select another.`:void 0;return{value:u,field:m,error:i??f,isEmpty:!p&&r?.length===0}}var Rr=({caller:e,scope:t})=>Ar("Tenant",async()=>e.isOperator?h("admin/v2/tenants"):e.tenants,[],t?.split("/")[0]||"public",!!t);function Ir(e){let t=String(e.get("name")).trim();if(/^\.{0,2}$|\//.test(t))throw new Error("A name cannot be empty, \u201C.\u201D or \u201C..\u201D, or contain a slash.");return t}var Dr=e=>e&&a`<${E} tone="bad">${e}<//>`;
+    <//>`,f=p?`${e} \u201C${o}\u201D does not exist. Create it first, or select another.`:void 0;return{value:u,field:m,error:i??f,isEmpty:!p&&r?.length===0}}var Rr=({caller:e,scope:t})=>Ar("Tenant",async()=>e.isOperator?h("admin/v2/tenants"):e.tenants,[],t?.split("/")[0]||"public",!!t);function Ir(e){let t=String(e.get("name")).trim();if(/^\.{0,2}$|\//.test(t))throw new Error("A name cannot be empty, \u201C.\u201D or \u201C..\u201D, or contain a slash.");return t}var Dr=e=>e&&a`<${x} tone="bad">${e}<//>`;
 function Jc(e){let t=Rr(e),n=async()=>(t.value?await h(`admin/v2/namespaces${Q(t.value)}`):[]).map(p=>p.split("/")[1]),[o,s]=e.scope?.split("/")??[],r=!!s&&t.value===o,i=Ar("Namespace",n,[t.value],s??"default",r),c=async l=>{let p=`${l.has("persistent")?"":"non-"}persistent://${t.value}/${i.value}/${Ir(l)}`,u=Number(l.get("partitions"));await h(`admin/v2/${R(p)}${u?"/partitions":""}`,{method:"PUT",body:u||void 0}),location.hash=N("topic",{name:p})};return a`
     <${z} title="Create topic" verb="Create" isReady=${!!i.value} run=${c} onClose=${e.onClose}>
       <div class="pair">${t.field}${i.field}</div>
       ${Dr(t.error??i.error)}
-      ${t.value&&i.isEmpty&&a`<${E} tone="warn">This tenant has no namespace. Create one first.<//>`}
+      ${t.value&&i.isEmpty&&a`<${x} tone="warn">This tenant has no namespace. Create one first.<//>`}
       <${q} label="Topic name"><input name="name" required autofocus ...${A} /><//>
       <${q} label="Partitions" hint="0 creates a non-partitioned topic. A partitioned topic can grow later, but not shrink.">
         <input name="partitions" type="number" min="0" max="1000000" defaultValue="0" required />
@@ -382,7 +382,7 @@ partitions.find(p=>p.error)?.error,l=i.memberCount?{disabled:!0,title:"Stop the 
       </div>
     </header>
     <${S} of=${o} />
-    ${c&&a`<${E} tone="warn">A partition is unavailable: ${c}<//>`}
+    ${c&&a`<${x} tone="warn">A partition is unavailable: ${c}<//>`}
     <${T} columns=${sl(e)} rows=${i.partitions} empty="The group has no offsets." />
     <header><h2>${C(i.memberCount,"member")}</h2></header>
     <${T} columns=${ol} rows=${i.members} empty="No consumer is in the group." />
@@ -446,7 +446,7 @@ i.key?s?.[i.key]:s;return[i.key,p??Sl(i,n[c])]});return t(e[0].key?{...s,...Obje
 d={policy:i,path:si(t,p,i),method:l,value:m,source:kl[f]};return c?[{...d,value:m[c],source:s[c]?"topic":r[c]?"namespace":"region"}]:[d]})}function xl(e,t){let{label:n,choices:o,scale:s,off:r}=e,i=Tn(e,t);return a`
     <${q} label=${n} hint=${s&&`Enter ${s.example}${r?`, or \u201C${r[0]}\u201D`:""}.`}>
       ${o?a`<select name="field">${o.map(([,c])=>a`<option defaultSelected=${c===i}>${c}</option>`)}</select>`:a`<input name="field" defaultValue=${i} required ...${A} />`}
-    <//>`}var ri=({deletesData:e})=>e&&a`<${E} tone="warn">The change applies immediately. A lower limit can delete stored messages.<//>`;function El({row:{policy:e,path:t,method:n,value:o},name:s,load:r,onClose:i}){let c=async l=>{let p=(await r()).find(u=>u.policy===e)?.value;await h(t,{method:n,body:ni(e,l.getAll("field").map(String),o,p)})};return a`
+    <//>`}var ri=({deletesData:e})=>e&&a`<${x} tone="warn">The change applies immediately. A lower limit can delete stored messages.<//>`;function El({row:{policy:e,path:t,method:n,value:o},name:s,load:r,onClose:i}){let c=async l=>{let p=(await r()).find(u=>u.policy===e)?.value;await h(t,{method:n,body:ni(e,l.getAll("field").map(String),o,p)})};return a`
     <${z} title="${e.title} of ${s}" verb="Save" run=${c} onClose=${i}>
       <p>${e.about}</p>
       ${e.fields.map(l=>xl(l,o))}
@@ -468,11 +468,11 @@ a`<span class="tag own">this ${e}</span>`:a`<span class="dim">${u==="region"?"re
       ${n.sum?.held?a` ${v("warn","Publishing blocked")}`:null}`},{title:"Backlog",kind:"number",cell:at(n=>a`<span class=${n.backlog?"strong":"dim"}>${b(n.backlog)}</span>`)},{title:"Slowest subscription",kind:"extra name",cell:n=>n.sum?.slowest?.[1]},{title:"In/s",kind:"number",cell:at(n=>U(n.rateIn))},{title:"Out/s",kind:"number extra",cell:at(n=>U(n.rateOut))},{title:"Producers",kind:"number extra",cell:at(n=>b(n.producers))},{title:"Consumers",kind:"number extra",cell:at(n=>b(n.consumers))},
 {title:"Storage",kind:"number extra",cell:at(n=>P(n.stored))}];async function Pl(e,t){let{sums:n,...o}=await _t(e,t.map(s=>s.name));return{...o,rows:t.map(s=>({...s,sum:n.get(s.name)}))}}async function Nl(e,t,n){let{byNode:o,gaps:s}=await Se(e,String(new URLSearchParams({rank:t,search:n,limit:`${li}`})));return{gaps:s,rows:await Qs(e,o,t,li)}}function Ll(){let e=ce(t=>location.hash=N("topic",{name:String(t.get("name")).trim()}));return a`
     <${K} title="Topics" />
-    <${E} tone="idle">Your role has no permissions on a tenant or namespace. Enter the name of a topic that it may access.<//>
+    <${x} tone="idle">Your role has no permissions on a tenant or namespace. Enter the name of a topic that it may access.<//>
     <form class="tools" onSubmit=${e}>
       <input name="name" aria-label="Topic" placeholder="tenant/namespace/topic" required /><button class="primary">Open</button>
     </form>`}function wo({caller:e,scope:t,query:n,isTab:o}){let[s,r]=[n.get("search")??"",n.get("after")??""],i=ui.has(n.get("order")??"")?n.get("order")??"":"",c=yo(e),l=Y(new Map).current,p=`${ie}/topics${Q(t)}?${new URLSearchParams({search:s,after:r})}`,u=y(async()=>i?null:h(p),[p,i]),m=c.names.filter(oe=>oe.includes(t&&`//${t}/`)&&oe.toLowerCase().includes(s.trim().toLowerCase())),f=i==="favourites"?m.map(oe=>({name:oe})):u.data?.topics,$=y(async()=>f?Pl(t,f):i?Nl(t,i,s):void 0,[t,i,s,f],ne),
-_=$.data?.rows,g=y(async()=>o?null:De(t),[t,u.data?.topics.length],L),x=()=>{let oe=u.data.topics.at(-1).name;l.set(oe,r),D({after:oe})},O=()=>[["topic",...pi],...(_??[]).map(oe=>[oe.name,...pi.map(we=>oe.sum?.[we])])],w=i==="favourites"?"No favourites: click the star beside a topic.":i?"This value is zero for all loaded topics.":"No topics yet.",M=a`
+_=$.data?.rows,g=y(async()=>o?null:De(t),[t,u.data?.topics.length],L),E=()=>{let oe=u.data.topics.at(-1).name;l.set(oe,r),D({after:oe})},O=()=>[["topic",...pi],...(_??[]).map(oe=>[oe.name,...pi.map(we=>oe.sum?.[we])])],w=i==="favourites"?"No favourites: click the star beside a topic.":i?"This value is zero for all loaded topics.":"No topics yet.",M=a`
     <${be} label="Search topics" value=${s} />
     <select aria-label="Show" value=${i} onChange=${I(oe=>D({order:oe,after:""}))}>
       ${[...ui].map(([oe,we])=>a`<option value=${oe}>${we}</option>`)}
@@ -484,7 +484,7 @@ _=$.data?.rows,g=y(async()=>o?null:De(t),[t,u.data?.topics.length],L),x=()=>{let
       <span class="dim">Backlogs count entries. Rates are one-minute averages. A dash means that the topic is not loaded.</span>
       ${!i&&a`
         <button disabled=${!r} onClick=${()=>D({after:l.get(r)??""})}>${!r||l.has(r)?"Previous":"First"}</button>
-        <button disabled=${!u.data?.hasMore} onClick=${x}>Next</button>`}
+        <button disabled=${!u.data?.hasMore} onClick=${E}>Next</button>`}
     </footer>`;return o?a`<header><div class="tools">${M}</div></header>${Te}${Oe}`:a`
     <${K} title="Topics" about=${g.data?C(g.data.total,"topic"):"\xA0"}>
       ${M}
@@ -502,7 +502,7 @@ _=$.data?.rows,g=y(async()=>o?null:De(t),[t,u.data?.topics.length],L),x=()=>{let
     <${S} of=${{data:{},error:n.error??o.error}} />
     <${ln} ...${n.data} />
     ${s&&a`<${Bl} regions=${s} primary=${r} />`}`:null}var Fl=[{tab:"",title:"Topics",Tab:Al},{tab:"subscriptions",title:"Subscriptions",Tab:Rl},{tab:"groups",title:"Kafka groups",Tab:jr},{tab:"mqtt",title:"MQTT",Tab:Hr,adminOnly:!0},{tab:"amqp",title:"AMQP",Tab:Lr,adminOnly:!0},{tab:"functions",title:"Functions",Tab:fr},{tab:"connectors",title:"Connectors",Tab:$r},{tab:"policies",title:"Policies",Tab:ai,adminOnly:!0},{tab:"permissions",title:"Permissions",Tab:Kr,adminOnly:!0},{tab:"acls",title:"\
-ACLs",Tab:Er,adminOnly:!0}];function mi({caller:e,query:t}){let n=t.get("name")??"";if(!/^[^/]*[^/.][^/]*\/[^/]*[^/.][^/]*$/.test(n))return a`<${E} tone="bad">“${n}” is not a namespace name: use tenant/namespace.<//>`;let[o]=n.split("/"),s=e.isOperator||e.tenants.includes(o),r=Fl.filter(l=>s||!l.adminOnly),i=r.find(l=>l.tab===t.get("tab"))??r[0],c=s?a`<a href=${N("tenant",{name:o})}>${o}</a>`:o;return a`
+ACLs",Tab:Er,adminOnly:!0}];function mi({caller:e,query:t}){let n=t.get("name")??"";if(!/^[^/]*[^/.][^/]*\/[^/]*[^/.][^/]*$/.test(n))return a`<${x} tone="bad">“${n}” is not a namespace name: use tenant/namespace.<//>`;let[o]=n.split("/"),s=e.isOperator||e.tenants.includes(o),r=Fl.filter(l=>s||!l.adminOnly),i=r.find(l=>l.tab===t.get("tab"))??r[0],c=s?a`<a href=${N("tenant",{name:o})}>${o}</a>`:o;return a`
     <${K} title=${n} about=${a`Namespace of tenant ${c}`}>
       <${Sn} caller=${e} scope=${n} />
     <//>
@@ -568,7 +568,7 @@ ode ${l} is full.`,"nodes"])}let[r,i]=[o?.ledgers("withoutCopies"),o?.ledgers("u
       ${m&&!u.length&&v("good","Healthy")}
     <//>
     <${S} of=${{...n,error:n.error??o.error??s.error}} />
-    ${u.map(([d,$,_])=>a`<${E} tone=${d}>${$} <a href=${N(_)}>See ${_}</a><//>`)}
+    ${u.map(([d,$,_])=>a`<${x} tone=${d}>${$} <a href=${N(_)}>See ${_}</a><//>`)}
     <div class="tiles">
       <${W} label="Topics" value=${b(c)} about="${b(i.loaded)} loaded" />
       <${W} label="Producers" value=${b(i.producers)} />
@@ -588,7 +588,7 @@ ode ${l} is full.`,"nodes"])}let[r,i]=[o?.ledgers("withoutCopies"),o?.ledgers("u
         <//>`:null}
     </div>`}var xo={starting:{tone:"warn",label:"Starts when a majority confirms it"},on:{tone:"good",label:"On"},pausing:{tone:"warn",label:"Pauses when a majority confirms it"},paused:{tone:"idle",label:"Paused"}};function bi({timeout_ms:e,max_loss_s:t,voters:n}){let o=t?`largest loss ${t} s`:"no loss limit";return`Time-out ${e/1e3} s, ${o}, voters ${n.join(", ")}`}function nu({state:e,voters:t,standbys:n},o){let s=`${o} may not be elected`,r=n[o];return e==="paused"||e==="pausing"?{tone:"idle",label:s,reason:"\
 the automatic failover is paused"}:r?.state==="barred"?{tone:"bad",label:`${s}, and receipts do not wait for it`,reason:r.reason}:e==="starting"?{tone:"warn",label:s,reason:"no majority of the voters has confirmed the primary region yet"}:t.includes(o)?r?.state==="eligible"?{tone:"good",label:`${o} may be elected`}:{tone:"warn",label:s,reason:r?.reason??"it has not caught up with this primary region yet"}:{tone:"warn",label:s,reason:"it is not a voter: run `meridian geo protect --auto-failover` \
-again"}}var _i=({regions:e,home:t},n)=>e.filter(o=>o!==t?.home).map(o=>nu(n,o)),yi=({from:e,to:t,at_ms:n,silent_ms:o,votes:s})=>`${t} was elected ${ee(n)} by ${s.join(", ")}, after ${e} was silent for ${H(o)}`;var wi=({what:e,advice:t})=>`Blocked: ${e}. Remedy: ${t}.`;function Si({namespace:{name:e,regions:t,home:n},own:o,onClose:s}){let[r,i]=k(t.find(g=>g!==(n?.home??o))??o),[c,l]=k(!1),p=g=>h("ui/api/switchover",{method:"POST",body:{namespace:e,to:r,redeliver:c,...g}}),u=y(()=>p({dryRun:!0}),[r,c]),m=async()=>{let{outcome:g,obstacle:x,pauseMs:O=0,redelivered:w=0}=await p({dryRun:!1});if(x)throw new Error(`${e} was not switched over. ${wi(x)}`);if(g==="there")return`${r} was already the primary regio\
+again"}}var _i=({regions:e,home:t},n)=>e.filter(o=>o!==t?.home).map(o=>nu(n,o)),yi=({from:e,to:t,at_ms:n,silent_ms:o,votes:s})=>`${t} was elected ${ee(n)} by ${s.join(", ")}, after ${e} was silent for ${H(o)}`;var wi=({what:e,advice:t})=>`Blocked: ${e}. Remedy: ${t}.`;function Si({namespace:{name:e,regions:t,home:n},own:o,onClose:s}){let[r,i]=k(t.find(g=>g!==(n?.home??o))??o),[c,l]=k(!1),p=g=>h("ui/api/switchover",{method:"POST",body:{namespace:e,to:r,redeliver:c,...g}}),u=y(()=>p({dryRun:!0}),[r,c]),m=async()=>{let{outcome:g,obstacle:E,pauseMs:O=0,redelivered:w=0}=await p({dryRun:!1});if(E)throw new Error(`${e} was not switched over. ${wi(E)}`);if(g==="there")return`${r} was already the primary regio\
 n of ${e}.`;let M=w?` ${C(w,"message")} will be redelivered.`:"";return`${r} is now the primary region of ${e}. It was unavailable for ${H(O)}.${M}`},{outcome:f,steps:d=[],obstacle:$,obstacles:_=$?[$]:[]}=u.data??{};return a`
     <${F} title="Switch over ${e}" verb="Switch over" name=${e} isReady=${f==="would"} run=${m} onClose=${s}>
       <label>New primary region
@@ -601,7 +601,7 @@ n of ${e}.`;let M=w?` ${C(w,"message")} will be redelivered.`:"";return`${r} is 
         <${S} of=${u} />
         ${f==="there"&&a`<p>${r} is already the primary region.</p>`}
         <ol>${d.map(g=>a`<li>${g}</li>`)}</ol>
-        ${_.map(g=>a`<${E} tone="warn">${wi(g)}<//>`)}
+        ${_.map(g=>a`<${x} tone="warn">${wi(g)}<//>`)}
       </section>
     <//>`}function ou({connection:e}){let t=e.gateways?.map(({node:n,isUp:o})=>`node ${n}${o?"":" (not connected)"}`);return t&&a`<p class="dim">Gateways: ${t.join(", ")}</p>`}var su=[{title:"To region",kind:"strong",cell:e=>e.name},{title:"State",kind:"wide",cell:e=>a`${v(At(e),e.state)}${e.advice&&a`<p class="dim">${e.advice}</p>`}${ou(e)}`},{title:"Replication backlog",kind:"number extra",cell:To},{title:"Bytes",kind:"number extra",cell:e=>P(e.lag.bytes)}],ru=[{title:"Topic",kind:"wide",cell:e=>a`${le(
 e.name)}${e.trouble&&a`<p class="dim">${e.trouble}</p>`}`},{title:"To region",cell:e=>e.region},{title:"Messages",kind:"number",cell:e=>b(e.messages)},{title:"Age",kind:"number extra",cell:e=>H(e.ageMs)}];function iu({home:e,obstacles:t={}}){let n=Object.entries(t).map(([o,s])=>{let r=s.every(({severity:c})=>c==="notice"),i=s.map(({what:c,remedy:l})=>a`<p class="dim">${c}: ${l}</p>`);return a`<div>${r?v("good",`${o}: no known obstacle`):v("warn",`${o}: not ready`)}${i}</div>`});return a`${n}<p class="dim">${e?.
@@ -609,10 +609,10 @@ protected?"Protected":"Not protected"}</p>`}var au=[{title:"Namespace",cell:e=>w
       ${v(xo[e.state].tone,xo[e.state].label)}<p class="dim">${bi(e)}</p>
       ${t&&a`${v("bad","This node is fenced")}<p class="dim">It has no lease from a majority of the voters, so it does not serve this namespace.</p>`}`},{title:"Standby regions",kind:"third",cell:e=>_i(e,e.auto).map(({tone:t,label:n,reason:o})=>a`<div>${v(t,n)}${o&&a`<p class="dim">${o}</p>`}</div>`)},{title:"Last election",kind:"third",cell:({auto:{last_election:e}})=>e?a`${yi(e)}<p class="dim">${ae(e.at_ms)}</p>`:a`<span class="dim">None</span>`}];function ki({caller:e,scope:t,query:n}){let o=n.
 get("search")??"",s=y(()=>yt(t),[t],ne),r=y(async()=>o?yt(t,o):null,[t,o],ne),[i,c]=k(null),l=a`<${K} title="Regions" about="Replication from ${e.region} to other regions. For the opposite direction, open that region's console." />`;if(!s.data)return a`${l}<${S} of=${s} />`;let{links:p,unreplicated:u,localNamespaces:m}=s.data,{namespaces:f,hasMore:d}=r.data??s.data,$=p.flatMap(w=>w.laggingTopics.map(M=>({...M,region:w.name}))),_=f.flatMap(w=>w.home?.auto_failover?{...w,auto:w.home.auto_failover}:
-[]),g=[{title:"Namespace",kind:"wide",cell:w=>wt(w.name)},{title:"Regions",kind:"extra",cell:w=>w.regions.join(", ")},{title:"Primary region",cell:w=>cn(w.home)},{title:"Standby regions",kind:"wide",cell:iu},{title:"Last changed",kind:"extra",cell:({home:w})=>w?.changed_ms&&`${ee(w.changed_ms)}${w.by?` by ${w.by}`:""}`}],x=w=>a`<button aria-label="Switch over ${w.name}" onClick=${()=>c(w)}>Switch over…</button>`;e.isOperator&&g.push({title:"Actions",kind:"actions",cell:x});let O=u.messages?`${C(
+[]),g=[{title:"Namespace",kind:"wide",cell:w=>wt(w.name)},{title:"Regions",kind:"extra",cell:w=>w.regions.join(", ")},{title:"Primary region",cell:w=>cn(w.home)},{title:"Standby regions",kind:"wide",cell:iu},{title:"Last changed",kind:"extra",cell:({home:w})=>w?.changed_ms&&`${ee(w.changed_ms)}${w.by?` by ${w.by}`:""}`}],E=w=>a`<button aria-label="Switch over ${w.name}" onClick=${()=>c(w)}>Switch over…</button>`;e.isOperator&&g.push({title:"Actions",kind:"actions",cell:E});let O=u.messages?`${C(
 u.messages,"message")} would be lost`:"no messages would be lost";return a`
     ${l}<${S} of=${s} />
-    ${p.length>0&&a`<${E} tone=${u.messages&&p.some(w=>!w.isWell)?"warn":"idle"}>
+    ${p.length>0&&a`<${x} tone=${u.messages&&p.some(w=>!w.isWell)?"warn":"idle"}>
       <strong>RPO ${H(u.ageMs)}.</strong> If ${e.region} failed now, ${O}.${m>0&&` This excludes ${C(m,"namespace")} without replication.`}<//>`}
     <${j} title="Links">
       <${Cn} own=${e.region} links=${p} />
@@ -631,7 +631,7 @@ u.messages,"message")} would be lost`:"no messages would be lost";return a`
     ${i&&a`<${Si} namespace=${i} own=${e.region} onClose=${()=>c(null)} />`}`}var cu=1e3,vi=500,lu=31e4,Ti=e=>e&&typeof e=="object"?tn(e):e;function uu(e){if(e===null)return a`<span class="dim">NULL</span>`;let t=String(Ti(e));return t.length>vi?`${t.slice(0,vi)}\u2026`:t}function pu({columns:e,rows:t,truncated:n,elapsedMs:o}){let s=e.map(({name:c,type:l},p)=>({title:c,kind:/^(smallint|integer|bigint|real|double|numeric)/.test(l)?"number":void 0,cell:u=>uu(u[p])})),r=()=>[e.map(c=>c.name),...t.map(c=>c.map(Ti))],i=a`<span class="dim">${C(t.length,"row")} in ${b(o)} ms</span><${_e} name="query" rows=${r} />`;
 return a`
     <${j} title="Result" tools=${i}>
-      ${n&&a`<${E} tone="warn">These are the first ${b(t.length)} rows. Use <code>meridian sql</code> for more.<//>`}
+      ${n&&a`<${x} tone="warn">These are the first ${b(t.length)} rows. Use <code>meridian sql</code> for more.<//>`}
       <${T} columns=${s} rows=${t} empty="No rows." />
     <//>`}function du(e){e.key==="Enter"&&(e.ctrlKey||e.metaKey)&&e.currentTarget.requestSubmit()}function xi({scope:e,query:t}){let[{isBusy:n,result:o,error:s},r]=k({}),i=Y(new AbortController),c=()=>i.current.abort();re(()=>c,[]);let l=ce(async u=>{if(n)return;let[m,f]=[String(u.get("statement")),String(u.get("namespace")).trim()];D({statement:m,namespace:f}),r({isBusy:!0});let{signal:d}=i.current=new AbortController,$={query:m,namespace:f,maxRows:cu};try{r({result:await h("admin/v2/sql",{method:"\
 POST",body:$,timeMs:lu,isExact:!0,signal:d})})}catch(_){r(d.aborted?{}:{error:ue(_)})}}),p=t.get("namespace")??(e?.includes("/")?e:`${e||"public"}/default`);return a`
@@ -644,7 +644,7 @@ POST",body:$,timeMs:lu,isExact:!0,signal:d})})}catch(_){r(d.aborted?{}:{error:ue
         ${n&&a`<button type="button" onClick=${c}>Cancel</button>`}
       </form>
     </section>
-    ${s&&a`<${E} tone="bad"><p class="output">${s}</p><//>`}
+    ${s&&a`<${x} tone="bad"><p class="output">${s}</p><//>`}
     ${o&&a`<${pu} ...${o} />`}`}var mu=20,Mi=15e3,Ei="time node result role original claimed peer operation object request code reason repeated".split(" "),Oi=e=>a`<bdi>${e.original??e.role??e.claimed??"\u2013"}</bdi>`,Ci=e=>ae(Date.parse(e.time)).slice(0,19),fu=[{title:"Time",kind:"extra",cell:Ci},{title:"Operation",kind:"wide",cell:e=>a`
       <strong>${e.operation??"Login"}</strong> <bdi>${e.object}</bdi>
       <p class="dim"><bdi>${e.reason??e.request}</bdi></p>
@@ -655,7 +655,7 @@ POST",body:$,timeMs:lu,isExact:!0,signal:d})})}catch(_){r(d.aborted?{}:{error:ue
     <${_e} name="audit" rows=${()=>[Ei,...i.map(u=>Ei.map(m=>u[m]))]} />`;return a`
     <${j} title="Audit log" tools=${p}>
       <${S} of=${{data:r.data&&{},error:r.error}} />
-      ${l?.map(u=>a`<${E} tone="warn">The events of node ${u.node} are missing: ${u.reason}.<//>`)}
+      ${l?.map(u=>a`<${x} tone="warn">The events of node ${u.node} are missing: ${u.reason}.<//>`)}
       ${r.data&&a`<${T} columns=${fu} rows=${i} empty="No events." />`}
       <footer>
         <span class="dim">Newest first</span>
@@ -695,7 +695,7 @@ return a`
       <${T} columns=${gu} rows=${s} id=${i=>i.name} empty="No tenant matches." />
     </section>`}`}var Bi=20,bu=2**32-1,No;function qi(){let[[e,...t],n]=k([]);return ge(()=>{No=o=>setTimeout(()=>n(s=>[...s,o]))},[]),e&&a`<${_u} key=${e.secret} ...${e} onClose=${()=>n(t)} />`}function _u({role:e,secret:t,onClose:n}){let[o,s]=k(""),r=Y(null);return a`
     <${vt} title="New secret" onClose=${n}>
-      <${E} tone="warn">Copy the secret now: it is shown only once.<//>
+      <${x} tone="warn">Copy the secret now: it is shown only once.<//>
       <dl>
         <dt>Role</dt><dd><code>${e}</code></dd>
         <dt>Secret</dt><dd><code ref=${r}>${t}</code></dd>
@@ -715,23 +715,23 @@ return a`
       ${ji("")}
     <//>`}function wu({path:e,user:t,isCaller:n,onClose:o}){let s=async l=>{let p={overlapSeconds:Po(l,"overlap"),expiresInSeconds:Po(l,"expiry")};No(await h(`${e}/rotate`,{method:"POST",body:p}))},[{createdAt:r,expiresAt:i}]=t.secrets,c=Math.round(((i??0)-r)/1e3)*1e3;return a`
     <${z} title="Rotate the secret of ${t.role}" verb="Rotate" run=${s} onClose=${o}>
-      ${n&&a`<${E} tone="warn">You are logged in as this user. After the overlap, log in with the new secret.<//>`}
+      ${n&&a`<${x} tone="warn">You are logged in as this user. After the overlap, log in with the new secret.<//>`}
       <${q} label="Overlap" hint="How long the earlier secrets stay valid. For a leaked secret, enter 0: their clients are disconnected.">
         <input name="overlap" ...${A} defaultValue="1 d" required />
       <//>
       ${ji(c>0?ze(c,$e):"")}
     <//>`}function Su({path:e,user:t,isCaller:n,onClose:o}){let s=()=>h(e,{method:"DELETE"}).then(()=>`The user ${t.role} was deleted.`);return a`
     <${F} title="Delete the user ${t.role}" verb="Delete" name=${t.name} run=${s} onClose=${o}>
-      ${n&&a`<${E} tone="warn">You are logged in as this user, so your session ends.<//>`}
+      ${n&&a`<${x} tone="warn">You are logged in as this user, so your session ends.<//>`}
       <p>Its secrets stop working and its clients are disconnected. The grants of its role remain, and apply to a later user of this name.</p>
     <//>`}function Ui({expiresAt:e,isValid:t}){let n=e?ae(e).slice(0,16):"";return t?v("good",n?`Expires ${n}`:"Never expires"):v("bad",`Expired ${n}`)}var Fi=({lastUsedAt:e})=>ee(e??0),ku=[{title:"Role",kind:"half",cell:({role:e,secrets:t})=>a`
       <bdi class="strong">${e}</bdi>
       ${t.map(n=>a`<p class="phone dim">${Ui(n)}<br />Last used: ${Fi(n)}</p>`)}`},{title:"Created by",kind:"half extra",cell:e=>a`<bdi>${e.createdBy||"\u2013"}</bdi>`},{title:"Secrets, newest first",kind:"extra",cell:e=>e.secrets.map(t=>a`<p>${Ui(t)}</p>`)},{title:"Last used",kind:"extra",cell:e=>e.secrets.map(t=>a`<p>${Fi(t)}</p>`)}];function Vi({tenant:e,callerRole:t,after:n}){let o=`admin/v2/meridian/users/${encodeURIComponent(e)}`,r=y(()=>h(`${o}?limit=${Bi}&after=${encodeURIComponent(n)}`).
-catch(x=>{if(x instanceof J&&x.status===404&&x.message.startsWith("no such path"))return null;throw x}),[o,n],L),{dialog:i,open:c}=B(r.reload),l=Y(new Map).current,p=Y(r.data);if((r.data!==void 0||r.error)&&(p.current=r.data),!p.current&&!r.error&&!i)return null;let{users:u,hasMore:m,total:f}=p.current??{},d=()=>{r.data&&(l.set(u.at(-1).name,n),D({after:u.at(-1).name}))},$=x=>{let O={path:`${o}/${encodeURIComponent(x.name)}`,user:x,isCaller:x.role===t};return Object.entries({Rotate:wu,Delete:Su}).
-map(([w,M])=>a`<button aria-label="${w} ${x.role}" onClick=${()=>c(M,O)}>${w}</button>`)},_=[...ku,{title:"Actions",kind:"actions",cell:$}],g=n?"No more users.":"No users yet. Create one to give an application its own credentials.";return a`
+catch(E=>{if(E instanceof J&&E.status===404&&E.message.startsWith("no such path"))return null;throw E}),[o,n],L),{dialog:i,open:c}=B(r.reload),l=Y(new Map).current,p=Y(r.data);if((r.data!==void 0||r.error)&&(p.current=r.data),!p.current&&!r.error&&!i)return null;let{users:u,hasMore:m,total:f}=p.current??{},d=()=>{r.data&&(l.set(u.at(-1).name,n),D({after:u.at(-1).name}))},$=E=>{let O={path:`${o}/${encodeURIComponent(E.name)}`,user:E,isCaller:E.role===t};return Object.entries({Rotate:wu,Delete:Su}).
+map(([w,M])=>a`<button aria-label="${w} ${E.role}" onClick=${()=>c(M,O)}>${w}</button>`)},_=[...ku,{title:"Actions",kind:"actions",cell:$}],g=n?"No more users.":"No users yet. Create one to give an application its own credentials.";return a`
     <${j} title="Users" tools=${a`<button onClick=${()=>c(yu,{path:o,tenant:e})}>Create user…</button>`}>
       ${r.error&&a`<${S} of=${r} />`}
-      ${u&&a`<${T} columns=${_} rows=${u} id=${x=>x.name} empty=${g} />`}
+      ${u&&a`<${T} columns=${_} rows=${u} id=${E=>E.name} empty=${g} />`}
       ${(n||m||f>Bi)&&a`
         <footer>
           <span class="dim">${u&&C(f,"user")}</span>
@@ -797,7 +797,8 @@ t.get("tab"))??Lo[0],r=y(async()=>s?void 0:Pu(n),[n,o],L),{record:i,roleQuotas:c
       <p>The table leaves the catalog, and SQL sees only the messages that the topic retains.</p>
       <div class="checks"><label><input type="checkbox" name="purge" /> Also delete its files</label></div>
     <//>`}function Fu({topic:e,table:t}){let n={State:v(Iu[t.state]??"bad",t.state),Table:t.table,Location:t.location,Mode:t.settings.mode,Rows:b(t.rows??0),"Undecodable messages":t.errorRows?a`<a href=${Gi(`${e}__errors`)}>${b(t.errorRows)}</a>`:"0",Size:`${P(t.bytes??0)} in ${C(t.files??0,"file")}`,Backlog:typeof t.backlog=="number"?b(t.backlog):"\u2013","Last commit":ee(t.lastCommitMs)};return a`
-    ${t.error&&a`<${E} tone=${t.state==="standby"?"idle":"bad"}>${t.error}<//>`}
+    ${t.error&&a`<${x} tone=${t.state==="standby"?"idle":"bad"}>${t.error}<//>`}
+    ${t.warnings?.map(o=>a`<${x} tone="warn">${o}<//>`)}
     <dl>${Object.entries(n).map(([o,s])=>a`<dt>${o}</dt><dd>${s}</dd>`)}</dl>`}function Qi({topic:e,isAdmin:t}){let n=te(e),[o,s]=[`admin/v2/${R(n)}/table`,V(n)?.local],r=y(()=>Du(o),[o],ne),{dialog:i,open:c}=B(r.reload);if(!r.data)return a`<${S} of=${r} />`;let{table:l}=r.data;return a`
     <header>
       <a href=${Gi(n)}>Query with SQL</a>
@@ -830,21 +831,21 @@ n}function hp({logicalType:e,scale:t=0,size:n},o){let s=/^0x((?:[\da-f]{2})*)$/i
 "boolean"?Number(t):void 0;case"int":case"long":{let n=$p(e,t);return n!==void 0&&BigInt.asIntN(e.type==="int"?32:64,n)===n?Ft(n):void 0}case"float":case"double":return typeof t=="number"||typeof t=="bigint"?new Uint8Array((e.type==="float"?Float32Array:Float64Array).of(Number(t)).buffer):void 0;case"string":return typeof t=="string"?Fo(oa.encode(t)):void 0;case"enum":return e.symbols.includes(t)?Ft(e.symbols.indexOf(t)):void 0;case"bytes":case"fixed":{let n=hp(e,t);return e.type==="bytes"?n&&Fo(
 n):n?.length===e.size?n:void 0}}}function gp(e,t){return e.logicalType||e.type==="bytes"||e.type==="fixed"?t!==null:e.type==="long"?jo(t)||Number.isInteger(t):!(e.type==="int"&&typeof t=="string")&&ra(e,t)!==void 0}function bp(e,t){return e.type==="enum"?`one of ${e.symbols.join(", ")}`:e.type==="long"&&Number.isInteger(t)?"a long, without a decimal point or an exponent":!e.logicalType&&(e.type==="bytes"||e.type==="fixed")?`${e.size??"any"} bytes in hexadecimal, such as "0x01ff"`:e.logicalType??
 e.type}function _p(e,t){let n=typeof t=="string"&&!/^0x/.test(t)&&!e.some(s=>s.symbols),o=({type:s,logicalType:r})=>jo(t)?s==="int"||s==="long":n&&s==="string"&&!r;return[...e.keys()].sort((s,r)=>Number(o(e[r]))-Number(o(e[s])))}function yp(e,t){let[n,...o]=qo(t)?Object.keys(t):[],s=e.findIndex(({type:r,space:i})=>r.name?[r.name,`${i}.${r.name}`].includes(n):r.type===n);return s<0||o.length?[]:[[s,t[n]]]}function ia(e,t,{checkOnly:n}={}){let o=sa(e);function s(i,c,l,p,u){let{type:m,space:f}=o(i,
-c),d=g=>new Error(p.length?`${p.join(".")}: ${g}`:g);if(p.length>dp)throw new Error("it is nested too deeply");let $=(g,x,O)=>s(g,f,x,[...p,String(O)]);if(Array.isArray(m)){let g,x=m.map(M=>o(M,f)),w=(u?[...m.keys()]:_p(x.map(M=>M.type),l)).map(M=>[M,l]);for(let[M,Te]of n?w:[...w,...yp(x,l)])try{return[Ft(M),s(m[M],f,Te,p,u)]}catch(Oe){(m[M]!=="null"||!g)&&(g=Oe)}throw g}if(m.type==="array"&&Array.isArray(l))return na(l.map((g,x)=>$(m.items,g,x)));if(m.type==="map"&&qo(l))return na(Object.keys(l).
-map(g=>[Fo(oa.encode(g)),$(m.values,l[g],g)]));if(m.fields&&qo(l)){let g=m.fields,x=Object.keys(l).find(O=>!g.some(w=>w.name===O));if(x!==void 0)throw d(`unknown field \u201C${x}\u201D`);return g.map(O=>{if(Object.hasOwn(l,O.name))return $(O.type,l[O.name],O.name);if(!("default"in O)&&![O.type].flat().includes("null"))throw d(`missing field \u201C${O.name}\u201D`);return s(O.type,f,O.default??null,[...p,O.name],!0)})}let _=n?gp(m,l)?[]:void 0:ra(m,l);if(_===void 0)throw d(l===void 0?"missing val\
+c),d=g=>new Error(p.length?`${p.join(".")}: ${g}`:g);if(p.length>dp)throw new Error("it is nested too deeply");let $=(g,E,O)=>s(g,f,E,[...p,String(O)]);if(Array.isArray(m)){let g,E=m.map(M=>o(M,f)),w=(u?[...m.keys()]:_p(E.map(M=>M.type),l)).map(M=>[M,l]);for(let[M,Te]of n?w:[...w,...yp(E,l)])try{return[Ft(M),s(m[M],f,Te,p,u)]}catch(Oe){(m[M]!=="null"||!g)&&(g=Oe)}throw g}if(m.type==="array"&&Array.isArray(l))return na(l.map((g,E)=>$(m.items,g,E)));if(m.type==="map"&&qo(l))return na(Object.keys(l).
+map(g=>[Fo(oa.encode(g)),$(m.values,l[g],g)]));if(m.fields&&qo(l)){let g=m.fields,E=Object.keys(l).find(O=>!g.some(w=>w.name===O));if(E!==void 0)throw d(`unknown field \u201C${E}\u201D`);return g.map(O=>{if(Object.hasOwn(l,O.name))return $(O.type,l[O.name],O.name);if(!("default"in O)&&![O.type].flat().includes("null"))throw d(`missing field \u201C${O.name}\u201D`);return s(O.type,f,O.default??null,[...p,O.name],!0)})}let _=n?gp(m,l)?[]:void 0:ra(m,l);if(_===void 0)throw d(l===void 0?"missing val\
 ue":`expected ${bp(m,l)}`);return _}let r=i=>typeof i=="number"?[i]:Array.isArray(i)?i.flatMap(r):[...i];return Uint8Array.from(r(s(e,"",t,[])))}function aa(e){let t=sa(e),n=mp;function o(s,r,i){let{type:c,space:l}=t(s,r);if(--n<0||i.includes(c))return null;if(Array.isArray(c))return o(c.find(u=>u!=="null")??"null",l,i);if(c.type==="array")return[o(c.items,l,i)].filter(u=>u!==null);if(c.fields){let u=m=>[m.name,m.default??o(m.type,l,[...i,c])];return Object.fromEntries(c.fields.map(u))}if(c.type===
 "fixed")return`0x${"00".repeat(Math.min(c.size,64))}`;let p={null:null,boolean:!1,string:"",bytes:"0x00",map:{},enum:c.symbols?.[0]};return Object.hasOwn(p,c.type)?p[c.type]:0}return o(e,"",[])}var Vo=e=>btoa(Array.from(e,t=>String.fromCharCode(t)).join("")),Rn=e=>t=>{let n=e*8;if(!/^-?\d+$/.test(t)||BigInt.asIntN(n,BigInt(t))!==BigInt(t))throw new Error(`expected a ${n}-bit integer`);return new Uint8Array(BigInt64Array.of(BigInt(t)).buffer,0,e).reverse()},ca=e=>t=>{if(!t||Number.isNaN(Number(t)))throw new Error("expected a number");return new Uint8Array(e.of(Number(t)).buffer).reverse()},la={BOOLEAN:e=>{if(e!=="true"&&e!=="false")throw new Error("expected true or false");return Uint8Array.
 of(+(e==="true"))},INT8:Rn(1),INT16:Rn(2),INT32:Rn(4),INT64:Rn(8),FLOAT:ca(Float32Array),DOUBLE:ca(Float64Array)},Wo=({type:e,properties:t})=>e==="STRING"?/^utf-?8$/i.test(t?.__charset??"utf-8"):["JSON","AVRO",...Object.keys(la)].includes(e);function ua({type:e,data:t}){try{return e==="AVRO"||e==="JSON"?JSON.stringify(aa(Bt(t)),null,2):""}catch{return""}}function wp(e){try{return en(e)}catch(t){throw new Error(`The value is not valid JSON: ${t.message}`,{cause:t})}}function pa(e,t,n){if(t==="bas\
 e64")return{payloadBase64:e.replace(/\s/g,"")};let o=t==="schema"?n?.type:void 0,s=t==="json"||o==="JSON"||o==="AVRO"?wp(e):void 0;if(!n||!o||o==="STRING"||o==="JSON"&&!n.data)return{payload:e};try{let r=la[o]?.(e.trim())??ia(Bt(n.data),s,{checkOnly:o==="JSON"});return o==="JSON"?{payload:e}:{payloadBase64:Vo(r)}}catch(r){throw new Error(`The value does not match the schema: ${r.message}.`,{cause:r})}}var In=new EventTarget,Sp=["STRING","JSON"];function kp(e){if(!e)return[["text","Text"],["json","JSON"],["base64","Binary (Base64)"]];let t=`${e.type} schema, version ${e.version}`,n=["base64",`Already encoded (Base64) for the ${t}`];return Wo(e)?[["schema",t],n]:[n]}function vp(e){let n=e.split(/\r?\n/).filter(o=>o.trim()).map(o=>{let[s,...r]=o.split("=");if(!s.trim()||!r.length)throw new Error(`The property \u201C${o}\u201D is not written as name=value.`);return[s.trim(),r.join("=").trim()]});
 return Object.fromEntries(n)}async function Tp(e,t,n){let o=t&&Sp.includes(t.type),s=Vo(new TextEncoder().encode(t?.data)),i={valueSchema:o?{type:t.type,schema:s,properties:t.properties}:void 0,schemaVersion:t?.version,messages:[n]},c=await h(`topics/${R(e)}`,{method:"POST",body:i}).catch(m=>{throw m instanceof J&&t&&!o&&/SchemaValidationEnforced/.test(m.message)?new Error(`This topic enforces its schema, and the HTTP API cannot declare one of type ${t.type}. Use a Pulsar client. The server said\
-: ${m.message}`):m}),[{errorCode:l,errorMsg:p,messageId:u}]=c.messagePublishResults;if(l)throw new Error(p);return u}function xp({topic:e,onClose:t}){let n=y(()=>ye(e),[e]),o=n.data?.at(-1),s=o&&!["NONE","BYTES"].includes(o.type)?o:void 0,r=kp(s),[i,c]=k(""),[l]=r.find(([$])=>$===i)??r[0],[p,u]=k(void 0),m=p??(s&&l==="schema"?ua(s):""),f=e.startsWith("persistent:"),d=async $=>{let[_,g,x]=["key","properties","delay"].map(M=>String($.get(M)??"")),O=await Tp(e,s,{...pa(m,l,s),key:_||void 0,properties:vp(
-g),deliverAfterMs:x.trim()&&Be(x,$e)||void 0});if(In.dispatchEvent(new Event("published")),!f)return"Published. A non-persistent topic assigns no message ID.";let w=Number(O.split(":")[2]);return a`Published as <code>${O}</code>${w>=0&&` to partition ${w}`}.`};return a`
+: ${m.message}`):m}),[{errorCode:l,errorMsg:p,messageId:u}]=c.messagePublishResults;if(l)throw new Error(p);return u}function xp({topic:e,onClose:t}){let n=y(()=>ye(e),[e]),o=n.data?.at(-1),s=o&&!["NONE","BYTES"].includes(o.type)?o:void 0,r=kp(s),[i,c]=k(""),[l]=r.find(([$])=>$===i)??r[0],[p,u]=k(void 0),m=p??(s&&l==="schema"?ua(s):""),f=e.startsWith("persistent:"),d=async $=>{let[_,g,E]=["key","properties","delay"].map(M=>String($.get(M)??"")),O=await Tp(e,s,{...pa(m,l,s),key:_||void 0,properties:vp(
+g),deliverAfterMs:E.trim()&&Be(E,$e)||void 0});if(In.dispatchEvent(new Event("published")),!f)return"Published. A non-persistent topic assigns no message ID.";let w=Number(O.split(":")[2]);return a`Published as <code>${O}</code>${w>=0&&` to partition ${w}`}.`};return a`
     <${z} title="Publish to ${V(e)?.local}" verb="Publish" repeats isReady=${!!n.data} run=${d} onClose=${t}>
       ${n.error&&a`<${S} of=${n} />`}
       <${q} label="Format">
         <select value=${l} onChange=${I(c)}>${r.map(([$,_])=>a`<option value=${$}>${_}</option>`)}</select>
       <//>
-      ${s&&!Wo(s)&&a`<${E} tone="idle">The console cannot encode values of this ${s.type} schema. Paste an encoded value, or use a Pulsar client.<//>`}
+      ${s&&!Wo(s)&&a`<${x} tone="idle">The console cannot encode values of this ${s.type} schema. Paste an encoded value, or use a Pulsar client.<//>`}
       <${q} label="Value" hint=${l==="schema"&&s?.type==="AVRO"&&"Enter JSON. It is checked against the schema and encoded as Avro."}>
         <textarea rows="6" autofocus ...${A} value=${m} onInput=${I(u)} />
       <//>
@@ -854,8 +855,8 @@ g),deliverAfterMs:x.trim()&&Be(x,$e)||void 0});if(In.dispatchEvent(new Event("pu
       </div>
       <${q} label="Properties"><textarea name="properties" rows="2" placeholder="name=value, one per line" ...${A} /><//>
     <//>`}function da({topic:e,reload:t}){let{dialog:n,open:o}=B(t);return a`<button class="primary" onClick=${()=>o(xp,{topic:e})}>Publish…</button>${n}`}var Dn="redrive";async function Ep(e){for(let t of e){let n=Ut((await Ge(t,null,"limit=1")).entries[0]?.messages[0]);if(n)return te(n)}return""}function Op({topic:e,parts:t,stats:n,onClose:o}){let s=Object.keys(n.subscriptions).filter(g=>n.subscriptions[g].isDurable),[r,i]=k(s.includes(Dn)?Dn:s[0]??Dn),c=y(()=>Ep(t),[e]),[l,p]=k(void 0),[u,m]=k(0),f=Y(!0);re(()=>()=>{f.current=!1},[]);let d=V((l??c.data??"").trim()),$=async()=>{if(!d||te(d.full)===te(e))throw new Error("The target must be a diff\
-erent topic.");if(!d.full.startsWith("persistent://"))throw new Error("The target must be a persistent topic.");let g={moved:0,left:new Map},x=()=>(m(g.moved),f.current);try{let{partitions:w}=await h(`admin/v2/${R(d.full)}/partitions`);w||await h(`admin/v2/${R(d.full)}/stats`),await h(bt(e,r),{method:"PUT",body:"earliest"}).catch(M=>{if(!(M instanceof J&&M.status===409))throw M});for(let M of t){let{msgBacklog:Te,consumers:Oe}=(await h(`admin/v2/${R(M)}/stats`)).subscriptions[r];if(Oe.length)throw new Error(
-`Subscription ${r} has consumers: stop them, or choose another.`);await ta({topic:M,subscription:r,backlog:Te,target:d.full},g,x)}}catch(w){throw new Error(`${ue(w)} (${b(g.moved)} redriven; the rest remain in the backlog.)`,{cause:w})}let O=[...g.left].map(([w,M])=>` Skipped: ${b(M)} ${w}.`);return`Redrove ${C(g.moved,"message")} to ${d.full}.${O.join("")}`},_=g=>a`<option value=${g}>
+erent topic.");if(!d.full.startsWith("persistent://"))throw new Error("The target must be a persistent topic.");let g={moved:0,left:new Map},E=()=>(m(g.moved),f.current);try{let{partitions:w}=await h(`admin/v2/${R(d.full)}/partitions`);w||await h(`admin/v2/${R(d.full)}/stats`),await h(bt(e,r),{method:"PUT",body:"earliest"}).catch(M=>{if(!(M instanceof J&&M.status===409))throw M});for(let M of t){let{msgBacklog:Te,consumers:Oe}=(await h(`admin/v2/${R(M)}/stats`)).subscriptions[r];if(Oe.length)throw new Error(
+`Subscription ${r} has consumers: stop them, or choose another.`);await ta({topic:M,subscription:r,backlog:Te,target:d.full},g,E)}}catch(w){throw new Error(`${ue(w)} (${b(g.moved)} redriven; the rest remain in the backlog.)`,{cause:w})}let O=[...g.left].map(([w,M])=>` Skipped: ${b(M)} ${w}.`);return`Redrove ${C(g.moved,"message")} to ${d.full}.${O.join("")}`},_=g=>a`<option value=${g}>
     ${g} (${s.includes(g)?`${b(n.subscriptions[g].msgBacklog)} in backlog`:"new, starts at the oldest message"})</option>`;return a`
     <${F} title="Redrive dead letters" verb="Redrive" name=${d?.full.replace(/^persistent:\/\//,"")??"\u2026"}
       isReady=${!!d} run=${$} onClose=${o}>
@@ -865,7 +866,7 @@ erent topic.");if(!d.full.startsWith("persistent://"))throw new Error("The targe
         <select value=${r} onChange=${I(i)}>${[...new Set([...s,Dn])].map(_)}</select>
       </label>
       <label>Target topic<input value=${l??c.data??""} placeholder="tenant/namespace/topic" onInput=${I(p)} /></label>
-      ${c.error&&a`<${E} tone="bad">${c.error}<//>`}
+      ${c.error&&a`<${x} tone="bad">${c.error}<//>`}
       ${u>0&&a`<p role="status">${b(u)} redriven so far.</p>`}
     <//>`}function Bn(e){let[t,n]=k(!1);return a`<button onClick=${()=>n(!0)}>Redrive…</button>${t&&a`<${Op} ...${e} onClose=${()=>{n(!1),e.reload()}} />`}`}var Ho=(e,t,n,o)=>h(`${bt(e,t)}/${n}`,{method:"POST",body:o});function Cp({topic:e,isWhole:t,name:n,onClose:o}){let[s,r]=k(t?"some":"all");return a`
     <${F} title="Skip messages" verb="Skip" name=${n} run=${async c=>{let l=Number(c.get("entries"));return await Ho(e,n,s==="all"?"skip_all":`skip/${l}`),s==="all"?"The backlog was skipped.":`Skipped up to ${C(l,"entry","entries")}.`}} onClose=${o}>
@@ -916,7 +917,7 @@ of ${i}`])];return a`
     </form>`}function Go({row:{partition:e,publishTime:t,producer:n,message:o,schema:s,text:r,note:i}}){let c=[["Partition",e?.toString()],["Published",ae(t)],["Producer",n],["Event time",o?.eventTime&&ae(o.eventTime)],["Key",o?.key],["Size",o&&P(o.size)],["Schema",s&&`${s.type}, version ${s.version}`]].filter(([,u])=>u),l=u=>a`<dl>${u.map(([m,f])=>a`<dt>${m}</dt><dd>${f}</dd>`)}</dl>`,p=Object.entries(o?.properties??{});return a`
     ${l(c)}
     ${p.length>0&&a`<h3>Properties</h3>${l(p)}`}
-    ${i&&a`<${E} tone="idle">${i}<//>`}
+    ${i&&a`<${x} tone="idle">${i}<//>`}
     ${r&&a`<pre tabindex="0" aria-label="Value">${lt(r)}</pre>`}`}function Rp({row:e,subscriptions:t,onSeek:n,onClose:o}){return a`
     <${vt} title="Message ${e.id}" onClose=${o}>
       <${Go} row=${e} />
@@ -932,7 +933,7 @@ of ${i}`])];return a`
 id}" onClick=${()=>i(l)}>${l.id}</button>`},...t.length>1?[{title:"Partition",kind:"number extra",cell:l=>l.partition}]:[],{title:"Published",kind:"extra",cell:l=>ae(l.publishTime)},{title:"Key",kind:"name extra",cell:l=>l.message?.key},{title:"Value",kind:"value",cell:l=>l.text.slice(0,Np)||a`<span class="dim">${l.note}</span>`},{title:"Size",kind:"number extra",cell:l=>l.message&&P(l.message.size)}];return a`<${T} columns=${c} rows=${e} empty=${o} />${s}`}function ha(e){let{parts:t,stats:n,query:o}=e,
 {scan:s,isBusy:r,error:i,more:c,restart:l}=Lp(t,o),p=Object.keys(n.subscriptions).filter($=>n.subscriptions[$].isDurable),u=s?.rows??[],m=C(s?.scanned??0,"entry","entries"),f=`${C(u.length,"message")} in ${m}${t.length>1?` of ${b(t.length)} partitions`:""}`,d=s?.hasMore?`No match in the first ${m}. Load more to continue the search.`:"No messages found.";return a`
     <${Ap} key=${String(o)} query=${o} subscriptions=${p} restart=${l} />
-    ${i&&a`<${E} tone="bad">${i}<//>`}
+    ${i&&a`<${x} tone="bad">${i}<//>`}
     <${Ko} key="table ${o}" rows=${u} parts=${t} subscriptions=${p}
       empty=${r||!s?"Loading\u2026":i?"":d} />
     <footer>
@@ -993,9 +994,9 @@ f),n.stop())},[n]),n.filter=ed(s);let l=(i??n).rows.filter(n.filter).reverse(),p
         <button onClick=${u}>Clear</button>
       </div>
     </header>
-    ${n.error&&a`<${E} tone="bad">${n.error}<//>`}
-    ${n.warning&&a`<${E} tone="warn">${n.warning}<//>`}
-    ${l.some(f=>f.note===ut)&&a`<${E} tone="warn">${ut}<//>`}
+    ${n.error&&a`<${x} tone="bad">${n.error}<//>`}
+    ${n.warning&&a`<${x} tone="warn">${n.warning}<//>`}
+    ${l.some(f=>f.note===ut)&&a`<${x} tone="warn">${ut}<//>`}
     <${Ko} rows=${l} parts=${t} subscriptions=${[]} empty=${n.error?"":"Waiting for new messages\u2026"} />
     <footer>
       <span class="dim">${C(n.received,"message")} received. The newest ${Jo} are kept.</span>
@@ -1016,13 +1017,13 @@ return e.lastOffloadFailureTimeStamp>e.lastOffloadSuccessTimeStamp?v("warn","Off
       <${W} label="Storage" value=${P(e.storageSize??0)} about=${pd(e)} />
       ${Object.entries(e.replication).map(([o,s])=>a`
         <${W} label="Replication backlog to ${o}" value=${b(s.replicationBacklog??0)} about=${s.connected?"Connected":v("bad","Disconnected")} />`)}
-    </div>`}function xa({caller:e,query:t}){let n=V(t.get("name")??""),o=n?.full??t.get("name")??"",{star:s}=yo(e),[r,i]=k(ne),c=y(()=>ud(o),[o],r),l=c.data?.parts.length??0;re(()=>i(Math.max(ne,l*td)),[l]);let p=e.isOperator||e.tenants.includes(n?.tenant??""),u=cd.filter(w=>(p||!w.adminOnly)&&(n?.domain==="persistent"||!w.persistentOnly)),m=u.find(w=>w.tab===t.get("tab"))??u[0],{stats:f,samples:d=[],all:$=[],parts:_=[]}=c.data??{},g={topic:o,parts:_,stats:f,query:t,isAdmin:p,reload:c.reload},x=I(
+    </div>`}function xa({caller:e,query:t}){let n=V(t.get("name")??""),o=n?.full??t.get("name")??"",{star:s}=yo(e),[r,i]=k(ne),c=y(()=>ud(o),[o],r),l=c.data?.parts.length??0;re(()=>i(Math.max(ne,l*td)),[l]);let p=e.isOperator||e.tenants.includes(n?.tenant??""),u=cd.filter(w=>(p||!w.adminOnly)&&(n?.domain==="persistent"||!w.persistentOnly)),m=u.find(w=>w.tab===t.get("tab"))??u[0],{stats:f,samples:d=[],all:$=[],parts:_=[]}=c.data??{},g={topic:o,parts:_,stats:f,query:t,isAdmin:p,reload:c.reload},E=I(
 w=>location.hash=N("topic",{name:w,tab:m.tab})),O=n&&`${n.tenant}/${n.namespace}`;return a`
     <${K} title=${a`<bdi>${n?.local??o}</bdi>`}
       about=${O&&a`${n?.domain} topic in <a href=${N("namespace",{name:O})}>${O}</a>`}>
       ${n&&s($.length?te(o):o)}
       ${$.length>0&&a`
-        <select aria-label="Partition" value=${o} onChange=${x}>
+        <select aria-label="Partition" value=${o} onChange=${E}>
           <option value=${te(o)}>All ${C($.length,"partition")}</option>
           ${$.map((w,M)=>a`<option value=${w}>Partition ${M}</option>`)}
         </select>`}
@@ -1031,12 +1032,12 @@ w=>location.hash=N("topic",{name:w,tab:m.tab})),O=n&&`${n.tenant}/${n.namespace}
     <//>
     <${S} of=${c} />
     ${f&&a`
-      ${f.publishingHeld&&a`<${E} tone="warn">${f.publishingHeld}<//>`}
+      ${f.publishingHeld&&a`<${x} tone="warn">${f.publishingHeld}<//>`}
       <${dd} stats=${f} sample=${d.at(-1)} />
       <section class="panel">
         <${xe} label="Topic sections" view="topic" name=${o} shown=${m.tab}
           tabs=${u.map(w=>({...w,badge:w.count&&b(w.count(f))}))} />
-        ${m.Tab===Ta&&_.length>1&&a`<${E} tone="idle">This is partition 0; choose another above.<//>`}
+        ${m.Tab===Ta&&_.length>1&&a`<${x} tone="idle">This is partition 0; choose another above.<//>`}
         <${m.Tab} ...${g} />
       </section>
       ${m.count&&a`<${On} samples=${d} />`}`}`}var Ea="admin/v3/transactions",Yo=3;async function md(){return Object.values(await h(`${Ea}/slowTransactions/0?positions=false`)).sort((t,n)=>t.openTimestamp-n.openTimestamp)}function fd({row:e,onClose:t}){let n=`${Ea}/abortTransaction/${e.txnId.slice(1,-1).replace(",","/")}`,o=()=>h(n,{method:"POST"}).then(()=>"The transaction was aborted.");return a`
@@ -1053,9 +1054,9 @@ status==="OPEN"&&H(r.openTimestamp+r.timeoutAt-Date.now())},{title:"Actions",kin
       <//>`}
     ${t}`}var hd=3e4,Zo=["auto","light","dark"],gd=[{view:"overview",title:"Overview",depth:2,Page:gi},{view:"topics",title:"Topics",depth:2,Page:di},{view:"topic",under:"topics",title:"Topic",depth:2,Page:xa},{view:"namespace",under:"topics",title:"Namespace",depth:2,Page:mi},{view:"function",under:"topics",title:"Function",depth:2,Page:mr},{view:"source",under:"topics",title:"Source",depth:2,Page:_r},{view:"sink",under:"topics",title:"Sink",depth:2,Page:yr},{view:"subscriptions",title:"Subscriptions",depth:2,
 Page:pn},{view:"sql",title:"SQL",depth:2,Page:xi},{view:"transactions",title:"Transactions",depth:0,Page:Oa},{view:"regions",title:"Regions",depth:1,Page:ki},{view:"tenants",title:"Tenants",depth:1,Page:Di},{view:"tenant",under:"tenants",title:"Tenant",depth:1,Page:Hi},{view:"nodes",title:"Nodes",depth:0,Page:fi}];function jn(e,t,n=gt){ge(()=>(n.addEventListener(e,t),()=>n.removeEventListener(e,t)),[])}function bd(){let[e,t]=k(!1);jn("offline",()=>t(!0)),jn("online",()=>t(!1));let n=y(()=>h("ui/\
-api/build"),[e],e?1e3:hd).data,o=Y(n);return o.current??=n,e?a`<${E} tone="bad">
+api/build"),[e],e?1e3:hd).data,o=Y(n);return o.current??=n,e?a`<${x} tone="bad">
       The server is not responding. This page reconnects automatically; if the node stays down, open another node's console.
-    <//>`:n&&n!==o.current&&a`<${E} tone="warn">
+    <//>`:n&&n!==o.current&&a`<${x} tone="warn">
     The server version has changed. <button onClick=${()=>location.reload()}>Reload the page</button>
   <//>`}function _d(){let[e,t]=k(document.documentElement.dataset.theme||"auto");return a`<button class="quiet" onClick=${()=>{let o=Zo[(Zo.indexOf(e)+1)%Zo.length];Qe.set("theme",document.documentElement.dataset.theme=o),t(o)}}>Theme: ${e}</button>`}function yd(e){let t=e.target.closest("input, select, textarea, dialog");if(e.key!=="/"||t||e.ctrlKey||e.metaKey)return;e.preventDefault();let n=document.querySelector("input[type=search]");n?n.focus():location.hash=N("topics")}function Ca(e,t){let n=e.
 isOperator?[""]:[...e.tenants,...e.namespaces];return{scopes:n,scope:n.includes(t)?t:n.at(0)}}function wd({caller:e,logOut:t}){let{view:n,query:o}=Ks(),[s,r]=k(Z.get("scope")),{scopes:i,scope:c}=Ca(e,s),l=c===""?0:c?.split("/").length??2,p=gd.filter(_=>_.depth>=l&&(c!==void 0||/^(topic|sql)/.test(_.view))),u=p.find(_=>_.view===n)??p[0],m=Y(null),f=o.get("name");jn("keydown",yd,document),re(()=>{document.title=`${f??u.title} \xB7 ${e.region} \xB7 Meridian`,m.current?.focus({preventScroll:!0}),scrollTo(

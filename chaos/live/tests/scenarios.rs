@@ -41,6 +41,8 @@ const MERGE_CHECK: &[Scenario] = &[
     waiting("connectors/postgres.py", 25),
     // Records of all formats become the rows that PyIceberg reads, through changes of schemas, topics and files.
     busy("tables/contents.py", 15),
+    // A mirror equals its PostgreSQL table through changes of rows and columns, or stops and says why.
+    waiting("tables/mirror.py", 25),
     // psql, psycopg, JDBC and Grafana's statements work, under permissions and limits.
     busy("sql/clients.py", 12),
     // Users' secrets open SQL and Iceberg, and an idle SQL connection ends with its credentials.

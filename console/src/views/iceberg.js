@@ -71,6 +71,7 @@ function Status({ topic, table }) {
   };
   return html`
     ${table.error && html`<${Notice} tone=${table.state === "standby" ? "idle" : "bad"}>${table.error}<//>`}
+    ${table.warnings?.map((/** @type {string} */ text) => html`<${Notice} tone="warn">${text}<//>`)}
     <dl>${Object.entries(facts).map(([name, value]) => html`<dt>${name}</dt><dd>${value}</dd>`)}</dl>`;
 }
 

@@ -115,6 +115,18 @@ def parquet_follows_a_changed_schema():
     assert [table.to_pylist() for table in tables] == [[{"n": 1, "__key": "k"}], [{"n": 2, "s": "a", "__key": "k"}]]
 
 
+def parquet_has_the_field_of_a_new_schema():
+    sinks.create("plain", "object-store", configs=bucket("/plain/", formatType="parquet"))
+    fields = []
+    for name in "abc":
+        fields.append({"name": name, "type": ["null", "int"], "default": None})
+        schema = json.dumps({"type": "record", "name": "Row", "fields": fields})
+        node.http("POST", "/admin/v2/schemas/public/default/plain-in/schema", {"type": "JSON", "schema": schema})
+        sinks.send("plain-in", [json.dumps({name: 1})])
+        newest = eventually(lambda: objects("plain"), lambda found: len(found) == len(fields))[-1]
+        assert pyarrow.parquet.ParquetFile(io.BytesIO(newest)).read(use_threads=False).to_pylist()[0].get(name) == 1
+
+
 def mistakes_and_missing_grants_are_refused():
     node.http("PUT", "/admin/v2/tenants/guest", {"allowedClusters": [node.name]})
     node.http("PUT", "/admin/v2/namespaces/guest/default")
@@ -143,6 +155,7 @@ with ExitStack() as stack:
         a_spreadsheet_export_becomes_keyed_json,
         objects_are_written_once_whether_or_not_an_upload_arrived,
         parquet_follows_a_changed_schema,
+        parquet_has_the_field_of_a_new_schema,
         mistakes_and_missing_grants_are_refused,
     ]
     run_checks(checks)

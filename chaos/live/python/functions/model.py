@@ -75,6 +75,21 @@ def schemas(f: Functions) -> None:
     f.call("DELETE", "avro")
 
 
+def output_follows_a_new_json_schema(f: Functions) -> None:
+    fields = []
+    for name in "ab":
+        fields.append({"name": name, "type": ["null", "int"], "default": None})
+        schema = json.dumps({"type": "record", "name": "Row", "fields": fields})
+        f.node.http("POST", "/admin/v2/schemas/public/default/json-out/schema", {"type": "JSON", "schema": schema})
+        if name == "a":
+            out = f.subscribe("json-out")
+            f.create("json", COPY, outputSchemaType="json")
+        f.send("json-in", [json.dumps({name: 1})])
+        receive(out, 1)
+    assert f.node.http("POST", "/admin/v2/sql", {"query": 'select count(a), count(b) from "json-out"'})["rows"] == [[1, 1]]
+    f.call("DELETE", "json")
+
+
 def failed_messages(f: Functions) -> None:
     for guarantee in ("ATLEAST_ONCE", "EFFECTIVELY_ONCE"):
         f.create(guarantee, COMMANDS, processingGuarantees=guarantee, maxMessageRetries=2)
@@ -204,7 +219,15 @@ def restart_of_the_server(f: Functions) -> None:
 if __name__ == "__main__":
     os.environ["OTEL_EXPORTER_OTLP_ENDPOINT"] = COLLECTOR.url
     functions = Functions(Region(FOLDER, "standalone", "--worker", f"--worker-arg=--secrets-dir={FOLDER}/secrets"))
-    checks = [message_and_context, patterns_and_new_partitions, schemas, failed_messages, other_guarantees, state_and_deletion]
+    checks = [
+        message_and_context,
+        patterns_and_new_partitions,
+        schemas,
+        output_follows_a_new_json_schema,
+        failed_messages,
+        other_guarantees,
+        state_and_deletion,
+    ]
     checks += [order_is_kept_until_an_update_fixes_the_function, windows, updates_lose_and_repeat_nothing, restart_of_the_server]
     run_checks([limits_of_topics, traces, *checks], functions)
     functions.client.close()

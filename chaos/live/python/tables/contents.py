@@ -2,7 +2,7 @@
 
 import json
 import os
-from datetime import UTC, date, datetime
+from datetime import UTC, date, datetime, time
 from decimal import Decimal
 from pathlib import Path
 
@@ -81,6 +81,29 @@ def evolution(t: Tables) -> None:
     assert "recursive" in t.rows("changing__errors", "error")[0]
     t.send_avro("tree", recursive, [])
     assert "recursive" in t.node.ask("PUT", t.route("tree"))[1]["reason"]
+
+
+def field_of_a_new_schema(t: Tables) -> None:
+    t.node.http("PUT", f"{NAMESPACE}/schemaCompatibilityStrategy", "ALWAYS_COMPATIBLE")
+    t.enable("plain")
+    for count, name in enumerate("abc", 1):
+        t.set_schema("plain", "JSON", record(**{name: "int"}))
+        t.send("plain", [json.dumps({name: 1})])
+        t.wait_for("plain", rows=count)
+    assert [row.get(name) for row, name in zip(t.rows("plain"), "abc", strict=True)] == [1, 1, 1]
+
+
+def times_of_day(t: Tables) -> None:
+    kind = {"type": "long", "logicalType": "time-micros"}
+    schema = record(opens=kind, breaks={"type": "array", "items": kind})
+    # The second writer takes the columns from the table.
+    for count in (1, 2):
+        t.enable("shops", commitIntervalMs=100 * count)
+        t.send_avro("shops", schema, [{"opens": time(9, 30, 0, 1), "breaks": [time(12)]}])
+        assert "column opens is stored as a string" in t.wait_for("shops", rows=count, backlog=0)["warnings"][0]
+    assert t.rows("shops", "opens", "breaks") == [("09:30:00.000001", ["12:00:00"])] * 2
+    query = "select count(*) from shops where extract(hour from opens) = 9 and breaks[1] > time '9:00'"
+    assert t.node.http("POST", "/admin/v2/sql", {"query": query})["rows"] == [[2]]
 
 
 def kafka_records(t: Tables) -> None:
@@ -187,6 +210,8 @@ if __name__ == "__main__":
     checks = [
         types_and_metadata,
         evolution,
+        field_of_a_new_schema,
+        times_of_day,
         kafka_records,
         bytes_and_chunks,
         malformed_entries,

@@ -1,13 +1,17 @@
-"""DuckDB reads both kinds of table, through the catalog and from their directories. It is not part of CI.
+"""DuckDB reads all kinds of table and column, through the catalog and from their directories. It is not part of CI.
 
 It needs `duckdb`, `duckdb-extensions` and `duckdb-extension-{avro,httpfs,iceberg}` of one version from PyPI."""
 
+from contextlib import ExitStack
+
+import all_types
 import duckdb
+from connectors.fixture import grants
 from duckdb_extensions import import_extension
 from fixture import FOLDER, Tables, record
 from region import Region
 
-tables = Tables(Region(FOLDER, "one", "--worker"))
+tables = Tables(Region(FOLDER, "one", *grants()))
 tables.node.http("PUT", "/admin/v2/namespaces/public/default/schemaCompatibilityStrategy", "BACKWARD")
 database = duckdb.connect(config={"extension_directory": str(FOLDER / "extensions"), "autoinstall_known_extensions": False})
 for extension in ("avro", "httpfs", "iceberg"):
@@ -29,4 +33,8 @@ for mode, expected in (("append", (9, 108)), ("latest", (8, 107))):
         assert found == expected, (source, found)
         print("ok", source)
 tables.client.close()
-tables.node.stop()
+with ExitStack() as stack:
+    for topic, query, row in all_types.create(tables.node, stack):
+        found = database.sql(query.format(f'meridian."public.default"."{topic}"')).fetchone()
+        assert list(found) == row, (topic, found)
+        print("ok", topic)

@@ -6,11 +6,13 @@ import json
 import os
 import subprocess
 from collections import Counter
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from urllib.parse import unquote, urlparse
 
+import all_types
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
+from connectors.fixture import grants
 from fixture import FOLDER, Tables, eventually, run_checks
 from pyarrow import parquet
 from region import Region, free_ports
@@ -159,6 +161,19 @@ def spark_stream(tables, orders):
     output.consumer.close()
 
 
+def spark_types_and_mirror(_tables, _orders):
+    with ExitStack() as stack:
+        node = Region(OUT, "types", *grants())
+        cases, catalog = all_types.create(node, stack), "spark.sql.catalog.meridian"
+        settings = [f"{catalog}=org.apache.iceberg.spark.SparkCatalog", f"{catalog}.type=rest", "spark.ui.enabled=false"]
+        settings += [f"{catalog}.uri=http://127.0.0.1:{node.ports['http']}/iceberg", "spark.sql.catalogImplementation=in-memory"]
+        queries = ";".join(query.format(f"meridian.public.default.`{topic}`") for topic, query, _ in cases)
+        command = ["spark-sql", "--master=local[1]", "--jars", jars("spark"), *(f"--conf={one}" for one in settings)]
+        done = subprocess.run([*command, "-e", queries], cwd=OUT, capture_output=True, text=True, check=False)
+        expected = ["\t".join(map(str, row)) for *_, row in cases]
+        assert done.stdout.splitlines() == expected, (done.stdout, done.stderr[-5000:])
+
+
 def flink_exactly_once(tables, _orders):
     source = ROOT / "examples/flink/CountItems.java"
     subprocess.run(["javac", "-proc:none", "-cp", jars("flink"), "-d", OUT, source], check=True)
@@ -196,7 +211,7 @@ def main():
     try:
         retention = {"retentionTimeInMinutes": 60, "retentionSizeInMB": -1}
         tables.node.http("POST", "/admin/v2/namespaces/public/default/retention", retention)
-        run_checks([spark_history_then_live, spark_stream, flink_exactly_once], tables, Orders(tables))
+        run_checks([spark_history_then_live, spark_stream, spark_types_and_mirror, flink_exactly_once], tables, Orders(tables))
     finally:
         tables.client.close()
         tables.node.stop()

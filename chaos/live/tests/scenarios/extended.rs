@@ -59,6 +59,8 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     waiting("connectors/files.py", 20),
     // Tables follow permissions, a failover with late messages, and a restore.
     waiting("tables/regions.py", 20),
+    // A mirror equals its source after kills, a switchover, and a failover with late events.
+    waiting("tables/mirror_failover.py", 45),
     // Tables count in the storage quota. They and transactional ids are deleted with their tenant, and nothing else is.
     waiting("tables/tenants.py", 70),
     // A sink stops when its owner loses its permission, also after a restart, a restore and a failover.
