@@ -18,6 +18,8 @@ mod casts;
 mod dialect;
 mod error;
 mod functions;
+#[cfg(test)]
+mod grammar;
 mod latest;
 mod log;
 mod names;
@@ -28,6 +30,8 @@ mod pruning;
 mod query;
 mod request;
 mod scan;
+#[cfg(test)]
+mod semantics;
 mod source;
 mod syntax;
 mod system;

@@ -2,7 +2,10 @@
 
 use crate::sql::error::failed;
 use datafusion::error::{DataFusionError, Result};
-use datafusion::sql::sqlparser::ast::{Expr, Ident, ObjectName, Query, Statement, Value, VisitMut, VisitorMut};
+use datafusion::sql::sqlparser::ast::{
+    Expr, Function, FunctionArg, FunctionArgExpr, FunctionArguments, Ident, ObjectName, Query, Statement, Value,
+    VisitMut, VisitorMut,
+};
 use datafusion::sql::sqlparser::dialect::PostgreSqlDialect;
 use datafusion::sql::sqlparser::parser::{Parser, ParserError};
 use postgres_wire::sql_state;
@@ -111,4 +114,14 @@ pub(crate) fn parts(name: &ObjectName) -> Vec<String> {
 /// The name of a function, type or catalog, without `pg_catalog`.
 pub(crate) fn built_in(name: &ObjectName) -> String {
     parts(name).join(".").trim_start_matches("pg_catalog.").to_owned()
+}
+
+/// The arguments without a name.
+pub(crate) fn arguments(function: &Function) -> Vec<Expr> {
+    let FunctionArguments::List(list) = &function.args else { return Vec::new() };
+    let positional = |argument: &FunctionArg| match argument {
+        FunctionArg::Unnamed(FunctionArgExpr::Expr(expr)) => Some(expr.clone()),
+        _ => None,
+    };
+    list.args.iter().filter_map(positional).collect()
 }

@@ -1,0 +1,93 @@
+//! Gives a statement PostgreSQL's meaning where DataFusion's differs, or refuses it (ADR 0060).
+//!
+//! | stage | modules |
+//! |---|---|
+//! | the syntax tree | `clauses`, `markers` |
+//! | each expression, with the types of its operands | `planner`, `casts`, `arithmetic`, `comparison`, `calls`, `aggregates` |
+//! | the plan | `relations`, `subqueries`, `guards` |
+//! | execution | `kernel`, `math`, `strings`, `regexes`, `times`, `arrays`, `sum`, `sliding` |
+//! | types and values | `operand`, `widths`, `decimal`, `interval`, `calendar`, `patterns` |
+//!
+//! **Tests**  `chaos/live/python/sql/differential.py`.
+
+mod aggregates;
+mod arithmetic;
+mod arrays;
+mod calendar;
+mod calls;
+mod casts;
+mod clauses;
+mod comparison;
+mod decimal;
+mod guards;
+mod interval;
+mod kernel;
+mod markers;
+mod math;
+mod operand;
+mod patterns;
+mod planner;
+mod regexes;
+mod relations;
+mod sliding;
+mod strings;
+mod subqueries;
+mod sum;
+mod times;
+mod widths;
+
+pub(crate) use casts::numeric_text;
+pub(crate) use decimal::is_inferred;
+
+use crate::sql::syntax;
+use datafusion::common::tree_node::Transformed;
+use datafusion::config::ConfigOptions;
+use datafusion::error::Result;
+use datafusion::execution::{FunctionRegistry, SessionState};
+use datafusion::logical_expr::LogicalPlan;
+use datafusion::prelude::SessionContext;
+use datafusion::sql::parser;
+use datafusion::sql::sqlparser::ast::Statement;
+use std::sync::Arc;
+
+/// Turns off the optimizations that lose or change rows in DataFusion 54. The numbers are those of the later fixes.
+pub(crate) fn configure(options: &mut ConfigOptions) {
+    let optimizer = &mut options.optimizer;
+    // 23684, 26445
+    optimizer.enable_topk_aggregation = false;
+    // 24932, 25349
+    optimizer.enable_distinct_aggregation_soft_limit = false;
+    // 25445, 25478
+    optimizer.enable_leaf_expression_pushdown = false;
+    // 22965, 24817, 26670. Scans of topics take no dynamic filters anyway.
+    optimizer.enable_dynamic_filter_pushdown = false;
+    optimizer.enable_join_dynamic_filter_pushdown = false;
+    optimizer.enable_topk_dynamic_filter_pushdown = false;
+    optimizer.enable_aggregate_dynamic_filter_pushdown = false;
+    // 26662, 26773
+    optimizer.enable_window_limits = false;
+    // 23844: the check fails valid queries.
+    options.execution.skip_physical_aggregate_schema_check = true;
+    options.sql_parser.enable_subquery_sort_elimination = false;
+}
+
+pub(crate) fn install(context: &mut SessionContext) -> Result<()> {
+    // It adds a row to an empty result (22132).
+    context.remove_optimizer_rule("eliminate_group_by_constant");
+    let planner = Arc::new(planner::Planner::default());
+    context.register_expr_planner(Arc::<planner::Planner>::clone(&planner))?;
+    context.register_relation_planner(planner)
+}
+
+pub(crate) async fn plan(state: &SessionState, statement: &Statement) -> Result<LogicalPlan> {
+    let mut statement = Box::new(statement.clone());
+    syntax::rewrite(&mut statement, &mut clauses::rewrite, &mut markers::replacement)?;
+    let plan = relations::align(state.statement_to_plan(parser::Statement::Statement(statement)).await?)?;
+    let corrected =
+        plan.transform_up_with_subqueries(|node| relations::correct(subqueries::correct(node)?).map(Transformed::yes))?;
+    Ok(corrected.data)
+}
+
+pub(crate) fn optimize(state: &SessionState, plan: &LogicalPlan) -> Result<LogicalPlan> {
+    Ok(state.optimize(plan)?.transform_up_with_subqueries(guards::add)?.data)
+}

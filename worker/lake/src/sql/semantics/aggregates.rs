@@ -1,0 +1,228 @@
+//! Aggregates and window functions, composed from those that DataFusion computes correctly.
+
+use super::comparison::{key, key_of};
+use super::decimal::{self, Decimal};
+use super::interval::Interval;
+use super::kernel::{Value, checked_cast, per_batch, per_row};
+use super::operand::{INTERVAL, Kind, Operand, expressions, unified};
+use super::widths::Widths;
+use super::{arithmetic, guards, sliding, sum};
+use crate::sql::error::unsupported;
+use datafusion::arrow::array::AsArray;
+use datafusion::arrow::datatypes::{DataType, Float64Type, Int64Type};
+use datafusion::common::DFSchema;
+use datafusion::error::Result;
+use datafusion::functions_aggregate::count::count_udaf;
+use datafusion::functions_aggregate::first_last::first_value_udaf;
+use datafusion::functions_aggregate::sum::sum_udaf;
+use datafusion::logical_expr::expr::{AggregateFunction, WindowFunction};
+use datafusion::logical_expr::{AggregateUDF, Expr, Operator, WindowFunctionDefinition, when};
+use std::sync::Arc;
+
+const WIDE_INTEGER: DataType = DataType::Decimal128(38, 0);
+
+pub(super) fn corrected(mut expr: Expr, schema: &DFSchema, widths: &Widths) -> Result<Expr> {
+    let (function, arguments, is_distinct, filter) = match &mut expr {
+        Expr::AggregateFunction(call) => {
+            order_input(call, schema)?;
+            (Arc::clone(&call.func), &call.params.args, call.params.distinct, &call.params.filter)
+        }
+        Expr::WindowFunction(call) => {
+            order_window(call, schema)?;
+            let WindowFunctionDefinition::AggregateUDF(function) = &call.fun else {
+                return positional(WindowFunction::clone(call), schema);
+            };
+            (Arc::clone(function), &call.params.args, call.params.distinct, &call.params.filter)
+        }
+        _ => return Ok(expr),
+    };
+    let mut arguments = Operand::all(arguments, schema)?;
+    if let Some(first) = arguments.first_mut().filter(|_| !function.name().ends_with("_agg")) {
+        // DataFusion evaluates the argument also for the rows that FILTER omits.
+        if let Some(filter) = filter.as_ref().filter(|_| guards::can_fail(&first.expr)) {
+            first.expr = when(Expr::clone(filter), first.expr.clone()).end()?;
+        }
+        if is_distinct {
+            *first = key(first.clone());
+        }
+    }
+    let call = Call { template: &expr, schema, is_distinct };
+    Ok(call.corrected(function, arguments, widths)?.standardized().expr)
+}
+
+fn order_input(call: &mut AggregateFunction, schema: &DFSchema) -> Result<()> {
+    let params = &mut call.params;
+    match call.func.name() {
+        "count" | "sum" | "avg" | "min" | "max" => params.order_by.clear(),
+        "array_agg" | "string_agg" if params.distinct && params.order_by.is_empty() => {
+            params.order_by.extend(params.args.first().map(|value| value.clone().sort(true, false)));
+        }
+        _ if params.distinct => (),
+        _ => {
+            for sort in &mut params.order_by {
+                sort.expr = key_of(sort.expr.clone(), schema)?;
+            }
+        }
+    }
+    Ok(())
+}
+
+fn order_window(call: &mut WindowFunction, schema: &DFSchema) -> Result<()> {
+    let params = &mut call.params;
+    for expr in params.partition_by.iter_mut().chain(params.order_by.iter_mut().map(|sort| &mut sort.expr)) {
+        let value = Operand::new(expr.clone(), schema)?;
+        *expr = if value.kind() == Kind::Interval { length(value) } else { key(value) }.expr;
+    }
+    Ok(())
+}
+
+fn length(interval: Operand) -> Operand {
+    per_row("interval_length", vec![interval], &WIDE_INTEGER, |row| {
+        Ok(Value::Numeric(Decimal::new(row.interval(0).length(), 0)))
+    })
+}
+
+fn from_length(length: Operand) -> Operand {
+    per_row("interval_of", vec![length], &INTERVAL, |row| {
+        Ok(Value::Interval(Interval::from_length(row.numeric(0).units.as_i128())))
+    })
+}
+
+/// A window function that is not an aggregate.
+fn positional(mut call: WindowFunction, schema: &DFSchema) -> Result<Expr> {
+    if call.params.args.iter().skip(1).any(Expr::any_column_refs) {
+        return Err(unsupported(
+            format!("{} with an offset or a default from a column", call.fun.name()),
+            "use a constant, or coalesce",
+        ));
+    }
+    if let [value, _, default] = call.params.args.as_mut_slice() {
+        let both = expressions(unified(Operand::all([&*value, &*default], schema)?)?);
+        (*value, *default) = (both[0].clone(), both[1].clone());
+    }
+    Ok(Operand::new(call.into(), schema)?.standardized().expr)
+}
+
+/// The clauses of a call, which other functions can be called with.
+struct Call<'a> {
+    template: &'a Expr,
+    schema: &'a DFSchema,
+    is_distinct: bool,
+}
+
+impl Call<'_> {
+    fn of(&self, function: Arc<AggregateUDF>, arguments: Vec<Operand>) -> Result<Operand> {
+        let mut expr = self.template.clone();
+        match &mut expr {
+            Expr::AggregateFunction(call) => (call.func, call.params.args) = (function, expressions(arguments)),
+            Expr::WindowFunction(call) => {
+                let retracts_exactly = self.is_distinct
+                    || ["count", "array_agg", "median", "percentile_cont"].contains(&function.name())
+                    || function.name() == "sum" && arguments.iter().all(|argument| argument.kind() != Kind::Float);
+                let slides = !call.params.window_frame.start_bound.is_unbounded();
+                call.fun = WindowFunctionDefinition::AggregateUDF(if slides && !retracts_exactly {
+                    sliding::of(function)
+                } else {
+                    function
+                });
+                call.params.args = expressions(arguments);
+            }
+            _ => (),
+        }
+        Operand::new(expr, self.schema)
+    }
+
+    fn corrected(&self, function: Arc<AggregateUDF>, mut arguments: Vec<Operand>, widths: &Widths) -> Result<Operand> {
+        let Some(value) = arguments.first().cloned() else { return self.of(function, arguments) };
+        match (function.name(), value.kind(), arguments.len()) {
+            ("sum", Kind::Int, 1) if widths.is_int4(&value.expr, self.schema) => self.sum(value)?.to(&DataType::Int64),
+            ("sum", Kind::Int | Kind::Numeric | Kind::Interval, 1) => self.sum(value),
+            ("avg", Kind::Int | Kind::Numeric | Kind::Interval, 1) => {
+                let quotient =
+                    arithmetic::apply(self.sum(value)?, Operator::Divide, self.of(count_udaf(), arguments)?)?;
+                quotient.ok_or_else(|| unsupported("avg of this type", "cast it to a number"))
+            }
+            ("min" | "max", Kind::Float, 1) => self.float_extreme(function, value),
+            ("min" | "max", Kind::Interval, 1) => self.interval_extreme(function, value),
+            ("bit_xor", ..) if self.is_distinct => {
+                Err(unsupported("bit_xor(DISTINCT)", "use SELECT DISTINCT in a subquery"))
+            }
+            ("min" | "max" | "count" | "array_agg" | "first_value" | "last_value" | "nth_value" | "grouping", ..) => {
+                self.of(function, arguments)
+            }
+            ("percentile_cont", Kind::Interval, 2) => {
+                let micros =
+                    self.of(function, vec![length(value).to(&DataType::Float64)?, arguments.remove(1).native()?])?;
+                Ok(from_length(micros.to(&DataType::Int64)?))
+            }
+            ("percentile_cont", ..) => self.of(
+                function,
+                arguments.into_iter().map(|argument| argument.to(&DataType::Float64)).collect::<Result<_>>()?,
+            ),
+            _ => self.of(function, arguments.into_iter().map(Operand::native).collect::<Result<_>>()?),
+        }
+    }
+
+    /// DataFusion's sums wrap around, so each is computed in a type that has room for it.
+    fn sum(&self, value: Operand) -> Result<Operand> {
+        let is_inferred = value.kind() == Kind::Int || decimal::is_inferred(&value.data_type);
+        let returns = decimal::data_type(decimal::scale(&value.data_type), is_inferred);
+        let total = match (value.kind(), &value.data_type) {
+            (Kind::Interval, _) => return self.interval_sum(value),
+            (Kind::Int, _) if !self.is_distinct && matches!(self.template, Expr::AggregateFunction(_)) => {
+                self.of(sum::of_integers(), vec![value])?
+            }
+            (Kind::Int, _) => self.of(sum_udaf(), vec![value.to(&WIDE_INTEGER)?])?,
+            (_, DataType::Decimal128(..=28, _)) => return self.of(sum_udaf(), vec![value]),
+            _ => self.of(sum_udaf(), vec![value.to(&returns)?])?,
+        };
+        total.to(&returns)
+    }
+
+    fn interval_sum(&self, value: Operand) -> Result<Operand> {
+        if self.is_distinct {
+            return self.sum(length(value)).map(from_length);
+        }
+        let total = |name: &str, field: fn(Interval) -> i64| {
+            self.sum(per_row(name, vec![value.clone()], &DataType::Int64, move |row| {
+                Ok(Value::Int(field(row.interval(0))))
+            }))
+        };
+        let fields = vec![
+            total("months", |span| span.months)?,
+            total("days", |span| span.days)?,
+            total("micros", |span| span.micros)?,
+        ];
+        Ok(per_row("interval_of_fields", fields, &INTERVAL, |row| {
+            let [months, days, micros] = [0, 1, 2].map(|field| row.numeric(field).to_integer());
+            Ok(Value::Interval(Interval::new(months?, days?, micros?)))
+        }))
+    }
+
+    /// Compares integers that have the floats' order, because DataFusion's groups mishandle NaN and the infinities.
+    fn float_extreme(&self, function: Arc<AggregateUDF>, value: Operand) -> Result<Operand> {
+        let flip = |bits: i64| bits ^ ((bits >> 63) & i64::MAX);
+        let returns = value.data_type.clone();
+        let ordered = per_batch("float_order", vec![value], &DataType::Int64, move |arrays| {
+            let order = |value: f64| flip(if value.is_nan() { f64::NAN } else { value }.to_bits() as i64);
+            Ok(Arc::new(
+                checked_cast(&arrays[0], &DataType::Float64)?
+                    .as_primitive::<Float64Type>()
+                    .unary::<_, Int64Type>(order),
+            ))
+        });
+        Ok(per_row("float_of", vec![self.of(function, vec![ordered])?], &returns, move |row| {
+            Ok(Value::Float(f64::from_bits(flip(row.int(0)) as u64)))
+        }))
+    }
+
+    fn interval_extreme(&self, function: Arc<AggregateUDF>, value: Operand) -> Result<Operand> {
+        let Expr::AggregateFunction(call) = self.template else {
+            return self.of(function, vec![length(value)]).map(from_length);
+        };
+        let order = vec![length(value.clone()).expr.sort(function.name() == "min", false)];
+        let filter = call.params.filter.clone().map(|filter| Box::new(filter.is_true()));
+        let first = AggregateFunction::new_udf(first_value_udaf(), vec![value.expr], false, filter, order, None);
+        Operand::new(Expr::AggregateFunction(first), self.schema)
+    }
+}

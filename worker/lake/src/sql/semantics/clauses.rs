@@ -1,0 +1,144 @@
+//! Rewrites or refuses the clauses that DataFusion parses and then ignores.
+
+use super::markers;
+use crate::sql::error::{failed, unsupported};
+use crate::sql::names;
+use crate::sql::syntax::{self, expression, folded};
+use datafusion::error::Result;
+use datafusion::sql::sqlparser::ast::{
+    Distinct, Expr, FunctionArg, FunctionArgExpr, GroupByExpr, Ident, LimitClause, NamedWindowDefinition,
+    NamedWindowExpr, OrderBy, Query, Select, SelectItem, SetExpr, TableFactor, WindowSpec, WindowType,
+};
+use postgres_wire::sql_state;
+
+fn refuse(clauses: &[(bool, &str, &str)]) -> Result<()> {
+    clauses.iter().find(|(is_used, ..)| *is_used).map_or(Ok(()), |(_, clause, remedy)| Err(unsupported(clause, remedy)))
+}
+
+pub(super) fn rewrite(query: &mut Query) -> Result<()> {
+    refuse(&[(query.for_clause.is_some(), "FOR JSON, XML or BROWSE", "remove it")])?;
+    if let Some(fetch) = query.fetch.take() {
+        refuse(&[(fetch.with_ties || fetch.percent, "FETCH with TIES or PERCENT", "filter by rank()")])?;
+        let offset = match query.limit_clause.take() {
+            None => None,
+            Some(LimitClause::LimitOffset { limit: None, offset, .. }) => offset,
+            Some(_) => return Err(unsupported("FETCH together with LIMIT", "remove one")),
+        };
+        let limit = Some(fetch.quantity.map_or_else(|| expression("1", &[]), Ok)?);
+        query.limit_clause = Some(LimitClause::LimitOffset { limit, offset, limit_by: Vec::new() });
+    }
+    // Each step of a recursion is cast to the types of the first, which would round a numeric.
+    for table in query.with.iter_mut().filter(|with| with.recursive).flat_map(|with| &mut with.cte_tables) {
+        for item in names::first_select(&mut table.query.body).into_iter().flat_map(|select| &mut select.projection) {
+            let (expr, alias) = match &*item {
+                SelectItem::ExprWithAlias { expr, alias } => (expr.clone(), alias.clone()),
+                SelectItem::UnnamedExpr(expr) => (expr.clone(), Ident::with_quote('"', names::default_name(expr))),
+                _ => continue,
+            };
+            *item = SelectItem::ExprWithAlias { expr: markers::call("variable_scale", vec![expr])?, alias };
+        }
+    }
+    rewrite_body(&mut query.body, &mut query.order_by)
+}
+
+fn rewrite_body(body: &mut SetExpr, order: &mut Option<OrderBy>) -> Result<()> {
+    match body {
+        SetExpr::SetOperation { left, right, .. } => {
+            rewrite_body(left, &mut None).and_then(|()| rewrite_body(right, &mut None))
+        }
+        SetExpr::Select(select) => {
+            let (GroupByExpr::All(modifiers) | GroupByExpr::Expressions(_, modifiers)) = &select.group_by;
+            refuse(&[
+                (!modifiers.is_empty(), "this form of GROUP BY", "separate its items with commas"),
+                (!select.connect_by.is_empty(), "CONNECT BY", "use WITH RECURSIVE"),
+            ])?;
+            resolve_distinct_on(select);
+            inline_windows(select, order)
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Like ORDER BY, DISTINCT ON takes the positions and names of the result's columns.
+fn resolve_distinct_on(select: &mut Select) {
+    let Some(Distinct::On(keys)) = &mut select.distinct else { return };
+    for key in keys {
+        let item = match &*key {
+            Expr::Value(value) => value
+                .to_string()
+                .parse::<usize>()
+                .ok()
+                .and_then(|position| select.projection.get(position.checked_sub(1)?)),
+            Expr::Identifier(name) => select
+                .projection
+                .iter()
+                .find(|item| matches!(item, SelectItem::ExprWithAlias { alias, .. } if folded(alias) == folded(name))),
+            _ => None,
+        };
+        if let Some(SelectItem::UnnamedExpr(expr) | SelectItem::ExprWithAlias { expr, .. }) = item {
+            *key = expr.clone();
+        }
+    }
+}
+
+/// DataFusion ignores the `w` in `OVER (w ORDER BY x)`.
+fn inline_windows(select: &mut Select, order: &mut Option<OrderBy>) -> Result<()> {
+    if select.named_window.is_empty() {
+        return Ok(());
+    }
+    let mut known = Vec::new();
+    for NamedWindowDefinition(name, definition) in std::mem::take(&mut select.named_window) {
+        let window = match definition {
+            NamedWindowExpr::NamedWindow(other) => WindowType::NamedWindow(other),
+            NamedWindowExpr::WindowSpec(spec) => WindowType::WindowSpec(spec),
+        };
+        known.push((folded(&name), resolved(&window, &known)?));
+    }
+    let mut inline = |expr: &mut Expr| -> Result<Option<Expr>> {
+        if let Expr::Function(function) = expr
+            && let Some(window) = &mut function.over
+        {
+            *window = WindowType::WindowSpec(resolved(window, &known)?);
+        }
+        Ok(None)
+    };
+    let mut nested = |query: &mut Query| rewrite_body(&mut query.body, &mut query.order_by);
+    syntax::rewrite(select, &mut nested, &mut inline)?;
+    syntax::rewrite(order, &mut nested, &mut inline)
+}
+
+pub(super) fn resolved(window: &WindowType, known: &[(String, WindowSpec)]) -> Result<WindowSpec> {
+    let find = |name: &Ident| match known.iter().find(|(known, _)| *known == folded(name)) {
+        Some((_, spec)) => Ok(spec.clone()),
+        None => Err(failed(sql_state::SYNTAX_ERROR, format!("window {name} does not exist; define it with WINDOW"))),
+    };
+    match window {
+        WindowType::NamedWindow(name) => find(name),
+        WindowType::WindowSpec(WindowSpec { window_name: Some(name), order_by, window_frame, .. }) => {
+            let mut base = find(name)?;
+            base.order_by.extend(order_by.iter().cloned());
+            Ok(WindowSpec { window_frame: window_frame.clone(), ..base })
+        }
+        WindowType::WindowSpec(spec) => Ok(spec.clone()),
+    }
+}
+
+pub(super) fn rewrite_table(factor: &mut TableFactor) -> Result<()> {
+    match factor {
+        TableFactor::Table { sample: Some(_), .. } | TableFactor::Derived { sample: Some(_), .. } => {
+            Err(unsupported("TABLESAMPLE", "use WHERE random() < 0.1"))
+        }
+        TableFactor::Table { with_ordinality: true, .. } | TableFactor::Function { with_ordinality: true, .. } => {
+            Err(unsupported("WITH ORDINALITY", "use row_number()"))
+        }
+        TableFactor::Table { args: Some(list), .. } => {
+            for argument in &mut list.args {
+                if let FunctionArg::Unnamed(FunctionArgExpr::Expr(expr)) = argument {
+                    *expr = markers::call("series_argument", vec![expr.clone()])?;
+                }
+            }
+            Ok(())
+        }
+        _ => Ok(()),
+    }
+}

@@ -1,0 +1,234 @@
+//! Comparisons. Arrow orders floats by their bits and intervals field by field, so both are compared by a key.
+
+use super::arrays;
+use super::interval::Interval;
+use super::kernel::{Value, at, checked_cast, opaque, per_batch, per_row, row_count};
+use super::operand::{INTERVAL, Kind, Operand, common_type, element, expressions};
+use crate::sql::error::unsupported;
+use crate::sql::types::describe;
+use datafusion::arrow::array::{Array, ArrayRef, AsArray, BooleanArray, make_comparator};
+use datafusion::arrow::compute::{SortOptions, sort};
+use datafusion::arrow::datatypes::{DataType, Float64Type};
+use datafusion::common::{DFSchema, ScalarValue};
+use datafusion::error::Result;
+use datafusion::logical_expr::type_coercion::binary::comparison_coercion;
+use datafusion::logical_expr::{Expr, Operator, binary_expr, lit};
+use std::cmp::Ordering;
+use std::sync::{Arc, OnceLock};
+
+const NULLS_LAST: SortOptions = SortOptions { descending: false, nulls_first: false };
+
+pub(super) fn needs_key(data_type: &DataType) -> bool {
+    matches!(Kind::of(data_type), Kind::Float | Kind::Interval)
+}
+
+/// One representative of the values that are equal: 0 for -0, one NaN, and `1 day` for `24 hours`.
+pub(super) fn key(operand: Operand) -> Operand {
+    let returns = operand.data_type.clone();
+    match operand.kind() {
+        Kind::Float => per_batch("sort_key", vec![operand], &returns, |arrays| {
+            let doubles = checked_cast(&arrays[0], &DataType::Float64)?;
+            let normal = |value: f64| if value.is_nan() { f64::NAN } else { value + 0.0 };
+            Ok(Arc::new(doubles.as_primitive::<Float64Type>().unary::<_, Float64Type>(normal)))
+        }),
+        Kind::Interval => per_row("sort_key", vec![operand], &INTERVAL, |row| {
+            Ok(Value::Interval(Interval::from_length(row.interval(0).length())))
+        }),
+        _ => operand,
+    }
+}
+
+pub(super) fn key_of(expr: Expr, schema: &DFSchema) -> Result<Expr> {
+    Ok(key(Operand::new(expr, schema)?).expr)
+}
+
+/// The type in which values are compared. Unlike in a CASE, a `real` meets another number as a double.
+fn compared_type(operands: &[Operand]) -> Option<DataType> {
+    let (common, first) = (common_type(operands)?, &operands[0].data_type);
+    let has_type = |operand: &Operand| operand.is_untyped() || operand.data_type == common;
+    // If the first operand's type holds the constants exactly, no row needs a conversion.
+    let fits = |operand: &Operand| -> Option<bool> {
+        let narrowed = operand.clone().to(first).ok()?.to(&common).ok()?;
+        Some(narrowed.expr.as_literal()? == operand.clone().to(&common).ok()?.expr.as_literal()?)
+    };
+    Some(match Kind::of(&common) {
+        Kind::Float if !operands.iter().all(has_type) => DataType::Float64,
+        Kind::Numeric
+            if Kind::of(first) == Kind::Numeric && operands[1..].iter().all(|other| fits(other) == Some(true)) =>
+        {
+            first.clone()
+        }
+        _ => common,
+    })
+}
+
+/// The keys of the operands, in one type.
+pub(super) fn comparable(operands: Vec<Operand>) -> Result<Vec<Operand>> {
+    let operands: Vec<_> = operands.into_iter().map(year_as_integer).collect();
+    match compared_type(&operands) {
+        Some(common) => operands.into_iter().map(|operand| operand.to(&common).map(key)).collect(),
+        None => operands.into_iter().map(Operand::native).collect(),
+    }
+}
+
+/// The optimizer turns a comparison of its own `date_part('year', …)` into a range, by which scans prune.
+fn year_as_integer(operand: Operand) -> Operand {
+    match &operand.expr {
+        Expr::Cast(cast)
+            if operand.kind() == Kind::Numeric
+                && matches!(&*cast.expr, Expr::ScalarFunction(call) if call.name() == "date_part") =>
+        {
+            Operand { expr: Expr::clone(&cast.expr), data_type: DataType::Int32 }
+        }
+        _ => operand,
+    }
+}
+
+pub(super) fn compare(left: Operand, operator: Operator, right: Operand) -> Result<Expr> {
+    // The optimizer takes `1 = x AND x = 1` as a contradiction.
+    if !left.expr.any_column_refs()
+        && right.expr.any_column_refs()
+        && let Some(swapped) = operator.swap()
+    {
+        return compare(right, swapped, left);
+    }
+    let mut sides = comparable(vec![left, right])?;
+    if sides.iter().all(|side| side.kind() == Kind::List)
+        && matches!(operator, Operator::Lt | Operator::LtEq | Operator::Gt | Operator::GtEq)
+    {
+        return Ok(binary_expr(list_order(sides).expr, operator, lit(0)));
+    }
+    let right = sides.remove(1);
+    Ok(binary_expr(sides.remove(0).expr, operator, right.expr))
+}
+
+/// -1, 0 or 1. A null element is greater than any other.
+fn list_order(sides: Vec<Operand>) -> Operand {
+    per_batch("array_order", sides, &DataType::Int32, |arrays| {
+        let order = make_comparator(&arrays[0], &arrays[1], NULLS_LAST)?;
+        let orders = (0..row_count(arrays)).map(|row| {
+            let (left, right) = (at(arrays[0].len(), row), at(arrays[1].len(), row));
+            (arrays[0].is_valid(left) && arrays[1].is_valid(right)).then(|| order(left, right) as i32)
+        });
+        Ok(Arc::new(orders.collect::<datafusion::arrow::array::Int32Array>()))
+    })
+}
+
+/// The value comes first in `operands`.
+pub(super) fn in_list(mut operands: Vec<Operand>) -> Result<Expr> {
+    let is_variable = |item: &mut Operand| {
+        item.expr.any_column_refs()
+            || item.expr.contains_outer()
+            || item.expr.as_literal().is_some_and(ScalarValue::is_null)
+    };
+    let variables: Vec<_> = operands.extract_if(1.., is_variable).collect();
+    let mut tests = variables
+        .into_iter()
+        .map(|item| compare(operands[0].clone(), Operator::Eq, item))
+        .collect::<Result<Vec<_>>>()?;
+    if operands.len() == 2 {
+        tests.push(compare(operands[0].clone(), Operator::Eq, operands[1].clone())?);
+    } else if operands.len() > 2 {
+        if operands[0].data_type == DataType::Float32 {
+            operands = super::operand::unified(operands)?;
+        }
+        let mut list = expressions(comparable(operands)?);
+        tests.push(shielded(list.remove(0).in_list(list, false)));
+    }
+    Ok(tests.into_iter().reduce(Expr::or).unwrap_or_else(|| lit(false)))
+}
+
+/// The optimizer intersects IN lists without regard to nulls. It still sees those by which scans prune.
+pub(super) fn shielded(test: Expr) -> Expr {
+    let prunes = test.column_refs().iter().all(|column| column.name.starts_with("__") && column.name != "__key");
+    if prunes { test } else { opaque(Operand::boolean(test)).expr }
+}
+
+/// The type in which a value is compared with the elements of an array or the rows of a subquery.
+pub(super) fn member_type(value: &Operand, member: &DataType) -> Result<DataType> {
+    let other = Operand::constant(ScalarValue::try_from(member)?);
+    let common =
+        compared_type(&[opaque(other), if value.is_untyped() { value.clone() } else { opaque(value.clone()) }]);
+    common.or_else(|| comparison_coercion(&value.data_type, member)).ok_or_else(|| {
+        unsupported(format!("comparing {} with {}", describe(&value.data_type), describe(member)), "add a cast")
+    })
+}
+
+/// `value OPERATOR ANY (list)`.
+pub(super) fn any_element(value: Operand, operator: Operator, mut list: Operand) -> Result<Expr> {
+    if list.kind() != Kind::List {
+        let item = match value.kind() {
+            Kind::Numeric => super::decimal::data_type(super::decimal::VARIABLE_SCALE, false),
+            _ => value.data_type.clone(),
+        };
+        list = list.to(&DataType::new_list(item, true))?;
+    }
+    let common = member_type(&value, element(&list.data_type).unwrap_or(&DataType::Null))?;
+    let (value, list) = (key(value.to(&common)?), arrays::map(list, |item| item.to(&common).map(key))?);
+    // Scans prune by an IN list.
+    if operator == Operator::Eq
+        && let Some(items) = arrays::constants(&list.expr)
+    {
+        return in_list([value].into_iter().chain(items).collect());
+    }
+    Ok(any(value, operator, list, None))
+}
+
+/// Like [`any_element`], for keys of one type. `if_null` is the result for a null list.
+pub(super) fn any(value: Operand, operator: Operator, list: Operand, if_null: Option<bool>) -> Expr {
+    // A subquery's rows are sorted only once.
+    let first: OnceLock<(ArrayRef, ArrayRef)> = OnceLock::new();
+    let name = format!("any_{}{operator}", if if_null.is_some() { "row" } else { "element" });
+    let body = move |arrays: &[ArrayRef]| -> Result<ArrayRef> {
+        let (lists, mut results) = (arrays[1].as_list::<i32>(), Vec::new());
+        for (index, items) in lists.iter().enumerate() {
+            let values =
+                if lists.len() == 1 { Arc::clone(&arrays[0]) } else { arrays[0].slice(at(arrays[0].len(), index), 1) };
+            let Some(items) = items else {
+                results.extend(std::iter::repeat_n(if_null, values.len()));
+                continue;
+            };
+            let sorted = match first.get() {
+                Some((source, sorted)) if lists.len() == 1 && Arc::ptr_eq(source, &arrays[1]) => Arc::clone(sorted),
+                _ if items.data_type().is_null() => items,
+                _ => sort(&checked_cast(&items, values.data_type())?, Some(NULLS_LAST))?,
+            };
+            first.get_or_init(|| (Arc::clone(&arrays[1]), Arc::clone(&sorted)));
+            results.extend(any_sorted(&values, operator, &sorted)?);
+        }
+        Ok(Arc::new(BooleanArray::from(results)))
+    };
+    per_batch(&name, vec![value, list], &DataType::Boolean, body).expr
+}
+
+fn any_sorted(values: &ArrayRef, operator: Operator, sorted: &ArrayRef) -> Result<Vec<Option<bool>>> {
+    let count = sorted.len() - sorted.logical_null_count();
+    let otherwise = (count == sorted.len()).then_some(false);
+    if count == 0 {
+        return Ok(vec![otherwise; values.len()]);
+    }
+    let order = make_comparator(values, sorted, NULLS_LAST)?;
+    let contains = |row: usize| {
+        let (mut low, mut high) = (0, count);
+        while low < high {
+            let middle = usize::midpoint(low, high);
+            match order(row, middle) {
+                Ordering::Equal => return true,
+                Ordering::Less => high = middle,
+                Ordering::Greater => low = middle + 1,
+            }
+        }
+        false
+    };
+    let matches = |row: usize| match operator {
+        Operator::Eq => contains(row),
+        Operator::Gt => order(row, 0).is_gt(),
+        Operator::GtEq => order(row, 0).is_ge(),
+        Operator::Lt => order(row, count - 1).is_lt(),
+        Operator::LtEq => order(row, count - 1).is_le(),
+        _ => order(row, 0).is_ne() || order(row, count - 1).is_ne(),
+    };
+    Ok((0..values.len())
+        .map(|row| if values.is_null(row) { None } else { matches(row).then_some(true).or(otherwise) })
+        .collect())
+}

@@ -1,0 +1,196 @@
+//! Corrects each marked expression and each relation as soon as DataFusion has planned it, so that the next one sees
+//! PostgreSQL's types.
+
+use super::comparison::{self, compare};
+use super::kernel::{Value, opaque, per_row};
+use super::operand::{Kind, Operand, expressions, standard, unified};
+use super::widths::Widths;
+use super::{aggregates, arithmetic, calls, clauses, guards, markers, regexes, relations, subqueries};
+use datafusion::arrow::datatypes::DataType;
+use datafusion::common::tree_node::{TreeNode, TreeNodeRecursion};
+use datafusion::common::{DFSchema, ScalarValue};
+use datafusion::error::Result;
+use datafusion::logical_expr::planner::{
+    ExprPlanner, PlannedRelation, PlannerResult, RawBinaryExpr, RelationPlanner, RelationPlannerContext,
+    RelationPlanning,
+};
+use datafusion::logical_expr::{BinaryExpr, Case, Expr, Like, Operator, cast, lit};
+use datafusion::sql::sqlparser::ast::TableFactor;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+#[derive(Debug, Default)]
+pub(super) struct Planner {
+    /// DataFusion offers a relation again when this planner delegates it.
+    is_delegating: AtomicBool,
+    widths: Widths,
+}
+
+impl RelationPlanner for Planner {
+    fn plan_relation(
+        &self,
+        mut relation: TableFactor,
+        context: &mut dyn RelationPlannerContext,
+    ) -> Result<RelationPlanning> {
+        if self.is_delegating.swap(false, Ordering::SeqCst) {
+            return Ok(RelationPlanning::Original(Box::new(relation)));
+        }
+        clauses::rewrite_table(&mut relation)?;
+        self.is_delegating.store(true, Ordering::SeqCst);
+        let plan = relations::align(context.plan(relation)?)?;
+        self.widths.record(&plan);
+        Ok(RelationPlanning::Planned(Box::new(PlannedRelation::new(plan, None))))
+    }
+}
+
+impl ExprPlanner for Planner {
+    fn plan_binary_op(&self, raw: RawBinaryExpr, schema: &DFSchema) -> Result<PlannerResult<RawBinaryExpr>> {
+        let Some(name) = markers::name(&raw.op) else { return Ok(PlannerResult::Original(raw)) };
+        Ok(PlannerResult::Planned(match raw.left.unalias() {
+            Expr::ScalarFunction(array) if !name.is_empty() => calls::added(name, Operand::all(&array.args, schema)?)?,
+            // This plan only serves to infer the parameter's type.
+            expr if has_parameter(&expr)? => expr,
+            expr => self.corrected(&expr, schema)?.unwrap_or(expr),
+        }))
+    }
+}
+
+fn has_parameter(expr: &Expr) -> Result<bool> {
+    let outcome = expr.apply_children(|operand| {
+        Ok(if matches!(operand, Expr::Placeholder(_)) { TreeNodeRecursion::Stop } else { TreeNodeRecursion::Continue })
+    });
+    Ok(outcome? == TreeNodeRecursion::Stop)
+}
+
+pub(super) fn negated_if(is_negated: bool, test: Expr) -> Expr {
+    if is_negated { Expr::Not(Box::new(test)) } else { test }
+}
+
+impl Planner {
+    fn corrected(&self, expr: &Expr, schema: &DFSchema) -> Result<Option<Expr>> {
+        let operand = |expr: &Expr| Operand::new(expr.clone(), schema);
+        Ok(Some(match expr {
+            Expr::BinaryExpr(binary) => return self.binary(binary, schema),
+            Expr::Negative(value) => arithmetic::negate(operand(value)?)?.expr,
+            Expr::Cast(node) => explicit_cast(operand(&node.expr)?, node.field.data_type())?,
+            Expr::TryCast(node) => operand(&node.expr)?.try_to(&standard(node.field.data_type())).expr,
+            Expr::Between(range) => {
+                let low = compare(operand(&range.expr)?, Operator::GtEq, operand(&range.low)?)?;
+                negated_if(
+                    range.negated,
+                    low.and(compare(operand(&range.expr)?, Operator::LtEq, operand(&range.high)?)?),
+                )
+            }
+            Expr::InList(test) => {
+                let operands = Operand::all([&*test.expr].into_iter().chain(&test.list), schema)?;
+                negated_if(test.negated, comparison::in_list(operands)?)
+            }
+            Expr::Like(like @ Like { escape_char: Some(escape), .. }) => {
+                let pattern = Box::new(with_backslashes(operand(&like.pattern)?, *escape)?);
+                Expr::Like(Like { pattern, escape_char: None, ..like.clone() })
+            }
+            Expr::Case(case) => conditional(case, schema)?,
+            Expr::ScalarFunction(call) => {
+                calls::built_in(&call.func, Operand::all(&call.args, schema)?, schema, &self.widths)?
+            }
+            Expr::AggregateFunction(_) | Expr::WindowFunction(_) => {
+                aggregates::corrected(expr.clone(), schema, &self.widths)?
+            }
+            Expr::ScalarSubquery(subquery) => subqueries::scalar(subquery, schema)?,
+            _ => return Ok(None),
+        }))
+    }
+
+    fn binary(&self, binary: &BinaryExpr, schema: &DFSchema) -> Result<Option<Expr>> {
+        use Operator as Op;
+        if binary.op == Op::Or {
+            // The optimizer would make an IN list of it.
+            let is_list =
+                compared_column(&binary.left).is_some_and(|column| Some(column) == compared_column(&binary.right));
+            return Ok(is_list.then(|| comparison::shielded(Expr::BinaryExpr(binary.clone()))));
+        }
+        let (left, right) = (Operand::new(*binary.left.clone(), schema)?, Operand::new(*binary.right.clone(), schema)?);
+        Ok(match binary.op {
+            Op::Plus | Op::Minus | Op::Multiply | Op::Divide | Op::Modulo => {
+                arithmetic::apply(left, binary.op, right)?.map(|result| result.expr)
+            }
+            Op::Eq | Op::NotEq | Op::Lt | Op::LtEq | Op::Gt | Op::GtEq | Op::IsDistinctFrom | Op::IsNotDistinctFrom => {
+                Some(compare(left, binary.op, right)?)
+            }
+            Op::BitwiseXor | Op::BitwiseShiftLeft | Op::BitwiseShiftRight => {
+                let is_int4 = self.widths.is_int4(&left.expr, schema);
+                arithmetic::bitwise(left.native()?, binary.op, right.native()?, is_int4).map(|result| result.expr)
+            }
+            Op::BitwiseAnd | Op::BitwiseOr => {
+                Some(datafusion::logical_expr::binary_expr(left.native()?.expr, binary.op, right.native()?.expr))
+            }
+            Op::RegexMatch | Op::RegexIMatch | Op::RegexNotMatch | Op::RegexNotIMatch => {
+                let flags =
+                    Operand::constant(if matches!(binary.op, Op::RegexMatch | Op::RegexNotMatch) { "" } else { "i" });
+                let is_negated = matches!(binary.op, Op::RegexNotMatch | Op::RegexNotIMatch);
+                regexes::call("regexp_like", &[left, right, flags]).map(|test| negated_if(is_negated, test.expr))
+            }
+            _ => None,
+        })
+    }
+}
+
+fn compared_column(test: &Expr) -> Option<&datafusion::common::Column> {
+    let Expr::BinaryExpr(BinaryExpr { left, op: Operator::Eq, right }) = test else { return None };
+    left.column_refs().into_iter().min().filter(|_| !right.any_column_refs())
+}
+
+fn explicit_cast(value: Operand, to: &DataType) -> Result<Expr> {
+    let to = if to.is_integer() { to.clone() } else { standard(to) };
+    Ok(match (value.kind(), Kind::of(&to)) {
+        // The optimizer would remove a cast that must fail, and `Widths` must see one to bigint.
+        (Kind::Int, Kind::Int)
+            if value.expr.any_column_refs() && to.primitive_width() < value.data_type.primitive_width() =>
+        {
+            opaque(value.cast(&to)).expr
+        }
+        (Kind::Int, Kind::Int) if to == DataType::Int64 => cast(cast(value.expr, to.clone()), to),
+        (Kind::Int, Kind::Timestamp) => value.into_numeric()?.to(&to)?.expr,
+        _ => value.to(&to)?.expr,
+    })
+}
+
+/// DataFusion's LIKE has no other escape character.
+fn with_backslashes(pattern: Operand, escape: char) -> Result<Expr> {
+    let translated =
+        per_row(&format!("like_escape{escape}"), vec![pattern.to(&DataType::Utf8)?], &DataType::Utf8, move |row| {
+            let (mut out, mut characters) = (String::new(), row.text(0).chars());
+            while let Some(character) = characters.next() {
+                out.extend((character == escape || character == '\\').then_some('\\'));
+                out.extend(if character == escape { characters.next() } else { Some(character) });
+            }
+            Ok(Value::Text(out))
+        });
+    Ok(translated.expr)
+}
+
+fn conditional(case: &Case, schema: &DFSchema) -> Result<Expr> {
+    let operand = |expr: &Expr| Operand::new(expr.clone(), schema);
+    let null = lit(ScalarValue::Null);
+    let results =
+        case.when_then_expr.iter().map(|(_, result)| &**result).chain([case.else_expr.as_deref().unwrap_or(&null)]);
+    let results = unified(Operand::all(results, schema)?)?;
+    let is_boolean = results[0].kind() == Kind::Bool;
+    let mut results = expressions(results);
+    let tests = case.when_then_expr.iter().map(|(test, _)| &**test);
+    let (subject, tests) = match &case.expr {
+        Some(subject) => {
+            let mut keys =
+                expressions(comparison::comparable(Operand::all([&**subject].into_iter().chain(tests), schema)?)?);
+            (Some(keys.remove(0)), keys)
+        }
+        // The optimizer turns a boolean CASE without a subject into AND and OR, which evaluate every branch.
+        None => {
+            let tests =
+                tests.map(|test| Ok(operand(test)?.to(&DataType::Boolean)?.expr)).collect::<Result<Vec<_>>>()?;
+            ((is_boolean && results.iter().chain(&tests).any(guards::can_fail)).then(|| lit(true)), tests)
+        }
+    };
+    let otherwise = results.pop().map(Box::new);
+    let branches = tests.into_iter().map(Box::new).zip(results.into_iter().map(Box::new)).collect();
+    Ok(Expr::Case(Case::new(subject.map(Box::new), branches, otherwise)))
+}

@@ -1,0 +1,190 @@
+//! The types and the duplicates of set operations and VALUES, and the keys that rows are sorted, grouped and joined by.
+
+use super::comparison::{comparable, key_of, needs_key};
+use super::operand::{Kind, Operand, common_type, expressions};
+use datafusion::arrow::datatypes::DataType;
+use datafusion::common::tree_node::{Transformed, TreeNode};
+use datafusion::common::{Column, DFSchema, NullEquality, ScalarValue};
+use datafusion::error::Result;
+use datafusion::functions_aggregate::first_last::first_value;
+use datafusion::functions_window::expr_fn::row_number;
+use datafusion::logical_expr::{
+    Aggregate, Distinct, Expr, ExprFunctionExt, ExprSchemable, Join, LogicalPlan, LogicalPlanBuilder, Projection,
+    Union, Values, Window,
+};
+use datafusion::optimizer::analyzer::type_coercion::TypeCoercionRewriter;
+use std::sync::Arc;
+
+pub(super) fn columns(schema: &DFSchema) -> Vec<Expr> {
+    schema.columns().into_iter().map(Expr::Column).collect()
+}
+
+pub(super) fn project(input: impl Into<Arc<LogicalPlan>>, exprs: Vec<Expr>) -> Result<LogicalPlan> {
+    Projection::try_new(exprs, input.into()).map(LogicalPlan::Projection)
+}
+
+fn named(expr: Expr, name: Column) -> Expr {
+    if expr.try_as_col() == Some(&name) { expr } else { expr.alias_qualified(name.relation, name.name) }
+}
+
+/// Before optimization, only INTERSECT and EXCEPT are such joins.
+fn is_set_operation(join: &Join) -> bool {
+    join.null_equality == NullEquality::NullEqualsNull
+}
+
+/// Gives set operations and VALUES their final types. DataFusion would do it only after it has planned their readers.
+pub(super) fn align(plan: LogicalPlan) -> Result<LogicalPlan> {
+    let aligned = plan.transform_up(|node| {
+        Ok(Transformed::yes(match node {
+            LogicalPlan::Union(union) => {
+                TypeCoercionRewriter::coerce_union(Union::try_new_with_loose_types(with_common_types(union.inputs)?)?)?
+            }
+            LogicalPlan::Join(mut join) if is_set_operation(&join) => {
+                let sides = with_common_types(vec![join.left, join.right])?;
+                (join.left, join.right) = (Arc::clone(&sides[0]), Arc::clone(&sides[1]));
+                LogicalPlan::Join(join).recompute_schema()?
+            }
+            LogicalPlan::Values(values) => align_values(values)?,
+            other => other.recompute_schema()?,
+        }))
+    });
+    Ok(aligned?.data)
+}
+
+fn with_common_types(inputs: Vec<Arc<LogicalPlan>>) -> Result<Vec<Arc<LogicalPlan>>> {
+    let operand = |input: &LogicalPlan, index: usize| match input {
+        LogicalPlan::Projection(node) if let Expr::Literal(value, _) = node.expr[index].clone().unalias() => {
+            Operand::constant(value)
+        }
+        _ => Operand {
+            expr: input.schema().qualified_field(index).into(),
+            data_type: input.schema().field(index).data_type().clone(),
+        },
+    };
+    let common = |index| common_type(&inputs.iter().map(|input| operand(input, index)).collect::<Vec<_>>());
+    let types: Vec<_> = (0..inputs[0].schema().fields().len()).map(common).collect();
+    let convert = |input: Arc<LogicalPlan>| -> Result<Arc<LogicalPlan>> {
+        let mut exprs = Vec::new();
+        for (name, common) in input.schema().columns().into_iter().zip(&types) {
+            let value = Operand::new(Expr::Column(name.clone()), input.schema())?;
+            exprs.push(named(if let Some(common) = common { value.to(common)? } else { value }.expr, name));
+        }
+        if exprs == columns(input.schema()) { Ok(input) } else { project(input, exprs).map(Arc::new) }
+    };
+    inputs.into_iter().map(convert).collect()
+}
+
+/// Replaces the casts that DataFusion has added.
+fn align_values(Values { schema, mut values }: Values) -> Result<LogicalPlan> {
+    let is_affected =
+        |data_type: &DataType| matches!(Kind::of(data_type), Kind::Numeric | Kind::Interval | Kind::Bytes);
+    for index in (0..schema.fields().len()).filter(|index| is_affected(schema.field(*index).data_type())) {
+        let original = |row: &Vec<Expr>| match &row[index] {
+            Expr::Cast(cast)
+                if cast.expr.as_literal().is_some()
+                    || matches!(&*cast.expr, Expr::ScalarFunction(call) if call.name() != "date_part") =>
+            {
+                Operand::new(Expr::clone(&cast.expr), &DFSchema::empty())
+            }
+            Expr::Literal(value, _) if value.is_null() => Ok(Operand::constant(ScalarValue::Null)),
+            other => Operand::new(other.clone(), &DFSchema::empty()),
+        };
+        let operands = values.iter().map(original).collect::<Result<Vec<_>>>()?;
+        let common = common_type(&operands).filter(|common| is_affected(common) || common.is_floating());
+        for (row, operand) in values.iter_mut().zip(operands) {
+            row[index] = operand.to(common.as_ref().unwrap_or_else(|| schema.field(index).data_type()))?.expr;
+        }
+    }
+    let mut fields = Vec::new();
+    for (field, first) in schema.fields().iter().zip(&values[0]) {
+        fields.push(field.as_ref().clone().with_data_type(first.get_type(&DFSchema::empty())?));
+    }
+    let schema = Arc::new(DFSchema::from_unqualified_fields(fields.into(), schema.metadata().clone())?);
+    Ok(LogicalPlan::Values(Values { schema, values }))
+}
+
+pub(super) fn correct(node: LogicalPlan) -> Result<LogicalPlan> {
+    match node {
+        LogicalPlan::Sort(mut sort) => {
+            for key in &mut sort.expr {
+                key.expr = key_of(key.expr.clone(), sort.input.schema())?;
+            }
+            Ok(LogicalPlan::Sort(sort))
+        }
+        LogicalPlan::Distinct(Distinct::All(input))
+            if input.schema().fields().iter().any(|field| needs_key(field.data_type())) =>
+        {
+            group(Aggregate::try_new(Arc::clone(&input), columns(input.schema()), Vec::new())?)
+        }
+        LogicalPlan::Distinct(Distinct::On(mut distinct)) => {
+            for key in
+                distinct.on_expr.iter_mut().chain(distinct.sort_expr.iter_mut().flatten().map(|sort| &mut sort.expr))
+            {
+                *key = key_of(key.clone(), distinct.input.schema())?;
+            }
+            Ok(LogicalPlan::Distinct(Distinct::On(distinct)))
+        }
+        LogicalPlan::Aggregate(aggregate) => group(aggregate),
+        LogicalPlan::Join(mut join) => {
+            for (left, right) in &mut join.on {
+                let sides = vec![
+                    Operand::new(left.clone(), join.left.schema())?,
+                    Operand::new(right.clone(), join.right.schema())?,
+                ];
+                if sides.iter().any(|side| needs_key(&side.data_type)) {
+                    let keys = expressions(comparable(sides)?);
+                    (*left, *right) = (keys[0].clone(), keys[1].clone());
+                    join.join_constraint = datafusion::common::JoinConstraint::On;
+                }
+            }
+            let has_duplicates =
+                is_set_operation(&join) && !matches!(*join.left, LogicalPlan::Distinct(Distinct::All(_)));
+            if has_duplicates { pair_duplicates(join) } else { Ok(LogicalPlan::Join(join)) }
+        }
+        other => other.recompute_schema(),
+    }
+}
+
+/// Groups by keys. A group of equal intervals shows the first of them.
+fn group(aggregate: Aggregate) -> Result<LogicalPlan> {
+    let values = Operand::all(&aggregate.group_expr, aggregate.input.schema())?;
+    if !values.iter().any(|value| needs_key(&value.data_type)) {
+        return Ok(LogicalPlan::Aggregate(aggregate));
+    }
+    let (mut keys, mut functions, mut outputs) = (Vec::new(), aggregate.aggr_expr, columns(&aggregate.schema));
+    let mut seen = Vec::new();
+    for value in values {
+        if seen.contains(&value.expr) {
+            continue;
+        }
+        let index = seen.len();
+        seen.push(value.expr.clone());
+        if !needs_key(&value.data_type) {
+            keys.push(value.expr);
+            continue;
+        }
+        let mut name = format!("group key {index}");
+        keys.push(key_of(value.expr.clone(), aggregate.input.schema())?.alias(&name));
+        if value.kind() == Kind::Interval {
+            name = format!("group value {index}");
+            functions.push(first_value(value.expr, Vec::new()).alias(&name));
+        }
+        outputs[index] = named(Expr::Column(Column::from_name(name)), aggregate.schema.qualified_field(index).into());
+    }
+    project(LogicalPlan::Aggregate(Aggregate::try_new(aggregate.input, keys, functions)?), outputs)
+}
+
+/// With ALL, the n-th copy of a row matches only the n-th copy on the other side.
+fn pair_duplicates(mut join: Join) -> Result<LogicalPlan> {
+    let numbered = |input: Arc<LogicalPlan>, keys: Vec<Expr>, name: &str| -> Result<Arc<LogicalPlan>> {
+        let window = LogicalPlan::Window(Window::try_new(vec![row_number().partition_by(keys).build()?], input)?);
+        let mut outputs = columns(window.schema());
+        let number = outputs.pop().map(|number| number.alias(name));
+        LogicalPlanBuilder::from(window).project(outputs.into_iter().chain(number))?.build().map(Arc::new)
+    };
+    let (outputs, (left_keys, right_keys)) = (columns(&join.schema), join.on.iter().cloned().unzip());
+    (join.left, join.right) =
+        (numbered(join.left, left_keys, "left copy")?, numbered(join.right, right_keys, "right copy")?);
+    join.on.push((Column::from_name("left copy").into(), Column::from_name("right copy").into()));
+    project(LogicalPlan::Join(join).recompute_schema()?, outputs)
+}
