@@ -1,9 +1,12 @@
 //! The topics that one role may read, as tables with OIDs.
 
+mod context;
 pub(crate) mod identifiers;
 mod objects;
 pub(crate) mod relations;
 pub(crate) mod rows;
+
+pub(crate) use context::Context;
 
 use crate::session::Session;
 use crate::types::Type;

@@ -6,89 +6,24 @@
 mod aggregate;
 mod expression;
 mod from;
+mod functions;
 mod join;
 mod operators;
 mod query;
 mod select;
 
-use crate::catalog::relations::Relation;
-use crate::catalog::{Catalog, Column, Table, Tables};
-use crate::session::Session;
+use crate::Result;
+use crate::catalog::Context;
 use crate::types::Type;
 use crate::value::{Row, Value};
-use crate::{Result, invalid};
-use postgres_wire::Error;
-use regex::Regex;
-use std::cell::{Cell, RefCell};
-use std::collections::{BTreeMap, BTreeSet};
+use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::rc::Rc;
 
 /// Columns, each as its source and its position.
 pub(crate) type Reads = BTreeSet<(usize, usize)>;
 pub(crate) type Rows = Rc<Vec<Row>>;
 type Closure<T> = Rc<dyn Fn(&Context<'_>) -> Result<T>>;
-
-/// The state of one execution.
-pub(crate) struct Context<'a> {
-    pub catalog: &'a Catalog,
-    pub lacks_tables: Cell<bool>,
-    pub lacks_columns: RefCell<BTreeMap<u32, Table>>,
-    parameters: &'a [Option<String>],
-    /// By source. An empty row has null in every column.
-    current: RefCell<Vec<Row>>,
-    patterns: RefCell<BTreeMap<String, Rc<Regex>>>,
-}
-
-impl<'a> Context<'a> {
-    pub(crate) fn new(catalog: &'a Catalog, parameters: &'a [Option<String>], sources: usize) -> Self {
-        let current = RefCell::new(vec![Row::default(); sources]);
-        Self {
-            catalog,
-            lacks_tables: Cell::new(false),
-            lacks_columns: RefCell::default(),
-            parameters,
-            current,
-            patterns: RefCell::default(),
-        }
-    }
-
-    pub(crate) fn session(&self) -> &'a Session {
-        &self.catalog.session
-    }
-
-    pub(crate) fn tables(&self) -> Result<&'a Tables> {
-        self.lacks_tables.set(self.catalog.tables.is_none());
-        self.catalog.tables.as_ref().ok_or_else(|| Error::unavailable("the topics are not listed yet"))
-    }
-
-    /// Empty while they are not fetched, so that one execution finds all tables whose columns it needs.
-    pub(crate) fn columns(&self, oid: u32) -> Result<&'a [Column]> {
-        let known =
-            self.catalog.columns.get(&oid).map(Vec::as_slice).or_else(|| Some(Relation::with_oid(oid)?.columns()));
-        if let (None, Some(table)) = (known, self.tables()?.get(oid)) {
-            self.lacks_columns.borrow_mut().insert(oid, table.clone());
-        }
-        Ok(known.unwrap_or_default())
-    }
-
-    pub(crate) fn regex(&self, pattern: &str, ignores_case: bool) -> Result<Rc<Regex>> {
-        let (mut patterns, flagged) =
-            (self.patterns.borrow_mut(), [if ignores_case { "(?si)" } else { "(?s)" }, pattern].concat());
-        if let Some(regex) = patterns.get(&flagged) {
-            return Ok(Rc::clone(regex));
-        }
-        let regex = Regex::new(&flagged).map_err(|error| invalid(format!("invalid regular expression: {error}")))?;
-        Ok(Rc::clone(patterns.entry(flagged).or_insert_with(|| Rc::new(regex))))
-    }
-
-    fn get(&self, (source, position): (usize, usize)) -> Value {
-        self.current.borrow()[source].get(position).cloned().unwrap_or(Value::Null)
-    }
-
-    fn set(&self, source: usize, row: Row) {
-        self.current.borrow_mut()[source] = row;
-    }
-}
 
 /// What the binder and the join planner need to know of an expression.
 #[derive(Clone)]

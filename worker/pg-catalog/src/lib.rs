@@ -5,7 +5,6 @@
 //! | `statement` | describes and executes a query |
 //! | `catalog` | the relations, their rows, and the names of objects |
 //! | `eval` | turns a syntax tree into closures that compute it row by row |
-//! | `functions` | the functions that those queries call |
 //! | `types`, `value`, `array` | types, values and their wire formats |
 //! | `session` | the caller and its settings |
 //!
@@ -18,7 +17,6 @@
 pub mod array;
 mod catalog;
 mod eval;
-mod functions;
 mod session;
 mod statement;
 #[cfg(test)]

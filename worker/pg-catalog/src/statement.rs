@@ -1,8 +1,8 @@
 //! Describes and executes a query of the catalogs.
 
 use crate::Result;
-use crate::catalog::{Catalog, Table};
-use crate::eval::{Binder, Context};
+use crate::catalog::{Catalog, Context, Table};
+use crate::eval::Binder;
 use crate::types::Type;
 use crate::value::{Row, Value};
 use postgres_wire::{Binding, is_binary};

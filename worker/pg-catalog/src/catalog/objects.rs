@@ -1,11 +1,11 @@
 //! Converts between the OIDs and the names of objects, and between types.
 
+use super::Context;
 use super::identifiers::{parse_name, quote_ident};
 use super::relations::Relation;
 use super::rows::PROCEDURE_ROWS;
 use super::{INFORMATION_SCHEMA_OID, PG_CATALOG_OID};
 use crate::Result;
-use crate::eval::Context;
 use crate::types::{Class, Type};
 use crate::value::Value;
 use postgres_wire::{Error, sql_state};

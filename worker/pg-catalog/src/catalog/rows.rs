@@ -1,10 +1,10 @@
 //! The rows of each relation. Those of objects that do not exist here, such as indexes and triggers, have none.
 
+use super::Context;
 use super::objects::SYSTEM_SCHEMAS;
 use super::relations::{RELATIONS, Relation};
 use super::{Column, DATABASE_OID, OWNER_OID, PG_CATALOG_OID, Table};
 use crate::Result;
-use crate::eval::Context;
 use crate::types::{TYPE_ROWS, Type};
 use crate::value::{Row, Value};
 

@@ -1,8 +1,8 @@
 //! Binds function calls, and computes those that take several rows: aggregates and ranks.
 
+use super::functions::function_name;
 use super::select::{AGGREGATES, SETS, WINDOWS};
 use super::{Binder, Context, Expr, reads_of, values_of};
-use crate::functions::function_name;
 use crate::types::Type;
 use crate::value::{Row, Value};
 use crate::{Result, unsupported};

@@ -1,11 +1,11 @@
 //! Binds the items of a `FROM` clause, and adds their columns to the scope.
 
+use super::functions::function_name;
 use super::join::{Cost, Group, Item};
 use super::{Binder, Expr, Named, Query, Reads, reads_of, values_of};
 use crate::catalog::identifiers::{folded, split};
 use crate::catalog::relations::Relation;
 use crate::catalog::rows::{self, Content, KEY_COLUMNS};
-use crate::functions::function_name;
 use crate::types::Type;
 use crate::value::Value;
 use crate::{Result, unsupported};
