@@ -33,7 +33,7 @@ public final class JdbcProgram {
             }
             connection.commit();
             var catalog = connection.getMetaData();
-            expect(List.of("shop"), column(catalog.getSchemas(), "TABLE_SCHEM"));
+            expect(List.of("information_schema", "pg_catalog", "shop"), column(catalog.getSchemas(), "TABLE_SCHEM"));
             expect(List.of("orders"), column(catalog.getTables(null, "shop", "o%", new String[] {"TABLE"}), "TABLE_NAME"));
             expect(List.of("text"), column(catalog.getColumns(null, "shop", "orders", "city"), "TYPE_NAME"));
             expect(List.of(), column(catalog.getPrimaryKeys(null, "shop", "orders"), "COLUMN_NAME"));
