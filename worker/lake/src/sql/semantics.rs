@@ -36,8 +36,8 @@ mod sum;
 mod times;
 mod widths;
 
-pub(crate) use casts::numeric_text;
-pub(crate) use decimal::is_inferred;
+pub(crate) use decimal::{is_inferred, numeric_text};
+pub(crate) use interval::Interval;
 
 use crate::sql::syntax;
 use datafusion::common::tree_node::Transformed;

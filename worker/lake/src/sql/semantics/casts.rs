@@ -6,7 +6,6 @@ use super::kernel::{Row, Value, map_rows, per_row};
 use super::operand::{Kind, Operand, element, standard};
 use super::{arrays, calendar};
 use crate::sql::error::{invalid_input, out_of_range};
-use datafusion::arrow::array::ArrayRef;
 use datafusion::arrow::datatypes::DataType;
 use datafusion::common::ScalarValue;
 use datafusion::error::Result;
@@ -79,11 +78,6 @@ impl Operand {
         let to = standard(&self.data_type);
         self.cast(&to)
     }
-}
-
-/// PostgreSQL's text of decimals.
-pub(crate) fn numeric_text(array: ArrayRef) -> Result<ArrayRef> {
-    map_rows(&[array], &DataType::Utf8, &|row| Ok(Value::Text(row.numeric(0).to_string())))
 }
 
 fn conversion(from: &DataType, to: &DataType) -> Option<Conversion> {

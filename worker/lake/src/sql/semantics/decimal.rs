@@ -2,7 +2,8 @@
 
 use super::operand::Operand;
 use crate::sql::error::{division_by_zero, invalid_input, out_of_range};
-use datafusion::arrow::datatypes::{DataType, i256};
+use datafusion::arrow::array::{Array, AsArray};
+use datafusion::arrow::datatypes::{DataType, Decimal256Type, i256};
 use datafusion::common::ScalarValue;
 use datafusion::error::Result;
 use num_bigint::BigInt;
@@ -35,6 +36,12 @@ pub(crate) fn is_inferred(data_type: &DataType) -> bool {
 
 pub(super) fn scale(data_type: &DataType) -> i32 {
     if let DataType::Decimal128(_, scale) | DataType::Decimal256(_, scale) = data_type { (*scale).into() } else { 0 }
+}
+
+/// `None` unless the array has computed numerics.
+pub(crate) fn numeric_text(array: &dyn Array, row: usize) -> Option<String> {
+    let units = array.as_primitive_opt::<Decimal256Type>()?.value(row);
+    Some(Decimal { units, scale: scale(array.data_type()) }.to_string())
 }
 
 pub(super) fn literal(text: &str, is_inferred: bool) -> Result<Operand> {

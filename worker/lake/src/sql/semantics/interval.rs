@@ -37,7 +37,7 @@ pub(super) fn unit(name: &str) -> Option<(&'static str, Interval)> {
 
 /// The arithmetic saturates, and [`Interval::to_arrow`] reports the overflow.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Interval {
+pub(crate) struct Interval {
     pub months: i64,
     pub days: i64,
     pub micros: i64,

@@ -2,7 +2,7 @@
 
 use super::kernel::{Row, Value, per_row};
 use super::operand::{Kind, Operand};
-use crate::sql::error::invalid_argument;
+use crate::sql::error::{invalid_argument, invalid_input};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use datafusion::arrow::datatypes::DataType;
@@ -27,6 +27,11 @@ pub(super) fn call(name: &str, arguments: &[Operand]) -> Option<Operand> {
             Ok(Value::Text(row.text(0).replace(row.text(1), if row.text(1).is_empty() { "" } else { row.text(2) })))
         }),
         ("overlay", [Text, Text, Int] | [Text, Text, Int, Int]) => (DataType::Utf8, overlay),
+        ("parse<uuid>", [Text]) => (DataType::Utf8, |row| {
+            uuid::Uuid::parse_str(row.text(0))
+                .map(|id| Value::Text(id.to_string()))
+                .map_err(|_| invalid_input("uuid", row.text(0)))
+        }),
         ("chr", [Int]) => (DataType::Utf8, |row| {
             let character =
                 u32::try_from(row.int(0)).ok().and_then(char::from_u32).filter(|character| *character != '\0');
