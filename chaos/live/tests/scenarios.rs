@@ -39,6 +39,8 @@ const MERGE_CHECK: &[Scenario] = &[
     waiting("connectors/other_cluster.py", 5),
     // Change capture and the PostgreSQL sink: types, changed tables, lost slots, bad rows and TLS.
     waiting("connectors/postgres.py", 25),
+    // Random tables equal their PostgreSQL copies and Iceberg mirrors after changes, DDL, lag and a kill.
+    waiting("connectors/postgres_differential.py", 25),
     // Records of all formats become the rows that PyIceberg reads, through changes of schemas, topics and files.
     busy("tables/contents.py", 15),
     // A mirror equals its PostgreSQL table through changes of rows and columns, or stops and says why.

@@ -55,6 +55,13 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     waiting("connectors/postgres_gaps.py", 45),
     // Change capture through DDL, with schemas, and with tables that are unsafe to publish.
     waiting("connectors/postgres_ddl.py", 60),
+    // Copies and mirrors of random tables stay equal through all faults, on the oldest and the newest PostgreSQL.
+    busy("connectors/postgres_differential_oldest.py", 150),
+    busy("connectors/postgres_differential_newest.py", 150),
+    // The PostgreSQL sink waits instead of rounding a value, merging rows or firing a cascade.
+    waiting("connectors/postgres_copies.py", 30),
+    // The steps of a pipeline keep the order of each key through retries and kills.
+    waiting("functions/order.py", 25),
     // Files and objects are read and written once, through rotation, kills and failed uploads.
     waiting("connectors/files.py", 20),
     // Tables follow permissions, a failover with late messages, and a restore.
