@@ -4,7 +4,7 @@
 //! |---|---|
 //! | the syntax tree | `clauses`, `markers` |
 //! | each expression, with the types of its operands | `planner`, `casts`, `arithmetic`, `comparison`, `calls`, `aggregates` |
-//! | the plan | `relations`, `subqueries`, `guards` |
+//! | the plan | `relations`, `using`, `subqueries`, `guards` |
 //! | execution | `kernel`, `math`, `strings`, `regexes`, `times`, `arrays`, `sum`, `sliding` |
 //! | types and values | `operand`, `widths`, `decimal`, `interval`, `calendar`, `patterns` |
 //!
@@ -34,6 +34,7 @@ mod strings;
 mod subqueries;
 mod sum;
 mod times;
+mod using;
 mod widths;
 
 pub(crate) use decimal::{is_inferred, numeric_text};

@@ -9,6 +9,7 @@ use datafusion::sql::sqlparser::ast::{
 use datafusion::sql::sqlparser::dialect::PostgreSqlDialect;
 use datafusion::sql::sqlparser::parser::{Parser, ParserError};
 use postgres_wire::sql_state;
+use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 type Flow = ControlFlow<DataFusionError>;
@@ -124,4 +125,20 @@ pub(crate) fn arguments(function: &Function) -> Vec<Expr> {
         _ => None,
     };
     list.args.iter().filter_map(positional).collect()
+}
+
+/// The columns that a tree may refer to, as `column` or `table.column`.
+pub(crate) fn references(tree: &mut impl VisitMut) -> Result<BTreeSet<String>> {
+    let mut names = BTreeSet::new();
+    rewrite(tree, &mut |_| Ok(()), &mut |expr| {
+        match expr {
+            Expr::Identifier(name) => names.extend([folded(name)]),
+            Expr::CompoundIdentifier(parts) => {
+                names.extend(parts.windows(2).map(|pair| format!("{}.{}", folded(&pair[0]), folded(&pair[1]))))
+            }
+            _ => (),
+        }
+        Ok(None)
+    })?;
+    Ok(names)
 }

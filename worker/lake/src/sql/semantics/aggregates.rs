@@ -3,7 +3,7 @@
 use super::comparison::{key, key_of};
 use super::decimal::{self, Decimal};
 use super::interval::Interval;
-use super::kernel::{Value, checked_cast, per_batch, per_row};
+use super::kernel::{Value, checked_cast, opaque, per_batch, per_row};
 use super::operand::{INTERVAL, Kind, Operand, expressions, unified};
 use super::widths::Widths;
 use super::{arithmetic, guards, sliding, sum};
@@ -41,6 +41,10 @@ pub(super) fn corrected(mut expr: Expr, schema: &DFSchema, widths: &Widths) -> R
         // DataFusion evaluates the argument also for the rows that FILTER omits.
         if let Some(filter) = filter.as_ref().filter(|_| guards::can_fail(&first.expr)) {
             first.expr = when(Expr::clone(filter), first.expr.clone()).end()?;
+        }
+        // A cast has no part in the call's name, which must be unique.
+        if matches!(first.expr, Expr::Cast(_)) && function.name() != "grouping" {
+            *first = opaque(first.clone());
         }
         if is_distinct {
             *first = key(first.clone());

@@ -1,6 +1,6 @@
 //! Rewrites or refuses the clauses that DataFusion parses and then ignores.
 
-use super::markers;
+use super::{markers, using};
 use crate::sql::error::{failed, unsupported};
 use crate::sql::names;
 use crate::sql::syntax::{self, expression, folded};
@@ -53,6 +53,7 @@ fn rewrite_body(body: &mut SetExpr, order: &mut Option<OrderBy>) -> Result<()> {
                 (!select.connect_by.is_empty(), "CONNECT BY", "use WITH RECURSIVE"),
             ])?;
             resolve_distinct_on(select);
+            using::mark(select, order)?;
             inline_windows(select, order)
         }
         _ => Ok(()),

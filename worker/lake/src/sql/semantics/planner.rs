@@ -5,7 +5,7 @@ use super::comparison::{self, compare};
 use super::kernel::{Value, opaque, per_row};
 use super::operand::{Kind, Operand, expressions, standard, unified};
 use super::widths::Widths;
-use super::{aggregates, arithmetic, calls, clauses, guards, markers, regexes, relations, subqueries};
+use super::{aggregates, arithmetic, calls, clauses, guards, markers, regexes, relations, subqueries, using};
 use datafusion::arrow::datatypes::DataType;
 use datafusion::common::tree_node::{TreeNode, TreeNodeRecursion};
 use datafusion::common::{DFSchema, ScalarValue};
@@ -35,8 +35,12 @@ impl RelationPlanner for Planner {
             return Ok(RelationPlanning::Original(Box::new(relation)));
         }
         clauses::rewrite_table(&mut relation)?;
+        let references = using::take_references(&mut relation);
         self.is_delegating.store(true, Ordering::SeqCst);
-        let plan = relations::align(context.plan(relation)?)?;
+        let mut plan = relations::align(context.plan(relation)?)?;
+        if let Some(references) = references {
+            plan = using::merge(plan, &references)?;
+        }
         self.widths.record(&plan);
         Ok(RelationPlanning::Planned(Box::new(PlannedRelation::new(plan, None))))
     }

@@ -8,9 +8,10 @@ use datafusion::common::{Column, DFSchema, NullEquality, ScalarValue};
 use datafusion::error::Result;
 use datafusion::functions_aggregate::first_last::first_value;
 use datafusion::functions_window::expr_fn::row_number;
+use datafusion::logical_expr::utils::grouping_set_to_exprlist;
 use datafusion::logical_expr::{
     Aggregate, Distinct, Expr, ExprFunctionExt, ExprSchemable, Join, LogicalPlan, LogicalPlanBuilder, Projection,
-    Union, Values, Window,
+    SortExpr, Union, Values, Window,
 };
 use datafusion::optimizer::analyzer::type_coercion::TypeCoercionRewriter;
 use std::sync::Arc;
@@ -23,7 +24,7 @@ pub(super) fn project(input: impl Into<Arc<LogicalPlan>>, exprs: Vec<Expr>) -> R
     Projection::try_new(exprs, input.into()).map(LogicalPlan::Projection)
 }
 
-fn named(expr: Expr, name: Column) -> Expr {
+pub(super) fn named(expr: Expr, name: Column) -> Expr {
     if expr.try_as_col() == Some(&name) { expr } else { expr.alias_qualified(name.relation, name.name) }
 }
 
@@ -111,8 +112,10 @@ pub(super) fn correct(node: LogicalPlan) -> Result<LogicalPlan> {
             }
             Ok(LogicalPlan::Sort(sort))
         }
+        // The optimizer drops DISTINCT on a unique key, even after a join has repeated it.
         LogicalPlan::Distinct(Distinct::All(input))
-            if input.schema().fields().iter().any(|field| needs_key(field.data_type())) =>
+            if !input.schema().functional_dependencies().is_empty()
+                || input.schema().fields().iter().any(|field| needs_key(field.data_type())) =>
         {
             group(Aggregate::try_new(Arc::clone(&input), columns(input.schema()), Vec::new())?)
         }
@@ -124,7 +127,10 @@ pub(super) fn correct(node: LogicalPlan) -> Result<LogicalPlan> {
             }
             Ok(LogicalPlan::Distinct(Distinct::On(distinct)))
         }
-        LogicalPlan::Aggregate(aggregate) => group(aggregate),
+        LogicalPlan::Aggregate(aggregate) if matches!(aggregate.group_expr.first(), Some(Expr::GroupingSet(_))) => {
+            group_sets(aggregate)
+        }
+        LogicalPlan::Aggregate(aggregate) => group(with_input_order(aggregate)?),
         LogicalPlan::Join(mut join) => {
             for (left, right) in &mut join.on {
                 let sides = vec![
@@ -187,4 +193,74 @@ fn pair_duplicates(mut join: Join) -> Result<LogicalPlan> {
         (numbered(join.left, left_keys, "left copy")?, numbered(join.right, right_keys, "right copy")?);
     join.on.push((Column::from_name("left copy").into(), Column::from_name("right copy").into()));
     project(LogicalPlan::Join(join).recompute_schema()?, outputs)
+}
+
+/// A member of a grouping set cannot have an alias, so its key is computed before, under the member's name.
+fn group_sets(aggregate: Aggregate) -> Result<LogicalPlan> {
+    let schema = aggregate.input.schema();
+    let mut members = Operand::all(grouping_set_to_exprlist(&aggregate.group_expr)?, schema)?;
+    members.retain(|member| needs_key(&member.data_type));
+    if members.is_empty() {
+        return Ok(LogicalPlan::Aggregate(aggregate));
+    }
+    let (members, mut inputs) = (expressions(members), columns(schema));
+    let column = |member: &Expr| {
+        let (table, name) = member.qualified_name();
+        Column::new(table, name)
+    };
+    inputs.retain(|input| !members.contains(input));
+    for member in &members {
+        inputs.push(named(key_of(member.clone(), schema)?, column(member)));
+    }
+    let replace = |expr: Expr| {
+        Ok(if members.contains(&expr) { Transformed::yes(Expr::Column(column(&expr))) } else { Transformed::no(expr) })
+    };
+    let replaced = |exprs: Vec<Expr>| {
+        exprs.into_iter().map(|expr| Ok(expr.transform_down(replace)?.data)).collect::<Result<Vec<_>>>()
+    };
+    Aggregate::try_new(
+        Arc::new(project(aggregate.input, inputs)?),
+        replaced(aggregate.group_expr)?,
+        replaced(aggregate.aggr_expr)?,
+    )
+    .map(LogicalPlan::Aggregate)
+}
+
+/// `array_agg` and `string_agg` follow the ORDER BY of a subquery.
+fn with_input_order(mut aggregate: Aggregate) -> Result<Aggregate> {
+    let follows = |expr: &Expr| matches!(expr, Expr::AggregateFunction(call) if call.func.name().ends_with("_agg") && call.params.order_by.is_empty());
+    if !aggregate.aggr_expr.iter().any(follows) {
+        return Ok(aggregate);
+    }
+    let Some((input, order)) = with_sort_keys(&aggregate.input)? else { return Ok(aggregate) };
+    for expr in aggregate.aggr_expr.iter_mut().filter(|expr| follows(expr)) {
+        let name = expr.schema_name().to_string();
+        if let Expr::AggregateFunction(call) = expr {
+            call.params.order_by.clone_from(&order);
+        }
+        *expr = expr.clone().alias(name);
+    }
+    Aggregate::try_new(Arc::new(input), aggregate.group_expr, aggregate.aggr_expr)
+}
+
+/// A sorted plan with its sort keys as further columns, and the order by those.
+fn with_sort_keys(plan: &LogicalPlan) -> Result<Option<(LogicalPlan, Vec<SortExpr>)>> {
+    let (extended, order) = match plan {
+        LogicalPlan::Sort(sort) => {
+            let keys =
+                sort.expr.iter().enumerate().map(|(index, key)| key.expr.clone().alias(format!("sort key {index}")));
+            (project(plan.clone(), columns(plan.schema()).into_iter().chain(keys).collect())?, sort.expr.clone())
+        }
+        LogicalPlan::Projection(_) | LogicalPlan::SubqueryAlias(_) | LogicalPlan::Filter(_) | LogicalPlan::Limit(_) => {
+            let Some((input, order)) = with_sort_keys(plan.inputs()[0])? else { return Ok(None) };
+            let mut exprs = plan.expressions();
+            if matches!(plan, LogicalPlan::Projection(_)) {
+                exprs.extend(order.iter().map(|key| key.expr.clone()));
+            }
+            (plan.with_new_exprs(exprs, vec![input])?, order)
+        }
+        _ => return Ok(None),
+    };
+    let keys = columns(extended.schema()).split_off(plan.schema().fields().len());
+    Ok(Some((extended, order.iter().zip(keys).map(|(sort, key)| sort.with_expr(key)).collect())))
 }

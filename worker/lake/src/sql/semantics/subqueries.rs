@@ -75,6 +75,9 @@ fn corrected(expr: Expr, schema: &DFSchema, place: Place) -> Result<Expr> {
             Expr::SetComparison(test) => (test.expr, Some(test.op), test.subquery, false),
             Expr::Exists(test) => {
                 let mut rows = Arc::unwrap_or_clone(test.subquery.subquery);
+                if let Some((has_row, _)) = single_row(&rows)? {
+                    return Ok(negated_if(test.negated, has_row));
+                }
                 check_correlation(&rows, Usage::Existence)?;
                 if place != Place::Elsewhere {
                     return Ok(negated_if(test.negated, exists(Arc::new(rows))));
@@ -99,11 +102,34 @@ fn corrected(expr: Expr, schema: &DFSchema, place: Place) -> Result<Expr> {
     let operator =
         operator.filter(is_comparison).ok_or_else(|| unsupported("this operator with ANY or ALL", "use EXISTS"))?;
     let rows = relations::align(Arc::unwrap_or_clone(subquery.subquery))?;
+    if let Some((has_row, member)) = single_row(&rows)? {
+        let test = comparison::compare(Operand::new(*value, schema)?, operator, Operand::new(member, schema)?)?;
+        return Ok(negated_if(is_negated, has_row.and(test)));
+    }
     check_correlation(&rows, Usage::Rows)?;
     Ok(negated_if(
         is_negated,
         any(Operand::new(*value, schema)?, operator, rows, schema, if is_negated { inner } else { place })?,
     ))
+}
+
+/// For a correlated aggregate without GROUP BY: whether HAVING keeps its row, and its value. DataFusion gives an empty
+/// group its row only in a scalar subquery.
+fn single_row(rows: &LogicalPlan) -> Result<Option<(Expr, Expr)>> {
+    let LogicalPlan::Projection(projection) = rows else { return Ok(None) };
+    let (having, input) = match &*projection.input {
+        LogicalPlan::Filter(filter) => (Some(&filter.predicate), &filter.input),
+        _ => (None, &projection.input),
+    };
+    let is_single =
+        matches!(&**input, LogicalPlan::Aggregate(node) if node.group_expr.is_empty()) && is_correlated(input);
+    let Some(member) = projection.expr.first().filter(|_| is_single) else { return Ok(None) };
+    check_correlation(input, Usage::Value)?;
+    let value = |expr: &Expr| {
+        project(Arc::clone(input), vec![expr.clone().unalias().alias(MEMBER)])
+            .map(|plan| scalar_subquery(Arc::new(plan)))
+    };
+    Ok(Some((having.map(value).transpose()?.map_or_else(|| lit(true), Expr::is_true), value(member)?)))
 }
 
 fn aggregated(rows: LogicalPlan, function: Expr) -> Result<Expr> {
