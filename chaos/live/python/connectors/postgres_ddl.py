@@ -115,7 +115,7 @@ def key_updates_and_truncations_are_marked_and_large_values_survive_ddl():
 
 def schemas_follow_the_table_or_the_source_waits():
     def described(message):
-        path = f"/admin/v2/schemas/{sources.namespace}/typed-out/schema/{message.int_schema_version()}"
+        path = f"/admin/v2/schemas/{sources.namespace}/typed-out/schema/{ord(message.schema_version()[-1])}"
         table = json.loads(node.http("GET", path)["data"])["postgres"]
         assert table["key"] == ["id"]
         return json.loads(message.data())["op"], [(own["id"], own["type"], own["modifier"]) for own in table["columns"][1:]]

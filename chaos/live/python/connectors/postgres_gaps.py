@@ -9,7 +9,6 @@ import tempfile
 from contextlib import ExitStack
 from pathlib import Path
 
-import requests
 from database import NEWEST, OLDEST, OWNER, Postgres
 from fixture import FOLDER, Connectors, eventually, grants, kill_worker, receive, run_checks
 from region import Region, free_ports
@@ -76,7 +75,7 @@ class Capture:
         assert cause in status["error"] and "set snapshotVersion to" in status["error"] and not status["running"], status
 
     def gap_metric(self):
-        lines = requests.get(f"http://127.0.0.1:{node.ports['http']}/metrics/functions", timeout=30).text.splitlines()
+        lines = node.http("GET", "/metrics/functions").splitlines()
         return [line.split()[-1] for line in lines if line.startswith("meridian_connector_gap") and f'"{self.name}"' in line]
 
 
