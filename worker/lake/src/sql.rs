@@ -3,7 +3,7 @@
 //! | module | job |
 //! |---|---|
 //! | `query` | runs one `request` |
-//! | `syntax`, `dialect`, `names`, `parameters`, `functions`, `casts` | from PostgreSQL's SQL to DataFusion's |
+//! | `grammar`, `syntax`, `dialect`, `names`, `parameters`, `functions`, `semantics` | from PostgreSQL's SQL to DataFusion's |
 //! | `source`, `topic`, `system` | what a name refers to |
 //! | `scan`, `pruning`, `log`, `latest` | reads a table's files and the log after them |
 //! | `output`, `types`, `numeric` | encodes the result |
@@ -14,11 +14,9 @@
 //!
 //! **Tests**  `chaos/live/python/sql`.
 
-mod casts;
 mod dialect;
 mod error;
 mod functions;
-#[cfg(test)]
 mod grammar;
 mod latest;
 mod log;
@@ -30,7 +28,6 @@ mod pruning;
 mod query;
 mod request;
 mod scan;
-#[cfg(test)]
 mod semantics;
 mod source;
 mod syntax;

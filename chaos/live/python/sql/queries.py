@@ -35,7 +35,7 @@ def literals_and_patterns(sql):
     sql.producer("bytes").send(b"\xff")
     sql.returns(r"select '\xff'::bytea, try_cast(value as text) from bytes where value = '\xFF'", [["/w==", None]])
     sql.returns("select to_char(date '2026-01-02', '%d.%m.')", [["02.01."]])
-    sql.fails("select to_char(now(), 'YYYY-MM-DD')", 400, "strftime")
+    sql.returns("select to_char(date '2026-01-02', 'DD.MM.')", [["02.01."]])
     sql.fails("select 'abc' similar to 'a%'", 400, "use LIKE")
 
 

@@ -1,15 +1,14 @@
 //! Translates what PostgreSQL's clients write, and DataFusion lacks, into what it has.
 
-use crate::sql::error::{failed, read_only};
+use crate::sql::error::{failed, read_only, unsupported};
 use crate::sql::functions::quote_ident;
 use crate::sql::names;
 use crate::sql::syntax::{self, built_in, expression, string};
 use base::NamespaceName;
 use datafusion::error::Result;
 use datafusion::sql::sqlparser::ast::{
-    BinaryOperator, DataType, Expr, Function, FunctionArg, FunctionArgExpr, FunctionArguments, Ident, JoinOperator,
-    Query, SelectItem, SetExpr, ShowStatementFilter, ShowStatementFilterPosition, ShowStatementOptions, Statement,
-    TableFactor,
+    BinaryOperator, DataType, ExactNumberInfo, Expr, Function, Ident, JoinOperator, Query, SelectItem, SetExpr,
+    ShowStatementFilter, ShowStatementFilterPosition, ShowStatementOptions, Statement, TableFactor,
 };
 use postgres_wire::{FIXED_SETTINGS, sql_state};
 use std::collections::BTreeMap;
@@ -18,6 +17,8 @@ const NULL: &str = "CAST(NULL AS TEXT)";
 /// Catalogs of objects that do not exist here. Tools query them in ways that DataFusion cannot plan.
 const EMPTY_CATALOGS: &str = "pg_attrdef pg_collation pg_constraint pg_enum pg_extension pg_index pg_inherits pg_policy pg_proc \
     pg_publication pg_rewrite pg_statistic_ext pg_trigger";
+
+const CODE_POINT_COLLATIONS: [&str; 6] = ["C", "C.utf8", "POSIX", "default", "pg_c_utf8", "ucs_basic"];
 
 pub(crate) struct Dialect<'a> {
     pub namespace: &'a NamespaceName,
@@ -49,6 +50,7 @@ impl Dialect<'_> {
         }
         let mut on_query = |query: &mut Query| {
             names::assign_recursive(query);
+            names::assign_nested(query, self.settings.is_some());
             replace_if_empty(query)
         };
         syntax::rewrite(&mut statement, &mut on_query, &mut |expr| self.replacement(expr))?;
@@ -71,13 +73,21 @@ impl Dialect<'_> {
         Ok(Some(match expr {
             Expr::Function(function) => return self.function(function),
             Expr::Identifier(name) if syntax::folded(name) == "current_schema" => string(self.namespace.local()),
+            Expr::Collate { collation, .. } if !CODE_POINT_COLLATIONS.contains(&built_in(collation).as_str()) => {
+                return Err(unsupported(
+                    format!("collation {collation}"),
+                    "text is ordered by code point, as with COLLATE \"C\"",
+                ));
+            }
             Expr::Collate { expr, .. } | Expr::Cast { expr, data_type: DataType::JSON | DataType::JSONB, .. } => {
                 Expr::clone(expr)
             }
             Expr::Cast { data_type, .. } => {
                 *data_type = match &*data_type {
+                    DataType::Float(ExactNumberInfo::Precision(..=24)) => DataType::Real,
+                    DataType::CharacterVarying(length) => DataType::Varchar(*length),
                     DataType::Float(_) => DataType::DoublePrecision,
-                    DataType::Regclass | DataType::Uuid | DataType::CharacterVarying(_) => DataType::Text,
+                    DataType::Regclass => DataType::Text,
                     DataType::Custom(name, _) => match built_in(name).as_str() {
                         "oid" | "int2" | "int4" | "int8" => DataType::BigInt(None),
                         "text" | "name" | "char" | "regclass" | "regtype" | "regnamespace" => DataType::Text,
@@ -115,10 +125,7 @@ impl Dialect<'_> {
     fn function(&self, function: &mut Function) -> Result<Option<Expr>> {
         let name = built_in(&function.name);
         function.name = vec![Ident::new(&name)].into();
-        let arguments = || match &function.args {
-            FunctionArguments::List(list) => list.args.iter().filter_map(positional).collect(),
-            _ => Vec::new(),
-        };
+        let arguments = || syntax::arguments(function);
         Ok(Some(match name.as_str() {
             "version" => string(format!("PostgreSQL {} (Meridian {})", FIXED_SETTINGS[0].1, env!("CARGO_PKG_VERSION"))),
             "current_database" | "current_catalog" | "pg_get_userbyid" => string(self.namespace.tenant().as_str()),
@@ -129,10 +136,7 @@ impl Dialect<'_> {
                 arguments().first().map(Expr::to_string).unwrap_or_default().to_lowercase().trim_matches('\''),
             )?,
             "parse_ident" => expression("string_to_array(identifier_lines($1), chr(10))", &arguments())?,
-            "to_char" if arguments().get(1).is_some_and(is_postgres_time_format) => {
-                let reason = "to_char takes a strftime format, such as '%Y-%m-%d %H:%M:%S'";
-                return Err(failed(sql_state::FEATURE_NOT_SUPPORTED, reason));
-            }
+
             // See `system::listing`.
             "pg_table_is_visible" => expression("$1 % 2 = 1", &arguments())?,
             "pg_get_expr" | "obj_description" | "col_description" | "pg_size_pretty" | "to_regtype" => {
@@ -143,16 +147,6 @@ impl Dialect<'_> {
             _ => return Ok(None),
         }))
     }
-}
-
-/// DataFusion would return such a format itself. It has two named formats for durations.
-fn is_postgres_time_format(format: &Expr) -> bool {
-    let Expr::Value(value) = format else { return false };
-    value.clone().into_string().is_some_and(|text| !text.contains('%') && text != "pretty" && text != "ISO8601")
-}
-
-fn positional(argument: &FunctionArg) -> Option<Expr> {
-    if let FunctionArg::Unnamed(FunctionArgExpr::Expr(expr)) = argument { Some(expr.clone()) } else { None }
 }
 
 /// The query `text`, with other columns.

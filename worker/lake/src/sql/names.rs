@@ -1,9 +1,10 @@
 //! Names the columns of a result. DataFusion needs unique names and SQL does not, so a name can get a hidden suffix.
 
-use crate::sql::syntax::{built_in, folded};
+use crate::sql::syntax::{built_in, folded, references};
 use datafusion::sql::sqlparser::ast::{Expr, Ident, OrderBy, OrderByKind, Query, Select, SelectItem, SetExpr};
 use std::collections::BTreeMap;
 
+const UNNAMED: &str = "?column?";
 const SEPARATOR: char = '\u{1f}';
 
 pub(crate) fn visible(name: &str) -> &str {
@@ -20,29 +21,58 @@ pub(crate) fn first_select(body: &mut SetExpr) -> Option<&mut Select> {
 
 /// PostgreSQL calls `sum(a)` just `sum`. Other clients get the whole expression, because they use names as keys.
 pub(crate) fn assign(query: &mut Query, as_postgres: bool) {
+    assign_names(query, as_postgres, false);
+}
+
+/// The columns of a subquery get no suffix while they are unique, so that the outer query can name them.
+pub(crate) fn assign_nested(query: &mut Query, as_postgres: bool) {
+    assign_names(query, as_postgres, true);
+}
+
+fn assign_names(query: &mut Query, as_postgres: bool, is_nested: bool) {
     let Some(select) = first_select(&mut query.body) else { return };
     let has_wildcard = select
         .projection
         .iter()
         .any(|item| matches!(item, SelectItem::Wildcard(_) | SelectItem::QualifiedWildcard(..)));
+    let names: Vec<_> = select.projection.iter().filter_map(item_name).collect();
+    let sort_expressions: Vec<_> = match &query.order_by {
+        Some(OrderBy { kind: OrderByKind::Expressions(keys), .. }) => {
+            keys.iter().map(|key| key.expr.clone()).filter(|key| !matches!(key, Expr::Identifier(_))).collect()
+        }
+        _ => Vec::new(),
+    };
     // What each name means in ORDER BY, if it has changed.
     let (mut renamed, mut by_expression) = (BTreeMap::new(), BTreeMap::new());
     for (index, item) in select.projection.iter_mut().enumerate() {
         let (expr, name, keeps_name) = match &*item {
+            SelectItem::UnnamedExpr(Expr::Identifier(_) | Expr::CompoundIdentifier(_)) if is_nested => continue,
             SelectItem::ExprWithAlias { expr, alias } => (expr, folded(alias), true),
             SelectItem::UnnamedExpr(expr) => {
                 (expr, default_name(expr), matches!(expr, Expr::Identifier(_)) && !has_wildcard)
             }
             _ => continue,
         };
-        if keeps_name && renamed.insert(name.clone(), None) != Some(None) {
+        // Within an expression of ORDER BY, DataFusion would prefer the alias to the input's column.
+        let hides_column = keeps_name
+            && !matches!(expr, Expr::Identifier(_))
+            && sort_expressions.iter().any(|key| key != expr && mentions(key, &name))
+            && mentions(expr, &name);
+        if keeps_name && !hides_column && renamed.insert(name.clone(), None) != Some(None) {
+            if !matches!(expr, Expr::Value(_) | Expr::Identifier(_)) && sort_expressions.contains(expr) {
+                by_expression.insert(expr.to_string(), Ident::with_quote('"', name));
+            }
             continue;
         }
         let is_named = as_postgres || keeps_name || matches!(expr, Expr::Identifier(_) | Expr::CompoundIdentifier(_));
-        let alias = Ident::with_quote(
-            '"',
-            format!("{}{SEPARATOR}{index}", if is_named { name.clone() } else { expr.to_string() }),
-        );
+        let is_plain = is_nested
+            && !has_wildcard
+            && !hides_column
+            && name != UNNAMED
+            && names.iter().filter(|other| **other == name).count() == 1;
+        let shown =
+            if is_named || is_plain && matches!(expr, Expr::Cast { .. }) { name.clone() } else { expr.to_string() };
+        let alias = Ident::with_quote('"', if is_plain { shown } else { format!("{shown}{SEPARATOR}{index}") });
         // A number in ORDER BY is a position.
         if !matches!(expr, Expr::Value(_) | Expr::Identifier(_)) {
             by_expression.insert(expr.to_string(), alias.clone());
@@ -50,6 +80,26 @@ pub(crate) fn assign(query: &mut Query, as_postgres: bool) {
         renamed.entry(name).or_insert_with(|| Some(alias.clone()));
         *item = SelectItem::ExprWithAlias { expr: expr.clone(), alias };
     }
+    rename_sort_keys(query, &renamed, &by_expression);
+}
+
+fn item_name(item: &SelectItem) -> Option<String> {
+    match item {
+        SelectItem::ExprWithAlias { alias, .. } => Some(folded(alias)),
+        SelectItem::UnnamedExpr(expr) => Some(default_name(expr)),
+        _ => None,
+    }
+}
+
+fn mentions(expr: &Expr, name: &str) -> bool {
+    references(&mut expr.clone()).is_ok_and(|names| names.contains(name))
+}
+
+fn rename_sort_keys(
+    query: &mut Query,
+    renamed: &BTreeMap<String, Option<Ident>>,
+    by_expression: &BTreeMap<String, Ident>,
+) {
     let Some(OrderBy { kind: OrderByKind::Expressions(keys), .. }) = &mut query.order_by else { return };
     for key in keys {
         if let Expr::Identifier(name) = &mut key.expr
@@ -80,6 +130,6 @@ pub(crate) fn default_name(expr: &Expr) -> String {
         Expr::CompoundIdentifier(names) => names.last().map(folded).unwrap_or_default(),
         Expr::Function(function) => built_in(&function.name),
         Expr::Cast { expr, .. } | Expr::Nested(expr) => default_name(expr),
-        _ => "?column?".to_owned(),
+        _ => UNNAMED.to_owned(),
     }
 }

@@ -9,7 +9,7 @@ use crate::sql::request::Request;
 use crate::sql::types::Type;
 use datafusion::arrow::array::{ArrayRef, RecordBatch};
 use datafusion::arrow::compute::{CastOptions, cast_with_options};
-use datafusion::arrow::datatypes::Schema;
+use datafusion::arrow::datatypes::{DataType, Schema};
 use datafusion::error::Result;
 use postgres_wire::backend::{self, Column};
 use postgres_wire::{is_binary, sql_state};
@@ -95,5 +95,9 @@ impl<'a> Output<'a> {
 
 fn canonical(array: ArrayRef, kind: Type) -> Result<ArrayRef> {
     let options = CastOptions { safe: false, ..CastOptions::default() };
-    Ok(if kind == Type::Json { array } else { cast_with_options(&array, &kind.canonical(), &options)? })
+    Ok(if kind == Type::Json || matches!(array.data_type(), DataType::Decimal256(..)) {
+        array
+    } else {
+        cast_with_options(&array, &kind.canonical(), &options)?
+    })
 }

@@ -1,6 +1,5 @@
 //! Plans and executes one statement. DataFusion gets only the tables that it names, no object store and no disk.
 
-use crate::sql::casts::Casts;
 use crate::sql::dialect::Dialect;
 use crate::sql::error::{external, failed, for_client, read_only};
 use crate::sql::output::Output;
@@ -9,7 +8,7 @@ use crate::sql::request::Request;
 use crate::sql::scan::TopicProvider;
 use crate::sql::source::Source;
 use crate::sql::topic::Topic;
-use crate::sql::{functions, system, types};
+use crate::sql::{functions, semantics, system, types};
 use base::{NamespaceName, TopicName};
 use datafusion::arrow::array::{ArrayRef, RecordBatch, StringArray};
 use datafusion::arrow::datatypes::{FieldRef, Schema};
@@ -57,10 +56,10 @@ async fn attempt<'a>(request: &'a Request, dialect: &Dialect<'_>, source: &Arc<S
     let state = context.state();
     parameters.bind(&mut statement)?;
     if parameters.type_oids().is_none() {
-        parameters.infer(state.statement_to_plan(wrapped(&statement)).await.ok().as_ref());
+        parameters.infer(semantics::plan(&state, &statement).await.ok().as_ref());
         parameters.bind(&mut statement)?;
     }
-    let plan = match state.statement_to_plan(wrapped(&statement)).await? {
+    let plan = match semantics::plan(&state, &statement).await? {
         LogicalPlan::DescribeTable(table) => context.read_batch(description(&table.schema)?)?.into_unoptimized_plan(),
         plan => plan,
     };
@@ -71,7 +70,7 @@ async fn attempt<'a>(request: &'a Request, dialect: &Dialect<'_>, source: &Arc<S
     let plan = if request.only_describes() {
         state.analyzer().execute_and_check(plan, state.config_options(), |_, _| ())?
     } else {
-        state.optimize(&plan)?
+        semantics::optimize(&state, &plan)?
     };
     let mut output = Output::new(request, plan.schema().as_arrow(), &parameters.type_oids().unwrap_or_default())?;
     if !request.only_describes() {
@@ -101,12 +100,13 @@ fn new_context(namespace: &NamespaceName) -> Result<SessionContext> {
     options.execution.time_zone = Some(types::UTC.to_owned());
     options.sql_parser.map_string_types_to_utf8view = false;
     options.explain.physical_plan_only = true;
+    semantics::configure(options);
     let no_disk = DiskManagerBuilder::default().with_mode(DiskManagerMode::Disabled);
     let runtime = RuntimeEnvBuilder::new().with_disk_manager_builder(no_disk).build_arc()?;
     runtime.deregister_object_store(ObjectStoreUrl::local_filesystem().as_ref())?;
-    let context = SessionContext::new_with_config_rt(config, runtime);
+    let mut context = SessionContext::new_with_config_rt(config, runtime);
     functions::all().for_each(|function| context.register_udf(function));
-    context.add_analyzer_rule(Arc::new(Casts));
+    semantics::install(&mut context)?;
     Ok(context)
 }
 

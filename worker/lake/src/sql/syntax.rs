@@ -1,12 +1,12 @@
 //! Parses SQL, and builds pieces of syntax trees. A client's text enters a tree only as a node, never as SQL.
 
 use crate::sql::error::failed;
+use crate::sql::grammar::Grammar;
 use datafusion::error::{DataFusionError, Result};
 use datafusion::sql::sqlparser::ast::{
     Expr, Function, FunctionArg, FunctionArgExpr, FunctionArguments, Ident, ObjectName, Query, Statement, Value,
     VisitMut, VisitorMut,
 };
-use datafusion::sql::sqlparser::dialect::PostgreSqlDialect;
 use datafusion::sql::sqlparser::parser::{Parser, ParserError};
 use postgres_wire::sql_state;
 use std::collections::BTreeSet;
@@ -19,7 +19,7 @@ fn flow(result: Result<()>) -> Flow {
 }
 
 fn parse<T>(text: &str, part: impl FnOnce(&mut Parser<'_>) -> Result<T, ParserError>) -> Result<T> {
-    Parser::new(&PostgreSqlDialect {}).try_with_sql(text).and_then(|mut parser| part(&mut parser)).map_err(|error| {
+    Parser::new(&Grammar).try_with_sql(text).and_then(|mut parser| part(&mut parser)).map_err(|error| {
         let reason = error.to_string().replacen("sql parser", "syntax", 1);
         let is_name = ["found: -", "found: /", "found: :", "found: `"].iter().any(|part| reason.contains(part));
         let hint = if is_name { r#"; write a topic as tenant.namespace."my-topic""# } else { "" };

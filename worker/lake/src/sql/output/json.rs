@@ -1,5 +1,6 @@
 //! Values as JSON.
 
+use crate::sql::semantics;
 use crate::sql::types::Type;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -23,6 +24,7 @@ pub(super) fn write_rows(columns: &[ArrayRef], rows: usize, out: &mut Vec<u8>) -
 pub(super) fn text(array: &dyn Array, row: usize) -> Result<String> {
     let text = match array.as_string_opt::<i32>() {
         Some(strings) => strings.value(row).to_owned(),
+        None if let Some(digits) = semantics::numeric_text(array, row) => digits,
         None => ArrayFormatter::try_new(array, &FormatOptions::new())?.value(row).try_to_string()?,
     };
     Ok(if array.data_type().is_floating() { text.replace("inf", "Infinity") } else { text })
@@ -50,7 +52,7 @@ pub(super) fn value(array: &dyn Array, row: usize) -> Result<Value> {
             Ok(STANDARD.encode(cast(&array.slice(row, 1), &DataType::Binary)?.as_binary::<i32>().value(0)).into())
         }
         // JSON has no number for NaN and the infinities.
-        kind if kind.is_integer() || kind.is_floating() => {
+        kind if kind.is_integer() || kind.is_floating() || semantics::is_inferred(kind) => {
             text(array, row).map(|text| text.parse().map_or_else(|_| text.into(), Value::Number))
         }
         _ => text(array, row).map(Value::from),

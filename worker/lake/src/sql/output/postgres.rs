@@ -2,11 +2,12 @@
 
 use super::json;
 use crate::sql::numeric;
+use crate::sql::semantics::Interval;
 use crate::sql::types::{EPOCH_DAYS, EPOCH_MICROS, Type, hex};
 use datafusion::arrow::array::{Array, ArrayRef, AsArray};
 use datafusion::arrow::datatypes::{
-    Date32Type, Float32Type, Float64Type, Int16Type, Int32Type, Int64Type, IntervalMonthDayNano,
-    IntervalMonthDayNanoType, Time64MicrosecondType, TimestampMicrosecondType,
+    Date32Type, Float32Type, Float64Type, Int16Type, Int32Type, Int64Type, IntervalMonthDayNanoType,
+    Time64MicrosecondType, TimestampMicrosecondType,
 };
 use datafusion::error::Result;
 use postgres_wire::{backend, is_binary};
@@ -41,19 +42,10 @@ fn text(array: &dyn Array, kind: Type, row: usize) -> Result<String> {
         Type::Bytea => format!("\\x{}", hex(array.as_binary::<i32>().value(row))),
         Type::Float4 | Type::Float8 => json::text(array, row)?.trim_end_matches(".0").to_owned(),
         Type::Timestamp | Type::Timestamptz => json::text(array, row)?.replace('T', " ").replace('Z', "+00"),
-        Type::Interval => interval(array.as_primitive::<IntervalMonthDayNanoType>().value(row)),
+        Type::Interval => Interval::from(array.as_primitive::<IntervalMonthDayNanoType>().value(row)).to_string(),
         Type::Json => json::value(array, row)?.to_string(),
         _ => json::text(array, row)?,
     })
-}
-
-fn interval(IntervalMonthDayNano { months, days, nanoseconds }: IntervalMonthDayNano) -> String {
-    let units = [(months, "mons"), (days, "days")]
-        .map(|(count, unit)| if count == 0 { String::new() } else { format!("{count} {unit} ") });
-    let (sign, micros) = (if nanoseconds < 0 { "-" } else { "" }, nanoseconds.unsigned_abs() / 1000);
-    let (seconds, fraction) = (micros / 1_000_000, format!(".{:06}", micros % 1_000_000));
-    let fraction = fraction.trim_end_matches(['0', '.']);
-    format!("{}{sign}{:02}:{:02}:{:02}{fraction}", units.concat(), seconds / 3600, seconds / 60 % 60, seconds % 60)
 }
 
 fn binary(array: &dyn Array, kind: Type, row: usize) -> Result<Vec<u8>> {
