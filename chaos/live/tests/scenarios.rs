@@ -47,6 +47,8 @@ const MERGE_CHECK: &[Scenario] = &[
     waiting("tables/mirror.py", 25),
     // psql, psycopg, JDBC and Grafana's statements work, under permissions and limits.
     busy("sql/clients.py", 12),
+    // The system catalogs give psql, JDBC and other tools the same results as PostgreSQL's.
+    busy("sql/catalog.py", 20),
     // Users' secrets open SQL and Iceberg, and an idle SQL connection ends with its credentials.
     waiting("tables/logins.py", 7),
     // In SQL, a late message from another region does not replace a newer value.

@@ -82,6 +82,8 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     busy("functions/memory_limit.py", 10),
     // SQL reads a table and the log after it exactly once, on three nodes, and prunes both.
     busy("sql/queries.py", 20),
+    // SQLAlchemy, pandas, asyncpg and psycopg get the same results as from PostgreSQL, also with arrays and cursors.
+    busy("sql/drivers.py", 25),
     // The console draws pipelines, controls functions, connectors and tables, and runs SQL.
     busy("ui/pipelines.py", 45),
     // Invalid MQTT packets, a reconnect storm and stalled subscribers harm no other client.

@@ -1,30 +1,24 @@
 //! Translates what PostgreSQL's clients write, and DataFusion lacks, into what it has.
 
-use crate::sql::error::{failed, read_only, unsupported};
-use crate::sql::functions::quote_ident;
+use crate::sql::error::{external, failed, read_only, unsupported};
 use crate::sql::names;
 use crate::sql::syntax::{self, built_in, expression, string};
 use base::NamespaceName;
 use datafusion::error::Result;
 use datafusion::sql::sqlparser::ast::{
-    BinaryOperator, DataType, ExactNumberInfo, Expr, Function, Ident, JoinOperator, Query, SelectItem, SetExpr,
-    ShowStatementFilter, ShowStatementFilterPosition, ShowStatementOptions, Statement, TableFactor,
+    BinaryOperator, DataType, ExactNumberInfo, Expr, Function, Ident, Query, SelectItem, ShowStatementFilter,
+    ShowStatementFilterPosition, ShowStatementOptions, Statement,
 };
-use postgres_wire::{FIXED_SETTINGS, sql_state};
-use std::collections::BTreeMap;
-
-const NULL: &str = "CAST(NULL AS TEXT)";
-/// Catalogs of objects that do not exist here. Tools query them in ways that DataFusion cannot plan.
-const EMPTY_CATALOGS: &str = "pg_attrdef pg_collation pg_constraint pg_enum pg_extension pg_index pg_inherits pg_policy pg_proc \
-    pg_publication pg_rewrite pg_statistic_ext pg_trigger";
+use pg_catalog::Session;
+use postgres_wire::sql_state;
 
 const CODE_POINT_COLLATIONS: [&str; 6] = ["C", "C.utf8", "POSIX", "default", "pg_c_utf8", "ucs_basic"];
 
 pub(crate) struct Dialect<'a> {
     pub namespace: &'a NamespaceName,
-    pub role: &'a str,
-    /// `None` over HTTP.
-    pub settings: Option<&'a BTreeMap<String, String>>,
+    pub session: &'a Session,
+    /// Whether the client uses PostgreSQL's protocol, not HTTP.
+    pub is_postgres: bool,
 }
 
 impl Dialect<'_> {
@@ -32,7 +26,7 @@ impl Dialect<'_> {
     pub(crate) fn translate(&self, text: &str) -> Result<Statement> {
         let mut statement = match syntax::statement(text)? {
             Statement::Query(mut query) => {
-                names::assign(&mut query, self.settings.is_some());
+                names::assign(&mut query, self.is_postgres);
                 Statement::Query(query)
             }
             Statement::ShowTables { show_options, .. } => Statement::Query(show_tables(&show_options)?),
@@ -50,23 +44,15 @@ impl Dialect<'_> {
         }
         let mut on_query = |query: &mut Query| {
             names::assign_recursive(query);
-            names::assign_nested(query, self.settings.is_some());
-            replace_if_empty(query)
+            names::assign_nested(query, self.is_postgres);
+            Ok(())
         };
         syntax::rewrite(&mut statement, &mut on_query, &mut |expr| self.replacement(expr))?;
         Ok(statement)
     }
 
     fn setting(&self, name: &str) -> Result<Expr> {
-        let fixed = FIXED_SETTINGS.iter().find(|(known, _)| known.eq_ignore_ascii_case(name));
-        match (name, fixed, self.settings.and_then(|settings| settings.get(name))) {
-            ("search_path", ..) => Ok(string(quote_ident(self.namespace.local()))),
-            (_, Some((_, value)), _) => Ok(string(*value)),
-            (_, _, Some(value)) => Ok(string(value)),
-            ("statement_timeout", ..) => Ok(string("0")),
-            ("application_name", ..) => Ok(string("")),
-            _ => Err(failed(sql_state::INVALID_PARAMETER_VALUE, format!("there is no setting \"{name}\""))),
-        }
+        self.session.setting(name).map(string).map_err(external)
     }
 
     fn replacement(&self, expr: &mut Expr) -> Result<Option<Expr>> {
@@ -81,6 +67,15 @@ impl Dialect<'_> {
             }
             Expr::Collate { expr, .. } | Expr::Cast { expr, data_type: DataType::JSON | DataType::JSONB, .. } => {
                 Expr::clone(expr)
+            }
+            Expr::Cast { expr, data_type, .. }
+                if data_type.to_string().to_lowercase().trim_start_matches("pg_catalog.").starts_with("reg")
+                    && !matches!(**expr, Expr::Value(_)) =>
+            {
+                let reason = format!(
+                    "a cast to {data_type} needs a query of only the system catalogs; join them by OID instead"
+                );
+                return Err(failed(sql_state::FEATURE_NOT_SUPPORTED, reason));
             }
             Expr::Cast { data_type, .. } => {
                 *data_type = match &*data_type {
@@ -112,12 +107,6 @@ impl Dialect<'_> {
             Expr::SimilarTo { .. } => {
                 return Err(failed(sql_state::FEATURE_NOT_SUPPORTED, "SIMILAR TO is not supported; use LIKE or ~"));
             }
-            // Grafana splits the search path with set-returning functions. It has one element here.
-            Expr::InSubquery { expr, subquery, negated: false }
-                if ["'\"$user\"'", "array_lower("].iter().all(|part| subquery.to_string().contains(part)) =>
-            {
-                expression("$1 = $2", &[Expr::clone(expr), self.setting("search_path")?])?
-            }
             _ => return Ok(None),
         }))
     }
@@ -127,23 +116,15 @@ impl Dialect<'_> {
         function.name = vec![Ident::new(&name)].into();
         let arguments = || syntax::arguments(function);
         Ok(Some(match name.as_str() {
-            "version" => string(format!("PostgreSQL {} (Meridian {})", FIXED_SETTINGS[0].1, env!("CARGO_PKG_VERSION"))),
-            "current_database" | "current_catalog" | "pg_get_userbyid" => string(self.namespace.tenant().as_str()),
+            "version" => string(Session::version()),
+            "current_database" | "current_catalog" => string(self.namespace.tenant().as_str()),
             "current_schema" => string(self.namespace.local()),
             "current_schemas" => expression("ARRAY[$1]", &[string(self.namespace.local())])?,
-            "current_user" | "session_user" | "user" => string(self.role),
+            "current_user" | "session_user" | "user" => string(&self.session.role),
             "current_setting" => self.setting(
                 arguments().first().map(Expr::to_string).unwrap_or_default().to_lowercase().trim_matches('\''),
             )?,
             "parse_ident" => expression("string_to_array(identifier_lines($1), chr(10))", &arguments())?,
-
-            // See `system::listing`.
-            "pg_table_is_visible" => expression("$1 % 2 = 1", &arguments())?,
-            "pg_get_expr" | "obj_description" | "col_description" | "pg_size_pretty" | "to_regtype" => {
-                expression(NULL, &[])?
-            }
-            // The storage options in psql's \d+.
-            "array_to_string" if function.to_string().contains("c.reloptions") => string(""),
             _ => return Ok(None),
         }))
     }
@@ -172,45 +153,4 @@ fn show_tables(options: &ShowStatementOptions) -> Result<Box<Query>> {
     let template = "SELECT table_catalog, table_schema, table_name FROM information_schema.tables WHERE table_name LIKE $1 \
         AND $2 IN ('', table_catalog, table_schema, table_catalog || '/' || table_schema) ORDER BY 1, 2, 3";
     syntax::query(template, &[string(pattern), string(parent.unwrap_or_default().join("/"))])
-}
-
-fn replace_if_empty(query: &mut Query) -> Result<()> {
-    if !is_empty(&query.body) {
-        return Ok(());
-    }
-    let mut columns = Vec::new();
-    for item in names::first_select(&mut query.body).iter().flat_map(|select| &select.projection) {
-        let name = match item {
-            SelectItem::ExprWithAlias { alias, .. } => syntax::folded(alias),
-            SelectItem::UnnamedExpr(expr) => names::default_name(expr),
-            other => other.to_string(),
-        };
-        if item.to_string().to_lowercase().starts_with("count(") {
-            // It has a row, so the catalog is reported as unsupported instead.
-            return Ok(());
-        }
-        columns.push((name, expression(NULL, &[])?));
-    }
-    *query = *select(&columns, "SELECT 1 WHERE false")?;
-    Ok(())
-}
-
-/// Whether every row would need a row of an empty catalog.
-fn is_empty(body: &SetExpr) -> bool {
-    let is_empty_catalog = |factor: &TableFactor| match factor {
-        TableFactor::Table { name, .. } => EMPTY_CATALOGS.split(' ').any(|catalog| catalog == built_in(name)),
-        TableFactor::Derived { subquery, .. } => is_empty(&subquery.body),
-        _ => false,
-    };
-    match body {
-        SetExpr::SetOperation { left, right, .. } => is_empty(right) && is_empty(left),
-        SetExpr::Select(select) => select.from.iter().any(|from| {
-            let mut inner = from
-                .joins
-                .iter()
-                .filter(|join| matches!(join.join_operator, JoinOperator::Join(_) | JoinOperator::Inner(_)));
-            is_empty_catalog(&from.relation) || inner.any(|join| is_empty_catalog(&join.relation))
-        }),
-        _ => false,
-    }
 }

@@ -1,7 +1,6 @@
 //! PostgreSQL's functions for JSON and for identifiers.
 
 use crate::sql::syntax;
-use crate::sql::types::Type;
 use datafusion::arrow::array::{Array, AsArray, StringArray};
 use datafusion::arrow::compute::cast;
 use datafusion::arrow::datatypes::DataType;
@@ -9,11 +8,8 @@ use datafusion::common::plan_err;
 use datafusion::error::Result;
 use datafusion::logical_expr::{ColumnarValue, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature, Volatility};
 use datafusion::sql::sqlparser::dialect::PostgreSqlDialect;
-use datafusion::sql::sqlparser::keywords::{
-    Keyword, RESERVED_FOR_COLUMN_ALIAS, RESERVED_FOR_IDENTIFIER, RESERVED_FOR_TABLE_ALIAS,
-};
 use datafusion::sql::sqlparser::parser::Parser;
-use datafusion::sql::sqlparser::tokenizer::Token;
+use pg_catalog::quote_ident;
 use serde_json::value::RawValue;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -21,7 +17,7 @@ use std::sync::Arc;
 /// Takes the first argument and the others.
 type Body = fn(&str, &[&str]) -> Option<String>;
 
-const FUNCTIONS: [(&str, Body); 5] = [
+const FUNCTIONS: [(&str, Body); 4] = [
     ("json_extract_path", |json, path| extract(json, path).map(str::to_owned)),
     ("json_extract_path_text", |json, path| {
         let found = extract(json, path)?;
@@ -32,7 +28,6 @@ const FUNCTIONS: [(&str, Body); 5] = [
         let name = Parser::new(&PostgreSqlDialect {}).try_with_sql(name).ok()?.parse_object_name(false).ok()?;
         Some(syntax::parts(&name).join("\n"))
     }),
-    ("format_type", |oid, _| Some(Type::from_oid(oid.parse().ok()?)?.name().to_owned())),
 ];
 
 pub(crate) fn all() -> impl Iterator<Item = ScalarUDF> {
@@ -49,16 +44,6 @@ fn extract<'a>(json: &'a str, path: &[&str]) -> Option<&'a str> {
         let (items, index): (Vec<&RawValue>, isize) = (serde_json::from_str(json).ok()?, step.parse().ok()?);
         items.get(if index < 0 { items.len() } else { 0 }.checked_add_signed(index)?).copied().map(RawValue::get)
     })
-}
-
-pub(crate) fn quote_ident(name: &str) -> String {
-    let reserved =
-        [RESERVED_FOR_COLUMN_ALIAS, RESERVED_FOR_TABLE_ALIAS, RESERVED_FOR_IDENTIFIER, &[Keyword::USER, Keyword::CASE]];
-    let is_reserved =
-        matches!(Token::make_word(name, None), Token::Word(word) if reserved.concat().contains(&word.keyword));
-    let is_letter = |c: char| c.is_ascii_lowercase() || c == '_';
-    let is_plain = name.starts_with(is_letter) && name.chars().all(|c| is_letter(c) || c.is_ascii_digit());
-    if is_plain && !is_reserved { name.to_owned() } else { format!("\"{}\"", name.replace('"', "\"\"")) }
 }
 
 /// Takes its arguments as text, and returns null if one is null or is not UTF-8.

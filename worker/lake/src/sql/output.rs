@@ -6,11 +6,12 @@ mod postgres;
 use crate::sql::error::failed;
 use crate::sql::names;
 use crate::sql::request::Request;
-use crate::sql::types::Type;
+use crate::sql::types::{self, Type};
 use datafusion::arrow::array::{ArrayRef, RecordBatch};
 use datafusion::arrow::compute::{CastOptions, cast_with_options};
 use datafusion::arrow::datatypes::{DataType, Schema};
 use datafusion::error::Result;
+use pg_catalog::{Class, Description, Row};
 use postgres_wire::backend::{self, Column};
 use postgres_wire::{is_binary, sql_state};
 use serde_json::{Value, json};
@@ -31,29 +32,47 @@ pub(crate) struct Output<'a> {
 
 impl<'a> Output<'a> {
     pub(crate) fn new(request: &'a Request, schema: &Schema, parameter_types: &[u32]) -> Result<Self> {
-        let types: Vec<_> = schema.fields().iter().map(|field| Type::of(field.data_type())).collect();
-        if types.len() > COLUMNS_MAX {
+        let columns = schema
+            .fields()
+            .iter()
+            .map(|field| (names::visible(field.name()), types::column(field, request.has_arrays()).kind));
+        let types = schema.fields().iter().map(|field| Type::of(field.data_type())).collect();
+        Ok(Self { types, ..Self::with_columns(request, columns.collect(), parameter_types)? })
+    }
+
+    pub(crate) fn of_catalog(request: &'a Request, description: &Description) -> Result<Self> {
+        let columns = description.columns.iter().map(|(name, kind)| (name.as_str(), *kind)).collect();
+        Self::with_columns(request, columns, &description.parameters.iter().map(|kind| kind.0).collect::<Vec<_>>())
+    }
+
+    fn with_columns(
+        request: &'a Request,
+        columns: Vec<(&str, pg_catalog::Type)>,
+        parameter_types: &[u32],
+    ) -> Result<Self> {
+        if columns.len() > COLUMNS_MAX {
             return Err(failed(
                 sql_state::LIMIT_EXCEEDED,
                 format!("a result has at most {COLUMNS_MAX} columns; select fewer"),
             ));
         }
-        let columns = schema.fields().iter().map(|field| names::visible(field.name())).zip(types.clone());
+        let columns = columns.into_iter();
         let mut body = Vec::new();
         if let Some(binding) = &request.postgres {
             let columns = columns.enumerate().map(|(index, (name, kind))| Column {
                 name,
-                type_oid: kind as u32,
+                type_oid: kind.0,
                 bytes: kind.bytes(),
                 is_binary: is_binary(&binding.result_formats, index),
             });
             backend::parameter_description(&mut body, parameter_types);
             backend::row_description(&mut body, &columns.collect::<Vec<_>>());
         } else {
-            let columns: Value = columns.map(|(name, kind)| json!({"name": name, "type": kind.name()})).collect();
+            let columns: Value =
+                columns.map(|(name, kind)| json!({"name": name, "type": json_type(kind).name()})).collect();
             body.extend(format!(r#"{{"columns":{columns},"rows":["#).bytes());
         }
-        Ok(Self { request, types, body, rows: 0, is_truncated: false })
+        Ok(Self { request, types: Vec::new(), body, rows: 0, is_truncated: false })
     }
 
     pub(crate) fn push(&mut self, batch: &RecordBatch) -> Result<()> {
@@ -65,19 +84,44 @@ impl<'a> Output<'a> {
                 batch.columns().iter().zip(&self.types).map(|(array, kind)| canonical(array.slice(start, rows), *kind));
             let columns = columns.collect::<Result<Vec<_>>>()?;
             match &self.request.postgres {
-                Some(binding) => {
-                    postgres::write_rows(&columns, &self.types, &binding.result_formats, rows, &mut self.body)?
-                }
+                Some(binding) => postgres::write_rows(
+                    &columns,
+                    &self.types,
+                    &binding.result_formats,
+                    self.request.has_arrays(),
+                    rows,
+                    &mut self.body,
+                )?,
                 None => json::write_rows(&columns, rows, &mut self.body)?,
             }
             self.rows += rows;
-            if self.body.len() > RESULT_BYTES_MAX {
-                let reason = format!(
-                    "the result has more than {} MiB; add a LIMIT, or select fewer columns",
-                    RESULT_BYTES_MAX >> 20
-                );
-                return Err(failed(sql_state::LIMIT_EXCEEDED, reason));
+            self.check_size()?;
+        }
+        Ok(())
+    }
+
+    pub(crate) fn push_catalog_rows(&mut self, rows: &[Row], description: &Description) -> Result<()> {
+        self.rows = rows.len().min(self.request.max_rows.unwrap_or(usize::MAX));
+        self.is_truncated = self.rows < rows.len();
+        for row in &rows[..self.rows] {
+            match &self.request.postgres {
+                Some(binding) => postgres::write_catalog_row(row, description, &binding.result_formats, &mut self.body),
+                None => {
+                    self.body.extend(format!("{},", row.iter().map(pg_catalog::Value::json).collect::<Value>()).bytes())
+                }
             }
+            self.check_size()?;
+        }
+        Ok(())
+    }
+
+    fn check_size(&self) -> Result<()> {
+        if self.body.len() > RESULT_BYTES_MAX {
+            let reason = format!(
+                "the result has more than {} MiB; add a LIMIT, or select fewer columns",
+                RESULT_BYTES_MAX >> 20
+            );
+            return Err(failed(sql_state::LIMIT_EXCEEDED, reason));
         }
         Ok(())
     }
@@ -91,6 +135,16 @@ impl<'a> Output<'a> {
         }
         self.body
     }
+}
+
+/// Over HTTP, the types that only catalogs have are named like those of topics.
+fn json_type(kind: pg_catalog::Type) -> Type {
+    let similar = match kind.class() {
+        Class::Integer if !kind.is_alias() => Type::Int8,
+        Class::Array => Type::Json,
+        _ => Type::Text,
+    };
+    Type::from_oid(kind.0).filter(|known| *known != Type::Varchar).unwrap_or(similar)
 }
 
 fn canonical(array: ArrayRef, kind: Type) -> Result<ArrayRef> {

@@ -3,12 +3,13 @@
 use crate::sql::dialect::Dialect;
 use crate::sql::error::{external, failed, for_client, read_only};
 use crate::sql::output::Output;
-use crate::sql::parameters::Parameters;
+use crate::sql::parameters::{Parameters, with_scalars};
 use crate::sql::request::Request;
 use crate::sql::scan::TopicProvider;
 use crate::sql::source::Source;
+use crate::sql::system::{self, Evaluation, System};
 use crate::sql::topic::Topic;
-use crate::sql::{functions, semantics, system, types};
+use crate::sql::{functions, semantics, types};
 use base::{NamespaceName, TopicName};
 use datafusion::arrow::array::{ArrayRef, RecordBatch, StringArray};
 use datafusion::arrow::datatypes::{FieldRef, Schema};
@@ -26,7 +27,7 @@ use datafusion::sql::resolve::resolve_table_references;
 use datafusion::sql::sqlparser::ast::Statement;
 use futures_util::TryStreamExt;
 use postgres_wire::{Error, sql_state};
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -35,12 +36,18 @@ const ATTEMPTS_MAX: usize = 5;
 /// Returns the body of the response.
 pub async fn run(request: &Request, role: &str, source: Source) -> Result<Vec<u8>, Error> {
     let (started, namespace, source) = (client::clock::now(), request.namespace()?, Arc::new(source));
-    let dialect =
-        Dialect { namespace: &namespace, role, settings: request.postgres.as_ref().map(|binding| &binding.settings) };
+    let system = System::new(request, &namespace, role, &source);
+    let declined = match Box::pin(system.evaluate(request)).await.map_err(|error| for_client(&error))? {
+        Evaluation::Done(output) => return Ok(output.finish(started.elapsed())),
+        Evaluation::Declined(reason) => reason,
+    };
+    let dialect = Dialect { namespace: &namespace, session: &system.session, is_postgres: request.postgres.is_some() };
     for _ in 0..ATTEMPTS_MAX {
-        let outcome = Box::pin(attempt(request, &dialect, &source)).await;
+        let outcome = Box::pin(attempt(request, &dialect, &system, &source)).await;
         if !source.is_stale.swap(false, Ordering::SeqCst) {
-            return outcome.map(|output| output.finish(started.elapsed())).map_err(|error| for_client(&error));
+            return outcome
+                .map(|output| output.finish(started.elapsed()))
+                .map_err(|error| system::clearer(for_client(&error), declined));
         }
     }
     Err(Error::unavailable(
@@ -48,15 +55,21 @@ pub async fn run(request: &Request, role: &str, source: Source) -> Result<Vec<u8
     ))
 }
 
-async fn attempt<'a>(request: &'a Request, dialect: &Dialect<'_>, source: &Arc<Source>) -> Result<Output<'a>> {
+async fn attempt<'a>(
+    request: &'a Request,
+    dialect: &Dialect<'_>,
+    system: &Arc<System>,
+    source: &Arc<Source>,
+) -> Result<Output<'a>> {
     let mut statement = dialect.translate(&request.query)?;
     let mut parameters = Parameters::new(request, &mut statement)?;
     let context = new_context(dialect.namespace)?;
-    let topics = Box::pin(add_tables(&context, &statement, dialect, source)).await?;
+    let topics = Box::pin(add_tables(&context, &statement, dialect, system, source)).await?;
     let state = context.state();
     parameters.bind(&mut statement)?;
     if parameters.type_oids().is_none() {
-        parameters.infer(semantics::plan(&state, &statement).await.ok().as_ref());
+        let (scalars, arrays) = with_scalars(&statement)?;
+        parameters.infer(semantics::plan(&state, &scalars).await.ok().as_ref(), &arrays);
         parameters.bind(&mut statement)?;
     }
     let plan = match semantics::plan(&state, &statement).await? {
@@ -114,16 +127,20 @@ async fn add_tables(
     context: &SessionContext,
     statement: &Statement,
     dialect: &Dialect<'_>,
+    system: &Arc<System>,
     source: &Arc<Source>,
 ) -> Result<Vec<Arc<Topic>>> {
     let (namespace, mut references) = (dialect.namespace, resolve_table_references(&wrapped(statement), true)?.0);
     references.retain(|name| name.schema().is_some() || context.table_function(name.table()).is_err());
-    let names: BTreeSet<_> =
-        references.into_iter().map(|name| name.resolve(namespace.tenant().as_str(), namespace.local())).collect();
-    let (mut views, mut topics) = (Vec::new(), Vec::new());
-    for name in names {
-        match system::view(&name)? {
-            Some(view) => views.push((name, view)),
+    let names: BTreeMap<_, _> = references
+        .into_iter()
+        .map(|name| (name.clone().resolve(namespace.tenant().as_str(), namespace.local()), name))
+        .collect();
+    system.functions().into_iter().for_each(|function| context.register_udf(function));
+    let mut topics = Vec::new();
+    for (name, as_written) in names {
+        match system.relation(&as_written).await? {
+            Some(relation) => register(context, name, system.provider(relation))?,
             None => topics.push((Topic::authorize(source, topic_name(&name)?).await?, name)),
         }
     }
@@ -133,11 +150,6 @@ async fn add_tables(
         let topic = Arc::new(Topic::open(source, authorized).await?);
         opened.push(Arc::clone(&topic));
         register(context, name, Arc::new(TopicProvider::open(topic).await?))?;
-    }
-    // Like PostgreSQL's catalogs, those of a PostgreSQL client cover one database.
-    let catalog = system::Catalog::new(source, namespace, dialect.settings.is_some());
-    for (name, view) in views {
-        register(context, name, Box::pin(catalog.provider(context, &view)).await?)?;
     }
     Ok(opened)
 }

@@ -32,6 +32,14 @@ impl Request {
             .map_err(|error| Error::new(sql_state::INVALID_CATALOG_NAME, error))
     }
 
+    /// Whether lists of scalars are sent as arrays, not as JSON.
+    pub(crate) fn has_arrays(&self) -> bool {
+        self.postgres
+            .as_ref()
+            .and_then(|binding| binding.settings.get("meridian.lists"))
+            .is_some_and(|form| form == "arrays")
+    }
+
     pub(crate) fn only_describes(&self) -> bool {
         self.postgres.as_ref().is_some_and(|binding| binding.values.is_none())
     }

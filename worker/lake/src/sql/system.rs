@@ -1,103 +1,178 @@
-//! `information_schema`, and the part of `pg_catalog` that tools read to list tables and columns.
+//! Connects `pg_catalog` and `information_schema` to the topics that the caller may consume (ADR 0061).
+//!
+//! The crate `pg-catalog` evaluates a query that reads only them. For any other query, they are tables of DataFusion.
 
-mod listing;
+mod functions;
+mod provider;
 
-use crate::sql::error::failed;
+use crate::sql::error::{external, failed, for_client};
+use crate::sql::output::Output;
+use crate::sql::parameters::Parameters;
+use crate::sql::request::Request;
 use crate::sql::source::Source;
-use crate::sql::types::TYPES;
-use base::NamespaceName;
-use datafusion::catalog::TableProvider;
-use datafusion::common::ResolvedTableReference;
+use crate::sql::topic::Topic;
+use crate::sql::{names, syntax, types};
+use base::{NamespaceName, TopicName};
+use client::task::lock;
+use datafusion::common::TableReference;
 use datafusion::error::Result;
-use datafusion::prelude::SessionContext;
-use listing::{Listing, Topics};
-use postgres_wire::sql_state;
-use std::sync::Arc;
+use datafusion::sql::sqlparser::ast::{Expr, Query, SelectItem, Statement};
+use futures_util::future::join_all;
+use pg_catalog::{Catalog, Column, Description, Outcome, Relation, Row, Session, Table};
+use postgres_wire::{Binding, Error, sql_state};
+use std::sync::{Arc, Mutex};
 
-/// A schema, a name, the columns, and the rest of the query. `/topics` and `/columns` are a [`Listing`], and no topic's name.
-const VIEWS: [(&str, &str, &str, &str); 10] = [
-    ("information_schema", "schemata", "DISTINCT table_catalog AS catalog_name, table_schema AS schema_name", TOPICS),
-    ("information_schema", "tables", "table_catalog, table_schema, table_name, 'BASE TABLE' AS table_type", TOPICS),
-    (
-        "information_schema",
-        "columns",
-        "table_catalog, table_schema, table_name, column_name, ordinal_position, NULL::text AS column_default, \
-         'YES' AS is_nullable, format_type(type_oid) AS data_type",
-        COLUMNS,
-    ),
-    ("pg_catalog", "pg_namespace", "DISTINCT schema_oid AS oid, table_schema AS nspname, 10 AS nspowner", TOPICS),
-    (
-        "pg_catalog",
-        "pg_tables",
-        "table_schema AS schemaname, table_name AS tablename, table_catalog AS tableowner",
-        TOPICS,
-    ),
-    (
-        "pg_catalog",
-        "pg_class",
-        "oid, table_name AS relname, schema_oid AS relnamespace, 'r' AS relkind, 10 AS relowner, 0 AS relam, \
-         0 AS relchecks, false AS relhasindex, false AS relhasrules, false AS relhastriggers, false AS relrowsecurity, \
-         false AS relforcerowsecurity, false AS relispartition, 0 AS reltablespace, 0 AS reloftype, \
-         0 AS reltoastrelid, 'p' AS relpersistence, 'd' AS relreplident",
-        TOPICS,
-    ),
-    (
-        "pg_catalog",
-        "pg_attribute",
-        "oid AS attrelid, column_name AS attname, type_oid AS atttypid, ordinal_position AS attnum, -1 AS atttypmod, \
-         -1 AS attlen, false AS attnotnull, false AS atthasdef, false AS attisdropped, '' AS attidentity, \
-         '' AS attgenerated, 'p' AS attstorage, '' AS attcompression, -1 AS attstattarget",
-        COLUMNS,
-    ),
-    ("pg_catalog", "pg_am", "0 AS oid, '' AS amname", NO_ROWS),
-    ("pg_catalog", "pg_attrdef", "0 AS adrelid, 0 AS adnum, '' AS adbin", NO_ROWS),
-    ("pg_catalog", "pg_description", "0 AS objoid, NULL::text AS classoid, 0 AS objsubid, '' AS description", NO_ROWS),
-];
-const TOPICS: &str = r#"FROM "/topics""#;
-const COLUMNS: &str = r#"FROM "/columns""#;
-const NO_ROWS: &str = "WHERE false";
+const CONCURRENT_TOPICS: usize = 32;
+/// These names are catalogs in every namespace. A topic hides any other catalog whose name lacks `pg_catalog`.
+const RESERVED: [&str; 8] =
+    ["pg_am", "pg_attrdef", "pg_attribute", "pg_class", "pg_description", "pg_namespace", "pg_tables", "pg_type"];
 
-/// The query of a system table; `None` for any other name. The tables of `pg_catalog` are visible in every namespace.
-pub(crate) fn view(name: &ResolvedTableReference) -> Result<Option<String>> {
-    let (schema, table) = (&*name.schema, &*name.table);
-    match VIEWS.iter().find(|view| view.1 == table && [schema, "pg_catalog"].contains(&view.0)) {
-        Some((.., columns, rest)) => Ok(Some(format!("SELECT {columns} {rest}"))),
-        None if table == "pg_type" => {
-            let rows = TYPES
-                .map(|(kind, _)| format!("({}, '{kind:?}', {})", kind as u32, kind.bytes()))
-                .join(",")
-                .to_lowercase();
-            Ok(Some(format!(
-                "SELECT *, 11 AS typnamespace, 'b' AS typtype, 0 AS typbasetype, 0 AS typelem, 0 AS typarray, \
-                 -1 AS typtypmod, false AS typnotnull FROM (VALUES {rows}) AS types(oid, typname, typlen)"
-            )))
+pub(crate) enum Evaluation<'a> {
+    Done(Output<'a>),
+    /// For DataFusion. A query of the catalogs has the reason.
+    Declined(Option<Error>),
+}
+
+#[derive(Debug)]
+pub(crate) struct System {
+    pub session: Session,
+    source: Arc<Source>,
+    namespace: NamespaceName,
+    /// Like PostgreSQL's catalogs, those of a PostgreSQL client cover one database.
+    has_one_tenant: bool,
+    has_arrays: bool,
+    catalog: Mutex<Catalog>,
+}
+
+impl System {
+    pub(crate) fn new(request: &Request, namespace: &NamespaceName, role: &str, source: &Arc<Source>) -> Arc<Self> {
+        let Binding { database, process_id, settings, cursors, .. } = request.postgres.clone().unwrap_or_default();
+        let (tenant, schema) = (namespace.tenant().as_str().to_owned(), namespace.local().to_owned());
+        let session = Session { tenant, schema, role: role.to_owned(), database, process_id, settings, cursors };
+        Arc::new(Self {
+            catalog: Mutex::new(Catalog::new(session.clone())),
+            session,
+            source: Arc::clone(source),
+            namespace: namespace.clone(),
+            has_one_tenant: request.postgres.is_some(),
+            has_arrays: request.has_arrays(),
+        })
+    }
+
+    pub(crate) async fn evaluate<'a>(&self, request: &'a Request) -> Result<Evaluation<'a>> {
+        let Ok(mut statement) = syntax::statement(&request.query) else { return Ok(Evaluation::Declined(None)) };
+        let parameters = Parameters::new(request, &mut statement)?;
+        let Statement::Query(mut query) = statement else { return Ok(Evaluation::Declined(None)) };
+        let binding = Binding { types: parameters.declared_types(), ..request.postgres.clone().unwrap_or_default() };
+        let mut description = match pg_catalog::describe(&query, &binding.types) {
+            Some(Ok(description)) => description,
+            declined => return Ok(Evaluation::Declined(declined.and_then(Result::err))),
+        };
+        for name in &description.unqualified {
+            if self.is_hidden(name).await {
+                return Ok(Evaluation::Declined(None));
+            }
         }
-        None if VIEWS.iter().any(|view| view.0 == schema) => {
-            let reason =
-                format!("{schema}.{table} is not supported; use information_schema.schemata, tables or columns");
-            Err(failed(sql_state::UNDEFINED_TABLE, reason))
+        self.source.directory.admit(None).await.map_err(external)?;
+        if request.postgres.is_none() {
+            name_by_expression(&mut query, &mut description);
         }
-        None => Ok(None),
+        let mut output = Output::of_catalog(request, &description)?;
+        if !request.only_describes() {
+            let values = parameters.texts(&description.parameters)?;
+            output.push_catalog_rows(&self.rows(&query, &binding, &values).await?, &description)?;
+        }
+        Ok(Evaluation::Done(output))
+    }
+
+    /// `None` for the name of a topic.
+    pub(crate) async fn relation(&self, name: &TableReference) -> Result<Option<&'static Relation>> {
+        let (table, relation) = (name.table(), Relation::find("pg_catalog", name.table()));
+        match name.schema() {
+            Some(schema @ ("pg_catalog" | "information_schema")) => {
+                Relation::find(schema, table).map(Some).ok_or_else(|| {
+                    failed(
+                        sql_state::UNDEFINED_TABLE,
+                        format!("{schema}.{table} is not supported; pg_class lists the catalogs"),
+                    )
+                })
+            }
+            Some(_) => Ok(relation.filter(|_| RESERVED.contains(&table))),
+            None => Ok(if relation.is_some() && self.is_hidden(table).await { None } else { relation }),
+        }
+    }
+
+    async fn is_hidden(&self, catalog: &str) -> bool {
+        let Ok(topic) = TopicName::parse(&format!("persistent://{}/{catalog}", self.namespace)) else { return false };
+        !RESERVED.contains(&catalog) && self.source.directory.authorize(&topic).await.is_ok()
+    }
+
+    fn execute(&self, query: &Query, binding: &Binding, values: &[Option<String>]) -> Result<Outcome> {
+        pg_catalog::execute(query, &lock(&self.catalog), binding, values).map_err(external)
+    }
+
+    /// Executes a query until the catalog has all that it reads.
+    async fn rows(&self, query: &Query, binding: &Binding, values: &[Option<String>]) -> Result<Vec<Row>> {
+        loop {
+            match self.execute(query, binding, values)? {
+                Outcome::Rows(rows) => return Ok(rows),
+                Outcome::NeedsTables => {
+                    let tenant = self.has_one_tenant.then(|| self.namespace.tenant());
+                    let topics = self.source.directory.list(tenant).await.map_err(external)?;
+                    let parts = |name: &TopicName| {
+                        [name.tenant().as_str(), name.namespace().local(), name.local()].map(str::to_owned)
+                    };
+                    lock(&self.catalog).set_tables(topics.iter().map(parts).collect());
+                }
+                Outcome::NeedsColumns(tables) => self.fetch_columns(&tables).await?,
+            }
+        }
+    }
+
+    /// Among several topics, one that cannot be queried has no columns, so that it does not hide the others.
+    async fn fetch_columns(&self, tables: &[Table]) -> Result<()> {
+        for chunk in tables.chunks(CONCURRENT_TOPICS) {
+            let fetched = join_all(chunk.iter().map(|table| self.columns(table))).await;
+            for (table, columns) in chunk.iter().zip(fetched) {
+                match columns {
+                    Err(error) if tables.len() == 1 && for_client(&error).sql_state == sql_state::SYSTEM_ERROR => {
+                        return Err(error);
+                    }
+                    columns => lock(&self.catalog).set_columns(table, columns.unwrap_or_default()),
+                }
+            }
+        }
+        Ok(())
+    }
+
+    async fn columns(&self, table: &Table) -> Result<Vec<Column>> {
+        let name = TopicName::parse(&format!("persistent://{}/{}/{}", table.tenant, table.schema, table.name))
+            .map_err(|error| failed(sql_state::UNDEFINED_TABLE, error))?;
+        let authorized = Topic::authorize(&self.source, name).await?;
+        let topic = Box::pin(Topic::open(&self.source, authorized)).await?;
+        Ok(topic.schema.fields().iter().map(|field| types::column(field, self.has_arrays)).collect())
     }
 }
 
-pub(crate) struct Catalog(Arc<Topics>);
+/// If DataFusion cannot plan a query of the catalogs either, the reason for declining it is the more useful one.
+pub(crate) fn clearer(error: Error, declined: Option<Error>) -> Error {
+    let planning = [sql_state::SYNTAX_ERROR, sql_state::FEATURE_NOT_SUPPORTED];
+    declined.filter(|_| planning.contains(&error.sql_state.as_str())).unwrap_or(error)
+}
 
-impl Catalog {
-    pub(crate) fn new(source: &Arc<Source>, namespace: &NamespaceName, has_one_tenant: bool) -> Self {
-        Self(Arc::new(Topics {
-            source: Arc::clone(source),
-            namespace: namespace.clone(),
-            has_one_tenant,
-            names: Default::default(),
-        }))
-    }
-
-    pub(crate) async fn provider(&self, context: &SessionContext, view: &str) -> Result<Arc<dyn TableProvider>> {
-        for (name, has_columns) in [(r#""/topics""#, false), (r#""/columns""#, true)] {
-            context.deregister_table(name)?;
-            context.register_table(name, Arc::new(Listing { topics: Arc::clone(&self.0), has_columns }))?;
+/// Over HTTP, a computed column without an alias is named by its expression, as in `names::assign`.
+fn name_by_expression(query: &mut Query, description: &mut Description) {
+    let Some(select) = names::first_select(&mut query.body) else { return };
+    let rename = |(item, column): (&SelectItem, &mut (String, pg_catalog::Type))| {
+        match item {
+            SelectItem::UnnamedExpr(Expr::Identifier(_) | Expr::CompoundIdentifier(_))
+            | SelectItem::ExprWithAlias { .. } => (),
+            SelectItem::UnnamedExpr(expr) => column.0 = expr.to_string(),
+            _ => return None,
         }
-        Ok(Box::pin(context.sql(view)).await?.into_view())
-    }
+        Some(())
+    };
+    // From each end up to a wildcard.
+    _ = select.projection.iter().zip(description.columns.iter_mut()).try_for_each(rename);
+    _ = select.projection.iter().rev().zip(description.columns.iter_mut().rev()).try_for_each(rename);
 }

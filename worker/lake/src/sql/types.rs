@@ -1,6 +1,6 @@
 //! The PostgreSQL types in which clients see Arrow's.
 
-use datafusion::arrow::datatypes::{DataType, IntervalUnit, TimeUnit};
+use datafusion::arrow::datatypes::{DataType, Field, IntervalUnit, TimeUnit};
 
 pub(crate) const UTC: &str = "+00:00";
 /// PostgreSQL's binary dates and times count from 2000-01-01.
@@ -30,7 +30,7 @@ pub(crate) enum Type {
 }
 
 /// Each with its name in SQL.
-pub(crate) const TYPES: [(Type, &str); 17] = [
+const TYPES: [(Type, &str); 17] = [
     (Type::Bool, "boolean"),
     (Type::Bytea, "bytea"),
     (Type::Int8, "bigint"),
@@ -99,11 +99,21 @@ impl Type {
             Self::Text | Self::Varchar | Self::Json | Self::Numeric | Self::Uuid => DataType::Utf8,
         }
     }
+}
 
-    /// The size of a binary value; -1 if it varies.
-    pub(crate) fn bytes(self) -> i16 {
-        if self == Self::Bool { 1 } else { self.canonical().primitive_width().map_or(-1, |bytes| bytes as i16) }
-    }
+/// A field as clients see it.
+pub(crate) fn column(field: &Field, has_arrays: bool) -> pg_catalog::Column {
+    let (data_type, is_array) = match field.data_type() {
+        DataType::List(item) if has_arrays && !item.data_type().is_nested() => (item.data_type(), true),
+        other => (other, false),
+    };
+    let digits = match data_type {
+        DataType::Decimal128(precision, scale) => Some((i32::from(*precision), i32::from(*scale))),
+        _ => None,
+    };
+    let scalar = pg_catalog::Type(Type::of(data_type) as u32);
+    let kind = scalar.array().filter(|_| is_array).unwrap_or(scalar);
+    pg_catalog::Column { name: field.name().clone(), kind, digits, is_nullable: true }
 }
 
 /// The type's name, with the parts of a nested type.

@@ -14,8 +14,10 @@ use std::sync::LazyLock;
 pub(super) const SYSTEM_SCHEMAS: [(u32, &str); 2] =
     [(PG_CATALOG_OID, "pg_catalog"), (INFORMATION_SCHEMA_OID, "information_schema")];
 
-/// The OID, the name, the result type and the argument types of each row of `pg_proc`.
-static PROCEDURES: LazyLock<Vec<(u32, &str, Type, Vec<Type>)>> = LazyLock::new(|| {
+/// The OID, the name, the result type and the argument types of a row of `pg_proc`.
+type Procedure = (u32, &'static str, Type, Vec<Type>);
+
+static PROCEDURES: LazyLock<Vec<Procedure>> = LazyLock::new(|| {
     let parse = |line: &'static str| {
         let [oid, name, result, arguments] = *line.split('\t').collect::<Vec<_>>().first_chunk()?;
         let arguments = arguments.split(' ').filter_map(|oid| oid.parse().ok().map(Type)).collect();

@@ -2,7 +2,7 @@
 
 use super::operators::{negate, quantify};
 use super::{Binder, Expr, Reads, Shape, reads_of};
-use crate::catalog::identifiers::folded;
+use crate::catalog::identifiers::{folded, split};
 use crate::types::{Class, Type};
 use crate::value::Value;
 use crate::{Result, unsupported};
@@ -18,7 +18,9 @@ impl Binder {
             Ast::CompoundIdentifier(names) => self.column(names),
             Ast::CompoundFieldAccess { root, access_chain } => self.access(root, access_chain),
             Ast::Value(value) => self.literal(&value.value),
-            // Every collation here is C.
+            Ast::Collate { collation, .. } if !["C", "default"].contains(&split(collation).1.as_str()) => {
+                unsupported(tree)
+            }
             Ast::Nested(expr) | Ast::Collate { expr, .. } | Ast::UnaryOp { op: UnaryOperator::Plus, expr } => {
                 self.expr(expr)
             }

@@ -1,6 +1,6 @@
 //! Values in PostgreSQL's text and binary formats. Each array has its [`Type::canonical`] type.
 
-use super::json;
+use super::{canonical, json};
 use crate::sql::numeric;
 use crate::sql::semantics::Interval;
 use crate::sql::types::{EPOCH_DAYS, EPOCH_MICROS, Type, hex};
@@ -10,30 +10,58 @@ use datafusion::arrow::datatypes::{
     Time64MicrosecondType, TimestampMicrosecondType,
 };
 use datafusion::error::Result;
+use pg_catalog::array::{put_value, to_binary, to_text};
+use pg_catalog::{Description, Row};
 use postgres_wire::{backend, is_binary};
 
 pub(super) fn write_rows(
     columns: &[ArrayRef],
     types: &[Type],
     formats: &[u16],
+    has_arrays: bool,
     rows: usize,
     out: &mut Vec<u8>,
 ) -> Result<()> {
     for row in 0..rows {
         let mut body = (columns.len() as u16).to_be_bytes().to_vec();
         for (index, (array, kind)) in columns.iter().zip(types).enumerate() {
-            if array.is_null(row) {
-                body.extend((-1i32).to_be_bytes());
-                continue;
-            }
-            let value =
-                if is_binary(formats, index) { binary(array, *kind, row)? } else { text(array, *kind, row)?.into() };
-            body.extend((value.len() as u32).to_be_bytes());
-            body.extend(value);
+            let lists = if has_arrays { array.as_list_opt::<i32>() } else { None };
+            let value = match lists {
+                _ if array.is_null(row) => None,
+                Some(lists) if !lists.value_type().is_nested() => {
+                    Some(list_as_array(lists.value(row), is_binary(formats, index))?)
+                }
+                _ if is_binary(formats, index) => Some(binary(array, *kind, row)?),
+                _ => Some(text(array, *kind, row)?.into_bytes()),
+            };
+            put_value(&mut body, value.as_deref());
         }
         backend::message(out, b'D', &body);
     }
     Ok(())
+}
+
+pub(super) fn write_catalog_row(row: &Row, description: &Description, formats: &[u16], out: &mut Vec<u8>) {
+    let mut body = (row.len() as u16).to_be_bytes().to_vec();
+    for (index, (value, (_, kind))) in row.iter().zip(&description.columns).enumerate() {
+        let encoded =
+            if is_binary(formats, index) { value.binary(*kind) } else { value.text(*kind).map(String::into_bytes) };
+        put_value(&mut body, encoded.as_deref());
+    }
+    backend::message(out, b'D', &body);
+}
+
+fn list_as_array(items: ArrayRef, is_binary: bool) -> Result<Vec<u8>> {
+    let kind = Type::of(items.data_type());
+    let items = canonical(items, kind)?;
+    let rows = (0..items.len()).map(|row| items.is_valid(row).then_some(row));
+    Ok(if is_binary {
+        let elements = rows.map(|row| row.map(|row| binary(&items, kind, row)).transpose());
+        to_binary(kind as u32, &elements.collect::<Result<Vec<_>>>()?)
+    } else {
+        let elements = rows.map(|row| row.map(|row| text(&items, kind, row)).transpose());
+        to_text(elements.collect::<Result<Vec<_>>>()?).into_bytes()
+    })
 }
 
 fn text(array: &dyn Array, kind: Type, row: usize) -> Result<String> {
