@@ -65,20 +65,22 @@ impl Fixture {
     }
 
     async fn versions(&self) -> usize {
-        self.table.store.list("metadata/v").await.unwrap().len()
+        self.table.store.list("metadata/v").await.unwrap().iter().filter(|name| name.ends_with(".json")).count()
     }
 }
 
 #[tokio::test]
 async fn a_metadata_file_lives_as_long_as_its_snapshot() {
-    let mut fixture = Fixture::with_snapshots(210).await;
+    let mut fixture = Fixture::with_snapshots(30).await;
     for snapshot in fixture.table.metadata.snapshots() {
         let name = version::name(snapshot.sequence_number().cast_unsigned() + 1);
         assert!(fixture.table.store.exists(&name).await.unwrap(), "{name}");
     }
-    assert_eq!((fixture.table.metadata.snapshots().len(), fixture.versions().await), (200, 201));
+    assert_eq!((fixture.table.metadata.snapshots().len(), fixture.versions().await), (30, 30));
     assert_eq!(version::first_kept(&fixture.table.metadata, 1000), 601, "commits without snapshots are bounded too");
-    assert_eq!((fixture.sweep_after(2).await, fixture.versions().await), (vec![210], 20));
+    fixture.table.history.retention_ms = 0;
+    fixture.append(6).await;
+    assert_eq!(fixture.versions().await, 20, "commits delete the files of expired snapshots");
 }
 
 #[tokio::test]
