@@ -61,6 +61,8 @@ def jdbc(both):
             results[method].append(result)
         assert all("SQLFeatureNotSupportedException" in failure for failure in results["failed"]), results["failed"]
         assert "[acme]" in results.pop("getCatalogs")
+        # A table has no row type here.
+        results["getUDTs"] = [row for row in results["getUDTs"] if login is both.meridian or ", orders," not in row]
         types.append(set(results.pop("getTypeInfo")))
         for method in ("getURL", "getConnection", "getDatabaseProductVersion", "getDatabaseMinorVersion"):
             del results[method]

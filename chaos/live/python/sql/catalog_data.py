@@ -14,7 +14,7 @@ VIEWS = """pg_available_extensions pg_available_extension_versions pg_cursors pg
     pg_statio_user_tables pg_stats pg_tables pg_user pg_user_mappings pg_views""".split()
 OMITTED = "^(_pg_|sql_|collation|character_sets|column_udt_usage|data_type_privileges|element_types|pg_authid)"
 # Besides those of the catalogs' columns.
-TYPES = """any bpchar cstring date internal interval json jsonb numeric record regclass regnamespace regprocedure regrole
+TYPES = """any bpchar cstring date float8 internal interval json jsonb numeric record regclass regnamespace regprocedure regrole
     regtype tid time timestamp unknown uuid void""".split()
 
 COLUMNS = f"""select c.oid, nspname, relname, relkind, attnum, attname, attnotnull, coalesce(nullif(typbasetype, 0), t.oid) type

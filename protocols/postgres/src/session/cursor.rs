@@ -38,7 +38,7 @@ impl Cursor {
         (self.position, self.is_used) = (to.clamp(0, end), true);
         let (first, last) = match direction {
             Direction::Forward(1..) => (from + 1, to),
-            Direction::Forward(..0) => (to, from - 1),
+            Direction::Forward(..=-1) => (to, from - 1),
             _ => (to, to),
         };
         let (first, last) = (first.max(1), last.min(end - 1));

@@ -138,3 +138,15 @@ pub(crate) fn hex(bytes: &[u8]) -> String {
         .filter_map(|digit| char::from_digit(digit.into(), 16))
         .collect()
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_catalog_has_every_type_and_its_array() {
+        for (kind, name) in TYPES {
+            assert_eq!(pg_catalog::Type(kind as u32).array().unwrap().sql_name(), format!("{name}[]"));
+        }
+    }
+}

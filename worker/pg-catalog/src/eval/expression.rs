@@ -89,10 +89,7 @@ impl Binder {
             Ast::IsNotTrue(expr) => (is(self.typed(expr, Type::BOOL)?, true.into()), true),
             Ast::IsFalse(expr) => (is(self.typed(expr, Type::BOOL)?, false.into()), false),
             Ast::IsNotFalse(expr) => (is(self.typed(expr, Type::BOOL)?, false.into()), true),
-            // The parser takes a following AND or OR for a part of the right side.
-            Ast::IsDistinctFrom(left, right) | Ast::IsNotDistinctFrom(left, right)
-                if !matches!(**right, Ast::BinaryOp { op: BinaryOperator::And | BinaryOperator::Or, .. }) =>
-            {
+            Ast::IsDistinctFrom(left, right) | Ast::IsNotDistinctFrom(left, right) => {
                 let sides = self.exprs([&**left, &**right])?;
                 let same =
                     Expr::call(Type::BOOL, self.unify(sides)?.1, |_, values| Ok((values[0] == values[1]).into()));
