@@ -5,7 +5,7 @@ use postgres_wire::{Error, FIXED_SETTINGS, sql_state};
 use std::collections::BTreeMap;
 
 /// The settings that a session has without `SET`, apart from the fixed ones.
-const DEFAULTS: [(&str, &str); 15] = [
+const DEFAULTS: [(&str, &str); 16] = [
     ("application_name", ""),
     ("bytea_output", "hex"),
     ("client_min_messages", "notice"),
@@ -17,6 +17,7 @@ const DEFAULTS: [(&str, &str); 15] = [
     ("is_superuser", "off"),
     ("jit", "off"),
     ("lc_collate", "C"),
+    ("lc_ctype", "C.UTF-8"),
     ("max_index_keys", "32"),
     ("meridian.lists", "json"),
     ("statement_timeout", "0"),

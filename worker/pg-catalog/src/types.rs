@@ -7,7 +7,7 @@ use std::sync::LazyLock;
 /// Rows of `pg_type`, after a line with the names of their columns.
 pub(crate) const TYPE_ROWS: &str = include_str!("../data/pg_type.tsv");
 /// The types whose name in SQL is not their `typname`. The first entry for a type is the one that is shown.
-const SQL_NAMES: [(&str, &str); 17] = [
+const SQL_NAMES: [(&str, &str); 19] = [
     ("bool", "boolean"),
     ("char", "\"char\""),
     ("int2", "smallint"),
@@ -23,6 +23,8 @@ const SQL_NAMES: [(&str, &str); 17] = [
     ("bpchar", "char"),
     ("varchar", "character varying"),
     ("time", "time without time zone"),
+    ("timetz", "time with time zone"),
+    ("varbit", "bit varying"),
     ("timestamp", "timestamp without time zone"),
     ("timestamptz", "timestamp with time zone"),
 ];

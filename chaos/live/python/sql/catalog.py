@@ -102,6 +102,7 @@ def new_topics(both):
         oid = connection.execute("select 'shop.items'::regclass::oid").fetchone()
         both.add_topic("shop", "pg_stats", "consume")
         connection.execute("set search_path = shop")
+        assert ("search_path", "shop", None) in connection.execute("show all").fetchall()
         equal(connection.execute("select 'items'::regclass::oid").fetchone(), oid)
         equal(connection.execute("select count(*) from pg_stats").fetchone(), (5,))
         equal(connection.execute("select count(*) from pg_catalog.pg_stats").fetchone(), (0,))

@@ -49,6 +49,7 @@ select c.oid, c.*, case when contype = 'c' then "substring"(pg_get_constraintdef
   from pg_constraint c where conrelid = 'orders'::regclass order by c.oid;
 select i.*, i.indkey as keys, pg_relation_size(indexrelid), pg_stat_get_numscans(indexrelid) from pg_index i
   where indrelid = 'orders'::regclass;
+select has_column_privilege('orders', 'id', 'select'), has_column_privilege('app', 'orders', 99::int2, 'select'), 'trigger'::regtype;
 
 -- information_schema.
 select table_catalog, table_schema, table_name, table_type from information_schema.tables

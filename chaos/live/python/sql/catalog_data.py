@@ -13,16 +13,12 @@ VIEWS = """pg_available_extensions pg_available_extension_versions pg_cursors pg
     pg_stat_all_indexes pg_stat_all_tables pg_stat_user_indexes pg_stat_user_tables pg_statio_all_tables
     pg_statio_user_tables pg_stats pg_tables pg_user pg_user_mappings pg_views""".split()
 OMITTED = "^(_pg_|sql_|collation|character_sets|column_udt_usage|data_type_privileges|element_types|pg_authid)"
-# Besides those of the catalogs' columns.
-TYPES = """any bpchar cstring date float8 internal interval json jsonb numeric record regclass regnamespace regprocedure regrole
-    regtype tid time timestamp unknown uuid void""".split()
 
 COLUMNS = f"""select c.oid, nspname, relname, relkind, attnum, attname, attnotnull, coalesce(nullif(typbasetype, 0), t.oid) type
     from pg_class c join pg_namespace n on n.oid = relnamespace join pg_attribute on attrelid = c.oid and attnum > 0
     join pg_type t on t.oid = atttypid where relname !~ '{OMITTED}' and (relname <> 'pg_cursors' or attname = 'name')
     and (relkind = 'r' or relname in {tuple(VIEWS)} or nspname = 'information_schema')"""
-SCALARS = f"""select * from pg_type where typcategory <> 'C' and typname !~ '^_' and (typname in {tuple(TYPES)}
-    or array[oid, typarray] && array(select type from ({COLUMNS}) c))"""
+SCALARS = "select * from pg_type where typtype in ('b', 'p') and typname !~ '^_'"
 ALL_TYPES = f"pg_type where oid in (select unnest(array[oid, typarray]) from ({SCALARS}) s)"
 QUERIES = {
     "relations": f"""(select oid, nspname, relname, relkind,

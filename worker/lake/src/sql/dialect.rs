@@ -30,6 +30,12 @@ impl Dialect<'_> {
                 Statement::Query(query)
             }
             Statement::ShowTables { show_options, .. } => Statement::Query(show_tables(&show_options)?),
+            Statement::ShowVariable { variable } if variable.iter().map(syntax::folded).eq(["all"]) => {
+                Statement::Query(syntax::query(
+                    "SELECT name, setting, short_desc AS description FROM pg_catalog.pg_settings",
+                    &[],
+                )?)
+            }
             Statement::ShowVariable { variable } => {
                 let words: Vec<_> = variable.iter().map(|word| word.value.to_lowercase()).collect();
                 let name = words.join("_").replace("time_zone", "timezone").replace("isolation_level", "isolation");

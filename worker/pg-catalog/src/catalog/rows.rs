@@ -89,7 +89,7 @@ fn databases(context: &Context<'_>) -> Vec<Fields> {
     let database = |(oid, name): (u32, &String)| {
         fields![
             oid: oid, datname: name, datdba: OWNER_OID, encoding: UTF8, datlocprovider: "c", datallowconn: true,
-            datconnlimit: -1, dattablespace: TABLESPACE_OID, datcollate: "C", datctype: "C",
+            datconnlimit: -1, dattablespace: TABLESPACE_OID, datcollate: "C", datctype: "C.UTF-8",
         ]
     };
     (DATABASE_OID..).zip(names).map(database).collect()

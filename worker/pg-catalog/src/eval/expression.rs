@@ -24,6 +24,11 @@ impl Binder {
             Ast::Nested(expr) | Ast::Collate { expr, .. } | Ast::UnaryOp { op: UnaryOperator::Plus, expr } => {
                 self.expr(expr)
             }
+            Ast::Cast { expr, data_type: ast::DataType::Char(None) | ast::DataType::Character(None), .. } => {
+                let text = self.typed(expr, Type::TEXT)?;
+                let first = self.scalar_function("left", vec![text, Expr::constant(Type::INT4, 1)])?;
+                self.scalar_function("rtrim", vec![first])
+            }
             Ast::Cast { kind: CastKind::Cast | CastKind::DoubleColon, expr, data_type, format: None, .. } => {
                 let expr = self.expr(expr)?;
                 let Some(kind) =

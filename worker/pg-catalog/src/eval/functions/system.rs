@@ -105,10 +105,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function("has_table_privilege has_any_column_privilege", &[ANY; 3], 2, BOOL, |context, args| {
         has_privilege(context, args, Type::REGCLASS, "select")
     }),
-    Function("has_column_privilege", &[ANY; 4], 3, BOOL, |context, args| {
-        let without_column = [&args[..args.len() - 2], &args[args.len() - 1..]].concat();
-        has_privilege(context, &without_column, Type::REGCLASS, "select")
-    }),
+    Function("has_column_privilege", &[ANY; 4], 3, BOOL, has_column_privilege),
     Function("has_schema_privilege", &[ANY; 3], 2, BOOL, |context, args| {
         has_privilege(context, args, Type::REGNAMESPACE, "usage")
     }),
@@ -204,4 +201,18 @@ fn has_privilege(context: &Context<'_>, arguments: &[Value], kind: Type, granted
     };
     let oid = context.convert(object, ANY, kind)?.oid();
     Ok(context.name_of(oid, kind)?.map(|_| is_granted).into())
+}
+
+fn has_column_privilege(context: &Context<'_>, arguments: &[Value]) -> Result<Value> {
+    let mut arguments = arguments.to_vec();
+    let column = arguments.remove(arguments.len() - 2);
+    let table = context.convert(arguments[arguments.len() - 2].clone(), ANY, Type::REGCLASS)?;
+    let columns = context.columns(table.oid())?;
+    match column {
+        Value::Integer(position) if !(1..=columns.len() as i64).contains(&position) => Ok(Value::Null),
+        Value::Text(name) if !columns.iter().any(|known| known.name == *name) => {
+            Err(Error::new(sql_state::UNDEFINED_COLUMN, format!("column \"{name}\" does not exist")))
+        }
+        _ => has_privilege(context, &arguments, Type::REGCLASS, "select"),
+    }
 }
