@@ -217,7 +217,7 @@ impl Spec {
     /// A step that was created before pipelines were ordered keeps its Shared subscription, and so all its instances stay busy.
     pub fn adapt_to(&mut self, record: &FunctionRecord) {
         if self.has_pipeline_order && !record.is_ordered_by_default {
-            self.order = Order::None;
+            (self.order, self.has_pipeline_order) = (Order::None, self.parallelism == 1);
             self.warnings.extend((self.parallelism > 1).then(|| UNORDERED_INSTANCES.to_owned()));
         }
     }

@@ -102,7 +102,7 @@ def a_value_is_never_rounded_unnoticed():
 
     sinks.send("narrow0-in", ['{"id": 3, "value": 0.30000000000000004}'])
     sinks.reports("narrow0", "rounds or cuts values")
-    sinks.update("narrow0", configs=sink_configs("narrow0", unknownFields="ignore"))
+    sinks.update("narrow0", configs=sink_configs("narrow0", exactCopy=False))
     send("narrow0", "c", id=4, value="0.00001")
     eventually(lambda: pg.sql("select value from copy.narrow0 where id > 2 order by id").split(), ["0.3000", "0.0000"])
 
@@ -149,6 +149,37 @@ def an_omitted_large_value_does_not_become_null():
     eventually(lambda: pg.sql("table copy.pages"), "1|2|large")
 
 
+def a_sink_of_an_earlier_version_warns_until_it_is_made_exact():
+    pg.sql("create table copy.earlier (id int primary key, n numeric(3,1))")
+    write("earlier")
+    send("earlier", "c", id=1, n="1")
+    eventually(lambda: pg.sql("table copy.earlier"), "1|1.0")
+    # Earlier versions store only positions.
+    marker = "copy.meridian_sink_positions where sink like '%/earlier/%' and region = ''"
+    pg.sql(f"delete from {marker}")
+    sinks.call("POST", "earlier/restart")
+    eventually(lambda: pg.sql(f"select count(*) from {marker}"), "1")
+    send("earlier", "u", id=1, n="2.01")
+    sinks.reports("earlier", "rounds or cuts values")
+    eventually(lambda: pg.sql("table copy.earlier"), "1|2.0")
+    sessions = "select pid from pg_stat_activity where application_name like '%/earlier'"
+    old = pg.admin(sessions)
+    sinks.update("earlier", configs=sink_configs("earlier", exactCopy=True))
+    eventually(lambda: old not in pg.admin(sessions).split())
+    send("earlier", "u", id=1, n="3.01")
+    sinks.reports("earlier", "would change the value")
+
+
+def the_halves_of_a_key_update_apply_alone_if_they_are_separated():
+    pg.sql("create table copy.halves (id int primary key); insert into copy.halves values (1), (5)")
+    write("halves", batchSize=1)
+    for op, key, mark in [("d", 5, {"newkey": 6}), ("d", 1, {"newkey": 2}), ("c", 1, {}), ("c", 2, {"oldkey": 1})]:
+        event = json.dumps({"op": op, "before" if op == "d" else "after": {"id": key}})
+        properties = {f"__debezium.{name}": json.dumps({"id": other}) for name, other in mark.items()}
+        sinks.send("halves-in", [event], partition_key=json.dumps({"id": key}), properties=properties)
+    eventually(lambda: pg.sql("table copy.halves order by id").split(), ["1", "2"])
+
+
 def a_partitioned_topic_stops_at_changes_across_keys():
     for name, change, reason in [("moved", "update moved set id = 5", "key update"), ("wiped", "truncate wiped", "truncation")]:
         sinks.admin("PUT", f"{name}-in/partitions", 2)
@@ -174,6 +205,8 @@ with ExitStack() as stack:
         a_value_is_never_rounded_unnoticed,
         the_sink_waits_at_a_change_that_the_copy_cannot_follow,
         an_omitted_large_value_does_not_become_null,
+        a_sink_of_an_earlier_version_warns_until_it_is_made_exact,
+        the_halves_of_a_key_update_apply_alone_if_they_are_separated,
         a_partitioned_topic_stops_at_changes_across_keys,
     ]
     run_checks(checks)

@@ -53,6 +53,15 @@ def changes_of_a_database_keep_their_order_across_keys() -> None:
     f.reports("unordered", "can be reordered")
 
 
+def no_row_passes_the_marker_of_a_truncation() -> None:
+    output, producer = step("marked"), f.client.create_producer(f.topic("marked-in"))
+    producer.send_async(b"flaky row", lambda *_: None, partition_key="a")
+    for marker in (b"marker", b"flaky marker"):
+        producer.send_async(marker, lambda *_: None, properties={"MERIDIAN_TRUNCATED": "[]"})
+    producer.send(b"row", partition_key="b")
+    assert texts(output, 4) == ["flaky row", "marker", "flaky marker", "row"]
+
+
 def a_delayed_message_waits() -> None:
     output, started = step("delayed"), time.time()
     f.send("delayed-in", ["later"], deliver_after=timedelta(seconds=2))
@@ -105,6 +114,7 @@ with ExitStack() as stack:
     checks = [
         a_failed_message_holds_back_only_its_key,
         changes_of_a_database_keep_their_order_across_keys,
+        no_row_passes_the_marker_of_a_truncation,
         a_delayed_message_waits,
         schemas_are_forwarded_in_order,
         parallel_instances_never_skip_ahead_after_a_kill,

@@ -57,7 +57,8 @@ pub(crate) const SINK: &[Setting] = with_server![
         "With insert, no row is updated or deleted"
     ),
     setting("key", List, Optional, "The columns of a unique index; by default the primary key"),
-    setting("unknownFields", Choice(&["wait", "ignore", "reject"]), Default("wait"), "For a field or a change that the table cannot hold"),
+    setting("unknownFields", Choice(&["wait", "ignore", "reject"]), Default("wait"), "For a field without a column"),
+    setting("exactCopy", Flag, Optional, "Waits at a change event that the table cannot follow exactly"),
     setting("timeUnit", Choice(&["s", "ms", "us", "ns"]), Optional, "The unit of numbers in columns of times"),
     setting("sourceTable", Text, Optional, "Skips the change events of other tables"),
     setting("batchSize", Number(1, 100_000), Default("20000"), "The most messages in a transaction"),
@@ -99,6 +100,8 @@ pub(crate) struct SinkSettings {
     #[serde(default)]
     pub(crate) key: Vec<String>,
     pub(crate) unknown_fields: UnknownFields,
+    /// The sink decides on the default when it opens.
+    pub(crate) exact_copy: Option<bool>,
     pub(crate) time_unit: Option<TimeUnit>,
     pub(crate) source_table: Option<TableName>,
     pub(crate) batch_size: usize,

@@ -15,7 +15,7 @@ mod values;
 use crate::framework::{BatchLimits, Context, DeadLetters, Error, Guarantee, Settings, Sink, SinkWriter};
 use crate::postgres::database::Database;
 use crate::postgres::server::Server;
-use crate::postgres::settings::{self, SinkSettings};
+use crate::postgres::settings::{self, InsertMode, SinkSettings, UnknownFields};
 use async_trait::async_trait;
 use functions::message::Message;
 use operation::{Converter, Stop};
@@ -26,8 +26,9 @@ use std::time::Duration;
 use table::Table;
 
 /// The time-out ends the transaction of a frozen worker, whose locks would block its successor.
-const SESSION: &str = "SET idle_in_transaction_session_timeout = '2min'; \
+const SESSION: &str = "SET idle_in_transaction_session_timeout = '2min'; SET quote_all_identifiers = off; \
     SELECT set_config('synchronous_commit', 'on', false) WHERE current_setting('synchronous_commit') = 'off'";
+const EXACT_MODES: (InsertMode, UnknownFields) = (InsertMode::Upsert, UnknownFields::Wait);
 /// The number of different warnings in one session.
 const WARNINGS_MAX: usize = 100;
 
@@ -40,6 +41,11 @@ pub(crate) fn configure(settings: Settings) -> Result<Box<dyn Sink>, Error> {
     let (server, settings) = settings::parse::<SinkSettings>(settings)?;
     if settings.table_name.is_wildcard() {
         return Err(Error::new("tableName must name one table; create a sink for each"));
+    }
+    if settings.exact_copy == Some(true) && (settings.insert_mode, settings.unknown_fields) != EXACT_MODES {
+        return Err(Error::new(
+            "exactCopy needs insertMode upsert and unknownFields wait; remove one of these settings",
+        ));
     }
     Ok(Box::new(PostgresSink { server, settings }))
 }
@@ -70,7 +76,7 @@ impl Sink for PostgresSink {
         let Writer { database, table, .. } = self.prepare(context, "ROLLBACK").await?;
         database.execute(&statement::probe(&table)).await?;
         let mut warnings = table.warnings(&database).await?;
-        if table.key.is_empty() && self.settings.insert_mode == settings::InsertMode::Upsert {
+        if table.key.is_empty() && self.settings.insert_mode == InsertMode::Upsert {
             warnings.push(format!(
                 "table {} has no primary key, so rows are only inserted, unless their source table has none either",
                 table.name
@@ -80,8 +86,11 @@ impl Sink for PostgresSink {
     }
 
     async fn open(&self, context: Arc<dyn Context>) -> Result<Box<dyn SinkWriter>, Error> {
-        let writer = self.prepare(context, "COMMIT").await?;
-        writer.positions.set_target(&writer.database, &writer.table.name).await?;
+        let mut writer = self.prepare(context, "COMMIT").await?;
+        let is_upgraded = writer.positions.register(&writer.database, &writer.table.name).await?;
+        let SinkSettings { insert_mode, unknown_fields, .. } = self.settings;
+        let has_defaults = (insert_mode, unknown_fields) == EXACT_MODES;
+        writer.settings.exact_copy.get_or_insert(has_defaults && !is_upgraded);
         Ok(Box::new(writer))
     }
 }
@@ -126,6 +135,8 @@ impl Writer {
         let source_table = self.positions.source_table(database).await?;
         let (mut converter, mut rejected) =
             (Converter::new(&self.table, &self.settings, source_table.clone()), Vec::new());
+        let pending_keys = self.positions.pending_keys(database).await?;
+        converter.pending_keys.clone_from(&pending_keys);
         let mut chunk = Vec::new();
         while !chunk.is_empty() || !unwritten.is_empty() {
             // The next chunk is converted while the server works.
@@ -141,12 +152,15 @@ impl Writer {
         if let (None, Some(first)) = (source_table, &converter.source_table) {
             self.positions.set_source_table(database, first).await?;
         }
+        if converter.pending_keys != pending_keys {
+            self.positions.set_pending_keys(database, &converter.pending_keys).await?;
+        }
         // After the commit, a redelivery would skip them.
         if !rejected.is_empty() {
             rejected.sort_by_key(|(message, _)| message.id);
             dead_letters.send(rejected).await?;
         }
-        for warning in converter.warnings {
+        for warning in converter.into_warnings() {
             if self.warned.len() < WARNINGS_MAX && self.warned.insert(warning.clone()) {
                 self.context.warn(&warning);
             }

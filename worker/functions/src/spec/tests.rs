@@ -51,7 +51,7 @@ fn a_step_of_an_earlier_version_keeps_its_shared_subscription() {
         "code": {"sha256": "", "bytes": 0}, "stopped": [], "restarts": {}});
     let mut spec = Spec::parse(&stored).unwrap();
     spec.adapt_to(&serde_json::from_value(record).unwrap());
-    assert_eq!((spec.order, spec.has_pipeline_order, spec.warnings.len()), (Order::None, true, 1));
+    assert_eq!((spec.order, spec.has_pipeline_order, spec.warnings.len()), (Order::None, false, 1));
 }
 
 #[test]

@@ -5,6 +5,7 @@ use bytes::Bytes;
 use client::pulsar::Ticket;
 use functions::changes;
 use functions::message::Message;
+use serde::Deserialize;
 use serde::de::IgnoredAny;
 use std::collections::{BTreeMap, VecDeque};
 
@@ -51,10 +52,23 @@ impl Work {
     }
 }
 
+/// Whether its properties mark a truncation or a key update, which no other row may pass.
+pub(super) fn is_barrier(message: &Message) -> bool {
+    let marks = [changes::TRUNCATED, changes::NEW_KEY, changes::OLD_KEY];
+    message.properties.iter().any(|(name, _)| marks.contains(&name.as_str()))
+}
+
 /// Whether it is the change of a database table. Truncations, key updates and constraints order those across keys.
 pub(super) fn is_change(message: &Message) -> bool {
-    let fields = serde_json::from_slice::<BTreeMap<String, IgnoredAny>>(message.value.as_deref().unwrap_or_default());
-    fields.is_ok_and(|fields| fields.contains_key("op") && fields.contains_key("source"))
+    #[derive(Deserialize)]
+    struct Event {
+        op: char,
+        #[serde(rename = "source")]
+        _source: BTreeMap<String, IgnoredAny>,
+    }
+    let event = serde_json::from_slice::<Event>(message.value.as_deref().unwrap_or_default());
+    event.is_ok_and(|event| "crudt".contains(event.op))
+        || is_barrier(message)
         || message.schema.as_deref().and_then(changes::Table::from_schema).is_some()
 }
 
@@ -67,6 +81,8 @@ pub(super) struct Retries {
     held: BTreeMap<Vec<u8>, VecDeque<Work>>,
     held_count: usize,
     holding_all: usize,
+    /// It waits until no key is held.
+    barrier: Option<Work>,
     pub bytes: usize,
 }
 
@@ -99,6 +115,11 @@ impl Retries {
 
     /// Returns a new input, unless it must wait behind another.
     pub(super) fn admit(&mut self, mut work: Work) -> Option<Work> {
+        if !self.held.is_empty() && work.messages.iter().any(is_barrier) {
+            self.barrier = Some(Work { holds: Holds::All, ..work });
+            self.holding_all += 1;
+            return None;
+        }
         let Some(queue) = work.key().and_then(|key| self.held.get_mut(key)) else { return Some(work) };
         work.detach();
         self.bytes += work.bytes();
@@ -120,6 +141,9 @@ impl Retries {
                 }
                 None => drop(self.held.remove(&key)),
             },
+        }
+        if let Some(barrier) = self.barrier.take_if(|_| self.held.is_empty()) {
+            self.schedule(barrier, 0);
         }
     }
 

@@ -11,7 +11,7 @@ use super::Instance;
 use super::commit::{Committer, Pace};
 use super::inputs::Inputs;
 use super::outbox::{Outbox, Refusal};
-use super::retries::{Retries, Work, is_change};
+use super::retries::{Retries, Work, is_barrier, is_change};
 use super::runner::Runner;
 use super::store::Store;
 use client::clock::{now, wall_ms};
@@ -50,7 +50,7 @@ pub(super) struct Session<'a, 'r> {
     retries: Retries,
     /// Retries and new messages take turns.
     has_retried: bool,
-    /// Whether it reads the changes of a database without their order, judged by the first message.
+    /// Whether it reads the changes of a database without their order, judged by the first message and by barriers.
     reorders_changes: Option<bool>,
     taken: VecDeque<Received>,
     /// For the next commit.
@@ -266,7 +266,9 @@ impl<'a, 'r> Session<'a, 'r> {
     /// `None` if the message must wait.
     fn admit(&mut self, received: Received, now_ms: u64) -> Option<Work> {
         let (spec, due_ms) = (self.instance.spec(), received.ticket.deliver_at_ms());
-        self.reorders_changes.get_or_insert_with(|| !spec.orders_changes() && is_change(&received.message));
+        if !spec.orders_changes() && (self.reorders_changes.is_none() || is_barrier(&received.message)) {
+            self.reorders_changes = Some(is_change(&received.message));
+        }
         if spec.order == Order::Key && spec.parallelism > 1 {
             self.inputs.observe_key(&received.message);
         }

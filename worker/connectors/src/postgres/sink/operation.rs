@@ -1,12 +1,14 @@
 //! Converts rows, tombstones and change events to operations on the table.
 
 mod event;
+mod key_update;
 
 use super::fields::Fields;
+use super::positions::PendingKeys;
 use super::table::Table;
 use super::values::{self, Hint};
 use crate::framework::Error;
-use crate::postgres::settings::{SinkSettings, TimeUnit, UnknownFields};
+use crate::postgres::settings::{InsertMode, SinkSettings, TimeUnit, UnknownFields};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use functions::changes;
@@ -18,7 +20,7 @@ use std::sync::Arc;
 
 const CHUNK_MESSAGES: usize = 2000;
 const CHUNK_BYTES: usize = 4 << 20;
-pub(super) const OR_REJECT: &str = "or set unknownFields to reject to make the message a dead letter";
+pub(super) const OR_DIVERGE: &str = "or set exactCopy to false to let the tables differ";
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Action {
@@ -46,12 +48,12 @@ pub(super) struct Change {
     /// The row's previous key; in a table without one, all its previous values.
     pub(super) old: Cells,
     /// The deleted rows come back, after a key update or with a snapshot. The rows that refer to them must stay.
-    pub(super) is_transient: bool,
+    pub(super) is_reinserted: bool,
 }
 
 impl Change {
     fn new(action: Action, cells: Cells) -> Self {
-        Self { action, cells, old: Vec::new(), is_transient: false }
+        Self { action, cells, old: Vec::new(), is_reinserted: false }
     }
 }
 
@@ -122,7 +124,8 @@ pub(super) struct Converter<'a> {
     has_chosen_key: bool,
     /// The columns that have a warning.
     rounded: BTreeSet<usize>,
-    pub(super) warnings: BTreeSet<String>,
+    pub(super) pending_keys: PendingKeys,
+    warnings: BTreeSet<String>,
     /// Without the setting `sourceTable`: the schema and table of all change events so far.
     pub(super) source_table: Option<[String; 2]>,
 }
@@ -145,6 +148,7 @@ impl<'a> Converter<'a> {
             has_chosen_key: false,
             rounded: BTreeSet::new(),
             warnings: BTreeSet::new(),
+            pending_keys: PendingKeys::new(),
             source_table,
         }
     }
@@ -158,29 +162,28 @@ impl<'a> Converter<'a> {
         let (mut operations, mut bytes) = (Vec::new(), 0);
         for _ in 0..CHUNK_MESSAGES {
             let Some(&message) = messages.split_off_first() else { break };
-            let outcome = match self.convert(message) {
-                Ok(Some(change)) if !message.properties.is_empty() => self.join_key_update(message, messages, change),
-                other => other,
-            };
-            match outcome {
-                Ok(Some(change)) => {
-                    let cells = change.cells.iter().chain(&change.old);
-                    bytes += cells.map(|(_, text)| 32 + text.as_ref().map_or(0, String::len)).sum::<usize>();
-                    let Self { key, is_copy, is_debezium, has_placeholder, .. } = *self;
-                    let is_verified = self.is_verified();
-                    operations.push(Operation {
-                        message,
-                        change,
-                        key,
-                        is_copy,
-                        is_verified,
-                        is_debezium,
-                        has_placeholder,
-                    });
+            let outcome = self.convert(message);
+            for outcome in self.join_key_update(message, messages, outcome) {
+                match outcome {
+                    Ok(Some(change)) => {
+                        let cells = change.cells.iter().chain(&change.old);
+                        bytes += cells.map(|(_, text)| 32 + text.as_ref().map_or(0, String::len)).sum::<usize>();
+                        let Self { key, is_copy, is_debezium, has_placeholder, .. } = *self;
+                        let is_verified = self.is_verified();
+                        operations.push(Operation {
+                            message,
+                            change,
+                            key,
+                            is_copy,
+                            is_verified,
+                            is_debezium,
+                            has_placeholder,
+                        });
+                    }
+                    Ok(None) => {}
+                    Err(Refusal::Message(cause)) => rejected.push((message, cause)),
+                    Err(Refusal::Table(cause)) => return Err(Stop::at(message, &cause)),
                 }
-                Ok(None) => {}
-                Err(Refusal::Message(cause)) => rejected.push((message, cause)),
-                Err(Refusal::Table(cause)) => return Err(Stop::at(message, &cause)),
             }
             if bytes >= CHUNK_BYTES {
                 break;
@@ -190,16 +193,25 @@ impl<'a> Converter<'a> {
     }
 
     fn is_verified(&self) -> bool {
-        self.is_copy && self.settings.unknown_fields != UnknownFields::Ignore
+        self.is_copy && self.settings.exact_copy == Some(true)
+    }
+
+    pub(super) fn into_warnings(mut self) -> BTreeSet<String> {
+        let Table { name, related, columns, .. } = self.table;
+        let is_fixed = |index: usize| !columns[index].is_updatable && !self.key.contains(&index);
+        let can_differ =
+            related.iter().any(|other| other.is_copy && !other.is_child) || (0..columns.len()).any(is_fixed);
+        if can_differ && self.is_copy && !self.is_verified() && self.settings.insert_mode == InsertMode::Upsert {
+            self.warnings.insert(format!(
+                "the GENERATED ALWAYS columns or foreign keys of table {name} can make a copy differ; set exactCopy to detect that"
+            ));
+        }
+        self.warnings
     }
 
     /// Refuses a message that the table cannot hold. A copy waits, because it would otherwise differ from its source.
     fn mismatch(&self, cause: String) -> Refusal {
-        if self.is_copy && self.settings.unknown_fields == UnknownFields::Wait {
-            Refusal::Table(format!("{cause}; {OR_REJECT}"))
-        } else {
-            Refusal::Message(cause)
-        }
+        if self.is_verified() { Refusal::Table(format!("{cause}, {OR_DIVERGE}")) } else { Refusal::Message(cause) }
     }
 
     /// Notes whether the PostgreSQL source has registered the message's schema, and warns of columns of another type.
@@ -353,8 +365,7 @@ impl<'a> Converter<'a> {
             let subject = format!("column {} of table {} is {}", column.name, self.table.name, column.declared);
             if self.is_verified() {
                 return Err(self.mismatch(format!(
-                    "{subject}, which would change the value {json:.60}; alter the column like the source's, or set \
-                     unknownFields to ignore to store the changed value"
+                    "{subject}, which would change the value {json:.60}; alter the column like the source's"
                 )));
             }
             self.rounded.insert(index);

@@ -7,6 +7,12 @@ use functions::message::Message;
 use postgres_protocol::escape::escape_literal;
 use std::collections::BTreeMap;
 
+/// In place of a topic, in the row that has [`PendingKeys`].
+const PENDING_KEYS: &str = "key updates";
+
+/// By topic: the values of the old key, between the two messages of a key update.
+pub(super) type PendingKeys = BTreeMap<String, Vec<Option<String>>>;
+
 pub(super) struct PositionTable {
     name: String,
     /// The values of `sink` and `region`, as SQL.
@@ -23,7 +29,8 @@ pub(super) async fn targets(database: &Database, schema: &str) -> Result<Option<
           WHERE relname = 'meridian_sink_positions' AND relnamespace = {}::regnamespace)",
         escape_literal(schema)
     );
-    let query = format!("SELECT watermark FROM {schema}.meridian_sink_positions WHERE region = '' AND topic = ''");
+    let query =
+        format!("SELECT watermark->'table' FROM {schema}.meridian_sink_positions WHERE region = '' AND topic = ''");
     Ok(match database.value::<Option<bool>>(&is_readable).await? {
         Some(true) => Some(database.query(&query).await?),
         Some(false) => None,
@@ -103,9 +110,27 @@ impl PositionTable {
         database.execute(&self.upsert(&self.owner, &BTreeMap::from([("", table)]), "stored")).await
     }
 
-    /// Tells other sinks that this one writes the table. Its row has an empty region and topic.
-    pub(super) async fn set_target(&self, database: &Database, table: &str) -> Result<(), Error> {
-        database.execute(&self.upsert(&self.shared, &BTreeMap::from([("", table)]), "excluded")).await
+    /// Tells other sinks that this one writes the table, in a row with an empty region and topic. Returns whether the sink had
+    /// positions before it had that row, which means that an earlier version has run it.
+    pub(super) async fn register(&self, database: &Database, table: &str) -> Result<bool, Error> {
+        let (Self { name, shared, .. }, table) = (self, escape_literal(table));
+        let register = format!(
+            "INSERT INTO {name} AS stored VALUES ({shared}, '',
+               jsonb_build_object('table', {table}, 'isUpgraded', EXISTS (SELECT FROM {name} WHERE (sink, '') = ({shared}))))
+             ON CONFLICT (sink, region, topic) DO UPDATE SET watermark = stored.watermark || (excluded.watermark - 'isUpgraded')
+             RETURNING watermark->'isUpgraded'"
+        );
+        Ok(database.query::<bool>(&register).await?.contains(&true))
+    }
+
+    pub(super) async fn pending_keys(&self, database: &Database) -> Result<PendingKeys, Error> {
+        let Self { name, shared, .. } = self;
+        let query = format!("SELECT watermark FROM {name} WHERE (sink, region, topic) = ({shared}, '{PENDING_KEYS}')");
+        Ok(database.query(&query).await?.pop().unwrap_or_default())
+    }
+
+    pub(super) async fn set_pending_keys(&self, database: &Database, keys: &PendingKeys) -> Result<(), Error> {
+        database.execute(&self.upsert(&self.shared, &BTreeMap::from([(PENDING_KEYS, keys)]), "excluded")).await
     }
 
     fn upsert(&self, owner: &str, by_topic: &impl serde::Serialize, winner: &str) -> String {

@@ -18,7 +18,7 @@ pub(super) struct Related {
     schema: String,
     pub(super) name: String,
     /// It inherits from the target; otherwise an action reaches it.
-    pub(super) is_heir: bool,
+    pub(super) is_child: bool,
     /// A sink writes it.
     #[serde(skip)]
     pub(super) is_copy: bool,
@@ -31,9 +31,9 @@ pub(super) async fn find(database: &Database, table: &Table) -> Result<Vec<Relat
            SELECT conrelid FROM pg_constraint JOIN reached ON confrelid = reached.oid
            WHERE (confdeltype NOT IN ('a', 'r') OR confupdtype NOT IN ('a', 'r'))
              AND current_setting('session_replication_role') <> 'replica')
-         SELECT json_build_object('oid', related.oid::int8, 'is_heir', is_heir,
+         SELECT json_build_object('oid', related.oid::int8, 'is_child', is_child,
            'schema', quote_ident(nspname), 'name', format('%I.%I', nspname, relname))
-         FROM (SELECT oid, false AS is_heir FROM reached UNION SELECT inhrelid, true FROM pg_inherits WHERE inhparent = {oid}) related
+         FROM (SELECT oid, false AS is_child FROM reached UNION SELECT inhrelid, true FROM pg_inherits WHERE inhparent = {oid}) related
            JOIN pg_class c ON c.oid = coalesce(pg_partition_root(related.oid)::oid, related.oid)
            JOIN pg_namespace n ON n.oid = relnamespace
          WHERE {oid} NOT IN (c.oid, related.oid)"

@@ -162,7 +162,15 @@ impl Shape<'_> {
 
     fn change_one(&self) -> String {
         let (inputs, rows) = (self.inputs(), self.table.rows());
-        let is_equal = self.same_values("prior", &Vec::from_iter(self.change.old.iter().map(|cell| cell.0)));
+        let mut is_equal = self.same_values("prior", &Vec::from_iter(self.change.old.iter().map(|cell| cell.0)));
+        // These are cheaper, and can use an index.
+        for (index, _) in self.change.old.iter().filter(|cell| cell.1.is_some()) {
+            if ["integer", "bigint", "uuid", "text", "character varying"]
+                .contains(&self.table.columns[*index].cast.as_str())
+            {
+                is_equal += &format!(" AND stored.{0} = prior.{0}", self.name(*index));
+            }
+        }
         let is_found = "stored.tableoid = found.part AND stored.ctid = found.place";
         let change = match self.change.action {
             Action::UpdateOne => self.update("input, found", is_found),

@@ -49,7 +49,7 @@ pub(super) struct Table {
     pub(super) is_referenced: bool,
     /// The delete of a row can change others, through a foreign key.
     pub(super) cascades_to_itself: bool,
-    has_heirs: bool,
+    has_children: bool,
     #[serde(skip)]
     pub(super) related: Vec<Related>,
     #[serde(skip)]
@@ -92,7 +92,7 @@ impl Table {
     pub(super) async fn describe(database: &Database, settings: &SinkSettings) -> Result<Self, Error> {
         let query = format!(
             "SELECT json_build_object('oid', c.oid::int8, 'schema', quote_ident(nspname), 'name', format('%I.%I', nspname, relname),
-               'is_view', relkind = 'v', 'has_heirs', relkind = 'r' AND relhassubclass,
+               'is_view', relkind = 'v', 'has_children', relkind = 'r' AND relhassubclass,
                'is_referenced', relhastriggers AND EXISTS ({FOREIGN_KEYS} AND confrelid = c.oid),
                'cascades_to_itself', EXISTS ({FOREIGN_KEYS} AND confrelid = c.oid AND conrelid = c.oid AND confdeltype NOT IN ('a', 'r')),
                'columns', ARRAY({COLUMNS}), 'unique_keys', ARRAY({UNIQUE_KEYS}))
@@ -103,7 +103,7 @@ impl Table {
         let missing =
             || Error(format!("table {} does not exist; create it, or correct tableName", settings.table_name));
         let mut table = database.query::<Self>(&query).await?.pop().ok_or_else(missing)?.indexed(settings)?;
-        if table.is_referenced || table.has_heirs {
+        if table.is_referenced || table.has_children {
             table.related = related::find(database, &table).await?;
         }
         Ok(table)
@@ -143,7 +143,7 @@ impl Table {
 
     /// The rows that the sink owns, as SQL. Those of inheriting tables are not among them if these have sinks of their own.
     pub(super) fn rows(&self) -> String {
-        let only = if self.related.iter().any(|other| other.is_heir && other.is_copy) { "ONLY " } else { "" };
+        let only = if self.related.iter().any(|other| other.is_child && other.is_copy) { "ONLY " } else { "" };
         format!("{only}{}", self.name)
     }
 

@@ -1,15 +1,14 @@
-//! Converts change events, and joins the delete and the insert of a key update.
+//! Converts change events.
 
 use super::{Action, Cells, Change, Converter, Outcome, Refusal};
-use crate::postgres::settings::{InsertMode, UnknownFields};
+use crate::postgres::settings::InsertMode;
 use crate::postgres::sink::fields::Fields;
-use crate::postgres::sink::related;
 use crate::postgres::sink::table::Table;
-use functions::changes::{MIRROR, NEW_KEY, OLD_KEY};
+use functions::changes::MIRROR;
 use functions::message::{INPUT_TOPIC, Message};
 
 /// If so, the message is not ordered with those of other keys.
-fn is_partitioned(message: &Message) -> bool {
+pub(super) fn is_partitioned(message: &Message) -> bool {
     let partition = || message.property(INPUT_TOPIC)?.rsplit_once("-partition-")?.1.parse::<u32>().ok();
     message.id.partition >= 0 || partition().is_some()
 }
@@ -26,7 +25,7 @@ impl Converter<'_> {
         self.choose_key(message)?;
         let appends = self.settings.insert_mode == InsertMode::Insert;
         let before = event.get("before").filter(|json| *json != "null").and_then(|json| Fields::parse(json).ok());
-        let has_no_keys = self.key.is_empty() && message.key.is_none() && !appends && !self.table.is_view;
+        let has_no_keys = self.key.is_empty() && message.key.is_none() && self.is_verified() && !self.table.is_view;
         Ok(Some(match (op, before) {
             ("u", Some(before)) if has_no_keys => {
                 Change { old: self.row(&before)?, ..Change::new(Action::UpdateOne, self.after(event)?) }
@@ -37,7 +36,7 @@ impl Converter<'_> {
             ("u", _) if self.key.is_empty() && !appends => {
                 return Err("an update needs a key; add a primary key".into());
             }
-            ("u", before) if !appends => self.update(event, before)?,
+            ("u", before) if self.is_verified() => self.update(event, before)?,
             ("c" | "r" | "u", _) => Change::new(Action::Write, self.after(event)?),
             ("d", Some(before)) => Change::new(Action::Delete, self.key_of(&before)?),
             ("d", None) => Change::new(Action::Delete, self.message_key(message)?),
@@ -46,18 +45,19 @@ impl Converter<'_> {
         }))
     }
 
-    /// With `is_transient`, a snapshot follows.
-    pub(super) fn truncation(&mut self, message: &Message, is_transient: bool) -> Result<Change, Refusal> {
+    /// With `is_reinserted`, a snapshot follows.
+    pub(super) fn truncation(&mut self, message: &Message, is_reinserted: bool) -> Result<Change, Refusal> {
         (self.is_copy, self.has_chosen_key) = (true, false);
         if self.settings.insert_mode == InsertMode::Insert {
             return Err("insertMode insert does not apply a truncation".into());
         }
         // The source of a mirror writes only one partition.
         if is_partitioned(message) && (message.property(MIRROR).is_none() || message.property(INPUT_TOPIC).is_some()) {
-            let cause = "a truncation is not ordered with the topic's other partitions; use a topic without partitions";
+            let cause = "a truncation is not ordered with the topic's other partitions; copy the table again through a topic \
+                without partitions";
             return Err(self.mismatch(cause.to_owned()));
         }
-        Ok(Change { is_transient, ..Change::new(Action::Truncate, Vec::new()) })
+        Ok(Change { is_reinserted, ..Change::new(Action::Truncate, Vec::new()) })
     }
 
     fn after(&mut self, event: &Fields<'_>) -> Result<Cells, Refusal> {
@@ -77,9 +77,7 @@ impl Converter<'_> {
             Some(old) if has_key && !old.iter().all(|cell| cells.contains(cell)) => {
                 Change { old, ..Change::new(Action::Move { replaces: false }, cells) }
             }
-            _ if has_key && self.has_placeholder && self.settings.unknown_fields != UnknownFields::Ignore => {
-                Change::new(Action::Update, cells)
-            }
+            _ if has_key && self.has_placeholder => Change::new(Action::Update, cells),
             _ => Change::new(Action::Write, cells),
         })
     }
@@ -98,7 +96,7 @@ impl Converter<'_> {
         let columns = fields.and_then(|fields| fields.0.iter().map(|(name, _)| table.find(name)).collect());
         let mut wanted: Vec<usize> = columns.unwrap_or_default();
         wanted.sort_unstable();
-        self.key = table.unique_keys.iter().find(|key| **key == wanted).unwrap_or(&table.key);
+        self.key = table.unique_keys.iter().find(|key| **key == wanted && self.is_verified()).unwrap_or(&table.key);
         if !wanted.is_empty() && !self.key.is_empty() && self.key != wanted {
             let names: Vec<_> = wanted.iter().map(|index| table.columns[*index].name.as_str()).collect();
             let cause = format!(
@@ -107,55 +105,13 @@ impl Converter<'_> {
                 names.join(", ")
             );
             // A part of the key would merge rows.
-            if self.key.iter().all(|index| wanted.contains(index)) && settings.unknown_fields != UnknownFields::Ignore {
+            if self.key.iter().all(|index| wanted.contains(index)) && self.is_verified() {
                 return Err(self.mismatch(cause));
             }
             self.warnings.insert(cause);
         }
         self.has_chosen_key = true;
         Ok(())
-    }
-
-    /// Makes one UPDATE of a key update's two messages. It keeps unchanged large values, and fires no ON DELETE action.
-    pub(super) fn join_key_update(&mut self, message: &Message, later: &[&Message], change: Change) -> Outcome {
-        let property = match change.action {
-            Action::Delete => NEW_KEY,
-            Action::Write => OLD_KEY,
-            _ => return Ok(Some(change)),
-        };
-        let Some(other_key) = message.property(property) else { return Ok(Some(change)) };
-        self.is_copy = true;
-        let table = self.table;
-        let can_move = !is_partitioned(message)
-            && (table.is_referenced || self.key.iter().all(|index| table.columns[*index].is_updatable))
-            // A function may have changed the row's key.
-            && self.message_key(message).is_ok_and(|key| key.iter().all(|cell| change.cells.contains(cell)));
-        let other = self.parse_key(other_key).ok().filter(|_| can_move);
-        if change.action == Action::Write {
-            return Ok(Some(match other {
-                Some(old) => Change { old, action: Action::Move { replaces: true }, ..change },
-                None => change,
-            }));
-        }
-        // A function may also have dropped the insert.
-        let insert_follows = match later.iter().find(|next| next.topic == message.topic && next.value.is_some()) {
-            Some(next) => {
-                next.property(OLD_KEY).is_some_and(|old| self.parse_key(old).is_ok_and(|old| old == change.cells))
-            }
-            None => table.is_referenced || message.property(INPUT_TOPIC).is_none(),
-        };
-        if other.is_some() && insert_follows {
-            return Ok(None);
-        }
-        if table.cascades_to_itself {
-            return Err(Refusal::Table(format!(
-                "the delete of a key update is not followed by its insert, as on a partitioned topic, and would change other rows \
-                 of table {}; {}",
-                table.name,
-                related::REMEDY
-            )));
-        }
-        Ok(Some(Change { is_transient: true, ..change }))
     }
 
     /// The deletes and truncations of another table must not reach the target.
