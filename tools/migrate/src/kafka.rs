@@ -44,6 +44,7 @@ impl<'a> KafkaSource<'a> {
             Box::pin(async move { TcpStream::connect((&*to.host, to.port)).await.map_err(|error| error.to_string()) })
         });
         let login = options.sasl.login(&bootstrap, options.uses_tls)?;
+        options.sasl.warnings(options.uses_tls).into_iter().for_each(|warning| context.warn(warning));
         let cluster = Cluster::new(Config { bootstrap, dialer, tls, login });
         let registry = options.registry_url.as_deref().map(|url| Registry::new(url, options)).transpose()?;
         context.warn(

@@ -5,6 +5,7 @@
 //! **Invariants**
 //! - I1  no instance fails here while all of them together are within the worker's `--memory`.
 //! - I2  an instance must leave a quarter of its own size free, so a large one fails before it starves small ones.
+//! - I3  an instance that has grown by at most an eighth since the worker was within `--memory` does not fail for others' growth.
 
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
@@ -21,6 +22,7 @@ pub(crate) const EXHAUSTED: &str = "the worker is out of memory; use less, add w
 pub static POOL: Pool = Pool::new();
 
 pub struct Pool {
+    budget: AtomicU64,
     instance_bytes: AtomicU64,
     instance_bytes_max: AtomicU64,
     compiler_bytes: AtomicU64,
@@ -31,6 +33,7 @@ pub struct Pool {
 impl Pool {
     const fn new() -> Self {
         Self {
+            budget: AtomicU64::new(u64::MAX),
             instance_bytes: AtomicU64::new(0),
             instance_bytes_max: AtomicU64::new(u64::MAX),
             compiler_bytes: AtomicU64::new(0),
@@ -41,13 +44,17 @@ impl Pool {
     /// `budget` is the worker's `--memory`, and `available` the memory of its machine or container.
     pub fn configure(&self, budget: u64, available: u64) {
         let lowest = budget.saturating_add(budget / 4); // I1
-        self.instance_bytes_max.store((available / 4 * 3).clamp(lowest, budget.saturating_mul(2)), Relaxed);
-        self.total_bytes_max.store(available / 8 * 7, Relaxed);
+        let instance_bytes_max = (available / 4 * 3).clamp(lowest, budget.saturating_mul(2));
+        self.budget.store(budget, Relaxed);
+        self.instance_bytes_max.store(instance_bytes_max, Relaxed);
+        self.total_bytes_max.store(instance_bytes_max.max(available / 8 * 7), Relaxed);
     }
 
     pub(crate) fn reserve(&self) -> Reservation<'_> {
         Reservation {
             share: Share { total: &self.instance_bytes, bytes: 0 },
+            settled_bytes: 0,
+            budget: self.budget.load(Relaxed),
             total_max: self.instance_bytes_max.load(Relaxed),
         }
     }
@@ -59,9 +66,9 @@ impl Pool {
         loop {
             tokio::time::sleep(Duration::from_millis(SAMPLE_MS_MIN)).await;
             share.set(files::proc_bytes(&status, "RssAnon:").unwrap_or(0));
-            if self.compiler_bytes.load(Relaxed) + self.instance_bytes.load(Relaxed)
-                > self.total_bytes_max.load(Relaxed)
-            {
+            let compilers = self.compiler_bytes.load(Relaxed);
+            let is_larger_one = share.bytes * 2 >= compilers;
+            if is_larger_one && compilers + self.instance_bytes.load(Relaxed) > self.total_bytes_max.load(Relaxed) {
                 return;
             }
         }
@@ -90,23 +97,23 @@ impl Drop for Share<'_> {
 /// The memory of one instance.
 pub(crate) struct Reservation<'a> {
     share: Share<'a>,
+    /// Its size when all instances were last within the budget.
+    settled_bytes: u64,
+    budget: u64,
     total_max: u64,
 }
 
 impl Reservation<'_> {
     /// False if the instance may not grow to this size.
     pub(crate) fn resize(&mut self, bytes: u64) -> bool {
-        if bytes <= self.share.bytes {
-            self.share.set(bytes);
-            return true;
-        }
-        let (growth, limit) = (bytes - self.share.bytes, self.total_max.saturating_sub(bytes / 4)); // I2
-        let grow = |total: u64| total.checked_add(growth).filter(|total| *total <= limit);
-        let fits = self.share.total.fetch_update(Relaxed, Relaxed, grow).is_ok();
-        if fits {
-            self.share.bytes = bytes;
-        }
-        fits
+        let is_steady = bytes <= self.share.bytes.max(self.settled_bytes + self.settled_bytes / 8); // I3
+        let limit = if is_steady { u64::MAX } else { self.total_max.saturating_sub(bytes / 4) }; // I2
+        let own = self.share.bytes;
+        let resized = |total: u64| (total - own).checked_add(bytes).filter(|total| *total <= limit);
+        let Ok(previous) = self.share.total.fetch_update(Relaxed, Relaxed, resized) else { return false };
+        self.share.bytes = bytes;
+        self.settled_bytes = if previous - own + bytes <= self.budget { bytes } else { self.settled_bytes.min(bytes) };
+        true
     }
 
     /// A process grows without asking, so it is measured more often as the limit nears.
@@ -150,14 +157,28 @@ mod tests {
         }
     }
 
+    #[test]
+    fn i3_a_steady_instance_survives_the_growth_of_others() {
+        let pool = pool(512, 1024);
+        let (mut steady, mut greedy) = (pool.reserve(), Vec::from_iter((0..10).map(|_| pool.reserve())));
+        assert!(steady.resize(200 << 20));
+        for mib in 1..200 {
+            greedy.iter_mut().for_each(|one| _ = one.resize(mib << 20));
+        }
+        assert_eq!([201, 225, 226].map(|mib| steady.resize(mib << 20)), [true, true, false], "I3");
+    }
+
     #[tokio::test]
     async fn a_compiler_gets_the_memory_that_instances_leave() {
-        let pool = pool(1 << 20, 1 << 20);
+        let pool = pool(1 << 19, 1 << 20);
         let watch =
             |ms| tokio::time::timeout(Duration::from_millis(ms), pool.compiler_exceeds_limit(std::process::id()));
         assert!(watch(50).await.is_err());
-        let mut instance = pool.reserve();
-        assert!(instance.resize(7 << 37));
+        let mut other = Share { total: &pool.compiler_bytes, bytes: 0 };
+        other.set(1 << 40);
+        assert!(watch(50).await.is_err(), "the larger compiler fails instead");
+        drop(other);
+        pool.instance_bytes.store(7 << 37, Relaxed);
         assert!(watch(60_000).await.is_ok());
         assert_eq!(pool.compiler_bytes.load(Relaxed), 0);
     }

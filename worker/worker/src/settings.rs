@@ -146,9 +146,8 @@ impl Settings {
     /// This worker may reach the same bucket at another endpoint.
     pub(crate) fn reachable(&self, location: &lake::tables::Location) -> lake::tables::Location {
         let mut location = location.clone();
-        if let Some(mut own) = self.warehouse().ok().filter(|own| own.url == location.warehouse.effective_url()) {
-            own.url.clone_from(&location.warehouse.url);
-            location.warehouse = own;
+        if let Some(own) = self.warehouse().ok().filter(|own| own.url == location.warehouse.effective_url()) {
+            location.warehouse.adopt(own);
         }
         location
     }

@@ -71,6 +71,7 @@ def migrate_with_oauth():
     migration.command += ["--from-user=app", f"--from-password-file={secret}"]
     assert "HTTP 401 (invalid_client)" in migration.run("--dry-run", code=1)
     secret.write_text(CLIENT_SECRET)
+    assert migration.run("--dry-run").count("is sent in plaintext") == 2
     issuer.paths.clear()
     assert migration.once("--verify")["messages"] == 3
     assert issuer.paths == ["/token"], "connections share a token"

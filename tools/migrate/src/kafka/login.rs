@@ -50,6 +50,20 @@ impl SaslOptions {
         Ok(Some(Login::Bearer(Arc::new(Bearer::new(source, &self.extensions).map_err(Failure::usage)?))))
     }
 
+    /// The secrets of an OAUTHBEARER login that are sent in plaintext.
+    pub(super) fn warnings(&self, uses_tls: bool) -> Vec<&'static str> {
+        let endpoint = self.token_endpoint.as_deref().unwrap_or_default().trim().to_ascii_lowercase();
+        let has_token = self.token.is_some() || self.token_endpoint.is_some();
+        let all = [
+            (has_token && !uses_tls, "the token is sent in plaintext; use kafka+ssl://"),
+            (
+                endpoint.starts_with("http:"),
+                "the client secret is sent in plaintext; use https in --from-oauth-endpoint",
+            ),
+        ];
+        all.into_iter().filter(|(applies, _)| *applies).map(|(_, warning)| warning).collect()
+    }
+
     fn oauth(&self) -> Result<TokenSource, Failure> {
         match (self.token.clone().map(Credentials::Token), &self.token_endpoint, self.user_and_password.clone()) {
             (Some(token), None, None) => Ok(TokenSource::Given(Box::new(move || token.data()))),

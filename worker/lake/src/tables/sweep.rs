@@ -12,6 +12,7 @@ use std::collections::BTreeSet;
 use tokio::sync::Mutex;
 
 const UNUSED_FILES: &str = "metadata/unused-files.json";
+const SNAPSHOTS_WARNED: usize = 1000;
 
 /// The result of the previous sweep.
 #[derive(Default, Serialize, Deserialize)]
@@ -26,23 +27,34 @@ pub(crate) async fn sweep(shared: &Mutex<Table>, now_ms: i64) -> Result<i64> {
     let store = shared.lock().await.store.clone();
     let previous: Unused =
         serde_json::from_slice(&store.get(UNUSED_FILES, None).await?.unwrap_or_default()).unwrap_or_default();
-    let table = {
+    let (table, is_fenced) = {
         let mut table = shared.lock().await;
         let due_ms = previous.time_ms.saturating_add(table.history.retention_ms);
         if (previous.time_ms..due_ms).contains(&now_ms) {
             return Ok(due_ms);
         }
+        if table.metadata.snapshots().len() > SNAPSHOTS_WARNED {
+            tracing::warn!(
+                table = %store.location.url(),
+                "the table has more than {SNAPSHOTS_WARNED} snapshots, which slows commits and queries; check its properties \
+                 gc.enabled and history.expire.*, and its tags and branches"
+            );
+        }
         if !history::allows_deletion(&table.metadata) {
             return Ok(now_ms.saturating_add(table.history.retention_ms));
         }
-        if !previous.names.is_empty() || table.history.has_expired(&table.metadata, now_ms) {
+        let must_fence = !previous.names.is_empty() || table.history.has_expired(&table.metadata, now_ms);
+        if must_fence {
             table.fence(now_ms).await?;
         }
-        table.clone()
+        (table.clone(), must_fence)
     };
     let mut names = BTreeSet::from_iter(store.list("").await?);
-    let mut versions = version::StoredVersions::among(&names);
-    versions.delete_below(&store, version::first_kept(&table.metadata, table.version), usize::MAX).await?;
+    // Only a commit proves that the table's properties are current.
+    if is_fenced {
+        let first_kept = version::first_kept(&table.metadata, table.metadata_bytes, table.version);
+        version::StoredVersions::among(&names).delete_below(&store, first_kept, usize::MAX).await?;
+    }
     names.retain(|name| {
         name.ends_with(".tmp") || name.split_once('/').is_some_and(|(_, file)| file.starts_with(OWN_PREFIX))
     });

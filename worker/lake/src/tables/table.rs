@@ -34,6 +34,8 @@ pub(crate) struct Table {
     pub columns: Columns,
     pub positions: Positions,
     pub history: History,
+    /// The size of the metadata file.
+    pub metadata_bytes: usize,
     stored_versions: StoredVersions,
     /// A commit has failed, so the store may have a later version.
     pub is_stale: bool,
@@ -98,6 +100,7 @@ impl Table {
             columns,
             positions,
             history,
+            metadata_bytes: json.len(),
             stored_versions: StoredVersions::default(),
             is_stale: false,
         })
@@ -219,14 +222,17 @@ impl Table {
     }
 
     async fn publish(&mut self, snapshot: Option<Snapshot>, now_ms: i64) -> Result<()> {
-        self.stored_versions.trim(&self.store, &self.metadata, self.version).await?;
+        let first_kept = version::first_kept(&self.metadata, self.metadata_bytes, self.version + 1);
+        self.stored_versions.trim(&self.store, first_kept, self.version).await?;
         let mut builder = self.history.trim(&self.metadata, self.store.url(&version::name(self.version)), now_ms)?;
         if let Some(snapshot) = snapshot {
             builder = builder.set_branch_snapshot(snapshot, MAIN_BRANCH).map_err(text)?;
         }
         let built = builder.set_properties(self.positions.properties().into()).and_then(TableMetadataBuilder::build);
         let metadata = Arc::new(built.map_err(text)?.metadata);
-        version::commit(&self.store, self.version + 1, serde_json::to_vec(&metadata).map_err(text)?.into()).await?;
+        let json = serde_json::to_vec(&metadata).map_err(text)?;
+        self.metadata_bytes = json.len();
+        version::commit(&self.store, self.version + 1, json.into()).await?;
         (self.metadata, self.version, self.is_stale) = (metadata, self.version + 1, false);
         Ok(())
     }

@@ -15,6 +15,8 @@ use std::collections::BTreeSet;
 pub(crate) const VERSIONS_KEPT: u64 = 20;
 /// Twice the limit on snapshots, because some commits add none.
 const VERSIONS_MAX: u64 = 400;
+/// Properties can keep so many snapshots that each version is large.
+const VERSIONS_BYTES_MAX: u64 = 256 << 20;
 /// Keeps a commit short after many snapshots have expired at once.
 const DELETIONS_PER_COMMIT: usize = 4;
 /// In a snapshot's summary: the version that added it.
@@ -49,8 +51,8 @@ impl MetadataFile {
     }
 }
 
-/// The oldest version to keep once `latest` exists.
-pub(crate) fn first_kept(metadata: &TableMetadata, latest: u64) -> u64 {
+/// The oldest version to keep once `latest` exists. `bytes` is the size of the file of `metadata`.
+pub(crate) fn first_kept(metadata: &TableMetadata, bytes: usize, latest: u64) -> u64 {
     if history::is_disabled(metadata, "write.metadata.delete-after-commit.enabled") {
         return 0;
     }
@@ -59,7 +61,8 @@ pub(crate) fn first_kept(metadata: &TableMetadata, latest: u64) -> u64 {
     let oldest = history::ancestors(metadata, MAIN_BRANCH).pop();
     let in_use =
         oldest.and_then(|snapshot| snapshot.summary().additional_properties.get(ADDED_IN)?.parse::<u64>().ok());
-    let within_limit = in_use.unwrap_or(0).max(latest.saturating_sub(VERSIONS_MAX - 1));
+    let count_max = (VERSIONS_BYTES_MAX / bytes.max(1) as u64).clamp(1, VERSIONS_MAX);
+    let within_limit = in_use.unwrap_or(0).max(latest.saturating_sub(count_max - 1));
     within_limit.min(latest.saturating_sub(logged.max(VERSIONS_KEPT - 1)))
 }
 
@@ -73,12 +76,12 @@ impl StoredVersions {
     }
 
     /// Deletes a few expired versions before the commit that follows `current`.
-    pub(crate) async fn trim(&mut self, store: &Store, metadata: &TableMetadata, current: u64) -> Result<()> {
+    pub(crate) async fn trim(&mut self, store: &Store, first_kept: u64, current: u64) -> Result<()> {
         if self.0.is_empty() {
             *self = Self::among(&store.list("metadata/v").await?);
         }
         self.0.insert(current);
-        self.delete_below(store, first_kept(metadata, current + 1), DELETIONS_PER_COMMIT).await
+        self.delete_below(store, first_kept, DELETIONS_PER_COMMIT).await
     }
 
     /// One at a time, because the order fences paused writers.

@@ -68,6 +68,17 @@ impl Warehouse {
         Ok(Self { uploads: Some(Box::new(uploads)), ..self })
     }
 
+    /// Takes a worker's settings for the same bucket. A worker without encryption settings leaves the stored ones in force.
+    pub fn adopt(&mut self, own: Self) {
+        (self.endpoint, self.region) = (own.endpoint, own.region);
+        let Some(own) = own.uploads else { return };
+        let stored = self.uploads.get_or_insert_default();
+        stored.checksum = own.checksum.or_else(|| stored.checksum.take());
+        if own.sse.is_some() || own.sse_kms_key_id.is_some() {
+            (stored.sse, stored.sse_kms_key_id) = (own.sse, own.sse_kms_key_id);
+        }
+    }
+
     pub fn directory(&self) -> Option<&str> {
         self.url.strip_prefix("file://")
     }
@@ -164,6 +175,21 @@ mod tests {
             assert_eq!(warehouse.service(variable).unwrap().azure_account(), Some(account));
             assert_eq!(warehouse.url_with(variable), format!("abfss://lake@{account}.dfs.core.chinacloudapi.cn/t"));
         }
+    }
+
+    #[test]
+    fn a_table_keeps_its_key_until_a_worker_names_another() {
+        let with = |checksum: Option<&str>, key: Option<&str>| {
+            let uploads =
+                Uploads { checksum: checksum.map(Into::into), sse: None, sse_kms_key_id: key.map(Into::into) };
+            Warehouse::new("s3://lake", None, None).unwrap().with_uploads(uploads).unwrap()
+        };
+        let mut stored = with(None, Some("first"));
+        stored.adopt(with(None, None));
+        stored.adopt(with(Some("off"), None));
+        assert_eq!(stored, with(Some("off"), Some("first")));
+        stored.adopt(with(None, Some("second")));
+        assert_eq!(stored, with(Some("off"), Some("second")));
     }
 
     #[test]

@@ -77,7 +77,8 @@ async fn a_metadata_file_lives_as_long_as_its_snapshot() {
         assert!(fixture.table.store.exists(&name).await.unwrap(), "{name}");
     }
     assert_eq!((fixture.table.metadata.snapshots().len(), fixture.versions().await), (30, 30));
-    assert_eq!(version::first_kept(&fixture.table.metadata, 1000), 601, "commits without snapshots are bounded too");
+    assert_eq!(version::first_kept(&fixture.table.metadata, 1, 1000), 601, "commits without snapshots are bounded too");
+    assert_eq!([4, 500].map(|mib| version::first_kept(&fixture.table.metadata, mib << 20, 1000)), [937, 981]);
     fixture.table.history.retention_ms = 0;
     fixture.append(6).await;
     assert_eq!(fixture.versions().await, 20, "commits delete the files of expired snapshots");
