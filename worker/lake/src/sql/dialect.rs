@@ -100,10 +100,10 @@ impl Dialect<'_> {
             }
             Expr::BinaryOp { left, op, right } => {
                 let template = match op {
-                    BinaryOperator::Arrow => "json_extract_path($1, $2)",
-                    BinaryOperator::LongArrow => "json_extract_path_text($1, $2)",
-                    BinaryOperator::Custom(name) if name == "->-" => "json_extract_path($1, -$2)",
-                    BinaryOperator::Custom(name) if name == "->>-" => "json_extract_path_text($1, -$2)",
+                    BinaryOperator::Arrow => "json_member($1, $2)",
+                    BinaryOperator::LongArrow => "json_member_text($1, $2)",
+                    BinaryOperator::Custom(name) if name == "->-" => "json_member($1, -$2)",
+                    BinaryOperator::Custom(name) if name == "->>-" => "json_member_text($1, -$2)",
                     BinaryOperator::PGCustomBinaryOperator(name) if *name == ["pg_catalog", "~"] => "$1 ~ $2",
                     _ => return Ok(None),
                 };

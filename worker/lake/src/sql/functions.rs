@@ -17,12 +17,11 @@ use std::sync::Arc;
 /// Takes the first argument and the others.
 type Body = fn(&str, &[&str]) -> Option<String>;
 
-const FUNCTIONS: [(&str, Body); 4] = [
+const FUNCTIONS: &[(&str, Body)] = &[
     ("json_extract_path", |json, path| extract(json, path).map(str::to_owned)),
-    ("json_extract_path_text", |json, path| {
-        let found = extract(json, path)?;
-        if found.starts_with(['"', 'n']) { serde_json::from_str(found).ok()? } else { Some(found.to_owned()) }
-    }),
+    ("json_extract_path_text", extract_text),
+    ("json_member", |json, path| extract(json, path).map(str::to_owned)),
+    ("json_member_text", extract_text),
     ("quote_ident", |name, _| Some(quote_ident(name))),
     ("identifier_lines", |name, _| {
         let name = Parser::new(&PostgreSqlDialect {}).try_with_sql(name).ok()?.parse_object_name(false).ok()?;
@@ -35,9 +34,18 @@ pub(crate) fn all() -> impl Iterator<Item = ScalarUDF> {
         .map(|index| TextFunction { index, signature: Signature::variadic_any(Volatility::Immutable) }.into())
 }
 
+fn extract_text(json: &str, path: &[&str]) -> Option<String> {
+    let found = extract(json, path)?;
+    if found.starts_with(['"', 'n']) { serde_json::from_str(found).ok()? } else { Some(found.to_owned()) }
+}
+
+fn trimmed(json: &str) -> &str {
+    json.trim_start_matches('\u{feff}').trim_start()
+}
+
 /// `None` also for a message that is not JSON, which must not fail the queries of its topic.
 fn extract<'a>(json: &'a str, path: &[&str]) -> Option<&'a str> {
-    path.iter().try_fold(json.trim_start_matches('\u{feff}').trim_start(), |json, step| {
+    path.iter().try_fold(trimmed(json), |json, step| {
         if !json.starts_with('[') {
             return serde_json::from_str::<BTreeMap<String, &RawValue>>(json).ok()?.remove(*step).map(RawValue::get);
         }
@@ -73,10 +81,19 @@ impl ScalarUDFImpl for TextFunction {
         let columns =
             call.args.iter().map(|argument| Ok(cast(&argument.to_array(call.number_rows)?, &DataType::Utf8)?));
         let columns = columns.collect::<Result<Vec<_>>>()?;
+        // With `->` and `->>`, an integer reads only an array, and text only an object.
+        let reads_array = call
+            .args
+            .get(1)
+            .filter(|_| self.name().starts_with("json_member"))
+            .map(|step| step.data_type().is_integer());
         let result = (0..call.number_rows).map(|row| {
             let values =
                 columns.iter().map(|column| column.is_valid(row).then(|| column.as_string::<i32>().value(row)));
             let values = values.collect::<Option<Vec<_>>>()?;
+            if reads_array.is_some_and(|expected| trimmed(values[0]).starts_with('[') != expected) {
+                return None;
+            }
             FUNCTIONS[self.index].1(values.first()?, &values[1..])
         });
         Ok(ColumnarValue::Array(Arc::new(result.collect::<StringArray>())))

@@ -7,16 +7,18 @@ use super::kernel::{Value, checked_cast, opaque, per_batch, per_row};
 use super::operand::{INTERVAL, Kind, Operand, expressions, unified};
 use super::widths::Widths;
 use super::{arithmetic, guards, sliding, sum};
-use crate::sql::error::unsupported;
-use datafusion::arrow::array::AsArray;
+use crate::sql::error::{invalid_argument, unsupported};
+use datafusion::arrow::array::{AsArray, Float64Array};
 use datafusion::arrow::datatypes::{DataType, Float64Type, Int64Type};
-use datafusion::common::DFSchema;
+use datafusion::common::{DFSchema, ScalarValue};
 use datafusion::error::Result;
+use datafusion::functions_aggregate::array_agg::array_agg_udaf;
 use datafusion::functions_aggregate::count::count_udaf;
 use datafusion::functions_aggregate::first_last::first_value_udaf;
+use datafusion::functions_aggregate::regr::regr_slope_udaf;
 use datafusion::functions_aggregate::sum::sum_udaf;
 use datafusion::logical_expr::expr::{AggregateFunction, WindowFunction};
-use datafusion::logical_expr::{AggregateUDF, Expr, Operator, WindowFunctionDefinition, when};
+use datafusion::logical_expr::{AggregateUDF, Expr, Operator, WindowFrameBound, WindowFunctionDefinition, lit, when};
 use std::sync::Arc;
 
 const WIDE_INTEGER: DataType = DataType::Decimal128(38, 0);
@@ -100,11 +102,63 @@ fn positional(mut call: WindowFunction, schema: &DFSchema) -> Result<Expr> {
             "use a constant, or coalesce",
         ));
     }
+    if let [value, Expr::Literal(offset, _), ..] = call.params.args.as_slice()
+        && offset.is_null()
+    {
+        return Ok(Operand::constant(ScalarValue::Null).to(&Operand::new(value.clone(), schema)?.data_type)?.expr);
+    }
     if let [value, _, default] = call.params.args.as_mut_slice() {
         let both = expressions(unified(Operand::all([&*value, &*default], schema)?)?);
         (*value, *default) = (both[0].clone(), both[1].clone());
     }
     Ok(Operand::new(call.into(), schema)?.standardized().expr)
+}
+
+fn set_window_function(call: &mut WindowFunction, function: Arc<AggregateUDF>, arguments: Vec<Operand>) -> Result<()> {
+    let retracts_exactly = ["count", "array_agg", "median", "percentile_cont"].contains(&function.name())
+        || function.name() == "sum" && arguments.iter().all(|argument| argument.kind() != Kind::Float);
+    let frame = &call.params.window_frame;
+    let may_be_empty = matches!(frame.start_bound, WindowFrameBound::Following(_))
+        || matches!(frame.end_bound, WindowFrameBound::Preceding(_));
+    let is_right = call.params.distinct || !may_be_empty && (retracts_exactly || frame.start_bound.is_unbounded());
+    call.params.args = expressions(arguments);
+    if is_right {
+        call.fun = WindowFunctionDefinition::AggregateUDF(function);
+        return Ok(());
+    }
+    if let (Some(filter), Some(value)) = (call.params.filter.take(), call.params.args.first_mut()) {
+        if function.name() == "array_agg" {
+            return Err(unsupported("array_agg with FILTER over this frame", "use CASE and array_remove"));
+        }
+        *value = when(*filter, value.clone()).end()?;
+    }
+    call.fun = WindowFunctionDefinition::WindowUDF(sliding::of(function));
+    Ok(())
+}
+
+/// DataFusion interpolates with only six digits.
+fn percentile(values: Operand, fraction: Operand, descending: bool) -> Operand {
+    per_batch(
+        if descending { "percentile_desc" } else { "percentile" },
+        vec![values, fraction],
+        &DataType::Float64,
+        move |arrays| {
+            let (lists, fractions) = (arrays[0].as_list::<i32>(), arrays[1].as_primitive::<Float64Type>());
+            if fractions.iter().flatten().any(|fraction| !(0.0..=1.0).contains(&fraction)) {
+                return Err(invalid_argument("a percentile must be between 0 and 1"));
+            }
+            let results = lists.iter().zip(fractions.iter().cycle()).map(|(list, fraction)| {
+                let mut values: Vec<f64> = list?.as_primitive::<Float64Type>().iter().flatten().collect();
+                let position = fraction? * values.len().checked_sub(1)? as f64;
+                let order =
+                    |left: &f64, right: &f64| if descending { right.total_cmp(left) } else { left.total_cmp(right) };
+                let [low, high] = [position.floor(), position.ceil()]
+                    .map(|index| *values.select_nth_unstable_by(index as usize, order).1);
+                Some(if position.fract() == 0.0 { low } else { low + position.fract() * (high - low) })
+            });
+            Ok(Arc::new(results.collect::<Float64Array>()))
+        },
+    )
 }
 
 /// The clauses of a call, which other functions can be called with.
@@ -119,18 +173,7 @@ impl Call<'_> {
         let mut expr = self.template.clone();
         match &mut expr {
             Expr::AggregateFunction(call) => (call.func, call.params.args) = (function, expressions(arguments)),
-            Expr::WindowFunction(call) => {
-                let retracts_exactly = self.is_distinct
-                    || ["count", "array_agg", "median", "percentile_cont"].contains(&function.name())
-                    || function.name() == "sum" && arguments.iter().all(|argument| argument.kind() != Kind::Float);
-                let slides = !call.params.window_frame.start_bound.is_unbounded();
-                call.fun = WindowFunctionDefinition::AggregateUDF(if slides && !retracts_exactly {
-                    sliding::of(function)
-                } else {
-                    function
-                });
-                call.params.args = expressions(arguments);
-            }
+            Expr::WindowFunction(call) => set_window_function(call, function, arguments)?,
             _ => (),
         }
         Operand::new(expr, self.schema)
@@ -154,15 +197,30 @@ impl Call<'_> {
             ("min" | "max" | "count" | "array_agg" | "first_value" | "last_value" | "nth_value" | "grouping", ..) => {
                 self.of(function, arguments)
             }
-            ("percentile_cont", Kind::Interval, 2) => {
-                let micros =
-                    self.of(function, vec![length(value).to(&DataType::Float64)?, arguments.remove(1).native()?])?;
-                Ok(from_length(micros.to(&DataType::Int64)?))
+            ("percentile_cont", kind, 2) if let Expr::AggregateFunction(call) = self.template => {
+                let descending = call.params.order_by.first().is_some_and(|sort| !sort.asc);
+                let value = key(if kind == Kind::Interval { length(value) } else { value }.to(&DataType::Float64)?);
+                let values = AggregateFunction::new_udf(
+                    array_agg_udaf(),
+                    vec![value.expr],
+                    self.is_distinct,
+                    call.params.filter.clone(),
+                    Vec::new(),
+                    None,
+                );
+                let result = percentile(
+                    Operand::new(Expr::AggregateFunction(values), self.schema)?,
+                    arguments.remove(1).to(&DataType::Float64)?,
+                    descending,
+                );
+                if kind == Kind::Interval { result.to(&DataType::Int64).map(from_length) } else { Ok(result) }
             }
-            ("percentile_cont", ..) => self.of(
-                function,
-                arguments.into_iter().map(|argument| argument.to(&DataType::Float64)).collect::<Result<_>>()?,
-            ),
+            // A horizontal line is a perfect fit.
+            ("regr_r2", _, 2) => {
+                let has_line = self.corrected(regr_slope_udaf(), arguments.clone(), widths)?.expr.is_not_null();
+                let fit = self.of(function, arguments.into_iter().map(Operand::native).collect::<Result<_>>()?)?;
+                Operand::new(when(fit.expr.clone().is_null().and(has_line), lit(1.0)).otherwise(fit.expr)?, self.schema)
+            }
             _ => self.of(function, arguments.into_iter().map(Operand::native).collect::<Result<_>>()?),
         }
     }

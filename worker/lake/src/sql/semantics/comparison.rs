@@ -6,6 +6,7 @@ use super::kernel::{Value, at, checked_cast, opaque, per_batch, per_row, row_cou
 use super::operand::{INTERVAL, Kind, Operand, common_type, element, expressions};
 use crate::sql::error::unsupported;
 use crate::sql::types::describe;
+use crate::tables::{EVENT_TIME, OFFSET, PARTITION, PUBLISH_TIME, TIME};
 use datafusion::arrow::array::{Array, ArrayRef, AsArray, BooleanArray, make_comparator};
 use datafusion::arrow::compute::{SortOptions, sort};
 use datafusion::arrow::datatypes::{DataType, Float64Type};
@@ -140,7 +141,10 @@ pub(super) fn in_list(mut operands: Vec<Operand>) -> Result<Expr> {
 
 /// The optimizer intersects IN lists without regard to nulls. It still sees those by which scans prune.
 pub(super) fn shielded(test: Expr) -> Expr {
-    let prunes = test.column_refs().iter().all(|column| column.name.starts_with("__") && column.name != "__key");
+    let prunes = test
+        .column_refs()
+        .iter()
+        .all(|column| [OFFSET, PARTITION, TIME, PUBLISH_TIME, EVENT_TIME].contains(&column.name.as_str()));
     if prunes { test } else { opaque(Operand::boolean(test)).expr }
 }
 

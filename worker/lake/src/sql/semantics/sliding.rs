@@ -1,25 +1,31 @@
 //! An aggregate over a sliding frame that never subtracts a row.
 //!
-//! After a NaN, an infinity or a large float has left the frame, subtraction does not restore the sum. This is a queue
-//! of two stacks instead, so each row is still aggregated only twice.
+//! After a NaN, an infinity or a large float has left the frame, subtraction does not restore the sum, and DataFusion
+//! also keeps old rows after an empty frame. This is a queue of two stacks, so each row is still aggregated only twice.
 
 use datafusion::arrow::array::ArrayRef;
-use datafusion::arrow::datatypes::DataType;
+use datafusion::arrow::datatypes::{DataType, Field, FieldRef, Schema};
 use datafusion::common::ScalarValue;
 use datafusion::error::Result;
-use datafusion::logical_expr::function::AccumulatorArgs;
-use datafusion::logical_expr::{Accumulator, AggregateUDF, AggregateUDFImpl, Signature};
+use datafusion::logical_expr::function::{PartitionEvaluatorArgs, WindowUDFFieldArgs};
+use datafusion::logical_expr::{Accumulator, AggregateUDF, PartitionEvaluator, Signature, WindowUDF, WindowUDFImpl};
+use datafusion::physical_expr::PhysicalExpr;
 use datafusion::physical_expr::aggregate::{AggregateExprBuilder, AggregateFunctionExpr};
+use datafusion::physical_expr::expressions::{Column, Literal};
+use std::ops::Range;
 use std::sync::Arc;
 
-pub(super) fn of(function: Arc<AggregateUDF>) -> Arc<AggregateUDF> {
-    Arc::new(Sliding(function).into())
+/// Up to this size, it is faster to aggregate the whole frame again.
+const DIRECT_ROWS_MAX: usize = 128;
+
+pub(super) fn of(function: Arc<AggregateUDF>) -> Arc<WindowUDF> {
+    Arc::new(WindowUDF::new_from_impl(Sliding(function)))
 }
 
 #[derive(Debug, PartialEq, Eq, Hash)]
 struct Sliding(Arc<AggregateUDF>);
 
-impl AggregateUDFImpl for Sliding {
+impl WindowUDFImpl for Sliding {
     fn name(&self) -> &str {
         self.0.name()
     }
@@ -32,18 +38,21 @@ impl AggregateUDFImpl for Sliding {
         self.0.coerce_types(arguments)
     }
 
-    fn return_type(&self, arguments: &[DataType]) -> Result<DataType> {
-        self.0.return_type(arguments)
+    fn field(&self, call: WindowUDFFieldArgs) -> Result<FieldRef> {
+        Ok(Arc::new(Field::new(call.name(), self.0.return_field(call.input_fields())?.data_type().clone(), true)))
     }
 
-    fn default_value(&self, data_type: &DataType) -> Result<ScalarValue> {
-        self.0.default_value(data_type)
-    }
-
-    fn accumulator(&self, call: AccumulatorArgs) -> Result<Box<dyn Accumulator>> {
-        let builder = AggregateExprBuilder::new(Arc::clone(&self.0), call.exprs.to_vec());
-        let function = builder.schema(Arc::new(call.schema.clone())).alias(call.name).build()?;
-        Ok(Box::new(Queue { function, older: Vec::new(), newer: Vec::new(), newer_state: None }))
+    fn partition_evaluator(&self, call: PartitionEvaluatorArgs) -> Result<Box<dyn PartitionEvaluator>> {
+        let mut arguments: Vec<Arc<dyn PhysicalExpr>> = call.input_exprs().to_vec();
+        for (index, argument) in arguments.iter_mut().enumerate() {
+            if argument.downcast_ref::<Literal>().is_none() {
+                *argument = Arc::new(Column::new(call.input_fields()[index].name(), index));
+            }
+        }
+        let (arity, schema) = (arguments.len(), Arc::new(Schema::new(call.input_fields().to_vec())));
+        let function =
+            AggregateExprBuilder::new(Arc::clone(&self.0), arguments).schema(schema).alias(self.0.name()).build()?;
+        Ok(Box::new(Queue { function, arity, older: Vec::new(), newer: 0..0, newer_state: None }))
     }
 }
 
@@ -52,10 +61,10 @@ type State = Vec<ArrayRef>;
 #[derive(Debug)]
 struct Queue {
     function: AggregateFunctionExpr,
-    /// For each older row, the state of it and the older rows after it. The oldest row is last.
+    arity: usize,
+    /// The states of the last one, two, three and more rows before `newer`.
     older: Vec<State>,
-    /// The batches of the remaining rows.
-    newer: Vec<Vec<ArrayRef>>,
+    newer: Range<usize>,
     newer_state: Option<State>,
 }
 
@@ -63,26 +72,19 @@ impl Queue {
     fn combine(
         &self,
         before: Option<&State>,
-        rows: Option<&[ArrayRef]>,
+        columns: &[ArrayRef],
+        rows: Range<usize>,
         after: Option<&State>,
     ) -> Result<Box<dyn Accumulator>> {
         let mut accumulator = self.function.create_accumulator()?;
         before.map(|state| accumulator.merge_batch(state)).transpose()?;
-        rows.map(|rows| accumulator.update_batch(rows)).transpose()?;
+        if !rows.is_empty() {
+            let slices: Vec<_> =
+                columns[..self.arity].iter().map(|column| column.slice(rows.start, rows.len())).collect();
+            accumulator.update_batch(&slices)?;
+        }
         after.map(|state| accumulator.merge_batch(state)).transpose()?;
         Ok(accumulator)
-    }
-
-    fn refill(&mut self) -> Result<()> {
-        self.newer_state = None;
-        while let Some(batch) = self.newer.pop() {
-            for index in (0..batch[0].len()).rev() {
-                let row: Vec<_> = batch.iter().map(|array| array.slice(index, 1)).collect();
-                let state = state_of(self.combine(None, Some(&row), self.older.last())?)?;
-                self.older.push(state);
-            }
-        }
-        Ok(())
     }
 }
 
@@ -90,40 +92,29 @@ fn state_of(mut accumulator: Box<dyn Accumulator>) -> Result<State> {
     accumulator.state()?.iter().map(ScalarValue::to_array).collect()
 }
 
-impl Accumulator for Queue {
-    fn update_batch(&mut self, rows: &[ArrayRef]) -> Result<()> {
-        self.newer_state = Some(state_of(self.combine(self.newer_state.as_ref(), Some(rows), None)?)?);
-        self.newer.push(rows.to_vec());
-        Ok(())
-    }
-
-    fn supports_retract_batch(&self) -> bool {
+impl PartitionEvaluator for Queue {
+    fn uses_window_frame(&self) -> bool {
         true
     }
 
-    fn retract_batch(&mut self, rows: &[ArrayRef]) -> Result<()> {
-        for _ in 0..rows[0].len() {
-            if self.older.is_empty() {
-                self.refill()?;
-            }
-            self.older.pop();
+    /// The bounds of the frame never move back.
+    fn evaluate(&mut self, columns: &[ArrayRef], frame: &Range<usize>) -> Result<ScalarValue> {
+        if frame.len() <= DIRECT_ROWS_MAX {
+            return self.combine(None, columns, frame.clone(), None)?.evaluate();
         }
-        Ok(())
-    }
-
-    fn evaluate(&mut self) -> Result<ScalarValue> {
-        self.combine(self.older.last(), None, self.newer_state.as_ref())?.evaluate()
-    }
-
-    fn state(&mut self) -> Result<Vec<ScalarValue>> {
-        self.combine(self.older.last(), None, self.newer_state.as_ref())?.state()
-    }
-
-    fn merge_batch(&mut self, _: &[ArrayRef]) -> Result<()> {
-        datafusion::common::internal_err!("the frames of a window are not merged")
-    }
-
-    fn size(&self) -> usize {
-        size_of_val(self) + (self.older.capacity() + self.newer.capacity()) * size_of::<State>()
+        if frame.start > self.newer.start {
+            (self.older, self.newer, self.newer_state) = (Vec::new(), frame.end..frame.end, None);
+            for row in frame.clone().rev() {
+                let state = state_of(self.combine(None, columns, row..row + 1, self.older.last())?)?;
+                self.older.push(state);
+            }
+        }
+        self.older.truncate(self.newer.start - frame.start);
+        if frame.end > self.newer.end {
+            self.newer_state =
+                Some(state_of(self.combine(self.newer_state.as_ref(), columns, self.newer.end..frame.end, None)?)?);
+            self.newer.end = frame.end;
+        }
+        self.combine(self.older.last(), columns, 0..0, self.newer_state.as_ref())?.evaluate()
     }
 }

@@ -8,7 +8,7 @@ use super::kernel::{Row, Value, per_row};
 use super::operand::{INTERVAL, Kind, Operand, TIME, TIMESTAMP, standard, timestamptz, unified};
 use super::patterns::Pattern;
 use crate::sql::error::{invalid_argument, out_of_range, unsupported};
-use crate::sql::types::EPOCH_MICROS;
+use crate::sql::types::{EPOCH_MICROS, UTC};
 use chrono::{Datelike, NaiveDateTime};
 use datafusion::arrow::datatypes::DataType;
 use datafusion::error::Result;
@@ -20,6 +20,15 @@ pub(super) fn call(name: &str, arguments: &[Operand]) -> Result<Option<Operand>>
     let kinds: Vec<_> = arguments.iter().map(Operand::kind).collect();
     let all = arguments.to_vec();
     Ok(Some(match (name, kinds.as_slice()) {
+        // Only DataFusion's own functions, such as `from_unixtime`, give a value a zone other than UTC.
+        ("extract" | "date_part" | "date_trunc", [Text, Timestamp]) if matches!(&all[1].data_type, DataType::Timestamp(_, Some(zone)) if ![UTC, "UTC"].contains(&&**zone)) =>
+        {
+            if name != "extract" {
+                return Ok(None);
+            }
+            let data_type = if all[0].text() == Some("EPOCH") { DataType::Float64 } else { DataType::Int32 };
+            Operand { expr: date_part(all[0].expr.clone(), all[1].expr.clone()), data_type }
+        }
         ("extract" | "date_part", [Text, _]) if let Some(field) = all[0].text() => {
             let part = extract(&field.trim_matches('\'').to_lowercase(), all[1].clone())?;
             if name == "date_part" && decimal::scale(&part.data_type) > 0 { part.to(&DataType::Float64)? } else { part }
