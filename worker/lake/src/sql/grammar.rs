@@ -81,6 +81,13 @@ impl Dialect for Grammar {
             parser.advance_token();
             return Some(Ok(Expr::IsNull(Box::new(left.clone()))));
         }
+        if parser.parse_keyword(Keyword::COLLATE) {
+            return Some(
+                parser
+                    .parse_object_name(false)
+                    .map(|collation| Expr::Collate { expr: Box::new(left.clone()), collation }),
+            );
+        }
         let test = if parser.parse_keywords(&[Keyword::IS, Keyword::DISTINCT, Keyword::FROM]) {
             Expr::IsDistinctFrom
         } else if parser.parse_keywords(&[Keyword::IS, Keyword::NOT, Keyword::DISTINCT, Keyword::FROM]) {

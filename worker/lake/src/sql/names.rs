@@ -4,7 +4,7 @@ use crate::sql::syntax::{built_in, folded, references};
 use datafusion::sql::sqlparser::ast::{Expr, Ident, OrderBy, OrderByKind, Query, Select, SelectItem, SetExpr};
 use std::collections::BTreeMap;
 
-const UNNAMED: &str = "?column?";
+pub(crate) const UNNAMED: &str = "?column?";
 const SEPARATOR: char = '\u{1f}';
 
 pub(crate) fn visible(name: &str) -> &str {
@@ -24,7 +24,7 @@ pub(crate) fn assign(query: &mut Query, as_postgres: bool) {
     assign_names(query, as_postgres, false);
 }
 
-/// The columns of a subquery get no suffix while they are unique, so that the outer query can name them.
+/// The planner removes the suffix of a unique name again, so that the outer query can use it.
 pub(crate) fn assign_nested(query: &mut Query, as_postgres: bool) {
     assign_names(query, as_postgres, true);
 }
@@ -35,7 +35,6 @@ fn assign_names(query: &mut Query, as_postgres: bool, is_nested: bool) {
         .projection
         .iter()
         .any(|item| matches!(item, SelectItem::Wildcard(_) | SelectItem::QualifiedWildcard(..)));
-    let names: Vec<_> = select.projection.iter().filter_map(item_name).collect();
     let sort_expressions: Vec<_> = match &query.order_by {
         Some(OrderBy { kind: OrderByKind::Expressions(keys), .. }) => {
             keys.iter().map(|key| key.expr.clone()).filter(|key| !matches!(key, Expr::Identifier(_))).collect()
@@ -65,14 +64,9 @@ fn assign_names(query: &mut Query, as_postgres: bool, is_nested: bool) {
             continue;
         }
         let is_named = as_postgres || keeps_name || matches!(expr, Expr::Identifier(_) | Expr::CompoundIdentifier(_));
-        let is_plain = is_nested
-            && !has_wildcard
-            && !hides_column
-            && name != UNNAMED
-            && names.iter().filter(|other| **other == name).count() == 1;
         let shown =
-            if is_named || is_plain && matches!(expr, Expr::Cast { .. }) { name.clone() } else { expr.to_string() };
-        let alias = Ident::with_quote('"', if is_plain { shown } else { format!("{shown}{SEPARATOR}{index}") });
+            if is_named || is_nested && matches!(expr, Expr::Cast { .. }) { name.clone() } else { expr.to_string() };
+        let alias = Ident::with_quote('"', format!("{shown}{SEPARATOR}{index}"));
         // A number in ORDER BY is a position.
         if !matches!(expr, Expr::Value(_) | Expr::Identifier(_)) {
             by_expression.insert(expr.to_string(), alias.clone());
@@ -81,14 +75,6 @@ fn assign_names(query: &mut Query, as_postgres: bool, is_nested: bool) {
         *item = SelectItem::ExprWithAlias { expr: expr.clone(), alias };
     }
     rename_sort_keys(query, &renamed, &by_expression);
-}
-
-fn item_name(item: &SelectItem) -> Option<String> {
-    match item {
-        SelectItem::ExprWithAlias { alias, .. } => Some(folded(alias)),
-        SelectItem::UnnamedExpr(expr) => Some(default_name(expr)),
-        _ => None,
-    }
 }
 
 fn mentions(expr: &Expr, name: &str) -> bool {

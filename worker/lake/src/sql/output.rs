@@ -4,12 +4,12 @@ mod json;
 mod postgres;
 
 use crate::sql::error::failed;
-use crate::sql::names;
 use crate::sql::request::Request;
 use crate::sql::types::{self, Type};
+use crate::sql::{names, semantics};
 use datafusion::arrow::array::{ArrayRef, RecordBatch};
 use datafusion::arrow::compute::{CastOptions, cast_with_options};
-use datafusion::arrow::datatypes::{DataType, Schema};
+use datafusion::arrow::datatypes::{DataType, FieldRef, Schema};
 use datafusion::error::Result;
 use pg_catalog::{Class, Description, Row};
 use postgres_wire::backend::{self, Column};
@@ -32,10 +32,16 @@ pub(crate) struct Output<'a> {
 
 impl<'a> Output<'a> {
     pub(crate) fn new(request: &'a Request, schema: &Schema, parameter_types: &[u32]) -> Result<Self> {
-        let columns = schema
-            .fields()
-            .iter()
-            .map(|field| (names::visible(field.name()), types::column(field, request.has_arrays()).kind));
+        let kind = |field: &FieldRef| match field.data_type() {
+            // In JSON these are numbers, and a `numeric` is a string.
+            inferred @ DataType::Decimal256(_, scale)
+                if request.postgres.is_none() && semantics::is_inferred(inferred) =>
+            {
+                pg_catalog::Type(if *scale == 0 { Type::Int8 } else { Type::Float8 } as u32)
+            }
+            _ => types::column(field, request.has_arrays()).kind,
+        };
+        let columns = schema.fields().iter().map(|field| (names::visible(field.name()), kind(field)));
         let types = schema.fields().iter().map(|field| Type::of(field.data_type())).collect();
         Ok(Self { types, ..Self::with_columns(request, columns.collect(), parameter_types)? })
     }

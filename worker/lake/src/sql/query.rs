@@ -65,7 +65,7 @@ async fn attempt<'a>(
     let mut parameters = Parameters::new(request, &mut statement)?;
     let context = new_context(dialect.namespace)?;
     let topics = Box::pin(add_tables(&context, &statement, dialect, system, source)).await?;
-    let state = context.state();
+    let mut state = context.state();
     parameters.bind(&mut statement)?;
     if parameters.type_oids().is_none() {
         let (scalars, arrays) = with_scalars(&statement)?;
@@ -83,7 +83,7 @@ async fn attempt<'a>(
     let plan = if request.only_describes() {
         state.analyzer().execute_and_check(plan, state.config_options(), |_, _| ())?
     } else {
-        semantics::optimize(&state, &plan)?
+        semantics::optimize(&mut state, &plan)?
     };
     let mut output = Output::new(request, plan.schema().as_arrow(), &parameters.type_oids().unwrap_or_default())?;
     if !request.only_describes() {

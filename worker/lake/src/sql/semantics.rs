@@ -41,7 +41,7 @@ pub(crate) use decimal::{is_inferred, numeric_text};
 pub(crate) use interval::Interval;
 
 use crate::sql::syntax;
-use datafusion::common::tree_node::Transformed;
+use datafusion::common::tree_node::{Transformed, TreeNode};
 use datafusion::config::ConfigOptions;
 use datafusion::error::Result;
 use datafusion::execution::{FunctionRegistry, SessionState};
@@ -56,8 +56,6 @@ pub(crate) fn configure(options: &mut ConfigOptions) {
     let optimizer = &mut options.optimizer;
     // 23684, 26445
     optimizer.enable_topk_aggregation = false;
-    // 24932, 25349
-    optimizer.enable_distinct_aggregation_soft_limit = false;
     // 25445, 25478
     optimizer.enable_leaf_expression_pushdown = false;
     // 22965, 24817, 26670. Scans of topics take no dynamic filters anyway.
@@ -89,6 +87,9 @@ pub(crate) async fn plan(state: &SessionState, statement: &Statement) -> Result<
     Ok(corrected.data)
 }
 
-pub(crate) fn optimize(state: &SessionState, plan: &LogicalPlan) -> Result<LogicalPlan> {
+pub(crate) fn optimize(state: &mut SessionState, plan: &LogicalPlan) -> Result<LogicalPlan> {
+    // DISTINCT may stop at a LIMIT only if its rows have no order (24932, 25349).
+    let has_order = plan.exists(|node| Ok(matches!(node, LogicalPlan::Sort(_) | LogicalPlan::Window(_))))?;
+    state.config_mut().options_mut().optimizer.enable_distinct_aggregation_soft_limit = !has_order;
     Ok(state.optimize(plan)?.transform_up_with_subqueries(guards::add)?.data)
 }

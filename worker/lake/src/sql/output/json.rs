@@ -51,6 +51,12 @@ pub(super) fn value(array: &dyn Array, row: usize) -> Result<Value> {
         kind if Type::of(kind) == Type::Bytea => {
             Ok(STANDARD.encode(cast(&array.slice(row, 1), &DataType::Binary)?.as_binary::<i32>().value(0)).into())
         }
+        // A larger integer would be rounded as a number.
+        kind @ DataType::Decimal256(_, 0)
+            if semantics::is_inferred(kind) && text(array, row)?.parse::<i64>().is_err() =>
+        {
+            text(array, row).map(|digits| digits.parse::<u64>().map_or_else(|_| digits.into(), Value::from))
+        }
         // JSON has no number for NaN and the infinities.
         kind if kind.is_integer() || kind.is_floating() || semantics::is_inferred(kind) => {
             text(array, row).map(|text| text.parse().map_or_else(|_| text.into(), Value::Number))

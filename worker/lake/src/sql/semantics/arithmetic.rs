@@ -120,13 +120,20 @@ pub(super) fn exact(left: Operand, operator: Operator, right: Operand) -> Operan
             || [&left, &right].iter().all(|side| decimal::is_inferred(&side.data_type) || side.kind() == Kind::Int);
     per_row(name(operator), vec![left, right], &decimal::data_type(scale, is_inferred), move |row| {
         let (left, right) = (row.numeric(0), row.numeric(1));
-        Ok(Value::Numeric(match operator {
+        let result = match operator {
             Plus => left.plus(right)?,
             Minus => left.plus(right.negated())?,
             Multiply => left.times(right, scale)?,
             Divide => left.divided_by(right)?,
             _ => left.modulo(right)?,
-        }))
+        };
+        let underflows =
+            matches!(operator, Multiply | Divide) && result.is_zero() && !left.is_zero() && !right.is_zero();
+        if underflows {
+            Err(out_of_range("numeric, which has 32 decimals; use double precision"))
+        } else {
+            Ok(Value::Numeric(result))
+        }
     })
 }
 
@@ -189,6 +196,7 @@ pub(super) fn bitwise(left: Operand, operator: Operator, right: Operand, is_int4
     let name = format!("bits{}{operator}", if is_int4 { 32 } else { 64 });
     Some(per_row(&name, vec![left, right], &returns, move |row| {
         let (value, count) = (row.int(0), row.int(1) as u32);
+        let is_int4 = is_int4 && i32::try_from(value).is_ok();
         Ok(Value::Int(match operator {
             Operator::BitwiseShiftLeft if is_int4 => (value as i32).wrapping_shl(count).into(),
             Operator::BitwiseShiftLeft => value.wrapping_shl(count),

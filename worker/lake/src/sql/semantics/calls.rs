@@ -2,7 +2,7 @@
 
 use super::comparison::{self, compare};
 use super::decimal::{self, Decimal, VARIABLE_SCALE};
-use super::kernel::opaque;
+use super::kernel::{Row, Value, opaque, per_row};
 use super::operand::{Kind, Operand, element, expressions, unified};
 use super::planner::negated_if;
 use super::widths::Widths;
@@ -50,7 +50,7 @@ pub(super) fn added(name: &str, arguments: Vec<Operand>) -> Result<Expr> {
 fn number(digits: &str) -> Result<Expr> {
     match (digits.parse::<i64>(), Decimal::parse(digits)) {
         (Ok(integer), _) => Ok(lit(integer)),
-        (_, Ok(value)) if !digits.contains(['e', 'E']) || (-30..=20).contains(&value.scale) => {
+        (_, Ok(value)) if !digits.contains(['e', 'E']) || (-30..=16).contains(&value.scale) => {
             Ok(decimal::literal(digits, true)?.expr)
         }
         _ => {
@@ -134,7 +134,10 @@ pub(super) fn built_in(
         ("nullif", [left, right]) => null_if(function, left, right)?,
         ("concat" | "concat_ws", _) => converted(|value| value.into_output().map(opaque))?,
         ("to_hex", [value]) if value.kind() == Kind::Int && widths.is_int4(&value.expr, schema) => {
-            function.call(vec![value.expr.clone() & lit(i64::from(u32::MAX))])
+            let unsigned = |row: &Row| -> Result<Value> {
+                Ok(Value::Int(i32::try_from(row.int(0)).map_or_else(|_| row.int(0), |value| (value as u32).into())))
+            };
+            function.call(vec![per_row("unsigned", vec![value.clone()], &DataType::Int64, unsigned).expr])
         }
         ("regexp_instr", [_, _, _, _, option, ..]) if option.kind() == Kind::Int => {
             return Err(unsupported("regexp_instr with an end option", "use regexp_match"));

@@ -35,7 +35,13 @@ impl Operand {
         {
             return Ok(Self::constant(ScalarValue::try_from_array(&converted, 0)?));
         }
-        let verb = if self.kind() == Kind::Text { "parse" } else { "cast" };
+        // See `guards`.
+        let verb = match self.kind() {
+            Kind::Text => "parse",
+            Kind::Float => "narrow",
+            _ if to.is_integer() || matches!(to, DataType::Decimal128(..)) => "narrow",
+            _ => "cast",
+        };
         Ok(per_row(&format!("{verb}<{to}>"), vec![self], to, convert))
     }
 

@@ -114,7 +114,8 @@ impl Decimal {
         Ok(if mantissa.starts_with('-') { value.negated() } else { value })
     }
 
-    pub(super) fn to_float(self) -> f64 {
+    pub(super) fn to_float(mut self) -> f64 {
+        self = self.trimmed();
         match self.units.to_i128() {
             Some(units) if units.unsigned_abs() < 1 << 53 && (0..16).contains(&self.scale) => {
                 units as f64 / 10i64.pow(self.scale as u32) as f64
@@ -147,6 +148,10 @@ impl Decimal {
             return Err(out_of_range(&format!("numeric({precision},{scale})")));
         }
         Ok(rounded)
+    }
+
+    pub(super) fn is_zero(self) -> bool {
+        self.units == i256::ZERO
     }
 
     pub(super) fn negated(self) -> Self {

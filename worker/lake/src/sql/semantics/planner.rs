@@ -37,7 +37,7 @@ impl RelationPlanner for Planner {
         clauses::rewrite_table(&mut relation)?;
         let references = using::take_references(&mut relation);
         self.is_delegating.store(true, Ordering::SeqCst);
-        let mut plan = relations::align(context.plan(relation)?)?;
+        let mut plan = relations::with_visible_names(relations::align(context.plan(relation)?)?)?;
         if let Some(references) = references {
             plan = using::merge(plan, &references)?;
         }

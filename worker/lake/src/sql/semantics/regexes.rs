@@ -196,7 +196,6 @@ fn translate(source: &str, flags: &str) -> Result<String> {
             Some('Z') => out += r"\z",
             Some('d') => out += "[0-9]",
             Some('D') => out += "[^0-9]",
-            Some('b' | 'B') => return Err(unsupported(r"\b or \B in a regular expression", r"a word boundary is \y")),
             Some(literal @ ('<' | '>')) => out.push(literal),
             Some(other) => out.extend(['\\', other]),
         }

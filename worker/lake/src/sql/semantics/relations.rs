@@ -2,6 +2,7 @@
 
 use super::comparison::{comparable, key_of, needs_key};
 use super::operand::{Kind, Operand, common_type, expressions};
+use crate::sql::names::{UNNAMED, visible};
 use datafusion::arrow::datatypes::DataType;
 use datafusion::common::tree_node::{Transformed, TreeNode};
 use datafusion::common::{Column, DFSchema, NullEquality, ScalarValue};
@@ -26,6 +27,21 @@ pub(super) fn project(input: impl Into<Arc<LogicalPlan>>, exprs: Vec<Expr>) -> R
 
 pub(super) fn named(expr: Expr, name: Column) -> Expr {
     if expr.try_as_col() == Some(&name) { expr } else { expr.alias_qualified(name.relation, name.name) }
+}
+
+/// Removes the suffixes that `names` has added, where a name is unique without.
+pub(super) fn with_visible_names(plan: LogicalPlan) -> Result<LogicalPlan> {
+    let all = plan.schema().columns();
+    let rename = |column: &Column| {
+        let name = visible(&column.name);
+        let keeps_name = name == column.name
+            || name == UNNAMED
+            || all.iter().filter(|other| visible(&other.name) == name).count() > 1;
+        let value = Expr::Column(column.clone());
+        if keeps_name { value } else { value.alias_qualified(column.relation.clone(), name) }
+    };
+    let outputs: Vec<_> = all.iter().map(rename).collect();
+    if outputs == columns(plan.schema()) { Ok(plan) } else { project(plan, outputs) }
 }
 
 /// Before optimization, only INTERSECT and EXCEPT are such joins.

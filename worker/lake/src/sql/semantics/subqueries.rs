@@ -14,8 +14,8 @@ use datafusion::logical_expr::expr::SetQuantifier;
 use datafusion::logical_expr::expr_rewriter::NamePreserver;
 use datafusion::logical_expr::utils::{conjunction, merge_schema, split_conjunction_owned};
 use datafusion::logical_expr::{
-    Distinct, Expr, LogicalPlan, LogicalPlanBuilder, Operator, Subquery, binary_expr, exists, in_subquery, lit,
-    scalar_subquery,
+    BinaryExpr, Distinct, Expr, Filter, LogicalPlan, LogicalPlanBuilder, Operator, Subquery, binary_expr, exists,
+    in_subquery, lit, scalar_subquery,
 };
 use std::sync::Arc;
 
@@ -61,7 +61,37 @@ pub(super) fn correct(node: LogicalPlan) -> Result<LogicalPlan> {
             split_conjunction_owned(root).into_iter().map(|part| corrected(part, &schema, Place::Condition));
         Ok(Transformed::yes(conjunction(conditions.collect::<Result<Vec<_>>>()?).unwrap_or_else(|| lit(true))))
     });
-    Ok(corrected?.data)
+    match corrected?.data {
+        LogicalPlan::Filter(filter) if filter.predicate.contains_outer() => with_key_columns(filter),
+        other => Ok(other),
+    }
+}
+
+/// DataFusion decorrelates an aggregate only if the subquery's side of each equality is a column.
+fn with_key_columns(filter: Filter) -> Result<LogicalPlan> {
+    let (outputs, mut conditions) = (columns(filter.input.schema()), split_conjunction_owned(filter.predicate.clone()));
+    let mut inputs = outputs.clone();
+    for condition in &mut conditions {
+        if let Expr::BinaryExpr(BinaryExpr { left, op: Operator::Eq, right }) = condition
+            && left.try_as_col().is_none()
+            && left.any_column_refs()
+            && !left.contains_outer()
+            && right.contains_outer()
+            && !right.any_column_refs()
+        {
+            let name = format!("key {} {left}", inputs.len());
+            inputs.push(std::mem::replace(&mut **left, Column::from_name(&name).into()).alias(name));
+        }
+    }
+    if inputs.len() == outputs.len() {
+        return Ok(LogicalPlan::Filter(filter));
+    }
+    // The other conditions may guard the keys.
+    let (correlated, own): (Vec<_>, Vec<_>) = conditions.into_iter().partition(Expr::contains_outer);
+    let filtered = |input: Arc<LogicalPlan>, tests: Vec<Expr>| {
+        Filter::try_new(conjunction(tests).unwrap_or_else(|| lit(true)), input).map(LogicalPlan::Filter)
+    };
+    project(filtered(Arc::new(project(filtered(filter.input, own)?, inputs)?), correlated)?, outputs)
 }
 
 fn corrected(expr: Expr, schema: &DFSchema, place: Place) -> Result<Expr> {

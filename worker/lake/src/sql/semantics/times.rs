@@ -8,7 +8,7 @@ use super::kernel::{Row, Value, per_row};
 use super::operand::{INTERVAL, Kind, Operand, TIME, TIMESTAMP, standard, timestamptz, unified};
 use super::patterns::Pattern;
 use crate::sql::error::{invalid_argument, out_of_range, unsupported};
-use crate::sql::types::{EPOCH_MICROS, UTC};
+use crate::sql::types::{EPOCH_MICROS, UTC, describe};
 use chrono::{Datelike, NaiveDateTime};
 use datafusion::arrow::datatypes::DataType;
 use datafusion::error::Result;
@@ -154,7 +154,12 @@ fn with_pattern(name: &str, mut arguments: Vec<Operand>) -> Result<Option<Operan
         ("to_char", Kind::Date | Kind::Timestamp | Kind::Time | Kind::Null) => DataType::Utf8,
         ("to_date", Kind::Text | Kind::Null) => DataType::Date32,
         ("to_timestamp", Kind::Text | Kind::Null) => timestamptz(),
-        _ => return Err(unsupported(format!("{name} for this type"), "use a cast, round or extract")),
+        _ => {
+            return Err(unsupported(
+                format!("{name} for {}", describe(&arguments[0].data_type)),
+                "use a cast, round or extract",
+            ));
+        }
     };
     if kind == Kind::Date {
         arguments[0] = instant(arguments[0].clone())?;
@@ -187,7 +192,8 @@ fn extract(field: &str, value: Operand) -> Result<Operand> {
     let (name, kind) = (format!("extract_{field}"), value.kind());
     let returns = decimal::data_type(if kind == Kind::Date { 0 } else { scale }, true);
     let number = move |units: i128| Ok(Value::Numeric(Decimal::new(units, scale)));
-    let unknown = || unsupported(format!("the field \"{field}\" of this type"), "see the fields of extract");
+    let source = describe(&value.data_type);
+    let unknown = || unsupported(format!("the field \"{field}\" of {source}"), "use a unit such as day, or epoch");
     if matches!(kind, Kind::Interval | Kind::Time) {
         let part = interval_field(field).ok_or_else(unknown)?;
         return Ok(per_row(&name, vec![value.to(&INTERVAL)?], &returns, move |row| number(part(row.interval(0)))));

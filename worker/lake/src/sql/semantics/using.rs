@@ -39,7 +39,7 @@ pub(super) fn mark(select: &mut Select, order: &mut Option<OrderBy>) -> Result<(
     {
         return Ok(());
     }
-    let mut references = &syntax::references(select)? | &syntax::references(order)?;
+    let mut references = column_references(select.clone(), order)?;
     references.extend(select.projection.iter().filter_map(|item| match item {
         SelectItem::Wildcard(_) => Some(WILDCARD.to_owned()),
         SelectItem::QualifiedWildcard(..) => Some(QUALIFIED_WILDCARD.to_owned()),
@@ -47,6 +47,24 @@ pub(super) fn mark(select: &mut Select, order: &mut Option<OrderBy>) -> Result<(
     }));
     select.from.iter_mut().for_each(|from| nest(from, &references));
     Ok(())
+}
+
+/// Without the names inside derived tables, and without the result's names in ORDER BY.
+fn column_references(mut select: Select, order: &mut Option<OrderBy>) -> Result<BTreeSet<String>> {
+    for from in &mut select.from {
+        for factor in [&mut from.relation].into_iter().chain(from.joins.iter_mut().map(|join| &mut join.relation)) {
+            if let TableFactor::Derived { lateral: false, subquery, .. } = factor {
+                *subquery = syntax::query("SELECT 1", &[])?;
+            }
+        }
+    }
+    let mut references = syntax::references(order)?;
+    for item in &select.projection {
+        if let SelectItem::ExprWithAlias { alias, .. } = item {
+            references.remove(&syntax::folded(alias));
+        }
+    }
+    Ok(&references | &syntax::references(&mut select)?)
 }
 
 fn nest(from: &mut TableWithJoins, references: &BTreeSet<String>) {

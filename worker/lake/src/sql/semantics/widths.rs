@@ -8,13 +8,22 @@ use datafusion::logical_expr::{Expr, ExprSchemable, LogicalPlan};
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
+/// They return an `integer` unless an argument is a bigint.
+const INT4_FUNCTIONS: &str = "abs add array_length cardinality coalesce divide gcd greatest lcm least modulo multiply negate nullif \
+    regexp_count regexp_instr subtract";
+
 /// Has the columns of the relation that was last planned under each name.
 #[derive(Debug, Default)]
 pub(super) struct Widths(Mutex<BTreeMap<Column, bool>>);
 
 impl Widths {
     pub(super) fn record(&self, relation: &LogicalPlan) {
-        let columns = relation.schema().columns().into_iter().enumerate();
+        let columns = relation
+            .schema()
+            .columns()
+            .into_iter()
+            .enumerate()
+            .filter(|(index, _)| *relation.schema().field(*index).data_type() == DataType::Int64);
         let columns: Vec<_> = columns.map(|(index, column)| (column, is_int4_column(relation, index))).collect();
         self.0.lock().unwrap_or_else(PoisonError::into_inner).extend(columns);
     }
@@ -59,15 +68,18 @@ fn is_int4(expr: &Expr, schema: &DFSchema, column: &dyn Fn(&Column) -> bool) -> 
         Expr::Column(name) => column(name),
         Expr::Alias(alias) => check(&alias.expr),
         // Only an explicit cast has an operand of the same type.
-        Expr::Cast(cast) => !matches!(cast.expr.get_type(schema), Ok(DataType::Int64)) && check(&cast.expr),
+        Expr::Cast(cast) => {
+            cast.expr.get_type(schema).is_ok_and(|from| from.is_integer() && from != DataType::Int64)
+                && check(&cast.expr)
+        }
         Expr::BinaryExpr(binary) => check(&binary.left) && check(&binary.right),
         Expr::Case(case) => {
             case.when_then_expr.iter().map(|(_, result)| result).chain(&case.else_expr).all(|result| check(result))
         }
         Expr::ScalarFunction(call) => {
-            let has_own_type =
-                call.name().ends_with("<Int64>") || ["get_field", "array_element", "arrow_cast"].contains(&call.name());
-            !has_own_type && call.args.iter().all(check)
+            let is_known =
+                call.name().starts_with("bits") || INT4_FUNCTIONS.split(' ').any(|known| known == call.name());
+            is_known && call.args.iter().all(check)
         }
         Expr::AggregateFunction(call) => {
             ["min", "max"].contains(&call.func.name()) && call.params.args.iter().all(check)
