@@ -150,17 +150,17 @@ def no_table_loses_its_updates_by_being_captured():
     }
     if pg.version >= 18:
         tables["virtual"] = tables["stored"].replace("stored", "virtual")
-    pg.sql("create schema app")
+    pg.sql("create schema risky")
     for name, definition in tables.items():
-        pg.sql(f"create table @ {definition}; insert into @ (id) values (1)".replace("@", f"app.{name}"))
-    with capture("app", "app.*", topicPrefix="db"):
-        pg.sql(";".join(f"update app.{name} set n = 1; delete from app.{name}" for name in tables))
-        for topic, key in [("db.app.stored", 1), ("db.public.keyed", 3)]:
+        pg.sql(f"create table @ {definition}; insert into @ (id) values (1)".replace("@", f"risky.{name}"))
+    with capture("risky", "risky.*", topicPrefix="db"):
+        pg.sql(";".join(f"update risky.{name} set n = 1; delete from risky.{name}" for name in tables))
+        for topic, key in [("db.risky.stored", 1), ("db.public.keyed", 3)]:
             expected = [("r", {"id": key, "n": None}), ("u", {"id": key, "n": 1}), ("d", None)]
             assert changes(sources.subscribe(topic), 3) == expected
         for name in tables.keys() - {"stored", "parent"} | {"keyless"}:
-            sources.reports("app", f".{name} is not captured")
-    with capture("parent", "app.parent"):
+            sources.reports("risky", f".{name} is not captured")
+    with capture("parent", "risky.parent"):
         sources.reports("parent", "tables that inherit from it are not captured")
 
 
