@@ -57,8 +57,9 @@ class Function:
         self._process, self._channel = target.process, channel
         self._context, self._inputs = Context(channel, setup["info"], config), Inputs(config, channel)
         self._has_window, self._has_output = bool(config.get("windowConfig")), bool(setup["info"]["output"])
-        # Without a context, a failed call has changed no state and published nothing.
+        # Without a context, a failed call has changed nothing in Meridian, and a retry would repeat its other effects too.
         self._may_repeat = not self.has_context and config.get("processingGuarantees") != "ATMOST_ONCE"
+        self._has_repeated = False
         self.output = Codec(
             config.get("outputSerdeClassName"), config.get("outputSchemaType"), config.get("outputTypeClassName"), {}
         )
@@ -76,6 +77,9 @@ class Function:
             if not self._may_repeat:
                 error.args = (f"{error}; the payload was passed as a number: for text, give the input the schema type string",)
                 raise
+            if not self._has_repeated:
+                logging.warning("the function failed for a payload that was passed as a number (%s), so it gets the text", error)
+            self._has_repeated = True
             result = self._process(str(value))
         payload = self.output.encode(result) if result is not None and self._has_output else None
         if payload is not None:

@@ -1,6 +1,6 @@
 //! Reads the header and the records of a CSV file.
 
-use super::fields::{Dialect, Fields, Splitter};
+use super::fields::{AFTER_QUOTE, Dialect, Fields, Splitter};
 use super::options::{EmptyRows, Escape, Options, Quoting};
 use super::text::{Line, Lines};
 use serde_json::{Map, Value};
@@ -113,11 +113,15 @@ impl<'o> Csv<'o> {
             is_complete == Ok(false) && dialect.has_quoting && self.may_lack_quoting() && self.is_whole_row(first);
         while is_complete == Ok(false) {
             let line = lines.next_line()?;
-            if may_end_here && self.is_whole_row(&line) {
+            if may_end_here && self.is_whole_row(&line) && !line.text.starts_with('\t') {
                 return Some(Err("a quoted field seems to contain other rows; set quoting and escape".into()));
             }
             is_invalid |= line.is_invalid;
             is_complete = splitter.push_line(&line.text, dialect);
+        }
+        let is_header = self.columns.is_empty();
+        if splitter.has_text_after_quote && !is_header {
+            return Some(Err(AFTER_QUOTE.into()));
         }
         Some(if is_invalid { Err(lines.invalid()) } else { is_complete.map(|_| splitter.fields) })
     }

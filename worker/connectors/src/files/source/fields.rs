@@ -1,7 +1,7 @@
 //! Splits one record of a delimited file into its fields. Quotes that break the rules are an error, where CSV libraries guess.
 
 const COLUMNS_MAX: usize = 2000;
-const AFTER_QUOTE: &str = "a field goes on after its closing quote; set escape to backslash if quotes are written as \\\", \
+pub(super) const AFTER_QUOTE: &str = "a field goes on after its closing quote; set escape to backslash if quotes are written as \\\", \
                            or quoting to none if they are ordinary characters";
 
 #[derive(Clone, Copy)]
@@ -29,6 +29,8 @@ enum State {
 #[derive(Default)]
 pub(super) struct Splitter {
     pub(super) fields: Fields,
+    /// The record is still read to its end, so that its other lines do not become rows.
+    pub(super) has_text_after_quote: bool,
     field: String,
     state: State,
 }
@@ -39,13 +41,17 @@ impl Splitter {
         let mut rest = line.chars().chain((!line.ends_with(['\r', '\n'])).then_some('\n'));
         while let Some(next) = rest.next() {
             let (state, kept) = match (self.state, next) {
+                (State::Quoted, '\\') if self.has_text_after_quote => (State::Quoted, rest.next()),
                 (State::Quoted, '"') => (State::Quote, None),
                 (State::Quoted, '\\') if dialect.has_escapes => (State::Quoted, rest.next().map(unescape)),
                 (State::Quoted, _) | (State::Quote, '"') => (State::Quoted, Some(next)),
                 (_, '\r' | '\n') => return self.end_field().map(|()| true),
                 _ if next == dialect.delimiter => self.end_field().map(|()| (State::Start, None))?,
                 (State::Quote | State::Closed, ' ' | '\t') => (State::Closed, Some(next)),
-                (State::Quote | State::Closed, _) => return Err(AFTER_QUOTE.into()),
+                (State::Quote | State::Closed, _) => {
+                    self.has_text_after_quote = true;
+                    (if self.field.trim_end().ends_with('\\') { State::Quoted } else { State::Plain }, Some(next))
+                }
                 (State::Start, '"') if dialect.has_quoting => (State::Quoted, None),
                 (state, '\\') if dialect.has_escapes => match rest.next() {
                     Some('N') if state == State::Start => (State::Null, Some('N')),
@@ -79,6 +85,7 @@ fn unescape(escaped: char) -> char {
         'r' => '\r',
         't' => '\t',
         'v' => '\x0b',
+        'Z' => '\x1a',
         other => other,
     }
 }

@@ -1,5 +1,6 @@
 //! Reads JSON that spans lines: single values, and the elements of an array.
 
+use super::position::CHUNK_BYTES;
 use super::text::Lines;
 use serde::de::IgnoredAny;
 
@@ -51,12 +52,16 @@ pub(super) fn value(lines: &mut Lines<'_>) -> Option<Result<String, String>> {
     let (start, mut strings, mut depth) = (lines.rest, Strings::default(), 0);
     loop {
         let before = lines.rest;
-        match Some(lines.next_unit()?).filter(|next| strings.is_outside(*next)) {
-            Some(',' | ']' | '}') if depth == 0 => {
+        let Some(next) = lines.next_unit() else {
+            lines.rest = start;
+            return skip_unclosed(lines).map(|()| Err("the JSON value is not closed, or exceeds 4 MiB".into()));
+        };
+        match Some(next).filter(|next| strings.is_outside(*next)) {
+            Some(',' | ']' | '}') if depth == 0 && before.len() < start.len() => {
                 lines.rest = before;
                 break;
             }
-            Some(']' | '}') if depth == 1 => break,
+            Some(']' | '}') if depth <= 1 => break,
             Some(']' | '}') => depth -= 1,
             Some('[' | '{') => depth += 1,
             _ => {}
@@ -65,7 +70,19 @@ pub(super) fn value(lines: &mut Lines<'_>) -> Option<Result<String, String>> {
     let (text, is_invalid) = lines.encoding.decode_with_bom_removal(&start[..start.len() - lines.rest.len()]);
     Some(match serde_json::from_str::<IgnoredAny>(&text) {
         _ if is_invalid => Err(lines.invalid()),
-        Err(error) => Err(format!("the JSON value is invalid ({error} of the value); correct the file")),
+        Err(error) => Err(format!("the JSON value is invalid ({error} of the value)")),
         Ok(_) => Ok(text.chars().filter(|next| !(strings.is_outside(*next) && next.is_ascii_whitespace())).collect()),
     })
+}
+
+/// Moves to the next object that is not indented, unless the value before it may still end.
+fn skip_unclosed(lines: &mut Lines<'_>) -> Option<()> {
+    if !lines.is_final && lines.rest.len() < CHUNK_BYTES {
+        return None;
+    }
+    lines.next_line()?;
+    while { *lines }.next_unit()? != '{' {
+        lines.next_line()?;
+    }
+    Some(())
 }

@@ -62,8 +62,7 @@ pub(super) fn parse(
             break;
         }
         if parser.is_in_value {
-            let cause = record.and_then(Result::err).unwrap_or_else(|| UNFINISHED_VALUE.into());
-            return Err(format!("at byte {offset}: {cause}"));
+            return Err(format!("at byte {offset}: {UNFINISHED_VALUE}"));
         }
         position.is_in_line = record.is_none() && lines.rest.len() == start.len();
         if position.is_in_line {
@@ -172,7 +171,7 @@ impl<'a> Parser<'a> {
 
     fn indented_value(&mut self, lines: &mut Lines<'_>) -> Option<Record> {
         let value = indented::value(lines);
-        self.is_in_value = !matches!(value, Some(Ok(_)));
+        self.is_in_value = value.is_none();
         Some(value?.and_then(|text| json(&text, self.options.key_field.as_deref())))
     }
 }

@@ -85,7 +85,8 @@ async fn every_form_of_a_csv_file_gives_the_same_rows_while_it_grows() {
 
 #[tokio::test]
 async fn bad_input_is_reported_with_its_cause() {
-    let cases: [(&str, &[u8], &str); 8] = [
+    let cases: [(&str, &[u8], &str); 9] = [
+        ("csv", b"\"a\" (cm),b\n1,\"say \\\"hi\\\"\nx,y\nend\"\n", "after its closing quote"),
         ("csv", b"a,b\n1,\"x\" y\n", "quoting to none"),
         ("json", b"{\n  \"a\": [\n    1\n  ]\n  \"b\": 2\n}\n", "at byte 0: the JSON value is invalid"),
         ("csv", b"a,b\n1,2,3\n", "log at byte 4: the row has 3 fields"),
@@ -96,7 +97,8 @@ async fn bad_input_is_reported_with_its_cause() {
         ("lines", b"\x1f\x8b\x08\n", "compressed"),
     ];
     for (format, bytes, cause) in cases {
-        let output = Fixture::new(format).append(bytes).read().await;
+        let output =
+            Fixture::with(format, if format == "csv" { &[("escape", "none")] } else { &[] }).append(bytes).read().await;
         assert!(matches!(&output[..], [only] if only.starts_with('!') && only.contains(cause)), "{output:?}");
     }
 }
@@ -117,6 +119,7 @@ async fn a_tab_separated_file_keeps_quotes_that_enclose_no_field() {
         assert!(found == json!(values) && reports.contains("set quoting"), "{found} {reports}");
         assert_eq!(column_b(&text, &[("quoting", "none")]).await, (json!(values), String::new()));
     }
+    assert_eq!(column_b("a\tb\n1\t\"Error\n\tat main\"\n", &[]).await.0, json!(["Error\n\tat main"]));
     assert_eq!(column_b("a\tb\n1\t\"x\n\"\"y\"\"\"\n2\t\"\t\"\n", &[]).await.0, json!(["x\n\"y\"", "\t"]));
 }
 
@@ -176,12 +179,21 @@ async fn a_cut_line_of_json_does_not_affect_the_next() {
 }
 
 #[tokio::test]
-async fn an_indented_file_is_read_on_after_its_error_is_corrected() {
-    let fixture = Fixture::new("json");
-    let output = fixture.append("[\n 1,\n {\"a\" [\n 2\n]},\n 3\n]").read().await;
-    assert!(matches!(&output[..], [one, error] if one == "1" && error.contains("at byte 7")), "{output:?}");
-    fs::write(fixture.path("log"), "[\n 1,\n {\"a\": [\n 2\n]},\n 3\n]").unwrap();
-    assert_eq!(fixture.read().await, [r#"{"a":[2]}"#, "3"]);
+async fn invalid_indented_json_is_one_dead_letter() {
+    let oversized = format!("{{\n \"a\": [\n{}", "  1,\n".repeat(position::CHUNK_BYTES / 5));
+    for text in ["[\n 1,\n {\"a\" [\n 2\n]},\n 3\n]", "1\n{\n  a: [\n 2\n ]\n}\n3\n", "[\n 1 },\n 3]"] {
+        let output = Fixture::new("json").append(text).read().await;
+        assert!(output[0].contains("is invalid") && output[1..] == ["1", "3"], "{output:?}");
+    }
+    let output = Fixture::new("json").append(oversized).read().await;
+    assert!(matches!(&output[..], [only] if only.contains("exceeds 4 MiB")));
+}
+
+#[tokio::test]
+async fn a_log_is_read_on_after_indented_json_that_is_never_closed() {
+    let line = json!({"a": "x".repeat(position::CHUNK_BYTES / 2)}).to_string();
+    let output = Fixture::new("json").append(format!("{{\n \"a\": [\n 1\n{line}\n{line}\n")).read().await;
+    assert!(output[0].contains("not closed") && output[1..] == [line.as_str(); 2]);
 }
 
 #[tokio::test]
