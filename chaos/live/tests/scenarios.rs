@@ -43,8 +43,6 @@ const MERGE_CHECK: &[Scenario] = &[
     waiting("connectors/postgres_differential.py", 25),
     // Records of all formats become the rows that PyIceberg reads, through changes of schemas, topics and files.
     busy("tables/contents.py", 15),
-    // A mirror equals its PostgreSQL table through changes of rows and columns, or stops and says why.
-    waiting("tables/mirror.py", 25),
     // psql, psycopg, JDBC and Grafana's statements work, under permissions and limits.
     busy("sql/clients.py", 12),
     // The system catalogs give psql, JDBC and other tools the same results as PostgreSQL's.

@@ -5,6 +5,8 @@ use serde::{Deserialize, Serialize};
 
 /// On the truncations of a source that has mirror tables: its `textColumns`, as JSON.
 pub const MIRROR: &str = "MERIDIAN_MIRROR";
+/// On a message that stops a mirror until the next truncation: why the topic lacks changes.
+pub const STOPPED: &str = "MERIDIAN_STOPPED";
 /// On the delete of a key update: the new key, as JSON. Debezium's header has the same name.
 pub const NEW_KEY: &str = "__debezium.newkey";
 /// On the insert of a key update: the old key, as JSON.

@@ -7,7 +7,7 @@ use crate::message::{INPUT_TOPIC, Message};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-const PROPERTY: &str = "MERIDIAN_SOURCE_TERM";
+pub const PROPERTY: &str = "MERIDIAN_SOURCE_TERM";
 const PROPERTY_BYTES_MAX: usize = 1024;
 /// Per partition. The events of further sources are always applied.
 const SOURCES_MAX: usize = 64;

@@ -99,19 +99,35 @@ def table_without_its_snapshot(m: Mirrors) -> None:
     m.await_equal("lost")
 
 
+def source_that_cannot_follow(m: Mirrors) -> None:
+    topic = topic_of("big")
+    m.pg.sql("create table big (id int primary key, body text)")
+    m.tables.admin("PUT", topic)
+    m.tables.admin("POST", f"{topic}/maxMessageSize", 2000)
+    m.create("big")
+    m.pg.sql("insert into big values (1, repeat('x', 2000000))")
+    m.tables.reports(topic, 'cannot publish the key {"id":1}')
+    m.pg.sql("truncate big; insert into big values (2)")
+    m.await_equal("big")
+    m.sources.call("POST", "big/stop")
+    assert "is stopped" in m.tables.status(topic)["warnings"][0]
+
+
 def refusals(m: Mirrors) -> None:
     m.pg.sql("create table own (id int primary key); create table keyless (id int); alter table keyless replica identity full")
     m.node.http("POST", "/admin/v2/namespaces/public/default/permissions/developer", ["sources", "produce"])
     m.node.http("POST", "/admin/v2/tenants/public", {"adminRoles": ["owner"], "allowedClusters": [m.node.name]})
-    m.tables.enable(topic_of("own"))
-    assert m.sources.submit("own", "postgres", configs=m.pg.settings | {"tables": "own"}, mirror=True)[0] == 204
-    m.sources.reports("own", "is no mirror")
+    m.tables.enable("taken.public.own")
+    m.create("own")
+    m.sources.create("plain", "postgres", configs=m.pg.settings | {"tables": "own"})
+    assert "another name" in m.sources.ask("PUT", "plain", sourceConfig={"mirror": True})[1]["reason"]
     assert "turned off" in m.sources.ask("PUT", "own", sourceConfig={"mirror": False})[1]["reason"]
     for role, configs, mirror, reason in (
         ("developer", {}, True, "only an admin"),
         ("owner", {}, {"allowUnencrypted": True}, "only a super user"),
         ("owner", {}, {"interval": 1}, "no setting"),
         ("owner", {"topicPrefix": "own"}, True, "same topicPrefix"),
+        ("owner", {"topicPrefix": "taken"}, True, "is not a mirror"),
         ("owner", {"resnapshot": False}, True, "resnapshot"),
         ("owner", {"tables": "keyless"}, True, "key"),
     ):
@@ -140,5 +156,14 @@ if __name__ == "__main__":
         postgres = Postgres(FOLDER, resources)
         node = Region(FOLDER, "one", "--config", KEYS.config(f"{FOLDER}/auth.toml"), *grants())
         node.token = KEYS.token("admin")
-        checks = [types, changes, values_that_do_not_fit, table_without_its_snapshot, truncated_rows, refusals, command]
+        checks = [
+            types,
+            changes,
+            values_that_do_not_fit,
+            table_without_its_snapshot,
+            source_that_cannot_follow,
+            truncated_rows,
+            refusals,
+            command,
+        ]
         run_checks(checks, Mirrors(node, postgres, resources))

@@ -1,4 +1,4 @@
-//! What a message does to a table. The writer and SQL both ask here, so they agree on every row (ADR 0059).
+//! What a message does to a table. The writer and SQL both use this module, so they agree on every row (ADR 0059).
 //!
 //! **Invariants**
 //! - I1  a mirror has applied every event since a truncation, or its state says why not. It has no error rows.
@@ -7,9 +7,9 @@ use crate::tables::convert::{Converter, TIME_MAX_MS, partition_of, stored};
 use crate::tables::error::{Result, text};
 use crate::tables::settings::Mode;
 use client::pulsar::Received;
-use functions::changes::{MIRROR, TRUNCATED, Table};
+use functions::changes::{MIRROR, STOPPED, TRUNCATED, Table};
 use functions::fence::{Fence, term_of};
-use functions::message::Message;
+use functions::message::{INPUT_TOPIC, Message};
 use functions::records::{ChangeEvent, Decoder};
 use serde::{Deserialize, Serialize};
 
@@ -76,7 +76,7 @@ pub enum MirrorState {
 impl MirrorState {
     /// Why the table does not equal its source, with the remedy.
     pub fn problem(&self) -> Option<String> {
-        let remedy = "run `meridian admin sources mirror --name SOURCE --reload`";
+        let remedy = "read all tables of its source again with `meridian admin sources mirror --reload`";
         match self {
             Self::Waiting => {
                 Some(format!("the mirror waits for a snapshot; if its source has sent one already, {remedy}"))
@@ -90,6 +90,9 @@ impl MirrorState {
         let message = &received.message;
         if let Some(defect) = received.ticket.defect() {
             return Err(format!("the entry cannot be read: {defect}"));
+        }
+        if let Some(cause) = message.property(STOPPED) {
+            return Err(cause.to_owned());
         }
         let event = ChangeEvent::parse(message.value.as_deref().unwrap_or_default())?;
         if event.op == 't' {
@@ -173,7 +176,10 @@ impl SourceState {
 fn apply_latest(rows: &mut Converter, received: &Received, region: u8) -> Result<Effect> {
     let message = &received.message;
     match (&message.key, is_tombstone(received)) {
-        (None, true) if message.property(TRUNCATED).is_some() => return Ok(Effect::Truncate),
+        // A function may have merged several tables, or changed the order.
+        (None, true) if message.property(TRUNCATED).is_some() && message.property(INPUT_TOPIC).is_none() => {
+            return Ok(Effect::Truncate);
+        }
         (None, _) => return Err("the message has no key, which a table of latest values needs".to_owned()),
         (Some(_), true) => (),
         (Some(_), false) => rows.push(received)?,

@@ -1,15 +1,16 @@
 //! The routes that enable, disable and observe the table of a topic, and the metrics of all tables.
 
 use super::http::{Reply, Request, Response, no_route};
-use super::reports::{PEER_TIMEOUT, from_all_workers};
+use super::reports::{PEER_TIMEOUT, from_all_workers, observe};
 use crate::error::ApiError;
 use crate::table_reports::TableReport;
 use crate::tables::lifecycle::{self, no_table};
 use crate::tables::record::Table;
-use crate::tables::topic;
+use crate::tables::{mirror, topic};
 use crate::worker::Worker;
 use base::{Domain, NamespaceName, TopicName};
 use functions::placement::Assignment;
+use lake::tables::Mode;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -89,9 +90,23 @@ pub(super) fn own_reports(worker: &Worker, request: &Request) -> Reply {
     Ok(Response::json(&worker.tables.select(id.as_deref())))
 }
 
+/// Why a mirror gets no changes.
+async fn source_warning(worker: &Worker, topic: &TopicName) -> Option<String> {
+    let mut sources = worker.catalogs.functions(&worker.region);
+    sources.retain(|one| one.name.namespace == *topic.namespace() && mirror::has_topic(&one.record.config, topic));
+    let Some(source) = sources.pop() else { return Some("the mirror has no source, and no longer changes".to_owned()) };
+    let report = observe(worker, &source.name.to_string()).await.pop()?.reports.pop()?;
+    // The error itself needs the permission `sources`.
+    (!report.running || !report.error.is_empty())
+        .then(|| format!("source {} is stopped or fails, so rows may be outdated; see its status", source.name))
+}
+
 async fn status(worker: &Worker, table: &Table) -> Value {
     let Table { topic, record, .. } = table;
-    let report = collect(worker, Some(&record.id)).await.remove(&record.id).unwrap_or_default();
+    let mut report = collect(worker, Some(&record.id)).await.remove(&record.id).unwrap_or_default();
+    if record.settings.mode == Mode::Mirror && report.running {
+        report.warnings.extend(Box::pin(source_warning(worker, topic)).await);
+    }
     let (state, error, writer) = match table.place(&worker.region) {
         Assignment::Worker(id) if report.running => {
             ("running", report.maintenance_errors.into_iter().flatten().next(), Some(id))

@@ -154,16 +154,18 @@ impl<'a> Destinations<'a> {
                     self.producers[index].publisher.queue_for_every_partition(&message);
                 }
                 Ok(index) => self.producers[index].publisher.queue(message),
-                Err(reason) => refused.push((message, reason)),
+                Err(reason) => {
+                    if let (Some(_), Ok(index)) = (&self.mirror, &routes[&message.topic]) {
+                        self.producers[*index].publisher.queue(mirror::stop_event(&message, &reason));
+                    }
+                    refused.push((message, reason));
+                }
             }
         }
         refused
     }
 
     pub(super) async fn queue_dead_letter(&mut self, message: Output, cause: &str) -> Result<(), ClientError> {
-        if self.mirror.is_some() {
-            return Err(format!("a mirror cannot skip a change: {}", self.environment.redact(cause)).into());
-        }
         self.environment.warn(&format!("dead letter: {cause}"));
         let mut cause = self.environment.redact(cause);
         cause.truncate(cause.floor_char_boundary(CAUSE_BYTES_MAX));

@@ -8,7 +8,7 @@ use crate::region::{topic_path, unless_missing};
 use crate::worker::Worker;
 use base::{NamespaceName, TopicName};
 use functions::catalog::Function;
-use functions::changes::MIRROR;
+use functions::changes::{MIRROR, STOPPED};
 use functions::message::Output;
 use lake::tables::{Mode, Settings};
 use serde_json::{Map, Value, json};
@@ -24,7 +24,7 @@ pub(crate) struct Mirror {
 }
 
 impl Mirror {
-    /// Reads a source's settings. `None` if it is no mirror.
+    /// Reads a source's settings. `None` if it is not a mirror.
     pub(crate) fn parse(config: &Value) -> Result<Option<Self>, String> {
         let mut table = match &config["mirror"] {
             Value::Null | Value::Bool(false) => return Ok(None),
@@ -69,6 +69,21 @@ impl Mirror {
     }
 }
 
+/// Takes the place of an event that the broker would refuse.
+pub(crate) fn stop_event(refused: &Output, reason: &str) -> Output {
+    let cause =
+        format!("the source cannot publish the key {:.100}: {reason}", refused.key.as_deref().unwrap_or_default());
+    let mut event = Output { event_time_ms: refused.event_time_ms, ..Output::default() };
+    event.properties.extend(refused.properties.iter().filter(|(name, _)| name == functions::fence::PROPERTY).cloned());
+    event.set_property(STOPPED, cause);
+    event
+}
+
+/// Whether a topic of the source's namespace is one of its `PREFIX.SCHEMA.TABLE`.
+pub(crate) fn has_topic(config: &Value, topic: &TopicName) -> bool {
+    topic.local().rsplitn(3, '.').nth(2).is_some_and(|prefix| config["configs"]["topicPrefix"] == prefix)
+}
+
 /// Creates a mirror's topic and table before the first message, and keeps other connectors away from them.
 ///
 /// Returns where to publish. A mirror uses one partition, because changes of columns must be ordered with all rows.
@@ -81,12 +96,15 @@ pub(crate) async fn prepare_topic(
     let catalog = worker.catalogs.all(region).into_iter().find(|catalog| catalog.namespace == *name.namespace());
     let table = catalog.and_then(|catalog| Table::find(&catalog, &name.partitioned()));
     let mirror = Mirror::parse(&connector.record.config).map_err(ApiError::invalid)?;
+    let mirror = mirror.filter(|_| connector.spec.dead_letters.as_ref().is_none_or(|(_, topic)| topic != name));
     let settings = table.as_ref().map(|table| table.record.settings);
     if settings.is_some_and(|settings| (settings.mode == Mode::Mirror) != mirror.is_some()) {
         let conflict = if mirror.is_some() { "is no mirror" } else { "is a mirror, and this connector is not" };
         return Err(ApiError::new(409, format!("the table of {name} {conflict}; disable it, or use another topic")));
     }
-    let Some(mirror) = mirror else { return Ok(name.clone()) };
+    let Some(mut mirror) = mirror else { return Ok(name.clone()) };
+    // A super user may have withdrawn it from an existing table.
+    mirror.table.retain(|setting, _| table.is_none() || !setting.eq_ignore_ascii_case("allowUnencrypted"));
     if unless_missing(topic::describe(region, name, None).await)?.is_none() {
         region.call("PUT", &topic_path(name), None).await?;
     }

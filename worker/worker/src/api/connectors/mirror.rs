@@ -2,10 +2,12 @@
 
 use crate::api::http::Request;
 use crate::error::ApiError;
-use crate::tables::mirror::Mirror;
+use crate::tables::mirror::{Mirror, has_topic};
+use crate::tables::record::Table;
 use crate::worker::Worker;
 use functions::catalog::{Function, Scope};
 use functions::name::FunctionName;
+use lake::tables::Mode;
 use serde_json::{Value, json};
 
 /// Leaves other connectors as they are.
@@ -29,17 +31,29 @@ pub(super) async fn complete(
     if request.scope != Scope::Tenant {
         return Err(refusal(403, "a mirror enables tables, so only an admin of the tenant may deploy it"));
     }
+    if old.is_some() && old_mirror.is_none() {
+        return Err(refusal(409, "a source of this name exists, and is not a mirror; use another name"));
+    }
     mirror.check(worker, &name.namespace, old_mirror.as_ref(), request.is_operator != Some(false)).await?;
-    let reloads = request.flag("reload") || old_mirror.is_none_or(|old| old.text_columns != mirror.text_columns);
+    let reloads = request.flag("reload") || old_mirror.is_some_and(|old| old.text_columns != mirror.text_columns);
     add_defaults(config, &name.local, old, reloads);
+    check_topics(worker, name, config).map_err(|reason| refusal(409, &reason))
+}
+
+fn check_topics(worker: &Worker, name: &FunctionName, config: &Value) -> Result<(), String> {
+    let catalog = worker.catalogs.all(&worker.region).into_iter().find(|catalog| catalog.namespace == name.namespace);
+    let Some(catalog) = catalog else { return Ok(()) };
+    let mut tables = Table::all(&catalog).into_iter();
+    if let Some(table) =
+        tables.find(|table| table.record.settings.mode != Mode::Mirror && has_topic(config, &table.topic))
+    {
+        return Err(format!("the table of {} is not a mirror; disable it, or set another topicPrefix", table.topic));
+    }
     let prefix = &config["configs"]["topicPrefix"];
-    let shares_topics = |other: &Function| {
-        other.name.namespace == name.namespace
-            && other.name != *name
-            && other.record.config["configs"]["topicPrefix"] == *prefix
-    };
-    match worker.catalogs.functions(&worker.region).iter().find(|other| shares_topics(other)) {
-        Some(other) => Err(refusal(409, &format!("source {} has the same topicPrefix; set another", other.name))),
+    let shares_topics =
+        |other: &Function| other.name != *name && other.record.config["configs"]["topicPrefix"] == *prefix;
+    match catalog.functions().iter().find(|other| shares_topics(other)) {
+        Some(other) => Err(format!("source {} has the same topicPrefix; set another", other.name)),
         None => Ok(()),
     }
 }
