@@ -86,7 +86,7 @@ impl Session {
         self.response = Some(response);
     }
 
-    /// Whether the client has yet to fetch a part of a result.
+    /// Whether the client has yet to fetch a part of a result, or to close a cursor.
     pub fn holds_rows(&self) -> bool {
         self.portals.values().any(|portal| {
             portal.cursor.is_some() || portal.result.as_ref().is_some_and(|result| !result.rows.is_empty())
@@ -261,7 +261,7 @@ impl Session {
         let statement = Arc::clone(&portal.statement);
         if let Some(cursor) = &mut portal.cursor {
             let (rows, count) =
-                cursor.fetch(Direction::Forward(if rows_max == 0 { i64::MAX } else { rows_max.into() }));
+                cursor.fetch(Direction::Forward(if rows_max == 0 { i64::MAX } else { rows_max.into() }))?;
             self.send_rows(&statement.command, (rows, count), rows_max == 0 || count < rows_max);
             return Ok(());
         }
@@ -332,7 +332,19 @@ impl Session {
 
     fn fetch(&mut self, name: &str, direction: Direction) -> Result<ResultSet, Error> {
         let (cursor, columns) = self.cursor(name)?;
-        Ok(ResultSet { parameters: Bytes::new(), columns, rows: cursor.fetch(direction).0 })
+        Ok(ResultSet { parameters: Bytes::new(), columns, rows: cursor.fetch(direction)?.0 })
+    }
+
+    /// Returns the number of rows. Drivers also skip rows of the portals that they have bound.
+    fn move_cursor(&mut self, name: &str, direction: Direction) -> Result<usize, Interrupt> {
+        let portal = &self.portals.get(name)?.0;
+        let is_bound_query = portal.cursor.is_none() && matches!(portal.statement.command, Command::Query(_));
+        if let (true, Direction::Forward(count @ 1..)) = (is_bound_query, direction)
+            && let Some(result) = self.result_of(name)?
+        {
+            return Ok(result.take_rows(count.try_into().unwrap_or(u32::MAX)).1 as usize);
+        }
+        Ok(self.cursor(name)?.0.seek(direction).len())
     }
 
     fn call(&mut self, query: &str, binding: Binding) -> Result<ResultSet, Interrupt> {
@@ -388,7 +400,7 @@ impl Session {
                 self.declare(declaration, binding)?;
                 "DECLARE CURSOR"
             }
-            Command::Move(name, direction) => &format!("MOVE {}", self.cursor(name)?.0.fetch(*direction).1),
+            Command::Move(name, direction) => &format!("MOVE {}", self.move_cursor(name, *direction)?),
             Command::Close(Some(name)) => {
                 self.portals.get(name)?;
                 self.portals.remove(name);

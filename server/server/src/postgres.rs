@@ -179,7 +179,7 @@ impl PostgresHandler {
                 Step::Read if session.holds_rows() => timeout(WRITE_TIMEOUT, client.read()).await.map_err(|_| {
                     Error::new(
                         sql_state::QUERY_CANCELED,
-                        "a result was not fetched for 5 minutes; fetch or close it sooner",
+                        "a result or cursor was left open for 5 minutes; close it sooner",
                     )
                 })??,
                 Step::Read => client.read().await?,

@@ -11,8 +11,8 @@ from java_client import CLASSES, FAST_START
 from pytest import raises
 from same_tables import SameTables
 
-SAME_COMMANDS = r"""\d;\dt;\dt shop.*;\dt *.i*;\d orders;\d+ orders;\d "Order-Events";\d shop.items;\d salaries;\dn;\dp;\di;\dv;\dm
-    ;\ds;\dE;\df;\df+;\da;\do;\dT;\dT+;\dD;\dd;\ddp;\dc;\dO;\dP;\dPt+;\dX;\dy;\des+;\det;\deu;\dew;\dRp;\dRs;\drds;\dl
+SAME_COMMANDS = r"""\d;\dt;\dt shop.*;\dt *.i*;\d orders;\d+ orders;\d "Order-Events";\d shop.items;\d salaries;\dn;\dp;\di;\dv
+    ;\dm;\ds;\dE;\df;\df+;\da;\do;\dT;\dT+;\dD;\dd;\ddp;\dc;\dO;\dP;\dPt+;\dX;\dy;\des+;\det;\deu;\dew;\dRp;\dRs;\drds;\dl
     ;\df int4in;\dconfig max_index_keys"""
 # These list sizes, or the server's own objects.
 OTHER_COMMANDS = {r"\dt+": "orders|table|acme|permanent|heap||", r"\l+": "acme|acme|UTF8|", r"\du+": "app|", r"\dn+": "shop|acme"}

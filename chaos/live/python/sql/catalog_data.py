@@ -1,4 +1,4 @@
-"""Writes `worker/pg-catalog/data`: the names, OIDs and types of PostgreSQL 15's catalogs. Run manually, with a scratch directory."""
+"""Writes `worker/pg-catalog/data`: the definitions of PostgreSQL 15's catalogs. Run manually, with a scratch directory."""
 
 import sys
 from contextlib import ExitStack
@@ -11,13 +11,13 @@ DATA = Path(__file__).parents[4] / "worker/pg-catalog/data"
 VIEWS = """pg_available_extensions pg_available_extension_versions pg_cursors pg_indexes pg_matviews pg_policies
     pg_prepared_xacts pg_publication_tables pg_replication_slots pg_roles pg_rules pg_seclabels pg_sequences pg_settings
     pg_stat_all_indexes pg_stat_all_tables pg_stat_user_indexes pg_stat_user_tables pg_statio_all_tables
-    pg_statio_user_tables pg_stats pg_tables pg_user pg_user_mappings pg_views""".split()
+    pg_statio_user_tables pg_stats pg_tables pg_user pg_user_mappings pg_views"""
 OMITTED = "^(_pg_|sql_|collation|character_sets|column_udt_usage|data_type_privileges|element_types|pg_authid)"
 
 COLUMNS = f"""select c.oid, nspname, relname, relkind, attnum, attname, attnotnull, coalesce(nullif(typbasetype, 0), t.oid) type
     from pg_class c join pg_namespace n on n.oid = relnamespace join pg_attribute on attrelid = c.oid and attnum > 0
     join pg_type t on t.oid = atttypid where relname !~ '{OMITTED}' and (relname <> 'pg_cursors' or attname = 'name')
-    and (relkind = 'r' or relname in {tuple(VIEWS)} or nspname = 'information_schema')"""
+    and (relkind = 'r' or relname in {tuple(VIEWS.split())} or nspname = 'information_schema')"""
 SCALARS = "select * from pg_type where typtype in ('b', 'p') and typname !~ '^_'"
 ALL_TYPES = f"pg_type where oid in (select unnest(array[oid, typarray]) from ({SCALARS}) s)"
 QUERIES = {

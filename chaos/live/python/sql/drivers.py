@@ -14,8 +14,8 @@ from same_tables import FIELDS, ROWS, SameTables
 # Values of each column, as an array parameter.
 ARRAYS = [(name, [ROWS[0][index], None, ROWS[2][index]]) for index, name in enumerate(FIELDS)] + [("id", []), ("id", None)]
 AGGREGATES = "select " + ", ".join(f'array_agg("{name}" order by id)' for name in FIELDS) + " from orders"
-MOVES = """fetch 0;fetch 2;fetch 0;fetch prior;fetch prior;move 3;fetch relative -2;fetch all;fetch next;fetch backward 2;fetch last
-    ;fetch absolute -2;fetch -9;move absolute 9;move backward all;fetch first;move forward all"""
+MOVES = """fetch 0;fetch 2;fetch 0;fetch prior;fetch prior;move 3;fetch relative -2;fetch all;fetch next;fetch backward 2
+    ;fetch last;fetch absolute -2;fetch -9;move absolute 9;move backward all;fetch first;move forward all"""
 
 
 def sqlalchemy_and_pandas(both):
@@ -82,6 +82,16 @@ def psycopg_cursors(both):
     both.compare(observe)
 
 
+def large_cursor(both):
+    with both.meridian.connect() as connection:
+        connection.execute("declare c cursor for select n from generate_series(1, 10240) s(n) order by n; move all c")
+        with raises(psycopg.errors.ProgramLimitExceeded, match="64 KiB"):
+            connection.execute("fetch backward all c")
+        equal(connection.execute("fetch backward 300 c").fetchall(), [(n,) for n in range(10240, 9940, -1)])
+        equal(connection.execute("move backward all c").statusmessage, "MOVE 9940")
+        equal(connection.execute("fetch absolute 257 c").fetchall(), [(257,)])
+
+
 def psycopg_2(both):
     def observe(login):
         with closing(psycopg2.connect(login.url())) as connection, connection.cursor() as cursor:
@@ -100,4 +110,5 @@ def psycopg_2(both):
 
 if __name__ == "__main__":
     servers = SameTables()
-    run_checks([sqlalchemy_and_pandas, asyncpg_pool, psycopg_arrays, psycopg_cursors, psycopg_2], servers, servers.stack.close)
+    checks = [sqlalchemy_and_pandas, asyncpg_pool, psycopg_arrays, psycopg_cursors, large_cursor, psycopg_2]
+    run_checks(checks, servers, servers.stack.close)

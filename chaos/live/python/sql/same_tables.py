@@ -1,4 +1,4 @@
-"""A node and a PostgreSQL 15 in which the role `app` may read the same tables, so that a client's view of both can be compared."""
+"""A node and a PostgreSQL 15 in which the role `app` may read the same tables, to compare a client's view of both."""
 
 import difflib
 import pprint

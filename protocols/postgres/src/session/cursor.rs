@@ -1,14 +1,21 @@
 //! The rows of a cursor that `DECLARE` has opened, and its position in them.
 
 use crate::command::Direction;
+use crate::error::{Error, sql_state};
 use crate::frontend::message_size;
 use bytes::Bytes;
+use std::ops::Range;
+
+const ROWS_PER_OFFSET: usize = 256;
+/// Reversed rows are a copy, which the node's budget for results does not count.
+const REVERSED_BYTES_MAX: usize = 64 << 10;
 
 #[derive(Debug)]
 pub(super) struct Cursor {
     rows: Bytes,
-    /// Where each row starts, and where the last one ends.
-    offsets: Vec<u32>,
+    count: usize,
+    /// Where every [`ROWS_PER_OFFSET`]th row starts.
+    offsets: Vec<usize>,
     /// 0 is before the first row, and one more than the number of rows is after the last.
     position: i64,
     /// `WITH HOLD`: it outlives its transaction.
@@ -17,19 +24,28 @@ pub(super) struct Cursor {
     pub is_used: bool,
 }
 
+fn split_rows(mut rows: &[u8]) -> impl Iterator<Item = &[u8]> {
+    std::iter::from_fn(move || {
+        let size = message_size(rows, usize::MAX).ok()??;
+        rows.split_off(..size)
+    })
+}
+
 impl Cursor {
     pub(super) fn new(rows: Bytes, is_held: bool) -> Self {
-        let (mut offsets, mut end) = (vec![0], 0);
-        while let Ok(Some(size)) = message_size(&rows[end..], usize::MAX) {
-            end += size;
-            offsets.push(end as u32);
+        let (mut offsets, mut end, mut count) = (vec![0], 0, 0_usize);
+        for row in split_rows(&rows) {
+            (end, count) = (end + row.len(), count + 1);
+            if count.is_multiple_of(ROWS_PER_OFFSET) {
+                offsets.push(end);
+            }
         }
-        Self { rows, offsets, position: 0, is_held, is_used: false }
+        Self { rows, count, offsets, position: 0, is_held, is_used: false }
     }
 
-    /// Moves the cursor, and returns the rows that `FETCH` sends and their number.
-    pub(super) fn fetch(&mut self, direction: Direction) -> (Bytes, u32) {
-        let (from, end) = (self.position, self.offsets.len() as i64);
+    /// Moves the cursor, and returns the indexes of the rows that `FETCH` sends.
+    pub(super) fn seek(&mut self, direction: Direction) -> Range<usize> {
+        let (from, end) = (self.position, self.count as i64 + 1);
         let to = match direction {
             Direction::Absolute(row) if row < 0 => end + row,
             Direction::Absolute(row) => row,
@@ -42,20 +58,29 @@ impl Cursor {
             _ => (to, to),
         };
         let (first, last) = (first.max(1), last.min(end - 1));
-        if first > last {
-            return (Bytes::new(), 0);
-        }
-        let rows = if to < from {
-            let mut reversed = Vec::new();
-            (first..=last).rev().for_each(|row| reversed.extend_from_slice(&self.slice(row, row)));
-            reversed.into()
-        } else {
-            self.slice(first, last)
-        };
-        (rows, (last - first + 1) as u32)
+        if first > last { 0..0 } else { first as usize - 1..last as usize }
     }
 
-    fn slice(&self, first: i64, last: i64) -> Bytes {
-        self.rows.slice(self.offsets[first as usize - 1] as usize..self.offsets[last as usize] as usize)
+    /// Moves the cursor, and returns the rows and their number.
+    pub(super) fn fetch(&mut self, direction: Direction) -> Result<(Bytes, u32), Error> {
+        let (from, range) = (self.position, self.seek(direction));
+        let mut rows = self.rows.slice(self.offset(range.start)..self.offset(range.end));
+        if self.position < from && range.len() > 1 {
+            if rows.len() > REVERSED_BYTES_MAX {
+                self.position = from;
+                let reason =
+                    format!("a backward FETCH returns at most {} KiB; fetch fewer rows", REVERSED_BYTES_MAX >> 10);
+                return Err(Error::new(sql_state::LIMIT_EXCEEDED, reason));
+            }
+            let mut reversed: Vec<_> = split_rows(&rows).collect();
+            reversed.reverse();
+            rows = reversed.concat().into();
+        }
+        Ok((rows, range.len() as u32))
+    }
+
+    fn offset(&self, row: usize) -> usize {
+        let known = self.offsets[row / ROWS_PER_OFFSET];
+        known + split_rows(&self.rows[known..]).take(row % ROWS_PER_OFFSET).map(<[u8]>::len).sum::<usize>()
     }
 }

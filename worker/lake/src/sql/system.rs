@@ -69,7 +69,7 @@ impl System {
             declined => return Ok(Evaluation::Declined(declined.and_then(Result::err))),
         };
         for name in &description.unqualified {
-            if self.is_hidden(name).await {
+            if self.is_hidden(name).await? {
                 return Ok(Evaluation::Declined(None));
             }
         }
@@ -98,13 +98,21 @@ impl System {
                 })
             }
             Some(_) => Ok(relation.filter(|_| RESERVED.contains(&table))),
-            None => Ok(if relation.is_some() && self.is_hidden(table).await { None } else { relation }),
+            None => Ok(if relation.is_some() && self.is_hidden(table).await? { None } else { relation }),
         }
     }
 
-    async fn is_hidden(&self, catalog: &str) -> bool {
-        let Ok(topic) = TopicName::parse(&format!("persistent://{}/{catalog}", self.namespace)) else { return false };
-        !RESERVED.contains(&catalog) && self.source.directory.authorize(&topic).await.is_ok()
+    async fn is_hidden(&self, catalog: &str) -> Result<bool> {
+        let Ok(topic) = TopicName::parse(&format!("persistent://{}/{catalog}", self.namespace)) else {
+            return Ok(false);
+        };
+        if RESERVED.contains(&catalog) {
+            return Ok(false);
+        }
+        match self.source.directory.authorize(&topic).await {
+            Err(error) if !is_lasting(&error) => Err(external(error)),
+            outcome => Ok(outcome.is_ok()),
+        }
     }
 
     fn execute(&self, query: &Query, binding: &Binding, values: &[Option<String>]) -> Result<Outcome> {
@@ -129,13 +137,13 @@ impl System {
         }
     }
 
-    /// Among several topics, one that cannot be queried has no columns, so that it does not hide the others.
+    /// A topic that cannot be queried has no columns, so that it does not hide the others.
     async fn fetch_columns(&self, tables: &[Table]) -> Result<()> {
         for chunk in tables.chunks(CONCURRENT_TOPICS) {
             let fetched = join_all(chunk.iter().map(|table| self.columns(table))).await;
             for (table, columns) in chunk.iter().zip(fetched) {
                 match columns {
-                    Err(error) if tables.len() == 1 && for_client(&error).sql_state == sql_state::SYSTEM_ERROR => {
+                    Err(error) if !is_lasting(&for_client(&error)) => {
                         return Err(error);
                     }
                     columns => lock(&self.catalog).set_columns(table, columns.unwrap_or_default()),
@@ -152,6 +160,11 @@ impl System {
         let topic = Box::pin(Topic::open(&self.source, authorized)).await?;
         Ok(topic.schema.fields().iter().map(|field| types::column(field, self.has_arrays)).collect())
     }
+}
+
+/// Whether a topic is missing, forbidden or without a usable schema, rather than unavailable.
+fn is_lasting(error: &Error) -> bool {
+    matches!(error.http_status(), 400 | 403 | 404)
 }
 
 /// If DataFusion cannot plan a query of the catalogs either, the reason for declining it is the more useful one.

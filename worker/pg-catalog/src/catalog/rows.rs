@@ -86,9 +86,12 @@ fn databases(context: &Context<'_>) -> Vec<Fields> {
     let mut names = vec![&context.session().tenant, &context.session().database];
     names.dedup();
     names.retain(|name| !name.is_empty());
+    // At login, these names of a tenant would select another namespace.
+    let is_ambiguous = |name: &String| name.contains('.') || name == "postgres" || *name == context.session().role;
     let database = |(oid, name): (u32, &String)| {
         fields![
-            oid: oid, datname: name, datdba: OWNER_OID, encoding: UTF8, datlocprovider: "c", datallowconn: true,
+            oid: oid, datname: name, datdba: OWNER_OID, encoding: UTF8, datlocprovider: "c",
+            datallowconn: *name == context.session().database || !is_ambiguous(name),
             datconnlimit: -1, dattablespace: TABLESPACE_OID, datcollate: "C", datctype: "C.UTF-8",
         ]
     };
