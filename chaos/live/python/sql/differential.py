@@ -69,7 +69,7 @@ def extensions(oracle):
         "to_local_time(z at time zone 'Europe/Oslo')::text": "2024-03-31 03:30:00", "to_char(d, '%d.%m.')": "29.02.",
         "date_bin(interval '1 hour', z)::text": "2024-03-31 01:00:00+00", "try_cast(s as int)": None, "nanvl(0.5, 1.5)": 0.5,
         "make_date(extract(year from d), 1, 1)": "2024-01-01", "named_struct('a', 0.5)": {"a": 0.5}, "array[0.5]": [0.5],
-        "to_timestamp_millis(1500)::text": "1970-01-01 00:00:01.5", "arrow_cast(1.5, 'Float32')": 1.5, "nvl(f, 0.5)": 2.5,
+        "to_timestamp_millis(1500)::text": "1970-01-01 00:00:01.5+00", "arrow_cast(1.5, 'Float32')": 1.5, "nvl(f, 0.5)": 2.5,
     }
     sql.returns(f"select {', '.join(known)} from t where id = 1", [list(known.values())])
     sql.returns("select median(id * 0.5), approx_percentile_cont(id, 0.5) from t where id < 4", [[1.0, 2]])

@@ -44,8 +44,8 @@ use crate::sql::syntax;
 use datafusion::common::tree_node::{Transformed, TreeNode};
 use datafusion::config::ConfigOptions;
 use datafusion::error::Result;
-use datafusion::execution::{FunctionRegistry, SessionState};
-use datafusion::logical_expr::LogicalPlan;
+use datafusion::execution::{FunctionRegistry, SessionState, SessionStateBuilder};
+use datafusion::logical_expr::{JoinType, LogicalPlan};
 use datafusion::prelude::SessionContext;
 use datafusion::sql::parser;
 use datafusion::sql::sqlparser::ast::Statement;
@@ -91,5 +91,16 @@ pub(crate) fn optimize(state: &mut SessionState, plan: &LogicalPlan) -> Result<L
     // DISTINCT may stop at a LIMIT only if its rows have no order (24932, 25349).
     let has_order = plan.exists(|node| Ok(matches!(node, LogicalPlan::Sort(_) | LogicalPlan::Window(_))))?;
     state.config_mut().options_mut().optimizer.enable_distinct_aggregation_soft_limit = !has_order;
-    Ok(state.optimize(plan)?.transform_up_with_subqueries(guards::add)?.data)
+    let mut has_mark_join = false;
+    let guarded = state.optimize(plan)?.transform_up_with_subqueries(|node| {
+        has_mark_join |= matches!(&node, LogicalPlan::Join(join) if join.join_type == JoinType::LeftMark);
+        guards::add(node)
+    })?;
+    // The rule confuses the columns of such a join (22902).
+    if has_mark_join {
+        let rules =
+            state.physical_optimizers().iter().filter(|rule| rule.name() != "ProjectionPushdown").cloned().collect();
+        *state = SessionStateBuilder::new_from_existing(state.clone()).with_physical_optimizer_rules(rules).build();
+    }
+    Ok(guarded.data)
 }

@@ -4,11 +4,11 @@ use super::comparison::{key, key_of};
 use super::decimal::{self, Decimal};
 use super::interval::Interval;
 use super::kernel::{Value, checked_cast, opaque, per_batch, per_row};
-use super::operand::{INTERVAL, Kind, Operand, expressions, unified};
+use super::operand::{INTERVAL, Kind, Operand, element, expressions, unified};
 use super::widths::Widths;
 use super::{arithmetic, guards, sliding, sum};
 use crate::sql::error::{invalid_argument, unsupported};
-use datafusion::arrow::array::{AsArray, Float64Array};
+use datafusion::arrow::array::{AsArray, Float64Array, Int64Array};
 use datafusion::arrow::datatypes::{DataType, Float64Type, Int64Type};
 use datafusion::common::{DFSchema, ScalarValue};
 use datafusion::error::Result;
@@ -191,29 +191,26 @@ impl Call<'_> {
             }
             ("min" | "max", Kind::Float, 1) => self.float_extreme(function, value),
             ("min" | "max", Kind::Interval, 1) => self.interval_extreme(function, value),
-            ("bit_xor", ..) if self.is_distinct => {
-                Err(unsupported("bit_xor(DISTINCT)", "use SELECT DISTINCT in a subquery"))
+            // The result would lack the metadata of a table's elements.
+            ("min" | "max", Kind::List, 1) if let Some(item) = element(&value.data_type) => {
+                self.of(function, vec![value.clone().cast(&DataType::new_list(item.clone(), true))])
+            }
+            // DataFusion's groups ignore DISTINCT here.
+            ("bit_xor", Kind::Int, 1) if self.is_distinct => {
+                let values = self.of(array_agg_udaf(), vec![value.clone().cast(&DataType::Int64)])?;
+                Ok(per_batch("array_xor", vec![values], &value.data_type, |arrays| {
+                    let results = arrays[0]
+                        .as_list::<i32>()
+                        .iter()
+                        .map(|list| list?.as_primitive::<Int64Type>().iter().flatten().reduce(|all, next| all ^ next));
+                    Ok(Arc::new(results.collect::<Int64Array>()))
+                }))
             }
             ("min" | "max" | "count" | "array_agg" | "first_value" | "last_value" | "nth_value" | "grouping", ..) => {
                 self.of(function, arguments)
             }
-            ("percentile_cont", kind, 2) if let Expr::AggregateFunction(call) = self.template => {
-                let descending = call.params.order_by.first().is_some_and(|sort| !sort.asc);
-                let value = key(if kind == Kind::Interval { length(value) } else { value }.to(&DataType::Float64)?);
-                let values = AggregateFunction::new_udf(
-                    array_agg_udaf(),
-                    vec![value.expr],
-                    self.is_distinct,
-                    call.params.filter.clone(),
-                    Vec::new(),
-                    None,
-                );
-                let result = percentile(
-                    Operand::new(Expr::AggregateFunction(values), self.schema)?,
-                    arguments.remove(1).to(&DataType::Float64)?,
-                    descending,
-                );
-                if kind == Kind::Interval { result.to(&DataType::Int64).map(from_length) } else { Ok(result) }
+            ("percentile_cont", _, 2) if let Expr::AggregateFunction(call) = self.template => {
+                self.percentile(call, value, arguments.remove(1))
             }
             // A horizontal line is a perfect fit.
             ("regr_r2", _, 2) => {
@@ -223,6 +220,26 @@ impl Call<'_> {
             }
             _ => self.of(function, arguments.into_iter().map(Operand::native).collect::<Result<_>>()?),
         }
+    }
+
+    fn percentile(&self, call: &AggregateFunction, value: Operand, fraction: Operand) -> Result<Operand> {
+        let kind = value.kind();
+        let descending = call.params.order_by.first().is_some_and(|sort| !sort.asc);
+        let value = key(if kind == Kind::Interval { length(value) } else { value }.to(&DataType::Float64)?);
+        let values = AggregateFunction::new_udf(
+            array_agg_udaf(),
+            vec![value.expr],
+            self.is_distinct,
+            call.params.filter.clone(),
+            Vec::new(),
+            None,
+        );
+        let result = percentile(
+            Operand::new(Expr::AggregateFunction(values), self.schema)?,
+            fraction.to(&DataType::Float64)?,
+            descending,
+        );
+        if kind == Kind::Interval { result.to(&DataType::Int64).map(from_length) } else { Ok(result) }
     }
 
     /// DataFusion's sums wrap around, so each is computed in a type that has room for it.

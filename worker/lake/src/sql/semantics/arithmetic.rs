@@ -185,7 +185,9 @@ pub(super) fn negate(operand: Operand) -> Result<Operand> {
     let returns = operand.data_type.clone();
     Ok(match operand.expr.as_literal() {
         _ if returns.is_null() => operand,
-        Some(value) if operand.kind() == Kind::Numeric => Operand::constant(value.arithmetic_negate()?),
+        Some(value) if operand.kind() == Kind::Numeric && !value.is_null() => {
+            Operand::constant(value.arithmetic_negate()?)
+        }
         _ => per_batch("negate", vec![operand], &returns, |arrays| Ok(numeric::neg(&arrays[0])?)),
     })
 }

@@ -132,6 +132,11 @@ impl Interval {
         if length.months >= 12 {
             return Some(Self::new((amount * length.months as f64).round_ties_even() as i64, 0, 0));
         }
+        if length.micros > 0 {
+            // Half a microsecond is rounded down.
+            let micros = amount * length.micros as f64;
+            return Some(Self::new(0, 0, if micros.fract() > 0.5 { micros.ceil() } else { micros } as i64));
+        }
         length.scaled(|field| field * amount).ok()
     }
 }
