@@ -82,6 +82,7 @@ pub(crate) async fn plan(state: &SessionState, statement: &Statement) -> Result<
     let mut statement = Box::new(statement.clone());
     syntax::rewrite(&mut statement, &mut clauses::rewrite, &mut markers::replacement)?;
     let plan = relations::align(state.statement_to_plan(parser::Statement::Statement(statement)).await?)?;
+    subqueries::check_volatile_tables(&plan)?;
     let corrected =
         plan.transform_up_with_subqueries(|node| relations::correct(subqueries::correct(node)?).map(Transformed::yes))?;
     Ok(corrected.data)

@@ -4,7 +4,7 @@ use super::comparison::{key, key_of};
 use super::decimal::{self, Decimal};
 use super::interval::Interval;
 use super::kernel::{Value, checked_cast, opaque, per_batch, per_row};
-use super::operand::{INTERVAL, Kind, Operand, element, expressions, unified};
+use super::operand::{INTERVAL, Kind, Operand, expressions, unified};
 use super::widths::Widths;
 use super::{arithmetic, guards, sliding, sum};
 use crate::sql::error::{invalid_argument, unsupported};
@@ -192,9 +192,7 @@ impl Call<'_> {
             ("min" | "max", Kind::Float, 1) => self.float_extreme(function, value),
             ("min" | "max", Kind::Interval, 1) => self.interval_extreme(function, value),
             // The result would lack the metadata of a table's elements.
-            ("min" | "max", Kind::List, 1) if let Some(item) = element(&value.data_type) => {
-                self.of(function, vec![value.clone().cast(&DataType::new_list(item.clone(), true))])
-            }
+            ("min" | "max", Kind::List, 1) => self.of(function, vec![value.standardized()]),
             // DataFusion's groups ignore DISTINCT here.
             ("bit_xor", Kind::Int, 1) if self.is_distinct => {
                 let values = self.of(array_agg_udaf(), vec![value.clone().cast(&DataType::Int64)])?;
@@ -212,6 +210,10 @@ impl Call<'_> {
             ("percentile_cont", _, 2) if let Expr::AggregateFunction(call) = self.template => {
                 self.percentile(call, value, arguments.remove(1))
             }
+            ("regr_count", _, 2) => self.of(
+                count_udaf(),
+                vec![Operand::new(when(value.expr.is_not_null(), arguments.remove(1).expr).end()?, self.schema)?],
+            ),
             // A horizontal line is a perfect fit.
             ("regr_r2", _, 2) => {
                 let has_line = self.corrected(regr_slope_udaf(), arguments.clone(), widths)?.expr.is_not_null();

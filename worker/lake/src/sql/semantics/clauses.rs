@@ -52,10 +52,28 @@ fn rewrite_body(body: &mut SetExpr, order: &mut Option<OrderBy>) -> Result<()> {
                 (!modifiers.is_empty(), "this form of GROUP BY", "separate its items with commas"),
                 (!select.connect_by.is_empty(), "CONNECT BY", "use WITH RECURSIVE"),
             ])?;
+            for item in &mut select.projection {
+                if let SelectItem::UnnamedExpr(expr) | SelectItem::ExprWithAlias { expr, .. } = item {
+                    expand_series(expr)?;
+                }
+            }
             resolve_distinct_on(select);
             using::mark(select, order)?;
             inline_windows(select, order)
         }
+        _ => Ok(()),
+    }
+}
+
+/// In a select list, `generate_series` returns rows. As a function's argument, it remains DataFusion's array.
+fn expand_series(expr: &mut Expr) -> Result<()> {
+    match expr {
+        Expr::Function(function) if syntax::built_in(&function.name) == "generate_series" => {
+            *expr = expression("unnest($1)", std::slice::from_ref(expr))?;
+            Ok(())
+        }
+        Expr::Cast { expr, .. } | Expr::Nested(expr) => expand_series(expr),
+        Expr::BinaryOp { left, right, .. } => expand_series(left).and_then(|()| expand_series(right)),
         _ => Ok(()),
     }
 }

@@ -10,6 +10,7 @@ use crate::tables::{EVENT_TIME, OFFSET, PARTITION, PUBLISH_TIME, TIME};
 use datafusion::arrow::array::{Array, ArrayRef, AsArray, BooleanArray, make_comparator};
 use datafusion::arrow::compute::{SortOptions, sort};
 use datafusion::arrow::datatypes::{DataType, Float64Type};
+use datafusion::common::tree_node::Transformed;
 use datafusion::common::{DFSchema, ScalarValue};
 use datafusion::error::Result;
 use datafusion::logical_expr::type_coercion::binary::comparison_coercion;
@@ -65,7 +66,6 @@ fn compared_type(operands: &[Operand]) -> Option<DataType> {
 
 /// The keys of the operands, in one type.
 pub(super) fn comparable(operands: Vec<Operand>) -> Result<Vec<Operand>> {
-    let operands: Vec<_> = operands.into_iter().map(year_as_integer).collect();
     match compared_type(&operands) {
         Some(common) => operands.into_iter().map(|operand| operand.to(&common).map(key)).collect(),
         None => operands.into_iter().map(Operand::native).collect(),
@@ -73,16 +73,23 @@ pub(super) fn comparable(operands: Vec<Operand>) -> Result<Vec<Operand>> {
 }
 
 /// The optimizer turns a comparison of its own `date_part('year', …)` into a range, by which scans prune.
-fn year_as_integer(operand: Operand) -> Operand {
-    match &operand.expr {
-        Expr::Cast(cast)
-            if operand.kind() == Kind::Numeric
-                && matches!(&*cast.expr, Expr::ScalarFunction(call) if call.name() == "date_part") =>
-        {
-            Operand { expr: Expr::clone(&cast.expr), data_type: DataType::Int32 }
+pub(super) fn years_as_integers(mut test: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
+    let (value, others): (&mut Expr, &mut [Expr]) = match &mut test {
+        Expr::BinaryExpr(binary) => (&mut binary.left, std::slice::from_mut(&mut *binary.right)),
+        Expr::InList(list) => (&mut list.expr, &mut list.list),
+        _ => return Ok(Transformed::no(test)),
+    };
+    if let Expr::Cast(cast) = &*value
+        && super::decimal::is_inferred(cast.field.data_type())
+        && matches!(&*cast.expr, Expr::ScalarFunction(call) if call.name() == "date_part")
+        && !others.iter().any(Expr::any_column_refs)
+    {
+        *value = Expr::clone(&cast.expr);
+        for other in others {
+            *other = Operand::new(other.clone(), schema)?.native()?.expr;
         }
-        _ => operand,
     }
+    Ok(Transformed::yes(test))
 }
 
 pub(super) fn compare(left: Operand, operator: Operator, right: Operand) -> Result<Expr> {

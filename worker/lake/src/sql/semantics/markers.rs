@@ -112,6 +112,11 @@ pub(super) fn replacement(expr: &mut Expr) -> Result<Option<Expr>> {
         }
         Expr::AtTimeZone { timestamp, time_zone } => call("timezone", vec![*time_zone, *timestamp])?,
         Expr::Extract { field, expr, .. } => call("extract", vec![string(field.to_string()), *expr])?,
+        // Only `substring` takes a pattern.
+        Expr::Substring { expr, substring_from: Some(start), substring_for, special, shorthand: true } => {
+            let substring_from = Some(Box::new(cast(CastKind::Cast, *start, DataType::BigInt(None))?));
+            marked(Expr::Substring { expr, substring_from, substring_for, special, shorthand: true })
+        }
         Expr::Array(items) => marked(array(items.elem)?),
         Expr::CompoundFieldAccess { .. } => call("subscript", vec![expr])?,
         Expr::Interval(interval) => interval_cast(interval)?,

@@ -133,6 +133,8 @@ pub(super) fn standard(data_type: &DataType) -> DataType {
         Kind::Timestamp => timestamptz(),
         Kind::Time => TIME,
         Kind::Interval => INTERVAL,
+        // Without the name and the field ID that the elements have in a table.
+        Kind::List if let Some(item) = element(data_type) => DataType::new_list(item.clone(), true),
         Kind::Int if !data_type.is_signed_integer() => DataType::Int64,
         _ => data_type.clone(),
     }

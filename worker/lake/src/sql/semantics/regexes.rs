@@ -104,8 +104,9 @@ struct Pattern {
     flags: String,
     /// Prefers the first alternative.
     first: Regex,
-    /// For a greedy pattern with alternatives: one that finds the longest match, and one that matches up to the end.
+    /// If that may not be the right length: one that finds every end of a match, and one that matches up to the end.
     longest: Option<(Regex, Regex)>,
+    is_lazy: bool,
 }
 
 impl Pattern {
@@ -117,13 +118,15 @@ impl Pattern {
             })
         };
         let (first, mut longest) = (compile(&translated, MatchKind::LeftmostFirst)?, None);
-        if source.contains('|') && !["*?", "+?", "??", "}?"].iter().any(|lazy| source.contains(lazy)) {
+        if ["|", "*?", "+?", "??", "}?", ")?", ")*"].iter().any(|choice| source.contains(choice))
+            && !flags.contains('U')
+        {
             longest = Some((
                 compile(&translated, MatchKind::All)?,
                 compile(&format!("(?:{translated})\\z"), MatchKind::LeftmostFirst)?,
             ));
         }
-        Ok(Self { source: source.to_owned(), flags: flags.to_owned(), first, longest })
+        Ok(Self { source: source.to_owned(), flags: flags.to_owned(), first, longest, is_lazy: is_lazy(source) })
     }
 
     fn matches(&self, text: &str, mut from: usize) -> impl Iterator<Item = Captures> {
@@ -133,8 +136,9 @@ impl Pattern {
             self.first.search_captures(&Input::new(text).range(from..), &mut captures);
             let mut found = captures.get_match()?.range();
             if let Some((longest, whole)) = &self.longest {
-                let end = longest.search_half(&Input::new(text).range(found.start..).anchored(Anchored::Yes));
-                if let Some(end) = end.map(|end| end.offset()).filter(|end| *end > found.end) {
+                let end = longest
+                    .search_half(&Input::new(text).range(found.start..).anchored(Anchored::Yes).earliest(self.is_lazy));
+                if let Some(end) = end.map(|end| end.offset()).filter(|end| *end != found.end) {
                     whole.search_captures(
                         &Input::new(&text[..end]).range(found.start..).anchored(Anchored::Yes),
                         &mut captures,
@@ -159,6 +163,29 @@ impl Pattern {
                 .collect(),
         )
     }
+}
+
+/// The first quantifier decides whether the whole match is the shortest, unless an alternative makes it the longest.
+fn is_lazy(source: &str) -> bool {
+    let (mut characters, mut depth, mut first) = (source.chars().peekable(), 0, None);
+    while let Some(character) = characters.next() {
+        match character {
+            '\\' => _ = characters.next(),
+            '[' => _ = characters.find(|end| *end == ']'),
+            '(' => {
+                depth += 1;
+                characters.next_if_eq(&'?');
+            }
+            ')' => depth -= 1,
+            '|' if depth == 0 || first.is_none() => return false,
+            '{' if characters.clone().find(|next| !next.is_ascii_digit()) != Some(',') => {
+                _ = characters.find(|end| *end == '}')
+            }
+            '*' | '+' | '?' | '}' => _ = first.get_or_insert(characters.peek() == Some(&'?')),
+            _ => (),
+        }
+    }
+    first == Some(true)
 }
 
 fn translate(source: &str, flags: &str) -> Result<String> {
@@ -188,6 +215,8 @@ fn translate(source: &str, flags: &str) -> Result<String> {
     let mut characters = source.chars();
     while let Some(character) = characters.next() {
         match if character == '\\' { characters.next() } else { None } {
+            // In a class, two of these would be a set operation.
+            None if character == '&' || character == '~' => out.extend(['\\', character]),
             None => out.push(character),
             Some('y') => out += r"\b",
             Some('Y') => out += r"\B",

@@ -1,6 +1,6 @@
 //! The types and the duplicates of set operations and VALUES, and the keys that rows are sorted, grouped and joined by.
 
-use super::comparison::{comparable, key_of, needs_key};
+use super::comparison::{comparable, key_of, needs_key, years_as_integers};
 use super::operand::{Kind, Operand, common_type, expressions};
 use crate::sql::names::{UNNAMED, visible};
 use datafusion::arrow::datatypes::DataType;
@@ -122,6 +122,11 @@ fn align_values(Values { schema, mut values }: Values) -> Result<LogicalPlan> {
 
 pub(super) fn correct(node: LogicalPlan) -> Result<LogicalPlan> {
     match node {
+        LogicalPlan::Filter(mut filter) => {
+            let schema = Arc::clone(filter.input.schema());
+            filter.predicate = filter.predicate.transform_up(|test| years_as_integers(test, &schema))?.data;
+            Ok(LogicalPlan::Filter(filter))
+        }
         LogicalPlan::Sort(mut sort) => {
             for key in &mut sort.expr {
                 key.expr = key_of(key.expr.clone(), sort.input.schema())?;

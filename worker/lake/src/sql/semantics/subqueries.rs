@@ -6,7 +6,7 @@ use super::operand::Operand;
 use super::planner::negated_if;
 use super::relations::{self, columns, project};
 use crate::sql::error::unsupported;
-use datafusion::common::tree_node::{Transformed, TreeNode};
+use datafusion::common::tree_node::{Transformed, TreeNode, TreeNodeRecursion};
 use datafusion::common::{Column, DFSchema, ExprSchema, JoinType, ScalarValue};
 use datafusion::error::Result;
 use datafusion::functions_aggregate::expr_fn::{array_agg, count};
@@ -239,4 +239,24 @@ fn check_correlation(plan: &LogicalPlan, usage: Usage) -> Result<()> {
         _ => Usage::Rows,
     };
     plan.inputs().into_iter().try_for_each(|input| check_correlation(input, below))
+}
+
+/// DataFusion computes a WITH query again for each reference to it.
+pub(super) fn check_volatile_tables(plan: &LogicalPlan) -> Result<()> {
+    let mut seen = Vec::new();
+    plan.apply_with_subqueries(|node| {
+        if let LogicalPlan::SubqueryAlias(table) = node
+            && node.exists(|part| Ok(part.expressions().iter().any(Expr::is_volatile)))?
+        {
+            if seen.contains(table) {
+                return Err(unsupported(
+                    format!("reading {} twice, which has random values,", table.alias),
+                    "read it once, with window functions",
+                ));
+            }
+            seen.push(table.clone());
+        }
+        Ok(TreeNodeRecursion::Continue)
+    })?;
+    Ok(())
 }
