@@ -57,10 +57,11 @@ class Run:
             create role replica login in role app password '{scram_verifier(self.pg.PASSWORD)}';
             alter role replica set session_replication_role = replica""")
         self.connect()
+        self.settings = {}
         for name, database in (("shop", self.source), ("reports", self.copy)):
             database.execute(DEFINITIONS)
-            chosen = [f"alter role app in database {name} set {key} = '{self.random.choice(settings[key])}'" for key in settings]
-            self.execute(*chosen)
+            chosen = self.settings[name] = {key: self.random.choice(values) for key, values in settings.items()}
+            self.execute(*(f"alter role app in database {name} set {key} = '{value}'" for key, value in chosen.items()))
 
     def connect(self):
         """The test's own sessions have PostgreSQL's default settings."""
@@ -76,7 +77,13 @@ class Run:
     def create_connectors(self):
         mirror = {"commitIntervalMs": 300, "textColumns": [EXTREME]}
         self.sources.create("events", "postgres", topicName=None, configs=self.source_configs("events"))
-        self.sources.create("lake", "postgres", topicName=None, configs=self.source_configs("lake"), mirror=mirror)
+        lake = {"topicName": None, "configs": self.source_configs("lake"), "mirror": mirror}
+        if self.settings["shop"]["lc_monetary"].startswith("ja_JP"):
+            # The yen has no decimals, so a mirror would show other amounts.
+            if any("money" in table.columns.values() for table in self.mirrored):
+                assert "lc_monetary" in self.sources.submit("lake", "postgres", **lake)[1]["reason"]
+            self.execute("alter role app in database shop reset lc_monetary")
+        self.sources.create("lake", "postgres", **lake)
         for table in self.tables:
             source = self.random.choice(["events", "events", "lake"]) if table in self.mirrored else "events"
             configs = self.pg.settings | {"database": "reports", "tableName": table.name}

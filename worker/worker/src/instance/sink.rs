@@ -113,26 +113,26 @@ impl Reader<'_> {
             let (has_messages, is_complete) = (!self.received.is_empty(), self.is_full() || state.is_err());
             let is_due = has_messages && (is_complete || self.due <= now());
             tokio::select! {
-                            biased;
-                            _ = self.instance.stopped() => return Ok(Ok(())),
-                            () = sleep_until(refresh_at.into()) => {
-                                Box::pin(self.refresh()).await?;
-                                refresh_at = now() + REFRESH_INTERVAL;
-                            }
-                            result = self.inputs.consumer.wait(!is_complete), if state.is_ok() => if result.is_err() {
-                                // If the subscription is still this instance's, the messages before the error are written.
-                                self.inputs.consumer.backlog_entries().await.or_else(|_| result.clone().map(|()| 0))?;
-                                state = result;
-                            },
-                            Ok(permit) = turn.acquire(), if is_due => {
-            let (messages, unreadable, tickets) = self.take_resolved().await?;
-            let ack: Acknowledgement = Box::pin(self.inputs.consumer.ack(tickets, None));
-            last_bytes = std::mem::take(&mut self.bytes);
-            let batch = (messages, unreadable, ack, permit);
-                                batches.send(batch).await.map_err(ClientError::failed)?;
-                            }
-                            () = sleep_until(self.due.into()), if has_messages && !is_due => (),
-                        }
+                biased;
+                _ = self.instance.stopped() => return Ok(Ok(())),
+                () = sleep_until(refresh_at.into()) => {
+                    Box::pin(self.refresh()).await?;
+                    refresh_at = now() + REFRESH_INTERVAL;
+                }
+                result = self.inputs.consumer.wait(!is_complete), if state.is_ok() => if result.is_err() {
+                    // If the subscription is still this instance's, the messages before the error are written.
+                    self.inputs.consumer.backlog_entries().await.or_else(|_| result.clone().map(|()| 0))?;
+                    state = result;
+                },
+                Ok(permit) = turn.acquire(), if is_due => {
+                    let (messages, unreadable, tickets) = self.take_resolved().await?;
+                    let ack: Acknowledgement = Box::pin(self.inputs.consumer.ack(tickets, None));
+                    last_bytes = std::mem::take(&mut self.bytes);
+                    let batch = (messages, unreadable, ack, permit);
+                    batches.send(batch).await.map_err(ClientError::failed)?;
+                }
+                () = sleep_until(self.due.into()), if has_messages && !is_due => (),
+            }
         }
         Ok(state)
     }

@@ -138,6 +138,14 @@ impl Table {
                 warnings.push(format!("table {name} {problem}"));
             }
         }
+        if self.columns.iter().any(|column| column.cast.starts_with("money")) {
+            let decimals = "BEGIN; SET LOCAL lc_monetary TO DEFAULT; SELECT scale(1::money::numeric); ROLLBACK";
+            if database.query::<u8>(decimals).await? != [2] {
+                warnings.push(format!(
+                    "table {name} gets money in hundredths, but the database's lc_monetary has another unit; use the type numeric"
+                ));
+            }
+        }
         Ok(warnings)
     }
 
