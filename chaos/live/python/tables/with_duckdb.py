@@ -29,12 +29,14 @@ database.sql(
 )
 for mode, expected in (("append", (9, 108)), ("latest", (8, 107))):
     for source in (f'meridian."public.default".{mode}', f"iceberg_scan('{tables.status(mode)['location']}')"):
-        found = database.sql(f"SELECT count(*), sum(amount) FROM {source} WHERE __time > '2020-01-01' AND amount > 0").fetchone()
+        [found] = database.sql(
+            f"SELECT count(*), sum(amount) FROM {source} WHERE __time > '2020-01-01' AND amount > 0"
+        ).fetchall()
         assert found == expected, (source, found)
         print("ok", source)
 tables.client.close()
 with ExitStack() as stack:
     for topic, query, row in all_types.create(tables.node, stack):
-        found = database.sql(query.format(f'meridian."public.default"."{topic}"')).fetchone()
+        [found] = database.sql(query.format(f'meridian."public.default"."{topic}"')).fetchall()
         assert list(found) == row, (topic, found)
         print("ok", topic)
