@@ -84,6 +84,8 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     busy("functions/memory_limit.py", 10),
     // SQL reads a table and the log after it exactly once, on three nodes, and prunes both.
     busy("sql/queries.py", 20),
+    // Written and generated queries give the same results as in PostgreSQL, or a known refusal.
+    busy("sql/differential.py", 60),
     // SQLAlchemy, pandas, asyncpg and psycopg get the same results as from PostgreSQL, also with arrays and cursors.
     busy("sql/drivers.py", 25),
     // The console draws pipelines, controls functions, connectors and tables, and runs SQL.

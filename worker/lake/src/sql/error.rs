@@ -29,6 +29,14 @@ pub(crate) fn for_client(error: &DataFusionError) -> Error {
         },
         DataFusionError::SchemaError(..) => sql_state::UNDEFINED_COLUMN,
         DataFusionError::SQL(..) | DataFusionError::Plan(_) => sql_state::SYNTAX_ERROR,
+        DataFusionError::NotImplemented(reason)
+            if reason.starts_with("Physical plan") && reason.contains("<subquery>") =>
+        {
+            return for_client(&unsupported(
+                "this correlated subquery",
+                "correlate it with = in its WHERE, or use a join",
+            ));
+        }
         DataFusionError::NotImplemented(_) => return Error::new(sql_state::FEATURE_NOT_SUPPORTED, root),
         _ => sql_state::DATA_EXCEPTION,
     };
