@@ -11,7 +11,7 @@ use client::access::{Caller, ServiceUrl};
 use client::clock;
 use client::pulsar::{Batch, ResendingProducer};
 use client::task::lock;
-use kafka_client::{Address, Cluster, Config, Dialer, Login, Mechanism, Producer};
+use kafka_client::{Address, Cluster, Config, Dialer, Login, Mechanism, Password, Producer};
 use mqtt_proto::v3::{Connect, Packet, Publish};
 use mqtt_proto::{Pid, QosPid, TopicName};
 use std::sync::Arc;
@@ -73,7 +73,7 @@ async fn publish_kafka(node: &NodeSpec, password: String) -> Attempt {
         Box::pin(async move { TcpStream::connect((&*to.host, to.port)).await.map_err(|error| error.to_string()) })
     });
     let bootstrap = vec![Address { host: "127.0.0.1".into(), port: node.kafka_port }];
-    let login = Some(Login { mechanism: Mechanism::Plain, user: NAMESPACE.to_owned(), password });
+    let login = Some(Login::Password(Password { mechanism: Mechanism::Plain, user: NAMESPACE.to_owned(), password }));
     let cluster = Cluster::new(Config { bootstrap, dialer, tls: None, login });
     let metadata = kafka_client::admin::metadata(&cluster, Some(&[KAFKA_TOPIC.to_owned()])).await?;
     let (mut producer, _) = Producer::open(&cluster, KAFKA_TOPIC, "playground".to_owned()).await?;
