@@ -61,9 +61,9 @@ impl Precision {
             Self::Exact => true,
             Self::Integer => !is_string || text.parse::<i64>().ok().is_none_or(|number| number.to_string() == text),
             Self::Scale(scale) => scale_of(text).is_none_or(|own| own <= scale.into()),
-            Self::Float4 => fits_float::<f32>(text, f32::DIGITS),
+            Self::Float4 => fits_float::<f32>(text, f32::DIGITS, 9),
             // A JSON number with a fraction comes from a float.
-            Self::Float8 => (!is_string && text.contains('.')) || fits_float::<f64>(text, f64::DIGITS),
+            Self::Float8 => (!is_string && text.contains('.')) || fits_float::<f64>(text, f64::DIGITS, 17),
             // Only spaces are cut without an error.
             Self::Characters(length) => !text.ends_with(' ') || text.chars().count() <= length,
             Self::Name => text.len() <= NAME_BYTES_MAX,
@@ -128,8 +128,8 @@ fn digits_of(number: &str) -> String {
     number.chars().take_while(|next| !matches!(next, 'e' | 'E')).filter(char::is_ascii_digit).collect()
 }
 
-/// Whether the nearest float rounds to all given digits. Printers of floats break ties differently, so both ways count.
-fn fits_float<F: FromStr + LowerExp>(text: &str, safe_digits: u32) -> bool {
+/// Whether the nearest float prints with all given digits. Printers of floats break ties differently, so both ways count.
+fn fits_float<F: FromStr + LowerExp>(text: &str, safe_digits: u32, printed_digits_max: usize) -> bool {
     if text.len() <= safe_digits as usize {
         return true;
     }
@@ -137,6 +137,9 @@ fn fits_float<F: FromStr + LowerExp>(text: &str, safe_digits: u32) -> bool {
     let given = digits.trim_matches('0');
     if given.len() <= safe_digits as usize || digits_of(&format!("{float:e}")) == given {
         return true;
+    }
+    if given.len() > printed_digits_max {
+        return false;
     }
     let Ok(wanted) = format!("{given}0").parse::<u128>() else { return false };
     digits_of(&format!("{float:.*e}", given.len())).parse::<u128>().is_ok_and(|stored| stored.abs_diff(wanted) <= 5)
