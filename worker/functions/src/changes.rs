@@ -13,7 +13,7 @@ pub const NEW_KEY: &str = "__debezium.newkey";
 pub const OLD_KEY: &str = "__debezium.oldkey";
 /// On the truncations of one statement: the schema and name of each table, as JSON.
 pub const TRUNCATED: &str = "MERIDIAN_TRUNCATED";
-/// Has the value `last` on the last message of a table's snapshot.
+/// `first` on the truncation that starts a table's snapshot, and `last` on its last message.
 pub const SNAPSHOT: &str = "MERIDIAN_SNAPSHOT";
 
 /// The attribute `postgres` of a schema that the source has registered.

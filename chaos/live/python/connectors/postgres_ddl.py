@@ -34,6 +34,7 @@ PLAIN = [
 NEW_PARTITION = "create table @_3 partition of @ for values in (3); insert into @ values (3)"
 PARTITIONED = [
     (NEW_PARTITION, "c"),
+    ("create table @_3 (like @); alter table @ attach partition @_3 for values in (3)", ""),
     (f"{NEW_PARTITION}; drop table @_3", "ctrr"),
     (f"{NEW_PARTITION}; truncate @_3", "ctrr"),
     (
@@ -135,6 +136,37 @@ def schemas_follow_the_table_or_the_source_waits():
         sources.reports("typed", "allow schema updates")
         node.http("POST", f"{policies}/isAllowAutoUpdateSchema", True)
         assert described(receive(consumer, 1)[0]) == ("r", [(2, "bool", -1)])
+        pg.sql("alter table typed drop constraint typed_pkey")
+        assert "add a primary key" in receive(consumer, 1)[0].properties()["MERIDIAN_STOPPED"]
+        pg.sql("alter table typed add primary key (id)")
+        assert changes(consumer, 2) == [("t", None), ("r", {"id": 1, "n": True})]
+
+
+def a_key_whose_label_was_renamed_does_not_block_the_stream():
+    pg.sql(f"""create type side as enum ('a', 'b'); create table sides (id side primary key, body text);
+        insert into sides values ('a', {LARGE})""")
+    with capture("sides") as consumer:
+        while_stopped("sides", "update sides set id = 'b'; alter type side rename value 'b' to 'c'")
+        assert changes(consumer, 5)[3:] == [("t", None), ("r", *pg.rows("table sides"))]
+
+
+def an_upgraded_source_warns_until_it_opts_in():
+    pg.sql("create table kept (id int primary key); insert into kept values (1)")
+    configs = {"tables": "kept", "format": "rows"}
+    with capture("kept", **configs) as consumer:
+        receive(consumer, 1)
+        sources.call("POST", "kept/stop")
+        eventually(lambda: pg.admin("select count(*) from pg_stat_activity where usename = 'app'"), "0")
+        origin, position = json.loads(sources.call("GET", "kept/positions")["stream"])
+        del position["history"]
+        node.http("PUT", f"/admin/v3/sources/{sources.namespace}/kept/positions", {"stream": json.dumps([origin, position])})
+        pg.sql("truncate kept; insert into kept values (2); alter table kept add n int default 0")
+        sources.call("POST", "kept/start")
+        sources.reports("kept", "resnapshot to true")
+        pg.sql("insert into kept values (3)")
+        assert [message.partition_key() for message in receive(consumer, 2)] == ['{"id":2}', '{"id":3}']
+        sources.update("kept", configs=pg.settings | configs | {"resnapshot": True, "snapshotVersion": 2})
+        assert [message.partition_key() for message in receive(consumer, 3)] == ["", '{"id":2}', '{"id":3}']
 
 
 def no_table_loses_its_updates_by_being_captured():
@@ -198,6 +230,8 @@ with ExitStack() as stack:
             ddl_causes_the_least_repair_that_is_right,
             key_updates_and_truncations_are_marked_and_large_values_survive_ddl,
             schemas_follow_the_table_or_the_source_waits,
+            a_key_whose_label_was_renamed_does_not_block_the_stream,
+            an_upgraded_source_warns_until_it_opts_in,
             no_table_loses_its_updates_by_being_captured,
             settings_of_the_role_and_the_encoding_do_not_change_events,
         ]

@@ -161,8 +161,10 @@ def a_publication_that_has_left_out_changes_is_a_gap():
     pg.admin("alter publication given set (publish_via_partition_root)")
     given.move(pg)
     given.insert(pg, 1)
-    pg.admin("""begin; alter publication given set (publish = 'insert'); delete from given;
+    pg.admin("""begin; alter publication given set (publish = 'insert'); delete from given where id = 0;
         alter publication given set (publish = 'insert, update, delete, truncate'); commit""")
+    given.expect("t", "r1")
+    pg.admin("alter publication given set (publish = 'insert')")
     given.has_gap("publication given was altered")
     own = Capture(pg, "own")
     name = pg.admin("select pubname from pg_publication where pubname <> 'given'")

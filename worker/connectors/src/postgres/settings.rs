@@ -43,7 +43,7 @@ pub(crate) const SOURCE: &[Setting] = with_server![
         "Raise it to start again with a new slot and snapshot"
     ),
     setting("publicationName", Text, Optional, "An existing publication, for a role that does not own the tables"),
-    setting("resnapshot", Flag, Default("true"), "Reads a table again after DDL that changes its rows"),
+    setting("resnapshot", Flag, Optional, "Reads a table again after DDL that changes its rows; on for a new source"),
     setting("registerSchema", Flag, Default("false"), "Registers a schema for each version of a table"),
     setting("mirror", Flag, Default("false"), "Publishes what a mirror needs: schemas, whole rows and empty tables"),
 ];
@@ -64,7 +64,7 @@ pub(crate) const SINK: &[Setting] = with_server![
     setting("batchSize", Number(1, 100_000), Default("20000"), "The most messages in a transaction"),
 ];
 
-#[derive(Deserialize)]
+#[derive(Clone, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct SourceSettings {
     pub(crate) tables: Vec<TableName>,
@@ -73,13 +73,20 @@ pub(crate) struct SourceSettings {
     pub(crate) snapshot: bool,
     pub(crate) snapshot_version: u64,
     pub(crate) publication_name: Option<String>,
-    pub(crate) resnapshot: bool,
+    resnapshot: Option<bool>,
+    /// The source first ran on a worker without `resnapshot`, so it keeps that worker's defaults.
+    #[serde(skip)]
+    pub(crate) is_upgraded: bool,
     register_schema: bool,
     pub(crate) mirror: bool,
     pub(crate) database: String,
 }
 
 impl SourceSettings {
+    pub(crate) fn resnapshot(&self) -> bool {
+        self.resnapshot.unwrap_or(!self.is_upgraded)
+    }
+
     pub(crate) fn has_schema(&self) -> bool {
         self.register_schema || self.mirror
     }

@@ -4,6 +4,7 @@
 //! covered rows. To cover more, the source exports a snapshot, streams up to its LSN, and reads the remaining rows in key order.
 //! The first start, an interrupted snapshot, an added table and DDL that changes rows are all this one case.
 
+mod adoption;
 mod capture;
 mod catalog;
 mod columns;
@@ -29,7 +30,6 @@ use crate::framework::{Context, Error, Guarantee, Positions, Settings, Source, S
 use crate::postgres::server::Server;
 use crate::postgres::settings::{self, Format, SourceSettings};
 use async_trait::async_trait;
-use history::History;
 use progress::{Origin, Progress};
 use publication::Poller;
 use publisher::Publisher;
@@ -69,7 +69,7 @@ pub(crate) fn configure(settings: Settings) -> Result<Box<dyn Source>, Error> {
     if has_several && settings.has_schema() && settings.topic_prefix.is_none() {
         return Err(Error::new("tables with registered schemas cannot share a topic; set topicPrefix"));
     }
-    if settings.mirror && (settings.format == Format::Rows || !settings.snapshot || !settings.resnapshot) {
+    if settings.mirror && (settings.format == Format::Rows || !settings.snapshot || !settings.resnapshot()) {
         return Err(Error::new("a mirror needs the format events, snapshot and resnapshot; remove these settings"));
     }
     Ok(Box::new(PostgresSource { server, settings }))
@@ -98,14 +98,15 @@ impl Source for PostgresSource {
     ) -> Result<Infallible, Error> {
         let mut progress = Progress::load(&positions, context.region(), context.failovers())?;
         progress.property = crate::postgres::fence::property(&*context);
-        if progress.origin.as_ref().is_none_or(|origin| origin.version != self.settings.snapshot_version) {
-            (progress.origin, progress.history) = (None, History::default());
-        }
+        progress.select_version(self.settings.snapshot_version);
         if progress.history.gap.is_none() {
-            let session = Session::open(&self.server, &self.settings, &*context).await?;
+            let mut settings = self.settings.clone();
+            settings.is_upgraded = !progress.history.is_from_start && !settings.mirror;
+            let session = Session::open(&self.server, &settings, &*context).await?;
             let Err(error) = Box::pin(start(&session, &Publisher::new(writer), &mut progress)).await;
-            progress.history.gap =
-                Some(session.found_gap.get().filter(|_| progress.origin.is_some()).ok_or(error)?.clone());
+            let (cause, origin) = session.found_gap.get().zip(progress.origin.as_mut()).ok_or(error)?;
+            // A worker that knows no gaps sees another database, and stops too.
+            (progress.history.gap, origin.system) = (Some(cause.clone()), 0);
             let number = writer.write(progress.take_batch()).await?;
             writer.committed().wait_for(|committed| *committed >= number).await.map_err(Error::new)?;
         }
@@ -147,17 +148,10 @@ async fn follow(
     loop {
         // Decoding fails at changes that are older than the publication, so it precedes the slot.
         let published = poller.read().await?;
-        progress.history.publication.clone_from(&published.publication);
         if progress.origin.is_none() {
             progress.restart(origin.clone(), slot::create(session).await?);
         }
-        if progress.has_altered(&published) {
-            // The stream may still have changes that were made before the DDL.
-            stream::run(session, publisher, progress, Until::Lsn(session.current_lsn().await?)).await?;
-        }
-        progress.reconcile(&published.tables, session.settings);
-        progress.adopt(&published, session.settings).iter().for_each(|warning| session.context.warn(warning));
-        publisher.flush(progress).await?;
+        adoption::adopt(session, &published, publisher, progress).await?;
         let incomplete: Vec<_> = published.tables.iter().filter(|table| progress.needs_snapshot(table)).collect();
         if !incomplete.is_empty() {
             let snapshot = Snapshot::export(session).await?;

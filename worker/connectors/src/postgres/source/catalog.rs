@@ -10,6 +10,8 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
 pub(super) const TABLES_MAX: usize = 1000;
+const VIRTUAL_IDENTITY: &str = "publishing a table with a virtual generated column and REPLICA IDENTITY FULL makes its \
+    UPDATEs fail; use a primary key with REPLICA IDENTITY DEFAULT, or a stored column";
 
 /// If any field changes, the table needs a new snapshot.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -56,12 +58,12 @@ struct Candidate {
 impl Candidate {
     fn problem(&self, session: &Session<'_>) -> Option<&'static str> {
         let (settings, table) = (session.settings, &self.table);
+        let stays_published = settings.is_upgraded && table.membership.is_some();
         Some(if !self.has_identity {
             "publishing a table without a replica identity would make its UPDATEs fail; add a primary key, or set \
              REPLICA IDENTITY FULL on it and its partitions"
-        } else if self.has_virtual_identity && settings.publication_name.is_none() {
-            "publishing a table with a virtual generated column and REPLICA IDENTITY FULL would make its UPDATEs fail; use \
-             a primary key with REPLICA IDENTITY DEFAULT, or a stored column"
+        } else if self.has_virtual_identity && settings.publication_name.is_none() && !stays_published {
+            VIRTUAL_IDENTITY
         } else if let Some(defect) = self.defect(session).filter(|_| settings.mirror) {
             defect
         } else if table.key.is_empty() && settings.mirror {
@@ -95,10 +97,11 @@ impl Candidate {
 
     fn warnings(&self, session: &Session<'_>, captured: &BTreeSet<u32>) -> Vec<&'static str> {
         let mut warnings = Vec::from_iter(self.defect(session));
+        warnings.extend(self.has_virtual_identity.then_some(VIRTUAL_IDENTITY));
         if self.children.iter().any(|child| !captured.contains(child)) {
             warnings.push(
                 "the rows of tables that inherit from it are not captured; give each a primary key, and add it to the \
-                 setting tables or set topicPrefix",
+                 setting tables",
             );
         }
         if self.table.is_partitioned && self.table.key.is_empty() {
@@ -117,6 +120,8 @@ impl Candidate {
 #[derive(Default)]
 pub(super) struct Selection {
     pub(super) tables: Vec<Table>,
+    /// The tables that cannot be captured, with the cause.
+    pub(super) refused: Vec<(Table, &'static str)>,
     /// Problems of tables that the settings name.
     pub(super) errors: Vec<String>,
     /// Problems of tables that only a wildcard matches, and of captured tables.
@@ -126,8 +131,10 @@ pub(super) struct Selection {
 fn query(session: &Session<'_>) -> String {
     let names: Vec<_> = session.settings.tables.iter().map(TableName::condition).collect();
     let (names, publication) = (names.join(" OR "), escape_literal(&session.publication()));
-    let (has_descendants, is_own) =
-        (session.settings.topic_prefix.is_some(), session.settings.publication_name.is_none());
+    let (has_descendants, is_own) = (
+        session.settings.topic_prefix.is_some() && !session.settings.is_upgraded,
+        session.settings.publication_name.is_none(),
+    );
     let column = "SELECT FROM pg_attribute WHERE attrelid = part.oid AND NOT attisdropped";
     // Events lack generated columns, so an index with one identifies no row.
     let key_of = |table: &str| {
@@ -202,6 +209,7 @@ pub(super) async fn select(session: &Session<'_>) -> Result<Selection, Error> {
         let is_named = names.iter().any(|own| !own.is_wildcard() && own.matches(schema, name));
         let problems = if is_named { &mut selection.errors } else { &mut selection.warnings };
         problems.push(format!("table {schema}.{name} is not captured: {problem}"));
+        selection.refused.push((candidate.table, problem));
     }
     Ok(selection)
 }

@@ -38,6 +38,7 @@ pub(super) struct Encoder {
     pub(super) topic: Option<String>,
     pub(super) schema: Option<TopicSchema>,
     format: Format,
+    publishes_truncations: bool,
 }
 
 impl Encoder {
@@ -66,6 +67,7 @@ impl Encoder {
                 .as_ref()
                 .map(|prefix| format!("{prefix}.{}.{}", topic_part(&table.schema), topic_part(&table.name))),
             format: settings.format,
+            publishes_truncations: settings.format == Format::Events || settings.resnapshot(),
             table: table.clone(),
             columns,
         }
@@ -117,14 +119,16 @@ impl Encoder {
         if let Some((name, value)) = property {
             message.set_property(name, value.to_owned());
         }
-        progress.push(message);
+        if self.publishes_truncations {
+            progress.push(message);
+        }
         if self.format == Format::Events {
             return progress.set_barrier(Barrier::OnePartition);
         }
         progress.set_barrier(Barrier::EveryPartition);
         let cause = format!(
             "table {} was truncated or is read again, and the format rows has no tombstones for its earlier rows; \
-             remove them in consumers that ignore the property {TRUNCATED}, or use the format events",
+             remove them downstream (with resnapshot, sinks and tables do), or use the format events",
             self.table.quoted()
         );
         progress.reject(Output { value: Some(self.event("t", None, None, stamp).into()), ..Output::default() }, cause);

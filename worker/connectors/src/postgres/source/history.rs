@@ -24,6 +24,8 @@ pub(super) struct History {
     pub(super) base_lsn: u64,
     /// The position that it was stored with, which reveals that a user has set another.
     pub(super) stored_lsn: u64,
+    /// The source has had a history since its first start.
+    pub(super) is_from_start: bool,
 }
 
 impl History {

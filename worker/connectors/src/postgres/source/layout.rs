@@ -156,7 +156,7 @@ impl Tracked {
         let has_lost_rows = !old.partitions.iter().all(is_kept)
             || self.deviations.iter().any(|own| matches!(own, Deviation::Partition(oid) if !is_fresh(oid)));
         Some(if self.deviations.contains(&Deviation::Interruption) || old.schema_membership != new.schema_membership {
-            (Repair::Reload, "it was replaced, or not captured for a time")
+            (Repair::Reload, "it was replaced, or its publication was altered")
         } else if self.deviations.contains(&Deviation::Key) {
             (Repair::Reload, "it had another key for a time")
         } else if has_lost_rows {

@@ -87,19 +87,28 @@ pub(super) struct Entry {
 }
 
 impl Entry {
-    /// Returns the cause of a repair that the settings rule out.
+    /// Returns a warning if the table is truncated, or if the settings rule out its repair.
     fn adopt(&mut self, layout: &Layout, settings: &SourceSettings) -> Option<String> {
         if !std::mem::replace(&mut self.is_mirrored, settings.mirror) && settings.mirror {
             self.coverage = Coverage::Stale;
         }
         let tracked = self.tracked.get_or_insert_with(|| Tracked::new(layout.clone()));
         let (repair, cause) = tracked.adopt(layout, &self.table.key)?;
+        let Table { schema, name, .. } = &self.table;
         match (repair, &self.coverage) {
             (Repair::Sample, Coverage::Complete) if settings.mirror => _ = self.refresh.get_or_insert(Refresh::OneRow),
             (Repair::Sample, _) | (_, Coverage::Empty | Coverage::Stale) => {}
-            _ if !settings.snapshot || !settings.resnapshot => return Some(cause),
+            _ if !settings.snapshot || !settings.resnapshot() => {
+                return Some(format!(
+                    "copies of table {schema}.{name} may differ from it: {cause}; to repair them, set snapshot and \
+                     resnapshot to true, and raise snapshotVersion"
+                ));
+            }
             (Repair::Refresh, Coverage::Complete) => self.refresh = Some(Refresh::All),
-            _ => self.coverage = Coverage::Stale,
+            _ => {
+                self.coverage = Coverage::Stale;
+                return Some(format!("table {schema}.{name} gets a t event and a new snapshot: {cause}"));
+            }
         }
         None
     }
@@ -167,6 +176,14 @@ impl Progress {
         Ok(progress)
     }
 
+    /// Forgets the slot and any gap, unless they belong to this `snapshotVersion`.
+    pub(super) fn select_version(&mut self, version: u64) {
+        if self.origin.as_ref().is_none_or(|origin| origin.version != version) {
+            let is_from_start = self.origin.is_none() || self.history.is_from_start;
+            (self.origin, self.history) = (None, History { is_from_start, ..History::default() });
+        }
+    }
+
     /// Continues on a new slot.
     pub(super) fn restart(&mut self, origin: Origin, lsn: u64) {
         (self.origin, self.position) = (Some(origin), Position::before(lsn));
@@ -197,6 +214,17 @@ impl Progress {
         Some(&self.entries.get(&key_of(table))?.tracked.as_ref()?.layout)
     }
 
+    /// Adopts the new partitions of `layout`, which have brought no rows.
+    pub(super) fn add_empty_partitions(&mut self, table: &Table, layout: &Layout) {
+        let Some(tracked) = self.entries.get_mut(&key_of(table)).and_then(|entry| entry.tracked.as_mut()) else {
+            return;
+        };
+        for (oid, partition) in &layout.partitions {
+            tracked.layout.partitions.entry(*oid).or_insert_with(|| partition.clone());
+        }
+        self.changed.insert(key_of(table));
+    }
+
     /// Stores how the rows that are being published differ from the table's layout.
     pub(super) fn record(&mut self, table: &Table, deviations: impl IntoIterator<Item = Deviation>) {
         let key = key_of(table);
@@ -222,10 +250,7 @@ impl Progress {
                 continue;
             }
             self.changed.insert(key);
-            warnings.extend(entry.adopt(layout, settings).map(|cause| {
-                let Table { schema, name, .. } = table;
-                format!("copies of table {schema}.{name} may differ from it: {cause}; raise snapshotVersion, with snapshot on")
-            }));
+            warnings.extend(entry.adopt(layout, settings));
         }
         warnings
     }
@@ -274,7 +299,7 @@ impl Progress {
         }
         for table in tables {
             self.cover(table, if settings.snapshot { self.coverage(table) } else { Coverage::Complete });
-            if !settings.snapshot || !settings.resnapshot {
+            if !settings.snapshot || !settings.resnapshot() {
                 self.set_refresh(table, None);
             }
         }

@@ -31,10 +31,13 @@ pub(super) struct Publication {
 }
 
 impl Publication {
-    /// Whether no change can have been left out since `known`. An update without a visible effect may have undone another.
     fn continues(&self, known: &Self) -> bool {
-        let is_explained = self.xmin == known.xmin || self.others != known.others;
-        !known.has_all_operations || (self.oid == known.oid && self.has_all_operations && is_explained)
+        !known.has_all_operations || (self.oid == known.oid && self.has_all_operations)
+    }
+
+    /// An update without a visible effect may have undone another, which left out changes.
+    pub(super) fn may_have_paused(&self, known: &Self) -> bool {
+        self.xmin != known.xmin && self.others == known.others
     }
 }
 
@@ -43,6 +46,7 @@ impl Publication {
 pub(super) struct Published {
     pub(super) publication: Option<Publication>,
     pub(super) tables: Vec<Table>,
+    pub(super) refused: Vec<(Table, &'static str)>,
     /// By OID, for each of `tables`.
     pub(super) layouts: BTreeMap<u32, Layout>,
 }
@@ -99,14 +103,14 @@ impl<'a> Poller<'a> {
         if is_own && set_tables(session, &selection.tables).await? {
             selection = catalog::select(session).await?;
         }
-        let Selection { mut tables, errors, warnings } = selection;
+        let Selection { mut tables, refused, errors, warnings } = selection;
         let problems: BTreeSet<_> = warnings.into_iter().chain(errors).collect();
         problems.difference(reported).for_each(|problem| session.context.warn(problem));
         *reported = problems;
         let oids: Vec<_> = tables.iter().map(|table| table.oid).collect();
         let layouts = columns::layouts(session, &oids).await?;
         tables.retain(|table| layouts.contains_key(&table.oid) && (!is_own || table.membership.is_some()));
-        let published = Arc::new(Published { publication, tables, layouts });
+        let published = Arc::new(Published { publication, tables, refused, layouts });
         self.has_changed.fetch_or(*latest != published, Relaxed);
         *latest = Arc::clone(&published);
         Ok(published)

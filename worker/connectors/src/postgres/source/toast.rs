@@ -14,6 +14,7 @@ use postgres_protocol::escape::{escape_identifier, escape_literal};
 use std::collections::BTreeMap;
 use std::pin::pin;
 use std::time::Duration;
+use tokio_postgres::error::SqlState;
 use tokio_postgres::{SimpleQueryMessage, SimpleQueryRow};
 
 /// A table as it is now. A dropped one has no columns.
@@ -102,7 +103,11 @@ impl<'a> ToastReader<'a> {
             },
         };
         let found = match table.query(row) {
-            Some((wanted, query)) => (wanted, self.first_row(&query).await.map_err(|error| database.explain(&error))?),
+            Some((wanted, query)) => match self.first_row(&query).await {
+                // The key has an enum label or composite type that was altered, so the table is read again.
+                Err(error) if error.code() == Some(&SqlState::INVALID_TEXT_REPRESENTATION) => Found::default(),
+                found => (wanted, found.map_err(|error| database.explain(&error))?),
+            },
             None => Found::default(),
         };
         self.tables.insert(oid, table);
