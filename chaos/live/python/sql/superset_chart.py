@@ -1,6 +1,7 @@
 """Superset connects, lists, creates a dataset and draws a chart, with the same results from Meridian as from PostgreSQL.
 
-Run manually. SUPERSET is a virtual environment with `apache-superset` and `psycopg2-binary`.
+Run manually.
+SUPERSET is a virtual environment with `apache-superset==6.1.0 psycopg2-binary rich cachetools flask-caching==2.3.1`.
 """
 
 import os
@@ -57,6 +58,8 @@ class Superset:
         yield "dataset", sorted((column["column_name"], column["type"], column["is_dttm"]) for column in columns)
         for column, period in [("placed", "2026-01-02 : 2026-01-05"), ("due", "2026-02-02 : 2026-02-05")]:
             yield f"chart by {column}", self.chart(dataset, column, period)
+        # With SQLite, Superset allows one dataset of a name.
+        requests.delete(f"{self.url}/api/v1/dataset/{dataset}", headers=self.headers, timeout=60).raise_for_status()
         query = {"database_id": database, "schema": "shop", "sql": "select id, city, amount from items order by id"}
         yield "SQL Lab", self.call("sqllab/execute/", query)["data"]
 
