@@ -62,7 +62,7 @@ RULES = {
     "query": """select id from t where <test>; select id from t where <not> (<test> `and or` <`bool test`>);
         select id from t where (<test>) is <not> `null true false`; select id from t where <bool> `and or` <bool>;
         select id, k, w from <join> where (<`inner bool`> `and or` <inner>) is <not> `true false null`;
-        select w, <grouped> from <join> where <inner> group by w; select <key>, g from t <set> select <other>, w from u;
+        select w, <grouped> from <join> where <inner> group by w; select <key>, g from t <set> select <other> as o, w from u;
         select count(*) from (select <U> from t <set> select <U> from t) x; select count(*), min(id) from t group by <U>, g;
         select x from (select <key> as x from t <set> select k from u <set> select g from t) y where x is null or x > 1;
         select id from (select id, <U> as x from t) y order by x `asc desc`, id limit `3 20` offset `0 2`""",

@@ -157,11 +157,13 @@ pub(super) fn built_in(
 
 fn null_if(function: &ScalarUDF, left: &Operand, right: &Operand) -> Result<Expr> {
     let both = unified(vec![left.clone(), right.clone()])?;
-    if left.expr.is_volatile() || !matches!(both[0].kind(), Kind::Float | Kind::Interval | Kind::Numeric) {
+    if left.expr.is_volatile()
+        || !matches!(both[0].kind(), Kind::Float | Kind::Interval | Kind::Numeric | Kind::Timestamp)
+    {
         return Ok(function.call(expressions(both)));
     }
     let value = match (left.kind(), both[0].kind()) {
-        (own, common) if own == common => left.clone(),
+        (own, common) if own == common || own == Kind::Date => left.clone(),
         (_, Kind::Float) => left.clone().to(&DataType::Float64)?,
         _ => both[0].clone(),
     };
