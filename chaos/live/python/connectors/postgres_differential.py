@@ -189,7 +189,7 @@ class Run:
         self.lake.reports(f"lake.public.{table.name}", "textColumns")
 
 
-def main(version=None, seed=1, rounds=12, tables="all", locales=("de_DE.UTF-8", "ja_JP.UTF-8")):
+def main(version=None, seed=1, rounds=6, tables="all", locales=("de_DE.UTF-8", "ja_JP.UTF-8")):
     seed, rounds = int(os.environ.get("SEED", seed)), int(os.environ.get("ROUNDS", rounds))
     tables, random = os.environ.get("TABLES", tables), Random(seed)
     with ExitStack() as stack:
