@@ -98,7 +98,8 @@ async fn i2_a_paused_writer_cannot_create_a_deleted_version_again() {
 
 #[tokio::test]
 async fn properties_keep_more_metadata_files() {
-    for (name, value, versions) in [("previous-versions-max", "22", 23), ("delete-after-commit.enabled", "false", 28)] {
+    // Of the 28 versions, the first has no snapshot, and is deleted before the property is set.
+    for (name, value, versions) in [("previous-versions-max", "22", 23), ("delete-after-commit.enabled", "false", 27)] {
         let mut fixture = Fixture::with_snapshots(25).await;
         fixture.set("properties", &format!("write.metadata.{name}"), value.into()).await;
         assert_eq!((fixture.sweep_after(2).await, fixture.versions().await), (vec![25], versions), "{name}");
