@@ -181,7 +181,7 @@ fn is_lazy(source: &str) -> bool {
             '{' if characters.clone().find(|next| !next.is_ascii_digit()) != Some(',') => {
                 _ = characters.find(|end| *end == '}')
             }
-            '*' | '+' | '?' | '}' => _ = first.get_or_insert(characters.peek() == Some(&'?')),
+            '*' | '+' | '?' | '}' => _ = first.get_or_insert_with(|| characters.peek() == Some(&'?')),
             _ => (),
         }
     }
