@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 const QUOTES: &str = "quotes around a whole field are removed, and others are kept; set quoting to none if the file has \
                       no quoting, or else to double";
 const BACKSLASHES: &str = "backslashes are kept; set escape to backslash if they start escapes, or else to none";
+const COMMENT: &str = "the first line is used as the header; if it is a comment, set skipLines, or else delimiter";
 const EMPTY_ROWS: &str = "rows whose fields are all empty are skipped; set emptyRows to keep or to skip";
 
 /// What was assumed where the file can be read in two ways, and no setting decides.
@@ -58,6 +59,7 @@ impl<'o> Csv<'o> {
             assumptions: Assumptions::new(),
             is_guess: delimiter.is_none(),
         };
+        csv.assumptions.extend((csv.is_guess && first.text.starts_with(['#', '`'])).then_some(COMMENT));
         Some(csv.split(&first, lines, dialect)?.and_then(|names| csv.name_columns(names)).map(|()| csv))
     }
 

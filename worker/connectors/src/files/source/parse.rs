@@ -16,6 +16,7 @@ use std::collections::BTreeMap;
 const BATCH_BYTES: usize = 2 << 20;
 const KEY_BYTES_MAX: usize = 4096;
 const UNFINISHED: &str = "the record exceeds 4 MiB, or has a quote that is not closed";
+const WHOLE_ARRAY: &str = "an array on one line is one record; for a record per element, indent it or write JSON Lines";
 const UNFINISHED_VALUE: &str =
     "the JSON value is not closed, or exceeds 4 MiB; complete it, or write an array of smaller ones";
 
@@ -26,6 +27,7 @@ struct Parser<'a> {
     options: &'a Options,
     csv: Option<Csv<'a>>,
     is_in_array: bool,
+    assumptions: Assumptions,
     /// The last record is JSON that spans lines, and its end was not found. What follows cannot be told from its parts.
     is_in_value: bool,
 }
@@ -83,7 +85,7 @@ pub(super) fn parse(
         }
     }
     position.is_in_array = parser.is_in_array;
-    assumptions.extend(parser.csv.into_iter().flat_map(|csv| csv.assumptions));
+    assumptions.extend(parser.csv.into_iter().flat_map(|csv| csv.assumptions).chain(parser.assumptions));
     chunk.advance(position, data.len() - lines.rest.len());
     Ok(batch)
 }
@@ -94,7 +96,8 @@ impl<'a> Parser<'a> {
         for _ in 0..options.skip_lines {
             lines.next_filled()?;
         }
-        let parser = |csv| Self { options, csv, is_in_array: false, is_in_value: false };
+        let parser =
+            |csv| Self { options, csv, is_in_array: false, assumptions: Assumptions::new(), is_in_value: false };
         if options.format != Format::Csv {
             return Some(Ok(parser(None)));
         }
@@ -141,6 +144,7 @@ impl<'a> Parser<'a> {
         }
         let text = line.text.trim_start_matches('\u{feff}').trim();
         let record = json(text, self.options.key_field.as_deref());
+        self.assumptions.extend((record.is_ok() && text.starts_with("[{")).then_some(WHOLE_ARRAY));
         match if record.is_ok() { Start::Nothing } else { indented::start(text, *lines)? } {
             Start::Nothing if line.is_invalid => Some(Err(lines.invalid())),
             Start::Nothing => Some(record),

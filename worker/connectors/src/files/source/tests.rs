@@ -85,7 +85,8 @@ async fn every_form_of_a_csv_file_gives_the_same_rows_while_it_grows() {
 
 #[tokio::test]
 async fn bad_input_is_reported_with_its_cause() {
-    let cases: [(&str, &[u8], &str); 9] = [
+    let cases: [(&str, &[u8], &str); 10] = [
+        ("csv", b"# Exported today\n", "skipLines"),
         ("csv", b"\"a\" (cm),b\n1,\"say \\\"hi\\\"\nx,y\nend\"\n", "after its closing quote"),
         ("csv", b"a,b\n1,\"x\" y\n", "quoting to none"),
         ("json", b"{\n  \"a\": [\n    1\n  ]\n  \"b\": 2\n}\n", "at byte 0: the JSON value is invalid"),
@@ -167,6 +168,12 @@ async fn indented_json_gives_the_records_of_json_lines_while_it_grows() {
             assert_eq!(records, [a.to_string(), b.to_string()], "{text:?}");
         }
     }
+}
+
+#[tokio::test]
+async fn an_array_on_one_line_is_one_record_with_a_warning() {
+    let output = Fixture::new("json").append("[{},{}]\n").read().await;
+    assert!(matches!(&output[..], [array, warning] if array == "[{},{}]" && warning.contains("per element")));
 }
 
 #[tokio::test]
