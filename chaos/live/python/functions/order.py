@@ -44,8 +44,8 @@ def a_failed_message_holds_back_only_its_key() -> None:
 def changes_of_a_database_keep_their_order_across_keys() -> None:
     changes = [("b", "c", "flaky"), (None, "t", "flaky"), ("b", "c", ""), (None, "t", ""), ("a", "c", "")]
     events = [(key, json.dumps({"op": op, "after": after, "source": {}})) for key, op, after in changes]
-    for name, settings in [("changes", {"parallelism": 2}), ("sorted", {"retainKeyOrdering": True})]:
-        output = step(name, **settings)
+    for name, setting, value in [("changes", "parallelism", 2), ("sorted", "retainKeyOrdering", True)]:
+        output = step(name, **{setting: value})
         send(name, events)
         assert [(message.partition_key() or None, message.data().decode()) for message in receive(output, 5)] == events
     step("unordered", retainOrdering=False)
