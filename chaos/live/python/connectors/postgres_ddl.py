@@ -140,6 +140,12 @@ def schemas_follow_the_table_or_the_source_waits():
         assert "add a primary key" in receive(consumer, 1)[0].properties()["MERIDIAN_STOPPED"]
         pg.sql("alter table typed add primary key (id)")
         assert changes(consumer, 2) == [("t", None), ("r", {"id": 1, "n": True})]
+        while_stopped("typed", "delete from typed; alter table typed rename to untyped")
+        assert changes(consumer, 2) == [("d", None), ("e", None)]
+        pg.sql("alter table untyped rename to typed")
+        assert changes(consumer, 1) == [("t", None)]
+        pg.sql(f"drop publication {pg.sql('select pubname from pg_publication')}")
+        assert "set snapshotVersion" in receive(consumer, 1)[0].properties()["MERIDIAN_STOPPED"]
 
 
 def a_key_whose_label_was_renamed_does_not_block_the_stream():

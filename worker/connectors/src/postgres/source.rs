@@ -107,6 +107,9 @@ impl Source for PostgresSource {
             let (cause, origin) = session.found_gap.get().zip(progress.origin.as_mut()).ok_or(error)?;
             // A worker that knows no gaps sees another database, and stops too.
             (progress.history.gap, origin.system) = (Some(cause.clone()), 0);
+            for table in adoption::mirrored(&settings, &progress) {
+                adoption::stop_mirror(&settings, &table, cause, &mut progress);
+            }
             let number = writer.write(progress.take_batch()).await?;
             writer.committed().wait_for(|committed| *committed >= number).await.map_err(Error::new)?;
         }

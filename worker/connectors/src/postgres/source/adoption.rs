@@ -1,7 +1,6 @@
 //! Moves the positions to a new state of the catalog, which decides the tables that need a snapshot.
 
 use super::catalog::Table;
-use super::columns;
 use super::events::{Encoder, Stamp};
 use super::layout::{Deviation, Layout};
 use super::pgoutput::Transaction;
@@ -12,6 +11,7 @@ use super::session::Session;
 use super::stream::{self, Until};
 use crate::framework::Error;
 use crate::postgres::database::list;
+use crate::postgres::settings::SourceSettings;
 use functions::changes::STOPPED;
 
 pub(super) async fn adopt(
@@ -24,17 +24,20 @@ pub(super) async fn adopt(
     if published.publication.as_ref().zip(known).is_some_and(|(current, known)| current.may_have_paused(&known)) {
         published.tables.iter().for_each(|table| progress.record(table, [Deviation::Interruption]));
     }
-    if progress.has_altered(published) {
+    let mut ended = mirrored(session.settings, progress);
+    ended
+        .retain(|known| !published.tables.iter().any(|table| table.name == known.name && table.schema == known.schema));
+    if progress.has_altered(published) || !ended.is_empty() {
         // The stream may still have changes that were made before the DDL.
         stream::run(session, publisher, progress, Until::Lsn(session.current_lsn().await?)).await?;
     }
     for table in &published.tables {
         adopt_empty_partitions(session, table, &published.layouts[&table.oid], progress).await?;
     }
-    for (table, cause) in &published.refused {
-        if session.settings.mirror && matches!(progress.coverage(table), Coverage::Complete | Coverage::UpTo(_)) {
-            stop_mirror(session, table, cause, publisher, progress).await?;
-        }
+    for table in &ended {
+        let refusal = published.refused.iter().find(|(refused, _)| refused.oid == table.oid);
+        let cause = refusal.map_or("it was dropped, renamed or removed from the setting tables", |(_, cause)| *cause);
+        stop_mirror(session.settings, table, cause, progress);
     }
     progress.reconcile(&published.tables, session.settings);
     progress.adopt(published, session.settings).iter().for_each(|warning| session.context.warn(warning));
@@ -58,23 +61,20 @@ async fn adopt_empty_partitions(
     Ok(())
 }
 
-/// Tells a mirror that its table goes on changing without events.
-async fn stop_mirror(
-    session: &Session<'_>,
-    table: &Table,
-    cause: &str,
-    publisher: &Publisher<'_>,
-    progress: &mut Progress,
-) -> Result<(), Error> {
-    let columns = columns::current(session, table.oid).await?;
-    let details = columns::details(session, table.oid, &columns).await?;
-    let encoder = Encoder::new(table, columns, &details, session.settings);
-    publisher.use_schema(&encoder, progress).await?;
-    let transaction =
-        Transaction { commit_lsn: progress.position.commit_lsn, time_ms: client::clock::wall_ms(), xid: 0 };
+/// The tables that have a running mirror.
+pub(super) fn mirrored(settings: &SourceSettings, progress: &Progress) -> Vec<Table> {
+    if settings.mirror { progress.covered().into_values().map(|entry| entry.table).collect() } else { Vec::new() }
+}
+
+/// Tells a mirror that it gets no more changes. The event has no time, so that a failed region's is always skipped as late.
+pub(super) fn stop_mirror(settings: &SourceSettings, table: &Table, cause: &str, progress: &mut Progress) {
+    let encoder = Encoder::new(table, Vec::new(), &[], settings);
+    if let Some(schema) = encoder.schema.clone().filter(|schema| !progress.replaces_schema(&encoder.topic, schema)) {
+        progress.set_schema(encoder.topic.clone(), schema);
+    }
+    let transaction = Transaction { commit_lsn: progress.position.commit_lsn, time_ms: 0, xid: 0 };
     let mut message = encoder.message("e", None, None, &Stamp::new(transaction));
     message.set_property(STOPPED, format!("table {}.{} is not captured: {cause}", table.schema, table.name));
     progress.push(message);
     progress.cover(table, Coverage::Stale);
-    Ok(())
 }

@@ -15,6 +15,10 @@ pub(super) fn is_partitioned(message: &Message) -> bool {
 
 impl Converter<'_> {
     pub(super) fn event(&mut self, message: &Message, op: &str, event: &Fields<'_>) -> Outcome {
+        // It changes no row, and its source reports the cause.
+        if op == "e" && message.property(functions::changes::STOPPED).is_some() {
+            return Ok(None);
+        }
         let source = event.object("source");
         let origin = |name| source.as_ref().and_then(|source| source.text(name));
         (self.is_copy, self.is_snapshot) = (true, op == "r");
