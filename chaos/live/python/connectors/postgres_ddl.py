@@ -57,7 +57,7 @@ def capture(name, tables=None, **configs):
 
 
 def while_stopped(name, statements):
-    eventually(lambda: sources.status(name), lambda now: now["numWritten"] == now["numReceivedFromSource"])
+    eventually(lambda: "complete" in str(sources.ask("GET", f"{name}/positions")))
     sources.call("POST", f"{name}/stop")
     eventually(lambda: pg.admin("select count(*) from pg_stat_activity where usename = 'app'"), "0")
     pg.sql(statements)
