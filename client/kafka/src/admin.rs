@@ -1,8 +1,8 @@
 //! Reads a cluster's topics, configs, offsets and groups. It creates nothing.
 
+use crate::address::Address;
 use crate::apis::{Api, TopicIds, name};
 use crate::cluster::{Cluster, Route};
-use crate::connection::Address;
 use crate::error::{Error, check};
 use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};

@@ -1,6 +1,7 @@
 //! Record batches as Kafka stores them, with transaction markers and without Meridian's limit on the number of records.
 
-use crate::legacy;
+mod legacy;
+
 use bytes::{Buf, BufMut, Bytes};
 use entry::kafka::{Batch, Record};
 use entry::{EntryError, EntryFormat};
@@ -9,7 +10,7 @@ use std::ops::Range;
 
 const LENGTH_AT: usize = 8;
 const LEADER_EPOCH_AT: usize = 12;
-pub(crate) const MAGIC_AT: usize = 16;
+const MAGIC_AT: usize = 16;
 const CRC_AT: usize = 17;
 const ATTRIBUTES_AT: usize = 21;
 const FLAGS_AT: usize = 22;
@@ -101,7 +102,7 @@ pub(crate) fn transactional(batch: Bytes) -> Bytes {
 }
 
 /// The size of the first batch or message, if it is complete. Kafka cuts the last one at the size limit of a fetch.
-pub(crate) fn first_len(records: &[u8]) -> Option<usize> {
+fn first_len(records: &[u8]) -> Option<usize> {
     let length = LEADER_EPOCH_AT + records.get(LENGTH_AT..LEADER_EPOCH_AT)?.get_u32() as usize;
     (length <= records.len()).then_some(length)
 }

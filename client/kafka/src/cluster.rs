@@ -1,7 +1,8 @@
 //! Routes requests to brokers and coordinators, over a pool of connections.
 
+use crate::address::Address;
 use crate::apis::{Api, name};
-use crate::connection::{Address, Config, Connection};
+use crate::connection::{Config, Connection};
 use crate::error::{Error, check};
 use base::Backoff;
 use kafka_protocol::messages::FindCoordinatorRequest;

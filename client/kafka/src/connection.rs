@@ -1,5 +1,6 @@
 //! One authenticated connection to a broker, with at most one request in flight.
 
+use crate::address::Address;
 use crate::apis::{Api, name};
 use crate::bearer::{Bearer, is_error_challenge};
 use crate::error::{Error, check};
@@ -10,10 +11,10 @@ use bytes::{BufMut, Bytes, BytesMut};
 use kafka_protocol::messages::{ResponseHeader, SaslAuthenticateRequest, SaslHandshakeRequest};
 use kafka_protocol::protocol::{Decodable, Encodable};
 use rustls::pki_types::ServerName;
+use std::io;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
-use std::{fmt, io};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::Instant;
@@ -21,37 +22,6 @@ use tokio::time::Instant;
 const TIMEOUT: Duration = Duration::from_secs(30);
 const RESPONSE_BYTES_MAX: usize = 32 << 20;
 const CLIENT_ID: &[u8] = b"meridian";
-
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Address {
-    pub host: Arc<str>,
-    pub port: u16,
-}
-
-impl Address {
-    /// Reads `HOST[:PORT]`, also after a listener's name such as `PLAINTEXT://`.
-    pub fn parse(text: &str) -> Result<Self, Error> {
-        let text = text.split_once("://").map_or(text, |(_, rest)| rest).trim().trim_end_matches('/');
-        let (host, port) = text.rsplit_once(':').filter(|_| !text.ends_with(']')).unwrap_or((text, "9092"));
-        Self::new(host.trim_matches(['[', ']']), port.parse().unwrap_or(-1))
-    }
-
-    pub(crate) fn new(host: &str, port: i32) -> Result<Self, Error> {
-        match u16::try_from(port) {
-            Ok(port) if (1..256).contains(&host.len()) && !host.contains(['@', '/', ' ', ';']) => {
-                Ok(Self { host: host.into(), port })
-            }
-            // The text may contain a password.
-            _ => Err(Error::Failed("a Kafka broker's address must be HOST:PORT; separate several with commas".into())),
-        }
-    }
-}
-
-impl fmt::Display for Address {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}:{}", self.host, self.port)
-    }
-}
 
 pub type Dialing = Pin<Box<dyn Future<Output = Result<TcpStream, String>> + Send>>;
 /// Opens every connection, also to the addresses that brokers advertise.

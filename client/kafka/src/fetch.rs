@@ -1,10 +1,11 @@
 //! Reads the committed batches of partitions from their leader.
 
+use crate::address::Address;
 use crate::admin::Partition;
 use crate::apis::name;
 use crate::batch::{RecordBatch, committed};
 use crate::cluster::Cluster;
-use crate::connection::{Address, Connection};
+use crate::connection::Connection;
 use crate::error::{Error, check};
 use kafka_protocol::messages::FetchRequest;
 use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};

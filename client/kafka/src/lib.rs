@@ -6,8 +6,9 @@
 //!
 //! **Out of scope**  Group membership and Kerberos.
 //!
-//! **Tests**  unit tests beside the pure parts; `chaos/live/python/kafka/migration.py` and `token_logins.py`.
+//! **Tests**  unit tests beside the pure parts; `chaos/live/python/kafka/migration.py` and `chaos/live/python/kafka/token_logins.py`.
 
+mod address;
 pub mod admin;
 mod apis;
 mod batch;
@@ -17,16 +18,16 @@ mod connection;
 mod error;
 mod fetch;
 mod layout;
-mod legacy;
 mod msk;
 mod oauth;
 mod producer;
 mod sasl;
 
+pub use address::Address;
 pub use batch::RecordBatch;
 pub use bearer::{Bearer, TokenSource};
 pub use cluster::Cluster;
-pub use connection::{Address, Config, Dialer, Dialing};
+pub use connection::{Config, Dialer, Dialing};
 pub use error::Error;
 pub use fetch::{Fetched, Fetcher};
 pub use msk::{AwsKeys, KeySource, MskSigner};

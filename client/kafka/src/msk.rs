@@ -1,6 +1,6 @@
 //! The token of Amazon MSK's IAM login: a URL that is presigned with Signature Version 4. The URL is never requested.
 
-use crate::connection::Address;
+use crate::address::Address;
 use crate::error::Error;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;

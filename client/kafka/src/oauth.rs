@@ -1,6 +1,6 @@
 //! Obtains tokens with OAuth's client credentials grant (RFC 6749, section 4.4). Redirects are not followed.
 
-use crate::connection::Address;
+use crate::address::Address;
 use crate::error::Error;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;

@@ -2,7 +2,6 @@
 
 mod configs;
 mod feed;
-pub(crate) mod login;
 mod registry;
 
 use crate::options::KafkaOptions;

@@ -16,6 +16,7 @@ mod anchors;
 mod cursors;
 mod endpoint;
 mod kafka;
+mod kafka_login;
 mod lock;
 mod migration;
 mod options;
@@ -33,8 +34,8 @@ mod verify;
 mod writer;
 
 pub use amqp::namespace_of;
-pub use kafka::login::SaslOptions;
 pub use kafka_client::Mechanism;
+pub use kafka_login::SaslOptions;
 pub use options::{Filter, KafkaOptions, Options, Origin, RabbitOptions, pattern};
 pub use report::{Observer, Plan, State, Status};
 

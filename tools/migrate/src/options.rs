@@ -1,6 +1,6 @@
 //! What to migrate, from where and to where.
 
-use crate::kafka::login::SaslOptions;
+use crate::kafka_login::SaslOptions;
 use base::{NamespaceName, TenantName, TopicName};
 use client::access::{Caller, ClientConfig, Security};
 use regex::Regex;

@@ -19,7 +19,6 @@ pub use json::{differences, merge, normalize, redact, restore_secrets};
 
 pub use entry::message::Batching;
 
-use crate::catalog::FunctionRecord;
 use crate::guest::Limits;
 use crate::window::{Clock, WindowSpec};
 use base::{SubscriptionName, TopicName};
@@ -215,8 +214,8 @@ impl Spec {
     }
 
     /// A step that was created before pipelines were ordered keeps its Shared subscription, and so all its instances stay busy.
-    pub fn adapt_to(&mut self, record: &FunctionRecord) {
-        if self.has_pipeline_order && !record.is_ordered_by_default {
+    pub fn adapt_to(&mut self, is_ordered_by_default: bool) {
+        if self.has_pipeline_order && !is_ordered_by_default {
             (self.order, self.has_pipeline_order) = (Order::None, self.parallelism == 1);
             self.warnings.extend((self.parallelism > 1).then(|| UNORDERED_INSTANCES.to_owned()));
         }

@@ -12,7 +12,8 @@
 //!
 //! **Out of scope**  Queries that read topics (`lake`); permissions (a catalog is given only what its role may read).
 //!
-//! **Tests**  `chaos/live/python/sql/catalog.py` compares with PostgreSQL. `catalog_data.py` beside it writes `data/`.
+//! **Tests**  `chaos/live/python/sql/catalog.py` compares with PostgreSQL.
+//! `chaos/live/python/sql/catalog_data.py` writes `data/`.
 
 pub mod array;
 mod catalog;

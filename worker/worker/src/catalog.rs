@@ -160,7 +160,7 @@ impl Catalog {
     fn parse(&self, name: &str, row: &[u8]) -> Result<Function, String> {
         let record: FunctionRecord = serde_json::from_slice(row).map_err(|error| error.to_string())?;
         let mut spec = Spec::parse(&record.config)?;
-        spec.adapt_to(&record);
+        spec.adapt_to(record.is_ordered_by_default);
         Ok(Function { name: FunctionName::new(self.namespace.clone(), name)?, spec, record })
     }
 

@@ -50,7 +50,7 @@ fn a_step_of_an_earlier_version_keeps_its_shared_subscription() {
     let record = json!({"id": "1", "version": 1, "createdMs": 1, "region": "r", "scope": "tenant", "config": stored,
         "code": {"sha256": "", "bytes": 0}, "stopped": [], "restarts": {}});
     let mut spec = Spec::parse(&stored).unwrap();
-    spec.adapt_to(&serde_json::from_value(record).unwrap());
+    spec.adapt_to(serde_json::from_value::<crate::catalog::FunctionRecord>(record).unwrap().is_ordered_by_default);
     assert_eq!((spec.order, spec.has_pipeline_order, spec.warnings.len()), (Order::None, false, 1));
 }
 

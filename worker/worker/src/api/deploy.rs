@@ -97,7 +97,7 @@ fn settings(
     let validate = || {
         let config = spec::normalize(name, given)?;
         let mut spec = Spec::parse(&config)?;
-        old.into_iter().for_each(|old| spec.adapt_to(&old.record));
+        old.into_iter().for_each(|old| spec.adapt_to(old.record.is_ordered_by_default));
         old.map_or(Ok(()), |old| spec.check_update(&old.spec))?;
         worker.settings.check_grants(name.namespace.tenant().as_str(), &spec.limits)?;
         if !worker.region.workers().iter().any(|worker| worker.runs(spec.runtime)) {

@@ -5,7 +5,7 @@
 //! - I2  with ordering, nothing is processed while a failed input waits, so acknowledgements have no gaps. With the order of a
 //!   pipeline, this holds for each key, and for all changes of a database.
 //!
-//! **Tests**  `model.py`, `exactly_once.py` and `order.py` in `chaos/live/python/functions`.
+//! **Tests**  the model, exactly-once and order scenarios in `chaos/live/python/functions`.
 
 use super::Instance;
 use super::commit::{Committer, Pace};

@@ -27,7 +27,7 @@ pub struct SaslOptions {
 }
 
 impl SaslOptions {
-    pub(super) fn login(&self, brokers: &[Address], uses_tls: bool) -> Result<Option<Login>, Failure> {
+    pub(crate) fn login(&self, brokers: &[Address], uses_tls: bool) -> Result<Option<Login>, Failure> {
         let is_oauth = self.token.is_some() || self.token_endpoint.is_some() || !self.extensions.is_empty();
         let mechanism = self.mechanism.unwrap_or(if is_oauth { Mechanism::OAuthBearer } else { Mechanism::Plain });
         let source = match (mechanism, self.user_and_password.clone()) {
@@ -51,7 +51,7 @@ impl SaslOptions {
     }
 
     /// The secrets of an OAUTHBEARER login that are sent in plaintext.
-    pub(super) fn warnings(&self, uses_tls: bool) -> Vec<&'static str> {
+    pub(crate) fn warnings(&self, uses_tls: bool) -> Vec<&'static str> {
         let endpoint = self.token_endpoint.as_deref().unwrap_or_default().trim().to_ascii_lowercase();
         let has_token = self.token.is_some() || self.token_endpoint.is_some();
         let all = [

@@ -155,7 +155,7 @@ mod tests {
     use entry::EntryError;
 
     /// Written by Kafka's own library; `fixtures/MakeSegment.java` describes the records.
-    const SEGMENT: &[u8] = include_bytes!("../fixtures/old-formats.segment");
+    const SEGMENT: &[u8] = include_bytes!("../../fixtures/old-formats.segment");
 
     type Row = (i64, i64, Option<Vec<u8>>, Option<Vec<u8>>);
 
