@@ -18,6 +18,7 @@ pub mod name;
 pub mod placement;
 pub mod positions;
 pub mod records;
+pub mod sequence;
 pub mod spec;
 pub mod state;
 pub mod window;

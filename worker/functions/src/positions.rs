@@ -11,6 +11,8 @@ pub const COMMITTED: &str = "p/";
 pub const REPLICATED: &str = "r/";
 /// The partitions to which the source has published.
 pub const PARTITIONS: &str = "t/";
+/// The last [sequence number](crate::sequence) of each stream. Neither a failover nor a reset changes it.
+pub const SEQUENCES: &str = "n/";
 const WRITER: &str = "writer";
 
 /// Where a source runs.
@@ -55,6 +57,12 @@ pub fn read(rows: &Rows, prefix: &str) -> BTreeMap<String, String> {
     rows.under(prefix)
         .map(|(key, value)| (key[prefix.len()..].to_owned(), String::from_utf8_lossy(&value[1..]).into_owned()))
         .collect()
+}
+
+/// 0 for a stream without events.
+pub fn last_number(rows: &Rows, stream: &str) -> u64 {
+    let row = rows.get(&format!("{SEQUENCES}{stream}"));
+    row.and_then(|row| str::from_utf8(row.get(1..)?).ok()?.parse().ok()).unwrap_or(0)
 }
 
 /// The changes that make the rows under `to` equal those under `from`.

@@ -8,6 +8,7 @@ mod context;
 mod destinations;
 mod inputs;
 mod java;
+mod numbering;
 mod outbox;
 mod retries;
 mod runner;

@@ -15,6 +15,7 @@ mod follower;
 mod instance;
 mod owners;
 mod project;
+mod published;
 mod region;
 mod relay;
 mod scheduler;

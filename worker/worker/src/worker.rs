@@ -3,6 +3,7 @@
 use crate::catalog::Catalogs;
 use crate::code::CodeCache;
 use crate::cpu::TenantSlots;
+use crate::published::SourceStates;
 use crate::region::Region;
 use crate::settings::{Settings, is_id_char};
 use crate::stats::Registry;
@@ -26,6 +27,7 @@ pub(crate) struct Worker {
     pub processes: Option<runtimes::process::Runtime>,
     pub slots: TenantSlots,
     pub instances: Registry,
+    pub sources: SourceStates,
     pub tables: TableReports,
     pub usage: UsageLog,
     pub queries: crate::sql::Accounts,
@@ -82,6 +84,7 @@ impl Worker {
                 .map_err(Failure::config)?,
             slots: TenantSlots::default(),
             instances: Registry::default(),
+            sources: SourceStates::default(),
             tables: TableReports::default(),
             usage: UsageLog::default(),
             queries: crate::sql::Accounts::new(settings.sql, settings.memory_bytes() / 2),

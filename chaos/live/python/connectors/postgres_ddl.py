@@ -98,11 +98,13 @@ def key_updates_and_truncations_are_marked_and_large_values_survive_ddl():
     pg.sql(f"""create table pages (id int primary key, body text, draft text); create table links (id int primary key);
         insert into pages values (1, {LARGE}, {LARGE})""")
     with capture("pages", "pages,links") as consumer:
-        assert receive(consumer, 1)[0].properties() == {"MERIDIAN_SNAPSHOT": "last"}
+        first = receive(consumer, 1)[0].properties()
+        stream = first["MERIDIAN_SEQUENCE"].split()[0]
+        assert first == {"MERIDIAN_SNAPSHOT": "last", "MERIDIAN_SEQUENCE": f"{stream} 1"}
         while_stopped("pages", "update pages set id = 2; alter table pages drop draft")
         deleted, created = receive(consumer, 2)
-        assert deleted.properties() == {"__debezium.newkey": '{"id":2}'}
-        assert created.properties() == {"__debezium.oldkey": '{"id":1}'}
+        assert deleted.properties() == {"__debezium.newkey": '{"id":2}', "MERIDIAN_SEQUENCE": f"{stream} 2"}
+        assert created.properties() == {"__debezium.oldkey": '{"id":1}', "MERIDIAN_SEQUENCE": f"{stream} 3"}
         assert json.loads(created.data())["after"]["body"] == pg.sql("select body from pages")
         pg.sql("truncate pages, links")
         for message in receive(consumer, 2):

@@ -35,7 +35,7 @@ pub trait Context: Send + Sync {
     fn set_activity(&self, activity: &str);
     /// Shows why a sink that retries by itself makes no progress. The end of its write clears that.
     fn set_error(&self, _error: Option<&str>) {}
-    /// Shows that a source has stopped until a user intervenes, because the other system no longer has all of its input.
+    /// Shows that a connector has stopped until a user intervenes, because a part of its input is gone.
     fn report_gap(&self, cause: &str);
     /// Shows a problem that does not stop the connector.
     fn warn(&self, problem: &str);

@@ -5,6 +5,9 @@ use crate::framework::context::Context;
 use crate::framework::error::Error;
 use async_trait::async_trait;
 use functions::message::Message;
+use functions::sequence::Sequences;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -37,6 +40,21 @@ pub trait SinkWriter: Send {
     /// the unacknowledged ones again, in other batches. A sink writes exactly once by storing the last ID of each region and
     /// partition together with the data.
     async fn write(&mut self, messages: &[Message], dead_letters: &mut dyn DeadLetters) -> Result<(), Error>;
+
+    /// The committed state of a sink that must get every change event. The worker reports its gaps.
+    fn exact_copies(&self) -> Copies {
+        Copies::new()
+    }
+}
+
+/// By partition.
+pub type Copies = BTreeMap<String, CopyState>;
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct CopyState {
+    pub sequences: Sequences,
+    /// The size of the gap at which the sink has stopped, or 0.
+    pub missed: u64,
 }
 
 #[async_trait]

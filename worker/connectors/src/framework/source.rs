@@ -22,6 +22,11 @@ pub trait Source: Send + Sync {
         1
     }
 
+    /// Whether its messages get [sequence numbers](functions::sequence). Such a source has one instance.
+    fn is_numbered(&self) -> bool {
+        false
+    }
+
     /// The connection test. It changes nothing in the other system, and returns warnings.
     async fn check(&self, context: Arc<dyn Context>) -> Result<Vec<String>, Error>;
 

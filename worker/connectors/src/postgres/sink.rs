@@ -2,6 +2,7 @@
 
 mod apply;
 mod fields;
+mod gaps;
 mod operation;
 mod positions;
 mod precision;
@@ -12,7 +13,7 @@ mod table;
 mod tests;
 mod values;
 
-use crate::framework::{BatchLimits, Context, DeadLetters, Error, Guarantee, Settings, Sink, SinkWriter};
+use crate::framework::{BatchLimits, Context, Copies, DeadLetters, Error, Guarantee, Settings, Sink, SinkWriter};
 use crate::postgres::database::Database;
 use crate::postgres::server::Server;
 use crate::postgres::settings::{self, InsertMode, SinkSettings, UnknownFields};
@@ -58,7 +59,15 @@ impl PostgresSink {
         let table = Table::describe(&database, &self.settings).await?;
         let positions = PositionTable::new(&table.schema, &*context);
         positions.create(&database, end).await?;
-        Ok(Writer { context, database, settings: self.settings.clone(), positions, table, warned: BTreeSet::new() })
+        Ok(Writer {
+            context,
+            database,
+            settings: self.settings.clone(),
+            positions,
+            table,
+            copies: Copies::new(),
+            warned: BTreeSet::new(),
+        })
     }
 }
 
@@ -91,6 +100,7 @@ impl Sink for PostgresSink {
         let SinkSettings { insert_mode, unknown_fields, .. } = self.settings;
         let has_defaults = (insert_mode, unknown_fields) == EXACT_MODES;
         writer.settings.exact_copy.get_or_insert(has_defaults && !is_upgraded);
+        writer.copies = writer.positions.copies(&writer.database).await?;
         Ok(Box::new(writer))
     }
 }
@@ -101,6 +111,7 @@ struct Writer {
     settings: SinkSettings,
     positions: PositionTable,
     table: Table,
+    copies: Copies,
     warned: BTreeSet<String>,
 }
 
@@ -118,6 +129,10 @@ impl SinkWriter for Writer {
         }
         result
     }
+
+    fn exact_copies(&self) -> Copies {
+        if self.settings.exact_copy == Some(true) { self.copies.clone() } else { Copies::new() }
+    }
 }
 
 impl Writer {
@@ -131,8 +146,13 @@ impl Writer {
         database.execute(&begin).await?;
         self.table = Table::describe(database, &self.settings).await?;
         let unwritten = self.positions.advance(database, messages).await?;
-        let mut unwritten = unwritten.as_slice();
         let source_table = self.positions.source_table(database).await?;
+        let stored = self.positions.copies(database).await?;
+        let (mut copies, probe) = (stored.clone(), Converter::new(&self.table, &self.settings, source_table.clone()));
+        let (unwritten, warnings) =
+            gaps::filter(&mut copies, &unwritten, probe, self.settings.exact_copy == Some(true));
+        self.positions.set_copies(database, &stored, &copies).await?;
+        let mut unwritten = unwritten.as_slice();
         let (mut converter, mut rejected) =
             (Converter::new(&self.table, &self.settings, source_table.clone()), Vec::new());
         let pending_keys = self.positions.pending_keys(database).await?;
@@ -160,11 +180,13 @@ impl Writer {
             rejected.sort_by_key(|(message, _)| message.id);
             dead_letters.send(rejected).await?;
         }
-        for warning in converter.into_warnings() {
+        for warning in converter.into_warnings().into_iter().chain(warnings) {
             if self.warned.len() < WARNINGS_MAX && self.warned.insert(warning.clone()) {
                 self.context.warn(&warning);
             }
         }
-        Ok(database.execute("COMMIT").await?)
+        database.execute("COMMIT").await?;
+        self.copies = copies;
+        Ok(())
     }
 }

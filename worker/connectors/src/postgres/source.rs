@@ -81,6 +81,10 @@ impl Source for PostgresSource {
         Guarantee::ExactlyOnce
     }
 
+    fn is_numbered(&self) -> bool {
+        true
+    }
+
     async fn check(&self, context: Arc<dyn Context>) -> Result<Vec<String>, Error> {
         let session = Session::open(&self.server, &self.settings, &*context).await?;
         slot::check_server(&session).await?;

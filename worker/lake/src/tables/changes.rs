@@ -11,6 +11,7 @@ use functions::changes::{MIRROR, STOPPED, TRUNCATED, Table};
 use functions::fence::{Fence, term_of};
 use functions::message::{INPUT_TOPIC, Message};
 use functions::records::{ChangeEvent, Decoder};
+use functions::sequence::{Sequences, describe_gap};
 use serde::{Deserialize, Serialize};
 
 /// A commit has whole entries, and the rows of one can take far more memory than its payloads.
@@ -56,6 +57,8 @@ pub enum Effect {
 pub struct SourceState {
     fence: Fence,
     pub mirror: MirrorState,
+    #[serde(skip_serializing_if = "Sequences::is_empty")]
+    pub sequences: Sequences,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -117,6 +120,12 @@ impl MirrorState {
         Ok(Effect::Replace(Version::NEWEST))
     }
 
+    pub(crate) fn stop_at_gap(&mut self, missed: u64) {
+        if missed > 0 && matches!(self, Self::Following { .. }) {
+            *self = Self::Stopped { cause: format!("a gap: {}", describe_gap(missed)) };
+        }
+    }
+
     /// Keeps the first cause (I1).
     fn stop(&mut self, message: &Message, reason: &str) {
         if !matches!(self, Self::Stopped { .. }) {
@@ -149,12 +158,15 @@ impl SourceState {
     /// The message belongs in the error table.
     pub fn apply(&mut self, mode: Mode, rows: &mut Converter, received: &Received) -> Result<Effect> {
         let (message, region) = (&received.message, stored(received)?.origin_region());
+        // Late events count too, or they would leave holes.
+        let missed = if mode == Mode::Mirror { self.sequences.advance(message, || true) } else { 0 };
         if mode != Mode::Append
             && let Some((term, source)) = term_of(message)
             && !self.fence.advance(source, term, &region.to_string(), message.event_time_ms)
         {
             return Ok(Effect::None);
         }
+        self.mirror.stop_at_gap(missed);
         let result = match mode {
             _ if rows.bytes() > ROW_BYTES_MAX => {
                 Err("the rows of its batch take too much memory; send smaller batches".to_owned())
@@ -165,6 +177,9 @@ impl SourceState {
             Mode::Latest if received.ticket.defect().is_none() => apply_latest(rows, received, region),
             Mode::Latest | Mode::Append => rows.push(received).map(|()| Effect::None),
         };
+        if matches!((mode, &result), (Mode::Mirror, Ok(Effect::Truncate))) {
+            self.sequences.restart(message);
+        }
         if let (Mode::Mirror, Err(reason)) = (mode, &result) {
             self.mirror.stop(message, reason);
             return Ok(Effect::None);

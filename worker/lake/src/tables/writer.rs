@@ -117,6 +117,11 @@ impl Writer {
         (self.mode == Mode::Mirror).then(|| self.main.positions.source(0).mirror)
     }
 
+    /// Stops a mirror that will never get its source's last events.
+    pub fn stop_at_gap(&mut self, missed: u64) {
+        self.main.positions.source_mut(0).mirror.stop_at_gap(missed);
+    }
+
     /// Takes the messages of each partition in order, with their schemas. It skips those that the table has.
     pub fn push(&mut self, received: &Received) -> Result<()> {
         let at = stored(received)?;

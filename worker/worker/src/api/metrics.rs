@@ -38,7 +38,7 @@ const PULSAR_IO_METRICS: [Metric; 5] = [
 /// An unknown value is NaN, and is left out.
 const CONNECTOR_METRICS: [Metric; 8] = [
     ("meridian_connector_up", "Whether an instance that should run does.", |r| f64::from(r.running)),
-    ("meridian_connector_gap", "Whether a source has stopped because input is missing.", |r| f64::from(r.has_gap)),
+    ("meridian_connector_gap", "Whether a connector has stopped because input is missing.", |r| f64::from(r.has_gap)),
     ("meridian_connector_lag_messages", "Messages or entries that wait.", |r| {
         r.lag_messages.map_or(f64::NAN, |n| n as f64)
     }),

@@ -1,6 +1,7 @@
 //! The producers of a connector: one for each topic and schema.
 
 use super::Instance;
+use super::numbering::Numbering;
 use crate::environment::Environment;
 use crate::tables::mirror::{self, Mirror};
 use base::{Domain, TopicName};
@@ -27,6 +28,8 @@ struct Producer {
     topic: TopicName,
     schema: Option<Arc<Schema>>,
     publisher: Publisher,
+    /// Its index in the numbering.
+    stream: Option<usize>,
 }
 
 pub(super) struct Destinations<'a> {
@@ -38,6 +41,7 @@ pub(super) struct Destinations<'a> {
     queued: BTreeSet<usize>,
     discovered: Instant,
     mirror: Option<Mirror>,
+    pub numbering: Option<Numbering>,
     /// The owner resets it when they are durable.
     pub dead_letters: u64,
 }
@@ -47,7 +51,18 @@ impl<'a> Destinations<'a> {
         let (producers, by_topic, queued) = Default::default();
         // `open` reports invalid settings.
         let mirror = Mirror::parse(&instance.function.record.config).unwrap_or_default();
-        Self { instance, environment, client, producers, by_topic, queued, discovered: now(), mirror, dead_letters: 0 }
+        Self {
+            instance,
+            environment,
+            client,
+            producers,
+            by_topic,
+            queued,
+            discovered: now(),
+            mirror,
+            numbering: None,
+            dead_letters: 0,
+        }
     }
 
     /// Opens the producers of a batch. A topic that refuses them fails the session, so its messages wait for the remedy.
@@ -120,8 +135,16 @@ impl<'a> Destinations<'a> {
             reason if error.is(IncompatibleSchema) => ClientError::Refused(IncompatibleSchema, reason),
             reason => reason.into(),
         })?;
+        let mut stream = None;
+        // No snapshot can repair the copy of a partitioned topic, because its truncation is not ordered.
+        if let Some(numbering) = &mut self.numbering
+            && (self.mirror.is_some()
+                || Box::pin(self.client.partitions(&target)).await?.iter().all(|name| name.partition().is_none()))
+        {
+            stream = Some(numbering.open(&target));
+        }
         indexes.push(self.producers.len());
-        self.producers.push(Producer { topic: topic.clone(), schema: schema.cloned(), publisher });
+        self.producers.push(Producer { topic: topic.clone(), schema: schema.cloned(), publisher, stream });
         Ok(self.producers.len() - 1)
     }
 
@@ -149,7 +172,13 @@ impl<'a> Destinations<'a> {
                 mirror.mark(&mut message);
             }
             let check = |index: usize| self.producers[index].publisher.check(&message).map(|()| index);
-            match routes[&message.topic].clone().and_then(check) {
+            let route = routes[&message.topic].clone().and_then(check);
+            if let (Ok(index), Some(numbering)) = (&route, &mut self.numbering)
+                && let Some(stream) = self.producers[*index].stream
+            {
+                numbering.assign(stream, &mut message);
+            }
+            match route {
                 Ok(index) if barrier == Some(Barrier::EveryPartition) => {
                     self.producers[index].publisher.queue_for_every_partition(&message);
                 }

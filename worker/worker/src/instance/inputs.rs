@@ -155,6 +155,10 @@ impl Inputs {
         Ok(added)
     }
 
+    pub(super) fn has(&self, partition: &str) -> bool {
+        self.subscribed.contains_key(partition)
+    }
+
     pub(super) fn observe_key(&mut self, message: &Message) {
         let (entry, key) = (
             (message.id.ledger, message.id.entry),

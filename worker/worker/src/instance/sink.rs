@@ -7,16 +7,20 @@ use super::commit::Pace;
 use super::destinations::Destinations;
 use super::inputs::Inputs;
 use crate::environment::Environment;
+use crate::published::Published;
 use crate::region::Login;
 use async_trait::async_trait;
+use base::TopicName;
 use client::clock::{now, wall_ms};
 use client::error::ClientError;
 use client::pulsar::{Receipt, Received, Ticket, in_log};
-use connectors::framework::{BatchLimits, Context, DeadLetters, Lag};
+use client::task::lock;
+use connectors::framework::{BatchLimits, Context, Copies, DeadLetters, Lag};
 use functions::message::{FromInput, Message, Output};
+use functions::sequence::describe_gap;
 use futures_util::future::BoxFuture;
 use lake::schemas::Schemas;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use tokio::sync::{Semaphore, SemaphorePermit, mpsc};
 use tokio::time::sleep_until;
@@ -50,8 +54,9 @@ pub(super) async fn run(
     let backlog = Box::pin(reader.refresh()).await?;
     let opened = sink.open(Arc::clone(&environment) as Arc<dyn Context>).await;
     let mut writer = opened.map_err(|error| environment.failure(&error))?;
+    let copies = Mutex::new(writer.exact_copies());
     if !pace.has_failed_write || backlog == 0 {
-        environment.set_error(None);
+        report_state(instance, &environment, &lock(&copies));
     }
     let turn = Semaphore::new(1);
     let ((collected, mut batches), (written, mut acks)) = (mpsc::channel::<Batch>(1), mpsc::channel(2));
@@ -67,7 +72,8 @@ pub(super) async fn run(
             pace.has_failed_write = result.is_err();
             result.map_err(|error| environment.failure(&error))?;
             pace.commits += 1;
-            environment.set_error(None);
+            *lock(&copies) = writer.exact_copies();
+            report_state(instance, &environment, &lock(&copies));
             let rejected = std::mem::take(&mut dead_letters.dead_letters);
             stats.report().total.processed += ((messages.len() + unreadable.len()) as u64).saturating_sub(rejected);
             stats.report().dead_letters += rejected;
@@ -82,7 +88,28 @@ pub(super) async fn run(
         }
         Ok(())
     };
-    tokio::try_join!(Box::pin(reader.run(&turn, collected)), write, acknowledge)?.0
+    tokio::try_join!(Box::pin(reader.run(&turn, &copies, collected)), write, acknowledge)?.0
+}
+
+/// Shows that the sink runs, or the gap at which it has stopped.
+fn report_state(instance: &Instance, environment: &Environment, copies: &Copies) {
+    let is_input = |topic: &str| TopicName::parse(topic).is_ok_and(|topic| instance.spec().consumes(&topic));
+    let Some((topic, copy)) = copies.iter().find(|(topic, copy)| copy.missed > 0 && is_input(topic)) else {
+        let had_gap = instance.stats.report().has_gap;
+        if had_gap {
+            environment.set_activity("");
+        }
+        return environment.set_error(None);
+    };
+    let cause = format!(
+        "the copy has stopped at a gap in {topic}: {}. It skips events until a new snapshot: raise the source's \
+         snapshotVersion, or set exactCopy to false to let the tables differ",
+        describe_gap(copy.missed)
+    );
+    let is_shown = instance.stats.report().error == environment.redact(&cause);
+    if !is_shown {
+        environment.report_gap(&cause);
+    }
 }
 
 struct Reader<'a> {
@@ -102,9 +129,11 @@ impl Reader<'_> {
     async fn run<'t>(
         &mut self,
         turn: &'t Semaphore,
+        copies: &Mutex<Copies>,
         batches: mpsc::Sender<Batch<'t>>,
     ) -> Result<Result<(), ClientError>, ClientError> {
         let (mut refresh_at, mut state, mut last_bytes) = (now() + REFRESH_INTERVAL, Ok(()), 0);
+        let mut published = Published::default();
         while state.is_ok() || !self.received.is_empty() {
             self.collect().await;
             let in_flight = if turn.available_permits() == 0 { last_bytes } else { 0 };
@@ -116,7 +145,10 @@ impl Reader<'_> {
                 biased;
                 _ = self.instance.stopped() => return Ok(Ok(())),
                 () = sleep_until(refresh_at.into()) => {
-                    Box::pin(self.refresh()).await?;
+                    if Box::pin(self.refresh()).await? == 0 && !has_messages && turn.available_permits() > 0 {
+                        let applied = lock(copies).clone();
+                        Box::pin(self.check_last_events(&mut published, applied)).await?;
+                    }
                     refresh_at = now() + REFRESH_INTERVAL;
                 }
                 result = self.inputs.consumer.wait(!is_complete), if state.is_ok() => if result.is_err() {
@@ -135,6 +167,19 @@ impl Reader<'_> {
             }
         }
         Ok(state)
+    }
+
+    /// The sink itself finds and stores the same gap with its next event.
+    async fn check_last_events(&mut self, published: &mut Published, mut copies: Copies) -> Result<(), ClientError> {
+        copies.retain(|topic, copy| copy.missed == 0 && self.inputs.has(topic));
+        for (topic, copy) in &mut copies {
+            copy.missed =
+                published.missed(&self.instance.worker, &self.inputs.consumer, topic, &copy.sequences).await?;
+        }
+        if copies.values().any(|copy| copy.missed > 0) {
+            report_state(self.instance, self.environment, &copies);
+        }
+        Ok(())
     }
 
     fn is_full(&self) -> bool {

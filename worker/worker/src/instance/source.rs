@@ -8,6 +8,7 @@
 use super::Instance;
 use super::commit::Pace;
 use super::destinations::Destinations;
+use super::numbering::Numbering;
 use super::standby::Standby;
 use super::store::Store;
 use crate::environment::Environment;
@@ -45,16 +46,13 @@ pub(super) async fn run(instance: &Instance, client: &Client, pace: &mut Pace) -
     let capacity = BUFFER_BYTES.min(instance.spec().limits.memory_bytes / 2) as usize;
     let (room, (sender, batches)) = (Semaphore::new(capacity), mpsc::channel(QUEUED_BATCHES_MAX));
     let queue = Queue { instance, sender, room: &room, capacity, last_number: Mutex::new(0), standby: &standby };
-    let destinations = Destinations::new(instance, &environment, client);
-    let committer = GroupCommit {
-        queue: &queue,
-        destinations,
-        store,
-        coordinator,
-        pace,
-        fence: writer.row(),
-        group: Group::default(),
-    };
+    let (mut destinations, fence) = (Destinations::new(instance, &environment, client), writer.row());
+    // Batching by key changes the order.
+    if source.is_numbered() && !instance.spec().batching.by_key {
+        destinations.numbering = Some(Numbering::new(function.record.id.clone(), writer, store.follower.rows.clone()));
+    }
+    let committer =
+        GroupCommit { queue: &queue, destinations, store, coordinator, pace, fence, group: Group::default() };
     *lock(&stats.source) = Some(Arc::downgrade(&source));
     let mut commits = Box::pin(committer.run(batches));
     let error = tokio::select! {
@@ -195,6 +193,9 @@ impl<'q> GroupCommit<'_, 'q> {
                 partitions.iter().map(|name| positions::row(PARTITIONS, name, Some(""))).collect();
             changes.retain(|(key, _)| self.store.follower.rows.lock().get(key).is_none());
             changes.extend(group.starts);
+            if let Some(numbering) = &mut self.destinations.numbering {
+                changes.extend(numbering.take_changes());
+            }
             changes.extend(group.positions.iter().map(|(key, value)| positions::row(COMMITTED, key, value.as_deref())));
             changes.push(self.fence.clone()); // I1
             let started = now();

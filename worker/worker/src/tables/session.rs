@@ -6,6 +6,7 @@ use super::context::Context;
 use super::meter::Meter;
 use super::topic::{self, TopicInfo};
 use super::{files, lifecycle};
+use crate::published::Published;
 use base::{LedgerId, TopicName};
 use client::clock::{now, wall_ms};
 use client::error::ClientError;
@@ -28,6 +29,7 @@ const SLICE_BYTES: usize = 512 << 10;
 /// Messages that name no schema share one request for the latest: this many bytes of them, or those of this interval.
 const GROUP_BYTES: usize = 4 << 20;
 const GROUP_INTERVAL: Duration = Duration::from_millis(20);
+const GAP_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 const TOPIC_CHECK_INTERVAL: Duration = Duration::from_secs(4);
 const TOPIC_CHECKS_PER_ENCRYPTION_CHECK: u64 = 15;
 /// While nothing is committed.
@@ -57,9 +59,20 @@ pub(super) async fn run(context: &Context) -> Result<(), ClientError> {
     }
     let http = HttpClient::new(region.config.web.clone(), region.config.caller.clone()).with_keep_alive();
     let (schemas, (commits, committed)) = (Schemas::new(client.clone(), http), watch::channel(()));
-    let (acks, due, slice_bytes) = Default::default();
+    let (acks, first_buffered, due, slice_bytes) = Default::default();
     let meter = &Meter::default();
-    let mut session = Box::new(Session { context, meter, writer, consumer, schemas, commits, acks, due, slice_bytes });
+    let mut session = Box::new(Session {
+        context,
+        meter,
+        writer,
+        consumer,
+        schemas,
+        commits,
+        acks,
+        first_buffered,
+        due,
+        slice_bytes,
+    });
     tokio::select! {
         result = Box::pin(session.run(&client, &partitions)) => result,
         error = Box::pin(maintain(context, meter, main, 0, committed.clone())) => Err(error),
@@ -141,6 +154,8 @@ struct Session<'a> {
     commits: watch::Sender<()>,
     /// By partition: the last entry that the next commit releases.
     acks: BTreeMap<usize, Position>,
+    /// The first entry that it releases in partition 0.
+    first_buffered: Option<Position>,
     /// The time of the next commit, while messages are buffered.
     due: Option<Instant>,
     slice_bytes: usize,
@@ -158,17 +173,41 @@ impl Session<'_> {
         if !has_backlog || lock(&self.context.report).error.is_none() {
             Box::pin(self.commit()).await?;
         }
+        let (mut published, mut check_at) = (Published::default(), self.writer.mirror().map(|_| now()));
         loop {
             self.push_prefetched().await?;
-            let waited = match self.due {
+            if check_at.is_some_and(|time| time <= now()) {
+                Box::pin(self.check_last_events(&mut published, &partitions[0])).await?;
+                check_at = Some(now() + GAP_CHECK_INTERVAL);
+            }
+            let deadline = self.due.into_iter().chain(check_at).min();
+            let waited = match deadline {
                 Some(due) => timeout_at(due.into(), self.consumer.wait(true)).await.ok(),
                 None => Some(self.consumer.wait(true).await),
             };
-            if !matches!(waited, Some(Ok(()))) && self.due.is_some() {
+            if waited.as_ref().map_or(deadline == self.due, Result::is_err) && self.due.is_some() {
                 Box::pin(self.commit()).await?;
             }
             waited.transpose()?;
         }
+    }
+
+    /// Finds out whether a mirror's subscription was moved past events that its table lacks.
+    async fn check_last_events(&mut self, published: &mut Published, partition: &TopicName) -> Result<(), ClientError> {
+        let state = self.writer.positions().source(0);
+        let must_commit = if let Some(first) = self.first_buffered {
+            // If so, only the writer still has them.
+            self.consumer.backlog(0).await?.start > first
+        } else if matches!(state.mirror, MirrorState::Following { .. }) {
+            let missed = published
+                .missed(&self.context.worker, &self.consumer, &partition.to_string(), &state.sequences)
+                .await?;
+            self.writer.stop_at_gap(missed);
+            missed > 0
+        } else {
+            false
+        };
+        if must_commit { Box::pin(self.commit()).await } else { Ok(()) }
     }
 
     async fn push_prefetched(&mut self) -> Result<(), ClientError> {
@@ -189,6 +228,7 @@ impl Session<'_> {
                 && let Some((ledger, entry @ 1..)) = received.ticket.stored().map(|stored| stored.resume_at)
             {
                 self.acks.insert(received.ticket.partition(), (ledger, entry - 1));
+                self.first_buffered = self.first_buffered.or_else(|| self.acks.get(&0).copied());
             }
             self.push(received).await?;
         }
@@ -264,7 +304,7 @@ impl Session<'_> {
         self.wait_for_room().await;
         let cache_bytes_max = (self.report_memory() + self.writer.cached_bytes()) / 2;
         let totals = self.writer.commit(cache_bytes_max, wall_ms().cast_signed()).await?;
-        self.due = None;
+        (self.due, self.first_buffered) = (None, None);
         // Before the acknowledgements let the log shrink.
         self.meter.record_commit(self.context, totals).await;
         self.commits.send_replace(());

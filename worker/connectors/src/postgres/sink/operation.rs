@@ -192,6 +192,19 @@ impl<'a> Converter<'a> {
         Ok(operations)
     }
 
+    /// Whether the message makes the table a copy; `None` if the sink skips it.
+    pub(super) fn is_copied(&mut self, message: &Message) -> Option<bool> {
+        let is_skipped = matches!(self.convert(message), Ok(None));
+        (!is_skipped).then_some(self.is_copy)
+    }
+
+    /// Whether it is the PostgreSQL source's truncation of this table. Other messages are not parsed.
+    pub(super) fn is_truncation(&mut self, message: &Message) -> bool {
+        message.key.is_none()
+            && message.value.as_ref().is_none_or(|value| value.is_empty() || value.ends_with(br#""op":"t"}"#))
+            && matches!(self.convert(message), Ok(Some(Change { action: Action::Truncate, .. })))
+    }
+
     fn is_verified(&self) -> bool {
         self.is_copy && self.settings.exact_copy == Some(true)
     }

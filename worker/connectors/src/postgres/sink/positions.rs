@@ -1,6 +1,6 @@
 //! The table that has the last written message of each sink, region and partition.
 
-use crate::framework::{Context, Error, Watermark};
+use crate::framework::{Context, Copies, CopyState, Error, Watermark};
 use crate::postgres::database::{Database, list};
 use crate::postgres::fence::{self, Fence};
 use functions::message::Message;
@@ -9,6 +9,8 @@ use std::collections::BTreeMap;
 
 /// In place of a topic, in the row that has [`PendingKeys`].
 const PENDING_KEYS: &str = "key updates";
+/// Precedes the topic, in the rows that have a [`CopyState`].
+const SEQUENCES: &str = "sequences of ";
 
 /// By topic: the values of the old key, between the two messages of a key update.
 pub(super) type PendingKeys = BTreeMap<String, Vec<Option<String>>>;
@@ -60,12 +62,13 @@ impl PositionTable {
         database.execute(&create).await.map_err(|error| Error(format!("cannot create the table {name}: {error}")))
     }
 
-    /// Moves the positions past `messages` in the open transaction, and returns those that are not written yet.
+    /// Moves the positions past `messages` in the open transaction, and returns those that are not written yet, each with
+    /// whether it is current.
     pub(super) async fn advance<'m>(
         &self,
         database: &Database,
         messages: &'m [Message],
-    ) -> Result<Vec<&'m Message>, Error> {
+    ) -> Result<Vec<(&'m Message, bool)>, Error> {
         let runs = messages.chunk_by(|a, b| a.topic == b.topic);
         let mut marks: BTreeMap<_, _> = runs.map(|run| (run[0].topic.to_string(), Watermark::default())).collect();
         // This waits for the outcome of an earlier instance's transaction.
@@ -75,26 +78,27 @@ impl PositionTable {
         let is_new = |message: &&Message| marks.get_mut(&*message.topic).is_none_or(|mark| mark.advance(message));
         let unwritten = messages.iter().filter(is_new).collect();
         database.execute(&self.upsert(&self.owner, &marks, "excluded")).await?;
-        self.without_superseded(database, unwritten).await
+        self.mark_superseded(database, unwritten).await
     }
 
-    async fn without_superseded<'m>(
+    async fn mark_superseded<'m>(
         &self,
         database: &Database,
-        mut messages: Vec<&'m Message>,
-    ) -> Result<Vec<&'m Message>, Error> {
+        messages: Vec<&'m Message>,
+    ) -> Result<Vec<(&'m Message, bool)>, Error> {
         let runs = messages.chunk_by(|a, b| a.topic == b.topic);
         let runs = runs.filter(|run| run.iter().any(|message| fence::term_of(message).is_some()));
         let mut fences: BTreeMap<_, _> = runs.map(|run| (run[0].topic.to_string(), Fence::default())).collect();
+        let mut messages: Vec<_> = messages.into_iter().map(|message| (message, true)).collect();
         if !fences.is_empty() {
             let lock = format!(
                 "{} RETURNING json_build_array(topic, watermark)",
                 self.upsert(&self.shared, &fences, "stored")
             );
             fences.extend(database.query::<(String, Fence)>(&lock).await?);
-            messages.retain(|message| {
-                fences.get_mut(&*message.topic).is_none_or(|fence| fence.admit(message, &self.region))
-            });
+            for (message, is_current) in &mut messages {
+                *is_current = fences.get_mut(&*message.topic).is_none_or(|fence| fence.admit(message, &self.region));
+            }
             database.execute(&self.upsert(&self.shared, &fences, "excluded")).await?;
         }
         Ok(messages)
@@ -131,6 +135,23 @@ impl PositionTable {
 
     pub(super) async fn set_pending_keys(&self, database: &Database, keys: &PendingKeys) -> Result<(), Error> {
         database.execute(&self.upsert(&self.shared, &BTreeMap::from([(PENDING_KEYS, keys)]), "excluded")).await
+    }
+
+    pub(super) async fn copies(&self, database: &Database) -> Result<Copies, Error> {
+        let Self { name, shared, .. } = self;
+        let query = format!(
+            "SELECT json_build_array(substr(topic, {}), watermark) FROM {name}
+             WHERE (sink, region) = ({shared}) AND topic LIKE '{SEQUENCES}%'",
+            SEQUENCES.len() + 1
+        );
+        Ok(database.query::<(String, CopyState)>(&query).await?.into_iter().collect())
+    }
+
+    /// Writes only changed rows, because other instances own the rest.
+    pub(super) async fn set_copies(&self, database: &Database, old: &Copies, new: &Copies) -> Result<(), Error> {
+        let changed = new.iter().filter(|(topic, copy)| old.get(*topic).unwrap_or(&CopyState::default()) != *copy);
+        let rows: BTreeMap<_, _> = changed.map(|(topic, copy)| (format!("{SEQUENCES}{topic}"), copy)).collect();
+        if rows.is_empty() { Ok(()) } else { database.execute(&self.upsert(&self.shared, &rows, "excluded")).await }
     }
 
     fn upsert(&self, owner: &str, by_topic: &impl serde::Serialize, winner: &str) -> String {

@@ -46,6 +46,8 @@ struct Candidate {
     has_uniform_identity: bool,
     has_virtual_identity: bool,
     has_generated: bool,
+    has_generated_key: bool,
+    has_row_security: bool,
     has_money: bool,
     has_unlogged: bool,
     /// The OIDs of the tables that inherit from it.
@@ -59,7 +61,12 @@ impl Candidate {
     fn problem(&self, session: &Session<'_>) -> Option<&'static str> {
         let (settings, table) = (session.settings, &self.table);
         let stays_published = settings.is_upgraded && table.membership.is_some();
-        Some(if !self.has_identity {
+        let lacks_key =
+            !self.has_identity || (table.key.is_empty() && (settings.mirror || settings.format == Format::Rows));
+        Some(if lacks_key && self.has_generated_key {
+            "its key has a generated column, which events omit; set REPLICA IDENTITY USING INDEX with a unique index of \
+             other columns"
+        } else if !self.has_identity {
             "publishing a table without a replica identity would make its UPDATEs fail; add a primary key, or set \
              REPLICA IDENTITY FULL on it and its partitions"
         } else if self.has_virtual_identity && settings.publication_name.is_none() && !stays_published {
@@ -110,6 +117,10 @@ impl Candidate {
                  transaction that creates it, or add a primary key",
             );
         }
+        if self.has_row_security && session.settings.snapshot {
+            warnings
+                .push("its snapshots fail, because row-level security applies to the role; give the role BYPASSRLS");
+        }
         if self.has_generated && session.settings.mirror && session.settings.publication_name.is_none() {
             warnings.push("its generated columns are not mirrored; compute them in queries");
         }
@@ -156,6 +167,10 @@ fn query(session: &Session<'_>) -> String {
            'oid', c.oid::int8, 'schema', n.nspname, 'name', c.relname, 'is_partitioned', c.relkind = 'p',
            'key', {key}, 'membership', r.oid::int8,
            'children', ARRAY(SELECT inhrelid::int8 FROM pg_inherits WHERE inhparent = c.oid AND c.relkind = 'r'),
+           'has_generated_key', EXISTS (SELECT FROM pg_index JOIN pg_attribute ON attrelid = indrelid AND attnum = ANY(indkey)
+             WHERE indrelid = c.oid AND attgenerated <> ''
+               AND CASE c.relreplident WHEN 'i' THEN indisreplident ELSE indisprimary END OFFSET 0),
+           'has_row_security', row_security_active(c.oid),
            'is_owned', pg_has_role(c.relowner, 'USAGE'),
            'is_readable', has_table_privilege(c.oid, 'SELECT'),
            'is_published', (NOT {is_own} AND p.pubinsert AND p.pubupdate AND p.pubdelete AND p.pubtruncate

@@ -41,6 +41,7 @@ pub(super) async fn deploy(worker: &Worker, request: &Request, runtime: Runtime,
     if let Some(old) = old {
         check_update(old, &spec).map_err(invalid)?;
         warnings.extend(abandoned_subscriptions(&old.spec, &spec));
+        warnings.extend(abandoned_slot(old, &config));
     }
     if !request.flag("dryRun") {
         check_primary(&worker.region, &name.namespace)?;
@@ -94,6 +95,22 @@ fn merge(builtin: Builtin, mut given: Value, old: Option<&Value>, replaces: bool
     (given["configs"], given["secrets"]) = (configs.into(), secrets.into());
     spec::restore_secrets(&mut given, old.unwrap_or(&Value::Null));
     Ok(given)
+}
+
+/// The new address may lead to the same database, so the slot must stay.
+fn abandoned_slot(old: &Function, new: &Value) -> Option<String> {
+    let address =
+        |config: &Value| ["host", "port", "database"].map(|name| config["configs"][name].to_string().replace('"', ""));
+    let is_capture = old.spec.runtime == Runtime::Source && old.spec.builtin == "postgres";
+    (is_capture && address(&old.record.config) != address(new)).then(|| {
+        format!(
+            "if source {} now reads another database, its slot in the previous one retains WAL; run there: SELECT \
+             pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE database = current_database() AND \
+             slot_name LIKE 'meridian_{id}%'; DROP PUBLICATION IF EXISTS meridian_{id}",
+            old.name,
+            id = old.record.id
+        )
+    })
 }
 
 fn check_update(old: &Function, new: &Spec) -> Result<(), String> {
