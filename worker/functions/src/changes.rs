@@ -16,6 +16,17 @@ pub const TRUNCATED: &str = "MERIDIAN_TRUNCATED";
 /// `first` on the truncation that starts a table's snapshot, and `last` on its last message.
 pub const SNAPSHOT: &str = "MERIDIAN_SNAPSHOT";
 
+/// Stands for a large value of a row that a later event replaces, as JSON.
+pub const UNAVAILABLE: &str = "\"__debezium_unavailable_value\"";
+/// The [`Column::kind`] of enums.
+pub const ENUM: &str = "enum";
+/// The [`Column::kind`] of other user-defined types, and of arrays that are strings in events.
+pub const OTHER: &str = "other";
+/// In the metadata of a decoded field of strings, or of lists of them: the type that those stand for, unless it is text.
+pub const SOURCE_TYPE: &str = "source_type";
+/// The [`SOURCE_TYPE`] of a `bytea` in `textColumns`.
+pub const BASE64: &str = "bytea in base64";
+
 /// The attribute `postgres` of a schema that the source has registered.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Table {
@@ -33,7 +44,7 @@ pub struct Column {
     pub name: String,
     /// Its `attnum`, unless it was gone when the change was read.
     pub id: Option<i16>,
-    /// The name of the built-in type, of an array's element or of a domain's base; `text` for all others.
+    /// The name of the built-in type, of an array's element or of a domain's base; or else [`ENUM`] or [`OTHER`].
     #[serde(rename = "type")]
     pub kind: String,
     /// PostgreSQL's `atttypmod`, or -1.

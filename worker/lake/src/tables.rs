@@ -35,8 +35,8 @@ mod write;
 mod writer;
 
 pub use changes::{Effect, MirrorState, SourceState, Version};
-pub(crate) use columns::project;
 pub use columns::{Columns, EVENT_TIME, KEY, OFFSET, PARTITION, PUBLISH_TIME, REGION, TIME};
+pub(crate) use columns::{project, source_type};
 pub use convert::{Converter, ErrorRows};
 pub use file::{Bounds, DataFile};
 pub use maintenance::Maintenance;

@@ -1,14 +1,13 @@
 //! Decodes the rows of PostgreSQL's change events. A value keeps its exact meaning, or is an error.
 
-use crate::changes::{Column, Table};
+use crate::changes::{BASE64, Column, OTHER, SOURCE_TYPE, Table, UNAVAILABLE};
 use crate::records::datum::Datum;
 use crate::records::json::{self, Object, Text};
 use crate::records::types::{Budget, Type, Unit};
+use arrow_schema::{DataType, Field};
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
-/// Stands for a large value of a row that a later event replaces.
-const UNAVAILABLE: &str = "\"__debezium_unavailable_value\"";
 const DECIMAL_DIGITS_MAX: i32 = 38;
 
 #[derive(Deserialize)]
@@ -38,6 +37,20 @@ pub(crate) fn row_type(table: &Table, text_columns: &[String]) -> Result<Type, S
         (column.name.clone(), if column.is_text || is_named { Type::Text } else { kind })
     };
     Type::record(table.columns.iter().map(field).collect())
+}
+
+pub(crate) fn with_source_type(field: Field, column: &Column) -> Field {
+    let scalar = if let DataType::List(item) = field.data_type() { item.data_type() } else { field.data_type() };
+    let name = match (column.kind.as_str(), scalar_type(column)) {
+        _ if *scalar != DataType::Utf8 => return field,
+        (kind, _) if column.is_array && scalar == field.data_type() => format!("{kind}[] in JSON"),
+        ("text" | "varchar" | "name" | "char", _) => return field,
+        (OTHER, _) => column.declared.clone(),
+        ("bytea", _) if !column.is_text => BASE64.to_owned(),
+        (_, Type::Decimal { precision, scale, .. }) => format!("numeric({precision},{scale})"),
+        (kind, _) => kind.to_owned(),
+    };
+    field.with_metadata([(SOURCE_TYPE.to_owned(), name)].into())
 }
 
 fn scalar_type(column: &Column) -> Type {

@@ -33,7 +33,10 @@ impl Decoder {
     /// For the rows of a table's change events. `text_columns` are strings, whatever their types in PostgreSQL.
     pub fn of_table(table: &Table, text_columns: &[String]) -> Result<Self, String> {
         let kind = change::row_type(table, text_columns)?;
-        Ok(Self::with_layout(Layout { kind, format: Format::ChangedRow, has_prefix: false }))
+        let decoder = Self::with_layout(Layout { kind, format: Format::ChangedRow, has_prefix: false });
+        let pairs = decoder.fields.iter().zip(&table.columns);
+        let fields = pairs.map(|(field, column)| change::with_source_type(Field::clone(field), column)).collect();
+        Ok(Self { fields, ..decoder })
     }
 
     fn with_layout(layout: Layout) -> Self {

@@ -8,6 +8,20 @@ const NUMERIC_VALUE_OUT_OF_RANGE: &str = "22003";
 const DIVISION_BY_ZERO: &str = "22012";
 const INVALID_TEXT_REPRESENTATION: &str = "22P02";
 
+const JSON_REMEDY: &str = "read a member with -> or ->>";
+/// A part of one of DataFusion's messages, the construct that causes it, and the remedy.
+const REFUSALS: [(&str, &str, &str); 5] = [
+    (
+        "Row format support not yet",
+        "comparing rows that contain a map, such as __headers,",
+        "list the columns instead of *",
+    ),
+    ("Invalid function 'mode'", "mode()", "use GROUP BY with ORDER BY count(*) DESC LIMIT 1"),
+    ("Binary operator 'AtArrow'", "@> on JSON", JSON_REMEDY),
+    ("Binary operator 'ArrowAt'", "<@ on JSON", JSON_REMEDY),
+    ("Operator ?", "testing for a JSON key with ?", JSON_REMEDY),
+];
+
 pub(crate) fn external(error: Error) -> DataFusionError {
     DataFusionError::External(Box::new(error))
 }
@@ -27,6 +41,9 @@ pub(crate) fn for_client(error: &DataFusionError) -> Error {
             Some(own) => return own.clone(),
             None => sql_state::DATA_EXCEPTION,
         },
+        _ if let Some((_, what, remedy)) = REFUSALS.iter().find(|(part, ..)| root.message().contains(part)) => {
+            return for_client(&unsupported(what, remedy));
+        }
         DataFusionError::SchemaError(..) => sql_state::UNDEFINED_COLUMN,
         DataFusionError::SQL(..) | DataFusionError::Plan(_) => sql_state::SYNTAX_ERROR,
         DataFusionError::NotImplemented(reason)

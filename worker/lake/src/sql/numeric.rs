@@ -1,9 +1,14 @@
 //! PostgreSQL's binary form of `numeric`: a count, a weight, a sign, a scale, and digits in base 10,000.
 
 const NEGATIVE: i16 = 0x4000;
+/// With the upper byte of their signs.
+const SPECIAL: [(&str, u8); 3] = [("NaN", 0xc0), ("Infinity", 0xd0), ("-Infinity", 0xf0)];
 
-/// `text` is a decimal number without an exponent.
+/// `text` is a decimal number without an exponent, or one of [`SPECIAL`].
 pub(crate) fn encode(text: &str) -> Vec<u8> {
+    if let Some((_, sign)) = SPECIAL.iter().find(|(name, _)| *name == text) {
+        return vec![0, 0, 0, 0, *sign, 0, 0, 0];
+    }
     let unsigned = text.trim_start_matches('-');
     let (whole, fraction) = unsigned.split_once('.').unwrap_or((unsigned, ""));
     let (before, after) = (whole.len().next_multiple_of(4), fraction.len().next_multiple_of(4));

@@ -155,7 +155,7 @@ fn json_type(kind: pg_catalog::Type) -> Type {
 
 fn canonical(array: ArrayRef, kind: Type) -> Result<ArrayRef> {
     let options = CastOptions { safe: false, ..CastOptions::default() };
-    Ok(if kind == Type::Json || matches!(array.data_type(), DataType::Decimal256(..)) {
+    Ok(if kind == Type::Json || matches!(array.data_type(), DataType::Decimal256(..) | DataType::Struct(_)) {
         array
     } else {
         cast_with_options(&array, &kind.canonical(), &options)?

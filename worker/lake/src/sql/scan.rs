@@ -5,17 +5,20 @@ mod execution;
 use crate::sql::latest::Changes;
 use crate::sql::log::{LogRange, LogReader};
 use crate::sql::pruning::{Ranges, UNBOUNDED};
+use crate::sql::semantics::mirrored;
 use crate::sql::topic::Topic;
 use crate::tables::{Bounds, KEY, Mode, PARTITION, Snapshot};
 use async_trait::async_trait;
 use client::task::lock;
-use datafusion::arrow::datatypes::{Field, Fields, Schema, SchemaRef};
+use datafusion::arrow::datatypes::{DataType, Field, Fields, Schema, SchemaRef};
 use datafusion::arrow::temporal_conversions::timestamp_us_to_datetime;
 use datafusion::catalog::{Session, TableProvider};
+use datafusion::common::DFSchema;
 use datafusion::datasource::source::DataSourceExec;
 use datafusion::error::Result;
 use datafusion::logical_expr::{Expr, TableProviderFilterPushDown, TableType};
 use datafusion::physical_plan::ExecutionPlan;
+use datafusion::physical_plan::projection::ProjectionExec;
 use execution::{Part, Scan, SharedScan, query_type};
 use futures_util::future::try_join_all;
 use std::fmt;
@@ -60,10 +63,8 @@ impl fmt::Debug for TopicProvider {
 
 #[async_trait]
 impl TableProvider for TopicProvider {
-    /// Without field IDs, which DataFusion would compare between the inputs of a union.
     fn schema(&self) -> SchemaRef {
-        let fields = self.schema.fields().iter().map(|field| Field::new(field.name(), query_type(field), true));
-        Arc::new(Schema::new(fields.collect::<Fields>()))
+        retyped(&self.schema, |field| mirrored::column_type(field).unwrap_or_else(|| query_type(field)))
     }
 
     fn table_type(&self) -> TableType {
@@ -84,10 +85,11 @@ impl TableProvider for TopicProvider {
         let topic = &self.topic;
         let mut columns = projection.cloned().unwrap_or_else(|| (0..self.schema.fields().len()).collect());
         let names: Vec<_> = columns.iter().map(|index| self.schema.field(*index).name().as_str()).collect();
+        let selected = self.schema.project(&columns)?;
         let mut scan = Scan {
             topic: Arc::clone(topic),
-            output: self.schema().project(&columns)?.into(),
-            input: self.schema.project(&columns)?.into(),
+            output: retyped(&selected, query_type),
+            input: selected.clone().into(),
             parts: Vec::new(),
             changes: Arc::default(),
             limit: limit.filter(|_| filters.is_empty()),
@@ -110,8 +112,31 @@ impl TableProvider for TopicProvider {
         if let Some(snapshot) = topic.snapshot() {
             add_files(&mut scan, snapshot, filters).await?;
         }
-        Ok(DataSourceExec::from_data_source(SharedScan(Arc::new(scan))))
+        with_source_types(DataSourceExec::from_data_source(SharedScan(Arc::new(scan))), &selected, session)
     }
+}
+
+/// Without field IDs, which DataFusion would compare between the inputs of a union.
+fn retyped(schema: &Schema, type_of: fn(&Field) -> DataType) -> SchemaRef {
+    let fields = schema.fields().iter().map(|field| Field::new(field.name(), type_of(field), true));
+    Arc::new(Schema::new(fields.collect::<Fields>()))
+}
+
+/// Converts the columns that a mirror stores as strings.
+fn with_source_types(
+    scan: Arc<dyn ExecutionPlan>,
+    stored: &Schema,
+    session: &dyn Session,
+) -> Result<Arc<dyn ExecutionPlan>> {
+    if stored.fields().iter().all(|field| mirrored::column_type(field).is_none()) {
+        return Ok(scan);
+    }
+    let (scanned, mut columns) = (DFSchema::try_from(scan.schema())?, Vec::new());
+    for field in stored.fields() {
+        let value = mirrored::column(field, &query_type(field))?;
+        columns.push((session.create_physical_expr(value, &scanned)?, field.name().clone()));
+    }
+    Ok(Arc::new(ProjectionExec::try_new(columns, scan)?))
 }
 
 async fn read_changes(range: LogRange, changes: &mut Changes) -> Result<LogReader> {

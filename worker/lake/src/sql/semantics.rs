@@ -6,7 +6,7 @@
 //! | each expression, with the types of its operands | `planner`, `casts`, `arithmetic`, `comparison`, `calls`, `aggregates` |
 //! | the plan | `relations`, `using`, `subqueries`, `guards` |
 //! | execution | `kernel`, `math`, `strings`, `regexes`, `times`, `arrays`, `sum`, `sliding` |
-//! | types and values | `operand`, `widths`, `decimal`, `interval`, `calendar`, `patterns` |
+//! | types and values | `operand`, `widths`, `decimal`, `interval`, `calendar`, `patterns`, `mirrored` |
 //!
 //! **Tests**  `chaos/live/python/sql/differential.py`.
 
@@ -24,6 +24,7 @@ mod interval;
 mod kernel;
 mod markers;
 mod math;
+pub(crate) mod mirrored;
 mod operand;
 mod patterns;
 mod planner;

@@ -1,5 +1,6 @@
 //! The PostgreSQL types in which clients see Arrow's.
 
+use crate::sql::semantics::mirrored;
 use datafusion::arrow::datatypes::{DataType, Field, IntervalUnit, TimeUnit};
 
 pub(crate) const UTC: &str = "+00:00";
@@ -67,6 +68,7 @@ impl Type {
             Arrow::Timestamp(..) => Self::Timestamptz,
             Arrow::Interval(_) | Arrow::Duration(_) => Self::Interval,
             Arrow::Dictionary(_, values) => Self::of(values),
+            other if let Some(plain) = mirrored::plain_type(other) => Self::of(&plain),
             other if other.is_numeric() => Self::Numeric,
             other if other.is_nested() => Self::Json,
             _ => Self::Text,
@@ -103,8 +105,9 @@ impl Type {
 
 /// A field as clients see it.
 pub(crate) fn column(field: &Field, has_arrays: bool) -> pg_catalog::Column {
-    let (data_type, is_array) = match field.data_type() {
-        DataType::List(item) if has_arrays && !item.data_type().is_nested() => (item.data_type(), true),
+    let converted = mirrored::column_type(field);
+    let (data_type, is_array) = match converted.as_ref().unwrap_or_else(|| field.data_type()) {
+        DataType::List(item) if has_arrays && Type::of(item.data_type()) != Type::Json => (item.data_type(), true),
         other => (other, false),
     };
     let digits = match data_type {
@@ -119,7 +122,7 @@ pub(crate) fn column(field: &Field, has_arrays: bool) -> pg_catalog::Column {
 /// The type's name, with the parts of a nested type.
 pub(crate) fn describe(data_type: &DataType) -> String {
     match data_type {
-        DataType::Struct(fields) => {
+        DataType::Struct(fields) if mirrored::plain_type(data_type).is_none() => {
             let fields: Vec<_> =
                 fields.iter().map(|field| format!("{} {}", field.name(), describe(field.data_type()))).collect();
             format!("struct({})", fields.join(", "))

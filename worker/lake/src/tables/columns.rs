@@ -7,6 +7,7 @@ use crate::tables::error::{Result, text};
 use crate::tables::times;
 use arrow_array::{RecordBatch, RecordBatchOptions, new_null_array};
 use arrow_schema::{DataType, Field, Fields, SchemaRef};
+use functions::changes::SOURCE_TYPE;
 use iceberg::arrow::{arrow_type_to_type, schema_to_arrow_schema};
 use iceberg::spec::{
     ListType, MapType, NestedField, NestedFieldRef, PrimitiveType, Schema, StructType, TableMetadata, Type,
@@ -31,6 +32,8 @@ pub(crate) const METADATA: [&str; 9] =
 pub(crate) const PERIOD: &str = "__period";
 /// Precedes the field's name in the comment of a column with a numbered name.
 const FIELD_COMMENT: &str = "Values of the field ";
+/// Starts the first line in the comment of a mirror's column whose strings stand for another type.
+const TYPE_COMMENT: &str = "PostgreSQL type ";
 
 /// With nested ones.
 const COLUMNS_MAX: i32 = 2000;
@@ -158,6 +161,13 @@ impl Columns {
         let mut next = Self::from_fields(kept, self.last_id, BTreeSet::new())?;
         let ids = next.bind(fields)?;
         next.fields.sort_by_cached_key(|column| ids.iter().position(|id| *id == column.id).unwrap_or(usize::MAX));
+        for (column, field) in next.fields.iter_mut().zip(fields) {
+            let kind =
+                field.metadata().get(SOURCE_TYPE).map(|kind| format!("{TYPE_COMMENT}{}", kind.replace('\n', " ")));
+            let origin = (field_name(column) != column.name).then(|| format!("{FIELD_COMMENT}{}", field_name(column)));
+            Arc::make_mut(column).doc =
+                kind.into_iter().chain(origin).reduce(|kind, origin| format!("{kind}\n{origin}"));
+        }
         *self = Self::from_fields(next.fields, next.last_id, BTreeSet::new())?;
         Ok(ids)
     }
@@ -235,7 +245,14 @@ fn keeps_values(old: &Type, new: &DataType) -> bool {
 
 /// The field for which the column was added.
 fn field_name(column: &NestedField) -> &str {
-    column.doc.as_deref().and_then(|doc| doc.strip_prefix(FIELD_COMMENT)).unwrap_or(&column.name)
+    let doc = column.doc.as_deref().unwrap_or_default();
+    let origin = doc.split_once('\n').filter(|_| doc.starts_with(TYPE_COMMENT)).map_or(doc, |(_, rest)| rest);
+    origin.strip_prefix(FIELD_COMMENT).unwrap_or(&column.name)
+}
+
+/// The [`SOURCE_TYPE`] of a field of [`Columns::arrow`].
+pub(crate) fn source_type(field: &Field) -> Option<&str> {
+    field.metadata().get("doc")?.strip_prefix(TYPE_COMMENT)?.lines().next()
 }
 
 /// Assigns field IDs to new and widened columns.

@@ -30,8 +30,8 @@ pub(super) struct Details {
     pub(super) id: Option<i16>,
     pub(super) is_omitted: bool,
     pub(super) declared: String,
-    /// The OID and modifier of the type below all domains, unless the type was dropped.
-    pub(super) base: Option<(u32, i32)>,
+    /// The OID and modifier of the type below all domains, and whether it is an enum, unless the type was dropped.
+    pub(super) base: Option<(u32, i32, bool)>,
 }
 
 /// Whether events omit `pg_attribute a`. The source's own publication has generated columns only so that updates are allowed.
@@ -65,7 +65,7 @@ pub(super) async fn details(session: &Session<'_>, oid: u32, columns: &[Column])
         "SELECT json_build_object('id', attnum, 'is_omitted', {} IS TRUE, 'declared', format_type(kind, modifier), 'base', (
            WITH RECURSIVE base(oid, typmod) AS (SELECT kind, modifier UNION ALL
              SELECT typbasetype, typtypmod FROM base JOIN pg_type USING (oid) WHERE typtype = 'd')
-           SELECT json_build_array(oid::int8, typmod) FROM base JOIN pg_type USING (oid) WHERE typtype <> 'd'))
+           SELECT json_build_array(oid::int8, typmod, typtype = 'e') FROM base JOIN pg_type USING (oid) WHERE typtype <> 'd'))
          FROM (VALUES {values}) given(place, label, kind, modifier)
            LEFT JOIN pg_attribute a ON attrelid = {oid}::oid AND attname = label ORDER BY place",
         is_omitted(session)

@@ -12,15 +12,16 @@ use std::sync::Arc;
 use tokio_postgres::types::{Kind, Type};
 
 pub(super) fn describe(column: &Column, details: &Details) -> changes::Column {
-    let (base, modifier) = details.base.unwrap_or((column.type_oid, column.modifier));
+    let (base, modifier, is_enum) = details.base.unwrap_or((column.type_oid, column.modifier, false));
     let is_text = base != column.type_oid;
     let known = Type::from_oid(base).and_then(|known| match known.kind() {
         Kind::Array(_) if is_text || [Type::BOX_ARRAY, Type::INT2_VECTOR, Type::OID_VECTOR].contains(&known) => None,
-        Kind::Array(element) => Some((element.clone(), modifier, true)),
-        _ => Some((known.clone(), modifier, false)),
+        Kind::Array(element) => Some((element.name().to_owned(), modifier, true)),
+        _ => Some((known.name().to_owned(), modifier, false)),
     });
-    let (kind, modifier, is_array) = known.unwrap_or((Type::TEXT, -1, false));
-    let (name, kind, declared) = (column.name.clone(), kind.name().to_owned(), details.declared.clone());
+    let unknown = if is_enum { changes::ENUM } else { changes::OTHER };
+    let (kind, modifier, is_array) = known.unwrap_or_else(|| (unknown.to_owned(), -1, false));
+    let (name, declared) = (column.name.clone(), details.declared.clone());
     changes::Column { name, id: details.id, kind, modifier, is_array, is_text, declared }
 }
 

@@ -1,8 +1,9 @@
-//! Values in PostgreSQL's text and binary formats. Each array has its [`Type::canonical`] type.
+//! Values in PostgreSQL's text and binary formats. Each array has its [`Type::canonical`] type, or a tag of `mirrored`.
 
 use super::{canonical, json};
+use crate::sql::error::invalid_input;
 use crate::sql::numeric;
-use crate::sql::semantics::Interval;
+use crate::sql::semantics::{Interval, mirrored};
 use crate::sql::types::{EPOCH_DAYS, EPOCH_MICROS, Type, hex};
 use datafusion::arrow::array::{Array, ArrayRef, AsArray};
 use datafusion::arrow::datatypes::{
@@ -28,7 +29,7 @@ pub(super) fn write_rows(
             let lists = if has_arrays { array.as_list_opt::<i32>() } else { None };
             let value = match lists {
                 _ if array.is_null(row) => None,
-                Some(lists) if !lists.value_type().is_nested() => {
+                Some(lists) if Type::of(&lists.value_type()) != Type::Json => {
                     Some(list_as_array(lists.value(row), is_binary(formats, index))?)
                 }
                 _ if is_binary(formats, index) => Some(binary(array, *kind, row)?),
@@ -66,6 +67,7 @@ fn list_as_array(items: ArrayRef, is_binary: bool) -> Result<Vec<u8>> {
 
 fn text(array: &dyn Array, kind: Type, row: usize) -> Result<String> {
     Ok(match kind {
+        _ if let Some(text) = mirrored::output_text(array, row) => text,
         Type::Bool => if array.as_boolean().value(row) { "t" } else { "f" }.to_owned(),
         Type::Bytea => format!("\\x{}", hex(array.as_binary::<i32>().value(row))),
         Type::Float4 | Type::Float8 => json::text(array, row)?.trim_end_matches(".0").to_owned(),
@@ -78,6 +80,7 @@ fn text(array: &dyn Array, kind: Type, row: usize) -> Result<String> {
 
 fn binary(array: &dyn Array, kind: Type, row: usize) -> Result<Vec<u8>> {
     Ok(match kind {
+        _ if let Some(time) = mirrored::parsed_time(array, row) => binary(&time?, kind, 0)?,
         Type::Bool => vec![array.as_boolean().value(row).into()],
         Type::Bytea => array.as_binary::<i32>().value(row).into(),
         Type::Int2 => array.as_primitive::<Int16Type>().value(row).to_be_bytes().into(),
@@ -98,7 +101,12 @@ fn binary(array: &dyn Array, kind: Type, row: usize) -> Result<Vec<u8>> {
             [&(value.nanoseconds / 1000).to_be_bytes()[..], &value.days.to_be_bytes(), &value.months.to_be_bytes()]
                 .concat()
         }
-        Type::Numeric => numeric::encode(&text(array, kind, row)?),
+        Type::Numeric => {
+            let digits = text(array, kind, row)?;
+            // After a change of its type, a mirror's column has the old strings until the source has read it again.
+            digits.parse::<f64>().map_err(|_| invalid_input("numeric", &digits))?;
+            numeric::encode(&digits)
+        }
         Type::Text | Type::Varchar | Type::Json | Type::Uuid => text(array, kind, row)?.into(),
     })
 }

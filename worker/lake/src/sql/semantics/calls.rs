@@ -6,7 +6,7 @@ use super::kernel::{Row, Value, opaque, per_row};
 use super::operand::{Kind, Operand, element, expressions, unified};
 use super::planner::negated_if;
 use super::widths::Widths;
-use super::{arrays, math, regexes, strings, times};
+use super::{arrays, math, mirrored, regexes, strings, times};
 use crate::sql::error::{out_of_range, unsupported};
 use crate::sql::types::describe;
 use datafusion::arrow::datatypes::{DataType, Field, TimeUnit};
@@ -32,7 +32,7 @@ pub(super) fn added(name: &str, arguments: Vec<Operand>) -> Result<Expr> {
         ("variable_scale", [value]) if matches!(value.data_type, DataType::Decimal256(..)) => {
             Some(value.clone().to(&decimal::data_type(VARIABLE_SCALE, decimal::is_inferred(&value.data_type)))?.expr)
         }
-        ("variable_scale", [value]) => Some(value.expr.clone()),
+        ("variable_scale" | "recursive_value", [value]) => Some(value.expr.clone()),
         ("series_argument", [value]) => Some(series_argument(value.clone())?),
         ("||", [left, right]) => concatenation(left.clone(), right.clone())?,
         ("ANY" | "ALL", [value, operator, list]) => {
@@ -157,8 +157,9 @@ pub(super) fn built_in(
 
 fn null_if(function: &ScalarUDF, left: &Operand, right: &Operand) -> Result<Expr> {
     let both = unified(vec![left.clone(), right.clone()])?;
+    let has_tag = [left, right].iter().any(|side| mirrored::nested_tag(&side.data_type).is_some());
     if left.expr.is_volatile()
-        || !matches!(both[0].kind(), Kind::Float | Kind::Interval | Kind::Numeric | Kind::Timestamp)
+        || !has_tag && !matches!(both[0].kind(), Kind::Float | Kind::Interval | Kind::Numeric | Kind::Timestamp)
     {
         return Ok(function.call(expressions(both)));
     }

@@ -4,7 +4,7 @@ use super::decimal::{self, Decimal, VARIABLE_SCALE};
 use super::interval::{DAY, Interval, clock_text};
 use super::kernel::{Row, Value, map_rows, per_row};
 use super::operand::{Kind, Operand, element, standard};
-use super::{arrays, calendar};
+use super::{arrays, calendar, mirrored};
 use crate::sql::error::{invalid_input, out_of_range};
 use datafusion::arrow::datatypes::DataType;
 use datafusion::common::ScalarValue;
@@ -22,6 +22,10 @@ impl Operand {
             (Kind::Null, _) if self.expr.as_literal().is_some() => {
                 return Ok(Self::constant(ScalarValue::try_from(to)?));
             }
+            _ if let Some(tag) = mirrored::tag_of(&self.data_type) => {
+                return mirrored::cast_from(self.clone(), tag, to);
+            }
+            _ if let Some(tag) = mirrored::tag_of(to) => return mirrored::cast_to(self, tag),
             (Kind::Text, Some(_)) => return arrays::from_text(self).to(to),
             (Kind::List, Some(item)) => return Ok(arrays::map(self, |value| value.to(item))?.cast(to)),
             (Kind::List, None) if Kind::of(to) == Kind::Text => return arrays::to_text(self),
@@ -76,6 +80,7 @@ impl Operand {
                 Ok(Value::Text(if row.int(0) == 0 { "f" } else { "t" }.to_owned()))
             })),
             Kind::Text => Ok(self),
+            Kind::Other => mirrored::output(self)?.to(&DataType::Utf8),
             _ => self.to(&DataType::Utf8),
         }
     }
@@ -122,7 +127,7 @@ pub(super) fn rounded(value: f64) -> Result<i64> {
     if fits { Ok(value.round_ties_even() as i64) } else { Err(out_of_range("bigint")) }
 }
 
-fn parser(to: &DataType) -> Option<Conversion> {
+pub(super) fn parser(to: &DataType) -> Option<Conversion> {
     fn timestamp(row: &Row) -> Result<(i64, i64, calendar::Zone)> {
         calendar::parse(row.text(0)).ok_or_else(|| invalid_input("date or timestamp in ISO 8601", row.text(0)))
     }

@@ -37,6 +37,13 @@ pub(super) fn rewrite(query: &mut Query) -> Result<()> {
             };
             *item = SelectItem::ExprWithAlias { expr: markers::call("variable_scale", vec![expr])?, alias };
         }
+        // That marker parses the strings of a mirror, so the later steps must do the same.
+        let SetExpr::SetOperation { right, .. } = &mut *table.query.body else { continue };
+        for item in names::first_select(right).into_iter().flat_map(|select| &mut select.projection) {
+            if let SelectItem::UnnamedExpr(expr) | SelectItem::ExprWithAlias { expr, .. } = item {
+                *expr = markers::call("recursive_value", vec![expr.clone()])?;
+            }
+        }
     }
     rewrite_body(&mut query.body, &mut query.order_by)
 }

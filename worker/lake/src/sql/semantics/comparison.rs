@@ -3,6 +3,7 @@
 use super::arrays;
 use super::interval::Interval;
 use super::kernel::{Value, at, checked_cast, opaque, per_batch, per_row, row_count};
+use super::mirrored::{self, Usage};
 use super::operand::{INTERVAL, Kind, Operand, common_type, element, expressions};
 use crate::sql::error::unsupported;
 use crate::sql::types::describe;
@@ -21,7 +22,7 @@ use std::sync::{Arc, OnceLock};
 const NULLS_LAST: SortOptions = SortOptions { descending: false, nulls_first: false };
 
 pub(super) fn needs_key(data_type: &DataType) -> bool {
-    matches!(Kind::of(data_type), Kind::Float | Kind::Interval)
+    matches!(Kind::of(data_type), Kind::Float | Kind::Interval) || mirrored::needs_key(data_type)
 }
 
 /// One representative of the values that are equal: 0 for -0, one NaN, and `1 day` for `24 hours`.
@@ -41,7 +42,17 @@ pub(super) fn key(operand: Operand) -> Operand {
 }
 
 pub(super) fn key_of(expr: Expr, schema: &DFSchema) -> Result<Expr> {
-    Ok(key(Operand::new(expr, schema)?).expr)
+    Ok(key(mirrored::key(Operand::new(expr, schema)?, Usage::Equality)?).expr)
+}
+
+pub(super) fn sort_key_of(expr: Expr, schema: &DFSchema) -> Result<Expr> {
+    Ok(key(mirrored::key(Operand::new(expr, schema)?, Usage::Order)?).expr)
+}
+
+/// The two sides of a comparison, without the tags of a mirror.
+pub(super) fn plain_sides(left: Operand, operator: Operator, right: Operand) -> Result<(Operand, Operand)> {
+    let mut sides = mirrored::compared(vec![left, right], Usage::of(operator))?;
+    Ok((sides.remove(0), sides.remove(0)))
 }
 
 /// The type in which values are compared. Unlike in a CASE, a `real` meets another number as a double.
@@ -66,6 +77,7 @@ fn compared_type(operands: &[Operand]) -> Option<DataType> {
 
 /// The keys of the operands, in one type.
 pub(super) fn comparable(operands: Vec<Operand>) -> Result<Vec<Operand>> {
+    let operands = mirrored::compared(operands, Usage::Equality)?;
     match compared_type(&operands) {
         Some(common) => operands.into_iter().map(|operand| operand.to(&common).map(key)).collect(),
         None => operands.into_iter().map(Operand::native).collect(),
@@ -100,6 +112,7 @@ pub(super) fn compare(left: Operand, operator: Operator, right: Operand) -> Resu
     {
         return compare(right, swapped, left);
     }
+    let (left, right) = plain_sides(left, operator, right)?;
     let mut sides = comparable(vec![left, right])?;
     if sides.iter().all(|side| side.kind() == Kind::List)
         && matches!(operator, Operator::Lt | Operator::LtEq | Operator::Gt | Operator::GtEq)
@@ -168,12 +181,14 @@ pub(super) fn member_type(value: &Operand, member: &DataType) -> Result<DataType
 /// `value OPERATOR ANY (list)`.
 pub(super) fn any_element(value: Operand, operator: Operator, mut list: Operand) -> Result<Expr> {
     if list.kind() != Kind::List {
+        list = mirrored::key(list, Usage::Computation)?;
         let item = match value.kind() {
             Kind::Numeric => super::decimal::data_type(super::decimal::VARIABLE_SCALE, false),
             _ => value.data_type.clone(),
         };
         list = list.to(&DataType::new_list(item, true))?;
     }
+    let (value, list) = plain_sides(value, operator, list)?;
     let common = member_type(&value, element(&list.data_type).unwrap_or(&DataType::Null))?;
     let (value, list) = (key(value.to(&common)?), arrays::map(list, |item| item.to(&common).map(key))?);
     // Scans prune by an IN list.

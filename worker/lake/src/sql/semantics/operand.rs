@@ -1,6 +1,6 @@
 //! An expression with its type, and PostgreSQL's rules for the common type of several.
 
-use super::decimal;
+use super::{decimal, mirrored};
 use crate::sql::types::UTC;
 use datafusion::arrow::datatypes::{DataType, IntervalUnit, TimeUnit};
 use datafusion::common::{DFSchema, ScalarValue};
@@ -153,6 +153,9 @@ pub(super) fn wider(left: &DataType, right: &DataType) -> Option<DataType> {
             let is_inferred = [&left, &right].iter().all(|side| side.is_integer() || decimal::is_inferred(side));
             decimal::data_type(decimal::scale(&left).max(decimal::scale(&right)), is_inferred)
         }
+        (Kind::Other, Kind::Other) if mirrored::lacks_order(&left) || mirrored::lacks_order(&right) => return None,
+        (Kind::Other, _) if let Some(plain) = mirrored::plain_type(&left) => wider(&plain, &right)?,
+        (_, Kind::Other) if let Some(plain) = mirrored::plain_type(&right) => wider(&left, &plain)?,
         (Kind::Timestamp, Kind::Timestamp) => timestamptz(),
         (Kind::Text, Kind::Text) => DataType::Utf8,
         (Kind::Bytes, Kind::Bytes) => DataType::LargeBinary,
@@ -172,7 +175,7 @@ pub(super) fn common_type(operands: &[Operand]) -> Option<DataType> {
         Kind::Null => Some(DataType::Utf8),
         Kind::Int if text.trim().parse::<i64>().is_err() => None,
         Kind::Numeric => wider(&common, &decimal::literal(text, true).ok()?.data_type),
-        Kind::Other => None,
+        Kind::Other if mirrored::tag_of(&common).is_none() => None,
         _ => Some(common),
     })
 }

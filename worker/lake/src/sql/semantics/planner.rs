@@ -5,7 +5,8 @@ use super::comparison::{self, compare};
 use super::kernel::{Value, opaque, per_row};
 use super::operand::{Kind, Operand, expressions, standard, unified};
 use super::widths::Widths;
-use super::{aggregates, arithmetic, calls, clauses, guards, markers, regexes, relations, subqueries, using};
+use super::{aggregates, arithmetic, calls, clauses, guards, markers, mirrored, regexes, relations, subqueries, using};
+use crate::sql::error::unsupported;
 use datafusion::arrow::datatypes::DataType;
 use datafusion::common::tree_node::{TreeNode, TreeNodeRecursion};
 use datafusion::common::{DFSchema, ScalarValue};
@@ -36,8 +37,12 @@ impl RelationPlanner for Planner {
         }
         clauses::rewrite_table(&mut relation)?;
         let references = using::take_references(&mut relation);
+        let is_unnest = matches!(relation, TableFactor::UNNEST { .. });
         self.is_delegating.store(true, Ordering::SeqCst);
         let mut plan = relations::with_visible_names(relations::align(context.plan(relation)?)?)?;
+        if is_unnest && !plan.all_out_ref_exprs().is_empty() {
+            return Err(unsupported("unnest of a column in FROM", "call unnest in the select list of a subquery"));
+        }
         if let Some(references) = references {
             plan = using::merge(plan, &references)?;
         }
@@ -50,10 +55,14 @@ impl ExprPlanner for Planner {
     fn plan_binary_op(&self, raw: RawBinaryExpr, schema: &DFSchema) -> Result<PlannerResult<RawBinaryExpr>> {
         let Some(name) = markers::name(&raw.op) else { return Ok(PlannerResult::Original(raw)) };
         Ok(PlannerResult::Planned(match raw.left.unalias() {
-            Expr::ScalarFunction(array) if !name.is_empty() => calls::added(name, Operand::all(&array.args, schema)?)?,
-            // This plan only serves to infer the parameter's type.
-            expr if has_parameter(&expr)? => expr,
-            expr => self.corrected(&expr, schema)?.unwrap_or(expr),
+            Expr::ScalarFunction(array) if !name.is_empty() => {
+                calls::added(name, mirrored::prepare_arguments(name, Operand::all(&array.args, schema)?)?)?
+            }
+            expr => match mirrored::prepare(expr, schema)? {
+                // This plan only serves to infer the parameter's type.
+                expr if has_parameter(&expr)? => expr,
+                expr => self.corrected(&expr, schema)?.unwrap_or(expr),
+            },
         }))
     }
 }

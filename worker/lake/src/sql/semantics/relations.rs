@@ -1,6 +1,7 @@
 //! The types and the duplicates of set operations and VALUES, and the keys that rows are sorted, grouped and joined by.
 
-use super::comparison::{comparable, key_of, needs_key, years_as_integers};
+use super::comparison::{comparable, key_of, needs_key, sort_key_of, years_as_integers};
+use super::mirrored;
 use super::operand::{Kind, Operand, common_type, expressions};
 use crate::sql::names::{UNNAMED, visible};
 use datafusion::arrow::datatypes::DataType;
@@ -8,6 +9,7 @@ use datafusion::common::tree_node::{Transformed, TreeNode};
 use datafusion::common::{Column, DFSchema, NullEquality, ScalarValue};
 use datafusion::error::Result;
 use datafusion::functions_aggregate::first_last::first_value;
+use datafusion::functions_aggregate::min_max::min;
 use datafusion::functions_window::expr_fn::row_number;
 use datafusion::logical_expr::utils::grouping_set_to_exprlist;
 use datafusion::logical_expr::{
@@ -129,7 +131,7 @@ pub(super) fn correct(node: LogicalPlan) -> Result<LogicalPlan> {
         }
         LogicalPlan::Sort(mut sort) => {
             for key in &mut sort.expr {
-                key.expr = key_of(key.expr.clone(), sort.input.schema())?;
+                key.expr = sort_key_of(key.expr.clone(), sort.input.schema())?;
             }
             Ok(LogicalPlan::Sort(sort))
         }
@@ -141,9 +143,10 @@ pub(super) fn correct(node: LogicalPlan) -> Result<LogicalPlan> {
             group(Aggregate::try_new(Arc::clone(&input), columns(input.schema()), Vec::new())?)
         }
         LogicalPlan::Distinct(Distinct::On(mut distinct)) => {
-            for key in
-                distinct.on_expr.iter_mut().chain(distinct.sort_expr.iter_mut().flatten().map(|sort| &mut sort.expr))
-            {
+            for key in distinct.sort_expr.iter_mut().flatten() {
+                key.expr = sort_key_of(key.expr.clone(), distinct.input.schema())?;
+            }
+            for key in &mut distinct.on_expr {
                 *key = key_of(key.clone(), distinct.input.schema())?;
             }
             Ok(LogicalPlan::Distinct(Distinct::On(distinct)))
@@ -158,7 +161,7 @@ pub(super) fn correct(node: LogicalPlan) -> Result<LogicalPlan> {
                     Operand::new(left.clone(), join.left.schema())?,
                     Operand::new(right.clone(), join.right.schema())?,
                 ];
-                if sides.iter().any(|side| needs_key(&side.data_type)) {
+                if sides.iter().any(|side| needs_key(&side.data_type) || mirrored::tag_of(&side.data_type).is_some()) {
                     let keys = expressions(comparable(sides)?);
                     (*left, *right) = (keys[0].clone(), keys[1].clone());
                     join.join_constraint = datafusion::common::JoinConstraint::On;
@@ -172,7 +175,7 @@ pub(super) fn correct(node: LogicalPlan) -> Result<LogicalPlan> {
     }
 }
 
-/// Groups by keys. A group of equal intervals shows the first of them.
+/// Groups by keys. A group of equal intervals, or of equal values of a mirror, shows one of them.
 fn group(aggregate: Aggregate) -> Result<LogicalPlan> {
     let values = Operand::all(&aggregate.group_expr, aggregate.input.schema())?;
     if !values.iter().any(|value| needs_key(&value.data_type)) {
@@ -192,11 +195,19 @@ fn group(aggregate: Aggregate) -> Result<LogicalPlan> {
         }
         let mut name = format!("group key {index}");
         keys.push(key_of(value.expr.clone(), aggregate.input.schema())?.alias(&name));
-        if value.kind() == Kind::Interval {
+        let tag = mirrored::tag_of(&value.data_type).map(str::to_owned);
+        if value.kind() != Kind::Float {
             name = format!("group value {index}");
-            functions.push(first_value(value.expr, Vec::new()).alias(&name));
+            // `first_value` of a struct takes far more memory.
+            let member =
+                if tag.is_some() { min(mirrored::untagged(value).expr) } else { first_value(value.expr, Vec::new()) };
+            functions.push(member.alias(&name));
         }
-        outputs[index] = named(Expr::Column(Column::from_name(name)), aggregate.schema.qualified_field(index).into());
+        let mut shown = Expr::Column(Column::from_name(name));
+        if let Some(tag) = tag {
+            shown = mirrored::tagged(Operand { expr: shown, data_type: DataType::Utf8View }, &tag).expr;
+        }
+        outputs[index] = named(shown, aggregate.schema.qualified_field(index).into());
     }
     project(LogicalPlan::Aggregate(Aggregate::try_new(aggregate.input, keys, functions)?), outputs)
 }
@@ -231,7 +242,8 @@ fn group_sets(aggregate: Aggregate) -> Result<LogicalPlan> {
     };
     inputs.retain(|input| !members.contains(input));
     for member in &members {
-        inputs.push(named(key_of(member.clone(), schema)?, column(member)));
+        let key = Operand::new(key_of(member.clone(), schema)?, schema)?;
+        inputs.push(named(key.to(&member.get_type(schema)?)?.expr, column(member)));
     }
     let replace = |expr: Expr| {
         Ok(if members.contains(&expr) { Transformed::yes(Expr::Column(column(&expr))) } else { Transformed::no(expr) })

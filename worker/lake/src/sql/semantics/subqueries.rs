@@ -171,7 +171,7 @@ fn aggregated(rows: LogicalPlan, function: Expr) -> Result<Expr> {
 fn any(value: Operand, operator: Operator, rows: LogicalPlan, schema: &DFSchema, place: Place) -> Result<Expr> {
     let member =
         columns(rows.schema()).pop().ok_or_else(|| unsupported("a subquery without a column", "select one"))?;
-    let member = Operand::new(member, rows.schema())?;
+    let (value, member) = comparison::plain_sides(value, operator, Operand::new(member, rows.schema())?)?;
     let common = member_type(&value, &member.data_type)?;
     let (value, rows) = (key(value.to(&common)?), project(rows, vec![key(member.to(&common)?).expr.alias(MEMBER)])?);
     let member = Expr::Column(Column::from_name(MEMBER));
