@@ -70,8 +70,11 @@ def extensions(oracle):
         "date_bin(interval '1 hour', z)::text": "2024-03-31 01:00:00+00", "try_cast(s as int)": None, "nanvl(0.5, 1.5)": 0.5,
         "make_date(extract(year from d), 1, 1)": "2024-01-01", "named_struct('a', 0.5)": {"a": 0.5}, "array[0.5]": [0.5],
         "to_timestamp_millis(1500)::text": "1970-01-01 00:00:01.5+00", "arrow_cast(1.5, 'Float32')": 1.5, "nvl(f, 0.5)": 2.5,
+        "to_timestamp(1)::bigint": 10**9, "length(now()::bigint::text)": 19, "z::bigint": 1_711_848_600_000_000,
+        's = s collate "en_US"': True, """('a' collate "de_DE") in ('A', 'b')""": False,
     }
     sql.returns(f"select {', '.join(known)} from t where id = 1", [list(known.values())])
+    sql.fails('select s < s collate "en_US" from t', 400, "ordered by code point")
     sql.returns("select median(id * 0.5), approx_percentile_cont(id, 0.5) from t where id < 4", [[1.0, 2]])
     for test in (
         "__time < to_timestamp('2020-01-02 00:00:00.000000', 'YYYY-MM-DD HH24:MI:SS.US')", "__time < current_date - 1",

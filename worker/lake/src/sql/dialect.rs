@@ -53,6 +53,10 @@ impl Dialect<'_> {
             names::assign_nested(query, self.is_postgres);
             Ok(())
         };
+        syntax::rewrite(&mut statement, &mut |_| Ok(()), &mut |expr| {
+            drop_unused_collations(expr);
+            Ok(None)
+        })?;
         syntax::rewrite(&mut statement, &mut on_query, &mut |expr| self.replacement(expr))?;
         Ok(statement)
     }
@@ -133,6 +137,30 @@ impl Dialect<'_> {
             "parse_ident" => expression("string_to_array(identifier_lines($1), chr(10))", &arguments())?,
             _ => return Ok(None),
         }))
+    }
+}
+
+/// Equality and LIKE are the same in all predefined collations.
+fn drop_unused_collations(test: &mut Expr) {
+    match test {
+        Expr::BinaryOp { left, op: BinaryOperator::Eq | BinaryOperator::NotEq, right }
+        | Expr::IsDistinctFrom(left, right)
+        | Expr::IsNotDistinctFrom(left, right)
+        | Expr::Like { expr: left, pattern: right, .. } => {
+            drop_collation(left);
+            drop_collation(right);
+        }
+        Expr::InList { expr, list, .. } => list.iter_mut().chain([&mut **expr]).for_each(drop_collation),
+        Expr::InSubquery { expr, .. } => drop_collation(expr),
+        _ => (),
+    }
+}
+
+fn drop_collation(operand: &mut Expr) {
+    match operand {
+        Expr::Nested(inner) => drop_collation(inner),
+        Expr::Collate { expr, .. } => *operand = Expr::clone(expr),
+        _ => (),
     }
 }
 

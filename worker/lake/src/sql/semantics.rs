@@ -46,7 +46,7 @@ use datafusion::common::tree_node::{Transformed, TreeNode};
 use datafusion::config::ConfigOptions;
 use datafusion::error::Result;
 use datafusion::execution::{FunctionRegistry, SessionState, SessionStateBuilder};
-use datafusion::logical_expr::{JoinType, LogicalPlan};
+use datafusion::logical_expr::{Expr, JoinType, LogicalPlan};
 use datafusion::prelude::SessionContext;
 use datafusion::sql::parser;
 use datafusion::sql::sqlparser::ast::Statement;
@@ -89,10 +89,26 @@ pub(crate) async fn plan(state: &SessionState, statement: &Statement) -> Result<
     Ok(corrected.data)
 }
 
+fn has_computed_window_constant(plan: &LogicalPlan) -> Result<bool> {
+    let is_computed = |argument: &Expr| argument.as_literal().is_none() && !argument.any_column_refs();
+    let has_one = |expr: &Expr| matches!(expr, Expr::WindowFunction(call) if call.params.args.iter().any(is_computed));
+    plan.exists(|node| Ok(matches!(node, LogicalPlan::Window(window) if window.window_expr.iter().any(has_one))))
+}
+
 pub(crate) fn optimize(state: &mut SessionState, plan: &LogicalPlan) -> Result<LogicalPlan> {
     // DISTINCT may stop at a LIMIT only if its rows have no order (24932, 25349).
     let has_order = plan.exists(|node| Ok(matches!(node, LogicalPlan::Sort(_) | LogicalPlan::Window(_))))?;
     state.config_mut().options_mut().optimizer.enable_distinct_aggregation_soft_limit = !has_order;
+    // Folding can make two such calls equal, and the rule would then move them out of their window.
+    if has_computed_window_constant(plan)? {
+        let rules = state
+            .optimizers()
+            .iter()
+            .filter(|rule| rule.name() != "common_sub_expression_eliminate")
+            .cloned()
+            .collect();
+        *state = SessionStateBuilder::new_from_existing(state.clone()).with_optimizer_rules(rules).build();
+    }
     let mut has_mark_join = false;
     let guarded = state.optimize(plan)?.transform_up_with_subqueries(|node| {
         has_mark_join |= matches!(&node, LogicalPlan::Join(join) if join.join_type == JoinType::LeftMark);

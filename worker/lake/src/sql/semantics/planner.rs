@@ -7,7 +7,7 @@ use super::operand::{Kind, Operand, expressions, standard, unified};
 use super::widths::Widths;
 use super::{aggregates, arithmetic, calls, clauses, guards, markers, mirrored, regexes, relations, subqueries, using};
 use crate::sql::error::unsupported;
-use datafusion::arrow::datatypes::DataType;
+use datafusion::arrow::datatypes::{DataType, TimeUnit};
 use datafusion::common::tree_node::{TreeNode, TreeNodeRecursion};
 use datafusion::common::{DFSchema, ScalarValue};
 use datafusion::error::Result;
@@ -84,7 +84,7 @@ impl Planner {
         Ok(Some(match expr {
             Expr::BinaryExpr(binary) => return self.binary(binary, schema),
             Expr::Negative(value) => arithmetic::negate(operand(value)?)?.expr,
-            Expr::Cast(node) => explicit_cast(operand(&node.expr)?, node.field.data_type())?,
+            Expr::Cast(node) => explicit_cast(operand(&node.expr)?, node.field.data_type(), schema)?,
             Expr::TryCast(node) => operand(&node.expr)?.try_to(&standard(node.field.data_type())).expr,
             Expr::Between(range) => {
                 let low = compare(operand(&range.expr)?, Operator::GtEq, operand(&range.low)?)?;
@@ -152,7 +152,21 @@ fn compared_column(test: &Expr) -> Option<&datafusion::common::Column> {
     left.column_refs().into_iter().min().filter(|_| !right.any_column_refs())
 }
 
-fn explicit_cast(value: Operand, to: &DataType) -> Result<Expr> {
+/// Whether a timestamp counts nanoseconds as an integer. One from a column, or with an explicit unit, keeps its unit.
+fn counts_nanoseconds(time: &Operand, schema: &DFSchema) -> Result<bool> {
+    let has_unit = time.expr.exists(|part| {
+        Ok(match part {
+            Expr::Column(_) | Expr::OuterReferenceColumn(..) | Expr::ScalarSubquery(_) => {
+                matches!(Operand::new(part.clone(), schema)?.kind(), Kind::Timestamp | Kind::List | Kind::Other)
+            }
+            Expr::ScalarFunction(call) => ["arrow_cast", "to_timestamp_micros"].contains(&call.name()),
+            _ => false,
+        })
+    })?;
+    Ok(!has_unit && matches!(time.data_type, DataType::Timestamp(TimeUnit::Microsecond, _)))
+}
+
+fn explicit_cast(value: Operand, to: &DataType, schema: &DFSchema) -> Result<Expr> {
     let to = if to.is_integer() { to.clone() } else { standard(to) };
     Ok(match (value.kind(), Kind::of(&to)) {
         // The optimizer would remove a cast that must fail, and `Widths` must see one to bigint.
@@ -162,6 +176,9 @@ fn explicit_cast(value: Operand, to: &DataType) -> Result<Expr> {
             opaque(value.cast(&to)).expr
         }
         (Kind::Int, Kind::Int) if to == DataType::Int64 => cast(cast(value.expr, to.clone()), to),
+        (Kind::Timestamp, Kind::Int) if counts_nanoseconds(&value, schema)? => {
+            value.cast(&DataType::Timestamp(TimeUnit::Nanosecond, None)).cast(&to).expr
+        }
         (Kind::Int, Kind::Timestamp) => value.into_numeric()?.to(&to)?.expr,
         _ => value.to(&to)?.expr,
     })
