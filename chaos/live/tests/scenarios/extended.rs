@@ -68,6 +68,8 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     waiting("tables/regions.py", 20),
     // A mirror equals its PostgreSQL table through changes of rows and columns, or stops and says why.
     waiting("tables/mirror.py", 50),
+    // A mirror or an exact copy that has missed events stops until a new snapshot.
+    waiting("tables/missed_events.py", 40),
     // A mirror equals its source after kills, a switchover, and a failover with late events.
     waiting("tables/mirror_failover.py", 45),
     // Tables count in the storage quota. They and transactional ids are deleted with their tenant, and nothing else is.

@@ -149,7 +149,8 @@ impl PositionTable {
 
     /// Writes only changed rows, because other instances own the rest.
     pub(super) async fn set_copies(&self, database: &Database, old: &Copies, new: &Copies) -> Result<(), Error> {
-        let changed = new.iter().filter(|(topic, copy)| old.get(*topic).unwrap_or(&CopyState::default()) != *copy);
+        let empty = CopyState::default();
+        let changed = new.iter().filter(|(topic, copy)| old.get(*topic).unwrap_or(&empty) != *copy);
         let rows: BTreeMap<_, _> = changed.map(|(topic, copy)| (format!("{SEQUENCES}{topic}"), copy)).collect();
         if rows.is_empty() { Ok(()) } else { database.execute(&self.upsert(&self.shared, &rows, "excluded")).await }
     }
