@@ -6,6 +6,7 @@ from contextlib import ExitStack
 from connectors.database import Postgres
 from connectors.fixture import Connectors, grants
 from fixture import FOLDER, eventually, run_checks
+from mirror_queries import string_columns
 from mirrored import HOUR_MS, Mirrors, topic_of
 from region import Region, run
 from tokens import Keys
@@ -154,10 +155,11 @@ def truncated_rows(m: Mirrors) -> None:
 if __name__ == "__main__":
     with ExitStack() as resources:
         postgres = Postgres(FOLDER, resources)
-        node = Region(FOLDER, "one", "--config", KEYS.config(f"{FOLDER}/auth.toml"), *grants())
+        node = Region(FOLDER, "one", "--sql-port=0", "--config", KEYS.config(f"{FOLDER}/auth.toml"), *grants())
         node.token = KEYS.token("admin")
         checks = [
             types,
+            string_columns,
             changes,
             values_that_do_not_fit,
             table_without_its_snapshot,

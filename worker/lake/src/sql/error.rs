@@ -10,11 +10,17 @@ const INVALID_TEXT_REPRESENTATION: &str = "22P02";
 
 const JSON_REMEDY: &str = "read a member with -> or ->>";
 /// A part of one of DataFusion's messages, the construct that causes it, and the remedy.
-const REFUSALS: [(&str, &str, &str); 5] = [
+const REFUSALS: [(&str, &str, &str); 6] = [
     (
         "Row format support not yet",
         "comparing rows that contain a map, such as __headers,",
         "list the columns instead of *",
+    ),
+    // The tag of `semantics::mirrored`.
+    (
+        r#"Struct("\u{1f}"#,
+        "this operation on a column that a mirror stores as a string",
+        "cast it, as to text or text[]",
     ),
     ("Invalid function 'mode'", "mode()", "use GROUP BY with ORDER BY count(*) DESC LIMIT 1"),
     ("Binary operator 'AtArrow'", "@> on JSON", JSON_REMEDY),

@@ -9,9 +9,9 @@ use datafusion::common::{DFSchema, ScalarValue};
 use datafusion::error::Result;
 use datafusion::execution::context::ExecutionProps;
 use datafusion::functions::core::expr_fn::nullif;
-use datafusion::functions_nested::expr_fn::{array_compact, array_length};
+use datafusion::functions_nested::expr_fn::{array_compact, array_has_all, array_length};
 use datafusion::logical_expr::simplify::SimplifyContext;
-use datafusion::logical_expr::{Expr, ScalarUDF, col, lit, when};
+use datafusion::logical_expr::{Expr, Operator, ScalarUDF, col, lit, when};
 use datafusion::optimizer::simplify_expressions::ExprSimplifier;
 use datafusion::physical_expr::create_physical_expr;
 use std::sync::Arc;
@@ -153,6 +153,18 @@ pub(super) fn call(function: &ScalarUDF, arguments: &[Operand]) -> Result<Option
         ) => function.call(with_common_element(arguments)?),
         _ => return Ok(None),
     }))
+}
+
+/// DataFusion plans `@>` and `<@` only between two lists, and not with a literal such as `'{a}'`.
+pub(super) fn containment(expr: Expr, schema: &DFSchema) -> Result<Expr> {
+    let (whole, part) = match &expr {
+        Expr::BinaryExpr(test) if test.op == Operator::AtArrow => (&*test.left, &*test.right),
+        Expr::BinaryExpr(test) if test.op == Operator::ArrowAt => (&*test.right, &*test.left),
+        _ => return Ok(expr),
+    };
+    let sides = Operand::all([whole, part], schema)?;
+    let applies = sides.iter().any(|side| side.kind() == Kind::List) && sides.iter().any(Operand::is_untyped);
+    Ok(if applies { array_has_all(whole.clone(), part.clone()) } else { expr })
 }
 
 /// In a subscript, a position below 1 is before the array. DataFusion's functions count it from the end.

@@ -27,6 +27,8 @@ pub(super) fn added(name: &str, arguments: Vec<Operand>) -> Result<Expr> {
     let found = match (name, arguments.as_slice()) {
         ("number", [digits]) => Some(number(digits.text().unwrap_or_default())?),
         ("numeric", [value]) => Some(value.clone().into_numeric()?.expr),
+        ("uuid", [value]) if mirrored::is_uuid(&value.data_type) => Some(value.expr.clone()),
+        ("uuid", [value]) => own("parse<uuid>", &[value.clone().to(&DataType::Utf8)?])?,
         ("subscript", [access]) => Some(arrays::subscript(access.expr.clone())?),
         ("truncate_interval", [value, unit]) => own("date_trunc", &[unit.clone(), value.clone()])?,
         ("variable_scale", [value]) if matches!(value.data_type, DataType::Decimal256(..)) => {

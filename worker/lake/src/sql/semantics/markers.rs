@@ -156,7 +156,7 @@ fn cast(kind: CastKind, value: Expr, data_type: DataType) -> Result<Expr> {
         DataType::Time(Some(digits), zone) => {
             call("round_time", vec![plain(value, DataType::Time(None, zone)), integer(digits)])
         }
-        DataType::Uuid if is_strict && !is_parameter => call("parse<uuid>", vec![plain(value, DataType::Text)]),
+        DataType::Uuid if is_strict && !is_parameter => call("uuid", vec![value]),
         DataType::Uuid => Ok(plain(value, DataType::Text)),
         other => Ok(plain(value, other)),
     }

@@ -100,6 +100,10 @@ pub(super) fn nested_tag(data_type: &DataType) -> Option<&str> {
     })
 }
 
+pub(super) fn is_uuid(data_type: &DataType) -> bool {
+    tag_of(data_type).map(Class::of) == Some(Class::Uuid)
+}
+
 /// Whether equal values can have different strings.
 pub(super) fn needs_key(data_type: &DataType) -> bool {
     nested_tag(data_type).is_some()

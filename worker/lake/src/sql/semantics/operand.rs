@@ -153,6 +153,9 @@ pub(super) fn wider(left: &DataType, right: &DataType) -> Option<DataType> {
             let is_inferred = [&left, &right].iter().all(|side| side.is_integer() || decimal::is_inferred(side));
             decimal::data_type(decimal::scale(&left).max(decimal::scale(&right)), is_inferred)
         }
+        // Outside mirrors, a uuid is text.
+        (_, Kind::Text) if mirrored::is_uuid(&left) => left,
+        (Kind::Text, _) if mirrored::is_uuid(&right) => right,
         (Kind::Other, Kind::Other) if mirrored::lacks_order(&left) || mirrored::lacks_order(&right) => return None,
         (Kind::Other, _) if let Some(plain) = mirrored::plain_type(&left) => wider(&plain, &right)?,
         (_, Kind::Other) if let Some(plain) = mirrored::plain_type(&right) => wider(&left, &plain)?,

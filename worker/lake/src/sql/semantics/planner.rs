@@ -5,7 +5,9 @@ use super::comparison::{self, compare};
 use super::kernel::{Value, opaque, per_row};
 use super::operand::{Kind, Operand, expressions, standard, unified};
 use super::widths::Widths;
-use super::{aggregates, arithmetic, calls, clauses, guards, markers, mirrored, regexes, relations, subqueries, using};
+use super::{
+    aggregates, arithmetic, arrays, calls, clauses, guards, markers, mirrored, regexes, relations, subqueries, using,
+};
 use crate::sql::error::unsupported;
 use datafusion::arrow::datatypes::{DataType, TimeUnit};
 use datafusion::common::tree_node::{TreeNode, TreeNodeRecursion};
@@ -58,7 +60,7 @@ impl ExprPlanner for Planner {
             Expr::ScalarFunction(array) if !name.is_empty() => {
                 calls::added(name, mirrored::prepare_arguments(name, Operand::all(&array.args, schema)?)?)?
             }
-            expr => match mirrored::prepare(expr, schema)? {
+            expr => match mirrored::prepare(arrays::containment(expr, schema)?, schema)? {
                 // This plan only serves to infer the parameter's type.
                 expr if has_parameter(&expr)? => expr,
                 expr => self.corrected(&expr, schema)?.unwrap_or(expr),

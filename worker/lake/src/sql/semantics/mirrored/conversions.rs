@@ -9,6 +9,7 @@ use crate::sql::semantics::operand::{Kind, Operand};
 use crate::sql::semantics::{arrays, calls, casts};
 use datafusion::arrow::datatypes::DataType;
 use datafusion::error::{DataFusionError, Result};
+use datafusion::logical_expr::Expr;
 use functions::changes::ENUM;
 use postgres_wire::sql_state;
 use std::net::Ipv4Addr;
@@ -27,6 +28,7 @@ pub(super) fn refusal(action: &str, value: &Operand, tag: &str) -> DataFusionErr
         "money" => format!("use {name}::numeric"),
         "citext" => format!("use lower({name}::text)"),
         "json" | "jsonb" => format!("read a member with ->>, or use {name}::text"),
+        _ if tag.ends_with("[]") => format!("use {name}::text[]"),
         _ => format!("use {name}::text to treat it as text"),
     };
     unsupported(format!("{action} the type {tag}, which a mirror stores as a string,"), &remedy)
@@ -102,10 +104,11 @@ pub(in crate::sql::semantics) fn compared(operands: Vec<Operand>, usage: Usage) 
             return key(other, usage);
         }
         let is_constant = !other.expr.any_column_refs() && !other.expr.contains_outer();
+        let is_parameter = matches!(&other.expr, Expr::ScalarFunction(call) if call.name() == "arrow_cast");
         let normalize: fn(Operand) -> Result<Operand> = match Class::of(&tag) {
             Class::Canonical if !is_canonical(&other, &tag) => return Err(refusal("this comparison of", &first, &tag)),
             Class::Uuid if is_constant => parsed_uuid,
-            Class::Padded if other.is_untyped() => |text| Ok(unpadded(text)),
+            Class::Padded if other.is_untyped() || is_parameter => |text| Ok(unpadded(text)),
             _ => return key(other, usage),
         };
         if first.kind() == Kind::List && other.text().is_some_and(|text| text.trim_start().starts_with('{')) {
@@ -157,7 +160,7 @@ pub(in crate::sql::semantics) fn cast_to(value: Operand, tag: &str) -> Result<Op
         Class::Parsed(parsed) => value.to(&parsed)?,
         Class::Uuid => parsed_uuid(value)?,
         Class::Canonical | Class::Opaque if !is_canonical(&value, tag) => {
-            return Err(refusal("a literal of", &value, tag));
+            return Err(unsupported(format!("a literal beside a mirror's {tag}"), "cast the column to text"));
         }
         _ => value,
     };

@@ -13,7 +13,7 @@ use datafusion::logical_expr::{Expr, ExprSchemable, Operator, SortExpr};
 
 /// They only pass values on, or leave them to `casts` and `comparison`.
 const TRANSPARENT_FUNCTIONS: &str = "ALL ANY array_agg array_append array_concat array_dims array_length array_ndims \
-    array_prepend cardinality coalesce count first_value grouping lag last_value lead make_array nth_value nullif subscript";
+    array_prepend cardinality coalesce count first_value grouping lag last_value lead make_array nth_value nullif subscript uuid";
 
 const MONEY_SCALE: i32 = 2;
 
