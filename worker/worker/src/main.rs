@@ -21,6 +21,7 @@ mod relay;
 mod scheduler;
 mod settings;
 mod source_cleanup;
+mod source_states;
 mod sql;
 mod stats;
 mod table_reports;

@@ -1,47 +1,16 @@
 //! Compares a copy's sequence numbers with those that its sources have committed. No later event reveals the loss of the last ones.
 
-use crate::follower::Follower;
+use crate::source_states::SourceState;
 use crate::worker::Worker;
 use client::error::ClientError;
 use client::pulsar::Consumer;
-use functions::catalog::Function;
-use functions::name::SystemTopic;
-use functions::positions::{self, SEQUENCES};
+use functions::positions;
 use functions::sequence::{self, Sequences};
 use std::collections::BTreeMap;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::Mutex;
 
 const OPEN_TIMEOUT: Duration = Duration::from_secs(2);
-
-/// The state of each source, by its ID. All copies on a worker share one reader of it.
-#[derive(Default)]
-pub(crate) struct SourceStates(Mutex<BTreeMap<String, Weak<SourceState>>>);
-
-struct SourceState {
-    source: Arc<Function>,
-    follower: Follower,
-}
-
-impl SourceStates {
-    async fn open(&self, worker: &Worker, id: &str) -> Option<Arc<SourceState>> {
-        let (catalog, source) = worker.catalogs.all(&worker.region).into_iter().find_map(|catalog| {
-            let source = catalog.functions().into_iter().find(|source| source.record.id == id)?;
-            Some((catalog, source))
-        })?;
-        let mut states = self.0.lock().await;
-        states.retain(|_, state| state.upgrade().is_some_and(|state| state.follower.is_open()));
-        if let Some(state) = states.get(id).and_then(Weak::upgrade) {
-            return Some(state);
-        }
-        let (topic, bytes_max) = (SystemTopic::state(&source.name.namespace, id), source.spec.limits.memory_bytes);
-        let follower = Follower::open(&catalog.client, &topic, SEQUENCES.to_owned(), bytes_max).await.ok()?;
-        let state = Arc::new(SourceState { source, follower });
-        states.insert(id.to_owned(), Arc::downgrade(&state));
-        Some(state)
-    }
-}
 
 /// The sources of one copy.
 #[derive(Default)]
@@ -70,7 +39,8 @@ impl Published {
     async fn last_number(&mut self, worker: &Worker, partition: &str, stream: &str) -> Option<u64> {
         let id = sequence::source_id(stream);
         if !self.0.contains_key(id) {
-            let state = tokio::time::timeout(OPEN_TIMEOUT, Box::pin(worker.sources.open(worker, id))).await.ok()??;
+            let open = Box::pin(worker.sources.open(&worker.catalogs, &worker.region, id));
+            let state = tokio::time::timeout(OPEN_TIMEOUT, open).await.ok()??;
             self.0.insert(id.to_owned(), state);
         }
         let SourceState { source, follower } = &**self.0.get(id)?;

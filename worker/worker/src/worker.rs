@@ -3,9 +3,9 @@
 use crate::catalog::Catalogs;
 use crate::code::CodeCache;
 use crate::cpu::TenantSlots;
-use crate::published::SourceStates;
 use crate::region::Region;
 use crate::settings::{Settings, is_id_char};
+use crate::source_states::SourceStates;
 use crate::stats::Registry;
 use crate::table_reports::TableReports;
 use crate::usage::UsageLog;
