@@ -36,7 +36,7 @@ class Databases:
         try:
             rows = comparable(self.mirror.execute(renamed, **options).fetchall())
         except psycopg.Error as failure:
-            return None if error and error in str(failure) else f"{query}: {str(failure):.500}"
+            return None if error and error in str(failure) else f"{query}: {failure!s:.500}"
         is_equal = rows == expected if re.search(r"from o [^()]*order by", query) else Counter(rows) == Counter(expected)
         return None if is_equal and not error else f"{query}: {rows}, expected {error or expected}"
 
