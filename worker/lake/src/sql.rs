@@ -5,7 +5,7 @@
 //! | `query` | runs one `request` |
 //! | `grammar`, `syntax`, `dialect`, `names`, `parameters`, `functions`, `semantics` | from PostgreSQL's SQL to DataFusion's |
 //! | `source`, `topic`, `system` | what a name refers to |
-//! | `scan`, `pruning`, `log`, `latest` | reads a table's files and the log after them |
+//! | `scan`, `pruning`, `log`, `latest`, `tags` | reads a table's files and the log after them |
 //! | `output`, `types`, `numeric` | encodes the result |
 //!
 //! A query can panic, overflow the stack, loop, and take any amount of memory. Call [`run`] only in a process that may be killed.
@@ -32,6 +32,7 @@ mod semantics;
 mod source;
 mod syntax;
 mod system;
+mod tags;
 mod topic;
 mod types;
 

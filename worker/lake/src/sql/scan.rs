@@ -6,6 +6,7 @@ use crate::sql::latest::Changes;
 use crate::sql::log::{LogRange, LogReader};
 use crate::sql::pruning::{Ranges, UNBOUNDED};
 use crate::sql::semantics::mirrored;
+use crate::sql::tags;
 use crate::sql::topic::Topic;
 use crate::tables::{Bounds, KEY, Mode, PARTITION, Snapshot};
 use async_trait::async_trait;
@@ -64,7 +65,7 @@ impl fmt::Debug for TopicProvider {
 #[async_trait]
 impl TableProvider for TopicProvider {
     fn schema(&self) -> SchemaRef {
-        retyped(&self.schema, |field| mirrored::column_type(field).unwrap_or_else(|| query_type(field)))
+        retyped(&self.schema, |field| tags::column_type(field).unwrap_or_else(|| query_type(field)))
     }
 
     fn table_type(&self) -> TableType {
@@ -128,7 +129,7 @@ fn with_source_types(
     stored: &Schema,
     session: &dyn Session,
 ) -> Result<Arc<dyn ExecutionPlan>> {
-    if stored.fields().iter().all(|field| mirrored::column_type(field).is_none()) {
+    if stored.fields().iter().all(|field| tags::column_type(field).is_none()) {
         return Ok(scan);
     }
     let (scanned, mut columns) = (DFSchema::try_from(scan.schema())?, Vec::new());

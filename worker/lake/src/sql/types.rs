@@ -1,6 +1,6 @@
 //! The PostgreSQL types in which clients see Arrow's.
 
-use crate::sql::semantics::mirrored;
+use crate::sql::tags;
 use datafusion::arrow::datatypes::{DataType, Field, IntervalUnit, TimeUnit};
 
 pub(crate) const UTC: &str = "+00:00";
@@ -68,9 +68,21 @@ impl Type {
             Arrow::Timestamp(..) => Self::Timestamptz,
             Arrow::Interval(_) | Arrow::Duration(_) => Self::Interval,
             Arrow::Dictionary(_, values) => Self::of(values),
-            other if let Some(plain) = mirrored::plain_type(other) => Self::of(&plain),
+            other if let Some(tag) = tags::tag_of(other) => Self::of_tag(tag),
             other if other.is_numeric() => Self::Numeric,
             other if other.is_nested() => Self::Json,
+            _ => Self::Text,
+        }
+    }
+
+    pub(crate) fn of_tag(tag: &str) -> Self {
+        match tag.split_once('(').map_or(tag, |(name, _)| name) {
+            "numeric" => Self::Numeric,
+            "date" => Self::Date,
+            "time" => Self::Time,
+            "timestamp" => Self::Timestamp,
+            "timestamptz" => Self::Timestamptz,
+            "interval" => Self::Interval,
             _ => Self::Text,
         }
     }
@@ -105,7 +117,7 @@ impl Type {
 
 /// A field as clients see it.
 pub(crate) fn column(field: &Field, has_arrays: bool) -> pg_catalog::Column {
-    let converted = mirrored::column_type(field);
+    let converted = tags::column_type(field);
     let (data_type, is_array) = match converted.as_ref().unwrap_or_else(|| field.data_type()) {
         DataType::List(item) if has_arrays && Type::of(item.data_type()) != Type::Json => (item.data_type(), true),
         other => (other, false),
@@ -122,7 +134,7 @@ pub(crate) fn column(field: &Field, has_arrays: bool) -> pg_catalog::Column {
 /// The type's name, with the parts of a nested type.
 pub(crate) fn describe(data_type: &DataType) -> String {
     match data_type {
-        DataType::Struct(fields) if mirrored::plain_type(data_type).is_none() => {
+        DataType::Struct(fields) if tags::tag_of(data_type).is_none() => {
             let fields: Vec<_> =
                 fields.iter().map(|field| format!("{} {}", field.name(), describe(field.data_type()))).collect();
             format!("struct({})", fields.join(", "))

@@ -8,29 +8,30 @@
 mod conversions;
 mod operations;
 
+pub(super) use crate::sql::tags::tag_of;
 pub(super) use conversions::{cast_from, cast_to, compared, key, output};
 pub(super) use operations::{prepare, prepare_arguments};
 
 use super::decimal::{self, VARIABLE_SCALE};
 use super::interval::Interval;
 use super::kernel::{Value, checked_cast, map_rows, per_batch, per_row};
-use super::operand::{INTERVAL, Kind, Operand, TIME, TIMESTAMP, element, timestamptz};
+use super::operand::{Kind, Operand, element};
 use super::{arrays, casts};
 use crate::sql::error::invalid_input;
+use crate::sql::tags::{scalar_type, tag_fields};
+use crate::sql::types::Type;
 use crate::tables::source_type;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use datafusion::arrow::array::{Array, ArrayRef, AsArray, StructArray};
 use datafusion::arrow::compute;
-use datafusion::arrow::datatypes::{DataType, Field, Fields};
+use datafusion::arrow::datatypes::{DataType, Field};
 use datafusion::common::{Column, ScalarValue};
 use datafusion::error::Result;
 use datafusion::functions::core::expr_fn::nullif;
 use datafusion::logical_expr::{Expr, Operator, lit};
 use functions::changes::{BASE64, ENUM, UNAVAILABLE};
 use std::sync::Arc;
-
-const TAG_PREFIX: char = '\u{1f}';
 
 /// What a query can do with the values of a type.
 #[derive(PartialEq)]
@@ -50,14 +51,12 @@ enum Class {
 
 impl Class {
     fn of(tag: &str) -> Self {
+        let kind = Type::of_tag(tag);
         match tag {
-            "numeric" => Self::Parsed(decimal::data_type(VARIABLE_SCALE, false)),
-            _ if let Some(scale) = numeric_scale(tag) => Self::Parsed(decimal::data_type(scale, false)),
-            "date" => Self::Parsed(DataType::Date32),
-            "time" => Self::Parsed(TIME),
-            "timestamp" => Self::Parsed(TIMESTAMP),
-            "timestamptz" => Self::Parsed(timestamptz()),
-            "interval" => Self::Parsed(INTERVAL),
+            _ if kind == Type::Numeric => {
+                Self::Parsed(decimal::data_type(numeric_scale(tag).unwrap_or(VARIABLE_SCALE), false))
+            }
+            _ if kind != Type::Text => Self::Parsed(kind.canonical()),
             "uuid" => Self::Uuid,
             "bpchar" => Self::Padded,
             ENUM => Self::Enum,
@@ -86,12 +85,6 @@ impl Usage {
     }
 }
 
-pub(super) fn tag_of(data_type: &DataType) -> Option<&str> {
-    let DataType::Struct(fields) = data_type else { return None };
-    let field = fields.first().filter(|field| *field.data_type() == DataType::Utf8View)?;
-    field.name().strip_prefix(TAG_PREFIX)
-}
-
 /// The first tag at any depth.
 pub(super) fn nested_tag(data_type: &DataType) -> Option<&str> {
     tag_of(data_type).or_else(|| match data_type {
@@ -115,13 +108,9 @@ pub(super) fn lacks_order(data_type: &DataType) -> bool {
     matches!(tag_of(data_type).map(Class::of), Some(Class::Enum | Class::Canonical | Class::Json | Class::Opaque))
 }
 
-/// The type that a tagged one has for clients, and beside other types.
-pub(crate) fn plain_type(data_type: &DataType) -> Option<DataType> {
+/// The type that a tagged one has beside other types.
+pub(super) fn plain_type(data_type: &DataType) -> Option<DataType> {
     Some(if let Class::Parsed(parsed) = Class::of(tag_of(data_type)?) { parsed } else { DataType::Utf8 })
-}
-
-fn tag_fields(tag: &str) -> Fields {
-    vec![Field::new(format!("{TAG_PREFIX}{tag}"), DataType::Utf8View, true)].into()
 }
 
 pub(super) fn tagged(text: Operand, tag: &str) -> Operand {
@@ -139,26 +128,7 @@ pub(super) fn untagged(value: Operand) -> Operand {
     })
 }
 
-/// A type that holds all of PostgreSQL's values needs no tag.
-fn scalar_type(tag: &str) -> DataType {
-    match tag {
-        "bool" => DataType::Boolean,
-        "int2" | "int4" => DataType::Int32,
-        "int8" | "oid" => DataType::Int64,
-        "float4" => DataType::Float32,
-        "float8" => DataType::Float64,
-        "bytea" | BASE64 => DataType::LargeBinary,
-        _ => DataType::Struct(tag_fields(tag)),
-    }
-}
-
-/// The type of a table's column in a query; `None` if it is the stored one.
-pub(crate) fn column_type(field: &Field) -> Option<DataType> {
-    let scalar = scalar_type(source_type(field)?);
-    Some(if element(field.data_type()).is_some() { DataType::new_list(scalar, true) } else { scalar })
-}
-
-/// Converts a table's column from the type in which it is scanned to its [`column_type`].
+/// Converts a table's column from the type in which it is scanned to its `tags::column_type`.
 pub(crate) fn column(field: &Field, scanned: &DataType) -> Result<Expr> {
     let stored = Operand { expr: Column::from_name(field.name()).into(), data_type: scanned.clone() };
     let Some(tag) = source_type(field) else { return Ok(stored.expr) };
