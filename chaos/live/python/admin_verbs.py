@@ -38,6 +38,7 @@ LAST += ["brokers shutdown"]
 DELAYED = ["topics reschedule-delayed", "topics cancel-delayed"]
 IMPORT = ["tenants import-key"]
 TABLES = ["topics enable-table", "topics table-status", "topics disable-table"]
+WITH_STORE = ["namespaces set-storage-class", "topicPolicies set-storage-class"]
 UNDOES = re.compile(r" (remove|delete|clear|revoke-|unsubscribe|truncate|skip|reset-namespace)")
 # The examples that this region refuses, and a word of the reason.
 REFUSALS = {
@@ -202,7 +203,7 @@ def check_tables(cli, examples):
     try:
         run_examples(cli, examples, FIRST, {})
         cli("namespaces grant-permission acme/orders --role reader --actions consume")
-        run_examples(cli, examples, TABLES, {})
+        run_examples(cli, examples, TABLES + WITH_STORE, {})
     finally:
         cli.region.kill()
 
@@ -266,7 +267,7 @@ def main(folder, namespaces=20, topics=2):
             "app,audit": "reader,audit",
         }
         check_delayed(one, examples)
-        rest = [name for name in examples if name not in FIRST + DELAYED + IMPORT + TABLES + LAST]
+        rest = [name for name in examples if name not in FIRST + DELAYED + IMPORT + TABLES + WITH_STORE + LAST]
         run_examples(one, examples, [name for name in rest if not UNDOES.search(name)], real)
         Path("acme.key.json").write_text(json.dumps(one.json("tenants export-key acme")))
         run_examples(one, examples, IMPORT, {})
@@ -282,6 +283,9 @@ def main(folder, namespaces=20, topics=2):
     finally:
         one.region.kill()
         other.region.kill()
+    os.mkdir(f"{folder}/bucket")
+    with open(config, "a") as file:
+        file.write(f'\n[offload]\ndriver = "filesystem"\nbucket = "{folder}/bucket"\n')
     check_tables(Cli(f"{folder}/tables", config, tokens, "--worker"), examples)
     check_three_nodes(folder)
 
