@@ -39,10 +39,14 @@ const MERGE_CHECK: &[Scenario] = &[
     waiting("connectors/other_cluster.py", 5),
     // Change capture and the PostgreSQL sink: types, changed tables, lost slots, bad rows and TLS.
     waiting("connectors/postgres.py", 25),
+    // Random tables equal their PostgreSQL copies and Iceberg mirrors after changes, DDL, lag and a kill.
+    waiting("connectors/postgres_differential.py", 25),
     // Records of all formats become the rows that PyIceberg reads, through changes of schemas, topics and files.
     busy("tables/contents.py", 15),
     // psql, psycopg, JDBC and Grafana's statements work, under permissions and limits.
     busy("sql/clients.py", 12),
+    // The system catalogs give psql, JDBC and other tools the same results as PostgreSQL's.
+    busy("sql/catalog.py", 20),
     // Users' secrets open SQL and Iceberg, and an idle SQL connection ends with its credentials.
     waiting("tables/logins.py", 7),
     // In SQL, a late message from another region does not replace a newer value.

@@ -1,7 +1,8 @@
 //! Routes requests to brokers and coordinators, over a pool of connections.
 
+use crate::address::Address;
 use crate::apis::{Api, name};
-use crate::connection::{Address, Config, Connection};
+use crate::connection::{Config, Connection};
 use crate::error::{Error, check};
 use base::Backoff;
 use kafka_protocol::messages::FindCoordinatorRequest;
@@ -51,6 +52,7 @@ impl Cluster {
     ) -> Result<(Connection, R::Response), Error> {
         let pooled = {
             let mut idle = self.idle();
+            idle.retain(|one| !one.is_expiring());
             idle.iter().rposition(|one| to.is_none_or(|to| one.address == *to)).map(|index| idle.remove(index))
         };
         // The broker may have closed an idle connection. Every request is safe to repeat.

@@ -159,18 +159,18 @@ def a_gap_is_reported_until_a_new_snapshot_is_requested():
         ("was invalidated", invalidate, "bool_and(wal_status = 'lost')"),
         ("no longer exists", "select pg_drop_replication_slot(slot_name) from pg_replication_slots", "count(*) = 0"),
     ]
-    for problem, statements, condition in faults:
+    for version, (problem, statements, condition) in enumerate(faults, 2):
         sources.call("POST", "gaps/stop")
         eventually(lambda: pg.sql("select active from pg_replication_slots"), "f")
         script = f"update gaps set id = 2; {statements}; select {condition} from pg_replication_slots"
         eventually(lambda script=script: pg.admin(script).splitlines()[-1], "t")
         sources.call("POST", "gaps/start")
         sources.reports("gaps", problem)
-    pg.admin("alter system reset max_slot_wal_keep_size; select pg_reload_conf()")
-    sources.reports("gaps", "set snapshotVersion to 2")
-    configs = pg.settings | {"tables": "public.gaps", "snapshotVersion": 2}
-    sources.update("gaps", configs=configs)
-    assert changes(consumer, 2) == [("t", "gaps", None), ("r", "gaps", {"id": 2})]
+        pg.admin("alter system reset max_slot_wal_keep_size; select pg_reload_conf()")
+        sources.reports("gaps", f"set snapshotVersion to {version}")
+        configs = pg.settings | {"tables": "public.gaps", "snapshotVersion": version}
+        sources.update("gaps", configs=configs)
+        assert changes(consumer, 2) == [("t", "gaps", None), ("r", "gaps", {"id": 2})]
 
     pg.admin("grant create on database postgres to app; create table gaps (id int primary key)", "postgres")
     pg.admin("alter table gaps owner to app", "postgres")
@@ -341,6 +341,18 @@ def tls_modes_verify_as_in_libpq():
     connection_test(sources, None, sslMode="verify-full", sslRootCert=trusted, host="localhost")
     connection_test(sources, "check sslRootCert", sslMode="verify-full", sslRootCert=trusted)
     connection_test(sources, "check sslRootCert", sslMode="require", sslRootCert=wrong)
+
+    stock = Path(__file__).parents[4] / "net/fixtures/stock"
+    shutil.copyfile(stock / "revoked-v1.pem", pg.data / "server.crt")
+    shutil.copyfile(stock / "app.key", pg.data / "server.key")
+    trusted = (stock / "ca.pem").read_text()
+    for version in ("TLSv1.2", "TLSv1.3"):
+        pg.admin(f"alter system set ssl_max_protocol_version = '{version}'; select pg_reload_conf()")
+        eventually(lambda: pg.admin("show ssl_max_protocol_version"), version)
+        connection_test(sources, None)
+        connection_test(sources, None, sslMode="verify-ca", sslRootCert=trusted)
+        connection_test(sources, "unknown CA", sslMode="verify-ca", sslRootCert=wrong)
+        connection_test(sources, "X.509 version 1", sslMode="verify-full", sslRootCert=trusted)
 
 
 with ExitStack() as stack:

@@ -1,13 +1,17 @@
-"""DuckDB reads both kinds of table, through the catalog and from their directories. It is not part of CI.
+"""DuckDB reads all kinds of table and column, through the catalog and from their directories. It is not part of CI.
 
 It needs `duckdb`, `duckdb-extensions` and `duckdb-extension-{avro,httpfs,iceberg}` of one version from PyPI."""
 
+from contextlib import ExitStack
+
+import all_types
 import duckdb
+from connectors.fixture import grants
 from duckdb_extensions import import_extension
 from fixture import FOLDER, Tables, record
 from region import Region
 
-tables = Tables(Region(FOLDER, "one", "--worker"))
+tables = Tables(Region(FOLDER, "one", *grants()))
 tables.node.http("PUT", "/admin/v2/namespaces/public/default/schemaCompatibilityStrategy", "BACKWARD")
 database = duckdb.connect(config={"extension_directory": str(FOLDER / "extensions"), "autoinstall_known_extensions": False})
 for extension in ("avro", "httpfs", "iceberg"):
@@ -25,8 +29,14 @@ database.sql(
 )
 for mode, expected in (("append", (9, 108)), ("latest", (8, 107))):
     for source in (f'meridian."public.default".{mode}', f"iceberg_scan('{tables.status(mode)['location']}')"):
-        found = database.sql(f"SELECT count(*), sum(amount) FROM {source} WHERE __time > '2020-01-01' AND amount > 0").fetchone()
+        [found] = database.sql(
+            f"SELECT count(*), sum(amount) FROM {source} WHERE __time > '2020-01-01' AND amount > 0"
+        ).fetchall()
         assert found == expected, (source, found)
         print("ok", source)
 tables.client.close()
-tables.node.stop()
+with ExitStack() as stack:
+    for topic, query, row in all_types.create(tables.node, stack):
+        [found] = database.sql(query.format(f'meridian."public.default"."{topic}"')).fetchall()
+        assert list(found) == row, (topic, found)
+        print("ok", topic)

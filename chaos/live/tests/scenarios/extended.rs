@@ -51,10 +51,25 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     timed("connectors/postgres_failover.py", 15),
     // It does so too if no position of the source was replicated.
     waiting("connectors/postgres_early_failover.py", 10),
+    // Change capture after a restore, a promoted standby and an altered publication.
+    waiting("connectors/postgres_gaps.py", 45),
+    // Change capture through DDL, with schemas, and with tables that are unsafe to publish.
+    waiting("connectors/postgres_ddl.py", 60),
+    // Copies and mirrors of random tables stay equal through all faults, on the oldest and the newest PostgreSQL.
+    busy("connectors/postgres_differential_oldest.py", 150),
+    busy("connectors/postgres_differential_newest.py", 150),
+    // The PostgreSQL sink waits instead of rounding a value, merging rows or firing a cascade.
+    waiting("connectors/postgres_copies.py", 30),
+    // The steps of a pipeline keep the order of each key through retries and kills.
+    waiting("functions/order.py", 25),
     // Files and objects are read and written once, through rotation, kills and failed uploads.
     waiting("connectors/files.py", 20),
     // Tables follow permissions, a failover with late messages, and a restore.
     waiting("tables/regions.py", 20),
+    // A mirror equals its PostgreSQL table through changes of rows and columns, or stops and says why.
+    waiting("tables/mirror.py", 50),
+    // A mirror equals its source after kills, a switchover, and a failover with late events.
+    waiting("tables/mirror_failover.py", 45),
     // Tables count in the storage quota. They and transactional ids are deleted with their tenant, and nothing else is.
     waiting("tables/tenants.py", 70),
     // A sink stops when its owner loses its permission, also after a restart, a restore and a failover.
@@ -63,8 +78,16 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     waiting("connectors/tenants_in_cluster.py", 60),
     // A table in S3 stays exact while workers are killed within commits, and while its bucket is gone.
     busy("tables/faults.py", 20),
+    // Uploads have the configured checksum and encryption, and a table in Azure names the right account.
+    busy("tables/cloud_settings.py", 15),
+    // A function that outgrows the worker is stopped while it grows.
+    busy("functions/memory_limit.py", 10),
     // SQL reads a table and the log after it exactly once, on three nodes, and prunes both.
     busy("sql/queries.py", 20),
+    // Written and generated queries give the same results as in PostgreSQL, or a known refusal.
+    busy("sql/differential.py", 60),
+    // SQLAlchemy, pandas, asyncpg and psycopg get the same results as from PostgreSQL, also with arrays and cursors.
+    busy("sql/drivers.py", 25),
     // The console draws pipelines, controls functions, connectors and tables, and runs SQL.
     busy("ui/pipelines.py", 45),
     // Invalid MQTT packets, a reconnect storm and stalled subscribers harm no other client.
@@ -101,6 +124,8 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     waiting("kafka/group_backup.py", 15),
     // The Kafka source and sink are exactly-once through kills, and reach only granted brokers.
     waiting("kafka/source_and_sink.py", 20),
+    // Migration and connectors log in with OAUTHBEARER and MSK's IAM; a connector has only its tenant's keys and grants.
+    waiting("kafka/token_logins.py", 15),
     // A source that starts at the latest records skips no later one in a failover.
     waiting("kafka/source_failover.py", 10),
     // Kafka clients log in with SASL, also over TLS, and reach only what their role may.

@@ -17,6 +17,11 @@ const CHUNKS_MAX: usize = 1000;
 const PROPERTIES_MAX: usize = 1022;
 const PROPERTY_BYTES_MAX: usize = 62 << 10;
 
+/// Such a message keeps its place among all others: it may be a table's truncation, or the update of a row's key.
+fn may_affect_other_keys(message: &Outgoing) -> bool {
+    batch_key(message).is_none() || message.properties.iter().any(|(name, _)| name.starts_with("__debezium."))
+}
+
 /// Collects messages by partition until [`Self::flush`].
 pub struct Publisher {
     producers: Vec<Producer>,
@@ -101,6 +106,17 @@ impl Publisher {
         self.queued.entry(partition).or_default().push(message);
     }
 
+    pub fn queue_for_every_partition(&mut self, message: &Outgoing) {
+        for partition in 0..self.producers.len() {
+            self.queued.entry(partition).or_default().push(message.clone());
+        }
+    }
+
+    /// The messages that are not flushed, in the order of each partition.
+    pub fn into_queued(self) -> impl Iterator<Item = Outgoing> {
+        self.queued.into_values().flatten()
+    }
+
     /// The partitions that the next flush adds to a transaction.
     pub fn queued_partitions(&self) -> impl Iterator<Item = String> {
         self.queued.keys().filter(|_| self.topic.is_persistent()).map(|index| self.producers[*index].topic.clone())
@@ -111,7 +127,9 @@ impl Publisher {
         self.round_robin = (self.round_robin + usize::from(!self.queued.is_empty())) % self.producers.len();
         for (index, mut messages) in std::mem::take(&mut self.queued) {
             if batching.by_key {
-                messages.sort_by(|a, b| batch_key(a).cmp(&batch_key(b)));
+                for run in messages.split_mut(may_affect_other_keys) {
+                    run.sort_by(|a, b| batch_key(a).cmp(&batch_key(b)));
+                }
             }
             receipts.extend(self.producers[index].send(&messages, batching, crate::clock::wall_ms(), transaction));
         }

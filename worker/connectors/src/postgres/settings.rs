@@ -43,6 +43,9 @@ pub(crate) const SOURCE: &[Setting] = with_server![
         "Raise it to start again with a new slot and snapshot"
     ),
     setting("publicationName", Text, Optional, "An existing publication, for a role that does not own the tables"),
+    setting("resnapshot", Flag, Optional, "Reads a table again after DDL that changes its rows; on for a new source"),
+    setting("registerSchema", Flag, Default("false"), "Registers a schema for each version of a table"),
+    setting("mirror", Flag, Default("false"), "Publishes what a mirror needs: schemas, whole rows and empty tables"),
 ];
 
 pub(crate) const SINK: &[Setting] = with_server![
@@ -55,12 +58,13 @@ pub(crate) const SINK: &[Setting] = with_server![
     ),
     setting("key", List, Optional, "The columns of a unique index; by default the primary key"),
     setting("unknownFields", Choice(&["wait", "ignore", "reject"]), Default("wait"), "For a field without a column"),
+    setting("exactCopy", Flag, Optional, "Waits at a change event that the table cannot follow exactly"),
     setting("timeUnit", Choice(&["s", "ms", "us", "ns"]), Optional, "The unit of numbers in columns of times"),
     setting("sourceTable", Text, Optional, "Skips the change events of other tables"),
     setting("batchSize", Number(1, 100_000), Default("20000"), "The most messages in a transaction"),
 ];
 
-#[derive(Deserialize)]
+#[derive(Clone, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct SourceSettings {
     pub(crate) tables: Vec<TableName>,
@@ -69,7 +73,23 @@ pub(crate) struct SourceSettings {
     pub(crate) snapshot: bool,
     pub(crate) snapshot_version: u64,
     pub(crate) publication_name: Option<String>,
+    resnapshot: Option<bool>,
+    /// The source first ran on a worker without `resnapshot`, so it keeps that worker's defaults.
+    #[serde(skip)]
+    pub(crate) is_upgraded: bool,
+    register_schema: bool,
+    pub(crate) mirror: bool,
     pub(crate) database: String,
+}
+
+impl SourceSettings {
+    pub(crate) fn resnapshot(&self) -> bool {
+        self.resnapshot.unwrap_or(!self.is_upgraded)
+    }
+
+    pub(crate) fn has_schema(&self) -> bool {
+        self.register_schema || self.mirror
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Deserialize)]
@@ -87,6 +107,8 @@ pub(crate) struct SinkSettings {
     #[serde(default)]
     pub(crate) key: Vec<String>,
     pub(crate) unknown_fields: UnknownFields,
+    /// The sink decides on the default when it opens.
+    pub(crate) exact_copy: Option<bool>,
     pub(crate) time_unit: Option<TimeUnit>,
     pub(crate) source_table: Option<TableName>,
     pub(crate) batch_size: usize,

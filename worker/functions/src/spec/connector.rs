@@ -69,12 +69,14 @@ pub(super) fn parse(config: &Value, runtime: Runtime) -> Result<Spec, String> {
         output_schema: None,
         batching: Batching::default(),
         forwards_properties: false,
+        forwards_schema: false,
         log_topic: None,
         guarantee: match fields.choice("processingGuarantees", &GUARANTEES)? {
             Some("EFFECTIVELY_ONCE") => Guarantee::EffectivelyOnce,
             _ => Guarantee::AtLeastOnce,
         },
         order: Order::Partition,
+        has_pipeline_order: false,
         dead_letters: fields.topic("deadLetterTopic")?.map(|topic| (0, topic)),
         window: None,
         parallelism: fields.number("parallelism", 1..=super::PARALLELISM_MAX)?.unwrap_or(1) as u32,
@@ -85,6 +87,10 @@ pub(super) fn parse(config: &Value, runtime: Runtime) -> Result<Spec, String> {
     };
     if runtime == Runtime::Source {
         (spec.output, spec.batching) = (fields.topic("topicName")?, super::batching(&mut fields)?);
+        // The worker's tables read `mirror`.
+        if !fields.skip(&["mirror"]).is_empty() && spec.batching.by_key {
+            return Err("a mirror needs the order of all its events; remove batchBuilder".to_owned());
+        }
     } else {
         read_inputs(&mut spec, &mut fields)?;
     }

@@ -1,7 +1,6 @@
 //! PostgreSQL's functions for JSON and for identifiers.
 
 use crate::sql::syntax;
-use crate::sql::types::Type;
 use datafusion::arrow::array::{Array, AsArray, StringArray};
 use datafusion::arrow::compute::cast;
 use datafusion::arrow::datatypes::DataType;
@@ -9,11 +8,8 @@ use datafusion::common::plan_err;
 use datafusion::error::Result;
 use datafusion::logical_expr::{ColumnarValue, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature, Volatility};
 use datafusion::sql::sqlparser::dialect::PostgreSqlDialect;
-use datafusion::sql::sqlparser::keywords::{
-    Keyword, RESERVED_FOR_COLUMN_ALIAS, RESERVED_FOR_IDENTIFIER, RESERVED_FOR_TABLE_ALIAS,
-};
 use datafusion::sql::sqlparser::parser::Parser;
-use datafusion::sql::sqlparser::tokenizer::Token;
+use pg_catalog::quote_ident;
 use serde_json::value::RawValue;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -21,18 +17,16 @@ use std::sync::Arc;
 /// Takes the first argument and the others.
 type Body = fn(&str, &[&str]) -> Option<String>;
 
-const FUNCTIONS: [(&str, Body); 5] = [
+const FUNCTIONS: &[(&str, Body)] = &[
     ("json_extract_path", |json, path| extract(json, path).map(str::to_owned)),
-    ("json_extract_path_text", |json, path| {
-        let found = extract(json, path)?;
-        if found.starts_with(['"', 'n']) { serde_json::from_str(found).ok()? } else { Some(found.to_owned()) }
-    }),
+    ("json_extract_path_text", extract_text),
+    ("json_member", |json, path| extract(json, path).map(str::to_owned)),
+    ("json_member_text", extract_text),
     ("quote_ident", |name, _| Some(quote_ident(name))),
     ("identifier_lines", |name, _| {
         let name = Parser::new(&PostgreSqlDialect {}).try_with_sql(name).ok()?.parse_object_name(false).ok()?;
         Some(syntax::parts(&name).join("\n"))
     }),
-    ("format_type", |oid, _| Some(Type::from_oid(oid.parse().ok()?)?.name().to_owned())),
 ];
 
 pub(crate) fn all() -> impl Iterator<Item = ScalarUDF> {
@@ -40,25 +34,24 @@ pub(crate) fn all() -> impl Iterator<Item = ScalarUDF> {
         .map(|index| TextFunction { index, signature: Signature::variadic_any(Volatility::Immutable) }.into())
 }
 
+fn extract_text(json: &str, path: &[&str]) -> Option<String> {
+    let found = extract(json, path)?;
+    if found.starts_with(['"', 'n']) { serde_json::from_str(found).ok()? } else { Some(found.to_owned()) }
+}
+
+fn trimmed(json: &str) -> &str {
+    json.trim_start_matches('\u{feff}').trim_start()
+}
+
 /// `None` also for a message that is not JSON, which must not fail the queries of its topic.
 fn extract<'a>(json: &'a str, path: &[&str]) -> Option<&'a str> {
-    path.iter().try_fold(json.trim_start_matches('\u{feff}').trim_start(), |json, step| {
+    path.iter().try_fold(trimmed(json), |json, step| {
         if !json.starts_with('[') {
             return serde_json::from_str::<BTreeMap<String, &RawValue>>(json).ok()?.remove(*step).map(RawValue::get);
         }
         let (items, index): (Vec<&RawValue>, isize) = (serde_json::from_str(json).ok()?, step.parse().ok()?);
         items.get(if index < 0 { items.len() } else { 0 }.checked_add_signed(index)?).copied().map(RawValue::get)
     })
-}
-
-pub(crate) fn quote_ident(name: &str) -> String {
-    let reserved =
-        [RESERVED_FOR_COLUMN_ALIAS, RESERVED_FOR_TABLE_ALIAS, RESERVED_FOR_IDENTIFIER, &[Keyword::USER, Keyword::CASE]];
-    let is_reserved =
-        matches!(Token::make_word(name, None), Token::Word(word) if reserved.concat().contains(&word.keyword));
-    let is_letter = |c: char| c.is_ascii_lowercase() || c == '_';
-    let is_plain = name.starts_with(is_letter) && name.chars().all(|c| is_letter(c) || c.is_ascii_digit());
-    if is_plain && !is_reserved { name.to_owned() } else { format!("\"{}\"", name.replace('"', "\"\"")) }
 }
 
 /// Takes its arguments as text, and returns null if one is null or is not UTF-8.
@@ -88,10 +81,19 @@ impl ScalarUDFImpl for TextFunction {
         let columns =
             call.args.iter().map(|argument| Ok(cast(&argument.to_array(call.number_rows)?, &DataType::Utf8)?));
         let columns = columns.collect::<Result<Vec<_>>>()?;
+        // With `->` and `->>`, an integer reads only an array, and text only an object.
+        let reads_array = call
+            .args
+            .get(1)
+            .filter(|_| self.name().starts_with("json_member"))
+            .map(|step| step.data_type().is_integer());
         let result = (0..call.number_rows).map(|row| {
             let values =
                 columns.iter().map(|column| column.is_valid(row).then(|| column.as_string::<i32>().value(row)));
             let values = values.collect::<Option<Vec<_>>>()?;
+            if reads_array.is_some_and(|expected| trimmed(values[0]).starts_with('[') != expected) {
+                return None;
+            }
             FUNCTIONS[self.index].1(values.first()?, &values[1..])
         });
         Ok(ColumnarValue::Array(Arc::new(result.collect::<StringArray>())))

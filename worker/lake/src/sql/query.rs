@@ -1,15 +1,15 @@
 //! Plans and executes one statement. DataFusion gets only the tables that it names, no object store and no disk.
 
-use crate::sql::casts::Casts;
 use crate::sql::dialect::Dialect;
 use crate::sql::error::{external, failed, for_client, read_only};
 use crate::sql::output::Output;
-use crate::sql::parameters::Parameters;
+use crate::sql::parameters::{Parameters, with_scalars};
 use crate::sql::request::Request;
 use crate::sql::scan::TopicProvider;
 use crate::sql::source::Source;
+use crate::sql::system::{self, Evaluation, System};
 use crate::sql::topic::Topic;
-use crate::sql::{functions, system, types};
+use crate::sql::{functions, semantics, types};
 use base::{NamespaceName, TopicName};
 use datafusion::arrow::array::{ArrayRef, RecordBatch, StringArray};
 use datafusion::arrow::datatypes::{FieldRef, Schema};
@@ -27,7 +27,7 @@ use datafusion::sql::resolve::resolve_table_references;
 use datafusion::sql::sqlparser::ast::Statement;
 use futures_util::TryStreamExt;
 use postgres_wire::{Error, sql_state};
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -36,12 +36,18 @@ const ATTEMPTS_MAX: usize = 5;
 /// Returns the body of the response.
 pub async fn run(request: &Request, role: &str, source: Source) -> Result<Vec<u8>, Error> {
     let (started, namespace, source) = (client::clock::now(), request.namespace()?, Arc::new(source));
-    let dialect =
-        Dialect { namespace: &namespace, role, settings: request.postgres.as_ref().map(|binding| &binding.settings) };
+    let system = System::new(request, &namespace, role, &source);
+    let declined = match Box::pin(system.evaluate(request)).await.map_err(|error| for_client(&error))? {
+        Evaluation::Done(output) => return Ok(output.finish(started.elapsed())),
+        Evaluation::Declined(reason) => reason,
+    };
+    let dialect = Dialect { namespace: &namespace, session: &system.session, is_postgres: request.postgres.is_some() };
     for _ in 0..ATTEMPTS_MAX {
-        let outcome = Box::pin(attempt(request, &dialect, &source)).await;
+        let outcome = Box::pin(attempt(request, &dialect, &system, &source)).await;
         if !source.is_stale.swap(false, Ordering::SeqCst) {
-            return outcome.map(|output| output.finish(started.elapsed())).map_err(|error| for_client(&error));
+            return outcome
+                .map(|output| output.finish(started.elapsed()))
+                .map_err(|error| system::clearer(for_client(&error), declined));
         }
     }
     Err(Error::unavailable(
@@ -49,18 +55,24 @@ pub async fn run(request: &Request, role: &str, source: Source) -> Result<Vec<u8
     ))
 }
 
-async fn attempt<'a>(request: &'a Request, dialect: &Dialect<'_>, source: &Arc<Source>) -> Result<Output<'a>> {
+async fn attempt<'a>(
+    request: &'a Request,
+    dialect: &Dialect<'_>,
+    system: &Arc<System>,
+    source: &Arc<Source>,
+) -> Result<Output<'a>> {
     let mut statement = dialect.translate(&request.query)?;
     let mut parameters = Parameters::new(request, &mut statement)?;
     let context = new_context(dialect.namespace)?;
-    let topics = Box::pin(add_tables(&context, &statement, dialect, source)).await?;
-    let state = context.state();
+    let topics = Box::pin(add_tables(&context, &statement, dialect, system, source)).await?;
+    let mut state = context.state();
     parameters.bind(&mut statement)?;
     if parameters.type_oids().is_none() {
-        parameters.infer(state.statement_to_plan(wrapped(&statement)).await.ok().as_ref());
+        let (scalars, arrays) = with_scalars(&statement)?;
+        parameters.infer(semantics::plan(&state, &scalars).await.ok().as_ref(), &arrays);
         parameters.bind(&mut statement)?;
     }
-    let plan = match state.statement_to_plan(wrapped(&statement)).await? {
+    let plan = match semantics::plan(&state, &statement).await? {
         LogicalPlan::DescribeTable(table) => context.read_batch(description(&table.schema)?)?.into_unoptimized_plan(),
         plan => plan,
     };
@@ -71,7 +83,7 @@ async fn attempt<'a>(request: &'a Request, dialect: &Dialect<'_>, source: &Arc<S
     let plan = if request.only_describes() {
         state.analyzer().execute_and_check(plan, state.config_options(), |_, _| ())?
     } else {
-        state.optimize(&plan)?
+        semantics::optimize(&mut state, &plan)?
     };
     let mut output = Output::new(request, plan.schema().as_arrow(), &parameters.type_oids().unwrap_or_default())?;
     if !request.only_describes() {
@@ -101,12 +113,13 @@ fn new_context(namespace: &NamespaceName) -> Result<SessionContext> {
     options.execution.time_zone = Some(types::UTC.to_owned());
     options.sql_parser.map_string_types_to_utf8view = false;
     options.explain.physical_plan_only = true;
+    semantics::configure(options);
     let no_disk = DiskManagerBuilder::default().with_mode(DiskManagerMode::Disabled);
     let runtime = RuntimeEnvBuilder::new().with_disk_manager_builder(no_disk).build_arc()?;
     runtime.deregister_object_store(ObjectStoreUrl::local_filesystem().as_ref())?;
-    let context = SessionContext::new_with_config_rt(config, runtime);
+    let mut context = SessionContext::new_with_config_rt(config, runtime);
     functions::all().for_each(|function| context.register_udf(function));
-    context.add_analyzer_rule(Arc::new(Casts));
+    semantics::install(&mut context)?;
     Ok(context)
 }
 
@@ -114,16 +127,20 @@ async fn add_tables(
     context: &SessionContext,
     statement: &Statement,
     dialect: &Dialect<'_>,
+    system: &Arc<System>,
     source: &Arc<Source>,
 ) -> Result<Vec<Arc<Topic>>> {
     let (namespace, mut references) = (dialect.namespace, resolve_table_references(&wrapped(statement), true)?.0);
     references.retain(|name| name.schema().is_some() || context.table_function(name.table()).is_err());
-    let names: BTreeSet<_> =
-        references.into_iter().map(|name| name.resolve(namespace.tenant().as_str(), namespace.local())).collect();
-    let (mut views, mut topics) = (Vec::new(), Vec::new());
-    for name in names {
-        match system::view(&name)? {
-            Some(view) => views.push((name, view)),
+    let names: BTreeMap<_, _> = references
+        .into_iter()
+        .map(|name| (name.clone().resolve(namespace.tenant().as_str(), namespace.local()), name))
+        .collect();
+    system.functions().into_iter().for_each(|function| context.register_udf(function));
+    let mut topics = Vec::new();
+    for (name, as_written) in names {
+        match system.relation(&as_written).await? {
+            Some(relation) => register(context, name, system.provider(relation))?,
             None => topics.push((Topic::authorize(source, topic_name(&name)?).await?, name)),
         }
     }
@@ -132,12 +149,7 @@ async fn add_tables(
     for (authorized, name) in topics {
         let topic = Arc::new(Topic::open(source, authorized).await?);
         opened.push(Arc::clone(&topic));
-        register(context, name, Arc::new(TopicProvider(topic)))?;
-    }
-    // Like PostgreSQL's catalogs, those of a PostgreSQL client cover one database.
-    let catalog = system::Catalog::new(source, namespace, dialect.settings.is_some());
-    for (name, view) in views {
-        register(context, name, Box::pin(catalog.provider(context, &view)).await?)?;
+        register(context, name, Arc::new(TopicProvider::open(topic).await?))?;
     }
     Ok(opened)
 }

@@ -1,11 +1,15 @@
 //! Parses SQL, and builds pieces of syntax trees. A client's text enters a tree only as a node, never as SQL.
 
 use crate::sql::error::failed;
+use crate::sql::grammar::Grammar;
 use datafusion::error::{DataFusionError, Result};
-use datafusion::sql::sqlparser::ast::{Expr, Ident, ObjectName, Query, Statement, Value, VisitMut, VisitorMut};
-use datafusion::sql::sqlparser::dialect::PostgreSqlDialect;
+use datafusion::sql::sqlparser::ast::{
+    Expr, Function, FunctionArg, FunctionArgExpr, FunctionArguments, Ident, ObjectName, Query, Statement, Value,
+    VisitMut, VisitorMut,
+};
 use datafusion::sql::sqlparser::parser::{Parser, ParserError};
 use postgres_wire::sql_state;
+use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 type Flow = ControlFlow<DataFusionError>;
@@ -15,7 +19,7 @@ fn flow(result: Result<()>) -> Flow {
 }
 
 fn parse<T>(text: &str, part: impl FnOnce(&mut Parser<'_>) -> Result<T, ParserError>) -> Result<T> {
-    Parser::new(&PostgreSqlDialect {}).try_with_sql(text).and_then(|mut parser| part(&mut parser)).map_err(|error| {
+    Parser::new(&Grammar).try_with_sql(text).and_then(|mut parser| part(&mut parser)).map_err(|error| {
         let reason = error.to_string().replacen("sql parser", "syntax", 1);
         let is_name = ["found: -", "found: /", "found: :", "found: `"].iter().any(|part| reason.contains(part));
         let hint = if is_name { r#"; write a topic as tenant.namespace."my-topic""# } else { "" };
@@ -111,4 +115,30 @@ pub(crate) fn parts(name: &ObjectName) -> Vec<String> {
 /// The name of a function, type or catalog, without `pg_catalog`.
 pub(crate) fn built_in(name: &ObjectName) -> String {
     parts(name).join(".").trim_start_matches("pg_catalog.").to_owned()
+}
+
+/// The arguments without a name.
+pub(crate) fn arguments(function: &Function) -> Vec<Expr> {
+    let FunctionArguments::List(list) = &function.args else { return Vec::new() };
+    let positional = |argument: &FunctionArg| match argument {
+        FunctionArg::Unnamed(FunctionArgExpr::Expr(expr)) => Some(expr.clone()),
+        _ => None,
+    };
+    list.args.iter().filter_map(positional).collect()
+}
+
+/// The columns that a tree may refer to, as `column` or `table.column`.
+pub(crate) fn references(tree: &mut impl VisitMut) -> Result<BTreeSet<String>> {
+    let mut names = BTreeSet::new();
+    rewrite(tree, &mut |_| Ok(()), &mut |expr| {
+        match expr {
+            Expr::Identifier(name) => names.extend([folded(name)]),
+            Expr::CompoundIdentifier(parts) => {
+                names.extend(parts.windows(2).map(|pair| format!("{}.{}", folded(&pair[0]), folded(&pair[1]))))
+            }
+            _ => (),
+        }
+        Ok(None)
+    })?;
+    Ok(names)
 }

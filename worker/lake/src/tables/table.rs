@@ -12,7 +12,7 @@ use crate::tables::manifests::{self, Change, Entry, Manifest, NextSnapshot};
 use crate::tables::positions::Positions;
 use crate::tables::settings::{Mode, Settings};
 use crate::tables::store::{Location, Store};
-use crate::tables::version::{self, MetadataFile, VERSIONS_KEPT};
+use crate::tables::version::{self, MetadataFile, StoredVersions, VERSIONS_KEPT};
 use iceberg::spec::ManifestContentType::{Data, Deletes};
 use iceberg::spec::{
     FormatVersion, MAIN_BRANCH, ManifestContentType, Operation, Snapshot, SortOrder, Summary, TableMetadata,
@@ -23,6 +23,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 const LATEST_VALUES: &str = "meridian.latest-values";
+const MIRROR: &str = "meridian.mirror";
 
 #[derive(Clone)]
 pub(crate) struct Table {
@@ -33,6 +34,9 @@ pub(crate) struct Table {
     pub columns: Columns,
     pub positions: Positions,
     pub history: History,
+    /// The size of the metadata file.
+    pub metadata_bytes: usize,
+    stored_versions: StoredVersions,
     /// A commit has failed, so the store may have a later version.
     pub is_stale: bool,
 }
@@ -50,7 +54,9 @@ pub struct Totals {
 impl Table {
     pub(crate) async fn create(location: &Location, settings: Settings, columns: &Columns) -> Result<()> {
         let properties = [
-            (LATEST_VALUES.to_owned(), (settings.mode == Mode::Latest).to_string()),
+            (LATEST_VALUES.to_owned(), (settings.mode != Mode::Append).to_string()),
+            (MIRROR.to_owned(), (settings.mode == Mode::Mirror).to_string()),
+            columns.property(),
             ("write.metadata.previous-versions-max".to_owned(), (VERSIONS_KEPT - 1).to_string()),
         ];
         // The builder numbers the fields of the first schema anew, so that has only the metadata columns.
@@ -86,11 +92,31 @@ impl Table {
             None => Vec::new(),
         };
         let (columns, positions, history) = (Columns::of(&metadata)?, Positions::of(&metadata)?, History::new(&json)?);
-        Ok(Self { store, version, metadata, manifests, columns, positions, history, is_stale: false })
+        Ok(Self {
+            store,
+            version,
+            metadata,
+            manifests,
+            columns,
+            positions,
+            history,
+            metadata_bytes: json.len(),
+            stored_versions: StoredVersions::default(),
+            is_stale: false,
+        })
+    }
+
+    pub(crate) fn mode(&self) -> Mode {
+        let is_set = |name: &str| self.metadata.properties().get(name).is_some_and(|value| value == "true");
+        match (is_set(LATEST_VALUES), is_set(MIRROR)) {
+            (_, true) => Mode::Mirror,
+            (true, false) => Mode::Latest,
+            (false, false) => Mode::Append,
+        }
     }
 
     pub(crate) fn has_latest_values(&self) -> bool {
-        self.metadata.properties().get(LATEST_VALUES).is_some_and(|value| value == "true")
+        self.mode() != Mode::Append
     }
 
     /// The data files that `is_wanted` selects, and all that have deleted rows.
@@ -130,6 +156,7 @@ impl Table {
         let schema = self.columns.iceberg()?;
         if schema.as_struct() != self.metadata.current_schema().as_struct() {
             let builder = TableMetadata::clone(&self.metadata).into_builder(None).add_current_schema(schema);
+            let builder = builder.and_then(|builder| builder.set_properties([self.columns.property()].into()));
             self.metadata = Arc::new(builder.and_then(TableMetadataBuilder::build).map_err(text)?.metadata);
         }
         // JavaScript reads IDs below 2^53 exactly.
@@ -151,6 +178,7 @@ impl Table {
             totals.into_iter().chain(deleted).map(|(name, total)| (format!("total-{name}"), total.to_string())),
         );
         summary.extend(self.positions.properties()); // I1
+        summary.insert(version::ADDED_IN.to_owned(), (self.version + 1).to_string());
         let snapshot = Snapshot::builder()
             .with_snapshot_id(id)
             .with_parent_snapshot_id(self.metadata.current_snapshot_id())
@@ -194,13 +222,17 @@ impl Table {
     }
 
     async fn publish(&mut self, snapshot: Option<Snapshot>, now_ms: i64) -> Result<()> {
+        let first_kept = version::first_kept(&self.metadata, self.metadata_bytes, self.version + 1);
+        self.stored_versions.trim(&self.store, first_kept, self.version).await?;
         let mut builder = self.history.trim(&self.metadata, self.store.url(&version::name(self.version)), now_ms)?;
         if let Some(snapshot) = snapshot {
             builder = builder.set_branch_snapshot(snapshot, MAIN_BRANCH).map_err(text)?;
         }
         let built = builder.set_properties(self.positions.properties().into()).and_then(TableMetadataBuilder::build);
         let metadata = Arc::new(built.map_err(text)?.metadata);
-        version::commit(&self.store, self.version + 1, serde_json::to_vec(&metadata).map_err(text)?.into()).await?;
+        let json = serde_json::to_vec(&metadata).map_err(text)?;
+        self.metadata_bytes = json.len();
+        version::commit(&self.store, self.version + 1, json.into()).await?;
         (self.metadata, self.version, self.is_stale) = (metadata, self.version + 1, false);
         Ok(())
     }

@@ -2,15 +2,17 @@
 
 use super::Instance;
 use crate::environment::Environment;
+use crate::tables::mirror::{self, Mirror};
 use base::{Domain, TopicName};
 use client::clock::now;
 use client::error::ClientError;
 use client::pulsar::{Client, Publisher, Receipt, Transaction};
-use connectors::framework::{Batch, Context};
+use connectors::framework::{Barrier, Batch, Context, TopicSchema};
 use functions::message::{Output, Schema};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+use wire::pulsar::ServerError::IncompatibleSchema;
 
 /// Beyond this number, all are closed after a commit.
 const PRODUCERS_MAX: usize = 4096;
@@ -35,6 +37,7 @@ pub(super) struct Destinations<'a> {
     by_topic: BTreeMap<TopicName, Vec<usize>>,
     queued: BTreeSet<usize>,
     discovered: Instant,
+    mirror: Option<Mirror>,
     /// The owner resets it when they are durable.
     pub dead_letters: u64,
 }
@@ -42,7 +45,9 @@ pub(super) struct Destinations<'a> {
 impl<'a> Destinations<'a> {
     pub(super) fn new(instance: &'a Instance, environment: &'a Environment, client: &'a Client) -> Self {
         let (producers, by_topic, queued) = Default::default();
-        Self { instance, environment, client, producers, by_topic, queued, discovered: now(), dead_letters: 0 }
+        // `open` reports invalid settings.
+        let mirror = Mirror::parse(&instance.function.record.config).unwrap_or_default();
+        Self { instance, environment, client, producers, by_topic, queued, discovered: now(), mirror, dead_letters: 0 }
     }
 
     /// Opens the producers of a batch. A topic that refuses them fails the session, so its messages wait for the remedy.
@@ -51,7 +56,10 @@ impl<'a> Destinations<'a> {
         for Output { topic: name, .. } in &batch.messages {
             if !routes.contains_key(name) {
                 let route = match self.resolve(name.as_deref()) {
-                    Ok(topic) => Ok(self.open(&topic, batch.schema.as_ref()).await?),
+                    Ok(topic) => Ok(match batch.topic_schemas.get(name) {
+                        Some(own) => Box::pin(self.open_evolving(&topic, own)).await?,
+                        None => self.open(&topic, batch.schema.as_ref()).await?,
+                    }),
                     Err(reason) => Err(reason),
                 };
                 routes.insert(name.clone(), route);
@@ -75,15 +83,43 @@ impl<'a> Destinations<'a> {
         }
     }
 
+    async fn open_evolving(&mut self, topic: &TopicName, own: &TopicSchema) -> Result<usize, ClientError> {
+        let refusal = match self.open(topic, Some(&own.schema)).await {
+            Err(error) if error.is(IncompatibleSchema) => error,
+            result => return result,
+        };
+        let transition = match self.open(topic, Some(&own.transition)).await {
+            Err(error) if error.is(IncompatibleSchema) => {
+                return Err(format!(
+                    "{refusal}; allow schema updates, delete the topic's schema, or use another topic"
+                )
+                .into());
+            }
+            result => result?,
+        };
+        match self.open(topic, Some(&own.schema)).await {
+            // The strategy is transitive. Later batches must find this producer without another attempt.
+            Err(error) if error.is(IncompatibleSchema) => {
+                self.producers[transition].schema = Some(Arc::clone(&own.schema));
+                Ok(transition)
+            }
+            result => result,
+        }
+    }
+
     async fn open(&mut self, topic: &TopicName, schema: Option<&Arc<Schema>>) -> Result<usize, ClientError> {
         let indexes = self.by_topic.entry(topic.clone()).or_default();
         if let Some(index) = indexes.iter().find(|index| self.producers[**index].schema.as_ref() == schema) {
             return Ok(*index);
         }
         Box::pin(super::inputs::keep_unprocessed(self.client, self.instance.spec(), topic)).await?;
+        let target = Box::pin(mirror::prepare_topic(&self.instance.worker, &self.instance.function, topic)).await?;
         let publisher =
-            Box::pin(self.instance.worker.region.publisher(self.client, topic, schema.map(Arc::as_ref))).await;
-        let publisher = publisher.map_err(|error| format!("cannot publish to {topic}: {error}"))?;
+            Box::pin(self.instance.worker.region.publisher(self.client, &target, schema.map(Arc::as_ref))).await;
+        let publisher = publisher.map_err(|error| match format!("cannot publish to {topic}: {error}") {
+            reason if error.is(IncompatibleSchema) => ClientError::Refused(IncompatibleSchema, reason),
+            reason => reason.into(),
+        })?;
         indexes.push(self.producers.len());
         self.producers.push(Producer { topic: topic.clone(), schema: schema.cloned(), publisher });
         Ok(self.producers.len() - 1)
@@ -99,15 +135,31 @@ impl<'a> Destinations<'a> {
     }
 
     /// Queues the messages, and returns those that the broker would refuse.
-    pub(super) fn queue(&mut self, messages: Vec<Output>, routes: &Routes) -> Vec<(Output, String)> {
+    pub(super) fn queue(
+        &mut self,
+        messages: Vec<Output>,
+        routes: &Routes,
+        barrier: Option<Barrier>,
+    ) -> Vec<(Output, String)> {
         self.queued.extend(routes.values().flatten());
         let mut refused = Vec::new();
         for mut message in messages {
             message.is_copy = true;
+            if let Some(mirror) = &self.mirror {
+                mirror.mark(&mut message);
+            }
             let check = |index: usize| self.producers[index].publisher.check(&message).map(|()| index);
             match routes[&message.topic].clone().and_then(check) {
+                Ok(index) if barrier == Some(Barrier::EveryPartition) => {
+                    self.producers[index].publisher.queue_for_every_partition(&message);
+                }
                 Ok(index) => self.producers[index].publisher.queue(message),
-                Err(reason) => refused.push((message, reason)),
+                Err(reason) => {
+                    if let (Some(_), Ok(index)) = (&self.mirror, &routes[&message.topic]) {
+                        self.producers[*index].publisher.queue(mirror::stop_event(&message, &reason));
+                    }
+                    refused.push((message, reason));
+                }
             }
         }
         refused

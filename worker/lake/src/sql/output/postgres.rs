@@ -1,38 +1,67 @@
 //! Values in PostgreSQL's text and binary formats. Each array has its [`Type::canonical`] type.
 
-use super::json;
+use super::{canonical, json};
 use crate::sql::numeric;
+use crate::sql::semantics::Interval;
 use crate::sql::types::{EPOCH_DAYS, EPOCH_MICROS, Type, hex};
 use datafusion::arrow::array::{Array, ArrayRef, AsArray};
 use datafusion::arrow::datatypes::{
-    Date32Type, Float32Type, Float64Type, Int16Type, Int32Type, Int64Type, IntervalMonthDayNano,
-    IntervalMonthDayNanoType, Time64MicrosecondType, TimestampMicrosecondType,
+    Date32Type, Float32Type, Float64Type, Int16Type, Int32Type, Int64Type, IntervalMonthDayNanoType,
+    Time64MicrosecondType, TimestampMicrosecondType,
 };
 use datafusion::error::Result;
+use pg_catalog::array::{put_value, to_binary, to_text};
+use pg_catalog::{Description, Row};
 use postgres_wire::{backend, is_binary};
 
 pub(super) fn write_rows(
     columns: &[ArrayRef],
     types: &[Type],
     formats: &[u16],
+    has_arrays: bool,
     rows: usize,
     out: &mut Vec<u8>,
 ) -> Result<()> {
     for row in 0..rows {
         let mut body = (columns.len() as u16).to_be_bytes().to_vec();
         for (index, (array, kind)) in columns.iter().zip(types).enumerate() {
-            if array.is_null(row) {
-                body.extend((-1i32).to_be_bytes());
-                continue;
-            }
-            let value =
-                if is_binary(formats, index) { binary(array, *kind, row)? } else { text(array, *kind, row)?.into() };
-            body.extend((value.len() as u32).to_be_bytes());
-            body.extend(value);
+            let lists = if has_arrays { array.as_list_opt::<i32>() } else { None };
+            let value = match lists {
+                _ if array.is_null(row) => None,
+                Some(lists) if !lists.value_type().is_nested() => {
+                    Some(list_as_array(lists.value(row), is_binary(formats, index))?)
+                }
+                _ if is_binary(formats, index) => Some(binary(array, *kind, row)?),
+                _ => Some(text(array, *kind, row)?.into_bytes()),
+            };
+            put_value(&mut body, value.as_deref());
         }
         backend::message(out, b'D', &body);
     }
     Ok(())
+}
+
+pub(super) fn write_catalog_row(row: &Row, description: &Description, formats: &[u16], out: &mut Vec<u8>) {
+    let mut body = (row.len() as u16).to_be_bytes().to_vec();
+    for (index, (value, (_, kind))) in row.iter().zip(&description.columns).enumerate() {
+        let encoded =
+            if is_binary(formats, index) { value.binary(*kind) } else { value.text(*kind).map(String::into_bytes) };
+        put_value(&mut body, encoded.as_deref());
+    }
+    backend::message(out, b'D', &body);
+}
+
+fn list_as_array(items: ArrayRef, is_binary: bool) -> Result<Vec<u8>> {
+    let kind = Type::of(items.data_type());
+    let items = canonical(items, kind)?;
+    let rows = (0..items.len()).map(|row| items.is_valid(row).then_some(row));
+    Ok(if is_binary {
+        let elements = rows.map(|row| row.map(|row| binary(&items, kind, row)).transpose());
+        to_binary(kind as u32, &elements.collect::<Result<Vec<_>>>()?)
+    } else {
+        let elements = rows.map(|row| row.map(|row| text(&items, kind, row)).transpose());
+        to_text(elements.collect::<Result<Vec<_>>>()?).into_bytes()
+    })
 }
 
 fn text(array: &dyn Array, kind: Type, row: usize) -> Result<String> {
@@ -41,19 +70,10 @@ fn text(array: &dyn Array, kind: Type, row: usize) -> Result<String> {
         Type::Bytea => format!("\\x{}", hex(array.as_binary::<i32>().value(row))),
         Type::Float4 | Type::Float8 => json::text(array, row)?.trim_end_matches(".0").to_owned(),
         Type::Timestamp | Type::Timestamptz => json::text(array, row)?.replace('T', " ").replace('Z', "+00"),
-        Type::Interval => interval(array.as_primitive::<IntervalMonthDayNanoType>().value(row)),
+        Type::Interval => Interval::from(array.as_primitive::<IntervalMonthDayNanoType>().value(row)).to_string(),
         Type::Json => json::value(array, row)?.to_string(),
         _ => json::text(array, row)?,
     })
-}
-
-fn interval(IntervalMonthDayNano { months, days, nanoseconds }: IntervalMonthDayNano) -> String {
-    let units = [(months, "mons"), (days, "days")]
-        .map(|(count, unit)| if count == 0 { String::new() } else { format!("{count} {unit} ") });
-    let (sign, micros) = (if nanoseconds < 0 { "-" } else { "" }, nanoseconds.unsigned_abs() / 1000);
-    let (seconds, fraction) = (micros / 1_000_000, format!(".{:06}", micros % 1_000_000));
-    let fraction = fraction.trim_end_matches(['0', '.']);
-    format!("{}{sign}{:02}:{:02}:{:02}{fraction}", units.concat(), seconds / 3600, seconds / 60 % 60, seconds % 60)
 }
 
 fn binary(array: &dyn Array, kind: Type, row: usize) -> Result<Vec<u8>> {
