@@ -65,18 +65,31 @@ def extensions(oracle):
     numbers = sql.rows("select sum(id::bigint), avg(id), 0.1 + 0.2, min(n), max(extract(year from z)) from t where id < 3")
     assert repr(numbers) == "[[3, 1.5, 0.3, '-2.500', 2024]]", numbers
     known = {
-        "round(2.345::float8, 1)": 2.3, "i * 3000000000": 21_000_000_000, "i * 1000000000": 7_000_000_000,
-        "to_local_time(z at time zone 'Europe/Oslo')::text": "2024-03-31 03:30:00", "to_char(d, '%d.%m.')": "29.02.",
-        "date_bin(interval '1 hour', z)::text": "2024-03-31 01:00:00+00", "try_cast(s as int)": None, "nanvl(0.5, 1.5)": 0.5,
-        "make_date(extract(year from d), 1, 1)": "2024-01-01", "named_struct('a', 0.5)": {"a": 0.5}, "array[0.5]": [0.5],
-        "to_timestamp_millis(1500)::text": "1970-01-01 00:00:01.5+00", "arrow_cast(1.5, 'Float32')": 1.5, "nvl(f, 0.5)": 2.5,
+        "round(2.345::float8, 1)": 2.3,
+        "i * 3000000000": 21_000_000_000,
+        "i * 1000000000": 7_000_000_000,
+        "to_local_time(z at time zone 'Europe/Oslo')::text": "2024-03-31 03:30:00",
+        "to_char(d, '%d.%m.')": "29.02.",
+        "date_bin(interval '1 hour', z)::text": "2024-03-31 01:00:00+00",
+        "try_cast(s as int)": None,
+        "nanvl(0.5, 1.5)": 0.5,
+        "make_date(extract(year from d), 1, 1)": "2024-01-01",
+        "named_struct('a', 0.5)": {"a": 0.5},
+        "array[0.5]": [0.5],
+        "to_timestamp_millis(1500)::text": "1970-01-01 00:00:01.5+00",
+        "arrow_cast(1.5, 'Float32')": 1.5,
+        "nvl(f, 0.5)": 2.5,
     }
     sql.returns(f"select {', '.join(known)} from t where id = 1", [list(known.values())])
     sql.returns("select median(id * 0.5), approx_percentile_cont(id, 0.5) from t where id < 4", [[1.0, 2]])
     for test in (
-        "__time < to_timestamp('2020-01-02 00:00:00.000000', 'YYYY-MM-DD HH24:MI:SS.US')", "__time < current_date - 1",
-        "__time < to_date('2020-01-02', 'YYYY-MM-DD')", "__time <= '2020-01-01T00:00:00Z'", "extract(year from __time) < 2021",
-        "__time at time zone 'UTC' < timestamp '2020-01-02'", "__time < now() - 2 * interval '1 day' and 1 / f > 0",
+        "__time < to_timestamp('2020-01-02 00:00:00.000000', 'YYYY-MM-DD HH24:MI:SS.US')",
+        "__time < current_date - 1",
+        "__time < to_date('2020-01-02', 'YYYY-MM-DD')",
+        "__time <= '2020-01-01T00:00:00Z'",
+        "extract(year from __time) < 2021",
+        "__time at time zone 'UTC' < timestamp '2020-01-02'",
+        "__time < now() - 2 * interval '1 day' and 1 / f > 0",
     ):
         sql.explains(f"select id from t where {test}", "log_0=[time ..2")
     for test in ("in (3, 4, 5, 6)", "= any(array[3, 6])", "between 1 + 2 and 6", "= 3 or __offset = 6"):

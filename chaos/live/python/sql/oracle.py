@@ -12,8 +12,15 @@ import psycopg
 from region import until
 
 AVRO_TYPES = {
-    "integer": "int", "bigint": "long", "real": "float", "double precision": "double", "text": "string", "boolean": "boolean",
-    "bytea": "bytes", "date": {"type": "int", "logicalType": "date"}, "integer[]": {"type": "array", "items": ["null", "int"]},
+    "integer": "int",
+    "bigint": "long",
+    "real": "float",
+    "double precision": "double",
+    "text": "string",
+    "boolean": "boolean",
+    "bytea": "bytes",
+    "date": {"type": "int", "logicalType": "date"},
+    "integer[]": {"type": "array", "items": ["null", "int"]},
     "numeric(12,3)": {"type": "bytes", "logicalType": "decimal", "precision": 12, "scale": 3},
     "timestamp without time zone": {"type": "long", "logicalType": "local-timestamp-micros"},
     "timestamp with time zone": {"type": "long", "logicalType": "timestamp-micros"},
