@@ -65,7 +65,8 @@ def plain_functions(f: Functions, _: Worker) -> None:
     cases = {
         "same": ("input", numbers),
         "shout": ("input.upper()", [text.upper() for text in numbers]),
-        "formatted": ("f'<{input}>'", [f"<{text}>" for text in numbers]),
+        "formatted": ("f'<{input}>'", ["<007>", "<42>", "<+4712345678>", "<1.5>", "<1000.0>", "<1_000>", "<nan>", "<j>"]),
+        "floats": ("int(type(input) is float)", list("00011010")),
         "doubled": ("input * 2", ["14", "84", "9424691356", "3.0", "2000.0", "2000", "nan", "2j"]),
     }
     for name, (expression, expected) in cases.items():

@@ -80,7 +80,9 @@ class Function:
             if not self._has_repeated:
                 logging.warning("the function failed for a payload that was passed as a number (%s), so it gets the text", error)
             self._has_repeated = True
-            result = self._process(str(value))
+            result = self._process(messages[0].value.decode())
+        if result is value and self.output.is_default and self._inputs.is_guessed_number(messages[0], value):
+            result = messages[0].value
         payload = self.output.encode(result) if result is not None and self._has_output else None
         if payload is not None:
             self._channel.send(frames.ONE_WAY_CALL, publish_call(None, payload, None, {}))

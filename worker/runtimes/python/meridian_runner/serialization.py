@@ -13,6 +13,7 @@ from .channel import CALL, SCHEMA, U32, Channel, Message
 from .loader import SetupError, resolve
 
 DEFAULT_SERDE = "serde.IdentitySerDe"
+JSON_NUMBER = re.compile(r"\s*-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][+-]?[0-9]+)?\s*")
 
 
 class SpelledNumber:
@@ -34,7 +35,8 @@ NUMBERS = (*SPELLED, *SPELLED.values())
 
 def parse_number(kind: type, text: str) -> object:
     plain = kind(text)
-    if str(plain) == text:
+    # Ordinary numbers keep their exact type, which functions compare with `int` and `float`.
+    if str(plain) == text or JSON_NUMBER.fullmatch(text):
         return plain
     number = SPELLED[kind](plain)
     number.text, number.plain = text, plain
