@@ -15,7 +15,7 @@ const CELL_CHARS_MAX = 500;
 /** Longer than a node waits for a worker. */
 const QUERY_MS_MAX = 310_000;
 
-/** @typedef {{ columns: { name: string, type: string }[], rows: unknown[][], truncated: boolean, elapsedMs: number }} Result */
+/** @typedef {{ columns: { name: string, type: string }[], rows: unknown[][], truncated: boolean, elapsedMs: number, warnings?: string[] }} Result */
 
 /** Nested values become JSON. @param {unknown} value */
 const flat = (value) => (value && typeof value === "object" ? stringifyExact(value) : value);
@@ -28,7 +28,7 @@ function cellOf(value) {
 }
 
 /** @param {Result} props */
-function Rows({ columns, rows, truncated, elapsedMs }) {
+function Rows({ columns, rows, truncated, elapsedMs, warnings }) {
   const shown = columns.map(({ name, type }, at) => ({
     title: name,
     kind: /^(smallint|integer|bigint|real|double|numeric)/.test(type) ? "number" : undefined,
@@ -38,6 +38,7 @@ function Rows({ columns, rows, truncated, elapsedMs }) {
   const tools = html`<span class="dim">${counted(rows.length, "row")} in ${count(elapsedMs)} ms</span><${Export} name="query" rows=${all} />`;
   return html`
     <${Panel} title="Result" tools=${tools}>
+      ${warnings?.map((text) => html`<${Notice} tone="warn">${text}<//>`)}
       ${truncated && html`<${Notice} tone="warn">These are the first ${count(rows.length)} rows. Use <code>meridian sql</code> for more.<//>`}
       <${Table} columns=${shown} rows=${rows} empty="No rows." />
     <//>`;

@@ -86,6 +86,11 @@ impl Session {
         self.response = Some(response);
     }
 
+    /// Sends a worker's warning before the result of the current call.
+    pub fn warn(&mut self, text: &str) {
+        backend::report(&mut self.out, "WARNING", &Error::new(sql_state::WARNING, text));
+    }
+
     /// Whether the client has yet to fetch a part of a result, or to close a cursor.
     pub fn holds_rows(&self) -> bool {
         self.portals.values().any(|portal| {

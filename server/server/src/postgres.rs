@@ -9,6 +9,7 @@ use crate::listener::{ConnectionFuture, ConnectionHandler, Incoming};
 use crate::node_handle::NodeHandle;
 use admin::{HttpRequest, Method, Scheme};
 use axum::body::to_bytes;
+use axum::http::HeaderValue;
 use bytes::{Buf, Bytes, BytesMut};
 use net::transport::Stream;
 use postgres_wire::startup::{Header, PASSWORD_REQUEST, Startup};
@@ -149,7 +150,8 @@ impl PostgresHandler {
         if self.needs_password && caller.tls_common_name.as_ref() != Some(&startup.user) {
             caller.authorization = Some(client.request_password(&startup).await?);
         }
-        let identity: Value = serde_json::from_slice(&self.call(caller.clone()).await?).map_err(Error::unavailable)?;
+        let identity: Value =
+            serde_json::from_slice(&self.call(caller.clone()).await?.0).map_err(Error::unavailable)?;
         let registered = self.sessions.register(identity["account"].as_str().unwrap_or_default())?;
         Ok((Session::new(startup, registered.key)?, registered))
     }
@@ -187,25 +189,30 @@ impl PostgresHandler {
                 Step::Call(request) => {
                     let body = serde_json::to_vec(&request).map_err(Error::unavailable)?.into();
                     // Dropping the call withdraws the request, and the worker kills the query.
-                    session.complete(tokio::select! {
+                    let response = tokio::select! {
                         response = self.call(HttpRequest { method: Method::Post, body, ..caller.clone() }) => response,
                         () = registered.canceled.notified() => Err(Error::new(sql_state::QUERY_CANCELED, "the client canceled the query")),
                         () = client.closed() => return Ok(()),
-                    });
+                    };
+                    response.iter().flat_map(|(_, warnings)| warnings).for_each(|text| session.warn(text));
+                    session.complete(response.map(|(body, _)| body));
                 }
             }
         }
     }
 
-    async fn call(&self, request: HttpRequest) -> Result<Bytes, Error> {
+    /// Returns the body and the warnings.
+    async fn call(&self, request: HttpRequest) -> Result<(Bytes, Vec<String>), Error> {
         let relayed = axum::http::Request::post(PATH).header("content-type", "application/json");
         let mut relayed = relayed.body(request.body.clone().into()).map_err(Error::unavailable)?;
         let response = Box::pin(call_admin(&self.node, &self.renderer, request, &mut relayed)).await;
         let status = response.status();
+        let text = |header: &HeaderValue| Some(header.to_str().ok()?.split('"').nth(1)?.to_owned());
+        let warnings: Vec<String> = response.headers().get_all("warning").iter().filter_map(text).collect();
         // The relay has bounded it.
         let body = to_bytes(response.into_body(), usize::MAX).await.map_err(Error::unavailable)?;
         if status.is_success() {
-            return Ok(body);
+            return Ok((body, warnings));
         }
         let body: Value = serde_json::from_slice(&body).unwrap_or_default();
         let reason = body["reason"].as_str().map_or_else(|| status.to_string(), str::to_owned);

@@ -90,6 +90,11 @@ def large_cursor(both):
         equal(connection.execute("fetch backward 300 c").fetchall(), [(n,) for n in range(10240, 9940, -1)])
         equal(connection.execute("move backward all c").statusmessage, "MOVE 9940")
         equal(connection.execute("fetch absolute 257 c").fetchall(), [(257,)])
+        connection.execute("declare wide cursor for select repeat('x', 2000000)")
+        for _ in range(3):
+            equal(len(connection.execute("fetch first wide").fetchone()[0]), 2_000_000)
+        with raises(psycopg.errors.ProgramLimitExceeded, match="at most 3 times"):
+            connection.execute("fetch first wide")
 
 
 def psycopg_2(both):

@@ -9,11 +9,15 @@ use std::ops::Range;
 const ROWS_PER_OFFSET: usize = 256;
 /// Reversed rows are a copy, which the node's budget for results does not count.
 const REVERSED_BYTES_MAX: usize = 64 << 10;
+/// Quotas and usage count a query once, so its cursor may send only a multiple of its result.
+const PASSES_MAX: usize = 3;
+const SPARE_BYTES: usize = 1 << 20;
 
 #[derive(Debug)]
 pub(super) struct Cursor {
     rows: Bytes,
     count: usize,
+    sent_bytes: usize,
     /// Where every [`ROWS_PER_OFFSET`]th row starts.
     offsets: Vec<usize>,
     /// 0 is before the first row, and one more than the number of rows is after the last.
@@ -40,7 +44,7 @@ impl Cursor {
                 offsets.push(end);
             }
         }
-        Self { rows, count, offsets, position: 0, is_held, is_used: false }
+        Self { rows, count, sent_bytes: 0, offsets, position: 0, is_held, is_used: false }
     }
 
     /// Moves the cursor, and returns the indexes of the rows that `FETCH` sends.
@@ -65,6 +69,12 @@ impl Cursor {
     pub(super) fn fetch(&mut self, direction: Direction) -> Result<(Bytes, u32), Error> {
         let (from, range) = (self.position, self.seek(direction));
         let mut rows = self.rows.slice(self.offset(range.start)..self.offset(range.end));
+        if self.sent_bytes + rows.len() > PASSES_MAX * self.rows.len() + SPARE_BYTES {
+            self.position = from;
+            let reason =
+                format!("a cursor sends its result at most {PASSES_MAX} times; close it, and declare it again");
+            return Err(Error::new(sql_state::LIMIT_EXCEEDED, reason));
+        }
         if self.position < from && range.len() > 1 {
             if rows.len() > REVERSED_BYTES_MAX {
                 self.position = from;
@@ -76,6 +86,7 @@ impl Cursor {
             reversed.reverse();
             rows = reversed.concat().into();
         }
+        self.sent_bytes += rows.len();
         Ok((rows, range.len() as u32))
     }
 
