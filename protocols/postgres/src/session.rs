@@ -78,6 +78,7 @@ impl Session {
         message(&mut session.out, b'R', &[0; 4]);
         FIXED_SETTINGS.iter().for_each(|(name, value)| backend::texts(&mut session.out, b'S', &[name, value]));
         message(&mut session.out, b'K', &key.to_be_bytes());
+        session.settings.warn_about_startup(&mut session.out);
         session.ready();
         Ok(session)
     }

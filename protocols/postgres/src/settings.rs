@@ -51,6 +51,11 @@ impl Settings {
         })
     }
 
+    /// Drivers such as JDBC send their time zone at login.
+    pub(crate) fn warn_about_startup(&self, out: &mut Vec<u8>) {
+        self.startup.iter().for_each(|(name, value)| warn_if_ignored(name, value, out));
+    }
+
     pub(crate) fn set(&mut self, name: &str, value: &str, is_local: bool, out: &mut Vec<u8>) -> Result<(), Error> {
         check(name, value)?;
         self.local.remove(name);
@@ -61,11 +66,7 @@ impl Settings {
                 format!("a session has at most {SETTINGS_MAX} settings of {SETTING_BYTES_MAX} bytes; RESET some");
             return Err(Error::new(sql_state::LIMIT_EXCEEDED, reason));
         }
-        if name == "timezone" && !["utc", "etc/utc", "gmt"].contains(&value.to_lowercase().as_str()) {
-            let reason =
-                "the session's time zone is always UTC; convert times with to_local_time(t AT TIME ZONE 'zone')";
-            backend::report(out, "WARNING", &Error::new(sql_state::WARNING, reason));
-        }
+        warn_if_ignored(name, value, out);
         values.insert(name.to_owned(), value.to_owned());
         Ok(())
     }
@@ -88,6 +89,13 @@ impl Settings {
         let postgres =
             Binding { settings, database: self.database_name.clone(), process_id: self.process_id, ..binding };
         Request { query: query.to_owned(), namespace, timeout_ms, postgres }
+    }
+}
+
+fn warn_if_ignored(name: &str, value: &str, out: &mut Vec<u8>) {
+    if name == "timezone" && !["utc", "etc/utc", "gmt"].contains(&value.to_lowercase().as_str()) {
+        let reason = "the session's time zone is always UTC; convert times with t AT TIME ZONE 'zone'";
+        backend::report(out, "WARNING", &Error::new(sql_state::WARNING, reason));
     }
 }
 
