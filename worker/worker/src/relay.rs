@@ -98,8 +98,9 @@ impl Node {
             request = request.header(header::AUTHORIZATION, credentials);
         }
         for warning in content.warnings.iter().take(WARNINGS_MAX) {
-            let is_plain = |c: char| (' '..='~').contains(&c) && c != '"' && c != '\\';
-            let text: String = warning.chars().map(|c| if is_plain(c) { c } else { '?' }).take(400).collect();
+            let is_plain = |c: char| (' '..='~').contains(&c) && c != '\\';
+            let text: String =
+                warning.replace('"', "'").chars().map(|c| if is_plain(c) { c } else { '?' }).take(400).collect();
             request = request.header(header::WARNING, format!("299 - \"{text}\""));
         }
         let request = request.body(content.body).map_err(|error| error.to_string())?;

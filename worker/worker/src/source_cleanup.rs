@@ -27,7 +27,7 @@ pub(crate) async fn clean_up(worker: &Worker, source: &Function) -> Result<(), S
     let result =
         tokio::time::timeout(CLEAN_UP_TIMEOUT, attempt).await.unwrap_or_else(|_| Err("no response".to_owned()));
     result.map_err(|reason| {
-        format!("the other system may still keep data for this source (ID {}); remove its slot or subscription there: {reason}", source.record.id)
+        format!("the other system may still keep data for this source (ID {}); remove its subscription, or its slot and publication, there: {reason}", source.record.id)
     })
 }
 

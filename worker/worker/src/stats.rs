@@ -83,6 +83,7 @@ impl Report {
         (self.running, self.error) = (false, shortened(text).to_owned());
         self.total.system_errors += 1;
         self.restarts += 1;
+        self.activity.clear();
         push(&mut self.system_errors, (wall_ms(), self.error.clone()), ERRORS_KEPT);
     }
 

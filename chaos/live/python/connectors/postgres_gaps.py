@@ -123,6 +123,10 @@ def a_promoted_standby_continues_the_stream():
         return standby.admin("select synced and failover and not temporary from pg_replication_slots")
 
     eventually(is_ready, "t", seconds=90)
+    standby.crash()
+    sources.reports("promoted", "waiting for the standby of slot standby")
+    standby.start()
+    sources.reports("promoted", "streaming changes")
     capture.insert(pg, 2)
     capture.stop(pg)
     pg.sql("insert into promoted values (3)")

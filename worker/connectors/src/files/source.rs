@@ -22,6 +22,8 @@ use std::sync::Arc;
 use std::time::Duration;
 use tracker::{Tracked, Tracker};
 
+const DOWNLOADING: &str = "the last line of a download is published once it has a line end, or the file is renamed";
+
 struct FileSource(Options);
 
 pub(crate) fn configure(settings: Settings) -> Result<Box<dyn Source>, Error> {
@@ -84,7 +86,11 @@ impl FileSource {
         let mut lag = files.iter().map(|file| file.unread()).fold(0, u64::saturating_add);
         set_lag(Lag::Bytes(lag));
         for file in files {
-            let is_quiet = !timeout.is_zero() && file.changed_at.elapsed() >= timeout;
+            let has_paused = !timeout.is_zero() && file.changed_at.elapsed() >= timeout;
+            let is_quiet = has_paused && !file.is_downloading();
+            if has_paused && !is_quiet && file.unread() > 0 && file.assumptions.insert(DOWNLOADING) {
+                warn(&format!("{}: {DOWNLOADING}", file.position.name));
+            }
             while file.unread() > 0 && file.stalled != Some(is_quiet) {
                 let (unread, reported) = (file.unread(), file.assumptions.clone());
                 match self.read(&directory, file, is_quiet).await {

@@ -10,6 +10,8 @@ const QUOTES: &str = "quotes around a whole field are removed, and others are ke
                       no quoting, or else to double";
 const BACKSLASHES: &str = "backslashes are kept; set escape to backslash if they start escapes, or else to none";
 const COMMENT: &str = "the first line is used as the header; if it is a comment, set skipLines, or else delimiter";
+const HEADER: &str = "a row repeats the header, and is published; if files were concatenated, provide them separately";
+const SPACES: &str = "quotes that follow a space are kept; remove the space after the delimiter, or set quoting";
 const EMPTY_ROWS: &str = "rows whose fields are all empty are skipped; set emptyRows to keep or to skip";
 
 /// What was assumed where the file can be read in two ways, and no setting decides.
@@ -143,6 +145,13 @@ impl<'o> Csv<'o> {
         }
         if self.is_guess && fields[0].as_ref().is_some_and(|field| field.contains([';', '\t', '|'])) {
             return Err("the row has a delimiter, and the header none; set skipLines or delimiter".into());
+        }
+        let texts = || fields.iter().map(|field| field.as_deref().unwrap_or_default());
+        if texts().zip(&self.columns).all(|(text, name)| text.trim_start_matches('\u{feff}') == name) {
+            self.assumptions.insert(HEADER);
+        }
+        if self.options.quoting.is_none() && texts().any(|text| text.starts_with(" \"")) {
+            self.assumptions.insert(SPACES);
         }
         Ok(Some(self.columns.iter().cloned().zip(fields.into_iter().map(Value::from)).collect()))
     }

@@ -251,3 +251,33 @@ async fn positions_survive_a_volume_that_is_not_mounted() {
     (0..10).for_each(|_| tracker.scan().unwrap());
     assert!(tracker.changes.is_empty());
 }
+
+#[tokio::test]
+async fn a_repeated_header_and_a_space_before_a_quote_are_reported() {
+    assert!(column_b("a,b\n1,2\n\u{feff}a,b\n", &[]).await.1.contains("repeats the header"));
+    assert!(column_b("a,b\n1, \"x\"\n", &[]).await.1.contains("follow a space"));
+}
+
+#[tokio::test]
+async fn saving_with_a_backup_publishes_only_the_new_lines() {
+    let fixture = Fixture::with("lines", &[("fileFilter", ".*")]);
+    assert_eq!(fixture.append("a\n").read().await, ["a"]);
+    fs::rename(fixture.path("log"), fixture.path("log~")).unwrap();
+    assert_eq!(fixture.append("a\nb\n").read().await, ["b"]);
+    fs::copy(fixture.path("log"), fixture.path("log~")).unwrap();
+    assert_eq!(fixture.append("c\n").read().await, ["c"]);
+}
+
+#[tokio::test]
+async fn a_paused_download_keeps_its_last_line() {
+    let mut fixture = Fixture::with("lines", &[("fileFilter", ".*")]);
+    fixture.source.0.last_line_timeout_ms = 1;
+    fs::write(fixture.path("log.part"), "a\nha").unwrap();
+    let directory = Directory::at(File::open(fixture.path("")).unwrap(), ".").unwrap();
+    let mut tracker = Tracker::new(directory.into(), fixture.source.0.file_filter.clone(), &Positions::new()).unwrap();
+    tracker.scan().unwrap();
+    tracker.files()[0].changed_at -= Duration::from_secs(1);
+    fixture.source.poll(tracker, &|_| (), &|_| (), &fixture).await.unwrap();
+    fs::rename(fixture.path("log.part"), fixture.path("log")).unwrap();
+    assert_eq!(fixture.append("lf\n").read().await, ["a", "half"]);
+}

@@ -48,6 +48,11 @@ impl Tracked {
         self.entry.as_ref().map_or(0, |entry| entry.size.saturating_sub(self.position.offset))
     }
 
+    /// Whether the name is that of a transfer, which can pause anywhere and renames the file at its end.
+    pub(super) fn is_downloading(&self) -> bool {
+        [".crdownload", ".filepart", ".part"].iter().any(|suffix| self.position.name.ends_with(suffix))
+    }
+
     pub(super) fn saved(&self) -> (String, Option<String>) {
         (self.number.to_string(), Some(serde_json::json!(self.position).to_string()))
     }
@@ -109,6 +114,9 @@ impl Tracker {
         let (mut unknown, mut inodes) = (Vec::new(), BTreeSet::new());
         for entry in self.directory.list()? {
             self.has_seen_files = true;
+            if by_inode.contains_key(&entry.inode) && self.is_continued_backup(&entry) {
+                continue;
+            }
             match by_inode.get(&entry.inode).filter(|index| self.is_same(**index, &entry)) {
                 Some(index) => self.assign(*index, entry),
                 None if entry.size > 0 && self.is_selected(&entry) && inodes.insert(entry.inode) => unknown.push(entry),
@@ -151,7 +159,17 @@ impl Tracker {
 
     fn is_selected(&self, entry: &Entry) -> bool {
         let name = entry.name.to_string_lossy();
+        if name.ends_with('~') && !self.filter.as_str().contains('~') {
+            return false;
+        }
         self.filter.is_match(&name) || rotated_from(&name).is_some_and(|name| self.filter.is_match(name))
+    }
+
+    /// Whether an editor has renamed a file to `NAME~` and saved a longer version, which then takes its position.
+    fn is_continued_backup(&self, entry: &Entry) -> bool {
+        let Some(name) = entry.name.to_str().and_then(|name| name.strip_suffix('~')) else { return false };
+        let compare = |saved| is_prefix(&self.directory.open(&entry.name)?, &saved);
+        self.filter.is_match(name) && self.directory.open(name).and_then(compare).unwrap_or(false)
     }
 
     /// Inodes are reused, and files are truncated. An unreadable file keeps its position.

@@ -40,6 +40,14 @@ pub(super) async fn server_warning(session: &Session<'_>) -> Result<Option<Strin
     session.database.value(warning).await
 }
 
+/// The slots of disconnected standbys that PostgreSQL waits for before it sends changes from a failover slot.
+pub(super) async fn absent_standbys(session: &Session<'_>) -> Result<Option<String>, Error> {
+    let names = "(SELECT string_agg(name[1], ', ')
+        FROM regexp_matches(lower(current_setting('synchronized_standby_slots', true)), '[a-z0-9_]+', 'g') name
+        WHERE NOT EXISTS (SELECT FROM pg_replication_slots WHERE active AND slot_name = name[1]))";
+    if session.has_failover_slots() { session.database.value(names).await } else { Ok(None) }
+}
+
 /// Refuses a database other than the one that the positions refer to, and follows it to a new timeline.
 pub(super) async fn identify(session: &Session<'_>, progress: &mut Progress) -> Result<Origin, Error> {
     let mut connection = Replication::connect(session.server, session.context).await?;

@@ -60,13 +60,14 @@ pub(super) async fn run(
         Until::Lsn(end_lsn) => ("catching up", end_lsn),
         Until::TablesChange(_) => ("streaming changes", u64::MAX),
     };
-    session.context.set_activity(&format!("{activity} from slot {}", session.slot()));
+    let activity = format!("{activity} from slot {}", session.slot());
+    session.context.set_activity(&activity);
     let stream = Stream { session, publisher, until, is_verified: replay.is_verified.into() };
     let capture = Capture::new(session.settings, progress, end_lsn);
     tokio::select! {
         biased;
         result = stream.confirm(connection.sender) => result,
-        result = stream.report_lag() => result,
+        result = stream.report_lag(&activity) => result,
         result = Box::pin(stream.read(connection.receiver, replay, capture, progress)) => result,
     }
 }
@@ -150,10 +151,21 @@ impl Stream<'_> {
         }
     }
 
-    async fn report_lag(&self) -> Result<(), Error> {
+    async fn report_lag(&self, activity: &str) -> Result<(), Error> {
+        let mut reported = None;
         loop {
             let lsn = self.session.current_lsn().await?;
             self.session.context.set_lag(Lag::Bytes(lsn.saturating_sub(self.publisher.written_lsn())));
+            let wait = slot::absent_standbys(self.session).await?.map(|names| {
+                format!(
+                    "waiting for the standby of slot {names}; start it, or remove it from synchronized_standby_slots"
+                )
+            });
+            if wait != reported {
+                self.session.context.set_activity(wait.as_deref().unwrap_or(activity));
+                wait.iter().for_each(|wait| self.session.context.warn(wait));
+                reported = wait;
+            }
             sleep(IDLE_INTERVAL).await;
         }
     }
