@@ -6,7 +6,7 @@
 //! | `grammar`, `syntax`, `dialect`, `names`, `parameters`, `functions`, `semantics` | from PostgreSQL's SQL to DataFusion's |
 //! | `source`, `topic`, `system` | what a name refers to |
 //! | `scan`, `pruning`, `log`, `latest`, `tags` | reads a table's files and the log after them |
-//! | `output`, `types`, `numeric` | encodes the result |
+//! | `output`, `types`, `numeric`, `warnings` | encodes the result |
 //!
 //! A query can panic, overflow the stack, loop, and take any amount of memory. Call [`run`] only in a process that may be killed.
 //!
@@ -35,8 +35,10 @@ mod system;
 mod tags;
 mod topic;
 mod types;
+mod warnings;
 
 pub use postgres_wire::{Error, sql_state};
 pub use query::run;
 pub use request::Request;
 pub use source::{Directory, Source};
+pub use warnings::warnings;

@@ -167,6 +167,8 @@ pub(crate) struct Binder {
     pub uses_catalog: bool,
     pub reads_topic: bool,
     pub unqualified: Vec<&'static str>,
+    /// The expressions bound so far, without literals.
+    expressions: usize,
     scope: Scope,
     /// The innermost is last, as in `common_tables`.
     outer_scopes: Vec<Scope>,

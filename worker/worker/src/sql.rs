@@ -20,12 +20,19 @@ use accounts::Ticket;
 use base::TopicName;
 use channel::{Call, Job};
 use futures_util::future::BoxFuture;
+use futures_util::stream::{self, StreamExt};
 use lake::sql::{Error, Request};
 use lake::tables::Location;
 use process::Process;
-use tokio::io::{AsyncReadExt, BufReader};
+use std::ops::ControlFlow;
+use tokio::io::{AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::process::{ChildStdin, ChildStdout};
 
+const CONCURRENT_CALLS: usize = 16;
+
+/// A body and its warnings.
+type Output = (Vec<u8>, Vec<String>);
+type MirrorWarning<'a> = dyn Fn(TopicName) -> BoxFuture<'a, Option<String>> + Sync + 'a;
 type Locate<'a> = dyn Fn(TopicName) -> BoxFuture<'a, Result<Option<Location>, crate::error::ApiError>> + Sync + 'a;
 
 /// A relayed request, and the parts of the worker that it needs.
@@ -34,6 +41,7 @@ pub(crate) struct Query<'a> {
     pub usage: &'a UsageLog,
     pub accounts: &'a Accounts,
     pub locate: &'a Locate<'a>,
+    pub mirror_warning: &'a MirrorWarning<'a>,
     /// The worker's own `--auth-token`.
     pub auth_token: Option<&'a str>,
     pub caller: &'a str,
@@ -42,8 +50,8 @@ pub(crate) struct Query<'a> {
 }
 
 impl Query<'_> {
-    /// Returns a content type and a body. Dropping the future kills the query.
-    pub(crate) async fn run(&self) -> Result<(&'static str, Vec<u8>), Error> {
+    /// Also returns the content type. Dropping the future kills the query.
+    pub(crate) async fn run(&self) -> Result<(&'static str, Output), Error> {
         // Only the child keeps the parsed request, which can be many times the size of the body.
         let (namespace, timeout_ms, is_json) = {
             let request = Request::parse(self.body)?;
@@ -75,29 +83,48 @@ impl Query<'_> {
         ticket: &Ticket<'_>,
         mut input: ChildStdin,
         mut output: BufReader<ChildStdout>,
-    ) -> Option<Result<Vec<u8>, Error>> {
+    ) -> Option<Result<Output, Error>> {
         let job = Job {
             auth_token: self.auth_token.map(str::to_owned),
             role: self.role.to_owned(),
             body: String::from_utf8_lossy(self.body).into_owned(),
         };
         channel::send(&mut input, &job).await?;
-        loop {
-            match channel::receive(&mut output).await? {
-                Call::Admit(topic) => channel::send(&mut input, &access.admit(ticket, topic).await).await?,
-                Call::Authorize(topic) => {
-                    channel::send(&mut input, &access.describe(&topic).await.map(|found| found.partitions)).await?
-                }
-                Call::Locate(table) => {
-                    channel::send(&mut input, &(self.locate)(table).await.map_err(access::converted)).await?
-                }
-                Call::List(tenant) => channel::send(&mut input, &access.list(tenant).await).await?,
-                Call::Fail(error) => return Some(Err(error)),
-                Call::Finish { bytes } => {
-                    let mut body = vec![0; bytes];
-                    return output.read_exact(&mut body).await.ok().map(|_| Ok(body));
-                }
+        // A body follows `Finish`, so no line is read after it.
+        let calls = stream::unfold(Some(&mut output), |pipe| async move {
+            let pipe = pipe?;
+            let call: Call = channel::receive(&mut *pipe).await?;
+            let rest = (!matches!(call, Call::Finish { .. })).then_some(pipe);
+            Some((call, rest))
+        });
+        let mut responses = calls.map(|call| self.respond(access, ticket, call)).buffered(CONCURRENT_CALLS).boxed();
+        let (bytes, warnings) = loop {
+            match responses.next().await? {
+                ControlFlow::Continue(line) => input.write_all(&line).await.ok()?,
+                ControlFlow::Break(Ok(end)) => break end,
+                ControlFlow::Break(Err(error)) => return Some(Err(error)),
             }
-        }
+        };
+        drop(responses);
+        let mut body = vec![0; bytes];
+        output.read_exact(&mut body).await.ok().map(|_| Ok((body, warnings)))
+    }
+
+    /// Continues with a line for the child, or ends with the size and the warnings of its result.
+    async fn respond(
+        &self,
+        access: &Access<'_>,
+        ticket: &Ticket<'_>,
+        call: Call,
+    ) -> ControlFlow<Result<(usize, Vec<String>), Error>, Vec<u8>> {
+        ControlFlow::Continue(match call {
+            Call::Admit(topic) => channel::line(&access.admit(ticket, topic).await),
+            Call::Authorize(topic) => channel::line(&access.describe(&topic).await.map(|found| found.partitions)),
+            Call::Locate(table) => channel::line(&(self.locate)(table).await.map_err(access::converted)),
+            Call::MirrorWarning(mirror) => channel::line(&Ok::<_, Error>((self.mirror_warning)(mirror).await)),
+            Call::List(tenant) => channel::line(&access.list(tenant).await),
+            Call::Fail(error) => return ControlFlow::Break(Err(error)),
+            Call::Finish { bytes, warnings } => return ControlFlow::Break(Ok((bytes, warnings))),
+        })
     }
 }

@@ -13,6 +13,7 @@ pub(crate) mod topic;
 
 pub(crate) use scheduler::run;
 
+use crate::catalog::Catalog;
 use crate::error::ApiError;
 use crate::region::unless_missing;
 use crate::worker::Worker;
@@ -21,9 +22,18 @@ use lake::tables::Location;
 
 /// The table of a topic, or its error table if the name has that suffix. The caller must authorize the request.
 pub(crate) async fn locate(worker: &Worker, name: &TopicName) -> Result<Option<Location>, ApiError> {
+    let catalog = Box::pin(worker.catalogs.current(&worker.region, name.namespace())).await?;
+    locate_in(worker, catalog.as_deref(), name).await
+}
+
+/// Like [`locate`], with the current catalog of the table's namespace.
+pub(crate) async fn locate_in(
+    worker: &Worker,
+    catalog: Option<&Catalog>,
+    name: &TopicName,
+) -> Result<Option<Location>, ApiError> {
     let (region, topic) = (&worker.region, topic::of_table(name));
-    let catalog = Box::pin(worker.catalogs.current(region, topic.namespace())).await?;
-    let Some(table) = catalog.and_then(|catalog| record::Table::find(&catalog, &topic)) else { return Ok(None) };
+    let Some(table) = catalog.and_then(|catalog| record::Table::find(catalog, &topic)) else { return Ok(None) };
     let found = unless_missing(topic::describe(region, &topic, None).await)?;
     let location = found.filter(|found| table.belongs_to(region, found)).map(|_| table.location(&worker.settings));
     Ok(location.map(|location| if topic == *name { location } else { location.errors() }))

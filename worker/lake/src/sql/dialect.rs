@@ -75,9 +75,7 @@ impl Dialect<'_> {
                     "text is ordered by code point, as with COLLATE \"C\"",
                 ));
             }
-            Expr::Collate { expr, .. } | Expr::Cast { expr, data_type: DataType::JSON | DataType::JSONB, .. } => {
-                Expr::clone(expr)
-            }
+            Expr::Collate { expr, .. } => Expr::clone(expr),
             Expr::Cast { expr, data_type, .. }
                 if data_type.to_string().to_lowercase().trim_start_matches("pg_catalog.").starts_with("reg")
                     && !matches!(**expr, Expr::Value(_)) =>
@@ -111,7 +109,12 @@ impl Dialect<'_> {
                     BinaryOperator::PGCustomBinaryOperator(name) if *name == ["pg_catalog", "~"] => "$1 ~ $2",
                     _ => return Ok(None),
                 };
-                expression(template, &[Expr::clone(left), Expr::clone(right)])?
+                let template = if is_typed_json(left) {
+                    template.to_owned()
+                } else {
+                    template.replace("json_member", "json_step")
+                };
+                expression(&template, &[Expr::clone(left), Expr::clone(right)])?
             }
             // DataFusion would take the pattern as a regular expression.
             Expr::SimilarTo { .. } => {
@@ -137,6 +140,15 @@ impl Dialect<'_> {
             "parse_ident" => expression("string_to_array(identifier_lines($1), chr(10))", &arguments())?,
             _ => return Ok(None),
         }))
+    }
+}
+
+/// `json` has no tag, so only the syntax tells it from text and bytes, for which PostgreSQL has no `->`.
+fn is_typed_json(expr: &Expr) -> bool {
+    match expr {
+        Expr::Nested(inner) => is_typed_json(inner),
+        Expr::Function(function) => built_in(&function.name) == "json_member",
+        _ => matches!(expr, Expr::Cast { data_type: DataType::JSON, .. }),
     }
 }
 

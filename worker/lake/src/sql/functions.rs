@@ -1,6 +1,6 @@
 //! PostgreSQL's functions for JSON and for identifiers.
 
-use crate::sql::syntax;
+use crate::sql::{syntax, warnings};
 use datafusion::arrow::array::{Array, AsArray, StringArray};
 use datafusion::arrow::compute::cast;
 use datafusion::arrow::datatypes::DataType;
@@ -22,6 +22,8 @@ const FUNCTIONS: &[(&str, Body)] = &[
     ("json_extract_path_text", extract_text),
     ("json_member", |json, path| extract(json, path).map(str::to_owned)),
     ("json_member_text", extract_text),
+    ("json_step", |json, path| extract(json, path).map(str::to_owned)),
+    ("json_step_text", extract_text),
     ("quote_ident", |name, _| Some(quote_ident(name))),
     ("identifier_lines", |name, _| {
         let name = Parser::new(&PostgreSqlDialect {}).try_with_sql(name).ok()?.parse_object_name(false).ok()?;
@@ -81,20 +83,21 @@ impl ScalarUDFImpl for TextFunction {
         let columns =
             call.args.iter().map(|argument| Ok(cast(&argument.to_array(call.number_rows)?, &DataType::Utf8)?));
         let columns = columns.collect::<Result<Vec<_>>>()?;
-        // With `->` and `->>`, an integer reads only an array, and text only an object.
+        let is_typed = self.name().starts_with("json_member");
+        // With `->` and `->>` on typed JSON, an integer reads only an array, and text only an object.
         let reads_array = call
             .args
             .get(1)
-            .filter(|_| self.name().starts_with("json_member"))
+            .filter(|_| is_typed || self.name().starts_with("json_step"))
             .map(|step| step.data_type().is_integer());
         let result = (0..call.number_rows).map(|row| {
             let values =
                 columns.iter().map(|column| column.is_valid(row).then(|| column.as_string::<i32>().value(row)));
             let values = values.collect::<Option<Vec<_>>>()?;
-            if reads_array.is_some_and(|expected| trimmed(values[0]).starts_with('[') != expected) {
-                return None;
-            }
-            FUNCTIONS[self.index].1(values.first()?, &values[1..])
+            let found = FUNCTIONS[self.index].1(values.first()?, &values[1..])?;
+            let is_mismatch = reads_array.is_some_and(|expected| trimmed(values[0]).starts_with('[') != expected);
+            warnings::JSON_STEP.raise_if(is_mismatch);
+            (!is_mismatch || !is_typed).then_some(found)
         });
         Ok(ColumnarValue::Array(Arc::new(result.collect::<StringArray>())))
     }

@@ -6,7 +6,7 @@ mod postgres;
 use crate::sql::error::failed;
 use crate::sql::request::Request;
 use crate::sql::types::{self, Type};
-use crate::sql::{names, semantics};
+use crate::sql::{names, semantics, warnings};
 use datafusion::arrow::array::{ArrayRef, RecordBatch};
 use datafusion::arrow::compute::{CastOptions, cast_with_options};
 use datafusion::arrow::datatypes::{DataType, FieldRef, Schema};
@@ -135,9 +135,8 @@ impl<'a> Output<'a> {
     pub(crate) fn finish(mut self, elapsed: Duration) -> Vec<u8> {
         if self.request.postgres.is_none() {
             self.body.pop_if(|last| *last == b',');
-            self.body.extend(
-                format!(r#"],"truncated":{},"elapsedMs":{}}}"#, self.is_truncated, elapsed.as_millis()).bytes(),
-            );
+            let (truncated, ms, warnings) = (self.is_truncated, elapsed.as_millis(), json!(warnings::warnings()));
+            self.body.extend(format!(r#"],"truncated":{truncated},"elapsedMs":{ms},"warnings":{warnings}}}"#).bytes());
         }
         self.body
     }

@@ -9,7 +9,8 @@ use crate::sql::scan::TopicProvider;
 use crate::sql::source::Source;
 use crate::sql::system::{self, Evaluation, System};
 use crate::sql::topic::Topic;
-use crate::sql::{functions, semantics, types};
+use crate::sql::{functions, semantics, types, warnings};
+use crate::tables::Mode;
 use base::{NamespaceName, TopicName};
 use datafusion::arrow::array::{ArrayRef, RecordBatch, StringArray};
 use datafusion::arrow::datatypes::{FieldRef, Schema};
@@ -63,16 +64,17 @@ async fn attempt<'a>(
 ) -> Result<Output<'a>> {
     let mut statement = dialect.translate(&request.query)?;
     let mut parameters = Parameters::new(request, &mut statement)?;
-    let context = new_context(dialect.namespace)?;
+    let budget = semantics::Budget::for_request(request.bytes);
+    let context = new_context(dialect.namespace, budget)?;
     let topics = Box::pin(add_tables(&context, &statement, dialect, system, source)).await?;
     let mut state = context.state();
     parameters.bind(&mut statement)?;
     if parameters.type_oids().is_none() {
         let (scalars, arrays) = with_scalars(&statement)?;
-        parameters.infer(semantics::plan(&state, &scalars).await.ok().as_ref(), &arrays);
+        parameters.infer(semantics::plan(&state, &scalars, budget).await.ok().as_ref(), &arrays);
         parameters.bind(&mut statement)?;
     }
-    let plan = match semantics::plan(&state, &statement).await? {
+    let plan = match semantics::plan(&state, &statement, budget).await? {
         LogicalPlan::DescribeTable(table) => context.read_batch(description(&table.schema)?)?.into_unoptimized_plan(),
         plan => plan,
     };
@@ -96,6 +98,12 @@ async fn attempt<'a>(
         }
     }
     for topic in topics {
+        if topic.mode() == Mode::Mirror
+            && !request.only_describes()
+            && let Some(text) = source.directory.mirror_warning(&topic.name).await.map_err(external)?
+        {
+            warnings::add(format!("{}: {text}", topic.name));
+        }
         let may_have_gap = topic.may_have_gap().await?;
         source.is_stale.fetch_or(may_have_gap, Ordering::SeqCst);
     }
@@ -106,7 +114,7 @@ fn wrapped(statement: &Statement) -> parser::Statement {
     parser::Statement::Statement(Box::new(statement.clone()))
 }
 
-fn new_context(namespace: &NamespaceName) -> Result<SessionContext> {
+fn new_context(namespace: &NamespaceName, budget: semantics::Budget) -> Result<SessionContext> {
     let mut config =
         SessionConfig::new().with_default_catalog_and_schema(namespace.tenant().as_str(), namespace.local());
     let options = config.options_mut();
@@ -119,7 +127,7 @@ fn new_context(namespace: &NamespaceName) -> Result<SessionContext> {
     runtime.deregister_object_store(ObjectStoreUrl::local_filesystem().as_ref())?;
     let mut context = SessionContext::new_with_config_rt(config, runtime);
     functions::all().for_each(|function| context.register_udf(function));
-    semantics::install(&mut context)?;
+    semantics::install(&mut context, budget)?;
     Ok(context)
 }
 

@@ -16,14 +16,19 @@ pub struct Request {
     pub parameters: Vec<Value>,
     /// Set for a client of the PostgreSQL port.
     pub postgres: Option<Binding>,
+    /// The size of the body.
+    #[serde(skip)]
+    pub(crate) bytes: usize,
 }
 
 impl Request {
     pub fn parse(body: &[u8]) -> Result<Self, Error> {
-        serde_json::from_slice(body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body)).map_err(|error| {
-            let reason = format!(r#"the body must be JSON in UTF-8, such as {{"query": "select 1"}}: {error}"#);
-            Error::new(sql_state::SYNTAX_ERROR, reason)
-        })
+        let request: Self =
+            serde_json::from_slice(body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body)).map_err(|error| {
+                let reason = format!(r#"the body must be JSON in UTF-8, such as {{"query": "select 1"}}: {error}"#);
+                Error::new(sql_state::SYNTAX_ERROR, reason)
+            })?;
+        Ok(Self { bytes: body.len(), ..request })
     }
 
     /// For names that are not fully qualified.
@@ -40,7 +45,7 @@ impl Request {
             .is_some_and(|form| form == "arrays")
     }
 
-    pub(crate) fn only_describes(&self) -> bool {
+    pub fn only_describes(&self) -> bool {
         self.postgres.as_ref().is_some_and(|binding| binding.values.is_none())
     }
 }

@@ -4,15 +4,16 @@
 //! |---|---|
 //! | the syntax tree | `clauses`, `markers` |
 //! | each expression, with the types of its operands | `planner`, `casts`, `arithmetic`, `comparison`, `calls`, `aggregates` |
-//! | the plan | `relations`, `using`, `subqueries`, `guards` |
-//! | execution | `kernel`, `math`, `strings`, `regexes`, `times`, `arrays`, `sum`, `sliding` |
-//! | types and values | `operand`, `widths`, `decimal`, `interval`, `calendar`, `patterns`, `mirrored` |
+//! | the plan | `relations`, `using`, `subqueries`, `guards`, `sharing`, `budget` |
+//! | execution | `kernel`, `math`, `narrow`, `strings`, `regexes`, `times`, `arrays`, `sum`, `sliding` |
+//! | types and values | `operand`, `widths`, `decimal`, `interval`, `calendar`, `patterns`, `jsonb`, `mirrored` |
 //!
 //! **Tests**  `chaos/live/python/sql/differential.py`.
 
 mod aggregates;
 mod arithmetic;
 mod arrays;
+mod budget;
 mod calendar;
 mod calls;
 mod casts;
@@ -21,15 +22,18 @@ mod comparison;
 mod decimal;
 mod guards;
 mod interval;
+mod jsonb;
 mod kernel;
 mod markers;
 mod math;
 pub(crate) mod mirrored;
+mod narrow;
 mod operand;
 mod patterns;
 mod planner;
 mod regexes;
 mod relations;
+mod sharing;
 mod sliding;
 mod strings;
 mod subqueries;
@@ -38,6 +42,7 @@ mod times;
 mod using;
 mod widths;
 
+pub(crate) use budget::Budget;
 pub(crate) use decimal::{is_inferred, numeric_text};
 pub(crate) use interval::Interval;
 
@@ -71,21 +76,26 @@ pub(crate) fn configure(options: &mut ConfigOptions) {
     options.sql_parser.enable_subquery_sort_elimination = false;
 }
 
-pub(crate) fn install(context: &mut SessionContext) -> Result<()> {
+pub(crate) fn install(context: &mut SessionContext, budget: Budget) -> Result<()> {
     // It adds a row to an empty result (22132).
     context.remove_optimizer_rule("eliminate_group_by_constant");
-    let planner = Arc::new(planner::Planner::default());
+    let planner = Arc::new(planner::Planner::new(budget));
     context.register_expr_planner(Arc::<planner::Planner>::clone(&planner))?;
     context.register_relation_planner(planner)
 }
 
-pub(crate) async fn plan(state: &SessionState, statement: &Statement) -> Result<LogicalPlan> {
+pub(crate) async fn plan(state: &SessionState, statement: &Statement, budget: Budget) -> Result<LogicalPlan> {
     let mut statement = Box::new(statement.clone());
     syntax::rewrite(&mut statement, &mut clauses::rewrite, &mut markers::replacement)?;
-    let plan = relations::align(state.statement_to_plan(parser::Statement::Statement(statement)).await?)?;
+    let plan = state.statement_to_plan(parser::Statement::Statement(statement)).await?;
+    budget.check_plan(&plan)?;
+    let plan = relations::align(plan)?;
     subqueries::check_volatile_tables(&plan)?;
-    let corrected =
-        plan.transform_up_with_subqueries(|node| relations::correct(subqueries::correct(node)?).map(Transformed::yes))?;
+    let corrected = plan.transform_up_with_subqueries(|node| {
+        let node = relations::correct(sharing::compute_inputs(subqueries::correct(node)?)?)?;
+        budget.check_plan(&node)?;
+        Ok(Transformed::yes(node))
+    })?;
     Ok(corrected.data)
 }
 

@@ -18,6 +18,8 @@ pub trait Directory: Send + Sync {
     async fn authorize(&self, topic: &TopicName) -> Result<u32, Error>;
     /// The current version of an authorized topic's table or error table.
     async fn locate(&self, table: &TopicName) -> Result<Option<Location>, Error>;
+    /// Why an authorized mirror gets no changes.
+    async fn mirror_warning(&self, mirror: &TopicName) -> Result<Option<String>, Error>;
     async fn list(&self, tenant: Option<&TenantName>) -> Result<Vec<TopicName>, Error>;
 }
 

@@ -17,7 +17,7 @@ use client::task::lock;
 use datafusion::common::TableReference;
 use datafusion::error::Result;
 use datafusion::sql::sqlparser::ast::{Expr, Query, SelectItem, Statement};
-use futures_util::future::join_all;
+use futures_util::stream::{self, StreamExt};
 use pg_catalog::{Catalog, Column, Description, Outcome, Relation, Row, Session, Table};
 use postgres_wire::{Binding, Error, sql_state};
 use std::sync::{Arc, Mutex};
@@ -139,15 +139,12 @@ impl System {
 
     /// A topic that cannot be queried has no columns, so that it does not hide the others.
     async fn fetch_columns(&self, tables: &[Table]) -> Result<()> {
-        for chunk in tables.chunks(CONCURRENT_TOPICS) {
-            let fetched = join_all(chunk.iter().map(|table| self.columns(table))).await;
-            for (table, columns) in chunk.iter().zip(fetched) {
-                match columns {
-                    Err(error) if !is_lasting(&for_client(&error)) => {
-                        return Err(error);
-                    }
-                    columns => lock(&self.catalog).set_columns(table, columns.unwrap_or_default()),
-                }
+        let fetch = |index: usize| async move { (index, self.columns(&tables[index]).await) };
+        let mut fetched = stream::iter(0..tables.len()).map(fetch).buffer_unordered(CONCURRENT_TOPICS).boxed();
+        while let Some((index, columns)) = fetched.next().await {
+            match columns {
+                Err(error) if !is_lasting(&for_client(&error)) => return Err(error),
+                columns => lock(&self.catalog).set_columns(&tables[index], columns.unwrap_or_default()),
             }
         }
         Ok(())

@@ -11,6 +11,10 @@ use datafusion::error::{DataFusionError, Result};
 use postgres_wire::{Error, sql_state};
 use std::fmt;
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+/// Below the default time limit of a query, whose error would not name the store.
+const METADATA_TIMEOUT: Duration = Duration::from_secs(45);
 
 pub(crate) struct Authorized {
     pub name: TopicName,
@@ -147,7 +151,9 @@ impl fmt::Debug for Topic {
 
 async fn load(source: &Source, table: &TopicName) -> Result<Option<(Location, Snapshot)>> {
     let Some(location) = source.directory.locate(table).await.map_err(external)? else { return Ok(None) };
-    let snapshot = Snapshot::load(&location).await.map_err(|error| unreadable(table, error))?;
+    let silent = format!("its table's store has not responded in {METADATA_TIMEOUT:?}; ask the operator to check it");
+    let loaded = tokio::time::timeout(METADATA_TIMEOUT, Box::pin(Snapshot::load(&location))).await;
+    let snapshot = loaded.map_err(|_| unreadable(table, silent))?.map_err(|error| unreadable(table, error))?;
     Ok(Some((location, snapshot)))
 }
 

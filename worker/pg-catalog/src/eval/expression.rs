@@ -11,8 +11,15 @@ use sqlparser::ast::{
     self, AccessExpr, BinaryOperator, CastKind, Expr as Ast, Ident, Subscript, TrimWhereField, UnaryOperator,
 };
 
+/// BETWEEN and CASE bind their operand repeatedly, which is exponential if they are nested.
+const EXPRESSIONS_MAX: usize = 100_000;
+
 impl Binder {
     pub(crate) fn expr(&mut self, tree: &Ast) -> Result<Expr> {
+        self.expressions += usize::from(!matches!(tree, Ast::Value(_)));
+        if self.expressions > EXPRESSIONS_MAX {
+            return unsupported(format!("a query with more than {EXPRESSIONS_MAX} expressions"));
+        }
         match tree {
             Ast::Identifier(name) => self.column(std::slice::from_ref(name)),
             Ast::CompoundIdentifier(names) => self.column(names),

@@ -91,7 +91,7 @@ pub(super) fn own_reports(worker: &Worker, request: &Request) -> Reply {
 }
 
 /// Why a mirror gets no changes.
-async fn source_warning(worker: &Worker, topic: &TopicName) -> Option<String> {
+pub(super) async fn source_warning(worker: &Worker, topic: &TopicName) -> Option<String> {
     let mut sources = worker.catalogs.functions(&worker.region);
     sources.retain(|one| one.name.namespace == *topic.namespace() && mirror::has_topic(&one.record.config, topic));
     let Some(source) = sources.pop() else { return Some("the mirror has no source, and no longer changes".to_owned()) };

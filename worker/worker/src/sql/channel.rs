@@ -19,11 +19,13 @@ pub(super) enum Call {
     Admit(Option<TopicName>),
     Authorize(TopicName),
     Locate(TopicName),
+    MirrorWarning(TopicName),
     List(Option<TenantName>),
     Fail(lake::sql::Error),
     /// The response's body follows.
     Finish {
         bytes: usize,
+        warnings: Vec<String>,
     },
 }
 

@@ -43,7 +43,8 @@ pub(crate) fn main(connect: impl FnOnce(Option<String>) -> Result<ClientConfig, 
     let runtime = runtime.map_err(|error| Failure::io("threads", error))?;
     runtime.spawn(async move {
         let request = Request::parse(body.as_bytes()).unwrap_or_else(|error| finish(Err(error)));
-        finish(lake::sql::run(&request, &role, Source::new(Box::new(Parent), config, &role)).await);
+        let outcome = lake::sql::run(&request, &role, Source::new(Box::new(Parent), config, &role)).await;
+        finish(outcome.map(|body| (body, if request.only_describes() { Vec::new() } else { lake::sql::warnings() })));
     });
     for line in std::io::stdin().lines().map_while(Result::ok) {
         _ = lock(&PENDING).pop_front().map(|call| call.send(line));
@@ -52,9 +53,9 @@ pub(crate) fn main(connect: impl FnOnce(Option<String>) -> Result<ClientConfig, 
     std::process::exit(1)
 }
 
-fn finish(outcome: Result<Vec<u8>, Error>) -> ! {
+fn finish(outcome: Result<(Vec<u8>, Vec<String>), Error>) -> ! {
     let (call, body) = match outcome {
-        Ok(body) => (Call::Finish { bytes: body.len() }, body),
+        Ok((body, warnings)) => (Call::Finish { bytes: body.len(), warnings }, body),
         Err(error) => (Call::Fail(error), Vec::new()),
     };
     let mut output = std::io::stdout().lock();
@@ -89,6 +90,10 @@ impl Directory for Parent {
 
     async fn locate(&self, table: &TopicName) -> Result<Option<Location>, Error> {
         call(Call::Locate(table.clone())).await
+    }
+
+    async fn mirror_warning(&self, mirror: &TopicName) -> Result<Option<String>, Error> {
+        call(Call::MirrorWarning(mirror.clone())).await
     }
 
     async fn list(&self, tenant: Option<&TenantName>) -> Result<Vec<TopicName>, Error> {

@@ -34,7 +34,7 @@ pub(super) fn value(array: &dyn Array, row: usize) -> Result<Value> {
     let list = |items: ArrayRef| (0..items.len()).map(|index| value(&items, index)).collect();
     match array.data_type() {
         kind if kind.is_null() || array.is_null(row) => Ok(Value::Null),
-        _ if let Some(text) = semantics::mirrored::stored_text(array, row) => Ok(text.into()),
+        _ if let Some(text) = semantics::mirrored::http_text(array, row) => Ok(text.into()),
         DataType::Boolean => Ok(array.as_boolean().value(row).into()),
         DataType::List(_) => list(array.as_list::<i32>().value(row)),
         DataType::LargeList(_) => list(array.as_list::<i64>().value(row)),

@@ -1,13 +1,13 @@
 //! Aggregates and window functions, composed from those that DataFusion computes correctly.
 
-use super::comparison::{key, key_of};
+use super::comparison::{key, key_of, needs_key};
 use super::decimal::{self, Decimal};
 use super::interval::Interval;
 use super::kernel::{Value, checked_cast, opaque, per_batch, per_row};
 use super::operand::{INTERVAL, Kind, Operand, expressions, unified};
-use super::widths::Widths;
-use super::{arithmetic, guards, sliding, sum};
+use super::{arithmetic, guards, sharing, sliding, sum, widths};
 use crate::sql::error::{invalid_argument, unsupported};
+use crate::sql::warnings;
 use datafusion::arrow::array::{AsArray, Float64Array, Int64Array};
 use datafusion::arrow::datatypes::{DataType, Float64Type, Int64Type};
 use datafusion::common::{DFSchema, ScalarValue};
@@ -23,22 +23,32 @@ use std::sync::Arc;
 
 const WIDE_INTEGER: DataType = DataType::Decimal128(38, 0);
 
-pub(super) fn corrected(mut expr: Expr, schema: &DFSchema, widths: &Widths) -> Result<Expr> {
+pub(super) fn corrected(mut expr: Expr, schema: &DFSchema) -> Result<Expr> {
     let (function, arguments, is_distinct, filter) = match &mut expr {
         Expr::AggregateFunction(call) => {
             order_input(call, schema)?;
-            (Arc::clone(&call.func), &call.params.args, call.params.distinct, &call.params.filter)
+            (Arc::clone(&call.func), &call.params.args, call.params.distinct, &mut call.params.filter)
         }
         Expr::WindowFunction(call) => {
             order_window(call, schema)?;
             let WindowFunctionDefinition::AggregateUDF(function) = &call.fun else {
                 return positional(WindowFunction::clone(call), schema);
             };
-            (Arc::clone(function), &call.params.args, call.params.distinct, &call.params.filter)
+            (Arc::clone(function), &call.params.args, call.params.distinct, &mut call.params.filter)
         }
         _ => return Ok(expr),
     };
     let mut arguments = Operand::all(arguments, schema)?;
+    let is_composed = ["avg", "regr_r2"].contains(&function.name())
+        || !function.name().ends_with("_agg") && arguments.iter().any(|value| value.kind() == Kind::Interval);
+    if let Some(filter) =
+        filter.as_mut().filter(|_| is_composed || arguments.iter().any(|value| guards::can_fail(&value.expr)))
+    {
+        **filter = sharing::input(Operand::boolean(Expr::clone(filter))).expr;
+    }
+    if is_composed {
+        arguments = arguments.into_iter().map(sharing::input).collect();
+    }
     if let Some(first) = arguments.first_mut().filter(|_| !function.name().ends_with("_agg")) {
         // DataFusion evaluates the argument also for the rows that FILTER omits.
         if let Some(filter) = filter.as_ref().filter(|_| guards::can_fail(&first.expr)) {
@@ -53,7 +63,7 @@ pub(super) fn corrected(mut expr: Expr, schema: &DFSchema, widths: &Widths) -> R
         }
     }
     let call = Call { template: &expr, schema, is_distinct };
-    Ok(call.corrected(function, arguments, widths)?.standardized().expr)
+    Ok(call.corrected(function, arguments)?.standardized().expr)
 }
 
 fn order_input(call: &mut AggregateFunction, schema: &DFSchema) -> Result<()> {
@@ -179,10 +189,12 @@ impl Call<'_> {
         Operand::new(expr, self.schema)
     }
 
-    fn corrected(&self, function: Arc<AggregateUDF>, mut arguments: Vec<Operand>, widths: &Widths) -> Result<Operand> {
+    fn corrected(&self, function: Arc<AggregateUDF>, mut arguments: Vec<Operand>) -> Result<Operand> {
         let Some(value) = arguments.first().cloned() else { return self.of(function, arguments) };
         match (function.name(), value.kind(), arguments.len()) {
-            ("sum", Kind::Int, 1) if widths.is_int4(&value.expr, self.schema) => self.sum(value)?.to(&DataType::Int64),
+            ("sum", Kind::Int, 1) if widths::is_implicit(&value.expr, self.schema) => {
+                self.sum(value)?.to(&DataType::Int64)
+            }
             ("sum", Kind::Int | Kind::Numeric | Kind::Interval, 1) => self.sum(value),
             ("avg", Kind::Int | Kind::Numeric | Kind::Interval, 1) => {
                 let quotient =
@@ -192,7 +204,10 @@ impl Call<'_> {
             ("min" | "max", Kind::Float, 1) => self.float_extreme(function, value),
             ("min" | "max", Kind::Interval, 1) => self.interval_extreme(function, value),
             // The result would lack the metadata of a table's elements.
-            ("min" | "max", Kind::List, 1) => self.of(function, vec![value.standardized()]),
+            ("min" | "max", Kind::List, 1) => {
+                warnings::STORED_FORM.raise_if(needs_key(&value.data_type));
+                self.of(function, vec![value.standardized()])
+            }
             // DataFusion's groups ignore DISTINCT here.
             ("bit_xor", Kind::Int, 1) if self.is_distinct => {
                 let values = self.of(array_agg_udaf(), vec![value.clone().cast(&DataType::Int64)])?;
@@ -216,7 +231,7 @@ impl Call<'_> {
             ),
             // A horizontal line is a perfect fit.
             ("regr_r2", _, 2) => {
-                let has_line = self.corrected(regr_slope_udaf(), arguments.clone(), widths)?.expr.is_not_null();
+                let has_line = self.corrected(regr_slope_udaf(), arguments.clone())?.expr.is_not_null();
                 let fit = self.of(function, arguments.into_iter().map(Operand::native).collect::<Result<_>>()?)?;
                 Operand::new(when(fit.expr.clone().is_null().and(has_line), lit(1.0)).otherwise(fit.expr)?, self.schema)
             }

@@ -4,6 +4,7 @@ use super::calendar;
 use super::decimal::{self, VARIABLE_SCALE};
 use super::interval::{DAY, Interval};
 use super::kernel::{Row, Value, checked_cast, map_rows, per_batch, per_row};
+use super::narrow::{self, Operation};
 use super::operand::{INTERVAL, Kind, Operand, TIME, TIMESTAMP, standard, unified, wider};
 use crate::sql::error::{division_by_zero, out_of_range};
 use crate::sql::types::Type;
@@ -118,7 +119,8 @@ pub(super) fn exact(left: Operand, operator: Operator, right: Operand) -> Operan
     let is_inferred =
         [&left, &right].iter().any(|side| decimal::is_inferred(&side.data_type) && decimal::scale(&side.data_type) > 0)
             || [&left, &right].iter().all(|side| decimal::is_inferred(&side.data_type) || side.kind() == Kind::Int);
-    per_row(name(operator), vec![left, right], &decimal::data_type(scale, is_inferred), move |row| {
+    let returns = decimal::data_type(scale, is_inferred);
+    narrow::per_row(name(operator), Operation::Arithmetic(operator), vec![left, right], &returns, move |row| {
         let (left, right) = (row.numeric(0), row.numeric(1));
         let result = match operator {
             Plus => left.plus(right)?,

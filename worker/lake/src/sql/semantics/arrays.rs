@@ -1,8 +1,10 @@
 //! Arrays: their text, conversions of their elements, and the functions whose edge cases differ in DataFusion.
 
+use super::comparison::{key, needs_key};
 use super::kernel::{Value, per_batch, per_row};
 use super::operand::{Kind, Operand, common_type, element, expressions, unified};
 use crate::sql::error::invalid_input;
+use crate::sql::warnings;
 use datafusion::arrow::array::{Array, AsArray, ListArray, RecordBatch, StringArray};
 use datafusion::arrow::datatypes::{DataType, Field, Schema};
 use datafusion::common::{DFSchema, ScalarValue};
@@ -11,7 +13,7 @@ use datafusion::execution::context::ExecutionProps;
 use datafusion::functions::core::expr_fn::nullif;
 use datafusion::functions_nested::expr_fn::{array_compact, array_has_all, array_length};
 use datafusion::logical_expr::simplify::SimplifyContext;
-use datafusion::logical_expr::{Expr, Operator, ScalarUDF, col, lit, when};
+use datafusion::logical_expr::{Expr, Operator, ScalarUDF, cast, col, lit, when};
 use datafusion::optimizer::simplify_expressions::ExprSimplifier;
 use datafusion::physical_expr::create_physical_expr;
 use std::sync::Arc;
@@ -99,7 +101,7 @@ pub(super) fn to_text(list: Operand) -> Result<Operand> {
 }
 
 /// Converts arrays and single values to one type of element.
-fn with_common_element(operands: &[Operand]) -> Result<Vec<Expr>> {
+fn with_common_element(operands: &[Operand]) -> Result<Vec<Operand>> {
     let item = |operand: &Operand| match element(&operand.data_type) {
         Some(item) => Operand { expr: col("item"), data_type: item.clone() },
         None => operand.clone(),
@@ -110,7 +112,11 @@ fn with_common_element(operands: &[Operand]) -> Result<Vec<Expr>> {
         Some(common) => operand.to(common),
         None => Ok(operand),
     });
-    converted.collect::<Result<_>>().map(expressions)
+    converted.collect()
+}
+
+fn keys(operands: Vec<Operand>) -> Vec<Expr> {
+    operands.into_iter().map(|operand| key(operand).expr).collect()
 }
 
 pub(super) fn call(function: &ScalarUDF, arguments: &[Operand]) -> Result<Option<Expr>> {
@@ -133,24 +139,28 @@ pub(super) fn call(function: &ScalarUDF, arguments: &[Operand]) -> Result<Option
             function.call(expressions([&[map(list.clone(), Operand::into_output)?], rest].concat()))
         }
         ("array_remove", [list, value]) => {
-            let both = with_common_element(&[list.clone(), value.clone()])?;
+            let both = expressions(with_common_element(&[list.clone(), value.clone()])?);
+            warnings::STORED_FORM.raise_if(needs_key(&list.data_type) && value.kind() != Kind::Null);
             let removed = datafusion::functions_nested::expr_fn::array_remove_all(both[0].clone(), both[1].clone());
             when(both[1].clone().is_null(), array_compact(both[0].clone())).otherwise(removed)?
         }
-        ("array_replace", [_, _, _]) => {
-            let all = with_common_element(arguments)?;
+        ("array_replace", [list, _, _]) => {
+            let all = expressions(with_common_element(arguments)?);
+            warnings::STORED_FORM.raise_if(needs_key(&list.data_type));
             datafusion::functions_nested::expr_fn::array_replace_all(all[0].clone(), all[1].clone(), all[2].clone())
         }
         // A null element equals nothing.
         ("array_has_all" | "array_has_any", [_, _]) => {
-            let both = expressions(unified(arguments.to_vec())?);
+            let both = keys(unified(arguments.to_vec())?);
             let has_lists = both[0].clone().is_not_null().and(both[1].clone().is_not_null());
             when(has_lists, function.call(vec![array_compact(both[0].clone()), both[1].clone()])).end()?
         }
-        (
-            "array_append" | "array_prepend" | "array_position" | "array_positions" | "array_has" | "array_concat",
-            [_, _],
-        ) => function.call(with_common_element(arguments)?),
+        ("array_position" | "array_positions" | "array_has", [_, _]) => {
+            function.call(keys(with_common_element(arguments)?))
+        }
+        ("array_append" | "array_prepend" | "array_concat", [_, _]) => {
+            function.call(expressions(with_common_element(arguments)?))
+        }
         _ => return Ok(None),
     }))
 }
@@ -168,17 +178,37 @@ pub(super) fn containment(expr: Expr, schema: &DFSchema) -> Result<Expr> {
 }
 
 /// In a subscript, a position below 1 is before the array. DataFusion's functions count it from the end.
-pub(super) fn subscript(mut access: Expr) -> Result<Expr> {
-    if let Expr::ScalarFunction(call) = &mut access {
-        let least: &[i64] = match call.name() {
-            "array_element" => &[0],
-            "array_slice" => &[1, 0],
-            _ => &[],
-        };
-        for (position, least) in call.args.iter_mut().skip(1).zip(least) {
-            let integer = datafusion::logical_expr::cast(position.clone(), DataType::Int64);
-            *position = when(integer.clone().lt(lit(*least)), lit(*least)).otherwise(integer)?;
+pub(super) fn subscript(access: Operand) -> Expr {
+    let Expr::ScalarFunction(call) = &access.expr else { return access.expr };
+    let levels = std::iter::successors(element(&access.data_type), |list| element(list)).count();
+    warnings::NESTED_ARRAY.raise_if(matches!((call.name(), levels), ("array_element", 1..) | ("array_slice", 2..)));
+    with_positions_from_start(access.expr)
+}
+
+fn with_positions_from_start(access: Expr) -> Expr {
+    let Expr::ScalarFunction(mut call) = access else { return access };
+    let least: &[i64] = match (call.name(), call.args.as_slice()) {
+        // PostgreSQL's result is always null, which no query can intend.
+        ("array_element", [_, Expr::Literal(ScalarValue::Int64(Some(..0)), _)]) => {
+            warnings::SUBSCRIPT_FROM_END.raise();
+            &[]
         }
+        ("array_element", _) => &[0],
+        ("array_slice", _) => &[1, 0],
+        ("get_field", _) => &[],
+        _ => return Expr::ScalarFunction(call),
+    };
+    for (position, &least) in call.args.iter_mut().skip(1).zip(least) {
+        let integer = Operand { expr: cast(position.clone(), DataType::Int64), data_type: DataType::Int64 };
+        let bounded = per_row(&format!("at_least_{least}"), vec![integer], &DataType::Int64, move |row| {
+            warnings::NEGATIVE_SUBSCRIPT.raise_if(row.int(0) < 0);
+            Ok(Value::Int(row.int(0).max(least)))
+        });
+        *position = bounded.expr;
     }
-    Ok(access)
+    // The earlier steps of `a[i][j]` or `a[i].name`.
+    if let Some(inner) = call.args.first_mut() {
+        *inner = with_positions_from_start(std::mem::take(inner));
+    }
+    Expr::ScalarFunction(call)
 }

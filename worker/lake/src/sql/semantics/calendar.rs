@@ -2,6 +2,7 @@
 
 use super::interval::{DAY, HOUR, Interval, MINUTE, SECOND, clock_text, parse_clock, take};
 use crate::sql::error::{invalid_argument, invalid_input, out_of_range};
+use crate::sql::warnings;
 use chrono::{DateTime, Datelike, Months, NaiveDate, NaiveDateTime, NaiveTime, Offset, TimeZone};
 use datafusion::arrow::array::timezone::Tz;
 use datafusion::error::Result;
@@ -146,6 +147,7 @@ impl Zone {
 
     fn offset(self, instant: i64) -> Result<i64> {
         let time = civil(instant)?;
+        warnings::ZONE_RULES.raise_if(matches!(self, Self::Named(_)) && !(1970..2100).contains(&time.year()));
         Ok(match self {
             Self::Fixed(offset) => offset,
             Self::Named(zone) => i64::from(zone.offset_from_utc_datetime(&time).fix().local_minus_utc()) * SECOND,

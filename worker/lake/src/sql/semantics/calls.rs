@@ -5,8 +5,7 @@ use super::decimal::{self, Decimal, VARIABLE_SCALE};
 use super::kernel::{Row, Value, opaque, per_row};
 use super::operand::{Kind, Operand, element, expressions, unified};
 use super::planner::negated_if;
-use super::widths::Widths;
-use super::{arrays, math, mirrored, regexes, strings, times};
+use super::{arrays, guards, jsonb, math, mirrored, regexes, sharing, strings, times, widths};
 use crate::sql::error::{out_of_range, unsupported};
 use crate::sql::types::describe;
 use datafusion::arrow::datatypes::{DataType, Field, TimeUnit};
@@ -28,8 +27,10 @@ pub(super) fn added(name: &str, arguments: Vec<Operand>) -> Result<Expr> {
         ("number", [digits]) => Some(number(digits.text().unwrap_or_default())?),
         ("numeric", [value]) => Some(value.clone().into_numeric()?.expr),
         ("uuid", [value]) if mirrored::is_uuid(&value.data_type) => Some(value.expr.clone()),
-        ("uuid", [value]) => own("parse<uuid>", &[value.clone().to(&DataType::Utf8)?])?,
-        ("subscript", [access]) => Some(arrays::subscript(access.expr.clone())?),
+        ("uuid", [value]) => Some(mirrored::cast_to(value.clone().to(&DataType::Utf8)?, "uuid")?.expr),
+        ("jsonb", [value]) => Some(jsonb::cast(value.clone()).expr),
+        ("convert_from", [value, encoding]) => Some(decoded(value.clone(), encoding)?),
+        ("subscript", [access]) => Some(arrays::subscript(access.clone())),
         ("truncate_interval", [value, unit]) => own("date_trunc", &[unit.clone(), value.clone()])?,
         ("variable_scale", [value]) if matches!(value.data_type, DataType::Decimal256(..)) => {
             Some(value.clone().to(&decimal::data_type(VARIABLE_SCALE, decimal::is_inferred(&value.data_type)))?.expr)
@@ -46,6 +47,13 @@ pub(super) fn added(name: &str, arguments: Vec<Operand>) -> Result<Expr> {
         let types: Vec<_> = arguments.iter().map(|argument| describe(&argument.data_type)).collect();
         unsupported(format!("{name}({})", types.join(", ")), "cast the arguments")
     })
+}
+
+fn decoded(bytes: Operand, encoding: &Operand) -> Result<Expr> {
+    if !encoding.text().is_some_and(|name| name.replace('-', "").eq_ignore_ascii_case("utf8")) {
+        return Err(unsupported("convert_from with this encoding", "use 'UTF8'"));
+    }
+    Ok(bytes.to(&DataType::LargeBinary)?.cast(&DataType::Utf8).expr)
 }
 
 /// A literal with an extreme exponent is a double, which leaves room to compute with it.
@@ -108,12 +116,7 @@ fn concatenation(left: Operand, right: Operand) -> Result<Option<Expr>> {
 }
 
 /// A function that DataFusion has.
-pub(super) fn built_in(
-    function: &ScalarUDF,
-    arguments: Vec<Operand>,
-    schema: &DFSchema,
-    widths: &Widths,
-) -> Result<Expr> {
+pub(super) fn built_in(function: &ScalarUDF, arguments: Vec<Operand>, schema: &DFSchema) -> Result<Expr> {
     if let Some(found) = own(function.name(), &arguments)? {
         return Ok(found);
     }
@@ -131,11 +134,22 @@ pub(super) fn built_in(
             _,
         ) => return converted(Operand::native),
         ("abs", _) => converted(Ok)?,
-        ("coalesce" | "make_array", _) => function.call(expressions(unified(arguments)?)),
-        ("greatest" | "least", _) => extreme(function, unified(arguments)?)?,
-        ("nullif", [left, right]) => null_if(function, left, right)?,
+        ("coalesce", _) => coalesce(function, unified(arguments)?)?,
+        ("nvl", _) => coalesce(function, arguments.into_iter().map(Operand::native).collect::<Result<_>>()?)?,
+        ("make_array", _) => function.call(expressions(unified(arguments)?)),
+        (name @ ("greatest" | "least"), _) => {
+            let repeated = if arguments.iter().any(|value| value.kind() == Kind::Interval) { usize::MAX } else { 0 };
+            sharing::once(name, unified(arguments)?, repeated, &|all| extreme(function, all))?
+        }
+        ("nullif", [_, _]) => sharing::once("nullif", arguments, 1, &|both| null_if(function, &both[0], &both[1]))?,
+        (name @ ("array_ndims" | "array_remove" | "array_has_all" | "array_has_any"), _) => {
+            let build = |all: Vec<Operand>| {
+                Ok(arrays::call(function, &all)?.unwrap_or_else(|| function.call(expressions(all))))
+            };
+            sharing::once(name, arguments, 2, &build)?
+        }
         ("concat" | "concat_ws", _) => converted(|value| value.into_output().map(opaque))?,
-        ("to_hex", [value]) if value.kind() == Kind::Int && widths.is_int4(&value.expr, schema) => {
+        ("to_hex", [value]) if value.kind() == Kind::Int && widths::is_implicit(&value.expr, schema) => {
             let unsigned = |row: &Row| -> Result<Value> {
                 Ok(Value::Int(i32::try_from(row.int(0)).map_or_else(|_| row.int(0), |value| (value as u32).into())))
             };
@@ -157,11 +171,20 @@ pub(super) fn built_in(
     Ok(Operand::new(call, schema)?.standardized().expr)
 }
 
+/// The optimizer repeats all arguments but the last. A kernel does not, but it also evaluates those that are not needed.
+fn coalesce(function: &ScalarUDF, arguments: Vec<Operand>) -> Result<Expr> {
+    let stays_lazy = arguments.iter().skip(1).any(|later| guards::can_fail(&later.expr))
+        && !arguments.iter().any(|argument| argument.expr.is_volatile());
+    let repeated = if stays_lazy { 0 } else { arguments.len().saturating_sub(1) };
+    sharing::once("coalesce", arguments, repeated, &|all| Ok(function.call(expressions(all))))
+}
+
 fn null_if(function: &ScalarUDF, left: &Operand, right: &Operand) -> Result<Expr> {
     let both = unified(vec![left.clone(), right.clone()])?;
     let has_tag = [left, right].iter().any(|side| mirrored::nested_tag(&side.data_type).is_some());
-    if left.expr.is_volatile()
-        || !has_tag && !matches!(both[0].kind(), Kind::Float | Kind::Interval | Kind::Numeric | Kind::Timestamp)
+    if !has_tag
+        && !comparison::needs_key(&both[0].data_type)
+        && !matches!(both[0].kind(), Kind::Numeric | Kind::Timestamp)
     {
         return Ok(function.call(expressions(both)));
     }

@@ -3,9 +3,11 @@
 use super::decimal::{self, Decimal, VARIABLE_SCALE};
 use super::interval::{DAY, Interval, clock_text};
 use super::kernel::{Row, Value, map_rows, per_row};
+use super::narrow::{self, Operation};
 use super::operand::{Kind, Operand, element, standard};
 use super::{arrays, calendar, mirrored};
 use crate::sql::error::{invalid_input, out_of_range};
+use crate::sql::warnings;
 use datafusion::arrow::datatypes::DataType;
 use datafusion::common::ScalarValue;
 use datafusion::error::Result;
@@ -29,6 +31,7 @@ impl Operand {
             (Kind::Text, Some(_)) => return arrays::from_text(self).to(to),
             (Kind::List, Some(item)) => return Ok(arrays::map(self, |value| value.to(item))?.cast(to)),
             (Kind::List, None) if Kind::of(to) == Kind::Text => return arrays::to_text(self),
+            (Kind::Bytes, None) => warnings::BYTES_AS_TEXT.raise_if(Kind::of(to) == Kind::Text),
             _ => (),
         }
         let Some(convert) = conversion(&self.data_type, to) else { return Ok(self.cast(to)) };
@@ -46,7 +49,7 @@ impl Operand {
             _ if to.is_integer() || matches!(to, DataType::Decimal128(..)) => "narrow",
             _ => "cast",
         };
-        Ok(per_row(&format!("{verb}<{to}>"), vec![self], to, convert))
+        Ok(narrow::per_row(&format!("{verb}<{to}>"), Operation::Rescale, vec![self], to, convert))
     }
 
     /// Null for a value that cannot be converted.

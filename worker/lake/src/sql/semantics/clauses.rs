@@ -6,10 +6,12 @@ use crate::sql::names;
 use crate::sql::syntax::{self, expression, folded};
 use datafusion::error::Result;
 use datafusion::sql::sqlparser::ast::{
-    Distinct, Expr, FunctionArg, FunctionArgExpr, GroupByExpr, Ident, LimitClause, NamedWindowDefinition,
-    NamedWindowExpr, OrderBy, Query, Select, SelectItem, SetExpr, TableFactor, WindowSpec, WindowType,
+    DataType, Distinct, Expr, FunctionArg, FunctionArgExpr, FunctionArguments, GroupByExpr, Ident, LimitClause,
+    NamedWindowDefinition, NamedWindowExpr, OrderBy, Query, Select, SelectItem, SetExpr, TableAliasColumnDef,
+    TableFactor, WindowSpec, WindowType,
 };
 use postgres_wire::sql_state;
+use std::collections::BTreeMap;
 
 fn refuse(clauses: &[(bool, &str, &str)]) -> Result<()> {
     clauses.iter().find(|(is_used, ..)| *is_used).map_or(Ok(()), |(_, clause, remedy)| Err(unsupported(clause, remedy)))
@@ -53,6 +55,9 @@ fn rewrite_body(body: &mut SetExpr, order: &mut Option<OrderBy>) -> Result<()> {
         SetExpr::SetOperation { left, right, .. } => {
             rewrite_body(left, &mut None).and_then(|()| rewrite_body(right, &mut None))
         }
+        SetExpr::Values(values) => {
+            cast_literals(values.rows.iter_mut().flat_map(|row| row.iter_mut().enumerate()).collect())
+        }
         SetExpr::Select(select) => {
             let (GroupByExpr::All(modifiers) | GroupByExpr::Expressions(_, modifiers)) = &select.group_by;
             refuse(&[
@@ -65,6 +70,7 @@ fn rewrite_body(body: &mut SetExpr, order: &mut Option<OrderBy>) -> Result<()> {
                 }
             }
             resolve_distinct_on(select);
+            name_series(select)?;
             using::mark(select, order)?;
             inline_windows(select, order)
         }
@@ -72,10 +78,48 @@ fn rewrite_body(body: &mut SetExpr, order: &mut Option<OrderBy>) -> Result<()> {
     }
 }
 
+/// DataFusion finds no common type for a tagged value and a literal in a column of VALUES. Each cell has its column's index.
+fn cast_literals(cells: Vec<(usize, &mut Expr)>) -> Result<()> {
+    let templates = cells.iter().filter_map(|(column, cell)| match &**cell {
+        Expr::Cast { data_type: DataType::JSONB, .. } => Some((*column, "$1::jsonb")),
+        Expr::Cast { data_type: DataType::Uuid, .. } => Some((*column, "$1::uuid")),
+        _ => None,
+    });
+    let templates: BTreeMap<_, _> = templates.collect();
+    for (column, cell) in cells {
+        if let (Some(template), Expr::Value(_)) = (templates.get(&column), &*cell) {
+            *cell = expression(template, std::slice::from_ref(cell))?;
+        }
+    }
+    Ok(())
+}
+
+/// The alias of `generate_series` also names its column, unless the query uses DataFusion's name for it.
+fn name_series(select: &mut Select) -> Result<()> {
+    let references = syntax::references(select)?;
+    for from in &mut select.from {
+        for factor in [&mut from.relation].into_iter().chain(from.joins.iter_mut().map(|join| &mut join.relation)) {
+            if let TableFactor::Table { args: Some(_), alias: Some(alias), .. } = factor
+                && alias.columns.is_empty()
+                && let name = folded(&alias.name)
+                && references.contains(&name)
+                && !references.contains("value")
+                && !references.contains(&format!("{name}.value"))
+            {
+                alias.columns.push(TableAliasColumnDef { name: alias.name.clone(), data_type: None });
+            }
+        }
+    }
+    Ok(())
+}
+
 /// In a select list, `generate_series` returns rows. As a function's argument, it remains DataFusion's array.
 fn expand_series(expr: &mut Expr) -> Result<()> {
     match expr {
         Expr::Function(function) if syntax::built_in(&function.name) == "generate_series" => {
+            if let FunctionArguments::List(list) = &mut function.args {
+                mark_series_arguments(&mut list.args)?;
+            }
             *expr = expression("unnest($1)", std::slice::from_ref(expr))?;
             Ok(())
         }
@@ -157,14 +201,16 @@ pub(super) fn rewrite_table(factor: &mut TableFactor) -> Result<()> {
         TableFactor::Table { with_ordinality: true, .. } | TableFactor::Function { with_ordinality: true, .. } => {
             Err(unsupported("WITH ORDINALITY", "use row_number()"))
         }
-        TableFactor::Table { args: Some(list), .. } => {
-            for argument in &mut list.args {
-                if let FunctionArg::Unnamed(FunctionArgExpr::Expr(expr)) = argument {
-                    *expr = markers::call("series_argument", vec![expr.clone()])?;
-                }
-            }
-            Ok(())
-        }
+        TableFactor::Table { args: Some(list), .. } => mark_series_arguments(&mut list.args),
         _ => Ok(()),
     }
+}
+
+fn mark_series_arguments(arguments: &mut [FunctionArg]) -> Result<()> {
+    for argument in arguments {
+        if let FunctionArg::Unnamed(FunctionArgExpr::Expr(expr)) = argument {
+            *expr = markers::call("series_argument", vec![expr.clone()])?;
+        }
+    }
+    Ok(())
 }

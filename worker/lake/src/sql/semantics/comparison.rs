@@ -1,14 +1,14 @@
 //! Comparisons. Arrow orders floats by their bits and intervals field by field, so both are compared by a key.
 
-use super::arrays;
 use super::interval::Interval;
-use super::kernel::{Value, at, checked_cast, opaque, per_batch, per_row, row_count};
+use super::kernel::{Value, at, checked_cast, map_rows, opaque, per_batch, row_count};
 use super::mirrored::{self, Usage};
 use super::operand::{INTERVAL, Kind, Operand, common_type, element, expressions};
+use super::{arrays, jsonb, sharing};
 use crate::sql::error::unsupported;
 use crate::sql::types::describe;
 use crate::tables::{EVENT_TIME, OFFSET, PARTITION, PUBLISH_TIME, TIME};
-use datafusion::arrow::array::{Array, ArrayRef, AsArray, BooleanArray, make_comparator};
+use datafusion::arrow::array::{Array, ArrayRef, AsArray, BooleanArray, make_array, make_comparator};
 use datafusion::arrow::compute::{SortOptions, sort};
 use datafusion::arrow::datatypes::{DataType, Float64Type};
 use datafusion::common::tree_node::Transformed;
@@ -22,22 +22,45 @@ use std::sync::{Arc, OnceLock};
 const NULLS_LAST: SortOptions = SortOptions { descending: false, nulls_first: false };
 
 pub(super) fn needs_key(data_type: &DataType) -> bool {
-    matches!(Kind::of(data_type), Kind::Float | Kind::Interval) || mirrored::needs_key(data_type)
+    has_equal_forms(data_type) || mirrored::needs_key(data_type)
+}
+
+fn has_equal_forms(data_type: &DataType) -> bool {
+    match data_type {
+        DataType::List(item) => has_equal_forms(item.data_type()),
+        DataType::Struct(fields) => fields.iter().any(|field| has_equal_forms(field.data_type())),
+        other => matches!(Kind::of(other), Kind::Float | Kind::Interval),
+    }
 }
 
 /// One representative of the values that are equal: 0 for -0, one NaN, and `1 day` for `24 hours`.
 pub(super) fn key(operand: Operand) -> Operand {
-    let returns = operand.data_type.clone();
-    match operand.kind() {
-        Kind::Float => per_batch("sort_key", vec![operand], &returns, |arrays| {
-            let doubles = checked_cast(&arrays[0], &DataType::Float64)?;
+    jsonb::warn_if_text(&operand.expr);
+    if !has_equal_forms(&operand.data_type) {
+        return operand;
+    }
+    let returns = if operand.kind() == Kind::Interval { INTERVAL } else { operand.data_type.clone() };
+    per_batch("sort_key", vec![operand], &returns, |arrays| representatives(&arrays[0]))
+}
+
+fn representatives(array: &ArrayRef) -> Result<ArrayRef> {
+    match Kind::of(array.data_type()) {
+        Kind::Float => {
+            let doubles = checked_cast(array, &DataType::Float64)?;
             let normal = |value: f64| if value.is_nan() { f64::NAN } else { value + 0.0 };
             Ok(Arc::new(doubles.as_primitive::<Float64Type>().unary::<_, Float64Type>(normal)))
-        }),
-        Kind::Interval => per_row("sort_key", vec![operand], &INTERVAL, |row| {
+        }
+        Kind::Interval => map_rows(std::slice::from_ref(array), &INTERVAL, &|row| {
             Ok(Value::Interval(Interval::from_length(row.interval(0).length())))
         }),
-        _ => operand,
+        _ if has_equal_forms(array.data_type()) => {
+            let (data, mut parts) = (array.to_data(), Vec::new());
+            for part in data.child_data() {
+                parts.push(checked_cast(&representatives(&make_array(part.clone()))?, part.data_type())?.to_data());
+            }
+            Ok(make_array(data.into_builder().child_data(parts).build()?))
+        }
+        _ => Ok(Arc::clone(array)),
     }
 }
 
@@ -136,7 +159,11 @@ fn list_order(sides: Vec<Operand>) -> Operand {
 }
 
 /// The value comes first in `operands`.
-pub(super) fn in_list(mut operands: Vec<Operand>) -> Result<Expr> {
+pub(super) fn in_list(operands: Vec<Operand>) -> Result<Expr> {
+    sharing::once("in", operands, 1, &equals_any)
+}
+
+fn equals_any(mut operands: Vec<Operand>) -> Result<Expr> {
     let is_variable = |item: &mut Operand| {
         item.expr.any_column_refs()
             || item.expr.contains_outer()

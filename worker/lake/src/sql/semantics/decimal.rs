@@ -16,13 +16,18 @@ const PRECISION: u8 = 76;
 /// Marks a numeric that comes from a literal or from integers, not from a declared type. In JSON it is a number.
 const INFERRED_PRECISION: u8 = 75;
 /// The significant digits that a quotient has at least.
-const QUOTIENT_DIGITS: i32 = 16;
+pub(super) const QUOTIENT_DIGITS: i32 = 16;
 
 static POWERS: LazyLock<Vec<i256>> =
     LazyLock::new(|| std::iter::successors(Some(i256::ONE), |power| power.checked_mul(i256::from_i128(10))).collect());
 
-fn power(exponent: i32) -> Result<i256> {
+pub(super) fn power(exponent: i32) -> Result<i256> {
     POWERS.get(exponent.max(0) as usize).copied().ok_or_else(|| out_of_range("numeric"))
+}
+
+/// `weight` is the estimated position of the quotient's first digit in base 10,000.
+pub(super) fn quotient_scale(weight: i32, operand_scale: i32) -> i32 {
+    (QUOTIENT_DIGITS - 4 * weight).max(operand_scale).clamp(0, VARIABLE_SCALE)
 }
 
 pub(super) fn data_type(scale: i32, is_inferred: bool) -> DataType {
@@ -189,8 +194,10 @@ impl Decimal {
     pub(super) fn divided_by(self, divisor: Self) -> Result<Self> {
         let (dividend, divisor) = (self.trimmed(), divisor.trimmed());
         let ((weight, digit), (divisor_weight, divisor_digit)) = (dividend.leading_digit()?, divisor.leading_digit()?);
-        let scale = QUOTIENT_DIGITS - 4 * (weight - divisor_weight - i32::from(digit <= divisor_digit));
-        let scale = scale.max(dividend.scale).max(divisor.scale).clamp(0, VARIABLE_SCALE);
+        let scale = quotient_scale(
+            weight - divisor_weight - i32::from(digit <= divisor_digit),
+            dividend.scale.max(divisor.scale),
+        );
         dividend.quotient(divisor, scale, Rounding::Nearest)
     }
 

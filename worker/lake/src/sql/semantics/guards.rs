@@ -6,7 +6,7 @@ use datafusion::error::Result;
 use datafusion::logical_expr::expr::ScalarFunction;
 use datafusion::logical_expr::expr_rewriter::NamePreserver;
 use datafusion::logical_expr::utils::split_binary;
-use datafusion::logical_expr::{Expr, LogicalPlan, Operator, binary_expr, lit, when};
+use datafusion::logical_expr::{Expr, LogicalPlan, Operator, binary_expr, case, lit, when};
 
 /// Functions that fail for ordinary values, without the target type in their names.
 const PARTIAL_FUNCTIONS: &str =
@@ -69,7 +69,21 @@ fn guarded(expr: Expr, is_condition: bool) -> Result<Expr> {
         if is_condition {
             return if is_or { when(part, lit(true)).otherwise(rest) } else { when(part, rest).otherwise(lit(false)) };
         }
+        // Repeating the smaller side keeps nested guards from growing exponentially.
+        if size(&rest) < size(&part) {
+            let unknown = binary_expr(lit(ScalarValue::Boolean(None)), operator, rest.clone());
+            return case(part).when(lit(is_or), lit(is_or)).when(lit(!is_or), rest).otherwise(unknown);
+        }
         let decides = if is_or { part.clone().is_true() } else { part.clone().is_false() };
         when(decides, lit(is_or)).otherwise(binary_expr(part, operator, rest))
     })
+}
+
+fn size(expr: &Expr) -> usize {
+    let mut nodes = 0;
+    _ = expr.exists(|_| {
+        nodes += 1;
+        Ok(false)
+    });
+    nodes
 }

@@ -4,9 +4,11 @@
 //! operand of an operator that no client can write. For a function that DataFusion lacks, the operator has the
 //! function's name, and its operand is an array of the arguments.
 
+use super::budget::Budget;
 use super::clauses;
 use crate::sql::error::unsupported;
 use crate::sql::syntax::{self, built_in, expression, string};
+use crate::sql::warnings;
 use datafusion::error::Result;
 use datafusion::sql::sqlparser::ast::{
     BinaryOperator, CastKind, CharacterLength, DataType, ExactNumberInfo, Expr, Function, FunctionArg, FunctionArgExpr,
@@ -14,7 +16,8 @@ use datafusion::sql::sqlparser::ast::{
 };
 
 const PREFIX: &str = "marker ";
-const ADDED_FUNCTIONS: [&str; 6] = ["age", "div", "make_timestamp", "mod", "sign", "timezone"];
+const ADDED_FUNCTIONS: [&str; 7] = ["age", "convert_from", "div", "make_timestamp", "mod", "sign", "timezone"];
+const VOLATILE_FUNCTIONS: [&str; 3] = ["rand", "random", "uuid"];
 const ALIASES: [(&str, &str); 5] = [
     ("ceiling", "ceil"),
     ("every", "bool_and"),
@@ -63,6 +66,7 @@ fn negated_if(is_negated: bool, test: Expr) -> Expr {
 /// Its operands have their markers already.
 pub(super) fn replacement(expr: &mut Expr) -> Result<Option<Expr>> {
     if let Some(test) = row_test(expr) {
+        check_repeated_fields(expr)?;
         return Ok(Some(test));
     }
     // The subquery of ANY or ALL is not a value.
@@ -148,6 +152,7 @@ fn cast(kind: CastKind, value: Expr, data_type: DataType) -> Result<Expr> {
         }
         DataType::Char(length) | DataType::Character(length) => {
             let length = if let Some(CharacterLength::IntegerLength { length, .. }) = length { length } else { 1 };
+            warnings::UNPADDED.raise();
             expression("rtrim(left($1, $2))", &[plain(value, DataType::Text), integer(length)])
         }
         DataType::Timestamp(Some(digits @ ..6), zone) => {
@@ -156,6 +161,8 @@ fn cast(kind: CastKind, value: Expr, data_type: DataType) -> Result<Expr> {
         DataType::Time(Some(digits), zone) => {
             call("round_time", vec![plain(value, DataType::Time(None, zone)), integer(digits)])
         }
+        DataType::JSONB if !is_parameter => call("jsonb", vec![value]),
+        DataType::JSON | DataType::JSONB => Ok(value),
         DataType::Uuid if is_strict && !is_parameter => call("uuid", vec![value]),
         DataType::Uuid => Ok(plain(value, DataType::Text)),
         other => Ok(plain(value, other)),
@@ -258,6 +265,23 @@ fn row_test(expr: &Expr) -> Option<Expr> {
         Expr::InList { expr, list, negated } => Some(negated_if(*negated, equals_any_row(expr, list)?)),
         _ => None,
     }
+}
+
+/// Ordering rows, or comparing one with several, repeats its fields.
+fn check_repeated_fields(test: &mut Expr) -> Result<()> {
+    use BinaryOperator::{Gt, GtEq, Lt, LtEq};
+    let repeated = match test {
+        Expr::InList { expr, .. } => &mut **expr,
+        Expr::Between { .. } | Expr::BinaryOp { op: Lt | LtEq | Gt | GtEq, .. } => test,
+        _ => return Ok(()),
+    };
+    let mut budget = Budget::for_request(0);
+    syntax::rewrite(repeated, &mut |_| Ok(()), &mut |part| match part {
+        Expr::Function(function) if VOLATILE_FUNCTIONS.contains(&built_in(&function.name).as_str()) => {
+            Err(unsupported("this comparison of a row with a random field", "compute it in a subquery in FROM"))
+        }
+        _ => budget.spend(1).map(|_| None),
+    })
 }
 
 /// A balanced tree, because a list can be long.

@@ -1,9 +1,10 @@
 //! Mathematical functions.
 
-use super::arithmetic;
 use super::decimal::{self, Decimal, Rounding, VARIABLE_SCALE};
 use super::kernel::{Value, per_row};
+use super::narrow::{self, Operation};
 use super::operand::{Kind, Operand};
+use super::{arithmetic, sharing};
 use crate::sql::error::{invalid_argument, out_of_range};
 use datafusion::arrow::datatypes::DataType;
 use datafusion::error::Result;
@@ -36,6 +37,12 @@ pub(super) fn call(name: &str, arguments: &[Operand]) -> Result<Option<Operand>>
         ("round" | "trunc" | "floor" | "ceil", [value]) if value.kind() == Kind::Numeric => {
             per_row(name, all, &whole, move |row| row.numeric(0).round(0, rounding).map(Value::Numeric))
         }
+        ("round", [value, digits]) if is_exact && let Some(scale @ 0..=38) = digits.integer() => {
+            let returns = decimal::data_type(scale as i32, is_inferred);
+            narrow::per_row(&format!("round<{scale}>"), Operation::Rescale, vec![value.clone()], &returns, |row| {
+                Ok(Value::Numeric(row.numeric(0)))
+            })
+        }
         ("round" | "trunc", [_, digits]) if is_exact => {
             let scale = digits.integer().map_or(VARIABLE_SCALE, |digits| digits.clamp(0, 38) as i32);
             per_row(name, all, &decimal::data_type(scale, is_inferred), move |row| {
@@ -50,7 +57,11 @@ pub(super) fn call(name: &str, arguments: &[Operand]) -> Result<Option<Operand>>
             if base.kind() == Kind::Numeric
                 && let Some(count @ 1..=4) = exponent.integer() =>
         {
-            (1..count).fold(base.clone(), |product, _| arithmetic::exact(product, Operator::Multiply, base.clone()))
+            let raised = |base: &Operand| {
+                (1..count).fold(base.clone(), |product, _| arithmetic::exact(product, Operator::Multiply, base.clone()))
+            };
+            let expr = sharing::once("product", vec![base.clone()], 1, &|all| Ok(raised(&all[0]).expr))?;
+            Operand { expr, ..raised(base) }
         }
         ("factorial", [value]) if value.kind() == Kind::Int => per_row(name, all, &whole, |row| match row.int(0) {
             ..0 => Err(invalid_argument("factorial is not defined for a negative number")),

@@ -2,6 +2,7 @@
 //!
 //! In a query, such a value is *tagged*: a struct of one string, whose field names the type. The tag follows it through
 //! subqueries and joins, and no text operation accepts it by accident. It is parsed only where the query computes with it.
+//! Casts to `jsonb` and `uuid` give tagged values too.
 //!
 //! **Tests**  `chaos/live/python/tables/mirror_queries.py`.
 
@@ -10,13 +11,13 @@ mod operations;
 
 pub(super) use crate::sql::tags::tag_of;
 pub(super) use conversions::{cast_from, cast_to, compared, key, output};
-pub(super) use operations::{prepare, prepare_arguments};
+pub(super) use operations::{prepare, prepare_arguments, type_behind_key};
 
 use super::decimal::{self, VARIABLE_SCALE};
 use super::interval::Interval;
 use super::kernel::{Value, checked_cast, map_rows, per_batch, per_row};
 use super::operand::{Kind, Operand, element};
-use super::{arrays, casts};
+use super::{arrays, casts, jsonb};
 use crate::sql::error::invalid_input;
 use crate::sql::tags::{scalar_type, tag_fields};
 use crate::sql::types::Type;
@@ -146,8 +147,14 @@ pub(crate) fn column(field: &Field, scanned: &DataType) -> Result<Expr> {
     Ok(if stored.kind() == Kind::List { arrays::map(stored, convert) } else { convert(stored) }?.expr)
 }
 
+/// A tagged value in a result over HTTP.
+pub(crate) fn http_text(array: &dyn Array, row: usize) -> Option<String> {
+    let text = stored_text(array, row)?;
+    Some(if tag_of(array.data_type()) == Some(jsonb::TAG) { jsonb::normalized(text) } else { text.to_owned() })
+}
+
 /// `None` unless the array is tagged.
-pub(crate) fn stored_text(array: &dyn Array, row: usize) -> Option<&str> {
+fn stored_text(array: &dyn Array, row: usize) -> Option<&str> {
     tag_of(array.data_type()).map(|_| array.as_struct().column(0).as_string_view().value(row))
 }
 
@@ -160,6 +167,7 @@ pub(crate) fn output_text(array: &dyn Array, row: usize) -> Option<String> {
 fn printed(tag: &str, text: &str) -> String {
     match tag {
         "interval" if let Ok(interval) = Interval::parse(text) => interval.to_string(),
+        jsonb::TAG => jsonb::normalized(text),
         "timestamp" | "timestamptz" => text.replace('T', " ").replace('Z', "+00"),
         _ => text.to_owned(),
     }

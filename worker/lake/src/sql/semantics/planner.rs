@@ -1,12 +1,13 @@
 //! Corrects each marked expression and each relation as soon as DataFusion has planned it, so that the next one sees
 //! PostgreSQL's types.
 
+use super::budget::Budget;
 use super::comparison::{self, compare};
 use super::kernel::{Value, opaque, per_row};
-use super::operand::{Kind, Operand, expressions, standard, unified};
-use super::widths::Widths;
+use super::operand::{Kind, Operand, element, expressions, standard, unified};
 use super::{
-    aggregates, arithmetic, arrays, calls, clauses, guards, markers, mirrored, regexes, relations, subqueries, using,
+    aggregates, arithmetic, arrays, calls, clauses, guards, markers, mirrored, regexes, relations, sharing, subqueries,
+    using, widths,
 };
 use crate::sql::error::unsupported;
 use datafusion::arrow::datatypes::{DataType, TimeUnit};
@@ -17,15 +18,15 @@ use datafusion::logical_expr::planner::{
     ExprPlanner, PlannedRelation, PlannerResult, RawBinaryExpr, RelationPlanner, RelationPlannerContext,
     RelationPlanning,
 };
-use datafusion::logical_expr::{BinaryExpr, Case, Expr, Like, Operator, cast, lit};
+use datafusion::logical_expr::{BinaryExpr, Case, Expr, Like, Operator, lit};
 use datafusion::sql::sqlparser::ast::TableFactor;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Planner {
     /// DataFusion offers a relation again when this planner delegates it.
     is_delegating: AtomicBool,
-    widths: Widths,
+    budget: Budget,
 }
 
 impl RelationPlanner for Planner {
@@ -40,15 +41,18 @@ impl RelationPlanner for Planner {
         clauses::rewrite_table(&mut relation)?;
         let references = using::take_references(&mut relation);
         let is_unnest = matches!(relation, TableFactor::UNNEST { .. });
+        let is_wide_series = widths::is_wide_series(&relation, context);
         self.is_delegating.store(true, Ordering::SeqCst);
-        let mut plan = relations::with_visible_names(relations::align(context.plan(relation)?)?)?;
+        let plan = context.plan(relation)?;
+        self.budget.check_plan(&plan)?;
+        let mut plan = relations::with_visible_names(relations::align(plan)?)?;
         if is_unnest && !plan.all_out_ref_exprs().is_empty() {
             return Err(unsupported("unnest of a column in FROM", "call unnest in the select list of a subquery"));
         }
         if let Some(references) = references {
             plan = using::merge(plan, &references)?;
         }
-        self.widths.record(&plan);
+        let plan = widths::mark(if is_wide_series { widths::with_declared_columns(plan)? } else { plan })?;
         Ok(RelationPlanning::Planned(Box::new(PlannedRelation::new(plan, None))))
     }
 }
@@ -56,16 +60,22 @@ impl RelationPlanner for Planner {
 impl ExprPlanner for Planner {
     fn plan_binary_op(&self, raw: RawBinaryExpr, schema: &DFSchema) -> Result<PlannerResult<RawBinaryExpr>> {
         let Some(name) = markers::name(&raw.op) else { return Ok(PlannerResult::Original(raw)) };
-        Ok(PlannerResult::Planned(match raw.left.unalias() {
+        let planned = match raw.left.unalias() {
             Expr::ScalarFunction(array) if !name.is_empty() => {
                 calls::added(name, mirrored::prepare_arguments(name, Operand::all(&array.args, schema)?)?)?
             }
-            expr => match mirrored::prepare(arrays::containment(expr, schema)?, schema)? {
-                // This plan only serves to infer the parameter's type.
-                expr if has_parameter(&expr)? => expr,
-                expr => self.corrected(&expr, schema)?.unwrap_or(expr),
-            },
-        }))
+            expr => {
+                let keyed_type = mirrored::type_behind_key(&expr, schema);
+                let expr = match mirrored::prepare(arrays::containment(expr, schema)?, schema)? {
+                    // This plan only serves to infer the parameter's type.
+                    expr if has_parameter(&expr)? => expr,
+                    expr => Self::corrected(&expr, schema)?.unwrap_or(expr),
+                };
+                if let Some(original) = keyed_type { Operand::new(expr, schema)?.to(&original)?.expr } else { expr }
+            }
+        };
+        self.budget.check(&planned)?;
+        Ok(PlannerResult::Planned(planned))
     }
 }
 
@@ -81,19 +91,24 @@ pub(super) fn negated_if(is_negated: bool, test: Expr) -> Expr {
 }
 
 impl Planner {
-    fn corrected(&self, expr: &Expr, schema: &DFSchema) -> Result<Option<Expr>> {
+    pub(super) fn new(budget: Budget) -> Self {
+        Self { is_delegating: AtomicBool::new(false), budget }
+    }
+
+    fn corrected(expr: &Expr, schema: &DFSchema) -> Result<Option<Expr>> {
         let operand = |expr: &Expr| Operand::new(expr.clone(), schema);
         Ok(Some(match expr {
-            Expr::BinaryExpr(binary) => return self.binary(binary, schema),
+            Expr::BinaryExpr(binary) => return Self::binary(binary, schema),
             Expr::Negative(value) => arithmetic::negate(operand(value)?)?.expr,
             Expr::Cast(node) => explicit_cast(operand(&node.expr)?, node.field.data_type(), schema)?,
             Expr::TryCast(node) => operand(&node.expr)?.try_to(&standard(node.field.data_type())).expr,
             Expr::Between(range) => {
-                let low = compare(operand(&range.expr)?, Operator::GtEq, operand(&range.low)?)?;
-                negated_if(
-                    range.negated,
-                    low.and(compare(operand(&range.expr)?, Operator::LtEq, operand(&range.high)?)?),
-                )
+                let operands = Operand::all([&*range.expr, &*range.low, &*range.high], schema)?;
+                let test = sharing::once("between", operands, 1, &|all| {
+                    let low = compare(all[0].clone(), Operator::GtEq, all[1].clone())?;
+                    Ok(low.and(compare(all[0].clone(), Operator::LtEq, all[2].clone())?))
+                });
+                negated_if(range.negated, test?)
             }
             Expr::InList(test) => {
                 let operands = Operand::all([&*test.expr].into_iter().chain(&test.list), schema)?;
@@ -104,18 +119,14 @@ impl Planner {
                 Expr::Like(Like { pattern, escape_char: None, ..like.clone() })
             }
             Expr::Case(case) => conditional(case, schema)?,
-            Expr::ScalarFunction(call) => {
-                calls::built_in(&call.func, Operand::all(&call.args, schema)?, schema, &self.widths)?
-            }
-            Expr::AggregateFunction(_) | Expr::WindowFunction(_) => {
-                aggregates::corrected(expr.clone(), schema, &self.widths)?
-            }
+            Expr::ScalarFunction(call) => calls::built_in(&call.func, Operand::all(&call.args, schema)?, schema)?,
+            Expr::AggregateFunction(_) | Expr::WindowFunction(_) => aggregates::corrected(expr.clone(), schema)?,
             Expr::ScalarSubquery(subquery) => subqueries::scalar(subquery, schema)?,
             _ => return Ok(None),
         }))
     }
 
-    fn binary(&self, binary: &BinaryExpr, schema: &DFSchema) -> Result<Option<Expr>> {
+    fn binary(binary: &BinaryExpr, schema: &DFSchema) -> Result<Option<Expr>> {
         use Operator as Op;
         if binary.op == Op::Or {
             // The optimizer would make an IN list of it.
@@ -132,7 +143,7 @@ impl Planner {
                 Some(compare(left, binary.op, right)?)
             }
             Op::BitwiseXor | Op::BitwiseShiftLeft | Op::BitwiseShiftRight => {
-                let is_int4 = self.widths.is_int4(&left.expr, schema);
+                let is_int4 = widths::is_implicit(&left.expr, schema);
                 arithmetic::bitwise(left.native()?, binary.op, right.native()?, is_int4).map(|result| result.expr)
             }
             Op::BitwiseAnd | Op::BitwiseOr => {
@@ -154,31 +165,21 @@ fn compared_column(test: &Expr) -> Option<&datafusion::common::Column> {
     left.column_refs().into_iter().min().filter(|_| !right.any_column_refs())
 }
 
-/// Whether a timestamp counts nanoseconds as an integer. One from a column, or with an explicit unit, keeps its unit.
-fn counts_nanoseconds(time: &Operand, schema: &DFSchema) -> Result<bool> {
-    let has_unit = time.expr.exists(|part| {
-        Ok(match part {
-            Expr::Column(_) | Expr::OuterReferenceColumn(..) | Expr::ScalarSubquery(_) => {
-                matches!(Operand::new(part.clone(), schema)?.kind(), Kind::Timestamp | Kind::List | Kind::Other)
-            }
-            Expr::ScalarFunction(call) => ["arrow_cast", "to_timestamp_micros"].contains(&call.name()),
-            _ => false,
-        })
-    })?;
-    Ok(!has_unit && matches!(time.data_type, DataType::Timestamp(TimeUnit::Microsecond, _)))
-}
-
 fn explicit_cast(value: Operand, to: &DataType, schema: &DFSchema) -> Result<Expr> {
     let to = if to.is_integer() { to.clone() } else { standard(to) };
     Ok(match (value.kind(), Kind::of(&to)) {
-        // The optimizer would remove a cast that must fail, and `Widths` must see one to bigint.
+        // The optimizer would remove a cast that must fail, and `widths` must see one to bigint.
         (Kind::Int, Kind::Int)
             if value.expr.any_column_refs() && to.primitive_width() < value.data_type.primitive_width() =>
         {
             opaque(value.cast(&to)).expr
         }
-        (Kind::Int, Kind::Int) if to == DataType::Int64 => cast(cast(value.expr, to.clone()), to),
-        (Kind::Timestamp, Kind::Int) if counts_nanoseconds(&value, schema)? => {
+        (Kind::Int | Kind::Null, Kind::Int) if to == DataType::Int64 => widths::declared(value.cast(&to)),
+        (_, Kind::List) if element(&to) == Some(&DataType::Int64) => widths::declared(value.to(&to)?),
+        (Kind::Timestamp, Kind::Int)
+            if matches!(value.data_type, DataType::Timestamp(TimeUnit::Microsecond, _))
+                && widths::is_implicit(&value.expr, schema) =>
+        {
             value.cast(&DataType::Timestamp(TimeUnit::Nanosecond, None)).cast(&to).expr
         }
         (Kind::Int, Kind::Timestamp) => value.into_numeric()?.to(&to)?.expr,
@@ -215,11 +216,13 @@ fn conditional(case: &Case, schema: &DFSchema) -> Result<Expr> {
                 expressions(comparison::comparable(Operand::all([&**subject].into_iter().chain(tests), schema)?)?);
             (Some(keys.remove(0)), keys)
         }
-        // The optimizer turns a boolean CASE without a subject into AND and OR, which evaluate every branch.
+        // The optimizer turns a boolean CASE without a subject into AND and OR, which evaluate every branch, and repeat tests.
         None => {
             let tests =
                 tests.map(|test| Ok(operand(test)?.to(&DataType::Boolean)?.expr)).collect::<Result<Vec<_>>>()?;
-            ((is_boolean && results.iter().chain(&tests).any(guards::can_fail)).then(|| lit(true)), tests)
+            let needs_subject = is_boolean
+                && (results.iter().chain(&tests).any(guards::can_fail) || !tests.iter().all(sharing::is_repeatable));
+            (needs_subject.then(|| lit(true)), tests)
         }
     };
     let otherwise = results.pop().map(Box::new);

@@ -4,6 +4,7 @@ use super::arrays;
 use super::kernel::{Row, Value, per_row};
 use super::operand::{Kind, Operand};
 use crate::sql::error::{invalid_argument, unsupported};
+use crate::sql::warnings;
 use datafusion::arrow::datatypes::DataType;
 use datafusion::error::Result;
 use regex_automata::meta::Regex;
@@ -71,6 +72,7 @@ fn start(row: &Row) -> Result<usize> {
 }
 
 fn replace(pattern: &Pattern, row: &Row) -> Result<Value> {
+    warnings::DOLLAR_REFERENCE.raise_if(has_foreign_reference(row.text(2), pattern));
     let (text, mut out, mut copied) = (row.text(0), String::new(), 0);
     for found in pattern.matches(text, 0).take(if pattern.flags.contains('g') { usize::MAX } else { 1 }) {
         let Some(whole) = found.get_match() else { break };
@@ -86,6 +88,15 @@ fn replace(pattern: &Pattern, row: &Row) -> Result<Value> {
         copied = whole.end();
     }
     Ok(Value::Text(out + &text[copied..]))
+}
+
+/// Whether a replacement refers to a group as in DataFusion.
+fn has_foreign_reference(template: &str, pattern: &Pattern) -> bool {
+    let is_reference = |after: &str| match after.trim_start_matches('{').chars().next() {
+        Some('0' | '$') => true,
+        next => next.is_some_and(char::is_alphanumeric) && pattern.first.captures_len() > 1,
+    };
+    template.contains(r"\0") || template.match_indices('$').any(|(at, _)| is_reference(&template[at + 1..]))
 }
 
 fn cached(source: &str, flags: &str) -> Result<Rc<Pattern>> {
@@ -226,7 +237,10 @@ fn translate(source: &str, flags: &str) -> Result<String> {
             Some('d') => out += "[0-9]",
             Some('D') => out += "[^0-9]",
             Some(literal @ ('<' | '>')) => out.push(literal),
-            Some(other) => out.extend(['\\', other]),
+            Some(other) => {
+                warnings::WORD_BOUNDARY.raise_if(matches!(other, 'b' | 'B'));
+                out.extend(['\\', other]);
+            }
         }
     }
     Ok(out)

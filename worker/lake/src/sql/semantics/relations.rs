@@ -1,9 +1,10 @@
 //! The types and the duplicates of set operations and VALUES, and the keys that rows are sorted, grouped and joined by.
 
 use super::comparison::{comparable, key_of, needs_key, sort_key_of, years_as_integers};
-use super::mirrored;
-use super::operand::{Kind, Operand, common_type, expressions};
+use super::operand::{Kind, Operand, common_type, element, expressions};
+use super::{jsonb, mirrored, sharing};
 use crate::sql::names::{UNNAMED, visible};
+use crate::sql::warnings;
 use datafusion::arrow::datatypes::DataType;
 use datafusion::common::tree_node::{Transformed, TreeNode};
 use datafusion::common::{Column, DFSchema, NullEquality, ScalarValue};
@@ -47,7 +48,7 @@ pub(super) fn with_visible_names(plan: LogicalPlan) -> Result<LogicalPlan> {
 }
 
 /// Before optimization, only INTERSECT and EXCEPT are such joins.
-fn is_set_operation(join: &Join) -> bool {
+pub(super) fn is_set_operation(join: &Join) -> bool {
     join.null_equality == NullEquality::NullEqualsNull
 }
 
@@ -122,7 +123,31 @@ fn align_values(Values { schema, mut values }: Values) -> Result<LogicalPlan> {
     Ok(LogicalPlan::Values(Values { schema, values }))
 }
 
+fn raise_warnings(node: &LogicalPlan) {
+    let (input, keys): (_, Vec<Expr>) = match node {
+        LogicalPlan::Sort(sort) => (&sort.input, sort.expr.iter().map(|key| key.expr.clone()).collect()),
+        LogicalPlan::Aggregate(aggregate) => (&aggregate.input, aggregate.group_expr.clone()),
+        LogicalPlan::Distinct(Distinct::All(input)) => (input, columns(input.schema())),
+        LogicalPlan::Unnest(unnest) => {
+            let mut results = unnest
+                .list_type_columns
+                .iter()
+                .filter_map(|(_, list)| unnest.schema.maybe_index_of_column(&list.output_column));
+            return warnings::NESTED_ARRAY
+                .raise_if(results.any(|index| element(unnest.schema.field(index).data_type()).is_some()));
+        }
+        _ => return,
+    };
+    for key in &keys {
+        match (&**input, key.try_as_col().and_then(|column| input.schema().maybe_index_of_column(column))) {
+            (LogicalPlan::Projection(projection), Some(index)) => jsonb::warn_if_text(&projection.expr[index]),
+            _ => jsonb::warn_if_text(key),
+        }
+    }
+}
+
 pub(super) fn correct(node: LogicalPlan) -> Result<LogicalPlan> {
+    raise_warnings(&node);
     match node {
         LogicalPlan::Filter(mut filter) => {
             let schema = Arc::clone(filter.input.schema());
@@ -193,6 +218,7 @@ fn group(aggregate: Aggregate) -> Result<LogicalPlan> {
             keys.push(value.expr);
             continue;
         }
+        let value = if value.kind() == Kind::Float { value } else { sharing::input(value) };
         let mut name = format!("group key {index}");
         keys.push(key_of(value.expr.clone(), aggregate.input.schema())?.alias(&name));
         let tag = mirrored::tag_of(&value.data_type).map(str::to_owned);
@@ -209,7 +235,10 @@ fn group(aggregate: Aggregate) -> Result<LogicalPlan> {
         }
         outputs[index] = named(shown, aggregate.schema.qualified_field(index).into());
     }
-    project(LogicalPlan::Aggregate(Aggregate::try_new(aggregate.input, keys, functions)?), outputs)
+    project(
+        sharing::compute_inputs(LogicalPlan::Aggregate(Aggregate::try_new(aggregate.input, keys, functions)?))?,
+        outputs,
+    )
 }
 
 /// With ALL, the n-th copy of a row matches only the n-th copy on the other side.

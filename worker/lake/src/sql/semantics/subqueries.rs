@@ -182,6 +182,12 @@ fn any(value: Operand, operator: Operator, rows: LogicalPlan, schema: &DFSchema,
         let list = Operand::new(aggregated(rows, array_agg(member))?, schema)?;
         return Ok(comparison::any(value, operator, list, Some(false)));
     }
+    if value.expr.is_volatile() {
+        return Err(unsupported(
+            "comparing a random value with this correlated subquery",
+            "compute it in a subquery in FROM",
+        ));
+    }
     let outer = value.expr.transform_up(|expr| match expr {
         Expr::Column(column) => {
             Ok(Transformed::yes(Expr::OuterReferenceColumn(Arc::clone(schema.field_from_column(&column)?), column)))

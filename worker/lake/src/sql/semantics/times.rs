@@ -7,8 +7,10 @@ use super::interval::{self, DAY, HOUR, Interval, MINUTE, MONTH_DAYS, SECOND};
 use super::kernel::{Row, Value, per_row};
 use super::operand::{INTERVAL, Kind, Operand, TIME, TIMESTAMP, standard, timestamptz, unified};
 use super::patterns::Pattern;
+use super::sharing;
 use crate::sql::error::{invalid_argument, out_of_range, unsupported};
 use crate::sql::types::{EPOCH_MICROS, UTC, describe};
+use crate::sql::warnings;
 use chrono::{Datelike, NaiveDateTime};
 use datafusion::arrow::datatypes::DataType;
 use datafusion::error::Result;
@@ -35,8 +37,11 @@ pub(super) fn call(name: &str, arguments: &[Operand]) -> Result<Option<Operand>>
         }
         ("date_trunc", [Text, Date | Timestamp | Kind::Interval | Time]) => truncate(&all[0], all[1].clone())?,
         ("date_trunc", [Text, Date | Timestamp, Text]) => {
-            let local = at_zone(&all[2], all[1].clone().to(&timestamptz())?)?;
-            at_zone(&all[2], truncate(&all[0], local)?)?
+            let expr = sharing::once(name, all, 3, &|all| {
+                let local = at_zone(&all[2], all[1].clone().to(&timestamptz())?)?;
+                Ok(at_zone(&all[2], truncate(&all[0], local)?)?.expr)
+            })?;
+            Operand { expr, data_type: timestamptz() }
         }
         ("date_bin", [Text | Kind::Interval, Date | Timestamp, _]) => return bin(arguments),
         ("timezone", [Text, _]) => at_zone(&all[0], all[1].clone())?,
@@ -147,6 +152,7 @@ fn bin(arguments: &[Operand]) -> Result<Option<Operand>> {
 fn with_pattern(name: &str, mut arguments: Vec<Operand>) -> Result<Option<Operand>> {
     let (text, kind) = (arguments[1].text(), arguments[0].kind());
     if text.is_some_and(|text| text.contains('%') || ["pretty", "ISO8601"].contains(&text)) {
+        warnings::STRFTIME.raise_if(text.is_some_and(|text| text.contains('%')));
         return Ok(None);
     }
     let constant = text.map(Pattern::new);

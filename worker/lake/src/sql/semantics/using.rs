@@ -7,6 +7,8 @@ use super::operand::{Operand, expressions, unified};
 use super::relations::{named, project};
 use crate::sql::error::unsupported;
 use crate::sql::syntax;
+use crate::sql::warnings;
+use crate::tables::{OFFSET, PARTITION, TIME};
 use datafusion::common::{self, Column, JoinType};
 use datafusion::error::Result;
 use datafusion::functions::core::expr_fn::coalesce;
@@ -22,15 +24,20 @@ const WILDCARD: &str = "*";
 const QUALIFIED_WILDCARD: &str = ".*";
 /// A later join of this kind may read the merged column.
 const LATER_JOIN: &str = "\u{1f}join";
+const NATURAL: &str = "\u{1f}natural";
 
-fn merges(join: &Join) -> bool {
+fn constraint(join: &Join) -> Option<&JoinConstraint> {
     use JoinOperator::{FullOuter, Inner, Left, LeftOuter, Right, RightOuter};
     let (JoinOperator::Join(on) | Inner(on) | Left(on) | LeftOuter(on) | Right(on) | RightOuter(on) | FullOuter(on)) =
         &join.join_operator
     else {
-        return false;
+        return None;
     };
-    matches!(on, JoinConstraint::Using(_) | JoinConstraint::Natural)
+    Some(on)
+}
+
+fn merges(join: &Join) -> bool {
+    matches!(constraint(join), Some(JoinConstraint::Using(_) | JoinConstraint::Natural))
 }
 
 /// Makes each such join a relation of its own, which the planner is asked for.
@@ -74,12 +81,13 @@ fn nest(from: &mut TableWithJoins, references: &BTreeSet<String>) {
         }
     }
     while let Some(last) = from.joins.iter().position(merges) {
+        let natural = matches!(constraint(&from.joins[last]), Some(JoinConstraint::Natural)).then_some(NATURAL);
         let nested = TableWithJoins { relation: from.relation.clone(), joins: from.joins.drain(..=last).collect() };
         let names = references.iter().map(String::as_str).chain(from.joins.iter().any(merges).then_some(LATER_JOIN));
         let alias = TableAlias {
             explicit: true,
             name: Ident::new(ALIAS),
-            columns: names.map(TableAliasColumnDef::from_name).collect(),
+            columns: names.chain(natural).map(TableAliasColumnDef::from_name).collect(),
             at: None,
         };
         from.relation = TableFactor::NestedJoin { table_with_joins: Box::new(nested), alias: Some(alias) };
@@ -95,6 +103,13 @@ pub(super) fn take_references(factor: &mut TableFactor) -> Option<BTreeSet<Strin
 
 pub(super) fn merge(plan: LogicalPlan, references: &BTreeSet<String>) -> Result<LogicalPlan> {
     let LogicalPlan::Join(mut join) = plan else { return Ok(plan) };
+    // Whole rows of topics also share the columns of their messages, by which no two would match.
+    let name = |(left, _): &(Expr, Expr)| left.qualified_name().1;
+    if references.contains(NATURAL)
+        && [OFFSET, PARTITION, TIME].iter().all(|own| join.on.iter().any(|key| name(key) == *own))
+    {
+        join.on.retain(|key| !name(key).starts_with("__"));
+    }
     let pair = |(left, right): &(Expr, Expr)| left.try_as_col().cloned().zip(right.try_as_col().cloned());
     let mut pairs: Vec<_> = join.on.iter().filter_map(pair).collect();
     if join.join_type == JoinType::Right {
@@ -117,7 +132,10 @@ pub(super) fn merge(plan: LogicalPlan, references: &BTreeSet<String>) -> Result<
                 format!("reading \"{}\" of this outer join both with and without its table", kept.name),
                 "join with ON",
             )),
-            None => Ok(LogicalPlan::Join(join)),
+            None => {
+                warnings::USING_ORDER.raise_if(references.contains(WILDCARD));
+                Ok(LogicalPlan::Join(join))
+            }
         };
     }
     let mut outputs = Vec::new();

@@ -6,7 +6,7 @@ use crate::sql::names::visible;
 use crate::sql::semantics::decimal::{self, VARIABLE_SCALE};
 use crate::sql::semantics::kernel::{Value, per_row};
 use crate::sql::semantics::operand::{Kind, Operand};
-use crate::sql::semantics::{arrays, calls, casts};
+use crate::sql::semantics::{arrays, calls, casts, jsonb};
 use datafusion::arrow::datatypes::DataType;
 use datafusion::error::{DataFusionError, Result};
 use datafusion::logical_expr::Expr;
@@ -18,7 +18,10 @@ use std::net::Ipv4Addr;
 const WHOLE_DIGITS_MAX: usize = 38;
 
 fn subject(value: &Operand) -> String {
-    value.expr.column_refs().into_iter().min().map_or("value", |column| visible(&column.name)).to_owned()
+    match Vec::from_iter(value.expr.column_refs()).as_slice() {
+        [column] => visible(&column.name).to_owned(),
+        _ => "(...)".to_owned(),
+    }
 }
 
 pub(super) fn refusal(action: &str, value: &Operand, tag: &str) -> DataFusionError {
@@ -84,6 +87,8 @@ pub(in crate::sql::semantics) fn key(value: Operand, usage: Usage) -> Result<Ope
         (Class::Uuid, _) | (Class::Enum | Class::Canonical, Usage::Equality) => {
             each(value, &|item, _| Ok(untagged(item)))
         }
+        (_, Usage::Computation) if tag == jsonb::TAG => output(value),
+        _ if tag == jsonb::TAG => each(value, &|item, _| Ok(jsonb::key(untagged(item)))),
         (_, Usage::Equality) => Err(refusal("comparing or grouping", &value, tag)),
         (_, Usage::Order) => Err(refusal("ordering", &value, tag)),
         (_, Usage::Computation) => Err(refusal("this operation on", &value, tag)),
@@ -107,6 +112,7 @@ pub(in crate::sql::semantics) fn compared(operands: Vec<Operand>, usage: Usage) 
         let is_parameter = matches!(&other.expr, Expr::ScalarFunction(call) if call.name() == "arrow_cast");
         let normalize: fn(Operand) -> Result<Operand> = match Class::of(&tag) {
             Class::Canonical if !is_canonical(&other, &tag) => return Err(refusal("this comparison of", &first, &tag)),
+            _ if tag == jsonb::TAG => |value| Ok(jsonb::key(value.to(&DataType::Utf8)?)),
             Class::Uuid if is_constant => parsed_uuid,
             Class::Padded if other.is_untyped() || is_parameter => |text| Ok(unpadded(text)),
             _ => return key(other, usage),
@@ -114,7 +120,9 @@ pub(in crate::sql::semantics) fn compared(operands: Vec<Operand>, usage: Usage) 
         if first.kind() == Kind::List && other.text().is_some_and(|text| text.trim_start().starts_with('{')) {
             other = arrays::from_text(other);
         }
-        let scalar = |item: Operand| if item.kind() == Kind::Text { normalize(item) } else { key(item, usage) };
+        let scalar = |item: Operand| {
+            if item.kind() == Kind::Text || tag == jsonb::TAG { normalize(item) } else { key(item, usage) }
+        };
         if other.kind() == Kind::List { arrays::map(other, scalar) } else { scalar(other) }
     };
     operands.into_iter().map(convert).collect()
@@ -132,6 +140,7 @@ pub(in crate::sql::semantics) fn output(value: Operand) -> Result<Operand> {
 pub(in crate::sql::semantics) fn cast_from(value: Operand, tag: &str, to: &DataType) -> Result<Operand> {
     let plain = match (Class::of(tag), Kind::of(to)) {
         (Class::Parsed(_), Kind::Text) => output(value)?,
+        _ if tag == jsonb::TAG => output(value)?,
         // These also take numbers that `parsed` refuses.
         (Class::Parsed(DataType::Decimal256(..)), Kind::Float | Kind::Numeric)
             if decimal::scale(to) != VARIABLE_SCALE =>
@@ -158,6 +167,7 @@ pub(in crate::sql::semantics) fn cast_to(value: Operand, tag: &str) -> Result<Op
         _ if value.kind() == Kind::Null => value,
         Class::Parsed(DataType::Decimal256(..)) => value.into_numeric()?,
         Class::Parsed(parsed) => value.to(&parsed)?,
+        Class::Json if value.kind() == Kind::Bytes => jsonb::text_of_key(value),
         Class::Uuid => parsed_uuid(value)?,
         Class::Canonical | Class::Opaque if !is_canonical(&value, tag) => {
             return Err(unsupported(format!("a literal beside a mirror's {tag}"), "cast the column to text"));

@@ -2,8 +2,11 @@
 
 use super::conversions::{compared, key, output, refusal};
 use super::{Class, Usage, nested_tag, tag_of, tagged, untagged};
+use crate::sql::error::unsupported;
+use crate::sql::functions;
 use crate::sql::semantics::decimal::{self, VARIABLE_SCALE};
-use crate::sql::semantics::operand::{Operand, expressions};
+use crate::sql::semantics::jsonb;
+use crate::sql::semantics::operand::{Kind, Operand, expressions};
 use datafusion::arrow::datatypes::DataType;
 use datafusion::common::DFSchema;
 use datafusion::common::tree_node::{Transformed, TreeNode};
@@ -13,7 +16,7 @@ use datafusion::logical_expr::{Expr, ExprSchemable, Operator, SortExpr};
 
 /// They only pass values on, or leave them to `casts` and `comparison`.
 const TRANSPARENT_FUNCTIONS: &str = "ALL ANY array_agg array_append array_concat array_dims array_length array_ndims \
-    array_prepend cardinality coalesce count first_value grouping lag last_value lead make_array nth_value nullif subscript uuid";
+    array_prepend cardinality coalesce count first_value grouping jsonb lag last_value lead make_array nth_value nullif subscript uuid";
 
 const MONEY_SCALE: i32 = 2;
 
@@ -120,13 +123,44 @@ fn prepare_call(call: &ScalarFunction, schema: &DFSchema) -> Result<Option<Expr>
         return Ok(None);
     }
     let arguments = Operand::all(&call.args, schema)?;
-    let returns_json = ["json_member", "json_extract_path"].contains(&name);
-    let tag = tag_of(&arguments[0].data_type).filter(|_| returns_json).map(str::to_owned);
-    let expr = call.func.call(expressions(prepare_arguments(name, arguments)?));
-    Ok(Some(match tag {
-        Some(tag) => tagged(Operand { expr, data_type: DataType::Utf8 }, &tag).expr,
-        None => expr,
-    }))
+    let tag = tag_of(&arguments[0].data_type).filter(|_| name.starts_with("json_")).map(str::to_owned);
+    let mut arguments = prepare_arguments(name, arguments)?;
+    let Some(tag) = tag else { return Ok(Some(call.func.call(expressions(arguments)))) };
+    let name = name.replace("json_step", "json_member");
+    if let [json, step] = arguments.as_mut_slice()
+        && tag == jsonb::TAG
+        && name.starts_with("json_member")
+        && step.kind() == Kind::Int
+    {
+        *json = jsonb::indexable(json.clone());
+    }
+    let read = |name: &str| {
+        let function = functions::all().find(|function| function.name() == name)?;
+        Some(Operand { expr: function.call(expressions(arguments)), data_type: DataType::Utf8 })
+    };
+    let result = match name.strip_suffix("_text") {
+        Some(name) if tag == jsonb::TAG => read(name).map(jsonb::member_text),
+        Some(_) => read(&name),
+        None => read(&name).map(|member| tagged(member, &tag)),
+    };
+    Ok(result.map(|result| result.expr))
+}
+
+/// The type of a call that returns the keys of its `jsonb` operands once it is prepared.
+pub(in crate::sql::semantics) fn type_behind_key(call: &Expr, schema: &DFSchema) -> Option<DataType> {
+    let (name, arguments, is_distinct) = match call {
+        Expr::ScalarFunction(call) => (call.name(), &call.args, false),
+        Expr::AggregateFunction(call) => (call.func.name(), &call.params.args, call.params.distinct),
+        Expr::WindowFunction(call) => (call.fun.name(), &call.params.args, call.params.distinct),
+        _ => return None,
+    };
+    let mut types = arguments.iter().filter_map(|argument| argument.get_type(schema).ok());
+    let mut first = || types.find(|data_type| nested_tag(data_type) == Some(jsonb::TAG));
+    match name {
+        "min" | "max" | "greatest" | "least" | "array_remove" | "array_replace" => first(),
+        "array_agg" if is_distinct => Some(DataType::new_list(first()?, true)),
+        _ => None,
+    }
 }
 
 /// For a scalar function, or a construct that `markers` has named.
@@ -136,9 +170,22 @@ pub(in crate::sql::semantics) fn prepare_arguments(name: &str, arguments: Vec<Op
         "array_has" | "array_has_all" | "array_has_any" | "array_position" | "array_positions" => {
             compared(arguments, Usage::Equality)
         }
-        "greatest" | "least" | "array_remove" | "array_replace" => compared(arguments, Usage::Computation),
+        "greatest" | "least" | "array_remove" | "array_replace" => compared(arguments, Usage::Order),
+        // Beside text, JSON is text. Only a quoted literal that is JSON would be merged with it.
+        "||" if arguments.iter().any(is_plain_text) => {
+            let is_json = |side: &Operand| tag_of(&side.data_type).map(Class::of) == Some(Class::Json);
+            arguments
+                .into_iter()
+                .map(|side| if is_json(&side) { output(side) } else { prepare_argument(name, side) })
+                .collect()
+        }
         _ => arguments.into_iter().map(|argument| prepare_argument(name, argument)).collect(),
     }
+}
+
+fn is_plain_text(value: &Operand) -> bool {
+    value.kind() == Kind::Text
+        && value.text().is_none_or(|text| serde_json::from_str::<serde_json::Value>(text).is_err())
 }
 
 fn prepare_argument(name: &str, value: Operand) -> Result<Operand> {
@@ -150,7 +197,8 @@ fn prepare_argument(name: &str, value: Operand) -> Result<Operand> {
         ("octet_length", _) => with_padding(value),
         ("numeric", _) if tag == "money" => value.to(&decimal::data_type(MONEY_SCALE, false)),
         ("numeric", Class::Json) => value.to(&decimal::data_type(VARIABLE_SCALE, false)),
-        ("||", Class::Json | Class::Opaque) => Err(refusal("|| on", &value, tag)),
+        ("||", Class::Json) => Err(unsupported("|| on JSON", "read a member with ->>, or cast it to text")),
+        ("||", Class::Opaque) => Err(refusal("|| on", &value, tag)),
         ("variable_scale" | "recursive_value", Class::Parsed(_)) => key(value, Usage::Computation),
         ("variable_scale" | "recursive_value" | "||", _) => Ok(value),
         (_, Class::Json) if is_scalar && name.starts_with("json_") => Ok(untagged(value)),

@@ -1,0 +1,115 @@
+"""Checks of `differential.py` for rewrites that repeat an operand, for jsonb, and for warnings."""
+
+from fixture import equal
+from oracle import Oracle, run
+
+DEPTH = 20
+# An innermost value, and what is nested around it.
+NESTED = [
+    ("sign(n)", "power({}, 4)"),
+    ("n", "nullif({}, 2)"),
+    ("f", "coalesce(nullif({}, 2), 3)"),
+    ("i", "coalesce({}, g)"),
+    ("v::interval", "greatest({}, interval '2 days')"),
+    ("o", "({} between o and true)"),
+    ("o", "({} in (o, i > 0, null))"),
+    ("o", "case when {} then i > 0 else o end"),
+    ("o", "case {} when true then i > 0 when false then o end"),
+    ("o", "({} and 4 / id > 0 or 8 / id = 1)"),
+    ("a", "array_remove({}, i)"),
+    ("id", "a[{}]"),
+]
+COIN = "floor(random() * 2)"
+# True in every row, unless the random value is computed twice.
+VOLATILE = [
+    f"power({COIN}::int * 2.0 - 1, 2) = 1",
+    f"nullif({COIN}, 0) is distinct from 0",
+    f"coalesce(nullif({COIN}, 0), 1) = 1",
+    f"{COIN} not between 0.4 and 0.6",
+    f"{COIN} in (x - x, 1)",
+    f"greatest({COIN} * interval '2 days', interval '1 day') is not null",
+    f"case when {COIN} = 0 then x > 0 else x > -1 end",
+    f"(array[7])[{COIN}::int * -1] is null",
+]
+JSON = """null [] [[]] [null] {} "" "a" "B" 0 -0.0 1 1.0 1e1 9 -9 -10 -0.5 -0.55 0.05 true false [2] [1,3] [10]
+    {"a":1,"b":2} {"b":2.0,"a":1} {"aa":1,"c":1} {"b":1,"d":1} {"a":10} {"a":9} {"a":0,"a":9}"""
+# An expression, its value, and the replacement that its warning names.
+WARNED = [
+    ("regexp_replace('ab', '(a)', '$1')", "$1b", "a backslash and its number"),
+    ("(array[1, 2])[-1]", 2, "array_element"),
+    ("(array[1, 2])[id - 2]", None, "array_element"),
+    ("'[5]'->>'0'", "5", "->>0"),
+    ("'[5]'::jsonb->>'0'", None, "->>0"),
+    ("'[10]'->0 < '9'", True, "jsonb"),
+    ("'{'::jsonb", "{", "try_cast"),
+    ("y::text", "abc", "convert_from"),
+    ("'a'::char(2)", "a", "rpad"),
+    ("(array[[1, 2]])[1]", [1, 2], "array_element"),
+    ("unnest(array[[1, 2]])", [1, 2], "flatten"),
+    ("array_remove(array[f], 0)", [2.5], "unnest"),
+    ("to_char(d, '%Y')", "2024", "YYYY"),
+    (r"'a' ~ 'a\b'", True, "y and Y"),
+    ("extract(hour from timestamptz '2200-01-01' at time zone 'Europe/Oslo')", 1, "fixed offset"),
+]
+
+
+def nest(inner: str, outer: str) -> str:
+    for _ in range(DEPTH):
+        inner = outer.format(inner)
+    return inner
+
+
+def repeated_operands(oracle: Oracle) -> None:
+    for inner, outer in NESTED:
+        # PostgreSQL itself repeats the operand of BETWEEN and IN. Beyond two levels, their results stay the same.
+        reference = outer.format(outer.format(inner)) if " between " in outer or " in " in outer else nest(inner, outer)
+        found, expected = (f"select {text} from t order by id" for text in (nest(inner, outer), reference))
+        oracle.judge(outer, run(oracle.meridian, found), run(oracle.postgres, expected))
+    series = "from generate_series(1, 2000) s(x)"
+    oracle.sql.returns(f"select distinct {', '.join(VOLATILE)} {series}", [[True] * len(VOLATILE)])
+    oracle.query(f"select avg(nullif({COIN}::int, 0)), avg(3) filter (where random() < 0.5) {series}")
+    oracle.query(f"select distinct avg(nullif({COIN}::int, 0)) over (partition by x % 4) {series}")
+    oracle.query(f"select {COIN} * interval '1 day' {series} group by 1")
+    oracle.conclude()
+    doubled = "".join(f", t{n + 1} as (select * from t{n} union all select * from t{n})" for n in range(DEPTH))
+    for query in (f"with t0 as (select 1){doubled} select * from t{DEPTH}", f"select {nest('true', '({}, 1) < (true, 2)')}"):
+        oracle.sql.fails(query, 400, "too many operations")
+    oracle.sql.fails("select (random(), 1) < (0.5, 2)", 400, "random field")
+
+
+def jsonb(oracle: Oracle) -> None:
+    rows = ", ".join(f"({index}, '{text}')" for index, text in enumerate(JSON.split()))
+    for query in (
+        "select id, j::text from v order by v.j, id",
+        "select id from v order by j->'a' desc, id",
+        "select min(id), count(*) from v group by j",
+        "select min(id), count(*) from v group by rollup(j)",
+        "select count(distinct j), (array_agg(distinct j))[5]::text from v",
+        "select id, rank() over (order by j), count(*) over (partition by j) from v",
+        "select a.id, b.id from v a join v b using (j)",
+        "select id from v where j in (select j from v where id % 2 = 0)",
+        "select count(*) from (select j from v union select '10.0') x",
+    ):
+        oracle.query(f"with v as (select id, s::jsonb j from (values {rows}) r(id, s)) {query}")
+    oracle.conclude()
+
+
+def warnings(oracle: Oracle) -> None:
+    sql = oracle.sql
+    for expression, value, remedy in WARNED:
+        body = sql.ask(f"select {expression} from t where id = 1")[1]
+        assert body.get("rows") == [[value]] and [remedy in text for text in body["warnings"]] == [True], (expression, body)
+    assert "list the columns" in sql.ask("select * from u a join u b using (w) where b.w = 5")[1]["warnings"][0]
+    equal(sql.ask("select regexp_replace(s, 'a', '$5'), a[1], '[5]'->>0, '[5]'->>'a' from t")[1]["warnings"], [])
+    for source in ("select now() x", "select max(x) x from (select now() x) s", "select (select now()) x"):
+        sql.returns(f"select x::bigint = now()::bigint from ({source}) s", [[True]])
+    sql.returns("select x::bigint from (select z x from t where id = 1) s", [[1_711_848_600_000_000]])
+
+
+def notices(oracle: Oracle) -> None:
+    query, received = "select (array[1, 2])[-1]", []
+    with oracle.sql.connect() as connection:
+        connection.add_notice_handler(lambda notice: received.append((notice.severity, "array_element" in notice.message_primary)))
+        for is_prepared in (False, True):
+            equal(connection.execute(query, prepare=is_prepared).fetchall(), [(2,)])
+    equal(received, [("WARNING", True)] * 2)
