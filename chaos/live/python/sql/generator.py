@@ -19,7 +19,7 @@ LEAVES = {
 ANY_TYPE = "case when <bool> then <T> else <T> end; coalesce(<T>, <T>); nullif(<T>, <T>); case <U> when <U> then <T> end"
 BRANCHES = {
     "int": """<int> `+ - * & | #` <int>; <int> `/ %` nullif(<int>, 0); - <int>; abs(<int>); length(<text>); <numeric>::int;
-        <float>::bigint; <date> - <date>; strpos(<text>, <text>); <bool>::int; `greatest least`(<int>, <int>); a[<int>]""",
+        <float>::bigint; <date> - <date>; strpos(<text>, <text>); <bool>::int; `greatest least`(<int>, <int>); a[0 + <int>]""",
     "numeric": """<numeric> `+ - *` <numeric>; <int> `+ *` <numeric>; round(<numeric> / nullif(<numeric>, 0), 6); - <numeric>;
         <numeric> % nullif(<int>, 0); `round trunc`(<numeric>, `0 1 -1`); `abs ceil floor round sign`(<numeric>); <int>::numeric;
         <float>::numeric(20, 2); extract(`year month day hour second epoch` from <`timestamp interval`>);

@@ -109,7 +109,9 @@ def warnings(oracle: Oracle) -> None:
 def notices(oracle: Oracle) -> None:
     query, received = "select (array[1, 2])[-1]", []
     with oracle.sql.connect() as connection:
-        connection.add_notice_handler(lambda notice: received.append((notice.severity, "array_element" in notice.message_primary)))
+        connection.add_notice_handler(
+            lambda notice: received.append((notice.severity, "array_element" in notice.message_primary))
+        )
         for is_prepared in (False, True):
             equal(connection.execute(query, prepare=is_prepared).fetchall(), [(2,)])
     equal(received, [("WARNING", True)] * 2)

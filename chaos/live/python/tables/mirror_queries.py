@@ -94,6 +94,15 @@ def changed_types(both: Databases) -> None:
     eventually(lambda: {field.name: field.doc for field in table(TOPIC).schema().fields if field.name in comments}, comments)
 
 
+def stopped_source(both: Databases) -> None:
+    def warnings() -> list[str]:
+        return both.mirrors.node.http("POST", "/admin/v2/sql", {"query": f'select count(*) from "{TOPIC}"'})["warnings"]
+
+    eventually(warnings, [])
+    both.mirrors.node.http("POST", "/admin/v3/sources/public/default/o/stop")
+    eventually(lambda: ["is stopped" in text for text in warnings()], [True])
+
+
 def string_columns(mirrors: Mirrors) -> None:
     script = Path(__file__).with_suffix(".sql").read_text()
     mirrors.pg.sql(script)
@@ -101,5 +110,5 @@ def string_columns(mirrors: Mirrors) -> None:
     mirrors.tables.wait_for(TOPIC, rows=13)
     with ExitStack() as stack:
         both = Databases(mirrors, stack)
-        for check in (results_from_files, parameters, queries_of_files_and_log, changed_types):
+        for check in (results_from_files, parameters, queries_of_files_and_log, changed_types, stopped_source):
             check(both)

@@ -235,7 +235,7 @@ impl Ticket<'_> {
         if started.elapsed() > limit {
             let setting = if limit == self.timeout { "the client's timeout" } else { "the tenant's maxSqlSeconds" };
             let reason = format!(
-                "the query exceeded its time limit of {limit:?}; check its joins, filter by __time, or raise {setting}"
+                "the query exceeded its time limit of {limit:?}; check its joins and its tables' store, filter by __time, or raise {setting}"
             );
             return Err(Error::new(sql_state::QUERY_CANCELED, reason));
         }
