@@ -18,7 +18,7 @@ pub use context::{Context, Lag};
 pub use error::Error;
 pub use grants::{Grants, HostGrant};
 pub use settings::{separate_secrets, validate};
-pub use sink::{BatchLimits, Copies, CopyState, DeadLetters, Sink, SinkWriter};
+pub use sink::{BatchLimits, Copies, CopyState, DeadLetters, Doubt, REPAIR, Sink, SinkWriter};
 pub use source::{Barrier, Batch, Positions, Rejection, Source, SourceWriter, TopicSchema, TopicSchemas, Webhook};
 pub use watermark::Watermark;
 

@@ -1,6 +1,6 @@
 //! What the PostgreSQL source tells the readers of its change events: message properties, and the table in a registered schema.
 
-use crate::message::Schema;
+use crate::message::{Message, Schema};
 use serde::{Deserialize, Serialize};
 
 /// On the truncations of a source that has mirror tables: its `textColumns`, as JSON.
@@ -26,6 +26,13 @@ pub const OTHER: &str = "other";
 pub const SOURCE_TYPE: &str = "source_type";
 /// The [`SOURCE_TYPE`] of a `bytea` in `textColumns`.
 pub const BASE64: &str = "bytea in base64";
+
+/// The key and value of a truncation in the format `rows`. Compaction would drop a message that lacks either.
+pub const ROWS_TRUNCATION: (&str, &str) = ("{}", "null");
+
+pub fn is_rows_truncation(message: &Message) -> bool {
+    message.key.as_deref() == Some(ROWS_TRUNCATION.0) && message.property(TRUNCATED).is_some()
+}
 
 /// The attribute `postgres` of a schema that the source has registered.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -5,6 +5,8 @@ pub use entry::message::{INPUT_MESSAGE_ID, INPUT_TOPIC, Message, MessageId, Outg
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+/// The [stream](crate::sequence) of a change event, a space, and its number.
+pub const SEQUENCE: &str = "MERIDIAN_SEQUENCE";
 /// The number of functions that a message has passed through, from the second on.
 const HOPS: &str = "__pfn_hops__";
 const HOPS_MAX: u32 = 64;
@@ -87,5 +89,5 @@ impl FromInput for Output {
 }
 
 fn is_lineage(property: &str) -> bool {
-    [INPUT_TOPIC, INPUT_MESSAGE_ID, HOPS].contains(&property)
+    [INPUT_TOPIC, INPUT_MESSAGE_ID, HOPS, SEQUENCE].contains(&property)
 }

@@ -269,6 +269,14 @@ impl Spec {
             || (self.parallelism == 1 && (self.order == Order::Key || self.has_pipeline_order))
     }
 
+    /// Whether it finishes the inputs of a partition and publishes their outputs in order, which sequence numbers need.
+    pub fn relays_numbers(&self) -> bool {
+        self.order == Order::Partition
+            && matches!(self.guarantee, Guarantee::AtLeastOnce | Guarantee::EffectivelyOnce)
+            && self.window.is_none()
+            && !self.batching.by_key
+    }
+
     pub fn consumes(&self, topic: &TopicName) -> bool {
         self.inputs.iter().any(|input| input.overlaps(topic))
     }

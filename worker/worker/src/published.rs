@@ -12,26 +12,32 @@ use std::time::Duration;
 
 const OPEN_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The sources of one copy.
+/// The sources and functions that publish to one reader.
 #[derive(Default)]
 pub(crate) struct Published(BTreeMap<String, Arc<SourceState>>);
 
 impl Published {
-    /// The number of committed events that the consumer will never get. `applied` must have all that it has returned.
+    /// The number of committed events that the consumer will never get. `applied` must have all that it has returned, and moves
+    /// past the missed ones.
     pub(crate) async fn missed(
         &mut self,
         worker: &Worker,
         consumer: &Consumer,
         partition: &str,
-        applied: &Sequences,
+        applied: &mut Sequences,
     ) -> Result<u64, ClientError> {
         self.0.retain(|_, state| state.follower.is_open());
-        let mut missed = 0;
+        let (mut missed, mut published) = (0u64, Sequences::default());
         for (stream, last) in applied.streams() {
-            missed += self.last_number(worker, partition, stream).await.unwrap_or(0).saturating_sub(last);
+            let committed = self.last_number(worker, partition, stream).await.unwrap_or(0).max(last);
+            published.follow(stream, committed);
+            missed = missed.saturating_add(committed - last);
         }
         // Events are stored before their numbers commit, so the backlog is read second. It includes open transactions.
         let is_lost = missed > 0 && consumer.backlog_entries().await? == 0 && consumer.buffered_bytes() == 0;
+        if is_lost {
+            *applied = published;
+        }
         Ok(if is_lost { missed } else { 0 })
     }
 
@@ -46,6 +52,6 @@ impl Published {
         let SourceState { source, follower } = &**self.0.get(id)?;
         // The numbers of another region can arrive before its events.
         let local = sequence::stream(id, partition, &worker.region.position_writer(&source.name.namespace));
-        (stream == local).then(|| positions::last_number(&follower.rows.lock(), stream))
+        stream.starts_with(&local).then(|| positions::last_number(&follower.rows.lock(), stream))
     }
 }

@@ -27,14 +27,27 @@ pub(crate) async fn locate(worker: &Worker, name: &TopicName) -> Result<Option<L
 }
 
 /// Like [`locate`], with the current catalog of the table's namespace.
-pub(crate) async fn locate_in(
-    worker: &Worker,
-    catalog: Option<&Catalog>,
-    name: &TopicName,
-) -> Result<Option<Location>, ApiError> {
+async fn locate_in(worker: &Worker, catalog: Option<&Catalog>, name: &TopicName) -> Result<Option<Location>, ApiError> {
     let (region, topic) = (&worker.region, topic::of_table(name));
     let Some(table) = catalog.and_then(|catalog| record::Table::find(catalog, &topic)) else { return Ok(None) };
     let found = unless_missing(topic::describe(region, &topic, None).await)?;
     let location = found.filter(|found| table.belongs_to(region, found)).map(|_| table.location(&worker.settings));
     Ok(location.map(|location| if topic == *name { location } else { location.errors() }))
+}
+
+/// Like [`locate_in`], but refuses a mirror without its table, whose events a query would take for its rows.
+pub(crate) async fn locate_for_query(
+    worker: &Worker,
+    catalog: Option<&Catalog>,
+    name: &TopicName,
+) -> Result<Option<Location>, ApiError> {
+    let location = locate_in(worker, catalog, name).await?;
+    let has_mirror = |catalog| mirror::source_of(catalog, name).is_some();
+    if location.is_none() && name.partition().is_none() && catalog.is_some_and(has_mirror) {
+        return Err(ApiError::invalid(format!(
+            "topic {name} belongs to a mirror, but has no table; wait for its snapshot, or if the table was disabled, run \
+             `meridian admin sources mirror --reload`"
+        )));
+    }
+    Ok(location)
 }

@@ -149,7 +149,7 @@ def an_omitted_large_value_does_not_become_null():
     eventually(lambda: pg.sql("table copy.pages"), "1|2|large")
 
 
-def a_sink_of_an_earlier_version_warns_until_it_is_made_exact():
+def a_sink_of_an_earlier_version_warns_and_cannot_be_exact_without_numbers():
     pg.sql("create table copy.earlier (id int primary key, n numeric(3,1))")
     write("earlier")
     send("earlier", "c", id=1, n="1")
@@ -167,7 +167,24 @@ def a_sink_of_an_earlier_version_warns_until_it_is_made_exact():
     sinks.update("earlier", configs=sink_configs("earlier", exactCopy=True))
     eventually(lambda: old not in pg.admin(sessions).split())
     send("earlier", "u", id=1, n="3.01")
-    sinks.reports("earlier", "would change the value")
+    sinks.reports("earlier", "exactCopy is set")
+    assert pg.sql("table copy.earlier") == "1|2.0"
+
+
+def a_sink_that_may_differ_warns_of_cascades_and_incomplete_rows():
+    create("create table loose (id int primary key, body text)")
+    pg.sql("insert into loose values (1), (2)")
+    copy("loose", exactCopy=False)
+    pg.sql("create table tags (id int references copy.loose on delete cascade); insert into tags values (1), (2)")
+    pg.sql("update loose set id = 3 where id = 1")
+    is_copied("loose")
+    sinks.reports("loose", "foreign keys can carry")
+    sources.update("loose-source", configs=pg.settings | {"tables": "loose", "snapshotVersion": 2})
+    eventually(lambda: pg.sql("table tags"), "")
+    event = {"op": "u", "source": {"table": "loose"}, "after": {"id": 9, "body": "__debezium_unavailable_value"}}
+    sinks.send("loose-in", [json.dumps(event)])
+    sinks.reports("loose", "inserted without that value")
+    eventually(lambda: pg.sql("select * from copy.loose where id = 9"), "9|")
 
 
 def the_halves_of_a_key_update_apply_alone_if_they_are_separated():
@@ -205,7 +222,8 @@ with ExitStack() as stack:
         a_value_is_never_rounded_unnoticed,
         the_sink_waits_at_a_change_that_the_copy_cannot_follow,
         an_omitted_large_value_does_not_become_null,
-        a_sink_of_an_earlier_version_warns_until_it_is_made_exact,
+        a_sink_of_an_earlier_version_warns_and_cannot_be_exact_without_numbers,
+        a_sink_that_may_differ_warns_of_cascades_and_incomplete_rows,
         the_halves_of_a_key_update_apply_alone_if_they_are_separated,
         a_partitioned_topic_stops_at_changes_across_keys,
     ]

@@ -189,8 +189,8 @@ class Run:
         self.lake.reports(f"lake.public.{table.name}", "textColumns")
 
 
-def main(version=None, seed=1, rounds=6, tables="all", locales=("de_DE.UTF-8", "ja_JP.UTF-8")):
-    seed, rounds = int(os.environ.get("SEED", seed)), int(os.environ.get("ROUNDS", rounds))
+def main(version=None, seed=1, faults=FAULTS, tables="all", locales=("de_DE.UTF-8", "ja_JP.UTF-8")):
+    seed, rounds = int(os.environ.get("SEED", seed)), int(os.environ.get("ROUNDS", len(faults)))
     tables, random = os.environ.get("TABLES", tables), Random(seed)
     with ExitStack() as stack:
         compile_locales(stack, locales)
@@ -198,11 +198,11 @@ def main(version=None, seed=1, rounds=6, tables="all", locales=("de_DE.UTF-8", "
         print(f"POSTGRES_VERSION={run.pg.version} SEED={seed} ROUNDS={rounds} TABLES={tables}", flush=True)
         run.change_rows()
         run.settle()
-        for fault in random.sample(list(itertools.islice(itertools.cycle(FAULTS), rounds)), rounds):
+        for fault in random.sample(list(itertools.islice(itertools.cycle(faults), rounds)), rounds):
             run.round(fault)
             print(f"ok {fault}: {len(run.alterations)} tables altered, {run.stops} expected stops so far", flush=True)
         run.finish()
 
 
 if __name__ == "__main__":
-    main(rounds=2, tables="plain,keyless,tree", locales=())
+    main(faults=FAULTS[:2], tables="plain,keyless,tree", locales=())

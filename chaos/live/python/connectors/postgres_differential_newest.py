@@ -1,6 +1,6 @@
-"""The differential test of copies and mirrors, with all tables and faults, on the newest supported PostgreSQL."""
+"""The differential test of all tables, with a killed worker and lag, on the newest supported PostgreSQL."""
 
 from database import NEWEST
-from postgres_differential import main
+from postgres_differential import FAULTS, main
 
-main(NEWEST, seed=18)
+main(NEWEST, seed=18, faults=FAULTS[:3])

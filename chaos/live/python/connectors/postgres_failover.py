@@ -1,14 +1,17 @@
 """Change capture and the PostgreSQL sink copy a changing table through a switchover and a failover."""
 
+import json
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 
 from database import Postgres
 from failover import NAMESPACE
 from fixture import FOLDER, Connectors, eventually, grants
+from functions.fixture import Functions
 from region import joined
 
 TABLES = """create table items (id int primary key, version int); create table copy (like items including all);
+    create table relayed (like items including all);
     create table finished (); insert into items select generate_series(1, 99), 0"""
 # Only recent rows change, so later changes do not hide a lost one.
 WORKLOAD = """do $$ declare n int := 100; begin
@@ -49,9 +52,19 @@ def kill_with_unreplicated_changes(pg: Postgres, west: Connectors) -> None:
     pg.sql("grant all on copy to app")
 
 
+def relay(sinks: Connectors, pg: Postgres, stack: ExitStack) -> None:
+    """Makes a second copy through a function and a partitioned topic."""
+    functions, code = Functions(sinks.node, NAMESPACE), FOLDER / "forward.py"
+    stack.callback(functions.client.close)
+    code.write_text("def process(input): return input")
+    sinks.admin("PUT", "relayed-in/partitions", 2)
+    sinks.create("relayed", "postgres", configs=pg.settings | {"tableName": "relayed"})
+    functions.create("forward", code, inputs=[sinks.topic("items-out")], output=sinks.topic("relayed-in"), retainOrdering=True)
+
+
 def main(stack: ExitStack) -> None:
     pg = Postgres(FOLDER, stack)
-    east, west = (Connectors(region, "source", NAMESPACE) for region in joined(FOLDER, *grants()).values())
+    east, west = (Connectors(region, "source", NAMESPACE) for region in joined(FOLDER, "--process-functions", *grants()).values())
     sinks = Connectors(east.node, "sink", NAMESPACE)
     for api in (east, west, sinks):
         stack.callback(api.node.kill)
@@ -60,6 +73,7 @@ def main(stack: ExitStack) -> None:
     pg.sql(TABLES)
     eventually(lambda: sinks.ask("GET", "")[0], 200)
     sinks.create("copy", "postgres", inputs=[east.topic("items-out")], configs=pg.settings | {"tableName": "copy"})
+    relay(sinks, pg, stack)
     with ThreadPoolExecutor() as pool:
         workload = pool.submit(pg.sql, WORKLOAD)
         try:
@@ -74,6 +88,10 @@ def main(stack: ExitStack) -> None:
             pg.sql("insert into finished default values")
             workload.result()
     eventually(lambda: pg.sql(DIFFERENCES), "")
+    eventually(lambda: pg.sql(DIFFERENCES.replace("copy", "relayed")), "")
+    for name in ("copy", "relayed"):
+        status = json.dumps(sinks.status(name))
+        assert "a gap" not in status and "may differ" not in status, status
     print(f"the copy equals the source's {pg.sql('select count(*) from items')} rows")
 
 

@@ -170,6 +170,7 @@ def a_publication_that_has_left_out_changes_is_a_gap():
     given.expect("t", "r1")
     pg.admin("alter publication given set (publish = 'insert')")
     given.has_gap("publication given was altered")
+    eventually(lambda: pg.admin("select count(*) from pg_replication_slots"), "0")
     own = Capture(pg, "own")
     name = pg.admin("select pubname from pg_publication where pubname <> 'given'")
     pg.admin(f"alter publication {name} set (publish = 'delete'); insert into own values (1)")

@@ -1,6 +1,7 @@
 """An Iceberg mirror equals its PostgreSQL table in PyIceberg and in SQL, or stops and says why."""
 
 import json
+from collections.abc import Callable
 from contextlib import ExitStack
 
 from connectors.database import Postgres
@@ -152,20 +153,23 @@ def truncated_rows(m: Mirrors) -> None:
     assert m.tables.rows("stock-out", "__key") == ['{"id":77}']
 
 
-if __name__ == "__main__":
+def main(*checks: Callable[[Mirrors], None]) -> None:
     with ExitStack() as resources:
         postgres = Postgres(FOLDER, resources)
         node = Region(FOLDER, "one", "--sql-port=0", "--config", KEYS.config(f"{FOLDER}/auth.toml"), *grants())
         node.token = KEYS.token("admin")
-        checks = [
-            types,
-            string_columns,
-            changes,
-            values_that_do_not_fit,
-            table_without_its_snapshot,
-            source_that_cannot_follow,
-            truncated_rows,
-            refusals,
-            command,
-        ]
         run_checks(checks, Mirrors(node, postgres, resources))
+
+
+if __name__ == "__main__":
+    main(
+        types,
+        string_columns,
+        changes,
+        values_that_do_not_fit,
+        table_without_its_snapshot,
+        source_that_cannot_follow,
+        truncated_rows,
+        refusals,
+        command,
+    )

@@ -58,6 +58,8 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     // Copies and mirrors of random tables stay equal through all faults, on the oldest and the newest PostgreSQL.
     busy("connectors/postgres_differential_oldest.py", 150),
     busy("connectors/postgres_differential_newest.py", 150),
+    busy("connectors/postgres_differential_oldest_crashes.py", 150),
+    busy("connectors/postgres_differential_newest_crashes.py", 150),
     // The PostgreSQL sink waits instead of rounding a value, merging rows or firing a cascade.
     waiting("connectors/postgres_copies.py", 30),
     // The steps of a pipeline keep the order of each key through retries and kills.
@@ -67,9 +69,13 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     // Tables follow permissions, a failover with late messages, and a restore.
     waiting("tables/regions.py", 20),
     // A mirror equals its PostgreSQL table through changes of rows and columns, or stops and says why.
-    waiting("tables/mirror.py", 50),
+    waiting("tables/mirror.py", 150),
+    // A mirror stops the tables that it loses and outlasts a quota, and compaction keeps truncations.
+    waiting("tables/mirror_tables.py", 60),
     // A mirror or an exact copy that has missed events stops until a new snapshot.
     waiting("tables/missed_events.py", 40),
+    // A copy notices losses on partitions, before a function, by eviction and by a restore, and raises no false alarm.
+    waiting("connectors/postgres_losses.py", 100),
     // A mirror equals its source after kills, a switchover, and a failover with late events.
     waiting("tables/mirror_failover.py", 45),
     // Tables count in the storage quota. They and transactional ids are deleted with their tenant, and nothing else is.

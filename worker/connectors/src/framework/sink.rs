@@ -5,7 +5,7 @@ use crate::framework::context::Context;
 use crate::framework::error::Error;
 use async_trait::async_trait;
 use functions::message::Message;
-use functions::sequence::Sequences;
+use functions::sequence::{Sequences, describe_gap};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -41,8 +41,8 @@ pub trait SinkWriter: Send {
     /// partition together with the data.
     async fn write(&mut self, messages: &[Message], dead_letters: &mut dyn DeadLetters) -> Result<(), Error>;
 
-    /// The committed state of a sink that must get every change event. The worker reports its gaps.
-    fn exact_copies(&self) -> Copies {
+    /// The committed state of a sink that must get every change event. The worker reports its gaps and doubts.
+    fn copies(&self) -> Copies {
         Copies::new()
     }
 }
@@ -51,10 +51,53 @@ pub trait SinkWriter: Send {
 pub type Copies = BTreeMap<String, CopyState>;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
 pub struct CopyState {
     pub sequences: Sequences,
+    /// The streams that have had only other tables, as far as they are complete.
+    pub skipped: Sequences,
     /// The size of the gap at which the sink has stopped, or 0.
     pub missed: u64,
+    /// It lasts until the next truncation.
+    pub doubt: Option<Doubt>,
+    /// The messages make the table a copy, as opposed to rows that are only derived from change events.
+    pub has_changes: bool,
+    /// If so, the copy does not need the start of its streams.
+    pub has_truncation: bool,
+    /// The ID of the table that has got the events, or 0.
+    pub table_id: u32,
+    #[serde(skip)]
+    pub stops_at_gap: bool,
+}
+
+/// The remedy for a copy that lacks events.
+pub const REPAIR: &str = "raise the source's snapshotVersion (if its events pass a partitioned topic, copy the table again through new topics)";
+
+/// Why a copy that continues may differ from its source.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+pub enum Doubt {
+    Unnumbered,
+    LateStart,
+    OtherSource,
+    OtherTable,
+    Gap(u64),
+}
+
+impl Doubt {
+    pub fn describe(self, topic: &str) -> String {
+        let cause = match self {
+            Self::Unnumbered => {
+                "has had events without sequence numbers, whose loss cannot be detected. Numbers need the \
+                source postgres, no batching by key, and only Python or WebAssembly functions with retainOrdering"
+                    .to_owned()
+            }
+            Self::LateStart => "has not delivered the source's first events".to_owned(),
+            Self::OtherSource => "has a second source, which omits the deletes from before its creation".to_owned(),
+            Self::OtherTable => "has delivered its earlier events to a table that was replaced".to_owned(),
+            Self::Gap(missed) => format!("has a gap: {}", describe_gap(missed)),
+        };
+        format!("the copy may differ from its source, because topic {topic} {cause}. To repair it, {REPAIR}")
+    }
 }
 
 #[async_trait]

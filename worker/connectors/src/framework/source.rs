@@ -105,6 +105,11 @@ pub trait SourceWriter: Send + Sync {
     /// Batches commit in order, and those that are queued share a transaction.
     async fn write(&self, batch: Batch) -> Result<u64, Error>;
 
+    /// Creates a topic of the source's namespace, unless it exists. The inner error is a refusal, as at a quota.
+    async fn create_topic(&self, _name: &str) -> Result<Result<(), String>, Error> {
+        Ok(Ok(()))
+    }
+
     /// The number of the last batch that is committed in this region.
     fn committed(&self) -> watch::Receiver<u64> {
         self.durable()

@@ -19,6 +19,7 @@ use crate::postgres::server::Server;
 use crate::postgres::settings::{self, InsertMode, SinkSettings, UnknownFields};
 use async_trait::async_trait;
 use functions::message::Message;
+use gaps::Exactness;
 use operation::{Converter, Stop};
 use positions::PositionTable;
 use std::collections::BTreeSet;
@@ -66,6 +67,7 @@ impl PostgresSink {
             positions,
             table,
             copies: Copies::new(),
+            exactness: Exactness::Off,
             warned: BTreeSet::new(),
         })
     }
@@ -99,8 +101,14 @@ impl Sink for PostgresSink {
         let is_upgraded = writer.positions.register(&writer.database, &writer.table.name).await?;
         let SinkSettings { insert_mode, unknown_fields, .. } = self.settings;
         let has_defaults = (insert_mode, unknown_fields) == EXACT_MODES;
-        writer.settings.exact_copy.get_or_insert(has_defaults && !is_upgraded);
+        writer.exactness = match self.settings.exact_copy {
+            Some(true) => Exactness::Explicit,
+            None if has_defaults && !is_upgraded => Exactness::Default,
+            _ => Exactness::Off,
+        };
+        writer.settings.exact_copy = Some(writer.exactness != Exactness::Off);
         writer.copies = writer.positions.copies(&writer.database).await?;
+        gaps::check_table(&mut writer.copies, &writer.database, &writer.table).await?;
         Ok(Box::new(writer))
     }
 }
@@ -112,6 +120,7 @@ struct Writer {
     positions: PositionTable,
     table: Table,
     copies: Copies,
+    exactness: Exactness,
     warned: BTreeSet<String>,
 }
 
@@ -130,8 +139,13 @@ impl SinkWriter for Writer {
         result
     }
 
-    fn exact_copies(&self) -> Copies {
-        if self.settings.exact_copy == Some(true) { self.copies.clone() } else { Copies::new() }
+    fn copies(&self) -> Copies {
+        let mut copies = self.copies.clone();
+        for copy in copies.values_mut() {
+            copy.stops_at_gap = self.exactness.stops(copy);
+            self.exactness.tolerate_gap(copy);
+        }
+        copies
     }
 }
 
@@ -149,22 +163,22 @@ impl Writer {
         let source_table = self.positions.source_table(database).await?;
         let stored = self.positions.copies(database).await?;
         let (mut copies, probe) = (stored.clone(), Converter::new(&self.table, &self.settings, source_table.clone()));
-        let (unwritten, warnings) =
-            gaps::filter(&mut copies, &unwritten, probe, self.settings.exact_copy == Some(true));
+        gaps::check_table(&mut copies, database, &self.table).await?;
+        let unwritten = gaps::filter(&mut copies, &unwritten, probe, self.table.oid, self.exactness)?;
         self.positions.set_copies(database, &stored, &copies).await?;
         let mut unwritten = unwritten.as_slice();
         let (mut converter, mut rejected) =
             (Converter::new(&self.table, &self.settings, source_table.clone()), Vec::new());
         let pending_keys = self.positions.pending_keys(database).await?;
         converter.pending_keys.clone_from(&pending_keys);
-        let mut chunk = Vec::new();
+        let (mut chunk, mut warnings) = (Vec::new(), BTreeSet::new());
         while !chunk.is_empty() || !unwritten.is_empty() {
             // The next chunk is converted while the server works.
             let convert = async {
                 tokio::task::yield_now().await;
                 converter.chunk(&mut unwritten, &mut rejected)
             };
-            let apply = apply::apply(database, &self.table, &chunk, &self.settings);
+            let apply = apply::apply(database, &self.table, &chunk, &self.settings, &mut warnings);
             let (refused, next) = tokio::try_join!(apply, convert)?;
             rejected.extend(refused);
             chunk = next;

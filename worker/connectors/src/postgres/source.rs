@@ -38,7 +38,10 @@ use session::Session;
 use snapshot::Snapshot;
 use std::convert::Infallible;
 use std::sync::Arc;
+use std::time::Duration;
 use stream::Until;
+
+const DROP_RETRY_INTERVAL: Duration = Duration::from_secs(10);
 
 struct PostgresSource {
     server: Server,
@@ -73,6 +76,12 @@ pub(crate) fn configure(settings: Settings) -> Result<Box<dyn Source>, Error> {
         return Err(Error::new("a mirror needs the format events, snapshot and resnapshot; remove these settings"));
     }
     Ok(Box::new(PostgresSource { server, settings }))
+}
+
+impl PostgresSource {
+    async fn drop_slot(&self, context: &dyn Context, cause: &str) -> Result<(), Error> {
+        slot::drop_after_gap(&Session::open(&self.server, &self.settings, context).await?, cause).await
+    }
 }
 
 #[async_trait]
@@ -117,7 +126,12 @@ impl Source for PostgresSource {
             let number = writer.write(progress.take_batch()).await?;
             writer.committed().wait_for(|committed| *committed >= number).await.map_err(Error::new)?;
         }
-        context.report_gap(&progress.history.gap.unwrap_or_default());
+        let cause = progress.history.gap.unwrap_or_default();
+        context.report_gap(&cause);
+        while let Err(error) = Box::pin(self.drop_slot(&*context, &cause)).await {
+            context.warn(&format!("cannot drop the replication slot, which retains WAL: {error}"));
+            tokio::time::sleep(DROP_RETRY_INTERVAL).await;
+        }
         std::future::pending().await
     }
 
@@ -138,7 +152,7 @@ async fn start(session: &Session<'_>, publisher: &Publisher<'_>, progress: &mut 
     if progress.history.publication.take_if(|known| known.name != session.publication()).is_some() {
         progress.history.track_from(progress.position.commit_lsn);
     }
-    let poller = Poller::new(session, progress.history.publication.clone());
+    let poller = Poller::new(session, publisher.writer, progress.history.publication.clone());
     tokio::select! {
         result = Box::pin(poller.run()) => result,
         result = Box::pin(follow(session, &poller, &origin, publisher, progress)) => result,

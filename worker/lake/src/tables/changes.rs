@@ -7,7 +7,7 @@ use crate::tables::convert::{Converter, TIME_MAX_MS, partition_of, stored};
 use crate::tables::error::{Result, text};
 use crate::tables::settings::Mode;
 use client::pulsar::Received;
-use functions::changes::{MIRROR, STOPPED, TRUNCATED, Table};
+use functions::changes::{MIRROR, STOPPED, Table, is_rows_truncation};
 use functions::fence::{Fence, term_of};
 use functions::message::{INPUT_TOPIC, Message};
 use functions::records::{ChangeEvent, Decoder};
@@ -74,6 +74,10 @@ pub enum MirrorState {
     Stopped {
         cause: String,
     },
+    /// Likewise, but the source does not capture the table, and sends a truncation once it does.
+    Suspended {
+        cause: String,
+    },
 }
 
 impl MirrorState {
@@ -85,6 +89,9 @@ impl MirrorState {
                 Some(format!("the mirror waits for a snapshot; if its source has sent one already, {remedy}"))
             }
             Self::Following { .. } => None,
+            Self::Suspended { cause } => {
+                Some(format!("the mirror has stopped: {cause}. It continues when its source captures the table"))
+            }
             Self::Stopped { cause } => Some(format!("the mirror has stopped at {cause}. To continue, {remedy}")),
         }
     }
@@ -95,7 +102,12 @@ impl MirrorState {
             return Err(format!("the entry cannot be read: {defect}"));
         }
         if let Some(cause) = message.property(STOPPED) {
-            return Err(cause.to_owned());
+            // Without a value, it replaces an event that the source could not publish.
+            if is_tombstone(received) {
+                return Err(cause.to_owned());
+            }
+            self.suspend(cause);
+            return Ok(Effect::None);
         }
         let event = ChangeEvent::parse(message.value.as_deref().unwrap_or_default())?;
         if event.op == 't' {
@@ -120,7 +132,12 @@ impl MirrorState {
         Ok(Effect::Replace(Version::NEWEST))
     }
 
-    pub(crate) fn stop_at_gap(&mut self, missed: u64) {
+    /// Replaces an earlier cause, whose remedy would not help.
+    pub fn suspend(&mut self, cause: &str) {
+        *self = Self::Suspended { cause: format!("{cause:.600}") };
+    }
+
+    pub fn stop_at_gap(&mut self, missed: u64) {
         if missed > 0 && matches!(self, Self::Following { .. }) {
             *self = Self::Stopped { cause: format!("a gap: {}", describe_gap(missed)) };
         }
@@ -128,7 +145,7 @@ impl MirrorState {
 
     /// Keeps the first cause (I1).
     fn stop(&mut self, message: &Message, reason: &str) {
-        if !matches!(self, Self::Stopped { .. }) {
+        if !matches!(self, Self::Stopped { .. } | Self::Suspended { .. }) {
             let place = message
                 .key
                 .as_ref()
@@ -159,7 +176,7 @@ impl SourceState {
     pub fn apply(&mut self, mode: Mode, rows: &mut Converter, received: &Received) -> Result<Effect> {
         let (message, region) = (&received.message, stored(received)?.origin_region());
         // Late events count too, or they would leave holes.
-        let missed = if mode == Mode::Mirror { self.sequences.advance(message, || true) } else { 0 };
+        let missed = if mode == Mode::Mirror { self.sequences.advance(message) } else { 0 };
         if mode != Mode::Append
             && let Some((term, source)) = term_of(message)
             && !self.fence.advance(source, term, &region.to_string(), message.event_time_ms)
@@ -192,7 +209,7 @@ fn apply_latest(rows: &mut Converter, received: &Received, region: u8) -> Result
     let message = &received.message;
     match (&message.key, is_tombstone(received)) {
         // A function may have merged several tables, or changed the order.
-        (None, true) if message.property(TRUNCATED).is_some() && message.property(INPUT_TOPIC).is_none() => {
+        _ if is_rows_truncation(message) && message.property(INPUT_TOPIC).is_none() => {
             return Ok(Effect::Truncate);
         }
         (None, _) => return Err("the message has no key, which a table of latest values needs".to_owned()),

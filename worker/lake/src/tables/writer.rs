@@ -117,9 +117,9 @@ impl Writer {
         (self.mode == Mode::Mirror).then(|| self.main.positions.source(0).mirror)
     }
 
-    /// Stops a mirror that will never get its source's last events.
-    pub fn stop_at_gap(&mut self, missed: u64) {
-        self.main.positions.source_mut(0).mirror.stop_at_gap(missed);
+    /// For stopping a mirror that gets no further event.
+    pub fn mirror_mut(&mut self) -> &mut MirrorState {
+        &mut self.main.positions.source_mut(0).mirror
     }
 
     /// Takes the messages of each partition in order, with their schemas. It skips those that the table has.

@@ -48,7 +48,7 @@ pub(super) async fn query(worker: &Worker, request: &Request) -> Reply {
 async fn locate(worker: &Worker, catalogs: &Catalogs, table: TopicName) -> Result<Option<Location>, ApiError> {
     let cell = Arc::clone(lock(catalogs).entry(table.namespace().clone()).or_default());
     let catalog = cell.get_or_try_init(|| worker.catalogs.current(&worker.region, table.namespace()).boxed()).await?;
-    crate::tables::locate_in(worker, catalog.as_deref(), &table).await
+    crate::tables::locate_for_query(worker, catalog.as_deref(), &table).await
 }
 
 async fn mirror_warning(worker: &Worker, mirror: TopicName) -> Option<String> {

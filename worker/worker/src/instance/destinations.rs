@@ -1,15 +1,16 @@
 //! The producers of a connector: one for each topic and schema.
 
 use super::Instance;
-use super::numbering::Numbering;
+use super::router::Router;
 use crate::environment::Environment;
 use crate::tables::mirror::{self, Mirror};
 use base::{Domain, TopicName};
 use client::clock::now;
 use client::error::ClientError;
-use client::pulsar::{Client, Publisher, Receipt, Transaction};
+use client::pulsar::{Client, Receipt, Transaction};
 use connectors::framework::{Barrier, Batch, Context, TopicSchema};
 use functions::message::{Output, Schema};
+use functions::sequence::Numbering;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -27,9 +28,7 @@ type Routes = BTreeMap<Option<String>, Result<usize, String>>;
 struct Producer {
     topic: TopicName,
     schema: Option<Arc<Schema>>,
-    publisher: Publisher,
-    /// Its index in the numbering.
-    stream: Option<usize>,
+    publisher: Router,
 }
 
 pub(super) struct Destinations<'a> {
@@ -129,22 +128,15 @@ impl<'a> Destinations<'a> {
         }
         Box::pin(super::inputs::keep_unprocessed(self.client, self.instance.spec(), topic)).await?;
         let target = Box::pin(mirror::prepare_topic(&self.instance.worker, &self.instance.function, topic)).await?;
+        let (region, is_numbered) = (&self.instance.worker.region, self.numbering.is_some());
         let publisher =
-            Box::pin(self.instance.worker.region.publisher(self.client, &target, schema.map(Arc::as_ref))).await;
+            Box::pin(Router::open(region, self.client, &target, schema.map(Arc::as_ref), is_numbered)).await;
         let publisher = publisher.map_err(|error| match format!("cannot publish to {topic}: {error}") {
             reason if error.is(IncompatibleSchema) => ClientError::Refused(IncompatibleSchema, reason),
             reason => reason.into(),
         })?;
-        let mut stream = None;
-        // No snapshot can repair the copy of a partitioned topic, because its truncation is not ordered.
-        if let Some(numbering) = &mut self.numbering
-            && (self.mirror.is_some()
-                || Box::pin(self.client.partitions(&target)).await?.iter().all(|name| name.partition().is_none()))
-        {
-            stream = Some(numbering.open(&target));
-        }
         indexes.push(self.producers.len());
-        self.producers.push(Producer { topic: topic.clone(), schema: schema.cloned(), publisher, stream });
+        self.producers.push(Producer { topic: topic.clone(), schema: schema.cloned(), publisher });
         Ok(self.producers.len() - 1)
     }
 
@@ -173,19 +165,14 @@ impl<'a> Destinations<'a> {
             }
             let check = |index: usize| self.producers[index].publisher.check(&message).map(|()| index);
             let route = routes[&message.topic].clone().and_then(check);
-            if let (Ok(index), Some(numbering)) = (&route, &mut self.numbering)
-                && let Some(stream) = self.producers[*index].stream
-            {
-                numbering.assign(stream, &mut message);
-            }
             match route {
                 Ok(index) if barrier == Some(Barrier::EveryPartition) => {
-                    self.producers[index].publisher.queue_for_every_partition(&message);
+                    self.producers[index].publisher.queue_for_every_partition(&message, self.numbering.as_mut());
                 }
-                Ok(index) => self.producers[index].publisher.queue(message),
+                Ok(index) => self.producers[index].publisher.queue(message, self.numbering.as_mut()),
                 Err(reason) => {
                     if let (Some(_), Ok(index)) = (&self.mirror, &routes[&message.topic]) {
-                        self.producers[*index].publisher.queue(mirror::stop_event(&message, &reason));
+                        self.producers[*index].publisher.queue(mirror::stop_event(&message, &reason), None);
                     }
                     refused.push((message, reason));
                 }
@@ -211,7 +198,7 @@ impl<'a> Destinations<'a> {
             letter.set_property(CAUSE, cause + " (the key and the properties are too large, and are left out)");
             publisher.check(&letter)?;
         }
-        publisher.queue(letter);
+        publisher.queue(letter, None);
         self.queued.insert(index);
         self.dead_letters += 1;
         Ok(())

@@ -1,10 +1,12 @@
 //! The messages that an instance publishes with its next commit, and their producers.
 
+use super::router::Router;
 use crate::region::Region;
 use base::TopicName;
 use client::error::ClientError;
-use client::pulsar::{Client, LatestSchema, Publisher, Receipt, Transaction};
+use client::pulsar::{Client, LatestSchema, Receipt, Transaction};
 use functions::message::{Message, Output, Schema};
+use functions::sequence::Relay;
 use functions::spec::{Order, Spec};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -28,7 +30,9 @@ pub(super) struct Outbox<'a> {
     /// Set if the output is JSON that the topic's latest schema describes.
     latest: Option<LatestSchema>,
     /// By full name; `None` is the output topic.
-    publishers: BTreeMap<Option<String>, Publisher>,
+    publishers: BTreeMap<Option<String>, Router>,
+    /// Set once an input has had a sequence number.
+    pub relay: Option<Relay>,
     pub bytes: usize,
 }
 
@@ -47,6 +51,7 @@ impl<'a> Outbox<'a> {
             latest: (defined.is_none() && spec.output_schema == Some("JSON")).then(LatestSchema::default),
             output_schema: defined.map(Arc::new),
             publishers: BTreeMap::new(),
+            relay: None,
             bytes: 0,
         };
         let Some(topic) = spec.output.as_ref().filter(|_| !spec.forwards_schema) else { return Ok(outbox) };
@@ -62,8 +67,19 @@ impl<'a> Outbox<'a> {
                 _ => Schema { kind: kind.to_owned(), definition: String::new() },
             }));
         }
-        outbox.publishers.insert(None, region.publisher(client, topic, outbox.output_schema.as_deref()).await?);
+        let publisher = outbox.router(topic, outbox.output_schema.as_deref()).await?;
+        outbox.publishers.insert(None, publisher);
         Ok(outbox)
+    }
+
+    async fn router(&self, topic: &TopicName, schema: Option<&Schema>) -> Result<Router, ClientError> {
+        Box::pin(Router::open(self.region, &self.client, topic, schema, self.relay.is_some())).await
+    }
+
+    /// Nothing may be queued or in flight.
+    pub(super) fn start_numbering(&mut self, relay: Relay) {
+        self.relay = Some(relay);
+        self.publishers.clear();
     }
 
     /// The output topic's JSON schema, if it has changed. Under the old one, readers would drop the new fields of queued messages.
@@ -78,8 +94,8 @@ impl<'a> Outbox<'a> {
     /// Also applies to the queued messages. Nothing may be in flight.
     pub(super) async fn set_schema(&mut self, schema: Schema) -> Result<(), ClientError> {
         if let Some((old, topic)) = self.publishers.remove(&None).zip(self.spec.output.as_ref()) {
-            let mut publisher = self.region.publisher(&self.client, topic, Some(&schema)).await?;
-            old.into_queued().for_each(|message| publisher.queue(message));
+            let mut publisher = self.router(topic, Some(&schema)).await?;
+            publisher.adopt(old);
             self.publishers.insert(None, publisher);
         }
         self.output_schema = Some(Arc::new(schema));
@@ -96,17 +112,20 @@ impl<'a> Outbox<'a> {
         self.publishers.remove(&None);
     }
 
-    /// Takes all messages or none, and leaves `outputs` empty.
-    pub(super) async fn add(&mut self, outputs: &mut Vec<Output>) -> Result<(), Refusal> {
+    /// Takes all messages or none, and leaves `outputs` empty. They complete the processing of `input`.
+    pub(super) async fn add(&mut self, outputs: &mut Vec<Output>, input: Option<&Message>) -> Result<(), Refusal> {
         outputs.retain(|output| output.topic.is_some() || self.spec.output.is_some());
         if let Err(refusal) = self.prepare(outputs).await {
             outputs.clear();
             return Err(refusal);
         }
+        let mut numbering = self.relay.as_mut().zip(input).and_then(|(relay, input)| relay.advance(input));
         for output in outputs.drain(..) {
             if let Some(publisher) = self.publishers.get_mut(&output.topic) {
                 self.bytes += output.bytes();
-                publisher.queue(output);
+                // A dead letter is no result, and a delayed message loses its place.
+                let is_numbered = !output.is_copy && output.deliver_at_ms == 0;
+                publisher.queue(output, numbering.as_deref_mut().filter(|_| is_numbered));
             }
         }
         Ok(())
@@ -136,7 +155,7 @@ impl<'a> Outbox<'a> {
                 let open = async {
                     // The topic may have been deleted since the deployment.
                     super::inputs::keep_unprocessed(&self.client, self.spec, topic).await?;
-                    self.region.publisher(&self.client, topic, schema).await
+                    self.router(topic, schema).await
                 };
                 let publisher = Box::pin(open).await.map_err(|error| {
                     if error.is_permanent() && named.is_some() {
@@ -166,7 +185,7 @@ impl<'a> Outbox<'a> {
     }
 
     pub(super) fn queued_partitions(&self) -> Vec<String> {
-        self.publishers.values().flat_map(Publisher::queued_partitions).collect()
+        self.publishers.values().flat_map(Router::queued_partitions).collect()
     }
 
     pub(super) fn flush(&mut self, transaction: Option<&Transaction>) -> Vec<Receipt> {
@@ -179,7 +198,7 @@ impl<'a> Outbox<'a> {
     }
 
     pub(super) fn needs_pruning(&self) -> bool {
-        self.has_too_many_topics() || !self.publishers.values().all(Publisher::is_open)
+        self.has_too_many_topics() || !self.publishers.values().all(Router::is_open)
     }
 
     /// Closes the producers that have failed or lack new partitions. They open again on demand. Nothing may be in flight.

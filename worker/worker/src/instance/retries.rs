@@ -4,7 +4,7 @@ use base::Backoff;
 use bytes::Bytes;
 use client::pulsar::Ticket;
 use functions::changes;
-use functions::message::Message;
+use functions::message::{Message, SEQUENCE};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use std::collections::{BTreeMap, VecDeque};
@@ -72,6 +72,11 @@ pub(super) fn is_change(message: &Message) -> bool {
         || message.schema.as_deref().and_then(changes::Table::from_schema).is_some()
 }
 
+/// Such messages must be finished in order, or their numbers would have holes.
+pub(super) fn is_numbered(message: &Message) -> bool {
+    message.property(SEQUENCE).is_some()
+}
+
 #[derive(Default)]
 pub(super) struct Retries {
     /// By due time, and then by arrival.
@@ -104,7 +109,7 @@ impl Retries {
         if work.holds != Holds::Nothing {
             return;
         }
-        if work.messages.iter().any(is_change) {
+        if work.messages.iter().any(|message| is_numbered(message) || is_change(message)) {
             work.holds = Holds::All;
             self.holding_all += 1;
         } else if let Some(key) = work.key().filter(|key| !self.held.contains_key(*key)).map(<[u8]>::to_vec) {
@@ -115,7 +120,7 @@ impl Retries {
 
     /// Returns a new input, unless it must wait behind another.
     pub(super) fn admit(&mut self, mut work: Work) -> Option<Work> {
-        if !self.held.is_empty() && work.messages.iter().any(is_barrier) {
+        if !self.held.is_empty() && work.messages.iter().any(|message| is_numbered(message) || is_barrier(message)) {
             self.barrier = Some(Work { holds: Holds::All, ..work });
             self.holding_all += 1;
             return None;

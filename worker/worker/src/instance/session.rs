@@ -11,13 +11,16 @@ use super::Instance;
 use super::commit::{Committer, Pace};
 use super::inputs::Inputs;
 use super::outbox::{Outbox, Refusal};
-use super::retries::{Retries, Work, is_barrier, is_change};
+use super::retries::{Retries, Work, is_barrier, is_change, is_numbered};
 use super::runner::Runner;
 use super::store::Store;
+use crate::published::Published;
 use client::clock::{now, wall_ms};
 use client::error::ClientError;
 use client::pulsar::{Client, Received, Ticket};
+use functions::changes::is_rows_truncation;
 use functions::message::{FromInput, Message, MessageId, Output};
+use functions::sequence::Relay;
 use functions::spec::{Guarantee, Order};
 use functions::window::{WindowSpec, Windows};
 use std::collections::{BTreeMap, VecDeque};
@@ -42,6 +45,7 @@ const UNORDERED_CHANGES: &str =
 
 pub(super) struct Session<'a, 'r> {
     instance: &'a Instance,
+    client: Client,
     runner: &'r mut Runner<'a>,
     inputs: Inputs,
     outbox: Outbox<'a>,
@@ -84,6 +88,7 @@ impl<'a, 'r> Session<'a, 'r> {
         let (retries, taken, acks, unacknowledged, outputs) = Default::default();
         Ok(Self {
             instance,
+            client: client.clone(),
             runner,
             inputs,
             outbox,
@@ -100,7 +105,13 @@ impl<'a, 'r> Session<'a, 'r> {
     }
 
     pub(super) async fn run(mut self) -> Result<(), ClientError> {
-        let mut commit_time = Duration::ZERO;
+        if self.instance.spec().relays_numbers() && Box::pin(Store::exists(self.instance)).await? {
+            let relay = Box::pin(self.load_relay()).await?;
+            if !relay.processed().is_empty() {
+                self.outbox.start_numbering(relay);
+            }
+        }
+        let (mut commit_time, mut published) = (Duration::ZERO, Published::default());
         let mut discovery = Box::pin(tokio::time::sleep(DISCOVERY_INTERVAL));
         loop {
             let blocked = self.publish_status();
@@ -113,24 +124,25 @@ impl<'a, 'r> Session<'a, 'r> {
             // Messages that are acknowledged already are processed before the instance stops.
             let may_stop = self.taken.is_empty() || self.instance.spec().guarantee != Guarantee::AtMostOnce;
             tokio::select! {
-                biased;
-                _ = self.instance.stopped(), if may_stop => return self.committer.drain().await,
-                result = self.committer.next_completion() => {
-                    result?;
-                    continue;
-                }
-                () = &mut discovery => {
-                    self.prune_producers().await?;
-                    let added = Box::pin(self.inputs.discover(self.instance)).await?;
-                    expect(&mut self.windows, added.into_iter().map(Into::into));
-                    discovery.as_mut().reset((now() + DISCOVERY_INTERVAL).into());
-                }
-                result = self.inputs.consumer.wait(!blocked) => if result.is_err() {
-                    return self.committer.drain().await.and(result);
-                },
-                () = std::future::ready(()), if delay == Some(0) => (),
-                () = tokio::time::sleep(Duration::from_millis(delay.unwrap_or(0))), if delay.is_some() => (),
-            }
+                            biased;
+                            _ = self.instance.stopped(), if may_stop => return self.committer.drain().await,
+                            result = self.committer.next_completion() => {
+                                result?;
+                                continue;
+                            }
+                            () = &mut discovery => {
+                                self.prune_producers().await?;
+            Box::pin(self.check_last_events(&mut published)).await?;
+             let added = Box::pin(self.inputs.discover(self.instance)).await?;
+                                expect(&mut self.windows, added.into_iter().map(Into::into));
+                                discovery.as_mut().reset((now() + DISCOVERY_INTERVAL).into());
+                            }
+                            result = self.inputs.consumer.wait(!blocked) => if result.is_err() {
+                                return self.committer.drain().await.and(result);
+                            },
+                            () = std::future::ready(()), if delay == Some(0) => (),
+                            () = tokio::time::sleep(Duration::from_millis(delay.unwrap_or(0))), if delay.is_some() => (),
+                        }
             if self.outbox.needs_pruning() {
                 self.prune_producers().await?;
             }
@@ -141,6 +153,39 @@ impl<'a, 'r> Session<'a, 'r> {
         }
     }
 
+    /// A function without state gets its state topic only when it needs sequence numbers.
+    async fn load_relay(&mut self) -> Result<Relay, ClientError> {
+        let store = match self.committer.store.take() {
+            Some(store) => store,
+            None => Box::pin(Store::open(self.instance, &self.client)).await?.0,
+        };
+        let rows = self.committer.store.insert(store).follower.rows.clone();
+        let Instance { worker, function, .. } = self.instance;
+        let writer = worker.region.position_writer(&function.name.namespace);
+        Ok(Relay::load(function.record.id.clone(), writer, rows, |partition| self.inputs.has(partition)))
+    }
+
+    async fn start_numbering(&mut self) -> Result<(), ClientError> {
+        self.commit().await?;
+        self.committer.drain().await?;
+        let relay = self.load_relay().await?;
+        self.outbox.start_numbering(relay);
+        Ok(())
+    }
+
+    /// Passes on the loss of the inputs' last events. Nothing may be in flight.
+    async fn check_last_events(&mut self, published: &mut Published) -> Result<(), ClientError> {
+        let consumer = &self.inputs.consumer;
+        let is_idle = self.retries.bytes == 0 && !self.retries.holds_all() && consumer.buffered_bytes() == 0;
+        let Some(relay) = self.outbox.relay.as_mut().filter(|_| is_idle) else { return Ok(()) };
+        for (partition, mut sequences) in relay.processed() {
+            if let missed @ 1.. = published.missed(&self.instance.worker, consumer, &partition, &mut sequences).await? {
+                relay.skip_to(&partition, sequences, missed);
+            }
+        }
+        Ok(())
+    }
+
     async fn commit(&mut self) -> Result<(), ClientError> {
         if let Some(schema) = self.outbox.changed_schema().await? {
             self.committer.drain().await?;
@@ -148,6 +193,7 @@ impl<'a, 'r> Session<'a, 'r> {
         }
         let mut changes = self.runner.host.state.take_changes();
         changes.extend(self.windows.iter_mut().flat_map(Windows::save));
+        changes.extend(self.outbox.relay.iter_mut().flat_map(Relay::take_changes));
         self.committer.commit(&mut self.outbox, changes, &self.inputs.consumer, std::mem::take(&mut self.acks)).await
     }
 
@@ -218,6 +264,12 @@ impl<'a, 'r> Session<'a, 'r> {
             if let Some(input) = work.messages.first().filter(|input| self.outbox.lacks_schema_of(input)) {
                 Box::pin(self.forward_schema(input)).await?;
             }
+            if self.outbox.relay.is_none()
+                && self.instance.spec().relays_numbers()
+                && work.messages.iter().any(is_numbered)
+            {
+                Box::pin(self.start_numbering()).await?;
+            }
             match self.attempt(&mut work).await? {
                 Ok(()) => {
                     self.succeed(work);
@@ -231,7 +283,7 @@ impl<'a, 'r> Session<'a, 'r> {
             if !self.runner.host.logs.is_empty() {
                 self.runner.take_logs(&mut self.outputs);
                 // A log topic that refuses messages does not stop the function.
-                drop(self.outbox.add(&mut self.outputs).await);
+                drop(self.outbox.add(&mut self.outputs, None).await);
             }
         }
     }
@@ -264,7 +316,11 @@ impl<'a, 'r> Session<'a, 'r> {
     }
 
     /// `None` if the message must wait.
-    fn admit(&mut self, received: Received, now_ms: u64) -> Option<Work> {
+    fn admit(&mut self, mut received: Received, now_ms: u64) -> Option<Work> {
+        // Code that expects rows passes a tombstone on.
+        if is_rows_truncation(&received.message) {
+            (received.message.key, received.message.value) = (None, None);
+        }
         let (spec, due_ms) = (self.instance.spec(), received.ticket.deliver_at_ms());
         if !spec.orders_changes() && (self.reorders_changes.is_none() || is_barrier(&received.message)) {
             self.reorders_changes = Some(is_change(&received.message));
@@ -317,7 +373,7 @@ impl<'a, 'r> Session<'a, 'r> {
         let late = work.messages.into_iter().filter_map(|message| self.windows.as_mut()?.add(message, now_ms));
         self.outputs
             .extend(late.map(|message| Output { topic: topic.map(ToString::to_string), ..Output::copy_of(&message) }));
-        self.publish().await??;
+        self.publish(None).await??;
         self.acks.extend(work.ticket);
         Ok(())
     }
@@ -328,11 +384,11 @@ impl<'a, 'r> Session<'a, 'r> {
         if result.is_ok() {
             result = self.runner.invoke(work, &mut self.outputs).await?;
         }
-        if result.is_ok() { self.publish().await } else { Ok(result) }
+        if result.is_ok() { self.publish(work.messages.first()).await } else { Ok(result) }
     }
 
-    async fn publish(&mut self) -> Result<Result<(), String>, ClientError> {
-        match self.outbox.add(&mut self.outputs).await {
+    async fn publish(&mut self, input: Option<&Message>) -> Result<Result<(), String>, ClientError> {
+        match self.outbox.add(&mut self.outputs, input).await {
             Ok(()) => Ok(Ok(())),
             Err(Refusal::Message(reason)) => Ok(Err(reason)),
             Err(Refusal::Session(error)) => Err(error),
@@ -371,7 +427,7 @@ impl<'a, 'r> Session<'a, 'r> {
         if let Some((_, topic)) = spec.dead_letters.as_ref().filter(|(retries, _)| work.failures > *retries) {
             self.outputs
                 .extend(work.messages.iter().map(|message| Output::dead_letter(message, topic.to_string(), reason)));
-            match self.publish().await? {
+            match self.publish(work.messages.first()).await? {
                 Ok(()) => {
                     stats.report().dead_letters += work.messages.len() as u64;
                     is_finished = true;

@@ -15,7 +15,8 @@ use client::clock::{now, wall_ms};
 use client::error::ClientError;
 use client::pulsar::{Receipt, Received, Ticket, in_log};
 use client::task::lock;
-use connectors::framework::{BatchLimits, Context, Copies, DeadLetters, Lag};
+use connectors::framework::{BatchLimits, Context, Copies, DeadLetters, Doubt, Lag, REPAIR};
+use functions::host::shortened;
 use functions::message::{FromInput, Message, Output};
 use functions::sequence::describe_gap;
 use futures_util::future::BoxFuture;
@@ -54,7 +55,7 @@ pub(super) async fn run(
     let backlog = Box::pin(reader.refresh()).await?;
     let opened = sink.open(Arc::clone(&environment) as Arc<dyn Context>).await;
     let mut writer = opened.map_err(|error| environment.failure(&error))?;
-    let copies = Mutex::new(writer.exact_copies());
+    let copies = Mutex::new(writer.copies());
     if !pace.has_failed_write || backlog == 0 {
         report_state(instance, &environment, &lock(&copies));
     }
@@ -72,7 +73,7 @@ pub(super) async fn run(
             pace.has_failed_write = result.is_err();
             result.map_err(|error| environment.failure(&error))?;
             pace.commits += 1;
-            *lock(&copies) = writer.exact_copies();
+            *lock(&copies) = writer.copies();
             report_state(instance, &environment, &lock(&copies));
             let rejected = std::mem::take(&mut dead_letters.dead_letters);
             stats.report().total.processed += ((messages.len() + unreadable.len()) as u64).saturating_sub(rejected);
@@ -94,6 +95,15 @@ pub(super) async fn run(
 /// Shows that the sink runs, or the gap at which it has stopped.
 fn report_state(instance: &Instance, environment: &Environment, copies: &Copies) {
     let is_input = |topic: &str| TopicName::parse(topic).is_ok_and(|topic| instance.spec().consumes(&topic));
+    let mut doubts = copies.iter().filter_map(|(topic, copy)| Some((topic, copy.doubt.filter(|_| copy.missed == 0)?)));
+    if let Some((topic, doubt)) = doubts.find(|(topic, _)| is_input(topic)) {
+        // It returns when newer warnings have displaced it.
+        let warning = environment.redact(&doubt.describe(topic));
+        let is_shown = instance.stats.report().user_errors.iter().any(|(_, text)| text == shortened(&warning));
+        if !is_shown {
+            instance.stats.report().record_user_error(&warning);
+        }
+    }
     let Some((topic, copy)) = copies.iter().find(|(topic, copy)| copy.missed > 0 && is_input(topic)) else {
         let had_gap = instance.stats.report().has_gap;
         if had_gap {
@@ -102,8 +112,8 @@ fn report_state(instance: &Instance, environment: &Environment, copies: &Copies)
         return environment.set_error(None);
     };
     let cause = format!(
-        "the copy has stopped at a gap in {topic}: {}. It skips events until a new snapshot: raise the source's \
-         snapshotVersion, or set exactCopy to false to let the tables differ",
+        "the copy has stopped at a gap in or before {topic}: {}. It skips events until a new snapshot: {REPAIR}, \
+         or set exactCopy to false to let the tables differ",
         describe_gap(copy.missed)
     );
     let is_shown = instance.stats.report().error == environment.redact(&cause);
@@ -171,12 +181,19 @@ impl Reader<'_> {
 
     /// The sink itself finds and stores the same gap with its next event.
     async fn check_last_events(&mut self, published: &mut Published, mut copies: Copies) -> Result<(), ClientError> {
-        copies.retain(|topic, copy| copy.missed == 0 && self.inputs.has(topic));
+        let mut has_loss = false;
         for (topic, copy) in &mut copies {
-            copy.missed =
-                published.missed(&self.instance.worker, &self.inputs.consumer, topic, &copy.sequences).await?;
+            if copy.missed > 0 || !self.inputs.has(topic) {
+                continue;
+            }
+            match published.missed(&self.instance.worker, &self.inputs.consumer, topic, &mut copy.sequences).await? {
+                0 => continue,
+                missed if copy.stops_at_gap => copy.missed = missed,
+                missed => copy.doubt = Some(Doubt::Gap(missed)),
+            }
+            has_loss = true;
         }
-        if copies.values().any(|copy| copy.missed > 0) {
+        if has_loss {
             report_state(self.instance, self.environment, &copies);
         }
         Ok(())

@@ -8,11 +8,12 @@
 use super::Instance;
 use super::commit::Pace;
 use super::destinations::Destinations;
-use super::numbering::Numbering;
 use super::standby::Standby;
 use super::store::Store;
 use crate::environment::Environment;
+use crate::tables::mirror;
 use async_trait::async_trait;
+use base::{Domain, TopicName};
 use client::clock::{now, wall_ms};
 use client::error::ClientError;
 use client::pulsar::{Client, Coordinator, Receipt};
@@ -21,6 +22,7 @@ use connectors::framework::{Batch, Context, Source, SourceWriter};
 use functions::message::Output;
 use functions::placement::stable_hash;
 use functions::positions::{self, COMMITTED, PARTITIONS, REPLICATED};
+use functions::sequence::Numbering;
 use functions::state::Change;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -49,7 +51,7 @@ pub(super) async fn run(instance: &Instance, client: &Client, pace: &mut Pace) -
     let (mut destinations, fence) = (Destinations::new(instance, &environment, client), writer.row());
     // Batching by key changes the order.
     if source.is_numbered() && !instance.spec().batching.by_key {
-        destinations.numbering = Some(Numbering::new(function.record.id.clone(), writer, store.follower.rows.clone()));
+        destinations.numbering = Some(Numbering::load(&function.record.id, &writer, None, &store.follower.rows.lock()));
     }
     let committer =
         GroupCommit { queue: &queue, destinations, store, coordinator, pace, fence, group: Group::default() };
@@ -105,6 +107,18 @@ impl SourceWriter for Queue<'_> {
         *number += 1;
         slot.send((*number, batch, permit));
         Ok(*number)
+    }
+
+    async fn create_topic(&self, name: &str) -> Result<Result<(), String>, connectors::framework::Error> {
+        let Instance { worker, function, .. } = self.instance;
+        let topic = match TopicName::new(Domain::Persistent, function.name.namespace.clone(), name) {
+            Ok(topic) => topic,
+            Err(error) => return Ok(Err(error.to_string())),
+        };
+        match mirror::create_topic(&worker.region, &topic).await {
+            Err(error) if !matches!(error.status, 403 | 412) => Err(connectors::framework::Error(error.reason)),
+            result => Ok(result.map_err(|error| error.reason)),
+        }
     }
 
     fn committed(&self) -> watch::Receiver<u64> {

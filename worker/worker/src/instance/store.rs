@@ -6,6 +6,7 @@
 use super::Instance;
 use crate::catalog::put;
 use crate::follower::{Follower, RowWriter};
+use crate::region::unless_missing;
 use client::error::ClientError;
 use client::pulsar::Client;
 use client::task::lock;
@@ -22,6 +23,12 @@ pub(super) struct Store {
 }
 
 impl Store {
+    pub(super) async fn exists(instance: &Instance) -> Result<bool, ClientError> {
+        let topic = SystemTopic::state(&instance.function.name.namespace, &instance.function.record.id);
+        let path = format!("/admin/v2/persistent/{topic}/properties");
+        Ok(unless_missing(instance.worker.region.call("GET", &path, None).await)?.is_some())
+    }
+
     pub(super) async fn open(instance: &Instance, client: &Client) -> Result<(Self, State), ClientError> {
         let topic = SystemTopic::state(&instance.function.name.namespace, &instance.function.record.id);
         instance.worker.region.create_topic(&topic).await?;

@@ -3,8 +3,9 @@
 use super::lifecycle::{self, changed_settings};
 use super::record::Table;
 use super::topic;
+use crate::catalog::Catalog;
 use crate::error::ApiError;
-use crate::region::{topic_path, unless_missing};
+use crate::region::{Region, topic_path, unless_missing};
 use crate::worker::Worker;
 use base::{NamespaceName, TopicName};
 use functions::catalog::Function;
@@ -12,6 +13,7 @@ use functions::changes::{MIRROR, STOPPED};
 use functions::message::Output;
 use lake::tables::{Mode, Settings};
 use serde_json::{Map, Value, json};
+use std::sync::Arc;
 
 /// Every snapshot's summary repeats them.
 const TEXT_COLUMNS_BYTES_MAX: usize = 2000;
@@ -84,6 +86,21 @@ pub(crate) fn has_topic(config: &Value, topic: &TopicName) -> bool {
     topic.local().rsplitn(3, '.').nth(2).is_some_and(|prefix| config["configs"]["topicPrefix"] == prefix)
 }
 
+/// The mirror that has a topic of the catalog's namespace.
+pub(crate) fn source_of(catalog: &Catalog, topic: &TopicName) -> Option<Arc<Function>> {
+    let is_mirror = |config: &Value| has_topic(config, topic) && matches!(Mirror::parse(config), Ok(Some(_)));
+    catalog.functions().into_iter().find(|source| {
+        is_mirror(&source.record.config) && source.spec.dead_letters.as_ref().is_none_or(|(_, own)| own != topic)
+    })
+}
+
+pub(crate) async fn create_topic(region: &Region, name: &TopicName) -> Result<(), ApiError> {
+    if unless_missing(topic::describe(region, name, None).await)?.is_none() {
+        region.call("PUT", &topic_path(name), None).await?;
+    }
+    Ok(())
+}
+
 /// Creates a mirror's topic and table before the first message, and keeps other connectors away from them.
 ///
 /// Returns where to publish. A mirror uses one partition, because changes of columns must be ordered with all rows.
@@ -105,9 +122,7 @@ pub(crate) async fn prepare_topic(
     let Some(mut mirror) = mirror else { return Ok(name.clone()) };
     // A super user may have withdrawn it from an existing table.
     mirror.table.retain(|setting, _| table.is_none() || !setting.eq_ignore_ascii_case("allowUnencrypted"));
-    if unless_missing(topic::describe(region, name, None).await)?.is_none() {
-        region.call("PUT", &topic_path(name), None).await?;
-    }
+    create_topic(region, name).await?;
     let info = topic::describe(region, name, None).await?;
     let is_unchanged = Settings::changed(settings, &mirror.table).ok() == settings;
     match table.filter(|table| is_unchanged && table.belongs_to(region, &info)) {

@@ -5,7 +5,8 @@
 use super::context::Context;
 use super::meter::Meter;
 use super::topic::{self, TopicInfo};
-use super::{files, lifecycle};
+use super::{files, lifecycle, mirror};
+use crate::catalog::Catalog;
 use crate::published::Published;
 use base::{LedgerId, TopicName};
 use client::clock::{now, wall_ms};
@@ -13,6 +14,7 @@ use client::error::ClientError;
 use client::http::HttpClient;
 use client::pulsar::{Client, Consumer, ConsumerOptions, Position, Reader, Received, Start};
 use client::task::lock;
+use functions::sequence::Sequences;
 use futures_util::future::try_join_all;
 use lake::schemas::Schemas;
 use lake::tables::{Maintenance, MirrorState, Writer};
@@ -194,20 +196,39 @@ impl Session<'_> {
 
     /// Finds out whether a mirror's subscription was moved past events that its table lacks.
     async fn check_last_events(&mut self, published: &mut Published, partition: &TopicName) -> Result<(), ClientError> {
-        let state = self.writer.positions().source(0);
+        let mut state = self.writer.positions().source(0);
         let must_commit = if let Some(first) = self.first_buffered {
             // If so, only the writer still has them.
             self.consumer.backlog(0).await?.start > first
         } else if matches!(state.mirror, MirrorState::Following { .. }) {
             let missed = published
-                .missed(&self.context.worker, &self.consumer, &partition.to_string(), &state.sequences)
+                .missed(&self.context.worker, &self.consumer, &partition.to_string(), &mut state.sequences)
                 .await?;
-            self.writer.stop_at_gap(missed);
-            missed > 0
+            self.writer.mirror_mut().stop_at_gap(missed);
+            if Box::pin(self.has_new_source(&state.sequences)).await? {
+                self.writer.mirror_mut().suspend("its source was created again, and has not read this table");
+            }
+            *self.writer.mirror_mut() != state.mirror
         } else {
             false
         };
         if must_commit { Box::pin(self.commit()).await } else { Ok(()) }
+    }
+
+    /// A source that replaces another knows nothing of the tables that it does not capture itself.
+    async fn has_new_source(&mut self, applied: &Sequences) -> Result<bool, ClientError> {
+        let (worker, topic) = (&self.context.worker, &self.context.table.topic);
+        let is_new = |catalog: &Catalog| {
+            catalog.namespace == *topic.namespace()
+                && mirror::source_of(catalog, topic)
+                    .is_some_and(|source| applied.has_only_others_than(&source.record.id))
+        };
+        if !worker.catalogs.all(&worker.region).iter().any(|catalog| is_new(catalog)) {
+            return Ok(false);
+        }
+        // The cached catalog may be older than the events.
+        let current = Box::pin(worker.catalogs.current(&worker.region, topic.namespace())).await?;
+        Ok(current.is_some_and(|catalog| is_new(&catalog)))
     }
 
     async fn push_prefetched(&mut self) -> Result<(), ClientError> {

@@ -2,7 +2,7 @@
 
 use super::operation::{Action, OR_DIVERGE, Operation, Rejected, Stop};
 use super::related::{self, Related};
-use super::statement::{self, Statement};
+use super::statement::{self, INCOMPLETE_ROW, Statement};
 use super::table::Table;
 use crate::framework::Error;
 use crate::postgres::database::Database;
@@ -10,6 +10,7 @@ use crate::postgres::fence;
 use crate::postgres::settings::{SinkSettings, UnknownFields};
 use functions::message::INPUT_TOPIC;
 use futures_util::FutureExt;
+use std::collections::BTreeSet;
 use tokio_postgres::Client;
 use tokio_postgres::error::DbError;
 use tokio_postgres::types::{ToSql, Type};
@@ -32,10 +33,11 @@ pub(super) async fn apply<'m>(
     table: &Table,
     operations: &[Operation<'m>],
     settings: &SinkSettings,
+    warnings: &mut BTreeSet<String>,
 ) -> Result<Rejected<'m>, Stop> {
     let (mut parts, mut rejected) = (vec![operations], Vec::new());
     while let Some(part) = parts.pop().filter(|part| !part.is_empty()) {
-        let Some(failure) = attempt(database, table, part).await? else { continue };
+        let Some(failure) = attempt(database, table, part, warnings).await? else { continue };
         let [operation] = part else {
             let (first, second) = part.split_at(part.len() / 2);
             parts.extend([second, first]);
@@ -115,9 +117,10 @@ async fn attempt<'t>(
     database: &Database,
     table: &'t Table,
     part: &[Operation<'_>],
+    warnings: &mut BTreeSet<String>,
 ) -> Result<Option<Failure<'t>>, Error> {
     let is_protected = |other: &&Related| {
-        !other.is_child && part.iter().any(|one| one.change.is_reinserted || (one.is_verified && other.is_copy))
+        !other.is_child && part.iter().any(|one| one.is_verified && (one.change.is_reinserted || other.is_copy))
     };
     let protected: Vec<_> = table.related.iter().filter(is_protected).collect();
     let before = related::changed_rows(database, &protected).await?;
@@ -128,7 +131,8 @@ async fn attempt<'t>(
             return Err(database.explain(&error));
         }
         Err(failure) => Some(failure),
-        Ok(()) => {
+        Ok(found) => {
+            warnings.extend(found.map(|warning| format!("table {} {warning}", table.name)));
             let after = related::changed_rows(database, &protected).await?;
             (0..protected.len()).find(|at| before.get(*at) != after.get(*at)).map(|at| Failure::Cascade(protected[at]))
         }
@@ -137,7 +141,13 @@ async fn attempt<'t>(
     Ok(failure)
 }
 
-async fn execute_all(client: &Client, table: &Table, mut operations: &[Operation<'_>]) -> Result<(), Failure<'static>> {
+/// Returns a warning.
+async fn execute_all(
+    client: &Client,
+    table: &Table,
+    mut operations: &[Operation<'_>],
+) -> Result<Option<&'static str>, Failure<'static>> {
+    let mut warning = None;
     let mut statements = vec![Statement { sql: "SAVEPOINT part".to_owned(), ..Statement::default() }];
     while !operations.is_empty() {
         let mut requests = Vec::new();
@@ -154,10 +164,13 @@ async fn execute_all(client: &Client, table: &Table, mut operations: &[Operation
             }
         }
         for request in requests {
-            request.await?;
+            match request.await {
+                Err(Failure::Problem(INCOMPLETE_ROW)) => warning = Some(INCOMPLETE_ROW),
+                result => result?,
+            }
         }
     }
-    Ok(())
+    Ok(warning)
 }
 
 async fn execute(client: &Client, statement: Statement<'_>) -> Result<(), Failure<'static>> {

@@ -170,6 +170,9 @@ impl<'a> Converter<'a> {
                         bytes += cells.map(|(_, text)| 32 + text.as_ref().map_or(0, String::len)).sum::<usize>();
                         let Self { key, is_copy, is_debezium, has_placeholder, .. } = *self;
                         let is_verified = self.is_verified();
+                        if change.is_reinserted && !is_verified {
+                            self.warn_of_cascade(change.action);
+                        }
                         operations.push(Operation {
                             message,
                             change,
@@ -200,13 +203,24 @@ impl<'a> Converter<'a> {
 
     /// Whether it is the PostgreSQL source's truncation of this table. Other messages are not parsed.
     pub(super) fn is_truncation(&mut self, message: &Message) -> bool {
-        message.key.is_none()
-            && message.value.as_ref().is_none_or(|value| value.is_empty() || value.ends_with(br#""op":"t"}"#))
+        // A function may have formatted the event anew.
+        let has_op = |value: &[u8]| value.is_empty() || value.windows(3).any(|part| part == br#""t""#);
+        ((message.key.is_none() && message.value.as_deref().is_none_or(has_op)) || changes::is_rows_truncation(message))
             && matches!(self.convert(message), Ok(Some(Change { action: Action::Truncate, .. })))
     }
 
     fn is_verified(&self) -> bool {
         self.is_copy && self.settings.exact_copy == Some(true)
+    }
+
+    fn warn_of_cascade(&mut self, action: Action) {
+        let Table { name, related, cascades_to_itself, .. } = self.table;
+        if (*cascades_to_itself && action != Action::Truncate) || related.iter().any(|other| !other.is_child) {
+            self.warnings.insert(format!(
+                "a key update or a new snapshot has deleted rows of table {name}, and its foreign keys can carry that to other \
+                 rows; set exactCopy to stop before that"
+            ));
+        }
     }
 
     pub(super) fn into_warnings(mut self) -> BTreeSet<String> {

@@ -49,6 +49,8 @@ pub(super) struct Table {
     pub(super) is_referenced: bool,
     /// The delete of a row can change others, through a foreign key.
     pub(super) cascades_to_itself: bool,
+    /// A foreign key allows the delete of a row, but not the update of its key.
+    pub(super) cascades_only_deletes: bool,
     has_children: bool,
     #[serde(skip)]
     pub(super) related: Vec<Related>,
@@ -94,6 +96,8 @@ impl Table {
             "SELECT json_build_object('oid', c.oid::int8, 'schema', quote_ident(nspname), 'name', format('%I.%I', nspname, relname),
                'is_view', relkind = 'v', 'has_children', relkind = 'r' AND relhassubclass,
                'is_referenced', relhastriggers AND EXISTS ({FOREIGN_KEYS} AND confrelid = c.oid),
+               'cascades_only_deletes', relhastriggers AND EXISTS ({FOREIGN_KEYS} AND confrelid = c.oid
+                 AND confupdtype IN ('a', 'r') AND confdeltype NOT IN ('a', 'r')),
                'cascades_to_itself', EXISTS ({FOREIGN_KEYS} AND confrelid = c.oid AND conrelid = c.oid AND confdeltype NOT IN ('a', 'r')),
                'columns', ARRAY({COLUMNS}), 'unique_keys', ARRAY({UNIQUE_KEYS}))
              FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace

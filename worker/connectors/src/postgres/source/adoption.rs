@@ -38,6 +38,7 @@ pub(super) async fn adopt(
         let refusal = published.refused.iter().find(|(refused, _)| refused.oid == table.oid);
         let cause = refusal.map_or("it was dropped, renamed or removed from the setting tables", |(_, cause)| *cause);
         stop_mirror(session.settings, table, cause, progress);
+        progress.end_mirror(table);
     }
     progress.reconcile(&published.tables, session.settings);
     progress.adopt(published, session.settings).iter().for_each(|warning| session.context.warn(warning));
@@ -61,9 +62,9 @@ async fn adopt_empty_partitions(
     Ok(())
 }
 
-/// The tables that have a running mirror.
+/// The tables that have a mirror.
 pub(super) fn mirrored(settings: &SourceSettings, progress: &Progress) -> Vec<Table> {
-    if settings.mirror { progress.covered().into_values().map(|entry| entry.table).collect() } else { Vec::new() }
+    if settings.mirror { progress.mirrored() } else { Vec::new() }
 }
 
 /// Tells a mirror that it gets no more changes. The event has no time, so that a failed region's is always skipped as late.

@@ -1,6 +1,6 @@
 //! Finds the tables to capture, and the reasons why others cannot be captured.
 
-use super::columns::TREE;
+use super::columns::{TREE, is_omitted};
 use super::session::Session;
 use crate::framework::Error;
 use crate::postgres::name::TableName;
@@ -66,6 +66,8 @@ impl Candidate {
         Some(if lacks_key && self.has_generated_key {
             "its key has a generated column, which events omit; set REPLICA IDENTITY USING INDEX with a unique index of \
              other columns"
+        } else if table.key.is_empty() && settings.mirror {
+            "it has no key, which a mirror needs; add a primary key that is not deferrable"
         } else if !self.has_identity {
             "publishing a table without a replica identity would make its UPDATEs fail; add a primary key, or set \
              REPLICA IDENTITY FULL on it and its partitions"
@@ -73,8 +75,6 @@ impl Candidate {
             VIRTUAL_IDENTITY
         } else if let Some(defect) = self.defect(session).filter(|_| settings.mirror) {
             defect
-        } else if table.key.is_empty() && settings.mirror {
-            "it has no key, which a mirror needs; add a primary key that is not deferrable"
         } else if table.key.is_empty() && settings.format == Format::Rows {
             "the format rows needs a key; add a primary key, or use the format events"
         } else if settings.publication_name.is_some() && !self.is_published {
@@ -121,7 +121,7 @@ impl Candidate {
             warnings
                 .push("its snapshots fail, because row-level security applies to the role; give the role BYPASSRLS");
         }
-        if self.has_generated && session.settings.mirror && session.settings.publication_name.is_none() {
+        if self.has_generated && session.settings.mirror {
             warnings.push("its generated columns are not mirrored; compute them in queries");
         }
         warnings
@@ -146,7 +146,8 @@ fn query(session: &Session<'_>) -> String {
         session.settings.topic_prefix.is_some() && !session.settings.is_upgraded,
         session.settings.publication_name.is_none(),
     );
-    let column = "SELECT FROM pg_attribute WHERE attrelid = part.oid AND NOT attisdropped";
+    let is_omitted = is_omitted(session);
+    let column = "SELECT FROM pg_attribute a WHERE attrelid = part.oid AND NOT attisdropped";
     // Events lack generated columns, so an index with one identifies no row.
     let key_of = |table: &str| {
         format!(
@@ -183,7 +184,7 @@ fn query(session: &Session<'_>) -> String {
                bool_and(part.relreplident = 'f' OR part.relkind = 'p' OR part.oid = c.oid
                  OR {key} <> '{{}}' AND {part_key} @> {key}) AS has_uniform_identity,
                bool_or(part.relreplident = 'f' AND EXISTS ({column} AND attgenerated = 'v' OFFSET 0)) AS has_virtual_identity,
-               bool_or(EXISTS ({column} AND attgenerated <> '' OFFSET 0)) AS has_generated,
+               bool_or(EXISTS ({column} AND {is_omitted} OFFSET 0)) AS has_generated,
                bool_or(EXISTS ({column} AND atttypid IN ('money'::regtype, 'money[]'::regtype) OFFSET 0)) AS has_money,
                bool_or(part.relkind = 'r' AND part.relpersistence = 'u') AS has_unlogged
              FROM pg_class part WHERE part.oid = ANY({TREE})) parts

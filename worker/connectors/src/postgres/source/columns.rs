@@ -35,7 +35,7 @@ pub(super) struct Details {
 }
 
 /// Whether events omit `pg_attribute a`. The source's own publication has generated columns only so that updates are allowed.
-fn is_omitted(session: &Session<'_>) -> String {
+pub(super) fn is_omitted(session: &Session<'_>) -> String {
     let name = escape_literal(session.settings.publication_name.as_deref().unwrap_or_default());
     format!(
         "(a.attgenerated <> '' AND a.attgenerated::text IS DISTINCT FROM

@@ -9,7 +9,7 @@ use super::schema;
 use crate::framework::{Barrier, TopicSchema};
 use crate::postgres::settings::{Format, SourceSettings};
 use crate::postgres::types::{ColumnType, Scalar, UNAVAILABLE};
-use functions::changes::TRUNCATED;
+use functions::changes::{ROWS_TRUNCATION, TRUNCATED};
 use functions::message::Output;
 
 /// The part of an event that is the same for a whole transaction or snapshot.
@@ -62,10 +62,7 @@ impl Encoder {
             key,
             labels: columns.iter().map(|column| quote(&column.name) + ":").collect(),
             source: format!(r#","source":{{"db":{database},"schema":{schema},"table":{name},"#),
-            topic: settings
-                .topic_prefix
-                .as_ref()
-                .map(|prefix| format!("{prefix}.{}.{}", topic_part(&table.schema), topic_part(&table.name))),
+            topic: topic_of(table, settings),
             format: settings.format,
             publishes_truncations: settings.format == Format::Events || settings.resnapshot(),
             table: table.clone(),
@@ -114,6 +111,7 @@ impl Encoder {
     pub(super) fn truncate(&self, stamp: &Stamp, property: Option<(&str, &str)>, progress: &mut Progress) {
         let mut message = self.message("t", None, None, stamp);
         if self.format == Format::Rows {
+            (message.key, message.value) = (Some(ROWS_TRUNCATION.0.into()), Some(ROWS_TRUNCATION.1.into()));
             message.set_property(TRUNCATED, serde_json::json!([[self.table.schema, self.table.name]]).to_string());
         }
         if let Some((name, value)) = property {
@@ -162,6 +160,12 @@ impl Encoder {
         }
         out.push('}');
     }
+}
+
+/// `None` is the source's own topic.
+pub(super) fn topic_of(table: &Table, settings: &SourceSettings) -> Option<String> {
+    let prefix = settings.topic_prefix.as_ref()?;
+    Some(format!("{prefix}.{}.{}", topic_part(&table.schema), topic_part(&table.name)))
 }
 
 /// Different names stay different.

@@ -81,7 +81,7 @@ pub(super) struct Entry {
     /// Only with complete coverage.
     refresh: Option<Refresh>,
     pub(super) tracked: Option<Tracked>,
-    /// Its last snapshot was taken with the setting `mirror`.
+    /// It has a mirror, which must be told when the table is no longer captured.
     #[serde(default)]
     is_mirrored: bool,
 }
@@ -315,6 +315,17 @@ impl Progress {
             let entry = self.entries.entry(key.clone()).or_default();
             (entry.table, entry.coverage) = (table.clone(), coverage);
             self.changed.insert(key);
+        }
+    }
+
+    pub(super) fn mirrored(&self) -> Vec<Table> {
+        self.entries.values().filter(|entry| entry.is_mirrored).map(|entry| entry.table.clone()).collect()
+    }
+
+    pub(super) fn end_mirror(&mut self, table: &Table) {
+        if let Some(entry) = self.entries.get_mut(&key_of(table)) {
+            entry.is_mirrored = false;
+            self.changed.insert(key_of(table));
         }
     }
 

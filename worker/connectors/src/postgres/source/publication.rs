@@ -2,9 +2,10 @@
 
 use super::catalog::{self, Selection, Table};
 use super::columns;
+use super::events::topic_of;
 use super::layout::Layout;
 use super::session::Session;
-use crate::framework::Error;
+use crate::framework::{Error, SourceWriter};
 use crate::postgres::database::list;
 use postgres_protocol::escape::escape_literal;
 use serde::{Deserialize, Serialize};
@@ -18,6 +19,8 @@ use tokio::sync::Mutex;
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// Added for each column and partition, to limit the load on the database.
 const POLL_INTERVAL_PER_ITEM: Duration = Duration::from_micros(200);
+/// Of the topics that are still refused, in one poll.
+const RETRIED_TOPICS_MAX: usize = 8;
 
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct Publication {
@@ -56,13 +59,26 @@ pub(super) struct Poller<'a> {
     /// The last result, and the problems that were reported. It is locked for a whole poll.
     state: Mutex<(Arc<Published>, BTreeSet<String>)>,
     has_changed: AtomicBool,
+    writer: &'a dyn SourceWriter,
+    /// The topics of a mirror, each with whether it could be created.
+    topics: Mutex<BTreeMap<String, Result<(), String>>>,
 }
 
 impl<'a> Poller<'a> {
     /// `publication` is the one that the positions refer to.
-    pub(super) fn new(session: &'a Session<'a>, publication: Option<Publication>) -> Self {
+    pub(super) fn new(
+        session: &'a Session<'a>,
+        writer: &'a dyn SourceWriter,
+        publication: Option<Publication>,
+    ) -> Self {
         let latest = Arc::new(Published { publication, ..Published::default() });
-        Self { session, state: Mutex::new((latest, BTreeSet::new())), has_changed: false.into() }
+        Self {
+            session,
+            state: Mutex::new((latest, BTreeSet::new())),
+            has_changed: false.into(),
+            writer,
+            topics: Mutex::default(),
+        }
     }
 
     /// Runs during snapshots too, because the updates of a table that has lost its key fail while it is published.
@@ -84,6 +100,29 @@ impl<'a> Poller<'a> {
         self.has_changed.load(Relaxed)
     }
 
+    /// Leaves out the tables whose topics are refused, because their first event would hold back all others.
+    async fn create_topics(&self, selection: &mut Selection) -> Result<(), Error> {
+        let mut topics = self.topics.lock().await;
+        let (mut known, mut refusals) = (std::mem::take(&mut *topics), 0);
+        for table in std::mem::take(&mut selection.tables) {
+            let topic = topic_of(&table, self.session.settings).unwrap_or_default();
+            let result = match known.remove(&topic) {
+                _ if topic.is_empty() => Ok(()),
+                Some(result) if result.is_ok() || refusals >= RETRIED_TOPICS_MAX => result,
+                _ => self.writer.create_topic(&topic).await?,
+            };
+            match &result {
+                Ok(()) => selection.tables.push(table),
+                Err(cause) => {
+                    refusals += 1;
+                    selection.warnings.push(format!("table {}.{} is not captured: {cause}", table.schema, table.name));
+                }
+            }
+            topics.insert(topic, result);
+        }
+        Ok(())
+    }
+
     async fn poll(&self) -> Result<Arc<Published>, Error> {
         let (session, mut state) = (self.session, self.state.lock().await);
         let (latest, reported) = &mut *state;
@@ -102,6 +141,9 @@ impl<'a> Poller<'a> {
         let mut selection = catalog::select(session).await?;
         if is_own && set_tables(session, &selection.tables).await? {
             selection = catalog::select(session).await?;
+        }
+        if session.settings.mirror {
+            self.create_topics(&mut selection).await?;
         }
         let Selection { mut tables, refused, errors, warnings } = selection;
         let problems: BTreeSet<_> = warnings.into_iter().chain(errors).collect();

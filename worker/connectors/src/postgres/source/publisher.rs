@@ -11,7 +11,7 @@ use std::sync::{Mutex, MutexGuard};
 const PENDING_MAX: usize = 4096;
 
 pub(super) struct Publisher<'a> {
-    writer: &'a dyn SourceWriter,
+    pub(super) writer: &'a dyn SourceWriter,
     /// The numbers and LSNs of the last durable batch and of those after it.
     batches: Mutex<VecDeque<(u64, u64)>>,
 }

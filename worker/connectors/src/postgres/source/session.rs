@@ -65,7 +65,7 @@ impl<'a> Session<'a> {
 
     /// Records a problem after which the stream cannot continue, even if its cause disappears.
     pub(super) fn gap(&self, problem: &str) -> Error {
-        Error::new(self.found_gap.get_or_init(|| self.with_remedy(problem) + ". A slot retains WAL until then"))
+        Error::new(self.found_gap.get_or_init(|| self.with_remedy(problem)))
     }
 
     pub(super) fn with_remedy(&self, problem: &str) -> String {

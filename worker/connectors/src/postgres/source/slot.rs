@@ -9,6 +9,13 @@ use crate::postgres::server::malformed;
 use base::Backoff;
 use postgres_protocol::escape::escape_literal;
 use serde::Deserialize;
+use std::time::Duration;
+
+/// These causes of a gap also arise in a restored Meridian, whose original may still need the slot.
+const AHEAD: &str = "is ahead of the source's position";
+const CHANGED: &str = "was changed by another client";
+const SHARED_IDLE_POLLS: u32 = 60;
+const DROP_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(Deserialize)]
 struct Slot {
@@ -118,7 +125,7 @@ pub(super) async fn acquire(session: &Session<'_>, lsn: u64) -> Result<u64, Erro
     let problem = match find(session).await? {
         None => "no longer exists",
         Some(slot) if slot.is_lost => "was invalidated (see max_slot_wal_keep_size)",
-        Some(slot) if slot.confirmed > Some(lsn) => "is ahead of the source's position",
+        Some(slot) if slot.confirmed > Some(lsn) => AHEAD,
         Some(_) if session.current_lsn().await? < lsn => return Err(session.gap(RESTORED)),
         Some(slot) => {
             release(session, &name).await?;
@@ -129,7 +136,7 @@ pub(super) async fn acquire(session: &Session<'_>, lsn: u64) -> Result<u64, Erro
             // Its last client may have confirmed more before it ended.
             match find(session).await?.and_then(|slot| slot.confirmed).filter(|confirmed| *confirmed <= lsn) {
                 Some(confirmed) => return Ok(confirmed),
-                None => "was changed by another client",
+                None => CHANGED,
             }
         }
     };
@@ -149,6 +156,26 @@ async fn release(session: &Session<'_>, name: &str) -> Result<(), Error> {
         tokio::time::sleep(Backoff::from_millis(25, 50).delay(attempt)).await;
     }
     Err(Error(format!("replication slot {name} is in use; stop its other client")))
+}
+
+/// Drops the slot of a source that has stopped at a gap, before its WAL fills the disk. It never ends another client.
+pub(super) async fn drop_after_gap(session: &Session<'_>, cause: &str) -> Result<(), Error> {
+    let may_be_shared = cause.contains(AHEAD) || cause.contains(CHANGED);
+    let unused = format!(
+        "pg_replication_slots WHERE slot_name = '{}' AND NOT active AND (NOT {may_be_shared}
+           OR pg_current_wal_lsn() - restart_lsn > pg_size_bytes(current_setting('max_wal_size')))",
+        session.slot()
+    );
+    let mut idle_polls = 0;
+    while find(session).await?.is_some() {
+        let is_unused: bool = session.database.value(&format!("EXISTS (SELECT FROM {unused})")).await?;
+        idle_polls = if is_unused { idle_polls + 1 } else { 0 };
+        if !may_be_shared || idle_polls > SHARED_IDLE_POLLS {
+            session.database.execute(&format!("SELECT pg_drop_replication_slot(slot_name) FROM {unused}")).await?;
+        }
+        tokio::time::sleep(DROP_POLL_INTERVAL).await;
+    }
+    Ok(())
 }
 
 pub(super) async fn drop_all_but(session: &Session<'_>, kept: &str) -> Result<(), Error> {

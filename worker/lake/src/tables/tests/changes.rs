@@ -72,7 +72,8 @@ async fn a_truncation_removes_the_earlier_rows_of_its_partition() {
         received
     });
     let marker = &mut log[4].message;
-    (marker.key, marker.value, marker.properties) = (None, None, vec![(TRUNCATED.to_owned(), "[]".to_owned())]);
+    (marker.key, marker.value, marker.properties) =
+        (Some("{}".into()), Some("null".into()), vec![(TRUNCATED.to_owned(), "[]".to_owned())]);
     let (mut writer, _) = fixture.open().await;
     write(&mut writer, &log[..2]).await.unwrap();
     write(&mut writer, &log[2..]).await.unwrap();

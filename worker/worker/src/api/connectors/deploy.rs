@@ -104,7 +104,8 @@ fn abandoned_slot(old: &Function, new: &Value) -> Option<String> {
     let is_capture = old.spec.runtime == Runtime::Source && old.spec.builtin == "postgres";
     (is_capture && address(&old.record.config) != address(new)).then(|| {
         format!(
-            "if source {} now reads another database, its slot in the previous one retains WAL; run there: SELECT \
+            "if source {} now reads another database, its slot in the previous one retains WAL, and its publication \
+             makes the updates of a table fail that loses its key; run there: SELECT \
              pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE database = current_database() AND \
              slot_name LIKE 'meridian_{id}%'; DROP PUBLICATION IF EXISTS meridian_{id}",
             old.name,

@@ -15,8 +15,10 @@ pub(super) fn is_partitioned(message: &Message) -> bool {
 
 impl Converter<'_> {
     pub(super) fn event(&mut self, message: &Message, op: &str, event: &Fields<'_>) -> Outcome {
-        // It changes no row, and its source reports the cause.
-        if op == "e" && message.property(functions::changes::STOPPED).is_some() {
+        if op == "e"
+            && let Some(cause) = message.property(functions::changes::STOPPED)
+        {
+            self.warnings.insert(format!("the copy gets no more changes: {cause:.600}"));
             return Ok(None);
         }
         let source = event.object("source");

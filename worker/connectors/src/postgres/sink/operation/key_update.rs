@@ -39,6 +39,7 @@ impl Converter<'_> {
             message.property(INPUT_TOPIC).is_none() || later.iter().any(|next| next.topic == message.topic);
         let is_updatable = self.key.iter().all(|index| self.table.columns[*index].is_updatable);
         let can_join = (self.table.is_referenced || (expects_more && is_updatable))
+            && (self.is_verified() || (is_updatable && !self.table.cascades_only_deletes))
             && !is_partitioned(message)
             && self.other_key(message, NEW_KEY, &change).is_some();
         [earlier, if can_join { self.put_off(message, change.cells) } else { self.delete_alone(change.cells) }]
@@ -59,7 +60,7 @@ impl Converter<'_> {
     }
 
     fn delete_alone(&self, key: Cells) -> Outcome {
-        if self.table.cascades_to_itself {
+        if self.table.cascades_to_itself && self.is_verified() {
             return Err(Refusal::Table(format!(
                 "the delete of a key update is not followed by its insert, as on a partitioned topic, and would change other rows \
                  of table {}; {}",
