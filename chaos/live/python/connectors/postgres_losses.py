@@ -17,9 +17,8 @@ FLAGS = ["--process-functions", f"--kafka-port={KAFKA_PORT}", *grants()]
 FORWARD = "import json\ndef process(input): return json.dumps(json.loads(input))"
 # It filters multiples of 3, always fails at 50, fails once at multiples of 40, and also publishes to a second topic.
 SELECT = """import json
-from pulsar import Function
 failed = set()
-class Select(Function):
+class Select:
     def process(self, input, context):
         key = json.loads(input)["after"]["id"]
         if key == 50 or (key % 40 == 0 and key not in failed):
