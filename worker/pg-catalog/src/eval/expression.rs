@@ -20,6 +20,10 @@ impl Binder {
         if self.expressions > EXPRESSIONS_MAX {
             return unsupported(format!("a query with more than {EXPRESSIONS_MAX} expressions"));
         }
+        self.bind(tree)
+    }
+
+    fn bind(&mut self, tree: &Ast) -> Result<Expr> {
         match tree {
             Ast::Identifier(name) => self.column(std::slice::from_ref(name)),
             Ast::CompoundIdentifier(names) => self.column(names),
