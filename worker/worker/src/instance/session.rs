@@ -124,25 +124,25 @@ impl<'a, 'r> Session<'a, 'r> {
             // Messages that are acknowledged already are processed before the instance stops.
             let may_stop = self.taken.is_empty() || self.instance.spec().guarantee != Guarantee::AtMostOnce;
             tokio::select! {
-                            biased;
-                            _ = self.instance.stopped(), if may_stop => return self.committer.drain().await,
-                            result = self.committer.next_completion() => {
-                                result?;
-                                continue;
-                            }
-                            () = &mut discovery => {
-                                self.prune_producers().await?;
-            Box::pin(self.check_last_events(&mut published)).await?;
-             let added = Box::pin(self.inputs.discover(self.instance)).await?;
-                                expect(&mut self.windows, added.into_iter().map(Into::into));
-                                discovery.as_mut().reset((now() + DISCOVERY_INTERVAL).into());
-                            }
-                            result = self.inputs.consumer.wait(!blocked) => if result.is_err() {
-                                return self.committer.drain().await.and(result);
-                            },
-                            () = std::future::ready(()), if delay == Some(0) => (),
-                            () = tokio::time::sleep(Duration::from_millis(delay.unwrap_or(0))), if delay.is_some() => (),
-                        }
+                biased;
+                _ = self.instance.stopped(), if may_stop => return self.committer.drain().await,
+                result = self.committer.next_completion() => {
+                    result?;
+                    continue;
+                }
+                () = &mut discovery => {
+                    self.prune_producers().await?;
+                    Box::pin(self.check_last_events(&mut published)).await?;
+                    let added = Box::pin(self.inputs.discover(self.instance)).await?;
+                    expect(&mut self.windows, added.into_iter().map(Into::into));
+                    discovery.as_mut().reset((now() + DISCOVERY_INTERVAL).into());
+                }
+                result = self.inputs.consumer.wait(!blocked) => if result.is_err() {
+                    return self.committer.drain().await.and(result);
+                },
+                () = std::future::ready(()), if delay == Some(0) => (),
+                () = tokio::time::sleep(Duration::from_millis(delay.unwrap_or(0))), if delay.is_some() => (),
+            }
             if self.outbox.needs_pruning() {
                 self.prune_producers().await?;
             }
