@@ -182,6 +182,19 @@ def a_copy_that_cannot_be_checked_waits_or_warns() -> None:
     eventually(lambda: sinks.status("late"), lambda status: status["running"] and "may differ" not in json.dumps(status))
 
 
+def a_function_at_the_topic_quota_runs_without_numbers() -> None:
+    write("full")
+    function("stateless", "full-in")
+    stop(functions, "stateless")
+    capture("full", "stateless-in")
+    limit = "/admin/v2/namespaces/public/default/maxTopicsPerNamespace"
+    node.http("POST", limit, 1)
+    functions.call("POST", "stateless/start")
+    is_copied("full")
+    sinks.reports("full", "without sequence")
+    node.http("DELETE", limit)
+
+
 def an_evicted_backlog_is_a_gap() -> None:
     copy("evicted")
     stop(sinks, "evicted")
@@ -239,5 +252,6 @@ with ExitStack() as stack:
         filters_retries_dead_letters_kills_and_new_partitions_raise_no_alarm,
         a_copy_that_cannot_be_checked_waits_or_warns,
         an_evicted_backlog_is_a_gap,
+        a_function_at_the_topic_quota_runs_without_numbers,
     ]
     run_checks(checks)

@@ -79,8 +79,8 @@ pub(crate) fn configure(settings: Settings) -> Result<Box<dyn Source>, Error> {
 }
 
 impl PostgresSource {
-    async fn drop_slot(&self, context: &dyn Context, cause: &str) -> Result<(), Error> {
-        slot::drop_after_gap(&Session::open(&self.server, &self.settings, context).await?, cause).await
+    async fn drop_slot(&self, context: &dyn Context, lsn: u64) -> Result<(), Error> {
+        slot::drop_after_gap(&Session::open(&self.server, &self.settings, context).await?, lsn).await
     }
 }
 
@@ -126,9 +126,8 @@ impl Source for PostgresSource {
             let number = writer.write(progress.take_batch()).await?;
             writer.committed().wait_for(|committed| *committed >= number).await.map_err(Error::new)?;
         }
-        let cause = progress.history.gap.unwrap_or_default();
-        context.report_gap(&cause);
-        while let Err(error) = Box::pin(self.drop_slot(&*context, &cause)).await {
+        context.report_gap(&progress.history.gap.unwrap_or_default());
+        while let Err(error) = Box::pin(self.drop_slot(&*context, progress.position.commit_lsn)).await {
             context.warn(&format!("cannot drop the replication slot, which retains WAL: {error}"));
             tokio::time::sleep(DROP_RETRY_INTERVAL).await;
         }

@@ -57,6 +57,8 @@ pub(super) struct Session<'a, 'r> {
     /// Whether it reads the changes of a database without their order, judged by the first message and by barriers.
     reorders_changes: Option<bool>,
     taken: VecDeque<Received>,
+    /// Numbering starts with the first numbered input.
+    awaits_numbers: bool,
     /// For the next commit.
     acks: Vec<Ticket>,
     unacknowledged: BTreeMap<(String, MessageId), Ticket>,
@@ -97,6 +99,7 @@ impl<'a, 'r> Session<'a, 'r> {
             retries,
             has_retried: false,
             reorders_changes: None,
+            awaits_numbers: spec.relays_numbers(),
             taken,
             acks,
             unacknowledged,
@@ -105,9 +108,10 @@ impl<'a, 'r> Session<'a, 'r> {
     }
 
     pub(super) async fn run(mut self) -> Result<(), ClientError> {
-        if self.instance.spec().relays_numbers() && Box::pin(Store::exists(self.instance)).await? {
+        if self.awaits_numbers && Box::pin(Store::exists(self.instance)).await? {
             let relay = Box::pin(self.load_relay()).await?;
             if !relay.processed().is_empty() {
+                self.awaits_numbers = false;
                 self.outbox.start_numbering(relay);
             }
         }
@@ -166,6 +170,13 @@ impl<'a, 'r> Session<'a, 'r> {
     }
 
     async fn start_numbering(&mut self) -> Result<(), ClientError> {
+        self.awaits_numbers = false;
+        if let Err(refusal) = Store::create(self.instance).await? {
+            let warning =
+                format!("results have no sequence numbers until a restart can create the state topic: {refusal}");
+            self.instance.stats.report().record_user_error(&warning);
+            return Ok(());
+        }
         self.commit().await?;
         self.committer.drain().await?;
         let relay = self.load_relay().await?;
@@ -264,10 +275,7 @@ impl<'a, 'r> Session<'a, 'r> {
             if let Some(input) = work.messages.first().filter(|input| self.outbox.lacks_schema_of(input)) {
                 Box::pin(self.forward_schema(input)).await?;
             }
-            if self.outbox.relay.is_none()
-                && self.instance.spec().relays_numbers()
-                && work.messages.iter().any(is_numbered)
-            {
+            if self.awaits_numbers && work.messages.iter().any(is_numbered) {
                 Box::pin(self.start_numbering()).await?;
             }
             match self.attempt(&mut work).await? {

@@ -29,6 +29,15 @@ impl Store {
         Ok(unless_missing(instance.worker.region.call("GET", &path, None).await)?.is_some())
     }
 
+    /// The inner error is a refusal, as at a quota.
+    pub(super) async fn create(instance: &Instance) -> Result<Result<(), String>, ClientError> {
+        let topic = SystemTopic::state(&instance.function.name.namespace, &instance.function.record.id);
+        match instance.worker.region.create_topic(&topic).await {
+            Err(error) if !matches!(error.status, 403 | 412) => Err(error.into()),
+            result => Ok(result.map_err(|error| error.reason)),
+        }
+    }
+
     pub(super) async fn open(instance: &Instance, client: &Client) -> Result<(Self, State), ClientError> {
         let topic = SystemTopic::state(&instance.function.name.namespace, &instance.function.record.id);
         instance.worker.region.create_topic(&topic).await?;

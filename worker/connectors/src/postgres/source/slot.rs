@@ -11,9 +11,6 @@ use postgres_protocol::escape::escape_literal;
 use serde::Deserialize;
 use std::time::Duration;
 
-/// These causes of a gap also arise in a restored Meridian, whose original may still need the slot.
-const AHEAD: &str = "is ahead of the source's position";
-const CHANGED: &str = "was changed by another client";
 const SHARED_IDLE_POLLS: u32 = 60;
 const DROP_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -125,7 +122,7 @@ pub(super) async fn acquire(session: &Session<'_>, lsn: u64) -> Result<u64, Erro
     let problem = match find(session).await? {
         None => "no longer exists",
         Some(slot) if slot.is_lost => "was invalidated (see max_slot_wal_keep_size)",
-        Some(slot) if slot.confirmed > Some(lsn) => AHEAD,
+        Some(slot) if slot.confirmed > Some(lsn) => "is ahead of the source's position",
         Some(_) if session.current_lsn().await? < lsn => return Err(session.gap(RESTORED)),
         Some(slot) => {
             release(session, &name).await?;
@@ -136,7 +133,7 @@ pub(super) async fn acquire(session: &Session<'_>, lsn: u64) -> Result<u64, Erro
             // Its last client may have confirmed more before it ended.
             match find(session).await?.and_then(|slot| slot.confirmed).filter(|confirmed| *confirmed <= lsn) {
                 Some(confirmed) => return Ok(confirmed),
-                None => CHANGED,
+                None => "was changed by another client",
             }
         }
     };
@@ -159,8 +156,9 @@ async fn release(session: &Session<'_>, name: &str) -> Result<(), Error> {
 }
 
 /// Drops the slot of a source that has stopped at a gap, before its WAL fills the disk. It never ends another client.
-pub(super) async fn drop_after_gap(session: &Session<'_>, cause: &str) -> Result<(), Error> {
-    let may_be_shared = cause.contains(AHEAD) || cause.contains(CHANGED);
+pub(super) async fn drop_after_gap(session: &Session<'_>, lsn: u64) -> Result<(), Error> {
+    // The original of a restored Meridian may still need a slot that is ahead.
+    let may_be_shared = find(session).await?.is_some_and(|slot| !slot.is_lost && slot.confirmed > Some(lsn));
     let unused = format!(
         "pg_replication_slots WHERE slot_name = '{}' AND NOT active AND (NOT {may_be_shared}
            OR pg_current_wal_lsn() - restart_lsn > pg_size_bytes(current_setting('max_wal_size')))",
