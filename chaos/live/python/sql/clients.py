@@ -49,6 +49,13 @@ def psql(sql):
     assert not done.stderr and all(part in done.stdout for part in expected), done
 
 
+def time_zone_at_login(sql: Sql) -> None:
+    command = [PSQL, "-XAt", "-h127.0.0.1", f"-p{sql.port()}", "-cselect 1", "acme/shop"]
+    for zone, warnings in (("America/New_York", 1), ("UTC", 0)):
+        done = subprocess.run(command, env={"PGPASSWORD": sql.token, "PGTZ": zone}, capture_output=True, text=True, timeout=120)
+        equal((done.stdout, done.stderr.count("WARNING:  the session's time zone is always UTC")), ("1\n", warnings))
+
+
 def psycopg_types_and_parameters(sql):
     values = (True, -7, 70_000, 1 << 40, 1.5, float("-inf"), Decimal("-10002.050"), "it's \\'; é", b"\0\xff", None)
     values += (date(1999, 12, 31), time(1, 2, 3, 400), datetime(1969, 1, 2, 3, 4, 5, 6), datetime(2300, 1, 2, tzinfo=UTC))
@@ -186,5 +193,5 @@ def concurrency_and_cancellation(sql):
 if __name__ == "__main__":
     keys, authority = Keys(str(FOLDER), "secret"), Authority(str(FOLDER))
     shop = start()
-    checks = [psql, psycopg_types_and_parameters, jdbc, grafana, logins, permissions, read_only, limits]
+    checks = [psql, time_zone_at_login, psycopg_types_and_parameters, jdbc, grafana, logins, permissions, read_only, limits]
     run_checks([*checks, concurrency_and_cancellation], shop, shop.node.stop)

@@ -1,5 +1,6 @@
 """Checks of `differential.py` for rewrites that repeat an operand, for jsonb, and for warnings."""
 
+import region
 from fixture import equal
 from oracle import Oracle, run
 
@@ -10,6 +11,7 @@ NESTED = [
     ("n", "nullif({}, 2)"),
     ("f", "coalesce(nullif({}, 2), 3)"),
     ("i", "coalesce({}, g)"),
+    ("i", "coalesce({}, 1 / id)"),
     ("v::interval", "greatest({}, interval '2 days')"),
     ("o", "({} between o and true)"),
     ("o", "({} in (o, i > 0, null))"),
@@ -70,10 +72,12 @@ def repeated_operands(oracle: Oracle) -> None:
     oracle.query(f"select avg(nullif({COIN}::int, 0)), avg(3) filter (where random() < 0.5) {series}")
     oracle.query(f"select distinct avg(nullif({COIN}::int, 0)) over (partition by x % 4) {series}")
     oracle.query(f"select {COIN} * interval '1 day' {series} group by 1")
+    oracle.query("select id from t where random() + 100 > all (select w from u where k = id)")
+    doubled = "".join(f", t{n + 1} as (select * from t{n} union all select * from t{n})" for n in range(9))
+    oracle.query(f"with t0 as (select 1){doubled} select (select count(*) from t9)")
     oracle.conclude()
-    doubled = "".join(f", t{n + 1} as (select * from t{n} union all select * from t{n})" for n in range(DEPTH))
-    for query in (f"with t0 as (select 1){doubled} select * from t{DEPTH}", f"select {nest('true', '({}, 1) < (true, 2)')}"):
-        oracle.sql.fails(query, 400, "too many operations")
+    for outer in ("({}, 1) < (true, 2)", "coalesce(not {}, 1 / id = 1)"):
+        oracle.sql.fails(f"select {nest('o', outer)} from t", 400, "too many operations")
     oracle.sql.fails("select (random(), 1) < (0.5, 2)", 400, "random field")
 
 
@@ -84,7 +88,7 @@ def jsonb(oracle: Oracle) -> None:
         "select id from v order by j->'a' desc, id",
         "select min(id), count(*) from v group by j",
         "select min(id), count(*) from v group by rollup(j)",
-        "select count(distinct j), (array_agg(distinct j))[5]::text from v",
+        "select count(distinct j), count(distinct (j, 1)), (array_agg(distinct j))[5]::text from v",
         "select id, rank() over (order by j), count(*) over (partition by j) from v",
         "select a.id, b.id from v a join v b using (j)",
         "select id from v where j in (select j from v where id % 2 = 0)",
@@ -101,6 +105,9 @@ def warnings(oracle: Oracle) -> None:
         assert body.get("rows") == [[value]] and [remedy in text for text in body["warnings"]] == [True], (expression, body)
     assert "list the columns" in sql.ask("select * from u a join u b using (w) where b.w = 5")[1]["warnings"][0]
     equal(sql.ask("select regexp_replace(s, 'a', '$5'), a[1], '[5]'->>0, '[5]'->>'a' from t")[1]["warnings"], [])
+    url = f"http://127.0.0.1:{sql.port('http')}"
+    code, output, errors = region.run("sql", "--admin-url", url, "-o", "csv", "select (array[1, 2])[-1] as n")
+    equal((code, output, errors.count("warning: a[-1] counts from the end")), (0, "n\n2\n", 1))
     for source in ("select now() x", "select max(x) x from (select now() x) s", "select (select now()) x"):
         sql.returns(f"select x::bigint = now()::bigint from ({source}) s", [[True]])
     sql.returns("select x::bigint from (select z x from t where id = 1) s", [[1_711_848_600_000_000]])

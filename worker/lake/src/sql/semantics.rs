@@ -84,11 +84,11 @@ pub(crate) fn install(context: &mut SessionContext, budget: Budget) -> Result<()
     context.register_relation_planner(planner)
 }
 
-pub(crate) async fn plan(state: &SessionState, statement: &Statement, budget: Budget) -> Result<LogicalPlan> {
+pub(crate) async fn plan(state: &SessionState, statement: &Statement, mut budget: Budget) -> Result<LogicalPlan> {
     let mut statement = Box::new(statement.clone());
     syntax::rewrite(&mut statement, &mut clauses::rewrite, &mut markers::replacement)?;
     let plan = state.statement_to_plan(parser::Statement::Statement(statement)).await?;
-    budget.check_plan(&plan)?;
+    budget.allow(&plan)?;
     let plan = relations::align(plan)?;
     subqueries::check_volatile_tables(&plan)?;
     let corrected = plan.transform_up_with_subqueries(|node| {

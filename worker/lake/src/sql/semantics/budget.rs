@@ -1,4 +1,4 @@
-//! Bounds a plan by the size of its request, because rewrites and `WITH` queries that repeat a part can grow exponentially.
+//! Bounds a plan by the size of its query, because nested rewrites that repeat an operand grow exponentially.
 
 use crate::sql::error::failed;
 use datafusion::common::tree_node::{TreeNode, TreeNodeRecursion};
@@ -10,6 +10,7 @@ use postgres_wire::sql_state;
 const BASE_OPERATIONS: usize = 10_000;
 const OPERATIONS_PER_BYTE: usize = 4;
 const OPERATIONS_PER_NODE: usize = 4;
+const COPIES_MAX: usize = 4;
 
 /// A number of operations. Columns and literals are free.
 #[derive(Clone, Copy, Debug)]
@@ -18,6 +19,14 @@ pub(crate) struct Budget(pub(super) usize);
 impl Budget {
     pub(crate) fn for_request(bytes: usize) -> Self {
         Self(BASE_OPERATIONS + OPERATIONS_PER_BYTE * bytes)
+    }
+
+    /// Adds room for a plan that the size of the request does not account for.
+    pub(super) fn allow(&mut self, plan: &LogicalPlan) -> Result<()> {
+        let mut rest = Self(usize::MAX);
+        rest.spend_on_plan(plan)?;
+        self.0 += COPIES_MAX * (usize::MAX - rest.0);
+        Ok(())
     }
 
     pub(super) fn check(mut self, expr: &Expr) -> Result<()> {
@@ -29,8 +38,7 @@ impl Budget {
     }
 
     pub(super) fn spend(&mut self, operations: usize) -> Result<TreeNodeRecursion> {
-        let reason =
-            "the query expands to too many operations; nest fewer expressions, or read each WITH query less often";
+        let reason = "the query expands to too many operations; nest fewer expressions and subqueries";
         self.0 = self.0.checked_sub(operations).ok_or_else(|| failed(sql_state::LIMIT_EXCEEDED, reason))?;
         Ok(TreeNodeRecursion::Continue)
     }

@@ -1,5 +1,6 @@
 //! Chooses the implementation of a scalar function by its name and the types of its arguments.
 
+use super::budget::Budget;
 use super::comparison::{self, compare};
 use super::decimal::{self, Decimal, VARIABLE_SCALE};
 use super::kernel::{Row, Value, opaque, per_row};
@@ -14,6 +15,9 @@ use datafusion::error::Result;
 use datafusion::functions_nested::concat::{array_append_udf, array_concat_udf, array_prepend_udf};
 use datafusion::logical_expr::{Expr, Operator, ScalarUDF, binary_expr, cast, lit, when};
 use std::sync::Arc;
+
+/// Up to this size, `coalesce` repeats an argument.
+const LAZY_MAX: Budget = Budget(64);
 
 fn own(name: &str, arguments: &[Operand]) -> Result<Option<Expr>> {
     let found = math::call(name, arguments)?.or(times::call(name, arguments)?);
@@ -134,8 +138,8 @@ pub(super) fn built_in(function: &ScalarUDF, arguments: Vec<Operand>, schema: &D
             _,
         ) => return converted(Operand::native),
         ("abs", _) => converted(Ok)?,
-        ("coalesce", _) => coalesce(function, unified(arguments)?)?,
-        ("nvl", _) => coalesce(function, arguments.into_iter().map(Operand::native).collect::<Result<_>>()?)?,
+        ("coalesce", _) => coalesce(function, unified(arguments)?, schema)?,
+        ("nvl", _) => coalesce(function, arguments.into_iter().map(Operand::native).collect::<Result<_>>()?, schema)?,
         ("make_array", _) => function.call(expressions(unified(arguments)?)),
         (name @ ("greatest" | "least"), _) => {
             let repeated = if arguments.iter().any(|value| value.kind() == Kind::Interval) { usize::MAX } else { 0 };
@@ -172,10 +176,17 @@ pub(super) fn built_in(function: &ScalarUDF, arguments: Vec<Operand>, schema: &D
 }
 
 /// The optimizer repeats all arguments but the last. A kernel does not, but it also evaluates those that are not needed.
-fn coalesce(function: &ScalarUDF, arguments: Vec<Operand>) -> Result<Expr> {
-    let stays_lazy = arguments.iter().skip(1).any(|later| guards::can_fail(&later.expr))
-        && !arguments.iter().any(|argument| argument.expr.is_volatile());
-    let repeated = if stays_lazy { 0 } else { arguments.len().saturating_sub(1) };
+fn coalesce(function: &ScalarUDF, mut arguments: Vec<Operand>, schema: &DFSchema) -> Result<Expr> {
+    if let Some(Expr::ScalarFunction(inner)) = arguments.first().map(|first| &first.expr)
+        && [function.name(), inner.name()] == ["coalesce"; 2]
+    {
+        arguments = Operand::all(&inner.args, schema)?.into_iter().chain(arguments.drain(1..)).collect();
+    }
+    let tested = &arguments[..arguments.len().saturating_sub(1)];
+    let has_guard = arguments.iter().skip(1).any(|later| guards::can_fail(&later.expr));
+    let stays_lazy =
+        tested.iter().all(|value| !value.expr.is_volatile() && (has_guard || LAZY_MAX.check(&value.expr).is_ok()));
+    let repeated = if stays_lazy { 0 } else { tested.len() };
     sharing::once("coalesce", arguments, repeated, &|all| Ok(function.call(expressions(all))))
 }
 

@@ -10,6 +10,7 @@ use super::{
     using, widths,
 };
 use crate::sql::error::unsupported;
+use client::task::lock;
 use datafusion::arrow::datatypes::{DataType, TimeUnit};
 use datafusion::common::tree_node::{TreeNode, TreeNodeRecursion};
 use datafusion::common::{DFSchema, ScalarValue};
@@ -20,13 +21,14 @@ use datafusion::logical_expr::planner::{
 };
 use datafusion::logical_expr::{BinaryExpr, Case, Expr, Like, Operator, lit};
 use datafusion::sql::sqlparser::ast::TableFactor;
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 #[derive(Debug)]
 pub(super) struct Planner {
     /// DataFusion offers a relation again when this planner delegates it.
     is_delegating: AtomicBool,
-    budget: Budget,
+    budget: Mutex<Budget>,
 }
 
 impl RelationPlanner for Planner {
@@ -41,10 +43,13 @@ impl RelationPlanner for Planner {
         clauses::rewrite_table(&mut relation)?;
         let references = using::take_references(&mut relation);
         let is_unnest = matches!(relation, TableFactor::UNNEST { .. });
+        let is_named = matches!(relation, TableFactor::Table { .. });
         let is_wide_series = widths::is_wide_series(&relation, context);
         self.is_delegating.store(true, Ordering::SeqCst);
         let plan = context.plan(relation)?;
-        self.budget.check_plan(&plan)?;
+        if is_named {
+            lock(&self.budget).allow(&plan)?;
+        }
         let mut plan = relations::with_visible_names(relations::align(plan)?)?;
         if is_unnest && !plan.all_out_ref_exprs().is_empty() {
             return Err(unsupported("unnest of a column in FROM", "call unnest in the select list of a subquery"));
@@ -74,7 +79,7 @@ impl ExprPlanner for Planner {
                 if let Some(original) = keyed_type { Operand::new(expr, schema)?.to(&original)?.expr } else { expr }
             }
         };
-        self.budget.check(&planned)?;
+        lock(&self.budget).check(&planned)?;
         Ok(PlannerResult::Planned(planned))
     }
 }
@@ -92,7 +97,7 @@ pub(super) fn negated_if(is_negated: bool, test: Expr) -> Expr {
 
 impl Planner {
     pub(super) fn new(budget: Budget) -> Self {
-        Self { is_delegating: AtomicBool::new(false), budget }
+        Self { is_delegating: AtomicBool::new(false), budget: Mutex::new(budget) }
     }
 
     fn corrected(expr: &Expr, schema: &DFSchema) -> Result<Option<Expr>> {

@@ -89,7 +89,8 @@ pub(super) fn compute_inputs(node: LogicalPlan) -> Result<LogicalPlan> {
             }
             Ok(Transformed::yes(ident(name)))
         });
-        *call = replaced?.data.alias_if_changed(call.schema_name().to_string())?;
+        let name = call.schema_name().to_string();
+        *call = replaced?.data.alias_if_changed(name)?;
     }
     if inputs.len() == source.schema().fields().len() {
         return Ok(node);

@@ -178,15 +178,9 @@ fn any(value: Operand, operator: Operator, rows: LogicalPlan, schema: &DFSchema,
     if place == Place::Condition && operator == Operator::Eq {
         return Ok(in_subquery(value.expr, Arc::new(rows)));
     }
-    if place == Place::Elsewhere || !is_correlated(&rows) {
+    if place == Place::Elsewhere || !is_correlated(&rows) || value.expr.is_volatile() {
         let list = Operand::new(aggregated(rows, array_agg(member))?, schema)?;
         return Ok(comparison::any(value, operator, list, Some(false)));
-    }
-    if value.expr.is_volatile() {
-        return Err(unsupported(
-            "comparing a random value with this correlated subquery",
-            "compute it in a subquery in FROM",
-        ));
     }
     let outer = value.expr.transform_up(|expr| match expr {
         Expr::Column(column) => {

@@ -4,15 +4,17 @@ use super::{Class, Usage, nested_tag, printed, tag_of, tagged, untagged};
 use crate::sql::error::{failed, unsupported};
 use crate::sql::names::visible;
 use crate::sql::semantics::decimal::{self, VARIABLE_SCALE};
-use crate::sql::semantics::kernel::{Value, per_row};
+use crate::sql::semantics::kernel::{Value, per_batch, per_row};
 use crate::sql::semantics::operand::{Kind, Operand};
 use crate::sql::semantics::{arrays, calls, casts, jsonb};
-use datafusion::arrow::datatypes::DataType;
+use datafusion::arrow::array::{Array, AsArray, StructArray};
+use datafusion::arrow::datatypes::{DataType, Field, Fields};
 use datafusion::error::{DataFusionError, Result};
 use datafusion::logical_expr::Expr;
 use functions::changes::ENUM;
 use postgres_wire::sql_state;
 use std::net::Ipv4Addr;
+use std::sync::Arc;
 
 /// Before the point. It leaves room for sums.
 const WHOLE_DIGITS_MAX: usize = 38;
@@ -82,6 +84,9 @@ fn parsed(value: Operand, to: &DataType) -> Operand {
 pub(in crate::sql::semantics) fn key(value: Operand, usage: Usage) -> Result<Operand> {
     let Some(tag) = nested_tag(&value.data_type) else { return Ok(value) };
     match (Class::of(tag), usage) {
+        _ if let (DataType::Struct(fields), None) = (&value.data_type, tag_of(&value.data_type)) => {
+            row_key(&value, fields, usage)
+        }
         (Class::Parsed(to), _) => each(value, &|item, _| Ok(parsed(item, &to))),
         (Class::Padded, _) => each(value, &|item, _| Ok(unpadded(untagged(item)))),
         (Class::Uuid, _) | (Class::Enum | Class::Canonical, Usage::Equality) => {
@@ -93,6 +98,22 @@ pub(in crate::sql::semantics) fn key(value: Operand, usage: Usage) -> Result<Ope
         (_, Usage::Order) => Err(refusal("ordering", &value, tag)),
         (_, Usage::Computation) => Err(refusal("this operation on", &value, tag)),
     }
+}
+
+fn row_key(row: &Operand, fields: &Fields, usage: Usage) -> Result<Operand> {
+    let (mut arguments, mut keyed) = (vec![row.clone()], Vec::new());
+    for (index, field) in fields.iter().enumerate() {
+        let member = per_batch(&format!("field<{index}>"), vec![row.clone()], field.data_type(), move |arrays| {
+            Ok(Arc::clone(arrays[0].as_struct().column(index)))
+        });
+        let member = key(member, usage)?;
+        keyed.push(Field::new(field.name(), member.data_type.clone(), true));
+        arguments.push(member);
+    }
+    let keyed = Fields::from(keyed);
+    Ok(per_batch("row_key", arguments, &DataType::Struct(keyed.clone()), move |arrays| {
+        Ok(Arc::new(StructArray::try_new(keyed.clone(), arrays[1..].to_vec(), arrays[0].logical_nulls())?))
+    }))
 }
 
 /// Whether a literal is known to have PostgreSQL's own spelling.
