@@ -1,6 +1,6 @@
 //! Gives events their sequence numbers.
 
-use super::stream::{partition_hash, property, short_hash, writer_suffix};
+use super::stream::{RELAYED_HOLE, partition_hash, property, short_hash, writer_suffix};
 use crate::message::Output;
 use crate::positions::{self, SEQUENCES, Writer};
 use crate::state::{Change, Rows};
@@ -50,9 +50,9 @@ impl Numbering {
     }
 
     /// Leaves a hole in every stream.
-    pub(super) fn skip(&mut self, count: u64) {
+    pub(super) fn skip(&mut self) {
         for stream in self.streams.values_mut() {
-            (stream.last, stream.is_changed) = (stream.last.wrapping_add(count.min(u32::MAX.into())), true);
+            (stream.last, stream.is_changed) = (stream.last.wrapping_add(RELAYED_HOLE), true);
         }
     }
 

@@ -18,6 +18,8 @@ struct InputState {
     sequences: Sequences,
     /// The streams from before a failover. Their acknowledgements may have been replicated without this row.
     interrupted: Sequences,
+    /// The highest numbers from functions, which repeat numbers after a crash.
+    peaks: Sequences,
     is_partial: bool,
     region: String,
     term: u64,
@@ -25,6 +27,8 @@ struct InputState {
 
 struct Input {
     state: InputState,
+    /// The peaks at the start of the session. Redelivery can begin before a repetition, and so above the last number.
+    redeliverable: Sequences,
     outputs: Numbering,
     is_changed: bool,
 }
@@ -54,7 +58,10 @@ impl Relay {
         }
         (state.region, state.term) = (self.writer.region.clone(), self.writer.term);
         let outputs = Numbering::load(&self.function_id, &self.writer, Some(partition), &rows);
-        self.inputs.insert(partition.to_owned(), Input { state, outputs, is_changed: false });
+        self.inputs.insert(
+            partition.to_owned(),
+            Input { redeliverable: state.peaks.clone(), state, outputs, is_changed: false },
+        );
     }
 
     /// Takes an input that is processed. Returns the numbering of its outputs, if it has a number itself.
@@ -62,7 +69,7 @@ impl Relay {
         if !self.inputs.contains_key(&*message.topic) && message.property(SEQUENCE).is_some() {
             self.load_input(&message.topic);
         }
-        let Input { state, outputs, is_changed } = self.inputs.get_mut(&*message.topic)?;
+        let Input { state, redeliverable, outputs, is_changed } = self.inputs.get_mut(&*message.topic)?;
         let Some(event) = state.sequences.check(message) else {
             // The previous function has stopped numbering, and will take what it processes meanwhile for a gap.
             if message.property(INPUT_TOPIC).is_some() && !state.sequences.is_empty() {
@@ -70,15 +77,19 @@ impl Relay {
             }
             return None;
         };
+        let is_direct = message.property(INPUT_TOPIC).is_none();
+        if !is_direct && state.peaks.last(event.stream) < Some(event.number) {
+            state.peaks.follow(event.stream, event.number);
+        }
         match event.missed {
             Some(0) => (),
+            Some(_) if redeliverable.last(event.stream) >= Some(event.number) => (),
             Some(_) if state.interrupted.last(event.stream).is_some() => state.is_partial = true,
-            Some(missed) => {
-                outputs.skip(missed);
+            Some(_) => {
+                outputs.skip();
                 state.is_partial = true;
             }
             None => {
-                let is_direct = message.property(INPUT_TOPIC).is_none();
                 state.is_partial |=
                     event.number > 1 || (is_direct && state.sequences.has_only_others_than(source_id(event.stream)));
                 state.sequences.follow(event.stream, event.number);
@@ -95,9 +106,9 @@ impl Relay {
     }
 
     /// Passes on the loss of an input's last events, which end at `published`.
-    pub fn skip_to(&mut self, partition: &str, published: Sequences, missed: u64) {
+    pub fn skip_to(&mut self, partition: &str, published: Sequences) {
         if let Some(input) = self.inputs.get_mut(partition) {
-            input.outputs.skip(missed);
+            input.outputs.skip();
             (input.state.sequences, input.state.is_partial, input.is_changed) = (published, true, true);
         }
     }

@@ -11,6 +11,8 @@ const STREAM_BYTES_MAX: usize = 64;
 const STREAMS_MAX: usize = 256;
 /// Follows the number if a function may lack earlier events of its input.
 const PARTIAL: &str = " partial";
+/// A function's hole for a loss in its input. It exceeds the numbers that a crashed session may have published without a commit.
+pub(super) const RELAYED_HOLE: u64 = 1 << 32;
 
 pub(super) fn short_hash(text: &str) -> u64 {
     stable_hash(text) & 0xff_ffff_ffff
@@ -43,6 +45,7 @@ pub(super) fn property(stream: &str, number: u64, is_partial: bool) -> (String, 
 
 /// The cause of a gap, without the remedy.
 pub fn describe_gap(missed: u64) -> String {
+    let missed = if missed > RELAYED_HOLE / 2 { "some".to_owned() } else { missed.to_string() };
     format!(
         "{missed} of the source's events were removed before they were applied (by a TTL, a backlog quota, compaction, a \
          command that skips messages, or a restore)"
@@ -102,7 +105,11 @@ impl Sequences {
     }
 
     pub fn follow(&mut self, stream: &str, last: u64) {
-        if self.0.len() >= STREAMS_MAX && !self.0.contains_key(stream) {
+        if let Some(known) = self.0.get_mut(stream) {
+            *known = last;
+            return;
+        }
+        if self.0.len() >= STREAMS_MAX {
             self.0.pop_first();
         }
         self.0.insert(stream.to_owned(), last);

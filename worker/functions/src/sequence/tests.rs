@@ -1,7 +1,7 @@
 //! A model of a source, a function that filters and fans out, and a copy, over partitioned topics.
 
 use super::{Numbering, Relay, Sequences};
-use crate::message::{Message, Output};
+use crate::message::{INPUT_TOPIC, Message, Output};
 use crate::positions::{Writer, last_number};
 use crate::state::{Change, SharedRows};
 use base::Rng;
@@ -79,7 +79,7 @@ impl Pipeline {
         for (partition, mut sequences) in relay.processed() {
             let missed = catch_up(&mut sequences, &self.source_rows);
             if missed > 0 && self.inputs[&partition].is_empty() {
-                relay.skip_to(&partition, sequences, missed);
+                relay.skip_to(&partition, sequences);
             }
         }
         for input in self.inputs.values().flat_map(|backlog| backlog.iter().take(count)) {
@@ -97,7 +97,8 @@ impl Pipeline {
         }
     }
 
-    fn apply(&mut self, count: usize, acknowledges: bool) {
+    /// A sink commits its position with its numbers, and so checks no message twice.
+    fn apply(&mut self, count: usize) {
         for (partition, backlog) in &mut self.outputs {
             let sequences = self.copy.entry(partition.clone()).or_default();
             for message in backlog.iter().take(count) {
@@ -106,7 +107,7 @@ impl Pipeline {
                 sequences.follow(event.stream, event.number);
                 self.applied.insert(message.event_time_ms);
             }
-            backlog.drain(..if acknowledges { count.min(backlog.len()) } else { 0 });
+            backlog.drain(..count.min(backlog.len()));
             self.has_alarm |= backlog.is_empty() && catch_up(sequences, &self.function_rows) > 0;
         }
     }
@@ -114,7 +115,7 @@ impl Pipeline {
     fn settle(&mut self) {
         self.process(usize::MAX, 3);
         self.process(0, 3);
-        self.apply(usize::MAX, true);
+        self.apply(usize::MAX);
     }
 
     /// Returns whether the copy is complete.
@@ -128,7 +129,7 @@ impl Pipeline {
                 6..12 => self.process(count as usize, rng.below(8)),
                 18 if loss_at.is_none() => self.partitions += 1,
                 19 if loss_at.is_none() => (self.term, self.relay) = (self.term + 1, None),
-                _ => self.apply(count as usize, !rng.one_in(4)),
+                _ => self.apply(count as usize),
             }
             if loss_at == Some(step) {
                 let topic = if rng.one_in(2) { &mut self.inputs } else { &mut self.outputs };
@@ -158,6 +159,32 @@ fn a_copy_is_complete_or_has_an_alarm() {
         incomplete += u32::from(!is_complete);
     }
     assert!(incomplete > 100, "only {incomplete} runs have lost events");
+}
+
+/// The holes in the output of a function whose sessions get these events of another function, and whether each commits.
+fn relayed_holes(sessions: &[(&[usize], bool)]) -> usize {
+    let (rows, mut copy, mut holes) = (SharedRows::default(), Sequences::default(), 0);
+    let mut numbering = Numbering::load("previous", &writer(0), None, &rows.lock());
+    let mut log = [0, 1, 2, 3].map(|id| event(&mut numbering, "in", id));
+    log.iter_mut().for_each(|message| message.properties.push((INPUT_TOPIC.to_owned(), "first".to_owned())));
+    for &(indexes, commits) in sessions {
+        let mut relay = Relay::load("function".into(), writer(0), rows.clone(), |_| true);
+        for &index in indexes {
+            let outputs = relay.advance(&log[index]).unwrap();
+            holes += (0..3).filter(|id| copy.advance(&event(outputs, "out", *id)) > 0).count();
+        }
+        if commits {
+            store(&rows, relay.take_changes());
+        }
+    }
+    holes
+}
+
+#[test]
+fn repeated_numbers_neither_cause_nor_hide_a_hole() {
+    assert_eq!(relayed_holes(&[(&[0, 1, 2, 0], true), (&[2, 0, 1, 2, 3], true)]), 0, "redelivery");
+    assert_eq!(relayed_holes(&[(&[0, 1, 2, 0], true), (&[3], true)]), 1, "the rest of a repetition is lost");
+    assert_eq!(relayed_holes(&[(&[0], true), (&[1], false), (&[3], true)]), 1, "a loss after a crash");
 }
 
 #[test]

@@ -190,8 +190,8 @@ impl<'a, 'r> Session<'a, 'r> {
         let is_idle = self.retries.bytes == 0 && !self.retries.holds_all() && consumer.buffered_bytes() == 0;
         let Some(relay) = self.outbox.relay.as_mut().filter(|_| is_idle) else { return Ok(()) };
         for (partition, mut sequences) in relay.processed() {
-            if let missed @ 1.. = published.missed(&self.instance.worker, consumer, &partition, &mut sequences).await? {
-                relay.skip_to(&partition, sequences, missed);
+            if published.missed(&self.instance.worker, consumer, &partition, &mut sequences).await? > 0 {
+                relay.skip_to(&partition, sequences);
             }
         }
         Ok(())
