@@ -18,6 +18,7 @@ NESTED = [
     ("o", "case when {} then i > 0 else o end"),
     ("o", "case {} when true then i > 0 when false then o end"),
     ("o", "({} and 4 / id > 0 or 8 / id = 1)"),
+    ("id", "case when o then {} + 1 when i > 0 then 0 end"),
     ("a", "array_remove({}, i)"),
     ("id", "a[{}]"),
 ]

@@ -26,6 +26,7 @@ fn is_isnull(token: &Token) -> bool {
 }
 
 impl Dialect for Grammar {
+    // With `supports_named_fn_args_with_expr_name`, each level of nested calls would double the time to parse.
     inherit! {
         is_delimited_identifier_start(character: char), is_identifier_start(character: char),
         is_identifier_part(character: char), is_custom_operator_part(character: char),
@@ -34,7 +35,7 @@ impl Dialect for Grammar {
         supports_comment_on(), supports_empty_projections(), supports_explain_with_utility_options(),
         supports_filter_during_aggregation(), supports_geometric_types(), supports_group_by_expr(),
         supports_interval_options(), supports_listen_notify(), supports_named_fn_args_with_colon_operator(),
-        supports_named_fn_args_with_expr_name(), supports_nested_comments(), supports_notnull_operator(),
+        supports_nested_comments(), supports_notnull_operator(),
         supports_numeric_literal_underscores(), supports_select_wildcard_with_alias(),
         supports_string_escape_constant(), supports_unicode_string_literal(),
     }

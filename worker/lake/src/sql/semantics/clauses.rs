@@ -31,6 +31,9 @@ pub(super) fn rewrite(query: &mut Query) -> Result<()> {
     }
     // Each step of a recursion is cast to the types of the first, which would round a numeric.
     for table in query.with.iter_mut().filter(|with| with.recursive).flat_map(|with| &mut with.cte_tables) {
+        if let SetExpr::SetOperation { left, right, .. } = &mut *table.query.body {
+            share_casts(cells(left).chain(cells(right)).collect())?;
+        }
         for item in names::first_select(&mut table.query.body).into_iter().flat_map(|select| &mut select.projection) {
             let (expr, alias) = match &*item {
                 SelectItem::ExprWithAlias { expr, alias } => (expr.clone(), alias.clone()),
@@ -56,7 +59,7 @@ fn rewrite_body(body: &mut SetExpr, order: &mut Option<OrderBy>) -> Result<()> {
             rewrite_body(left, &mut None).and_then(|()| rewrite_body(right, &mut None))
         }
         SetExpr::Values(values) => {
-            cast_literals(values.rows.iter_mut().flat_map(|row| row.iter_mut().enumerate()).collect())
+            share_casts(values.rows.iter_mut().flat_map(|row| row.iter_mut().enumerate()).collect())
         }
         SetExpr::Select(select) => {
             let (GroupByExpr::All(modifiers) | GroupByExpr::Expressions(_, modifiers)) = &select.group_by;
@@ -78,8 +81,17 @@ fn rewrite_body(body: &mut SetExpr, order: &mut Option<OrderBy>) -> Result<()> {
     }
 }
 
-/// DataFusion finds no common type for a tagged value and a literal in a column of VALUES. Each cell has its column's index.
-fn cast_literals(cells: Vec<(usize, &mut Expr)>) -> Result<()> {
+/// The expressions of a select list before any wildcard, with their indexes.
+fn cells(body: &mut SetExpr) -> impl Iterator<Item = (usize, &mut Expr)> {
+    let items = names::first_select(body).into_iter().flat_map(|select| &mut select.projection);
+    items.enumerate().map_while(|(index, item)| match item {
+        SelectItem::UnnamedExpr(expr) | SelectItem::ExprWithAlias { expr, .. } => Some((index, expr)),
+        _ => None,
+    })
+}
+
+/// DataFusion finds no common type for a tagged value and text in a column of VALUES or of a recursive query.
+fn share_casts(cells: Vec<(usize, &mut Expr)>) -> Result<()> {
     let templates = cells.iter().filter_map(|(column, cell)| match &**cell {
         Expr::Cast { data_type: DataType::JSONB, .. } => Some((*column, "$1::jsonb")),
         Expr::Cast { data_type: DataType::Uuid, .. } => Some((*column, "$1::uuid")),
@@ -87,7 +99,7 @@ fn cast_literals(cells: Vec<(usize, &mut Expr)>) -> Result<()> {
     });
     let templates: BTreeMap<_, _> = templates.collect();
     for (column, cell) in cells {
-        if let (Some(template), Expr::Value(_)) = (templates.get(&column), &*cell) {
+        if let Some(template) = templates.get(&column) {
             *cell = expression(template, std::slice::from_ref(cell))?;
         }
     }
@@ -99,7 +111,8 @@ fn name_series(select: &mut Select) -> Result<()> {
     let references = syntax::references(select)?;
     for from in &mut select.from {
         for factor in [&mut from.relation].into_iter().chain(from.joins.iter_mut().map(|join| &mut join.relation)) {
-            if let TableFactor::Table { args: Some(_), alias: Some(alias), .. } = factor
+            if let TableFactor::Table { name: function, args: Some(_), alias: Some(alias), .. } = factor
+                && syntax::built_in(function) == "generate_series"
                 && alias.columns.is_empty()
                 && let name = folded(&alias.name)
                 && references.contains(&name)

@@ -213,6 +213,7 @@ fn conditional(case: &Case, schema: &DFSchema) -> Result<Expr> {
         case.when_then_expr.iter().map(|(_, result)| &**result).chain([case.else_expr.as_deref().unwrap_or(&null)]);
     let results = unified(Operand::all(results, schema)?)?;
     let is_boolean = results[0].kind() == Kind::Bool;
+    let has_one_type = results.iter().all(|result| result.data_type == results[0].data_type);
     let mut results = expressions(results);
     let tests = case.when_then_expr.iter().map(|(test, _)| &**test);
     let (subject, tests) = match &case.expr {
@@ -232,5 +233,21 @@ fn conditional(case: &Case, schema: &DFSchema) -> Result<Expr> {
     };
     let otherwise = results.pop().map(Box::new);
     let branches = tests.into_iter().map(Box::new).zip(results.into_iter().map(Box::new)).collect();
-    Ok(Expr::Case(Case::new(subject.map(Box::new), branches, otherwise)))
+    let case = Case::new(subject.map(Box::new), branches, otherwise);
+    if has_one_type && !is_boolean { with_nested_case_last(case) } else { Ok(Expr::Case(case)) }
+}
+
+/// DataFusion visits the first result twice for its type, which is exponential if a CASE is nested there.
+fn with_nested_case_last(mut case: Case) -> Result<Expr> {
+    let has_case = |result: &Expr| result.exists(|part| Ok(matches!(part, Expr::Case(_))));
+    let results = case.when_then_expr.iter().map(|(_, result)| result).chain(&case.else_expr);
+    if case.expr.is_some()
+        || results.take(2).map(|result| has_case(result)).collect::<Result<Vec<_>>>()? != [true, false]
+    {
+        return Ok(Expr::Case(case));
+    }
+    let (test, nested) = case.when_then_expr.remove(0);
+    let rest =
+        if case.when_then_expr.is_empty() { case.else_expr.unwrap_or_default() } else { Box::new(Expr::Case(case)) };
+    Ok(Expr::Case(Case::new(None, vec![(Box::new(test.is_not_true()), rest)], Some(nested))))
 }
