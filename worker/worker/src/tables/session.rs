@@ -282,7 +282,8 @@ impl Session<'_> {
         self.schemas.resolve(&mut received).await?;
         let before = self.writer.buffered_bytes();
         self.writer.push(&received)?;
-        self.slice_bytes += received.message.bytes().max(self.writer.buffered_bytes() - before);
+        // A truncation shrinks the buffer.
+        self.slice_bytes += received.message.bytes().max(self.writer.buffered_bytes().saturating_sub(before));
         if self.slice_bytes >= SLICE_BYTES {
             self.slice_bytes = 0;
             if self.report_memory() == 0 {
