@@ -183,15 +183,15 @@ def a_copy_that_cannot_be_checked_waits_or_warns() -> None:
 
 
 def a_function_at_the_topic_quota_runs_without_numbers() -> None:
-    write("full")
-    function("stateless", "full-in")
+    write("limited")
+    function("stateless", "limited-in")
     stop(functions, "stateless")
-    capture("full", "stateless-in")
+    capture("limited", "stateless-in")
     limit = "/admin/v2/namespaces/public/default/maxTopicsPerNamespace"
     node.http("POST", limit, 1)
     functions.call("POST", "stateless/start")
-    is_copied("full")
-    sinks.reports("full", "without sequence")
+    is_copied("limited")
+    sinks.reports("limited", "without sequence")
     node.http("DELETE", limit)
 
 
