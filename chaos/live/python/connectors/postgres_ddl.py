@@ -174,7 +174,7 @@ def an_upgraded_source_warns_until_it_opts_in():
         pg.sql("insert into kept values (3)")
         assert [message.partition_key() for message in receive(consumer, 2)] == ['{"id":2}', '{"id":3}']
         sources.update("kept", configs=pg.settings | configs | {"resnapshot": True, "snapshotVersion": 2})
-        assert [message.partition_key() for message in receive(consumer, 3)] == ["", '{"id":2}', '{"id":3}']
+        assert [message.partition_key() for message in receive(consumer, 3)] == ["{}", '{"id":2}', '{"id":3}']
 
 
 def no_table_loses_its_updates_by_being_captured():

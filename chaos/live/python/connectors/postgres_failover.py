@@ -11,7 +11,7 @@ from functions.fixture import Functions
 from region import joined
 
 TABLES = """create table items (id int primary key, version int); create table copy (like items including all);
-    create table relayed (like items including all);
+    create table relayed (like items including all); create table spread (like items including all);
     create table finished (); insert into items select generate_series(1, 99), 0"""
 # Only recent rows change, so later changes do not hide a lost one.
 WORKLOAD = """do $$ declare n int := 100; begin
@@ -52,14 +52,13 @@ def kill_with_unreplicated_changes(pg: Postgres, west: Connectors) -> None:
     pg.sql("grant all on copy to app")
 
 
-def relay(sinks: Connectors, pg: Postgres, stack: ExitStack) -> None:
-    """Makes a second copy through a function and a partitioned topic."""
+def relay(name: str, sinks: Connectors, pg: Postgres, stack: ExitStack) -> None:
+    """Makes another copy through a function."""
     functions, code = Functions(sinks.node, NAMESPACE), FOLDER / "forward.py"
     stack.callback(functions.client.close)
     code.write_text("def process(input): return input")
-    sinks.admin("PUT", "relayed-in/partitions", 2)
-    sinks.create("relayed", "postgres", configs=pg.settings | {"tableName": "relayed"})
-    functions.create("forward", code, inputs=[sinks.topic("items-out")], output=sinks.topic("relayed-in"), retainOrdering=True)
+    sinks.create(name, "postgres", configs=pg.settings | {"tableName": name})
+    functions.create(f"to-{name}", code, inputs=[sinks.topic("items-out")], output=sinks.topic(f"{name}-in"), retainOrdering=True)
 
 
 def main(stack: ExitStack) -> None:
@@ -73,7 +72,9 @@ def main(stack: ExitStack) -> None:
     pg.sql(TABLES)
     eventually(lambda: sinks.ask("GET", "")[0], 200)
     sinks.create("copy", "postgres", inputs=[east.topic("items-out")], configs=pg.settings | {"tableName": "copy"})
-    relay(sinks, pg, stack)
+    sinks.admin("PUT", "spread-in/partitions", 2)
+    for name in ("relayed", "spread"):
+        relay(name, sinks, pg, stack)
     with ThreadPoolExecutor() as pool:
         workload = pool.submit(pg.sql, WORKLOAD)
         try:
@@ -89,7 +90,10 @@ def main(stack: ExitStack) -> None:
             workload.result()
     eventually(lambda: pg.sql(DIFFERENCES), "")
     eventually(lambda: pg.sql(DIFFERENCES.replace("copy", "relayed")), "")
-    for name in ("copy", "relayed"):
+    # The failover can cause a new snapshot, whose truncation cannot pass through partitions.
+    stopped = "a truncation is not ordered"
+    eventually(lambda: not pg.sql(DIFFERENCES.replace("copy", "spread")) or stopped in sinks.status("spread")["error"])
+    for name in ("copy", "relayed", "spread"):
         status = json.dumps(sinks.status(name))
         assert "a gap" not in status and "may differ" not in status, status
     print(f"the copy equals the source's {pg.sql('select count(*) from items')} rows")

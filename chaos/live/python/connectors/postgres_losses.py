@@ -182,6 +182,24 @@ def a_copy_that_cannot_be_checked_waits_or_warns() -> None:
     eventually(lambda: sinks.status("late"), lambda status: status["running"] and "may differ" not in json.dumps(status))
 
 
+def old_rows_and_a_recreated_function_are_noticed() -> None:
+    write("used", exactCopy=True)
+    pg.sql("insert into copy.used values (99)")
+    function("renewed", "used-in")
+    capture("used", "renewed-in")
+    sinks.reports("used", "empty it")
+    pg.sql("truncate copy.used")
+    is_copied("used")
+    pg.sql("insert into copy.used values (99)")
+    repair("used")
+    functions.call("DELETE", "renewed")
+    change("used", "delete from used where id = 1", 1)
+    function("renewed", "used-in", subscriptionPosition="Latest")
+    functions.running("renewed")
+    pg.sql("insert into used values (10)")
+    sinks.reports("used", "first events")
+
+
 def a_function_at_the_topic_quota_runs_without_numbers() -> None:
     write("limited")
     function("stateless", "limited-in")
@@ -251,6 +269,7 @@ with ExitStack() as stack:
         a_loss_before_between_or_after_functions_is_a_gap,
         filters_retries_dead_letters_kills_and_new_partitions_raise_no_alarm,
         a_copy_that_cannot_be_checked_waits_or_warns,
+        old_rows_and_a_recreated_function_are_noticed,
         an_evicted_backlog_is_a_gap,
         a_function_at_the_topic_quota_runs_without_numbers,
     ]

@@ -71,7 +71,7 @@ pub struct CopyState {
 }
 
 /// The remedy for a copy that lacks events.
-pub const REPAIR: &str = "raise the source's snapshotVersion (if its events pass a partitioned topic, copy the table again through new topics)";
+pub const REPAIR: &str = "raise the source's snapshotVersion (if its events pass a partitioned topic, empty the copy, and start again with new topics)";
 
 /// Why a copy that continues may differ from its source.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
@@ -80,6 +80,7 @@ pub enum Doubt {
     LateStart,
     OtherSource,
     OtherTable,
+    OldRows,
     Gap(u64),
 }
 
@@ -94,6 +95,7 @@ impl Doubt {
             Self::LateStart => "has not delivered the source's first events".to_owned(),
             Self::OtherSource => "has a second source, which omits the deletes from before its creation".to_owned(),
             Self::OtherTable => "has delivered its earlier events to a table that was replaced".to_owned(),
+            Self::OldRows => "is copied to a table that was not empty, whose other rows stay".to_owned(),
             Self::Gap(missed) => format!("has a gap: {}", describe_gap(missed)),
         };
         format!("the copy may differ from its source, because topic {topic} {cause}. To repair it, {REPAIR}")

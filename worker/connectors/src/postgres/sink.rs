@@ -165,6 +165,9 @@ impl Writer {
         let (mut copies, probe) = (stored.clone(), Converter::new(&self.table, &self.settings, source_table.clone()));
         gaps::check_table(&mut copies, database, &self.table).await?;
         let unwritten = gaps::filter(&mut copies, &unwritten, probe, self.table.oid, self.exactness)?;
+        if self.exactness != Exactness::Off && !gaps::has_started(&stored) {
+            gaps::check_start(&mut copies, &self.positions, database, &self.table, self.exactness).await?;
+        }
         self.positions.set_copies(database, &stored, &copies).await?;
         let mut unwritten = unwritten.as_slice();
         let (mut converter, mut rejected) =

@@ -3,6 +3,7 @@
 //! A copy that may have missed events has a [`Doubt`] instead.
 
 use super::operation::{Converter, Stop};
+use super::positions::PositionTable;
 use super::table::Table;
 use crate::framework::{Copies, CopyState, Doubt, Error};
 use crate::postgres::database::Database;
@@ -39,6 +40,36 @@ pub(super) async fn check_table(copies: &mut Copies, database: &Database, table:
         copies.values_mut().filter(|copy| is_other(copy)).for_each(|copy| copy.doubt = Some(Doubt::OtherTable));
     }
     Ok(())
+}
+
+/// Notices that a copy has started in a table with rows. Runs after `filter`, before the first changes are applied.
+pub(super) async fn check_start(
+    copies: &mut Copies,
+    positions: &PositionTable,
+    database: &Database,
+    table: &Table,
+    exactness: Exactness,
+) -> Result<(), Error> {
+    let Some((topic, copy)) = copies.iter_mut().find(|(_, copy)| copy.has_changes && !copy.has_truncation) else {
+        return Ok(());
+    };
+    // Another instance commits its rows together with its state, so the state is read second.
+    if database.value(&format!("EXISTS (SELECT FROM {})", table.name)).await?
+        && !has_started(&positions.copies(database).await?)
+    {
+        if exactness == Exactness::Explicit {
+            return Err(Error(format!(
+                "table {} has rows that topic {topic} may lack; empty it, or remove exactCopy",
+                table.name
+            )));
+        }
+        copy.doubt.get_or_insert(Doubt::OldRows);
+    }
+    Ok(())
+}
+
+pub(super) fn has_started(copies: &Copies) -> bool {
+    copies.values().any(|copy| copy.has_changes)
 }
 
 /// Takes messages with whether each is current, as opposed to late from a failed region. Returns those to apply.
@@ -85,7 +116,7 @@ pub(super) fn filter<'m>(
 }
 
 fn check_numbered(copy: &mut CopyState, message: &Message, event: Numbered<'_>, probe: &mut Converter<'_>) {
-    let mut lacks_start = event.is_partial;
+    let (mut lacks_start, mut is_other_publisher) = (event.is_partial, false);
     match event.missed {
         Some(_) if copy.missed > 0 => (),
         Some(missed) => copy.missed = missed,
@@ -97,7 +128,8 @@ fn check_numbered(copy: &mut CopyState, message: &Message, event: Numbered<'_>, 
                 }
                 return;
             };
-            if message.property(INPUT_TOPIC).is_none() && copy.sequences.has_only_others_than(source_id(event.stream)) {
+            is_other_publisher = copy.sequences.has_only_others_than(source_id(event.stream));
+            if is_other_publisher && message.property(INPUT_TOPIC).is_none() {
                 copy.doubt.get_or_insert(Doubt::OtherSource);
             }
             copy.sequences.follow(event.stream, event.number);
@@ -105,7 +137,8 @@ fn check_numbered(copy: &mut CopyState, message: &Message, event: Numbered<'_>, 
             lacks_start |= !is_next;
         }
     }
-    if lacks_start && !copy.has_truncation {
+    // A truncation replaces the earlier events of its own publisher only.
+    if lacks_start && (is_other_publisher || !copy.has_truncation) {
         copy.doubt.get_or_insert(Doubt::LateStart);
     }
 }

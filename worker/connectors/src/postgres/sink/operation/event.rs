@@ -59,7 +59,7 @@ impl Converter<'_> {
         }
         // The source of a mirror writes only one partition.
         if is_partitioned(message) && (message.property(MIRROR).is_none() || message.property(INPUT_TOPIC).is_some()) {
-            let cause = "a truncation is not ordered with the topic's other partitions; copy the table again through a topic \
+            let cause = "a truncation is not ordered with the topic's other partitions; empty the copy and start again with a topic \
                 without partitions";
             return Err(self.mismatch(cause.to_owned()));
         }
