@@ -18,7 +18,7 @@ use crate::published::Published;
 use client::clock::{now, wall_ms};
 use client::error::ClientError;
 use client::pulsar::{Client, Received, Ticket};
-use functions::changes::is_rows_truncation;
+use functions::changes::{TRUNCATED, is_rows_truncation};
 use functions::message::{FromInput, Message, MessageId, Output};
 use functions::sequence::Relay;
 use functions::spec::{Guarantee, Order};
@@ -40,6 +40,8 @@ const TAKEN_WORK_MS: f64 = 100.0;
 const UNACKNOWLEDGED_MAX: usize = 50_000;
 const MIXED_BATCHES: &str =
     "keys may be out of order, because a producer puts several in one batch; batch by key, or use retainOrdering";
+const DROPPED_TRUNCATION: &str =
+    "a truncation had no result, so a copy of the output keeps deleted rows; return events whose op is t";
 const UNORDERED_CHANGES: &str =
     "the changes of a database can be reordered, so a copy can differ from its source; set retainOrdering";
 
@@ -391,6 +393,10 @@ impl<'a, 'r> Session<'a, 'r> {
         let mut result = work.messages.iter().try_for_each(|message| self.inputs.check_schema(message));
         if result.is_ok() {
             result = self.runner.invoke(work, &mut self.outputs).await?;
+        }
+        let is_filtered = result.is_ok() && self.outputs.is_empty() && self.instance.spec().output.is_some();
+        if is_filtered && work.messages.iter().any(|message| message.property(TRUNCATED).is_some()) {
+            self.instance.stats.report().record_user_error(DROPPED_TRUNCATION);
         }
         if result.is_ok() { self.publish(work.messages.first()).await } else { Ok(result) }
     }

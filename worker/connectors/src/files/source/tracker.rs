@@ -50,7 +50,7 @@ impl Tracked {
 
     /// Whether the name is that of a transfer, which can pause anywhere and renames the file at its end.
     pub(super) fn is_downloading(&self) -> bool {
-        [".crdownload", ".filepart", ".part"].iter().any(|suffix| self.position.name.ends_with(suffix))
+        [".crdownload", ".filepart", ".part", ".tmp"].iter().any(|suffix| self.position.name.ends_with(suffix))
     }
 
     pub(super) fn saved(&self) -> (String, Option<String>) {
