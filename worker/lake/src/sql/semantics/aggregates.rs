@@ -84,6 +84,16 @@ fn order_input(call: &mut AggregateFunction, schema: &DFSchema) -> Result<()> {
 }
 
 fn order_window(call: &mut WindowFunction, schema: &DFSchema) -> Result<()> {
+    // DataFusion's frames cannot be ordered by bytes, such as the keys of jsonb.
+    for sort in &mut call.params.order_by {
+        let value = Operand::new(sort.expr.clone(), schema)?;
+        if value.kind() == Kind::Bytes {
+            let text = per_row("latin1", vec![value], &DataType::Utf8, |row| {
+                Ok(Value::Text(row.bytes(0).iter().copied().map(char::from).collect()))
+            });
+            sort.expr = text.expr;
+        }
+    }
     let params = &mut call.params;
     for expr in params.partition_by.iter_mut().chain(params.order_by.iter_mut().map(|sort| &mut sort.expr)) {
         let value = Operand::new(expr.clone(), schema)?;
