@@ -19,8 +19,13 @@ pub fn property(term: u64, source: &str) -> (String, String) {
 
 /// The term and source of an event. A function's output inherits the property, but not the order.
 pub fn term_of(message: &Message) -> Option<(u64, &str)> {
+    inherited_term(message).filter(|_| message.property(INPUT_TOPIC).is_none())
+}
+
+/// The term and source of an event, or of the event that a function's result comes from.
+pub fn inherited_term(message: &Message) -> Option<(u64, &str)> {
     let text = message.property(PROPERTY).filter(|text| text.len() <= PROPERTY_BYTES_MAX && !text.contains('\0'))?;
-    let (term, source) = text.split_once(' ').filter(|_| message.property(INPUT_TOPIC).is_none())?;
+    let (term, source) = text.split_once(' ')?;
     Some((term.parse().ok()?, source))
 }
 

@@ -96,6 +96,10 @@ def main(stack: ExitStack) -> None:
     for name in ("copy", "relayed", "spread"):
         status = json.dumps(sinks.status(name))
         assert "a gap" not in status and "may differ" not in status, status
+    west.node.start()
+    west.admin("DELETE", "items-out/replicatorDispatchRate")
+    sinks.reports("relayed", "late events")
+    assert pg.sql(DIFFERENCES) == ""
     print(f"the copy equals the source's {pg.sql('select count(*) from items')} rows")
 
 

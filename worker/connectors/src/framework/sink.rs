@@ -64,6 +64,8 @@ pub struct CopyState {
     pub has_changes: bool,
     /// If so, the copy does not need the start of its streams.
     pub has_truncation: bool,
+    /// The highest term above 0 in the results of a function, by its input partition.
+    pub terms: BTreeMap<String, u64>,
     /// The ID of the table that has got the events, or 0.
     pub table_id: u32,
     #[serde(skip)]
@@ -81,6 +83,7 @@ pub enum Doubt {
     OtherSource,
     OtherTable,
     OldRows,
+    LateResults,
     Gap(u64),
 }
 
@@ -96,6 +99,9 @@ impl Doubt {
             Self::OtherSource => "has a second source, which omits the deletes from before its creation".to_owned(),
             Self::OtherTable => "has delivered its earlier events to a table that was replaced".to_owned(),
             Self::OldRows => "is copied to a table that was not empty, whose other rows stay".to_owned(),
+            Self::LateResults => {
+                "has results of a failed region's late events, which can overwrite newer rows".to_owned()
+            }
             Self::Gap(missed) => format!("has a gap: {}", describe_gap(missed)),
         };
         format!("the copy may differ from its source, because topic {topic} {cause}. To repair it, {REPAIR}")

@@ -60,16 +60,24 @@ pub(super) fn is_barrier(message: &Message) -> bool {
 
 /// Whether it is the change of a database table. Truncations, key updates and constraints order those across keys.
 pub(super) fn is_change(message: &Message) -> bool {
+    operation(message).is_some_and(|op| "crudt".contains(op))
+        || is_barrier(message)
+        || message.schema.as_deref().and_then(changes::Table::from_schema).is_some()
+}
+
+pub(super) fn is_truncation(message: &Message) -> bool {
+    is_numbered(message) && (message.property(changes::TRUNCATED).is_some() || operation(message) == Some('t'))
+}
+
+/// The `op` of a change event.
+fn operation(message: &Message) -> Option<char> {
     #[derive(Deserialize)]
     struct Event {
         op: char,
         #[serde(rename = "source")]
         _source: BTreeMap<String, IgnoredAny>,
     }
-    let event = serde_json::from_slice::<Event>(message.value.as_deref().unwrap_or_default());
-    event.is_ok_and(|event| "crudt".contains(event.op))
-        || is_barrier(message)
-        || message.schema.as_deref().and_then(changes::Table::from_schema).is_some()
+    serde_json::from_slice::<Event>(message.value.as_deref()?).ok().map(|event| event.op)
 }
 
 /// Such messages must be finished in order, or their numbers would have holes.

@@ -11,14 +11,14 @@ use super::Instance;
 use super::commit::{Committer, Pace};
 use super::inputs::Inputs;
 use super::outbox::{Outbox, Refusal};
-use super::retries::{Retries, Work, is_barrier, is_change, is_numbered};
+use super::retries::{Retries, Work, is_barrier, is_change, is_numbered, is_truncation};
 use super::runner::Runner;
 use super::store::Store;
 use crate::published::Published;
 use client::clock::{now, wall_ms};
 use client::error::ClientError;
 use client::pulsar::{Client, Received, Ticket};
-use functions::changes::{TRUNCATED, is_rows_truncation};
+use functions::changes::is_rows_truncation;
 use functions::message::{FromInput, Message, MessageId, Output};
 use functions::sequence::Relay;
 use functions::spec::{Guarantee, Order};
@@ -395,7 +395,7 @@ impl<'a, 'r> Session<'a, 'r> {
             result = self.runner.invoke(work, &mut self.outputs).await?;
         }
         let is_filtered = result.is_ok() && self.outputs.is_empty() && self.instance.spec().output.is_some();
-        if is_filtered && work.messages.iter().any(|message| message.property(TRUNCATED).is_some()) {
+        if is_filtered && work.messages.iter().any(is_truncation) {
             self.instance.stats.report().record_user_error(DROPPED_TRUNCATION);
         }
         if result.is_ok() { self.publish(work.messages.first()).await } else { Ok(result) }

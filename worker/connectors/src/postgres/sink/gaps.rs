@@ -7,8 +7,11 @@ use super::positions::PositionTable;
 use super::table::Table;
 use crate::framework::{Copies, CopyState, Doubt, Error};
 use crate::postgres::database::Database;
+use functions::fence::inherited_term;
 use functions::message::{INPUT_TOPIC, Message};
 use functions::sequence::{Numbered, Sequences, source_id};
+
+const INPUTS_MAX: usize = 256;
 
 /// What the setting `exactCopy` demands.
 #[derive(Clone, Copy, PartialEq)]
@@ -137,9 +140,22 @@ fn check_numbered(copy: &mut CopyState, message: &Message, event: Numbered<'_>, 
             lacks_start |= !is_next;
         }
     }
+    check_term(copy, message, event.stream);
     // A truncation replaces the earlier events of its own publisher only.
     if lacks_start && (is_other_publisher || !copy.has_truncation) {
         copy.doubt.get_or_insert(Doubt::LateStart);
+    }
+}
+
+/// A function's late results cannot be skipped like a source's, because the new primary region may never repeat them.
+fn check_term(copy: &mut CopyState, message: &Message, stream: &str) {
+    let Some((term, _)) = message.property(INPUT_TOPIC).and_then(|_| inherited_term(message)) else { return };
+    let input = stream.rsplit('-').next().unwrap_or_default();
+    let newest = copy.terms.get(input).copied().unwrap_or(0);
+    if term < newest {
+        copy.doubt.get_or_insert(Doubt::LateResults);
+    } else if term > newest && (newest > 0 || copy.terms.len() < INPUTS_MAX) {
+        copy.terms.insert(input.to_owned(), term);
     }
 }
 
