@@ -25,8 +25,12 @@ class Databases:
         self.mirrors = mirrors
         port = mirrors.node.addresses["sql"].rsplit(":", 1)[1]
         login = f"host=127.0.0.1 user=postgres gssencmode=disable password={mirrors.node.token}"
-        self.source = stack.enter_context(psycopg.connect(f"{login} port={mirrors.pg.port} dbname=shop", autocommit=True))
-        self.mirror = stack.enter_context(psycopg.connect(f"{login} port={port} dbname=public/default", autocommit=True))
+        self.source = stack.enter_context(
+            psycopg.connect(f"{login} port={mirrors.pg.port} dbname=shop", autocommit=True, prepare_threshold=None)
+        )
+        self.mirror = stack.enter_context(
+            psycopg.connect(f"{login} port={port} dbname=public/default", autocommit=True, prepare_threshold=None)
+        )
         self.source.execute("set time zone 'UTC'")
         self.mirror.execute("set meridian.lists = arrays")
 
