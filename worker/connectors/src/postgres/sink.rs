@@ -174,17 +174,18 @@ impl Writer {
             (Converter::new(&self.table, &self.settings, source_table.clone()), Vec::new());
         let pending_keys = self.positions.pending_keys(database).await?;
         converter.pending_keys.clone_from(&pending_keys);
-        let (mut chunk, mut warnings) = (Vec::new(), BTreeSet::new());
+        let (mut chunk, mut previous, mut warnings) = (Vec::new(), Vec::new(), BTreeSet::new());
         while !chunk.is_empty() || !unwritten.is_empty() {
-            // The next chunk is converted while the server works.
+            // The previous chunk is freed and the next one converted while the server works.
             let convert = async {
                 tokio::task::yield_now().await;
+                previous.clear();
                 converter.chunk(&mut unwritten, &mut rejected)
             };
             let apply = apply::apply(database, &self.table, &chunk, &self.settings, &mut warnings);
             let (refused, next) = tokio::try_join!(apply, convert)?;
             rejected.extend(refused);
-            chunk = next;
+            previous = std::mem::replace(&mut chunk, next);
         }
         if let (None, Some(first)) = (source_table, &converter.source_table) {
             self.positions.set_source_table(database, first).await?;

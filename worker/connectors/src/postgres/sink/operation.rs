@@ -18,7 +18,9 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-const CHUNK_MESSAGES: usize = 2000;
+const CHUNK_MESSAGES: usize = 4000;
+/// The server is idle while the first chunk is converted. Each further chunk is twice as long, up to the limit.
+const FIRST_CHUNK_MESSAGES: usize = 250;
 const CHUNK_BYTES: usize = 4 << 20;
 pub(super) const OR_DIVERGE: &str = "or set exactCopy to false to let the tables differ";
 
@@ -128,11 +130,13 @@ pub(super) struct Converter<'a> {
     warnings: BTreeSet<String>,
     /// Without the setting `sourceTable`: the schema and table of all change events so far.
     pub(super) source_table: Option<[String; 2]>,
+    chunk_messages: usize,
 }
 
 impl<'a> Converter<'a> {
     pub(super) fn new(table: &'a Table, settings: &'a SinkSettings, source_table: Option<[String; 2]>) -> Self {
         Self {
+            chunk_messages: 0,
             table,
             settings,
             decoders: Vec::new(),
@@ -160,7 +164,8 @@ impl<'a> Converter<'a> {
         rejected: &mut Rejected<'a>,
     ) -> Result<Vec<Operation<'a>>, Stop> {
         let (mut operations, mut bytes) = (Vec::new(), 0);
-        for _ in 0..CHUNK_MESSAGES {
+        self.chunk_messages = (2 * self.chunk_messages).clamp(FIRST_CHUNK_MESSAGES, CHUNK_MESSAGES);
+        for _ in 0..self.chunk_messages {
             let Some(&message) = messages.split_off_first() else { break };
             let outcome = self.convert(message);
             for outcome in self.join_key_update(message, messages, outcome) {
