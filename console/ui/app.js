@@ -628,11 +628,12 @@ u.messages,"message")} would be lost`:"no messages would be lost";return a`
     ${$.length>0&&a`<${j} title="Largest replication backlogs">
       <${T} columns=${ru} rows=${$.sort((w,M)=>M.messages-w.messages)} />
     <//>`}
-    ${i&&a`<${Si} namespace=${i} own=${e.region} onClose=${()=>c(null)} />`}`}var cu=1e3,vi=500,lu=31e4,Ti=e=>e&&typeof e=="object"?tn(e):e;function uu(e){if(e===null)return a`<span class="dim">NULL</span>`;let t=String(Ti(e));return t.length>vi?`${t.slice(0,vi)}\u2026`:t}function pu({columns:e,rows:t,truncated:n,elapsedMs:o}){let s=e.map(({name:c,type:l},p)=>({title:c,kind:/^(smallint|integer|bigint|real|double|numeric)/.test(l)?"number":void 0,cell:u=>uu(u[p])})),r=()=>[e.map(c=>c.name),...t.map(c=>c.map(Ti))],i=a`<span class="dim">${C(t.length,"row")} in ${b(o)} ms</span><${_e} name="query" rows=${r} />`;
-return a`
-    <${j} title="Result" tools=${i}>
+    ${i&&a`<${Si} namespace=${i} own=${e.region} onClose=${()=>c(null)} />`}`}var cu=1e3,vi=500,lu=31e4,Ti=e=>e&&typeof e=="object"?tn(e):e;function uu(e){if(e===null)return a`<span class="dim">NULL</span>`;let t=String(Ti(e));return t.length>vi?`${t.slice(0,vi)}\u2026`:t}function pu({columns:e,rows:t,truncated:n,elapsedMs:o,warnings:s}){let r=e.map(({name:l,type:p},u)=>({title:l,kind:/^(smallint|integer|bigint|real|double|numeric)/.test(p)?"number":void 0,cell:m=>uu(m[u])})),i=()=>[e.map(l=>l.name),...t.map(l=>l.map(Ti))],c=a`<span class="dim">${C(t.length,"row")} in ${b(
+o)} ms</span><${_e} name="query" rows=${i} />`;return a`
+    <${j} title="Result" tools=${c}>
+      ${s?.map(l=>a`<${x} tone="warn">${l}<//>`)}
       ${n&&a`<${x} tone="warn">These are the first ${b(t.length)} rows. Use <code>meridian sql</code> for more.<//>`}
-      <${T} columns=${s} rows=${t} empty="No rows." />
+      <${T} columns=${r} rows=${t} empty="No rows." />
     <//>`}function du(e){e.key==="Enter"&&(e.ctrlKey||e.metaKey)&&e.currentTarget.requestSubmit()}function xi({scope:e,query:t}){let[{isBusy:n,result:o,error:s},r]=k({}),i=Y(new AbortController),c=()=>i.current.abort();re(()=>c,[]);let l=ce(async u=>{if(n)return;let[m,f]=[String(u.get("statement")),String(u.get("namespace")).trim()];D({statement:m,namespace:f}),r({isBusy:!0});let{signal:d}=i.current=new AbortController,$={query:m,namespace:f,maxRows:cu};try{r({result:await h("admin/v2/sql",{method:"\
 POST",body:$,timeMs:lu,isExact:!0,signal:d})})}catch(_){r(d.aborted?{}:{error:ue(_)})}}),p=t.get("namespace")??(e?.includes("/")?e:`${e||"public"}/default`);return a`
     <${K} title="SQL" about="Read-only queries over the topics that you may consume. Ctrl+Enter runs the statement." />
