@@ -32,6 +32,7 @@ const SESSION: &str = "SET idle_in_transaction_session_timeout = '2min'; SET quo
     SELECT set_config('synchronous_commit', 'on', false) WHERE current_setting('synchronous_commit') = 'off'";
 const EXACT_MODES: (InsertMode, UnknownFields) = (InsertMode::Upsert, UnknownFields::Wait);
 /// The number of different warnings in one session.
+const MISSING_PARENT: &str = "(SQLSTATE 23503)";
 const WARNINGS_MAX: usize = 100;
 
 struct PostgresSink {
@@ -128,8 +129,15 @@ struct Writer {
 impl SinkWriter for Writer {
     /// Commits the messages before one that must wait. Another sink may need their rows, and the remedy may not suit them.
     async fn write(&mut self, mut messages: &[Message], dead_letters: &mut dyn DeadLetters) -> Result<(), Error> {
-        let mut result = Ok(());
-        while let Err(Stop { error, message }) = self.transact(messages, dead_letters).await {
+        let mut result: Result<(), Error> = Ok(());
+        while let Err(Stop { mut error, message }) = self.transact(messages, dead_letters).await {
+            // The row may refer to the one that must wait, whose remedy then helps both.
+            if let Err(later) = &result
+                && error.0.contains(MISSING_PARENT)
+                && self.table.is_referenced
+            {
+                error = Error(later.0.clone());
+            }
             let index =
                 message.and_then(|(topic, id)| messages.iter().position(|one| one.id == id && one.topic == topic));
             let Some(index) = index.filter(|index| *index > 0) else { return Err(error) };

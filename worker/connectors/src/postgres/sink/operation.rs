@@ -136,7 +136,8 @@ pub(super) struct Converter<'a> {
 impl<'a> Converter<'a> {
     pub(super) fn new(table: &'a Table, settings: &'a SinkSettings, source_table: Option<[String; 2]>) -> Self {
         Self {
-            chunk_messages: 0,
+            // A row can refer to a later one of the same statement.
+            chunk_messages: if table.is_referenced { CHUNK_MESSAGES } else { 0 },
             table,
             settings,
             decoders: Vec::new(),
