@@ -31,8 +31,8 @@ use table::Table;
 const SESSION: &str = "SET idle_in_transaction_session_timeout = '2min'; SET quote_all_identifiers = off; \
     SELECT set_config('synchronous_commit', 'on', false) WHERE current_setting('synchronous_commit') = 'off'";
 const EXACT_MODES: (InsertMode, UnknownFields) = (InsertMode::Upsert, UnknownFields::Wait);
-/// The number of different warnings in one session.
 const MISSING_PARENT: &str = "(SQLSTATE 23503)";
+/// The number of different warnings in one session.
 const WARNINGS_MAX: usize = 100;
 
 struct PostgresSink {
