@@ -167,7 +167,11 @@ class Run:
         status = self.lake.status(topic)
         if status.get("error") or status.get("backlog") != 0 or status["state"] == "starting":
             return str(status)
-        return mirror_difference(self.source, self.lake.table(topic).scan().to_arrow(), table)
+        rows = self.lake.table(topic).scan().to_arrow()
+        # Its cast would raise an error before the event that replaces the row has arrived.
+        if "__debezium_unavailable_value" in str(rows.to_pylist()):
+            return "a large value is missing"
+        return mirror_difference(self.source, rows, table)
 
     def settle(self):
         checks = [(self.copy_problem, table) for table in self.tables] + [(self.mirror_problem, table) for table in self.mirrored]
