@@ -266,6 +266,8 @@ async fn saving_with_a_backup_publishes_only_the_new_lines() {
     assert_eq!(fixture.append("a\nb\n").read().await, ["b"]);
     fs::copy(fixture.path("log"), fixture.path("log~")).unwrap();
     assert_eq!(fixture.append("c\n").read().await, ["c"]);
+    fs::write(fixture.path("log~"), "unread\n").unwrap();
+    assert_eq!(fixture.read().await, ["unread"]);
 }
 
 #[tokio::test]

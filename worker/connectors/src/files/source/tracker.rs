@@ -114,7 +114,7 @@ impl Tracker {
         let (mut unknown, mut inodes) = (Vec::new(), BTreeSet::new());
         for entry in self.directory.list()? {
             self.has_seen_files = true;
-            if by_inode.contains_key(&entry.inode) && self.is_continued_backup(&entry) {
+            if self.is_continued_backup(&entry) {
                 continue;
             }
             match by_inode.get(&entry.inode).filter(|index| self.is_same(**index, &entry)) {
@@ -159,9 +159,6 @@ impl Tracker {
 
     fn is_selected(&self, entry: &Entry) -> bool {
         let name = entry.name.to_string_lossy();
-        if name.ends_with('~') && !self.filter.as_str().contains('~') {
-            return false;
-        }
         self.filter.is_match(&name) || rotated_from(&name).is_some_and(|name| self.filter.is_match(name))
     }
 
