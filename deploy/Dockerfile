@@ -23,6 +23,6 @@ EXPOSE 6650 6651 8080 8443 6655 6660/udp
 EXPOSE 1883 8883 5672 5671
 # SQL over PostgreSQL's protocol. It is off without --sql-port.
 EXPOSE 5432
-# With --shards, each shard after the first has four more ports from 6700 on (docs/guides/shards.md).
+# With --shards, each shard after the first has four more ports from 6700 on (docs/guides/production.md).
 ENTRYPOINT ["/usr/bin/meridian"]
 CMD ["server", "--bind", "0.0.0.0"]

@@ -20,7 +20,7 @@ const REPLICA_METRICS: [(&str, Level, &str, &str); 6] = [
     ("meridian_ledgers_without_copies", Problem, "ledgers have entries with no readable replica", "start the node that has them: the leader's log names them"),
     ("meridian_journal_damaged", Problem, "or more objects of the storage class object are missing or damaged", "restore the objects that the log names, or see \"When objects are lost\" in docs/guides/storage-classes.md"),
     ("meridian_entries_below_ack_quorum", Problem, "entries have fewer replicas than the ack quorum", "start the missing node immediately"),
-    ("meridian_ledgers_in_limbo", Warning, "ledgers may have lost entries on a node", "they are checked automatically. If a node is down, start it, since topics may be unavailable until then, and stop no other. If the count does not fall, two replicas may be lost: see unclean_recovery in docs/guides/disks.md"),
+    ("meridian_ledgers_in_limbo", Warning, "ledgers may have lost entries on a node", "they are checked automatically. If a node is down, start it, since topics may be unavailable until then, and stop no other. If the count does not fall, two replicas may be lost: see unclean_recovery in docs/guides/production.md"),
     ("meridian_under_replicated_entries", Warning, "entries are under-replicated", "restart no node until that is 0; if it lasts, start or replace the missing node"),
     ("meridian_ledgers_unchecked", Warning, "ledgers were recovered, and their replicas are not all checked", "restart no node until that is 0"),
 ];

@@ -251,7 +251,7 @@ broker:
   extraVolumeMounts: []
   # An existing ServiceAccount, such as one that is bound to a cloud role.
   serviceAccountName: ""
-  # Tiered storage (docs/guides/tiered-storage-stores.md). Other [offload] settings go into meridian.config.offload.
+  # Tiered storage (docs/guides/tiered-storage.md). Other [offload] settings go into meridian.config.offload.
   storageOffload:
     # aws-s3, S3, google-cloud-storage, azureblob or filesystem. Empty: nothing is offloaded.
     driver: ""

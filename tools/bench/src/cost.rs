@@ -1,4 +1,4 @@
-//! `cost`: a model of the monthly cost of both storage classes. `docs/guides/sizing.md` has the formulas.
+//! `cost`: a model of the monthly cost of both storage classes. `docs/guides/production.md` has the formulas.
 
 use super::args::CostArgs;
 use client::exit::Failure;

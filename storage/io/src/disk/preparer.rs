@@ -24,7 +24,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-/// Mean group size from which zero-filling delays commits more than it shortens them (`docs/guides/disks.md`).
+/// Mean group size from which zero-filling delays commits more than it shortens them (`docs/guides/production.md`).
 const FILL_GROUP_BYTES_MAX: u64 = 48 << 10;
 /// The next file is zero-filled this many times faster than the current one is consumed.
 const FILL_LEAD: u64 = 2;

@@ -19,7 +19,7 @@ pub(super) const ROWS: &[Setting] = settings! {
     "node" "identity" "" (plain_path config.node.identity)
     /// Rack or availability zone. Replicas are spread across zones.
     "node" "zone" "" (text config.node.zone)
-    /// Serve consumers [in the zone that they name](docs/guides/placement.md#traffic-between-zones). Set it on all nodes.
+    /// Serve consumers [in the zone that they name](docs/guides/cluster.md#traffic-between-zones). Set it on all nodes.
     "node" "zone_reads" "" (flag config.node.zone_reads)
     /// How long a Raft voter may be down before another node replaces it.
     "node" "voter_grace_seconds" "" (number config.node.voter_grace_s)

@@ -47,7 +47,7 @@ pub(super) const ROWS: &[Setting] = settings! {
     "offload" "s3_endpoint" "s3ManagedLedgerOffloadServiceEndpoint" (text config.offload.s3.endpoint)
     /// Used if `region` is not set.
     "offload" "s3_region" "s3ManagedLedgerOffloadRegion" (text config.offload.s3.region)
-    /// Access key ID. Without it, credentials are [found as by Amazon's SDKs](docs/guides/tiered-storage-stores.md#credentials).
+    /// Access key ID. Without it, credentials are [found as by Amazon's SDKs](docs/guides/tiered-storage.md#credentials).
     "offload" "s3_access_key_id" "s3ManagedLedgerOffloadCredentialId" (text config.offload.s3.key_id)
     /// The secret of that key.
     "offload" "s3_secret_access_key" "s3ManagedLedgerOffloadCredentialSecret" {

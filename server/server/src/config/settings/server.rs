@@ -39,7 +39,7 @@ pub(super) const ROWS: &[Setting] = settings! {
     "server" "rabbitmq_api_port" "rabbitmqApiPort" (port config.rabbitmq_api_port)
     /// UDP port for other regions; 0 picks a free port.
     "server" "quic_port" "" (number config.quic_port)
-    /// Each [shard](docs/guides/shards.md) after the first has four ports from here on: Pulsar, Pulsar TLS, Kafka and
+    /// Each [shard](docs/guides/production.md#shards) after the first has four ports from here on: Pulsar, Pulsar TLS, Kafka and
     /// Kafka TLS. 0 picks free ports.
     "server" "shard_port_base" "" (number config.shard_port_base)
     /// Allow a non-loopback address without authentication.

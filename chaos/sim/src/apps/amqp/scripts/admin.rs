@@ -1,4 +1,4 @@
-//! The admin routes of a virtual host (`docs/guides/mqtt-amqp-operations.md`).
+//! The admin routes of a virtual host (`docs/guides/amqp.md`).
 
 use super::script::Script;
 use crate::apps::amqp::error::{Error, Result, expect, unexpected};
