@@ -1,4 +1,4 @@
-"""Runs docs/guides/kafka-connect.md: Debezium captures a PostgreSQL table exactly once, while Meridian and Connect are killed.
+"""Runs the Debezium example of docs/guides/connectors.md: exactly-once capture, while Meridian and Connect are killed.
 
 Not part of CI. It needs `mvn` and PostgreSQL, and fetches Connect and Debezium into `target`.
 """
@@ -20,7 +20,9 @@ from kafka_clients import Clients, KafkaServer
 from region import free_ports, until
 
 PLUGIN, PLUGINS = "io.debezium:debezium-connector-postgres:3.7.1.Final:tar.gz:plugin", JARS.with_name("debezium")
-GUIDE = dict(re.findall(r"```(\w+)\n(.*?)```", (LIVE.parents[1] / "docs/guides/kafka-connect.md").read_text(), re.DOTALL))
+PAGE = (LIVE.parents[1] / "docs/guides/connectors.md").read_text()
+SECTION = PAGE.split("\n## Kafka Connect and Debezium\n")[1].split("\n## ")[0]
+GUIDE = dict(re.findall(r"```(\w+)\n(.*?)```", SECTION, re.DOTALL))
 TOPIC, ROUND = "shop.public.orders", 300
 
 
