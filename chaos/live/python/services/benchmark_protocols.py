@@ -1,4 +1,18 @@
-"""Measures MQTT and AMQP beside mosquitto and RabbitMQ, and prints JSON lines. It is not a scenario; use a release build."""
+"""Measures MQTT and AMQP beside mosquitto and RabbitMQ, and prints JSON lines. It is not a scenario; use a release build.
+
+confirms  Persistent AMQP 0-9-1 messages of 16 bytes and 1 KiB, from 4 publishers with 256 unconfirmed each, to one consumer.
+          The goal is twice the rate of a RabbitMQ quorum queue.
+qos1      MQTT 5 messages of 64 bytes, from 100 publishers with 1 and with 20 in flight, to one persistent session.
+          The goal is the rate of mosquitto.
+idle      Resident memory with 50,000 subscribed MQTT connections, on three nodes if open files are short. The goal is 500 MiB.
+matching  qos1 to 100 subscribers with 1,000 or 100,000 filters. The goal is at most twice the CPU time per message.
+shards    Two MQTT shards beside one, under SHARD_LOADS. The goal is 1.6 times the rate. If `server_cores` and `client_cores` of
+          one shard already fill the machine, the ratio shows only the overhead of shards.
+
+Each server is one node with default settings, except that mosquitto's queues are unlimited. Meridian and RabbitMQ acknowledge
+after an fsync, and mosquitto from memory. All get the same load generator, which encodes packets itself. The sides alternate,
+figures are medians, and ratios are computed per round. A lost, repeated or reordered message fails the run.
+"""
 
 import argparse
 import json
@@ -157,7 +171,7 @@ class Benchmark:
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__)
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("out", type=Path, help="directory for data and logs, on the disk to measure")
     parser.add_argument("peers", type=Path, help="conda environment with mosquitto and rabbitmq-server")
     parser.add_argument("--rows", nargs="+", choices=ROWS, default=ROWS)
