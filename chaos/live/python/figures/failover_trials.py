@@ -1,6 +1,11 @@
 """Measures the time from the loss of the primary region to the first receipt from the new one, for stock clients of five
 protocols behind HAProxy, and checks that no acknowledged message is lost. Two three-node regions and a witness each have a
-network namespace, which needs root. Writes `failover_trials.json` into DIRECTORY."""
+network namespace, which needs root. Writes `failover_trials.json` into DIRECTORY.
+
+The primary is killed, frozen, or cut off from everything including clients, and the regions swap roles after every trial. Each
+client publishes up to ten messages per second, one at a time, over links without added delay. The time ends with the first
+receipt for a message sent after the fault. Few messages are in flight at this rate, so the check for losses is a weak one.
+"""
 
 import argparse
 import json

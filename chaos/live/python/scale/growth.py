@@ -1,7 +1,11 @@
 """Runs workloads at their base size and at ten times that size, each on a fresh server, and prints a Markdown table.
 
 A workload meets the goal if CPU time and peak memory grow at most 15 times and no step of the node thread uses more than 50 ms
-of CPU time. Exits with code 1 if one misses it. The method is in docs/measured.md.
+of CPU time. Exits with code 1 if one misses it.
+
+CPU time covers all server threads from `ready` to a final scrape, including setup. Peak memory is `VmHWM`, which includes what an
+empty server needs. The longest step is `meridian_longest_step_seconds`: it is accurate to about 5 ms and covers the last one to
+two minutes, while the count of slow steps covers the whole run.
 """
 
 import argparse
