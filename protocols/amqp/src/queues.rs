@@ -38,6 +38,7 @@ mod forward;
 mod groups;
 mod host;
 mod import_check;
+mod lag;
 mod lifecycle;
 mod limits;
 mod mapping;

@@ -11,7 +11,7 @@ use crate::retained::Cursor;
 use crate::sessions::{NEVER, Session};
 use crate::subscriptions::Subscription;
 use crate::trie::Search;
-use crate::{disconnect, log, metrics, topic, wills};
+use crate::{disconnect, lag, log, metrics, topic, wills};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use mqtt_proto::Protocol;
@@ -54,6 +54,10 @@ pub(crate) fn handle(ns: &mut Namespace, request: &AdminRequest, env: &mut dyn E
             }
             Ok(json!({"deleted": messages.len(), "next": next}))
         }
+        (false, ["lag"]) => Ok(match query("name") {
+            Some(name) => lag::named(ns, name),
+            None => lag::list(ns, limit, query("idle").is_some()),
+        }),
         (false, ["match"]) => list_matches(ns, required("topic")?, limit),
         (true, [] | ["sessions" | "match"]) => {
             Err((405, "only a session or retained messages can be deleted".to_owned()))

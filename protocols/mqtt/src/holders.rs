@@ -105,6 +105,12 @@ impl Holders {
         self.pools.offline.bytes
     }
 
+    /// Up to `count` connected holders and as many offline ones, about the largest first. Their queues may be empty by now.
+    pub(crate) fn largest(&self, count: usize) -> impl Iterator<Item = u64> {
+        let pools = [&self.pools.connected, &self.pools.offline];
+        pools.into_iter().flat_map(move |pool| pool.by_rank.iter().rev().take(count)).map(|(_, holder)| *holder)
+    }
+
     pub(crate) fn get(&self, holder: u64) -> Option<&Queue> {
         self.queues.get(&holder)
     }

@@ -32,6 +32,7 @@ mod groups;
 mod handshake;
 mod holders;
 mod input;
+mod lag;
 mod lending;
 mod limits;
 mod loans;

@@ -62,6 +62,8 @@ pub(crate) struct Body {
     pub(crate) publication: Publication,
     /// Reading it from the log has paid for one delivery.
     pub(crate) is_prepaid: bool,
+    /// Unix milliseconds; known for a message from the log. It follows the publication in the row, unless that is from 0.3.0.
+    publish_time_ms: Option<u64>,
     revision: Option<Revision>,
     /// Callers of `add_body`, and entries.
     references: usize,
@@ -76,6 +78,7 @@ impl Body {
         Box::new(Self {
             publication,
             is_prepaid: false,
+            publish_time_ms: None,
             revision: None,
             references: 0,
             entries: BTreeSet::new(),
@@ -141,6 +144,13 @@ impl Queues {
         self.queue(holder)?.waiting.first().copied()
     }
 
+    /// The publish time of a holder's oldest message.
+    pub(crate) fn oldest_publish_time_ms(&self, holder: u64) -> Option<u64> {
+        let queue = self.queue(holder)?;
+        let firsts = queue.taken.first().into_iter().chain(queue.waiting.first());
+        firsts.filter_map(|id| self.bodies.get(&self.entries.get(id)?.body)?.publish_time_ms).min()
+    }
+
     pub(crate) fn get(&mut self, id: u64) -> Option<(&Entry, &mut Body)> {
         let entry = self.entries.get(&id)?;
         Some((entry, self.bodies.get_mut(&entry.body)?))
@@ -165,6 +175,13 @@ impl Queues {
         (body.is_prepaid, body.revision, body.references) = (revision.is_none(), revision, 1);
         self.retained_bodies.extend(revision.zip(Some(id)));
         self.bodies.insert(id, body);
+        id
+    }
+
+    /// Like `add_body`, for a message from the log.
+    pub(crate) fn add_logged_body(&mut self, publication: Publication, publish_time_ms: u64) -> u64 {
+        let id = self.add_body(publication, None);
+        self.bodies.entry(id).and_modify(|body| body.publish_time_ms = Some(publish_time_ms));
         id
     }
 
@@ -419,7 +436,8 @@ impl Queues {
                 && let Some(body) = self.bodies.get_mut(&entry.body)
             {
                 if !std::mem::replace(&mut body.is_stored, true) {
-                    budget.spend_on_bytes(rows::put(&Table::Bodies.key(entry.body), &body.publication, env));
+                    let row = (&body.publication, body.publish_time_ms);
+                    budget.spend_on_bytes(rows::put(&Table::Bodies.key(entry.body), &row, env));
                 }
                 budget.spend_on_bytes(rows::put(&Table::Entries.key(*id), entry, env));
             }
@@ -434,7 +452,9 @@ impl Queues {
             return None;
         }
         if let hash_map::Entry::Vacant(vacant) = self.bodies.entry(entry.body) {
-            vacant.insert(Body::new(rows::decode(env.get(&Table::Bodies.key(entry.body))?)?)).is_stored = true;
+            let (publication, rest) = postcard::take_from_bytes(env.get(&Table::Bodies.key(entry.body))?).ok()?;
+            let body = vacant.insert(Body::new(publication));
+            (body.is_stored, body.publish_time_ms) = (true, rows::decode::<Option<u64>>(rest).flatten());
         }
         let is_taken = entry.slot.is_some();
         self.insert(id, entry, is_taken);

@@ -35,6 +35,8 @@ pub(crate) struct Router {
     stage: Option<Stage>,
     /// The current message is from `system`, and not from the log.
     is_system: bool,
+    /// Of the current message from the log, in Unix milliseconds.
+    publish_time_ms: u64,
     search: Search,
     /// By holder.
     targets: BTreeMap<u64, Target>,
@@ -117,6 +119,7 @@ impl Router {
             return None;
         }
         let publish_time_ms = received.publish_time_ms;
+        self.publish_time_ms = publish_time_ms;
         let may_be_late = received.is_replicated || (ns.log.predates_state(&received) && env.has_primary());
         let publisher = mapping::publisher(&received.message);
         let Some(publication) = Publication::new(received) else {
@@ -168,7 +171,7 @@ impl Router {
         }
         // A slice would keep its whole batch in memory.
         publication.payload = Bytes::copy_from_slice(&publication.payload);
-        Some(Stage::Queueing { body: ns.queues.add_body(publication, None) })
+        Some(Stage::Queueing { body: ns.queues.add_logged_body(publication, self.publish_time_ms) })
     }
 }
 

@@ -143,6 +143,9 @@ pub struct RecordPosition {
     pub skip: u32,
     /// Those of them that compaction has kept, if the entry is only in the compacted log.
     pub skip_live: u32,
+    /// When this region accepted the entry that has the offset, in Unix milliseconds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub accepted_ms: Option<u64>,
 }
 
 /// A group with its lag, as the admin REST API shows it.

@@ -17,6 +17,7 @@ pub mod insight;
 pub mod io;
 pub mod job;
 pub mod key_lookup;
+pub mod lag;
 pub mod leader_epoch;
 pub mod log_command;
 pub mod message_size;

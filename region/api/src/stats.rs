@@ -37,6 +37,8 @@ pub enum BacklogAgeScope {
     Slowest,
     /// Also every subscription, for its earliest publish time.
     Each,
+    /// Every subscription that a client uses, for its [`SubscriptionLag`].
+    Lag,
 }
 
 /// Stats of one topic or partition.
@@ -222,6 +224,19 @@ pub struct SubscriptionStats {
     /// Drop counts; non-persistent topics only.
     #[serde(flatten, skip_serializing_if = "Option::is_none")]
     pub dropped: Option<crate::stats::drops::DropStats>,
+    /// Only for [`BacklogAgeScope::Lag`]. Not in Pulsar.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub lag: Option<SubscriptionLag>,
+}
+
+/// How far a subscription is behind. Delayed messages count once they are due.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct SubscriptionLag {
+    /// Each message of a batch counts. Batches that were acknowledged out of order are taken to have the average size.
+    pub messages: u64,
+    /// Since when the oldest of them waits, in Unix milliseconds. `None` if it was not read in time; a batch then counts once.
+    pub since_ms: Option<u64>,
 }
 
 /// What a subscription sent and got acknowledged.

@@ -50,6 +50,13 @@ impl Subscription {
         backlog.delayed_message_index_size_in_bytes = if backlog.msg_delayed > 0 { delays.bytes() } else { 0 };
     }
 
+    /// Whether Meridian itself reads through it, for a Kafka fetch, an AMQP stream or a backup.
+    pub fn is_internal(&self) -> bool {
+        let keys = [api::offsets::BY_OFFSET, api::request::BACKUP_READER, entry::with_head::CONSUMER_KEY];
+        let has_key = |consumer: &Consumer| keys.iter().any(|key| consumer.spec.metadata.contains_key(*key));
+        self.durability != Durability::Durable && self.consumers.iter().any(has_key)
+    }
+
     /// The subscription's admin stats.
     pub fn stats(&self, ledger: &ManagedLedger, now: Now) -> SubscriptionStats {
         let by_key = self.dispatcher.by_key();
@@ -101,6 +108,7 @@ impl Subscription {
             backlog: self.backlog_stats(ledger),
             retrying: self.dispatcher.by_key().map(retrying_stats).unwrap_or_default(),
             consumers: self.consumers.iter().map(redelivered).collect(),
+            is_internal: self.is_internal(),
             ..SubscriptionMetrics::new(self.name.clone(), self.meters.traffic(now))
         }
     }

@@ -51,7 +51,11 @@ enum Step {
 }
 
 fn before(entry: Position) -> Step {
-    Step::Done(RecordPosition { entry, skip: 0, skip_live: 0 })
+    Step::Done(RecordPosition { entry, skip: 0, skip_live: 0, accepted_ms: None })
+}
+
+fn accepted_ms(head: &[u8]) -> Option<u64> {
+    StoredHead::decode(head).ok().map(|head| head.broker_timestamp_ms)
 }
 
 impl Locator {
@@ -132,7 +136,8 @@ impl Search {
         if let Some(found) = self.probe {
             let own = entries.first().filter(|entry| entry.position == found);
             let skip = own.and_then(|entry| self.skip(&entry.data.head)).unwrap_or(0);
-            return Step::Done(RecordPosition { entry: found, skip, skip_live: 0 });
+            let accepted_ms = own.and_then(|entry| accepted_ms(&entry.data.head));
+            return Step::Done(RecordPosition { entry: found, skip, skip_live: 0, accepted_ms });
         }
         let chain = log.chain();
         match self.index.step(chain, log.ledger().store().record(), entries) {
@@ -153,7 +158,8 @@ impl Search {
                 let skip = self.skip(&data.head).unwrap_or(0);
                 let skip_live =
                     live.as_ref().map_or(skip, |live| (0..skip).map(|index| u32::from(live.is_unacked(index))).sum());
-                return Step::Done(RecordPosition { entry: *position, skip, skip_live });
+                let accepted_ms = accepted_ms(&data.head);
+                return Step::Done(RecordPosition { entry: *position, skip, skip_live, accepted_ms });
             }
             (None, None, None) => return before(self.low),
             (probe, Some(last), None) => {

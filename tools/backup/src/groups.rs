@@ -66,7 +66,7 @@ pub(super) async fn locate(
         found.extend(at.map(|at| (*offset, at)));
     }
     let position = |(name, (offset, metadata)): (&String, &(u64, String))| {
-        let RecordPosition { entry, skip, skip_live } = *found.get(offset)?;
+        let RecordPosition { entry, skip, skip_live, .. } = *found.get(offset)?;
         let is_sparse = segments.get(segments.partition_point(|one| one.end() < entry)).is_some_and(Segment::is_sparse);
         Some((
             name.clone(),

@@ -7,7 +7,7 @@ use crate::queues::exchanges::{Binding, Exchange};
 use crate::queues::message::Message;
 use crate::queues::parts::Parts;
 use crate::queues::queue::{Phase, Queue};
-use crate::queues::{lifecycle, operations, routing};
+use crate::queues::{lag, lifecycle, operations, routing};
 use serde_json::{Value as Json, json};
 use service::MetricKind::{Counter, Gauge};
 use service::{AdminRequest, AdminResponse, Env, Metric};
@@ -69,16 +69,20 @@ pub(crate) fn handle(parts: &mut Parts, request: &AdminRequest, env: &mut dyn En
                 })
             })
         }
+        (false, ["lag"]) => Ok(lag::list(parts, request, limit(request)?, env)),
         (false, ["route"]) => route(parts, parameter("exchange"), parameter("key")),
         _ => Err((404, "unknown route; use queues, exchanges, bindings, connections or route".to_owned())),
     }
 }
 
-fn page(request: &AdminRequest, mut all: impl Iterator<Item = (String, Json)>) -> AdminResponse {
+fn limit(request: &AdminRequest) -> Result<usize, (u16, String)> {
     let limit =
         request.query.get("limit").map_or(Some(PAGE_DEFAULT), |text| text.parse().ok().filter(|limit| *limit > 0));
-    let limit = limit.ok_or_else(|| (400, "'limit' must be a positive integer".to_owned()))?;
-    let (mut names, items): (Vec<_>, Vec<_>) = all.by_ref().take(limit.min(PAGE_MAX)).unzip();
+    Ok(limit.ok_or_else(|| (400, "'limit' must be a positive integer".to_owned()))?.min(PAGE_MAX))
+}
+
+fn page(request: &AdminRequest, mut all: impl Iterator<Item = (String, Json)>) -> AdminResponse {
+    let (mut names, items): (Vec<_>, Vec<_>) = all.by_ref().take(limit(request)?).unzip();
     Ok(json!({ "items": items, "next": all.next().and_then(|_| names.pop()) }))
 }
 
@@ -116,23 +120,13 @@ fn list_bindings(parts: &Parts, request: &AdminRequest) -> AdminResponse {
     page(request, selected.map(|(number, (binding, _))| (number.to_string(), describe_binding(binding))))
 }
 
-/// Only a running queue knows its length.
-fn state(queue: &Queue) -> &'static str {
-    match queue.phase {
-        Phase::Open | Phase::Deleted => "running",
-        Phase::Failed { .. } => "down",
-        _ if queue.is_new => "running",
-        _ => "starting",
-    }
-}
-
 fn count_streams(parts: &Parts) -> usize {
     parts.queues.all().filter(|queue| queue.settings.is_stream() && queue.phase != Phase::Deleted).count()
 }
 
 fn summary(parts: &Parts, env: &dyn Env) -> Json {
     json!({
-        "state": parts.queues.all().map(state).find(|own| *own == "starting").unwrap_or("running"),
+        "state": parts.queues.all().map(Queue::state).find(|own| *own == "starting").unwrap_or("running"),
         "connections": parts.channels.clients.len(),
         "channels": parts.channels.by_id.len(),
         "consumers": parts.channels.consumers.len(),
@@ -230,7 +224,7 @@ fn describe_queue(queue: &Queue, env: &dyn Env) -> Json {
         "messagesReady": queue.length(),
         "messagesUnacknowledged": queue.unsettled,
         "consumers": queue.rotation.consumers.len(),
-        "state": state(queue),
+        "state": queue.state(),
         "traffic": queue.traffic.describe(env.now().wall_ms),
     })
 }

@@ -165,6 +165,16 @@ impl Queue {
         self.window.ready_count() as u64 + self.backlog.estimate()
     }
 
+    /// For the admin API. Only a running queue knows its length.
+    pub(crate) fn state(&self) -> &'static str {
+        match self.phase {
+            Phase::Open | Phase::Deleted => "running",
+            Phase::Failed { .. } => "down",
+            _ if self.is_new => "running",
+            _ => "starting",
+        }
+    }
+
     pub(crate) fn has_dead_letters(&self) -> bool {
         self.window.dead_count() > 0 || self.forwarding_bytes > 0 || !self.awaited.is_empty()
     }

@@ -30,6 +30,30 @@ fn only_unacknowledged_messages_of_persistent_sessions_are_stored() {
 }
 
 #[test]
+fn the_lag_of_sessions_and_shared_groups_survives_a_crash() {
+    let mut broker = Broker::new();
+    broker.subscriber(persistent("idle"), "other");
+    for (name, filter) in [("device", "t/#"), ("member", "$share/g/t/1")] {
+        let client = broker.subscriber(persistent(name), filter);
+        broker.detach(client);
+    }
+    broker.publish(message("t/1", "x", 1));
+    broker.elapse(7);
+    broker.publish(message("t/2", "y", 1));
+    broker.elapse(5);
+    let before = broker.get("lag");
+    let [device, group] = &before["items"].as_array().unwrap()[..] else { panic!("{before}") };
+    assert_eq!((&device["name"], &device["lag"], &device["state"]), (&"device".into(), &2.into(), &"offline".into()));
+    assert_eq!((&group["name"], &group["lag"]), (&"$share/g/t/1".into(), &1.into()));
+    assert!(device["sinceMs"].is_u64() && device["sinceMs"] == group["sinceMs"], "{before}");
+    broker.host.crash();
+    assert_eq!(broker.get("lag"), before);
+    assert_eq!(broker.get("lag?limit=1")["hasMore"], true);
+    assert_eq!(broker.get("lag?idle=true")["items"][2]["name"], "idle");
+    assert_eq!(broker.get("lag?name=$share/g/t/1")["items"][0], *group);
+}
+
+#[test]
 fn a_will_follows_every_end_of_a_connection_except_a_normal_disconnect() {
     let mut broker = Broker::new();
     let watcher = broker.subscriber(clean("watcher"), "w");

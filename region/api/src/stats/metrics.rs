@@ -116,6 +116,8 @@ pub struct SubscriptionMetrics {
     pub drop_rate: f64,
     /// Each consumer's name and redelivery rate, in messages per second.
     pub consumers: Vec<(String, f64)>,
+    /// Meridian itself reads through it, for a Kafka fetch, an AMQP stream or a backup.
+    pub is_internal: bool,
 }
 
 /// Monotonic counters.
@@ -173,7 +175,7 @@ impl SubscriptionMetrics {
     /// A subscription with this traffic and nothing else.
     pub fn new(name: SubscriptionName, traffic: SubscriptionTraffic) -> Self {
         let (backlog, retrying) = Default::default();
-        Self { name, traffic, backlog, retrying, drop_rate: 0.0, consumers: Vec::new() }
+        Self { name, traffic, backlog, retrying, drop_rate: 0.0, consumers: Vec::new(), is_internal: false }
     }
 }
 

@@ -59,6 +59,24 @@ fn the_age_of_a_backlog_is_that_of_its_first_unacknowledged_message() {
 }
 
 #[test]
+fn lag_counts_the_messages_of_batches_and_dates_the_oldest() {
+    let mut broker = fixture();
+    let lag = |broker: &mut TestBroker| stats(broker, BacklogAgeScope::Lag).subscriptions["s"].lag.unwrap();
+    let first = lag(&mut broker);
+    assert_eq!(first.messages, 3);
+    broker.send(1, 3, MessageMetadata { num_messages_in_batch: Some(40), ..MessageMetadata::default() }, b"x");
+    assert_eq!((lag(&mut broker).messages, lag(&mut broker).since_ms), (43, first.since_ms));
+    broker.ack(1, &[0, 1], Some(1));
+    make_cold(&mut broker);
+    assert_eq!((lag(&mut broker).messages, lag(&mut broker).since_ms), (41, Some(first.since_ms.unwrap() + 6_000)));
+    assert_eq!(
+        stats(&mut broker, BacklogAgeScope::Each).subscriptions["s"].lag,
+        None,
+        "Pulsar's stats keep their fields"
+    );
+}
+
+#[test]
 fn after_a_restart_times_come_from_the_log_and_are_read_once() {
     let mut broker = fixture();
     let before = stats(&mut broker, BacklogAgeScope::Slowest).last_publish_time_stamp;

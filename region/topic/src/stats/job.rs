@@ -3,14 +3,14 @@
 //!
 //! A subscription that exists throughout is in the result, with its stats as of the step that reached it.
 //!
-//! **Out of scope**  The other stats (`stats`), the age of the backlog (`backlog_age`).
+//! **Out of scope**  The other stats (`stats`), the age of the backlog (`requests`).
 //!
 //! **Tests**  `region/broker/src/topic_tests/scale.rs`.
 
 use crate::log::TopicLog;
 use crate::subscriptions::Subscriptions;
 use api::io::AdminId;
-use api::stats::{BacklogAgeScope, CursorInternals, SubscriptionStats};
+use api::stats::{BacklogAgeScope, CursorInternals, SubscriptionLag, SubscriptionStats};
 use base::Now;
 use context::work::WorkMeter;
 use managed::CursorId;
@@ -45,6 +45,12 @@ pub(super) fn sub_stats(sub: &Subscription, log: &TopicLog, now: Now) -> Subscri
     stats
 }
 
+/// Adds the lag as far as it is known without a read.
+fn with_lag(stats: SubscriptionStats) -> SubscriptionStats {
+    let lag = SubscriptionLag { messages: stats.backlog.msg_backlog_no_delayed, since_ms: None };
+    SubscriptionStats { lag: Some(lag), ..stats }
+}
+
 impl StatsJob {
     pub(crate) fn stats(id: AdminId, ages: Option<BacklogAgeScope>) -> Self {
         Self { id, collected: Collected::Stats(ages, BTreeMap::new()), left: None }
@@ -69,6 +75,10 @@ impl StatsJob {
             let Some(cursor) = ledger.cursor(id) else { continue };
             let sub = subs.of_cursor(ledger, id);
             match &mut self.collected {
+                Collected::Stats(Some(BacklogAgeScope::Lag), all) => {
+                    let of_clients = sub.filter(|sub| !sub.is_internal());
+                    all.extend(of_clients.map(|sub| (sub.name().to_string(), with_lag(sub_stats(sub, log, now)))))
+                }
                 Collected::Stats(_, all) => {
                     all.extend(sub.map(|sub| (sub.name().to_string(), sub_stats(sub, log, now))))
                 }

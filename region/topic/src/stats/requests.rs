@@ -13,17 +13,17 @@ use crate::log::TopicLog;
 use crate::log::requests::{ReadResult, Requester};
 use crate::stats::job::{Collected, StatsJob};
 use crate::stats::{cursor_internals, internal_stats, stats_with};
-use crate::subscriptions::time_search::broker_ms;
 use api::admin_command::{AdminReply, FailureKind};
 use api::client::Durability;
 use api::io::AdminId;
-use api::stats::{BacklogAgeScope, TopicStats};
+use api::stats::{BacklogAgeScope, SubscriptionLag, TopicStats};
 use base::lazy_box::LazyBox;
 use base::{Mono, Position, SubscriptionName, untouched};
 use entry::EntryView;
 use managed::{Entry, Read, ReadId};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
+use wire::stored::StoredHead;
 
 const AGE_TIMEOUT: Duration = Duration::from_millis(500);
 const PER_SUBSCRIPTION_TIMEOUT: Duration = Duration::from_secs(5);
@@ -40,19 +40,32 @@ struct PendingStats {
     waiting: Vec<(ReadId, AgeRequest)>,
     /// Requests whose subscription stats are still being collected, each with the time since which it waits for a step.
     collecting: VecDeque<(StatsJob, Mono)>,
-    /// The oldest backlog entry as of the last request (I2).
-    cached: Option<(Position, EntryTimes)>,
+    /// The entries at which backlogs started as of the last request (I2).
+    cached: BTreeMap<Position, EntryTimes>,
 }
 
 untouched!(PendingStats);
 
-/// Timestamps of an entry, in Unix milliseconds.
+/// Timestamps of an entry, in Unix milliseconds, and its messages.
 #[derive(Clone, Copy, Debug)]
 struct EntryTimes {
     /// Broker timestamp in this region; used by quotas and expiry.
     broker_ms: u64,
     /// Publish time by the producer's clock.
     published_ms: u64,
+    /// When it was accepted or, if it is delayed, when it is due.
+    due_ms: u64,
+    /// The number of its first message in the topic.
+    first_index: u64,
+    messages: u32,
+}
+
+/// A subscription whose backlog starts at an entry.
+#[derive(Debug)]
+struct Behind {
+    name: SubscriptionName,
+    /// The unacknowledged messages of that entry, if others are acknowledged.
+    unacked: Option<u32>,
 }
 
 #[derive(Debug)]
@@ -64,7 +77,7 @@ struct AgeRequest {
     /// The first entry of the slowest durable subscription.
     oldest: Option<Position>,
     /// Entries still to read, each with the subscriptions whose backlog starts there.
-    unread: BTreeMap<Position, Vec<SubscriptionName>>,
+    unread: BTreeMap<Position, Vec<Behind>>,
 }
 
 impl StatsRequests {
@@ -139,7 +152,16 @@ impl StatsRequests {
         let mut until = env.now.mono + AGE_TIMEOUT;
         if dated == BacklogAgeScope::Each {
             until = env.now.mono + PER_SUBSCRIPTION_TIMEOUT;
-            behind.iter().for_each(|(first, sub)| unread.entry(*first).or_default().push(sub.name().clone()));
+        }
+        if let Some(pending) = self.pending.if_used() {
+            let starts: BTreeSet<Position> = behind.iter().map(|(first, _)| *first).collect();
+            pending.cached.retain(|first, _| starts.contains(first));
+        }
+        let is_wanted = |name: &str| dated != BacklogAgeScope::Slowest && stats.subscriptions.contains_key(name);
+        for (first, sub) in behind.iter().filter(|(_, sub)| is_wanted(sub.name().as_str())) {
+            let batch = path.log.ledger().cursor(sub.cursor()).and_then(|cursor| cursor.batch_ack(*first));
+            let unacked = batch.map(|batch| batch.unacked());
+            unread.entry(*first).or_default().push(Behind { name: sub.name().clone(), unacked });
         }
         self.read_times(AgeRequest { id, dated, until, stats, oldest, unread }, &mut path.log, env);
     }
@@ -149,7 +171,7 @@ impl StatsRequests {
         let Some(index) = self.pending.waiting.iter().position(|(own, _)| *own == read) else { return };
         let (_, mut request) = self.pending.or_default().waiting.remove(index);
         let Ok(entries) = result else { return respond_with_ages(request, log, env) };
-        self.record_times(&mut request, times_of(&entries), env);
+        self.record_times(&mut request, times_of(&entries), log, env);
         self.read_times(request, log, env);
     }
 
@@ -163,37 +185,56 @@ impl StatsRequests {
 
     fn read_times(&mut self, mut request: AgeRequest, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
         while let Some(first) = request.unread.keys().next().copied() {
-            let times = match self.pending.cached {
-                Some((known, times)) if known == first => Some(times),
-                Some(_) | None => match log.read(Requester::Stats, env.now, first, 1, 1) {
+            let times = match self.pending.cached.get(&first).copied() {
+                Some(times) => Some(times),
+                None => match log.read(Requester::Stats, env.now, first, 1, 1) {
                     Read::Ready(entries) => times_of(&entries),
                     Read::Pending(read) => return self.pending.or_default().waiting.push((read, request)), // I2
                     Read::AtTail => None,
                     Read::Busy => break,
                 },
             };
-            self.record_times(&mut request, times, env);
+            self.record_times(&mut request, times, log, env);
         }
         respond_with_ages(request, log, env);
     }
 
     /// Records the timestamps of a request's next entry; `None`: it was trimmed meanwhile.
-    fn record_times(&mut self, request: &mut AgeRequest, times: Option<EntryTimes>, env: &TopicEnv<'_>) {
-        let (Some((first, names)), Some(times)) = (request.unread.pop_first(), times) else { return };
+    fn record_times(
+        &mut self,
+        request: &mut AgeRequest,
+        times: Option<EntryTimes>,
+        log: &TopicLog,
+        env: &TopicEnv<'_>,
+    ) {
+        let (Some((first, behind)), Some(times)) = (request.unread.pop_first(), times) else { return };
+        self.pending.or_default().cached.insert(first, times);
         if request.oldest == Some(first) {
-            self.pending.or_default().cached = Some((first, times));
             let (storage, age_s) = (&mut request.stats.storage, env.now.wall_ms.saturating_sub(times.broker_ms) / 1000);
             storage.oldest_backlog_message_age_seconds = i64::try_from(age_s).unwrap_or(i64::MAX);
             if request.dated == BacklogAgeScope::Each {
                 storage.earliest_msg_publish_time_in_backlogs = times.published_ms;
             }
         }
-        for name in names {
-            if let Some(sub) = request.stats.subscriptions.get_mut(name.as_str()) {
-                sub.backlog.earliest_msg_publish_time_in_backlog = times.published_ms;
+        let entries = log.chain().entries_after(first) + 1;
+        let messages = log.state().next_index.saturating_sub(times.first_index);
+        for Behind { name, unacked } in behind {
+            let Some(sub) = request.stats.subscriptions.get_mut(name.as_str()) else { continue };
+            sub.backlog.earliest_msg_publish_time_in_backlog = times.published_ms;
+            if let Some(SubscriptionLag { messages: lag, since_ms }) = sub.lag.as_mut().filter(|lag| lag.messages > 0) {
+                let acked = unacked.map_or(0, |unacked| times.messages.saturating_sub(unacked));
+                *lag = messages_in(*lag, entries, messages).saturating_sub(acked.into());
+                // A first entry that is not due says nothing about the later ones that are.
+                *since_ms = Some(times.due_ms).filter(|due_ms| *due_ms <= env.now.wall_ms.max(times.broker_ms));
             }
         }
     }
+}
+
+/// The messages in `count` entries, out of `entries` that hold `messages`.
+fn messages_in(count: u64, entries: u64, messages: u64) -> u64 {
+    let further = u128::from(messages.saturating_sub(entries)) * u128::from(count.min(entries)) / u128::from(entries);
+    count.saturating_add(further.try_into().unwrap_or(u64::MAX))
 }
 
 fn respond_with_ages(request: AgeRequest, log: &TopicLog, env: &mut TopicEnv<'_>) {
@@ -208,8 +249,16 @@ fn respond_with_ages(request: AgeRequest, log: &TopicLog, env: &mut TopicEnv<'_>
 
 fn times_of(entries: &[Entry]) -> Option<EntryTimes> {
     let entry = entries.first()?;
-    let taken_ms = broker_ms(entry)?;
-    let published_ms = EntryView::of(&entry.data).map_or(taken_ms, |view| view.publish_time_ms);
-    // Tools parse it as a signed number, and a producer may send any value.
-    Some(EntryTimes { broker_ms: taken_ms, published_ms: published_ms.min(i64::MAX.unsigned_abs()) })
+    let head = StoredHead::decode(&entry.data.head).ok()?;
+    let broker_ms = head.broker_timestamp_ms;
+    let (published_ms, deliver_at_ms) =
+        EntryView::of(&entry.data).map_or((broker_ms, None), |view| (view.publish_time_ms, view.deliver_at_ms));
+    Some(EntryTimes {
+        broker_ms,
+        // Tools parse it as a signed number, and a producer may send any value.
+        published_ms: published_ms.min(i64::MAX.unsigned_abs()),
+        due_ms: deliver_at_ms.and_then(|at| u64::try_from(at).ok()).unwrap_or(0).max(broker_ms),
+        first_index: head.first_index(),
+        messages: head.messages,
+    })
 }

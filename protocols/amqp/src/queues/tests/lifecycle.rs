@@ -187,6 +187,19 @@ fn many_definitions_load_over_several_turns() {
 }
 
 #[test]
+fn the_lag_of_a_queue_counts_ready_and_unacknowledged_messages() {
+    let mut f = Fixture::with_queue(&[]);
+    f.declare(durable("r", &[]));
+    f.fill("q", 0..3);
+    f.fill("r", 0..5);
+    f.get("r", false).unwrap();
+    let longest = f.admin(false, "lag", &[("limit", "1")]);
+    let figures = ["name", "lag", "unacked", "consumers"].map(|field| longest["items"][0][field].to_string());
+    assert_eq!((figures.join(" ").as_str(), longest["hasMore"].as_bool()), (r#""r" 5 1 0"#, Some(true)));
+    assert_eq!(f.admin(false, "lag", &[("topic", "q")])["items"][0]["lag"], 3);
+}
+
+#[test]
 fn an_operator_lists_purges_and_deletes_queues() {
     let mut f = Fixture::with_queue(&[("x-max-length", Value::I32(5))]);
     f.declare(durable("r", &[]));

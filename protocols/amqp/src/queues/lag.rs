@@ -1,0 +1,41 @@
+//! The admin route `lag`: how far the queues are behind, for the view of all groups (`admin::groups`).
+
+use crate::queues::parts::Parts;
+use crate::queues::queue::{Phase, Queue};
+use serde_json::{Value as Json, json};
+use service::{AdminRequest, Env};
+use std::cmp::Reverse;
+
+/// The longest queues, among those that the parameters `name` and `topic` select.
+pub(crate) fn list(parts: &Parts, request: &AdminRequest, limit: usize, env: &dyn Env) -> Json {
+    let selects = |parameter: &str, own: &str| request.query.get(parameter).is_none_or(|wanted| wanted == own);
+    let queues = parts.queues.all().filter(|queue| queue.phase != Phase::Deleted);
+    let selected =
+        queues.filter(|queue| selects("name", queue.name()) && selects("topic", &queue.definition.location.topic));
+    let mut selected = Vec::from_iter(selected.map(|queue| (Reverse(lag(queue)), queue)));
+    let has_more = selected.len() > limit;
+    if has_more {
+        selected.select_nth_unstable_by_key(limit, |(lag, queue)| (*lag, queue.name()));
+        selected.truncate(limit);
+    }
+    let items: Json = selected.into_iter().map(|(_, queue)| describe(queue, env)).collect();
+    json!({ "items": items, "hasMore": has_more })
+}
+
+/// A stream keeps the messages that its consumers have read, and only a running queue knows its length.
+fn lag(queue: &Queue) -> Option<u64> {
+    (!queue.settings.is_stream() && queue.state() == "running").then(|| queue.length() + queue.unsettled)
+}
+
+fn describe(queue: &Queue, env: &dyn Env) -> Json {
+    json!({
+        "name": queue.name(),
+        "topic": queue.definition.location.topic,
+        "subscription": queue.definition.location.subscription,
+        "state": if queue.settings.is_stream() { "stream" } else { queue.state() },
+        "consumers": queue.rotation.consumers.len(),
+        "lag": lag(queue),
+        "unacked": queue.unsettled,
+        "rateOut": queue.traffic.describe(env.now().wall_ms)["delivered"]["rate"],
+    })
+}
