@@ -94,7 +94,7 @@ def unpack(folder):
     assert said(root / "usr/bin/meridian-worker", "--version").split()[1] == run("--version")[1].split()[1]
     said("md5sum", "--check", "--quiet", "DEBIAN/md5sums", cwd=root)
     assert (root / "usr/share/meridian/haproxy/haproxy.cfg").read_text() == (ROOT / "deploy/haproxy/haproxy.cfg").read_text()
-    for script in ("postinst", "prerm", "postrm"):
+    for script in ("preinst", "postinst", "prerm", "postrm"):
         said("sh", "-n", root / "DEBIAN" / script)
     return root
 

@@ -2,7 +2,7 @@
 # (zookeeper, proxy, toolset, ...) are ignored. docs/guides/install.md has the steps.
 
 meridian:
-  # Without auth.authentication.enabled the chart wants to hear that everybody in the network may do everything.
+  # Required without auth.authentication.enabled: every client in the network then has full access.
   insecure: false
   # 1 to 255, unlike those of joined regions, never changed. Empty: made from clusterName.
   regionNumber:
@@ -23,8 +23,8 @@ meridian:
     storageClassName:
   # Added to the node's TOML file, for settings that Pulsar's broker.conf has no name for: {node: {watchdog_ms: 0}}.
   config: {}
-  # For clients outside the Kubernetes cluster: a bootstrap Service, and one Service per pod with ports from 7000 to 7401. With TLS,
-  # only the TLS ports are exposed.
+  # For clients outside the Kubernetes cluster: a bootstrap Service, and one Service per pod: Pulsar from 7000 and Kafka from 7200
+  # (a port per shard), and HTTP 7400. With TLS, only 7100, 7300, 7401 and the TLS ports of broker.ports are exposed.
   externalAccess:
     enabled: false
     # Required. Each pod is advertised as POD_NAME.DOMAIN, and clients bootstrap from FULLNAME-broker.DOMAIN.
@@ -48,7 +48,7 @@ meridian:
       requests:
         memory: 128Mi
         cpu: 100m
-  # Pods that run functions. They keep no data and open no port.
+  # Pods that run functions, connectors, tables and SQL. They keep only a cache, open no port, and connect to every node.
   worker:
     enabled: false
     replicaCount: 2
@@ -67,7 +67,8 @@ meridian:
       region: ""
       # A Secret with the store's environment variables, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
       credentialsSecret: ""
-    # An existing ServiceAccount, such as one that is bound to a cloud role for the tables. Connectors never use that role.
+    # An existing ServiceAccount, such as one that is bound to a cloud role for the tables. Connectors never use that role,
+    # but a Java function can reach a metadata service that issues it.
     serviceAccountName: ""
     # Azure's workload identity needs azure.workload.identity/use: "true".
     podLabels: {}
@@ -110,7 +111,7 @@ volumes:
 
 bookkeeper:
   # With meridian.separateStorage: the storage nodes, 3 or more. They take their other values from `broker`, unless resources,
-  # nodeSelector, tolerations, topologySpreadConstraints or priorityClassName are set here.
+  # nodeSelector, tolerations, topologySpreadConstraints or priorityClassName are set here. Other regions connect to these nodes.
   replicaCount: 3
   # The volume of a node's data directory, and each further one of meridian.disks.
   volumes:
@@ -126,7 +127,9 @@ tls:
   enabled: false
   broker:
     enabled: false
-    # The Secret RELEASE-CERT_NAME holds tls.crt and tls.key.
+    # The Secret RELEASE-CERT_NAME holds tls.crt and tls.key; renewing it needs no restart. The plaintext ports stay open.
+    # The certificate must name FULLNAME-broker.NAMESPACE.svc.cluster.local and *.FULLNAME-broker-headless.NAMESPACE.svc.cluster.local;
+    # with meridian.separateStorage also *.FULLNAME-bookie-headless.NAMESPACE.svc.cluster.local, and with external access *.DOMAIN.
     cert_name: tls-broker
 
 auth:
@@ -220,6 +223,7 @@ broker:
     scrapeTimeout: 30s
     metricRelabelings: []
     # With authentication: a Secret whose key TOKEN holds the token of a role in meridian.config.auth.metrics_roles.
+    # It is sent to the plaintext HTTP port.
     tokenSecret: ""
   affinity:
     anti_affinity: true
