@@ -71,7 +71,8 @@ fn python_linters(root: &Path) -> Outcome {
     let run = |tool, arguments: &[&str]| {
         steps::execute(Command::new(python::tool(root, tool)).args(arguments).current_dir(root))
     };
-    let ruff = |verb: &[&str]| run("ruff", &[verb, &["chaos/live", "examples", "worker/runtimes/python"]].concat());
+    let directories = ["chaos/live", "deploy", "docs/site", "examples", "worker/runtimes/python"];
+    let ruff = |verb: &[&str]| run("ruff", &[verb, directories.as_slice()].concat());
     ruff(&["check"])
         .and_then(|| ruff(&["format", "--check"]))
         .and_then(|| run("mypy", &["--config-file", "chaos/live/mypy.ini"]))

@@ -33,6 +33,7 @@ impl Suite {
                 "wasm",
                 "prometheus",
                 "helm",
+                "mdbook",
                 "haproxy",
                 "s3",
                 "offload",

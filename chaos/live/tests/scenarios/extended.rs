@@ -338,6 +338,10 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     waiting("unread_log.py", 4),
     // The unit of the Debian package starts reloads and stops a server that reports its status.
     waiting("packaged.py", 6),
+    // The archives and packages of a release install outside the checkout, and run the tutorial.
+    busy("deploy/release_files.py", 60),
+    // The manual builds into a site whose links resolve and whose search works.
+    busy("deploy/manual_site.py", 15),
     // Pods of the Helm chart form a region and find each other when they move.
     busy("helm_chart.py", 31),
     // The Helm chart refuses upgrades that would fail or stop the region.
