@@ -158,7 +158,7 @@ def main(out: Path) -> None:
         book = Path(directory)
         pages = collect(book / "src")
         (book / "src/SUMMARY.md").write_text("\n".join(["# Summary", "", *summary(pages), ""]), encoding="utf-8")
-        for name in ("book.toml", "site.css"):
+        for name in ("book.toml", "site.css", "mermaid-init.js"):
             shutil.copy(Path(__file__).with_name(name), book)
         for command in (["mdbook-mermaid", "install"], ["mdbook", "build", "--dest-dir", str(out)]):
             if subprocess.run(command, cwd=book, env={**os.environ, "MDBOOK_LOG": "warn", "RUST_LOG": "error"}).returncode:

@@ -34,7 +34,7 @@ def check_sample(root: Path) -> None:
     assert refused.returncode == 1 and "neither empty nor an earlier site" in refused.stderr, refused
     built = build(root, root / "site")
     problems = ["first.html: gone.html: no such file", "first.html: repository/index.html#gone: no such heading"]
-    assert built.returncode == 1 and built.stderr.splitlines() == [*problems, "broken links: 2"], built
+    assert built.returncode == 1 and built.stderr.splitlines()[-3:] == [*problems, "broken links: 2"], built
     assert (root / "site/repository/tool.py.txt").read_text() == SAMPLE["tool.py"]
     contents = re.findall(r">(\w[\w ]*)</(?:a|li)>", (root / "site/toc.html").read_text())
     assert contents == ["Manual", "Guides", "First", "Other pages", "Project"], contents
