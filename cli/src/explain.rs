@@ -1,9 +1,12 @@
 //! `meridian explain`, and its `throttle` command: which limits throttle a tenant on each node, since when and how much.
 
+mod any_group;
 mod causes;
 mod group;
 mod service;
 mod subscription;
+
+pub(crate) use any_group::{findings_of, lines_of};
 
 use crate::template;
 use client::access::WebUrl;
@@ -23,7 +26,9 @@ pub(crate) enum ExplainCommand {
     Throttle(Box<ThrottleArgs>),
     /// Why a subscription receives no messages, and the remedy
     Subscription(Box<subscription::SubscriptionArgs>),
-    /// Why a group of Kafka consumers lags or is stuck, and the remedy
+    /// How far everything that reads a topic is behind, and why
+    Topic(Box<any_group::TopicArgs>),
+    /// Why a Kafka group, or any other group of that name, lags or is stuck, and the remedy
     Group(Box<group::GroupArgs>),
     /// Why an MQTT client receives no messages
     #[command(after_help = "For the tenant's admins.\n\nExample:\n  meridian explain session acme/orders sensor-7")]
@@ -53,7 +58,8 @@ pub(crate) fn run(command: ExplainCommand) -> Result<(), Failure> {
     let args = match command {
         ExplainCommand::Throttle(args) => args,
         ExplainCommand::Subscription(args) => return subscription::run(&args),
-        ExplainCommand::Group(args) => return group::run(&args),
+        ExplainCommand::Topic(args) => return any_group::run(&args),
+        ExplainCommand::Group(args) => return any_group::run_named(&args),
         ExplainCommand::Session(args) => return service::session(&args),
         ExplainCommand::Queue(args) => return service::queue(&args),
     };

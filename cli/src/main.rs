@@ -20,11 +20,14 @@ mod finding;
 mod functions_cmd;
 mod geo;
 mod get;
+mod group;
 mod identity;
 mod json_payload;
+mod lag;
 mod logging;
 mod master_key;
 mod migrate_cmd;
+mod namespace_args;
 mod password;
 mod playground_cmd;
 mod produce;
@@ -36,6 +39,7 @@ mod support_bundle;
 mod template;
 mod token;
 mod top;
+mod topic;
 mod trace;
 mod user;
 
@@ -67,6 +71,12 @@ enum Command {
     Playground(crate::playground_cmd::PlaygroundArgs),
     /// Administer a region with pulsar-admin's commands
     Admin(admin::AdminArgs),
+    /// List, create, describe and delete topics
+    #[command(subcommand, alias = "topics")]
+    Topic(topic::TopicCommand),
+    /// See the lag of subscriptions, Kafka groups, queues and MQTT sessions; reset or delete them
+    #[command(subcommand, alias = "groups")]
+    Group(group::GroupCommand),
     /// Publish messages
     Produce(produce::ProduceArgs),
     /// Print messages of a topic
@@ -144,6 +154,8 @@ fn main() -> ExitCode {
         Command::Server(args) => server_cmd::run(&args),
         Command::Witness(args) => server_cmd::witness::run(*args),
         Command::Playground(args) => playground_cmd::run(args),
+        Command::Topic(command) => topic::run(&command),
+        Command::Group(command) => group::run(&command),
         Command::Produce(args) => produce::run(&args),
         Command::Consume(args) => consume::run(&args),
         Command::Get(args) => get::run(&args),
@@ -178,14 +190,19 @@ fn main() -> ExitCode {
     code
 }
 
-/// Points from `meridian topics list` to `meridian admin topics list`. `words` are the arguments.
+/// Points from `meridian tenants list` to `meridian admin tenants list`. `words` are the arguments.
 fn suggest_admin(mut error: clap::Error, mut words: impl Iterator<Item = String>) -> clap::Error {
     let first = words.next().unwrap_or_default();
-    if error.kind() != ErrorKind::InvalidSubcommand || Command::has_subcommand(&first) {
+    let Some(noun) = admin::find_command(&first).filter(|_| error.kind() == ErrorKind::InvalidSubcommand) else {
+        return error;
+    };
+    let verb = words.next().filter(|word| !word.starts_with('-'));
+    // `meridian topic` has only the everyday verbs.
+    let is_admin_verb = noun == "topics" && verb.as_ref().is_some_and(|verb| admin::has_verb(&noun, verb));
+    if Command::has_subcommand(&first) && !is_admin_verb {
         return error;
     }
-    let Some(noun) = admin::find_command(&first) else { return error };
-    let verb = words.next().filter(|word| !word.starts_with('-')).map(|verb| format!(" {}", finding::quoted(&verb)));
+    let verb = verb.map(|verb| format!(" {}", finding::quoted(&verb)));
     // `meridian tokens` may also mean `meridian token`.
     if noun != "tokens" {
         error.remove(ContextKind::SuggestedSubcommand);
@@ -211,9 +228,11 @@ mod tests {
             let error = Cli::try_parse_from(format!("meridian {line}").split(' ')).unwrap_err();
             suggest_admin(error, line.split(' ').map(str::to_owned)).to_string()
         };
-        for (typed, meant) in
-            [("topics list a/b", "topics list"), ("tenant create", "tenants create"), ("export --tenant a", "export")]
-        {
+        for (typed, meant) in [
+            ("topics stats a/b/c", "topics stats"),
+            ("tenant create", "tenants create"),
+            ("export --tenant a", "export"),
+        ] {
             let text = error(typed);
             assert!(text.contains(&format!("`meridian admin {meant}`")) && !text.contains("similar"), "{text}");
         }

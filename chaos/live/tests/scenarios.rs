@@ -84,6 +84,8 @@ const MERGE_CHECK: &[Scenario] = &[
     busy("delayed/reminders.py", 20),
     // Stats on a terminal, schema and token files, the root path, and clients of a deleted partitioned topic.
     waiting("admin/first_use.py", 4),
+    // `meridian topic` and `group`, metrics and the console show the groups of every protocol, also after a node's loss.
+    busy("cli/groups.py", 40),
     // The Go admin client and the calls of Terraform and KEDA work.
     waiting("go_admin.py", 5),
     // Nothing acknowledged is lost or forgotten by SIGKILL.

@@ -21,7 +21,7 @@ mod request;
 mod role_quotas;
 mod services;
 pub(crate) mod show;
-mod stats;
+pub(crate) mod stats;
 mod tenant_views;
 mod tenants;
 #[cfg(test)]
@@ -77,7 +77,18 @@ fn execute(CommandLine { common, format, invocation }: CommandLine) -> Result<()
         api = api.with_throttle_retries(manifest::THROTTLE_WAIT);
     }
     let namespace = namespace_of(&request);
-    block_on(actions::perform(&api, verb.action, request, format)).map_err(|failure| name_missing(failure, &namespace))
+    let topic = crate::finding::quoted(&request.text("topic"));
+    let done = block_on(actions::perform(&api, verb.action, request, format));
+    done.map_err(|failure| refer_to_topic(name_missing(failure, &namespace), &topic))
+}
+
+/// Pulsar's verbs for a partitioned topic differ, which those of `meridian topic` do not.
+fn refer_to_topic(failure: Failure, topic: &str) -> Failure {
+    let verbs = [("is a partitioned topic: delete it", "delete"), ("not found: it is partitioned", "describe")];
+    match verbs.into_iter().find(|(reason, _)| failure.reason().contains(reason)) {
+        Some((_, verb)) => failure.hint(&format!("`meridian topic {verb} {topic}` covers all its partitions")),
+        None => failure,
+    }
 }
 
 /// `TENANT/NAMESPACE`, or only the tenant, that a request addresses; empty if it has neither.
@@ -88,7 +99,7 @@ fn namespace_of(request: &Request) -> String {
 }
 
 /// The server omits the name from these two errors, because Pulsar's clients compare their text.
-fn name_missing(failure: Failure, namespace: &str) -> Failure {
+pub(crate) fn name_missing(failure: Failure, namespace: &str) -> Failure {
     let tenant = namespace.split('/').next().unwrap_or_default();
     match failure.reason().lines().next() {
         Some("Tenant does not exist (HTTP 404)") if !tenant.is_empty() => {

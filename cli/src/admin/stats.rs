@@ -1,7 +1,11 @@
-//! The summary form of `topics stats` and `partitioned-stats`: totals, then a table each for subscriptions, producers and links.
+//! The summary of a topic, for `topics stats`, `partitioned-stats` and `meridian topic describe`: totals, then a table each for
+//! groups, producers and links.
 
 use super::show;
 use super::show::OutputFormat;
+use crate::lag;
+use api::lag::{GroupKind, GroupLag};
+use base::TopicName;
 use client::admin::api::{Api, entries, items};
 use client::admin::request::Request;
 use client::admin::value::scalar;
@@ -14,32 +18,73 @@ pub(super) async fn print(api: &Api, request: &Request, form: OutputFormat) -> R
     // The summary has no column for the age of each backlog.
     let wants_all = request.is("full") || request.is("getEarliestTimeInBacklog");
     if form == OutputFormat::Table && (request.is("summary") || (term::is_terminal() && !wants_all)) {
-        show::lines(&summary(&stats, request))
+        let groups = match TopicName::parse(request.text("topic")) {
+            Ok(topic) => groups_of(api, &topic).await,
+            Err(_) => None,
+        };
+        show::lines(&summary(&stats, groups.as_deref(), request))
     } else {
         show::print(&stats, form)
     }
 }
 
-fn summary(stats: &Value, request: &Request) -> Vec<String> {
-    let subscriptions = entries(&stats["subscriptions"]).map(|(name, own)| subscription(name, own, request));
-    let producers = items(&stats["publishers"]).map(producer);
+/// `None` for a topic without a log, an older node, or a role that may not list the namespace's topics.
+pub(crate) async fn groups_of(api: &Api, topic: &TopicName) -> Option<Vec<GroupLag>> {
+    let list = lag::fetch(api, topic.is_persistent().then(|| topic.namespace())?, Some(topic), None).await.ok()?;
+    lag::warn(&list);
+    Some(list.groups)
+}
+
+type Table = Vec<Vec<String>>;
+
+fn table(headers: &str, rows: impl Iterator<Item = Vec<String>>) -> Table {
+    [headers.split(' ').map(str::to_owned).collect()].into_iter().chain(rows).collect()
+}
+
+/// Pulsar's figures of the subscriptions that clients use, and then the other groups.
+fn summary(stats: &Value, groups: Option<&[GroupLag]>, request: &Request) -> Vec<String> {
+    let is_subscription = |group: &&GroupLag| matches!(group.kind, GroupKind::Subscription | GroupKind::Share);
+    let is_shown = |name: &str| groups.is_none_or(|all| all.iter().filter(is_subscription).any(|own| own.name == name));
+    let others: Vec<_> = groups.into_iter().flatten().filter(|group| !is_subscription(group)).cloned().collect();
+    let readers = vec![subscriptions(stats, is_shown, request), lag::rows(&others, false)];
+    let mut lines = sections(stats, Vec::new(), readers, request.is("perPartition"));
+    lines.extend([String::new(), "A batch of messages is one entry. Add --full for every value.".to_owned()]);
+    lines
+}
+
+/// The groups of all kinds in one table. `heading` precedes the totals.
+pub(crate) fn description(
+    stats: &Value,
+    heading: Table,
+    groups: Option<&[GroupLag]>,
+    with_partitions: bool,
+) -> Vec<String> {
+    let readers =
+        groups.map_or_else(|| subscriptions(stats, |_| true, &Request::default()), |all| lag::rows(all, false));
+    sections(stats, heading, vec![readers], with_partitions)
+}
+
+fn subscriptions(stats: &Value, is_shown: impl Fn(&str) -> bool, request: &Request) -> Table {
+    let shown = entries(&stats["subscriptions"]).filter(|(name, _)| is_shown(name));
+    let rows = shown.map(|(name, own)| subscription(name, own, request));
+    table("SUBSCRIPTION TYPE CONSUMERS BACKLOG-ENTRIES UNACKED MSG/S BYTES/S NOTES", rows)
+}
+
+fn sections(stats: &Value, heading: Table, readers: Vec<Table>, with_partitions: bool) -> Vec<String> {
     let links = entries(&stats["replication"]).map(|(region, own)| link(region, own));
-    let partitions = entries(&stats["partitions"]).filter(|_| request.is("perPartition"));
+    let partitions = entries(&stats["partitions"]).filter(|_| with_partitions);
     let mut partitions: Vec<_> = partitions.map(|(name, own)| partition(name, own)).collect();
     partitions.sort_by_key(|row| row[0].parse::<u32>().ok());
-    let mut lines = show::columns(&totals(stats));
-    for (headers, rows) in [
-        ("SUBSCRIPTION TYPE CONSUMERS BACKLOG-ENTRIES UNACKED MSG/S BYTES/S NOTES", subscriptions.collect()),
-        ("PRODUCER MSG/S BYTES/S ADDRESS CLIENT", producers.collect()),
-        ("REGION CONNECTED BACKLOG DELAY OUT-MSG/S IN-MSG/S", links.collect()),
-        ("PARTITION IN-MSG/S OUT-MSG/S STORAGE BACKLOG", partitions),
-    ] {
-        if !rows.is_empty() {
-            lines.push(String::new());
-            lines.extend(show::columns(&[vec![headers.split(' ').map(str::to_owned).collect()], rows].concat()));
-        }
+    let others = [
+        table("PRODUCER MSG/S BYTES/S ADDRESS CLIENT", items(&stats["publishers"]).map(producer)),
+        table("REGION CONNECTED BACKLOG DELAY OUT-MSG/S IN-MSG/S", links),
+        table("PARTITION IN-MSG/S OUT-MSG/S STORAGE BACKLOG", partitions.into_iter()),
+    ];
+    let mut lines = show::columns(&[heading, totals(stats)].concat());
+    for rows in readers.into_iter().chain(others).filter(|rows| rows.len() > 1) {
+        lines.push(String::new());
+        lines.extend(show::columns(&rows));
     }
-    lines.extend([String::new(), "A batch of messages is one entry. Add --full for every value.".to_owned()]);
     lines
 }
 
@@ -170,13 +215,13 @@ REGION  CONNECTED  BACKLOG  DELAY  OUT-MSG/S  IN-MSG/S
 west    no         9        4 s    0          0
 
 A batch of messages is one entry. Add --full for every value.";
-        assert_eq!(summary(&stats, &Request::default()).join("\n"), expected);
+        assert_eq!(summary(&stats, None, &Request::default()).join("\n"), expected);
     }
 
     #[test]
     fn partitions_are_listed_on_request_in_numeric_order() {
         let stats = json!({ "partitions": { "t-partition-10": {}, "t-partition-2": {} } });
-        let lines = summary(&stats, &Request { local: json!({ "perPartition": true }), ..Request::default() });
+        let lines = summary(&stats, None, &Request { local: json!({ "perPartition": true }), ..Request::default() });
         let rows =
             lines.iter().skip_while(|line| !line.starts_with("PARTITION")).filter_map(|line| line.split(' ').next());
         assert_eq!(rows.take(3).collect::<Vec<_>>(), ["PARTITION", "2", "10"]);

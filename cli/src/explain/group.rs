@@ -2,10 +2,12 @@
 
 use crate::finding::{Finding, Level, one_line, print_json, quoted, short_list};
 use api::group_admin::{GroupReport, PartitionReport};
+use api::lag::GroupLag;
+use base::NamespaceName;
 use client::admin::request::argument;
 use client::clock;
 use client::exit::Failure;
-use client::runtime::block_on;
+use client::node::NodeClient;
 use serde_json::json;
 use std::cmp::Reverse;
 use term::flags::RegionArgs;
@@ -16,31 +18,51 @@ use term::pluralize;
 const STALLED_AFTER_MS: u64 = 300_000;
 
 #[derive(Debug, clap::Args)]
-#[command(after_help = "Requires permission to use the group.\n\
+#[command(
+    allow_missing_positional = true,
+    after_help = "Requires permission to use the group.\n\
 Exit code 0: nothing blocks the group; 1: it is blocked, and the remedy is printed.\n\n\
-Example:\n  meridian explain group acme/orders billing")]
+Example:\n  meridian explain group acme/orders billing"
+)]
 pub(crate) struct GroupArgs {
-    /// The namespace that its consumers log in to, such as public/default
-    namespace: String,
-    /// Their group.id
-    group: String,
+    /// The namespace that its consumers log in to [default: public/default]
+    namespace: Option<String>,
+    /// Their group.id, or the name of a subscription, a queue or an MQTT client
+    pub(super) group: String,
     #[command(flatten)]
-    region: RegionArgs,
+    pub(super) region: RegionArgs,
     #[command(flatten)]
-    output: OutputArgs,
+    pub(super) output: OutputArgs,
 }
 
-pub(super) fn run(args: &GroupArgs) -> Result<(), Failure> {
-    let part = |name, text| argument(name, text).map_err(Failure::usage);
-    let path = format!("/admin/v2/kafka/{}/groups/{}", part("ns", &args.namespace)?, part("group", &args.group)?);
-    let node = args.region.node()?;
-    let group: GroupReport = block_on(node.get(&path))?;
-    let (findings, name) = (diagnose(&args.namespace, &group, clock::wall_ms()), one_line(&group.name));
+impl GroupArgs {
+    pub(super) fn namespace(&self) -> &str {
+        self.namespace.as_deref().unwrap_or("public/default")
+    }
+}
+
+pub(super) async fn fetch(node: &NodeClient, namespace: &NamespaceName, name: &str) -> Result<GroupReport, Failure> {
+    let part = |kind, text: &str| argument(kind, text).map_err(Failure::usage);
+    node.get(&format!("/admin/v2/kafka/{}/groups/{}", part("ns", &namespace.to_string())?, part("group", name)?)).await
+}
+
+pub(super) async fn findings(
+    node: &NodeClient,
+    namespace: &NamespaceName,
+    name: &str,
+) -> Result<Vec<Finding>, Failure> {
+    Ok(diagnose(&namespace.to_string(), &fetch(node, namespace, name).await?, clock::wall_ms()))
+}
+
+/// `behind` is the group on the topic whose partition has the largest lag.
+pub(super) fn print(args: &GroupArgs, group: &GroupReport, behind: Option<&GroupLag>) -> Result<(), Failure> {
+    let (findings, name) = (diagnose(args.namespace(), group, clock::wall_ms()), one_line(&group.name));
+    let lag_seconds = behind.and_then(|behind| behind.lag_seconds);
     let first = findings.first();
     if args.output.is_json() {
         let (level, verdict) = (first.map(|first| first.level), first.map(|first| first.code));
         print_json(
-            &json!({ "group": group.name, "lag": group.lag, "level": level, "verdict": verdict, "findings": findings }),
+            &json!({ "group": group.name, "lag": group.lag, "lagSeconds": lag_seconds, "level": level, "verdict": verdict, "findings": findings }),
         )?;
     } else {
         let lag = group.lag.map_or_else(|| "unknown".to_owned(), |lag| lag.to_string());
@@ -49,6 +71,10 @@ pub(super) fn run(args: &GroupArgs) -> Result<(), Failure> {
             group.state,
             pluralize(group.member_count as u64, "member")
         )];
+        if let Some(GroupLag { topic, lag: lag @ Some(1..), .. }) = behind.filter(|_| lag_seconds.is_some()) {
+            let [_, oldest] = crate::lag::cells(*lag, lag_seconds);
+            lines.push(one_line(&format!("the oldest unread record of {} has waited {oldest}", topic.local())));
+        }
         lines.extend(findings.iter().flat_map(Finding::lines));
         term::output(&lines.join("\n"))?;
     }

@@ -1,20 +1,26 @@
 //! `meridian explain session` and `meridian explain queue`, which print the diagnosis of an MQTT or AMQP service.
 
 use crate::finding::{Finding, Level, one_line, print_json, quoted};
+use api::lag::{GroupKind, GroupLag};
 use base::TopicName;
 use client::admin::api::strings;
 use client::admin::request::argument;
 use client::exit::Failure;
+use client::node::NodeClient;
 use client::runtime::block_on;
 use serde_json::Value;
 use term::flags::RegionArgs;
 use term::format::OutputArgs;
 use term::pluralize;
 
+/// From this lag on, what a service says about a group with consumers is a warning.
+const STALLED_AFTER_S: u64 = 60;
+
 #[derive(Debug, clap::Args)]
+#[command(allow_missing_positional = true)]
 pub(crate) struct ServiceArgs {
-    /// The namespace that its clients connect to, such as public/default
-    namespace: String,
+    /// The namespace that its clients connect to [default: public/default]
+    namespace: Option<String>,
     /// The session's client id, or the queue's name
     name: String,
     #[command(flatten)]
@@ -38,11 +44,42 @@ pub(super) fn queue(args: &ServiceArgs) -> Result<(), Failure> {
     })
 }
 
-fn run(args: &ServiceArgs, protocol: &str, object: &str, summary: fn(&Value) -> String) -> Result<(), Failure> {
+fn path(protocol: &str, object: &str, namespace: &str, name: &str) -> Result<String, Failure> {
     let part = |name, text| argument(name, text).map_err(Failure::usage);
-    let (namespace, name) = (part("ns", &args.namespace)?, part("name", &args.name)?);
-    let node = args.region.node()?;
-    let found: Value = block_on(node.get(&format!("/admin/v2/meridian/{protocol}/{namespace}/{object}s/{name}")))?;
+    Ok(format!("/admin/v2/meridian/{protocol}/{}/{object}s/{}", part("ns", namespace)?, part("name", name)?))
+}
+
+/// The findings of a queue or a session: whether it has consumers, and then the sentences of its service.
+pub(super) async fn findings(node: &NodeClient, group: &GroupLag) -> Result<Vec<Finding>, Failure> {
+    let (protocol, object, remedy) = match group.kind {
+        GroupKind::Queue => ("amqp", "queue", "start a consumer of the queue"),
+        _ => ("mqtt", "session", "connect the client without a clean start"),
+    };
+    let mut findings = Vec::new();
+    if group.consumers == 0 {
+        let level = if group.lag > Some(0) { Level::Problem } else { Level::Note };
+        findings.push(level.of("no-consumers", "no consumer is connected").remedy(remedy));
+    }
+    // A shared subscription has no session of its own.
+    if !(group.kind == GroupKind::Mqtt && group.name.starts_with("$share/")) {
+        let found: Value =
+            node.get(&path(protocol, object, &group.topic.namespace().to_string(), &group.name)?).await?;
+        let is_stalled = group.consumers > 0 && group.lag_seconds >= Some(STALLED_AFTER_S);
+        let level = if is_stalled { Level::Warning } else { Level::Note };
+        let sentences = strings(&found["explanation"]).filter(|sentence| *sentence != "The queue has no consumers.");
+        findings.extend(sentences.map(|sentence| level.of(object, sentence)));
+    }
+    if group.lag == Some(0) {
+        findings.push(Level::Ok.of("caught-up", "no message waits"));
+    } else if findings.is_empty() {
+        findings.push(Level::Note.of("lagging", "the consumers have yet to receive or acknowledge messages"));
+    }
+    Ok(findings)
+}
+
+fn run(args: &ServiceArgs, protocol: &str, object: &str, summary: fn(&Value) -> String) -> Result<(), Failure> {
+    let path = path(protocol, object, args.namespace.as_deref().unwrap_or("public/default"), &args.name)?;
+    let found: Value = block_on(args.region.node()?.get(&path))?;
     if args.output.is_json() {
         return print_json(&found);
     }

@@ -16,7 +16,7 @@ use futures_util::{StreamExt, stream};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use term::flags::RegionArgs;
 use term::format::OutputArgs;
 
@@ -80,6 +80,18 @@ pub(super) fn run(args: &SubscriptionArgs) -> Result<(), Failure> {
         Some(first) => Err(Failure::refused(format!("subscription {name} is held up: {}", first.code))),
         None => Ok(()),
     }
+}
+
+/// The findings of all partitions, each kind once.
+pub(super) async fn findings(node: &NodeClient, topic: &TopicName, name: &str) -> Result<Vec<Finding>, Failure> {
+    let mut parts = diagnose(node, topic, name, None).await?;
+    parts.sort_by_key(|part| Reverse(part.backlog));
+    let (mut seen, worst) = (BTreeSet::new(), Level::worst(parts.iter().flat_map(|part| &part.findings)));
+    let mut all: Vec<Finding> = parts.into_iter().flat_map(|part| part.findings).collect();
+    all.sort_by_key(|finding| Reverse(finding.level));
+    // That one partition is fine says nothing while another is not.
+    all.retain(|finding| seen.insert(finding.code) && (finding.level > Level::Ok || worst <= Level::Note));
+    Ok(all)
 }
 
 async fn diagnose(

@@ -7,7 +7,7 @@
 
 pub(crate) mod lag;
 pub(crate) mod reset;
-mod translate;
+pub(crate) mod translate;
 
 use crate::handler::access::is_operator;
 use crate::handler::call::{Call, Identity};
@@ -44,7 +44,12 @@ fn partition_count(context: &Context<'_>, namespace: &NamespaceName, topic: &str
 }
 
 /// The log of a partition that exists.
-fn log_of(context: &Context<'_>, namespace: &NamespaceName, topic: &str, partition: i32) -> Option<TopicName> {
+pub(crate) fn log_of(
+    context: &Context<'_>,
+    namespace: &NamespaceName,
+    topic: &str,
+    partition: i32,
+) -> Option<TopicName> {
     let (topic, index) =
         (TopicName::new(Domain::Persistent, namespace.clone(), topic).ok()?, partition.try_into().ok()?);
     match context.directory().partitions(&topic) {
@@ -53,7 +58,7 @@ fn log_of(context: &Context<'_>, namespace: &NamespaceName, topic: &str, partiti
     }
 }
 
-fn check_group(context: &Context<'_>, call: &Call, topic: &TopicName, group: &str) -> Result<(), ApiError> {
+pub(crate) fn check_group(context: &Context<'_>, call: &Call, topic: &TopicName, group: &str) -> Result<(), ApiError> {
     // Operators also see the groups of a suspended tenant.
     if is_operator(context, call) {
         return Ok(());
@@ -118,7 +123,7 @@ pub(crate) fn list(context: &Context<'_>, call: Call) -> Next {
             survey.add(context, coordinator.namespace(), group, is_allowed);
         }
         let detail = if call.query_param("lag") == Some("false") { Detail::Commits } else { Detail::Lag };
-        survey.run(context, detail, PARTITIONS_TIME_MAX, |groups| {
+        survey.run(context, detail, PARTITIONS_TIME_MAX, |_, groups| {
             let groups: Vec<_> = groups.into_iter().map(|(_, group)| group).collect();
             Step::report(move |_| serde_json::to_vec(&object!({ "groups": groups, "next": next })))
         })
@@ -130,7 +135,7 @@ pub(crate) fn describe(context: &Context<'_>, call: Call) -> Next {
         let (group, mut survey) = (group.ok_or_else(|| not_found(&call))?, Survey::default());
         survey
             .add(context, &call.namespace()?, group, |topic, group| check_group(context, &call, topic, group).is_ok());
-        survey.run(context, Detail::Transactions, PARTITIONS_TIME_MAX, |mut groups| {
+        survey.run(context, Detail::Transactions, PARTITIONS_TIME_MAX, |_, mut groups| {
             let (_, group) = groups.pop().ok_or_else(unexpected)?;
             Step::report(move |_| serde_json::to_vec(&group))
         })

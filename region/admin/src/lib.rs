@@ -7,7 +7,7 @@
 //! |---|---|
 //! | `state_machine` | pending requests, and requests between nodes |
 //! | `router`, `table` | authentication, route matching, audit events; the routes with their permissions |
-//! | `console`, `monitoring`, `geo`, `kafka_groups`, `tenants`, `namespaces`, `topics`, `transactions`, `policies`, `schema_registry`, `services`, `cluster`, `workers`, `unsupported` | handlers |
+//! | `console`, `monitoring`, `geo`, `groups`, `kafka_groups`, `tenants`, `namespaces`, `topics`, `transactions`, `policies`, `schema_registry`, `services`, `cluster`, `workers`, `unsupported` | handlers |
 //! | `handler` | what handlers build on: the routed request, authorization, continuations, metadata updates |
 //! | `http`, `metrics` | requests and responses as data; metrics snapshots and their rendering |
 //!
@@ -16,6 +16,7 @@
 mod cluster;
 mod console;
 mod geo;
+mod groups;
 mod handler;
 mod http;
 mod kafka_groups;

@@ -3,7 +3,6 @@
 pub(crate) mod broker_stats;
 pub(crate) mod collect;
 pub(crate) mod diagnostics;
-mod groups;
 pub(crate) mod prometheus;
 mod tenant_audit;
 pub(crate) mod tenant_views;

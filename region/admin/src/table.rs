@@ -55,6 +55,7 @@ pub(crate) const GROUPS: &[&[Route]] = &[
     region::GEO,
     groups::RESOURCE_GROUPS,
     console::CONSOLE,
+    console::GROUPS,
     topic::LOOKUP,
     schema_registry::SCHEMA_REGISTRY,
     topic::SCHEMAS,

@@ -8,7 +8,7 @@ use crate::http::response::ApiError;
 use crate::metrics::console::{Group, Snapshot, Sum};
 use base::{NamespaceName, TenantName, TopicName};
 use serde_json::{Value, json, to_vec};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Maximum topics that one request may name or rank.
 const TOPICS_MAX: usize = 200;
@@ -44,7 +44,8 @@ pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
             Scope::Namespace(namespace) => context.directory().topic_count(namespace),
             Scope::Region | Scope::Tenant(_) => tenants.map(|(_, tenant)| tenant.topics).sum(),
         };
-        Step::report(move |_| to_vec(&query.render(handle.snapshot(), topic_count)))
+        let hidden = handle.hidden(context, &call).into_iter().map(|(_, name)| name).collect();
+        Step::report(move |_| to_vec(&query.render(handle.snapshot(), topic_count, &hidden)))
     })
 }
 
@@ -63,18 +64,22 @@ impl StatsQuery {
         snapshot.namespaces.iter().filter(|(name, _)| self.scope.covers(name)) // console I2
     }
 
-    fn render(&self, snapshot: &Snapshot, topic_count: usize) -> Value {
+    /// `hidden` has the names of groups that the caller may not see.
+    fn render(&self, snapshot: &Snapshot, topic_count: usize, hidden: &BTreeSet<String>) -> Value {
+        let shown =
+            |sum: &Sum| Sum { slowest: sum.slowest.clone().filter(|(_, name)| !hidden.contains(name)), ..sum.clone() };
         let mut total = Sum::default();
         self.groups(snapshot).for_each(|(_, group)| total.add(&group.sum));
         let named = self.named.iter().filter(|name| self.scope.covers(name.namespace()));
         let named = named.filter_map(|name| Some((name, snapshot.namespaces.get(name.namespace())?.topics.get(name)?)));
-        let topics: BTreeMap<&TopicName, &Sum> = named.chain(self.largest(snapshot)).collect();
+        let topics: BTreeMap<&TopicName, Sum> =
+            named.chain(self.largest(snapshot)).map(|(name, sum)| (name, shown(sum))).collect();
         let tenants = snapshot.tenants.iter().filter(|(name, _)| self.scope.covers_tenant(name));
         let throttled = tenants.filter(|(_, tenant)| tenant.throttling.throttles.iter().any(|one| one.active));
         json!({
             "takenAt": snapshot.taken_ms,
             "topicCount": topic_count,
-            "total": total,
+            "total": shown(&total),
             "topics": topics,
             "throttled": throttled.map(|(name, _)| name).collect::<Vec<_>>(),
             "tenants": if self.with_tenants { self.tenants(snapshot) } else { BTreeMap::new() },

@@ -1,4 +1,4 @@
-//! The subscriptions of loaded topics, by backlog, from the snapshot and computed off the node thread.
+//! The subscriptions of loaded topics and the node's other groups, by lag, from the snapshot and computed off the node thread.
 //!
 //! A node reports its own partitions only. The browser merges the top rows of all nodes, and then requests by name the rows that
 //! some nodes left out.
@@ -9,7 +9,8 @@ use crate::handler::call::Call;
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::ApiError;
 use crate::metrics::console::{Snapshot, SubscriptionSum};
-use base::{SubscriptionName, TopicName};
+use api::lag::GroupKind;
+use base::TopicName;
 use serde::Serialize;
 use serde_json::{Value, json, to_vec};
 use std::cmp::Reverse;
@@ -29,7 +30,8 @@ struct Query {
 #[derive(Serialize)]
 struct Row<'a> {
     topic: &'a TopicName,
-    name: &'a SubscriptionName,
+    name: &'a str,
+    kind: GroupKind,
     #[serde(flatten)]
     sum: &'a SubscriptionSum,
 }
@@ -45,22 +47,26 @@ pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
     }
     let (scope, search) = (Scope::of(context, &call)?, Search::of(&call));
     let query = Query { scope, search, limit: call.limit(PAGE, ROWS_MAX)?, named };
-    snapshot::with(context, move |_, handle| Step::report(move |_| to_vec(&query.render(handle.snapshot()))))
+    snapshot::with(context, move |context, handle| {
+        let hidden = handle.hidden(context, &call);
+        Step::report(move |_| to_vec(&query.render(handle.snapshot(), &hidden)))
+    })
 }
 
 impl Query {
     fn selects(&self, row: &Row<'_>) -> bool {
         if !self.named.is_empty() {
-            return self.named.get(row.topic).is_some_and(|names| names.contains(row.name.as_str()));
+            return self.named.get(row.topic).is_some_and(|names| names.contains(row.name));
         }
-        self.search.matches(row.topic.namespace(), row.topic.local()) || self.search.matches_text(row.name.as_str())
+        self.search.matches(row.topic.namespace(), row.topic.local()) || self.search.matches_text(row.name)
     }
 
-    fn render(&self, snapshot: &Snapshot) -> Value {
+    fn render(&self, snapshot: &Snapshot, hidden: &BTreeSet<(GroupKind, String)>) -> Value {
         let groups = snapshot.namespaces.iter().filter(|(name, _)| self.scope.covers(name)); // console I2
         let all = groups.flat_map(|(_, group)| &group.subscriptions);
-        let mut rows: Vec<Row<'_>> =
-            all.map(|((topic, name), sum)| Row { topic, name, sum }).filter(|row| self.selects(row)).collect();
+        let visible = all.filter(|((_, name, kind), _)| hidden.is_empty() || !hidden.contains(&(*kind, name.clone())));
+        let rows = visible.map(|((topic, name, kind), sum)| Row { topic, name, kind: *kind, sum });
+        let mut rows: Vec<Row<'_>> = rows.filter(|row| self.selects(row)).collect();
         let has_more = rows.len() > self.limit;
         if has_more {
             rows.select_nth_unstable_by_key(self.limit, Row::order);
@@ -73,9 +79,9 @@ impl Query {
 
 impl<'a> Row<'a> {
     /// Largest backlog first. The browser breaks ties in the same way, so that its pages do not overlap.
-    fn order(&self) -> (Reverse<u64>, [&'a str; 5]) {
+    fn order(&self) -> (Reverse<u64>, [&'a str; 6]) {
         let (topic, namespace) = (self.topic, self.topic.namespace());
         let (tenant, domain) = (namespace.tenant().as_str(), topic.domain().as_str());
-        (Reverse(self.sum.backlog), [tenant, namespace.local(), topic.local(), self.name.as_str(), domain])
+        (Reverse(self.sum.backlog), [tenant, namespace.local(), topic.local(), self.name, domain, self.kind.name()])
     }
 }

@@ -98,11 +98,11 @@ impl Survey {
         context: &Context<'_>,
         detail: Detail,
         time: Duration,
-        then: impl FnOnce(Vec<(NamespaceName, GroupReport)>) -> Next + Send + 'static,
+        then: impl FnOnce(&Context<'_>, Vec<(NamespaceName, GroupReport)>) -> Next + Send + 'static,
     ) -> Next {
         let Self { groups, mut queries } = self;
-        if detail == Detail::Commits {
-            return then(groups.into_iter().map(|(namespace, group, _)| (namespace, group)).collect());
+        if detail == Detail::Commits || groups.is_empty() {
+            return then(context, groups.into_iter().map(|(namespace, group, _)| (namespace, group)).collect());
         }
         queries.retain(|(_, query)| *query != Query::Transactions || detail == Detail::Transactions);
         let commands = queries.iter().map(|(log, query)| match query {
@@ -110,7 +110,7 @@ impl Survey {
             Query::Backlog => command(log.clone(), TopicOp::Stats),
             Query::Transactions => command(log.clone(), TopicOp::Transactions),
         });
-        best_effort(context.core, commands.collect(), time, |_, replies| {
+        best_effort(context.core, commands.collect(), time, |context, replies| {
             let mut by_log: BTreeMap<TopicName, Vec<AdminReply>> = BTreeMap::new();
             queries.into_iter().zip(replies).for_each(|((log, _), reply)| by_log.entry(log).or_default().push(reply));
             let unused = vec![AdminReply::Kafka(KafkaReply::Offsets { start: 0, end: 0, at_time: None })];
@@ -127,7 +127,7 @@ impl Survey {
                     .filter(|_| is_complete);
                 (namespace, group)
             };
-            then(groups.into_iter().map(finish).collect())
+            then(context, groups.into_iter().map(finish).collect())
         })
     }
 }

@@ -1,11 +1,13 @@
 //! The console's snapshot of all loaded topics. Sorting and summing are deferred until a response is written.
 
+use super::groups::{GroupMetrics, older};
+use api::lag::{GroupKind, GroupLag};
 use api::stats::{SubscriptionMetrics, TopicMetrics};
-use base::{Mono, NamespaceName, SubscriptionName, TenantName, TopicName};
+use base::{Mono, NamespaceName, TenantName, TopicName};
 use parity::TopicLink;
 use serde::Serialize;
 use std::collections::BTreeMap;
-use std::sync::LazyLock;
+use std::sync::{Arc, LazyLock, OnceLock};
 use tenancy::Directory;
 
 pub(crate) type Groups = BTreeMap<NamespaceName, Group>;
@@ -17,6 +19,9 @@ pub(crate) struct Snapshot {
     /// When collection started, in Unix milliseconds.
     pub(crate) taken_ms: u64,
     pub(crate) fresh_until: Mono,
+    /// The request that has collected the topics sets this afterwards. Until `surveyed_by`, the others wait for it.
+    pub(crate) survey: Arc<OnceLock<GroupMetrics>>,
+    pub(crate) surveyed_by: Mono,
     /// Must not be forced on the node thread (`console::snapshot` I2).
     pub(crate) namespaces: LazyLock<Groups, Box<dyn FnOnce() -> Groups + Send>>,
     pub(crate) tenants: BTreeMap<TenantName, Tenant>,
@@ -25,6 +30,7 @@ pub(crate) struct Snapshot {
 
 /// One topic or partition.
 pub(crate) struct Row {
+    log: TopicName,
     /// For a partition, the name of its partitioned topic.
     name: TopicName,
     /// Of its partitioned topic; 0 if it is not a partition.
@@ -43,7 +49,7 @@ pub(crate) struct Group {
     pub sum: Sum,
     /// Partitions are added up under their topic.
     pub topics: BTreeMap<TopicName, Sum>,
-    pub subscriptions: BTreeMap<(TopicName, SubscriptionName), SubscriptionSum>,
+    pub subscriptions: BTreeMap<(TopicName, String, GroupKind), SubscriptionSum>,
     /// By remote region: inbound and outbound messages per second.
     pub flows: BTreeMap<String, (f64, f64)>,
 }
@@ -77,8 +83,8 @@ pub(crate) struct Sum {
     pub distinct: Distinct,
     /// Topics that are holding back publish receipts.
     pub held: u64,
-    /// The largest subscription backlog on one topic or partition, and that subscription.
-    pub slowest: Option<(u64, SubscriptionName)>,
+    /// The largest lag of a group, and its name. That of a subscription is on one topic or partition.
+    pub slowest: Option<(u64, String)>,
 }
 
 /// Counts in which a partitioned topic, and a client or subscription of all its partitions, counts once.
@@ -93,7 +99,7 @@ pub(crate) struct Distinct {
     subscriptions: f64,
 }
 
-/// One subscription, over this node's partitions of its topic.
+/// One subscription, over this node's partitions of its topic; or a group of another kind, over all partitions.
 #[derive(Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct SubscriptionSum {
@@ -101,11 +107,13 @@ pub(crate) struct SubscriptionSum {
     partitions: u32,
     /// How many partitions are summed here.
     loaded: u32,
+    /// The lag in messages.
     pub backlog: u64,
+    lag_seconds: Option<u64>,
     unacked: u64,
     rate_out: f64,
     /// The maximum over the partitions.
-    consumers: usize,
+    consumers: u64,
     is_blocked: bool,
 }
 
@@ -121,12 +129,19 @@ impl Distinct {
 }
 
 impl SubscriptionSum {
-    fn add(&mut self, partition: &SubscriptionMetrics) {
+    fn of(group: &GroupLag, partitions: u32) -> Self {
+        let GroupLag { consumers, lag, lag_seconds, unacked, rate_out, .. } = *group;
+        let (loaded, backlog) = (partitions.max(1), lag.unwrap_or(0));
+        Self { partitions, loaded, backlog, lag_seconds, unacked, rate_out, consumers, is_blocked: false }
+    }
+
+    fn add(&mut self, partition: &SubscriptionMetrics, (lag, lag_seconds): (u64, Option<u64>)) {
+        self.lag_seconds = if self.loaded == 0 { lag_seconds } else { older(self.lag_seconds, lag_seconds) };
         self.loaded += 1;
-        self.backlog += partition.backlog.msg_backlog;
+        self.backlog += lag;
         self.unacked += partition.backlog.unacked_messages;
         self.rate_out += partition.traffic.msg_rate_out;
-        self.consumers = self.consumers.max(partition.consumers.len());
+        self.consumers = self.consumers.max(partition.consumers.len() as u64);
         self.is_blocked |= partition.backlog.blocked_subscription_on_unacked_msgs;
     }
 }
@@ -134,7 +149,6 @@ impl SubscriptionSum {
 impl Sum {
     fn of(topic: &TopicMetrics) -> Self {
         let (traffic, counters) = (&topic.traffic, &topic.counters);
-        let backlogs = topic.subscriptions.iter().map(|sub| (sub.backlog.msg_backlog, &sub.name));
         Self {
             loaded: 1,
             rate_in: traffic.msg_rate_in,
@@ -146,18 +160,21 @@ impl Sum {
             bytes_in: counters.bytes_in,
             bytes_out: counters.bytes_out,
             stored: topic.storage.storage_size,
-            backlog: topic.backlog(),
             producers: topic.producers,
-            consumers: topic.consumers(),
-            subscriptions: topic.subscriptions.len() as u64,
-            distinct: Distinct {
-                topics: 1.0,
-                producers: topic.producers as f64,
-                consumers: topic.consumers() as f64,
-                subscriptions: topic.subscriptions.len() as f64,
-            },
+            distinct: Distinct { topics: 1.0, producers: topic.producers as f64, ..Distinct::default() },
             held: topic.is_publishing_held.into(),
-            slowest: backlogs.max().filter(|(count, _)| *count > 0).map(|(count, name)| (count, name.clone())),
+            ..Self::default()
+        }
+    }
+
+    fn add_group(&mut self, name: &str, lag: u64, consumers: u64) {
+        self.backlog += lag;
+        self.consumers += consumers;
+        self.subscriptions += 1;
+        self.distinct.consumers += consumers as f64;
+        self.distinct.subscriptions += 1.0;
+        if lag > 0 && self.slowest.as_ref().is_none_or(|(largest, other)| (lag, name) > (*largest, other.as_str())) {
+            self.slowest = Some((lag, name.to_owned()));
         }
     }
 
@@ -197,21 +214,31 @@ impl Row {
         let whole = whole.and_then(|whole| directory.partitions(&whole).map(|partitions| (whole, partitions)));
         let sum = Sum::of(&topic);
         let flows = topic.replication.into_iter().map(|(region, link)| (region, link.msg_rate_in, link.msg_rate_out));
-        let (name, partitions) = whole.unwrap_or((topic.name, 0));
+        let (name, partitions) = whole.unwrap_or_else(|| (topic.name.clone(), 0));
         let share = if is_only_node { 1.0 } else { 1.0 / f64::from(partitions.max(1)) };
-        Self { name, partitions, share, sum, subscriptions: topic.subscriptions, flows: flows.collect() }
+        Self {
+            log: topic.name,
+            name,
+            partitions,
+            share,
+            sum,
+            subscriptions: topic.subscriptions,
+            flows: flows.collect(),
+        }
     }
 }
 
-pub(crate) fn grouped(rows: Batches<Row>) -> Groups {
+pub(crate) fn grouped(rows: Batches<Row>, survey: &GroupMetrics) -> Groups {
     let mut groups = Groups::new();
     let mut shares: BTreeMap<TopicName, f64> = BTreeMap::new();
-    for Row { name, partitions, share, sum, subscriptions, flows } in rows.into_iter().flatten() {
+    for Row { log, name, partitions, share, mut sum, subscriptions, flows } in rows.into_iter().flatten() {
         let group = groups.entry(name.namespace().clone()).or_default();
-        for subscription in &subscriptions {
-            let total = group.subscriptions.entry((name.clone(), subscription.name.clone())).or_default();
+        for subscription in subscriptions.iter().filter(|subscription| !subscription.is_internal) {
+            let key = (name.clone(), subscription.name.to_string(), GroupKind::Subscription);
+            let (total, lag) = (group.subscriptions.entry(key).or_default(), survey.lag_of(&log, subscription));
             total.partitions = partitions;
-            total.add(subscription);
+            total.add(subscription, lag);
+            sum.add_group(subscription.name.as_str(), lag.0, subscription.consumers.len() as u64);
         }
         *shares.entry(name.clone()).or_default() += share;
         group.topics.entry(name).or_default().add_partition(&sum);
@@ -227,6 +254,15 @@ pub(crate) fn grouped(rows: Batches<Row>) -> Groups {
             group.sum.add(sum);
             group.sum.distinct = distinct;
         }
+    }
+    // Only this node reports these groups, so they count in full.
+    for other in &survey.groups {
+        let group = groups.entry(other.topic.namespace().clone()).or_default();
+        let sum = SubscriptionSum::of(other, survey.partitions.get(&other.topic).copied().unwrap_or(0));
+        for total in [group.topics.entry(other.topic.clone()).or_default(), &mut group.sum] {
+            total.add_group(&other.name, sum.backlog, sum.consumers);
+        }
+        group.subscriptions.insert((other.topic.clone(), other.name.clone(), other.kind), sum);
     }
     groups
 }

@@ -13,6 +13,7 @@ use super::columns::{
     BACKLOG, CACHING, COMPACTION, CONSUMER, COUNTERS, DELAYS, DROPS, LAG, OFFLOAD, REPAIRS, REPLICATION, SUBSCRIPTION,
     TOPIC, TRANSACTIONS,
 };
+use super::groups::{FEW_GROUPS_MAX, GROUPS_MAX, GroupMetrics};
 use super::node;
 use super::process::ProcessUsage;
 use super::snapshot::MetricsSnapshot;
@@ -42,7 +43,7 @@ pub(crate) enum TenantSeries {
 pub struct MetricsPage {
     pub(crate) census: Option<MetricsSnapshot>,
     pub(crate) tenants: TenantSeries,
-    pub(crate) groups: Option<super::groups::GroupMetrics>,
+    pub(crate) groups: Option<GroupMetrics>,
     /// Filled in by the I/O layer.
     pub usage: ProcessUsage,
 }
@@ -66,7 +67,10 @@ impl MetricsPage {
             if self.shows_tenants() {
                 add_namespaces(&mut families, &cluster, &snapshot.batches, snapshot.options.metrics);
                 snapshot.tenants.add(&mut families, &cluster);
-                self.groups.iter().for_each(|groups| groups.add(&mut families, &cluster));
+                let groups_max = if snapshot.options.metrics.topic_level { GROUPS_MAX } else { FEW_GROUPS_MAX };
+                self.groups
+                    .iter()
+                    .for_each(|groups| groups.add(&mut families, &cluster, &snapshot.batches, groups_max));
             }
             let help = "1 if the series of tenants and topics are withheld: scrape as a role in metrics_roles.";
             let is_hidden = u8::from(self.tenants == TenantSeries::Hidden);

@@ -1,6 +1,6 @@
 //! A tenant's own metrics page: each node's series with the label `node`, and the tenant's usage in the region.
 
-use super::groups::GroupMetrics;
+use super::groups::{FEW_GROUPS_MAX, GroupMetrics};
 use super::number;
 use super::page::add_namespaces;
 use super::text::{Families, Labels};
@@ -20,7 +20,7 @@ pub(crate) struct NodeMetrics {
     pub region: RegionName,
     pub options: MetricsOptions,
     pub tenant: TenantName,
-    pub groups: Option<GroupMetrics>,
+    pub groups: GroupMetrics,
     pub throttling: Option<Throttling>,
     pub batches: Vec<Vec<TopicMetrics>>,
 }
@@ -40,7 +40,7 @@ impl NodeMetrics {
     fn families(&self, topic_level: bool) -> Families {
         let (mut families, cluster) = (Families::default(), Labels::default().and("cluster", self.region.as_str()));
         add_namespaces(&mut families, &cluster, &self.batches, MetricsOptions { topic_level, series_max: SERIES_MAX });
-        self.groups.iter().for_each(|groups| groups.add(&mut families, &cluster));
+        self.groups.add(&mut families, &cluster, &self.batches, FEW_GROUPS_MAX);
         if let Some(throttling) = &self.throttling {
             let tenant = cluster.and("tenant", self.tenant.as_str());
             let active = throttling.throttles.iter().filter(|throttle| throttle.active).count();

@@ -3,7 +3,8 @@
 //!
 //! **Tests**  `tests/tenant_views.rs`, `chaos/live/python/security/tenant_views.py`.
 
-use super::{groups, prometheus, tenant_audit};
+use super::{prometheus, tenant_audit};
+use crate::groups::local::{self, Backlogs};
 use crate::handler::call::Call;
 use crate::handler::commands::{self, unexpected};
 use crate::handler::record::no_tenant;
@@ -105,25 +106,24 @@ fn own_part(context: &Context<'_>, ViewRequest { tenant, view, .. }: ViewRequest
         return Step::read(move |data| tenant_audit::select(data, &tenant, query, node), then);
     }
     let (region, options, name) = (options.region_name.clone(), options.metrics, tenant.name.clone());
-    groups::collect(context, Some(&tenant.name), move |groups| {
-        commands::throttling(name.clone(), move |_, throttling| {
-            add_topics(
-                NodeMetrics { region, options, tenant: name, groups, throttling, batches: Vec::new() },
-                None,
-                then,
-            )
-        })
+    commands::throttling(name.clone(), move |_, throttling| {
+        let (groups, batches, backlogs) = Default::default();
+        add_topics(NodeMetrics { region, options, tenant: name, groups, throttling, batches }, backlogs, None, then)
     })
 }
 
-fn add_topics(mut metrics: NodeMetrics, after: Option<OwnerId>, then: Then<Part>) -> Next {
-    Step::command(AdminCommand::TenantMetrics { tenant: metrics.tenant.clone(), after }, move |_, reply| {
-        let AdminReply::TopicMetrics { list, last } = reply else { return Err(unexpected()) };
+fn add_topics(mut metrics: NodeMetrics, mut backlogs: Backlogs, after: Option<OwnerId>, then: Then<Part>) -> Next {
+    Step::command(AdminCommand::TenantMetrics { tenant: metrics.tenant.clone(), after }, move |context, reply| {
+        let AdminReply::TopicMetrics { mut list, last } = reply else { return Err(unexpected()) };
+        backlogs.add(context.directory(), &mut list);
         metrics.batches.push(list);
         match last {
             // Not `Yield`, whose few slots the operator's scrapes need.
-            Some(_) => Step::queue(move |_| add_topics(metrics, last, then)),
-            None => Step::read(move |data| metrics.render(&data.metrics(&metrics.tenant)), then),
+            Some(_) => Step::queue(move |_| add_topics(metrics, backlogs, last, then)),
+            None => local::collect(context, Some(&metrics.tenant.clone()), backlogs, move |_, groups| {
+                metrics.groups = groups;
+                Step::read(move |data| metrics.render(&data.metrics(&metrics.tenant)), then)
+            }),
         }
     })
 }

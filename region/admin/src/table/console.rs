@@ -1,7 +1,11 @@
-//! Routes for the web console.
+//! Routes for the web console, and the groups of all protocols.
 
 use crate::console::{key, lags, messages, names, session, stats, subscriptions};
 use crate::table::Route;
+
+pub(super) const GROUPS: &[Route] = rows! { "admin/v2/meridian/groups";
+    Get "/:tenant/:namespace" (Namespace ListVisibleTopics) crate::groups::list;
+};
 
 pub(super) const CONSOLE: &[Route] = rows! { "admin/v2/meridian/console";
     Get "/caller" any session::caller;
