@@ -19,7 +19,7 @@ use std::sync::Arc;
 #[derive(Debug, Default, clap::Args)]
 #[command(after_help = "Every key of the TOML file is also an environment variable MERIDIAN_SECTION__KEY.\n\
 The manual lists all settings in docs/reference/configuration.md.\n\n\
-Examples:\n  meridian server\n  meridian server --data /var/lib/meridian --region east --config node.toml\n  \
+Examples:\n  meridian server --all-protocols\n  meridian server --data /var/lib/meridian --region east --config node.toml\n  \
 curl http://127.0.0.1:8080/admin/v2/brokers/health\n\nThe console is at http://127.0.0.1:8080/ui/")]
 pub(crate) struct ServerArgs {
     /// Data directory, created if missing; one process at a time [default: ./data]
@@ -71,6 +71,10 @@ pub(crate) struct ServerArgs {
     /// Further ports whose clients get a listener's addresses, each as NAME:SCHEME://IP:PORT
     #[arg(long, value_name = "LIST")]
     bind_addresses: Vec<String>,
+    /// Also serve Kafka on 9092, MQTT on 1883, AMQP on 5672, RabbitMQ's management API on 15672, and with --worker SQL on 5432; a
+    /// port's own flag or setting wins
+    #[arg(long)]
+    all_protocols: bool,
     /// Port for Pulsar clients, 0 = any free one [default: 6650]
     #[arg(long, value_name = "PORT")]
     pulsar_port: Option<String>,
@@ -336,6 +340,7 @@ impl ServerArgs {
             ("--advertised", "server", "advertised", self.advertised.clone()),
             ("--advertised-listeners", "server", "advertised_listeners", list(&self.advertised_listeners)),
             ("--bind-addresses", "server", "bind_addresses", list(&self.bind_addresses)),
+            ("--all-protocols", "server", "all_protocols", switch(self.all_protocols)),
             ("--pulsar-port", "server", "pulsar_port", self.pulsar_port.clone()),
             ("--http-port", "server", "http_port", self.http_port.clone()),
             ("--kafka-port", "server", "kafka_port", self.kafka_port.clone()),
@@ -390,6 +395,22 @@ fn size(text: &str) -> Result<u64, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn all_protocols_opens_the_standard_ports_that_no_source_sets() {
+        let ports = |args: ServerArgs| {
+            let config = ServerArgs { all_protocols: true, ..args }.settings().unwrap().0;
+            [config.kafka_port, config.mqtt_port, config.amqp_port, config.rabbitmq_api_port, config.sql_port]
+        };
+        assert_eq!(ports(ServerArgs::default()), [Some(9092), Some(1883), Some(5672), Some(15672), None]);
+        assert_eq!(ports(ServerArgs { worker: true, ..ServerArgs::default() })[4], Some(5432));
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, "[server]\nmqtt_port = 1884\nsql_port = ''\n").unwrap();
+        let (config, kafka_port) = (Some(file.path().to_owned()), Some("0".to_owned()));
+        let explicit = ServerArgs { config, kafka_port, worker: true, ..ServerArgs::default() };
+        assert_eq!(ports(explicit), [Some(0), Some(1884), Some(5672), Some(15672), None]);
+        assert_eq!(ServerArgs::default().settings().unwrap().0.kafka_port, None);
+    }
 
     #[test]
     fn tls_instructions_name_the_ca_file_and_the_open_ports() {

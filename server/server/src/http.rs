@@ -32,7 +32,7 @@ use axum::body::{Body, to_bytes};
 use axum::extract::{Request, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::middleware::map_response;
-use axum::response::{IntoResponse, Redirect, Response};
+use axum::response::{IntoResponse, Response};
 use deferred_eof::DeferredEof;
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use hyper_util::server::conn::auto::Builder;
@@ -61,6 +61,8 @@ const ORIGINAL_PRINCIPAL: &str = "x-original-principal";
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 /// Chooses an advertised listener, whatever the port is.
 const LISTENER_NAME: &str = "x-pulsar-listenername";
+/// The body of the redirect from `/`, for a client that does not follow it.
+const ROOT_TEXT: &str = "Meridian's console is at /ui/\n";
 /// Connections served at once; further ones wait to be accepted.
 pub(crate) const CONNECTIONS_MAX: usize = 8192;
 
@@ -228,10 +230,9 @@ async fn respond(state: ConnState, request: Request) -> Response {
         );
     }
     let text = |name: &str| text_of(&parts.headers, name);
-    let is_browser = || text(header::ACCEPT.as_str()).is_some_and(|types| types.contains("text/html"));
-    if parts.uri.path() == "/" && method == Method::Get && pages.is_some() && is_browser() {
+    if parts.uri.path() == "/" && method == Method::Get && pages.is_some() {
         // Relative, so that it also works below a proxy's path prefix.
-        return Redirect::temporary("ui/").into_response();
+        return (StatusCode::TEMPORARY_REDIRECT, [(header::LOCATION, "ui/")], ROOT_TEXT).into_response();
     }
     let (authorization, original_principal) = (text(header::AUTHORIZATION.as_str()), text(ORIGINAL_PRINCIPAL));
     let host = parts.uri.authority().map(|authority| authority.as_str()).or_else(|| text(header::HOST.as_str()));

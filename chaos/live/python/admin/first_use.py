@@ -83,9 +83,10 @@ def check_files(region: Region) -> None:
 
 
 def check_http(region: Region) -> None:
-    page = request(region, "GET", "/", accept="text/html,application/xhtml+xml")
-    assert (page.status, page.getheader("Location")) == (307, "ui/")
-    assert region.ask("GET", "/")[1]["reason"].endswith("topics, ui, webhooks, ws")
+    for accept in ("text/html,application/xhtml+xml", "*/*"):
+        page = request(region, "GET", "/", accept=accept)
+        assert (page.status, page.getheader("Location")) == (307, "ui/")
+    assert region.ask("GET", "/nothing")[1]["reason"].endswith("topics, ui, webhooks, ws")
     until("the log has the console's URL", lambda: f":{region.ports['http']}/ui/" in region.logged())
     orders = "/topics/persistent/public/default/orders"
     status, error = region.ask("POST", orders, {"id": 1})

@@ -67,6 +67,8 @@ pub struct ServerConfig {
     pub amqp_port: Option<u16>,
     pub sql_port: Option<u16>,
     pub rabbitmq_api_port: Option<u16>,
+    /// Ports that no source sets get their standard numbers.
+    pub all_protocols: bool,
     pub quic_port: u16,
     /// The first port of the shards after the first; 0: free ports.
     pub shard_port_base: u16,
@@ -182,6 +184,7 @@ impl ServerConfig {
             amqp_port: None,
             sql_port: None,
             rabbitmq_api_port: None,
+            all_protocols: false,
             quic_port: 6660,
             shard_port_base: 6700,
             insecure: false,

@@ -28,6 +28,7 @@ use super::traces::RawTracesConfig;
 use super::{BIND_SETTING, ListenersConfig};
 use super::{ConfigError, ServerConfig, broker_conf, file, security_keys};
 use ::auth::{KeySource, PublicAlg, TokenKey};
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::LazyLock;
 use tenancy::{RegionSetting, SettingScope, SettingType};
@@ -44,6 +45,8 @@ pub struct Settings {
     ignored: Vec<String>,
     /// The listeners that a `broker.conf` has set.
     pulsar_listeners: ListenersConfig,
+    /// The section and key of each setting that a source has set.
+    given: BTreeSet<(&'static str, &'static str)>,
 }
 
 /// Locations of keys and password files, which are read after all sources are applied.
@@ -155,8 +158,8 @@ static REGION_ROWS: LazyLock<Vec<Setting>> = LazyLock::new(|| {
 impl Settings {
     /// Starts from the embedded defaults.
     pub fn new(defaults: ServerConfig) -> Self {
-        let (keys, traces, ignored, pulsar_listeners) = Default::default();
-        Self { config: defaults, keys, traces, ignored, pulsar_listeners }
+        let (keys, traces, ignored, pulsar_listeners, given) = Default::default();
+        Self { config: defaults, keys, traces, ignored, pulsar_listeners, given }
     }
 
     /// Takes the keys that Meridian knows from a Pulsar `broker.conf` or `standalone.conf` and remembers the others.
@@ -261,6 +264,7 @@ impl Settings {
     /// Applies a value from any source (I2).
     fn apply(&mut self, setting: &Setting, value: &str, location: &str) -> Result<(), ConfigError> {
         let value = value.trim_matches(|c: char| c.is_whitespace() || c == BYTE_ORDER_MARK);
+        self.given.insert((setting.section, setting.key));
         let applied = match setting.accessor {
             Accessor::Server { set, .. } => set(self, value),
             Accessor::Region(setting) => (setting.set)(&mut self.config.topics, value),
@@ -305,9 +309,29 @@ impl Settings {
         }
         (self.config.traces, self.config.traces_warning) = std::mem::take(&mut self.traces).finish()?;
         self.config.apply_tls_defaults();
+        if self.config.all_protocols {
+            self.open_standard_ports();
+        }
         self.ignore_unusable_listeners();
         self.config.check()?;
         Ok((self.config, self.ignored))
+    }
+
+    fn open_standard_ports(&mut self) {
+        let config = &mut self.config;
+        // Without a worker no query can run, and the port may belong to a PostgreSQL server.
+        let sql = config.worker.is_enabled().then_some(5432);
+        for (key, port, standard) in [
+            ("kafka_port", &mut config.kafka_port, Some(9092)),
+            ("mqtt_port", &mut config.mqtt_port, Some(1883)),
+            ("amqp_port", &mut config.amqp_port, Some(5672)),
+            ("rabbitmq_api_port", &mut config.rabbitmq_api_port, Some(15672)),
+            ("sql_port", &mut config.sql_port, sql),
+        ] {
+            if !self.given.contains(&("server", key)) {
+                *port = standard;
+            }
+        }
     }
 
     /// Released versions ignore the listeners of a `broker.conf`, so these must not stop a server.

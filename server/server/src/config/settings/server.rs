@@ -37,6 +37,9 @@ pub(super) const ROWS: &[Setting] = settings! {
     "server" "sql_port" "sqlPort" (port config.sql_port)
     /// Plaintext port for RabbitMQ's management API, usually 15672. 0 picks a free port.
     "server" "rabbitmq_api_port" "rabbitmqApiPort" (port config.rabbitmq_api_port)
+    /// Open the usual plaintext ports of Kafka, MQTT, AMQP and RabbitMQ's management API, and with a worker that of SQL. A port that
+    /// is set keeps its value, and an empty one stays closed.
+    "server" "all_protocols" "" (flag config.all_protocols)
     /// UDP port for other regions; 0 picks a free port.
     "server" "quic_port" "" (number config.quic_port)
     /// Each [shard](docs/guides/production.md#shards) after the first has four ports from here on: Pulsar, Pulsar TLS, Kafka and
