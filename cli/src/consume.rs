@@ -1,21 +1,28 @@
 //! `meridian consume`: messages of topics on standard output.
 //!
-//! A *quick look* is a run without `-s` whose output is a terminal. It uses a non-durable subscription and creates no topic, so
-//! it leaves nothing behind. All other runs without `-s` or `--non-durable` share the durable subscription `meridian-cli`.
+//! A *quick look* is a run with `--peek`, or one without `-s` whose output is a terminal. It uses a non-durable subscription and
+//! creates no topic, so it leaves nothing behind. Scripts rely on two effects of the other runs, which therefore only warn: they
+//! create a missing topic, and without `-s` or `--non-durable` they share the durable subscription `meridian-cli`.
 
+mod missing;
 mod render;
 
 use base::{Rng, TopicName};
+use client::access::ClientConfig;
 use client::clock;
 use client::exit::Failure;
 use client::notice::Notice;
-use client::pulsar::{ConsumerOptions, Reconnector, Selection, Subscribed, Subscriber, TopicPattern, full_topic};
+use client::pulsar::{
+    Client, ConsumerOptions, Reconnector, Selection, Subscribed, Subscriber, TopicPattern, full_topic,
+};
 use client::runtime::block_on;
+use missing::IfMissing;
 use render::{Format, Printer};
 use std::time::Duration;
 use term::flags::ServiceArgs;
 use term::format::OutputArgs;
 use term::{pluralize, terminal_note};
+use wire::pulsar::ServerError;
 use wire::pulsar::command_subscribe::{InitialPosition, SubType};
 
 const DEFAULT_SUBSCRIPTION: &str = "meridian-cli";
@@ -24,10 +31,15 @@ const PERMITS: u32 = 1000;
 const PAUSE: Duration = Duration::from_millis(500);
 
 #[derive(Debug, clap::Args)]
-#[command(after_help = "Examples:\n  meridian consume orders --from earliest\n  \
+#[command(
+    after_help = "Without -s, output to a terminal only looks at the topic. Output to a pipe or a file acknowledges \
+messages on the durable subscription meridian-cli, after which they can be deleted: pass --peek to only look.\n\n\
+Examples:\n  meridian consume orders --from earliest\n  \
+meridian consume orders --from earliest --peek | grep paid\n  \
 meridian consume orders payments -o long\n  \
 meridian consume --pattern 'acme/orders/eu-.*' -o json\n  \
-meridian consume acme/orders/new -s billing --type shared --from earliest --count 10")]
+meridian consume acme/orders/new -s billing --type shared --from earliest --count 10"
+)]
 #[command(mut_arg("output", term::format::lenient::<Format>))]
 pub(crate) struct ConsumeArgs {
     /// orders, tenant/namespace/topic or persistent://tenant/namespace/topic; each may be partitioned
@@ -36,9 +48,18 @@ pub(crate) struct ConsumeArgs {
     /// Treat the part of each TOPIC after the namespace as a regular expression; also reads topics created later
     #[arg(long, visible_alias = "regex")]
     pattern: bool,
-    /// Name of the subscription [default: a temporary one at a terminal or with --non-durable, otherwise meridian-cli]
+    /// Name of the subscription [default: a temporary one at a terminal or with --peek or --non-durable, otherwise meridian-cli]
     #[arg(short, long, value_name = "NAME")]
     subscription: Option<String>,
+    /// Only look, also through a pipe: use a temporary subscription, and fail if a topic does not exist
+    #[arg(long, conflicts_with_all = ["subscription", "create"])]
+    peek: bool,
+    /// Create a topic that does not exist [default: wait for it at a terminal without -s, otherwise create it and warn]
+    #[arg(long, conflicts_with = "no_create")]
+    create: bool,
+    /// Fail if a topic does not exist
+    #[arg(long)]
+    no_create: bool,
     /// Subscription type: exclusive, shared, failover or key_shared
     #[arg(short = 't', long = "type", alias = "kind", value_name = "TYPE", default_value = "exclusive",
           value_parser = subscription_type)]
@@ -87,7 +108,19 @@ fn initial_position(text: &str) -> Result<InitialPosition, &'static str> {
 
 impl ConsumeArgs {
     fn is_quick_look(&self) -> bool {
-        self.subscription.is_none() && term::is_terminal()
+        self.peek || (self.subscription.is_none() && term::is_terminal())
+    }
+
+    fn if_missing(&self) -> IfMissing {
+        if self.create {
+            IfMissing::Create
+        } else if self.no_create || self.peek {
+            IfMissing::Fail
+        } else if self.is_quick_look() {
+            IfMissing::Wait
+        } else {
+            IfMissing::CreateAndWarn
+        }
     }
 
     /// Whether it uses the durable subscription `meridian-cli` without having named it.
@@ -120,8 +153,8 @@ impl ConsumeArgs {
 
     fn selection(&self) -> Result<Selection, Failure> {
         let mut selection = Selection {
-            waits_for_missing: self.is_quick_look(),
-            detects_existing: self.subscribes_implicitly() || (self.from.is_some() && term::has_terminal_notes()),
+            waits_for_missing: matches!(self.if_missing(), IfMissing::Wait | IfMissing::Fail),
+            detects_existing: self.from.is_some() && term::has_terminal_notes(),
             permits: u32::try_from(self.count).ok().filter(|count| (1..PERMITS).contains(count)).unwrap_or(PERMITS),
             ..Selection::default()
         };
@@ -142,8 +175,8 @@ pub(crate) fn run(args: &ConsumeArgs) -> Result<(), Failure> {
 }
 
 async fn consume(args: &ConsumeArgs) -> Result<(), Failure> {
-    let (options, selection, access) = (args.options(), args.selection()?, args.service.access()?);
-    let (mut subscriber, found) = Subscriber::open(&access.service, &access.caller, selection, &options).await?;
+    let (options, selection) = (args.options(), args.selection()?);
+    let (mut subscriber, found) = Box::pin(subscribe(args, selection, &options)).await?;
     explain_start(args, &options, &found);
     let is_terminal = term::is_terminal();
     let has_legacy_columns = !is_terminal
@@ -165,6 +198,27 @@ async fn consume(args: &ConsumeArgs) -> Result<(), Failure> {
             closed.map_err(|error| Failure::from(error).hint("Messages that were printed may be delivered again."))
         }
     }
+}
+
+async fn subscribe(
+    args: &ConsumeArgs,
+    selection: Selection,
+    options: &ConsumerOptions,
+) -> Result<(Subscriber, Subscribed), Failure> {
+    let ClientConfig { service, caller, .. } = args.service.access()?;
+    let (client, topics) = (Client::new(&service, &caller), selection.topics.clone());
+    // First, so that a run that fails leaves no subscription on its other topics.
+    if args.if_missing() == IfMissing::Fail {
+        missing::require(&client, &topics).await?;
+    }
+    let opened = Subscriber::open(&service, &caller, selection, options).await;
+    // The namespace does not allow creating topics on first use.
+    if opened.as_ref().is_err_and(|error| error.is(ServerError::TopicNotFound)) {
+        missing::require(&client, &topics).await?;
+    }
+    let (subscriber, found) = opened?;
+    missing::report(&client, &found.missing, args.if_missing()).await;
+    Ok((subscriber, found))
 }
 
 async fn print_messages(
@@ -208,17 +262,13 @@ async fn print_messages(
 }
 
 fn explain_start(args: &ConsumeArgs, options: &ConsumerOptions, found: &Subscribed) {
-    for topic in &found.missing {
-        let state = if args.is_quick_look() { "does not exist yet" } else { "did not exist and was created" };
-        terminal_note(&format!("topic {topic} {state}; check the name if you expected messages"));
-    }
     if args.pattern && found.topics.is_empty() {
         terminal_note("no topic matches yet; a pattern must match the whole name, as in 'orders-.*'");
     }
-    if args.subscribes_implicitly() && !found.existed && found.topics.iter().any(TopicName::is_persistent) {
-        Notice::Note(&format!(
-            "created the durable subscription {DEFAULT_SUBSCRIPTION}: messages that it acknowledges can be deleted, and it keeps \
-             all others until `meridian admin topics unsubscribe`; to only look at a topic, pass --non-durable"
+    if args.subscribes_implicitly() && (args.pattern || found.topics.iter().any(TopicName::is_persistent)) {
+        Notice::InputWarning(&format!(
+            "using the durable subscription {DEFAULT_SUBSCRIPTION}: messages that it acknowledges can be deleted, and it keeps \
+             all others; pass --peek to only look, or -s {DEFAULT_SUBSCRIPTION} to consume without this warning"
         ))
         .emit();
     }

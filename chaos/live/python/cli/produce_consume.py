@@ -189,7 +189,7 @@ def check_write_errors():
     assert stats("full")["subscriptions"]["meridian-cli"]["msgBacklog"] == 2
     reader, writer = os.pipe()
     os.close(reader)
-    done = subprocess.run([BINARY, "consume", "full", *SERVICE], stdout=writer, stderr=subprocess.PIPE, timeout=120)
+    done = subprocess.run([BINARY, "consume", "full", "-s", "meridian-cli", *SERVICE], stdout=writer, stderr=subprocess.PIPE, timeout=120)
     os.close(writer)
     assert (done.returncode, done.stderr) == (0, b""), done
 
@@ -239,10 +239,10 @@ def check_scripts():
         assert stats(kind)["subscriptions"]["s"]["msgBacklog"] == 0
 
     creating = cli("consume", "script", "--timeout", "200ms", code=1).stderr
-    assert b"no message within 200ms" in creating and b"created the durable subscription meridian-cli" in creating, creating
+    assert b"no message within 200ms" in creating and b"durable subscription meridian-cli" in creating, creating
     cli("produce", "script", "-n", 2, "-m", "kept")
     first = cli("consume", "script", "-n", 1, "-o", "long")
-    assert re.fullmatch(rb"\S+ \d+:0:-1 key=- from=\S+ kept\n", first.stdout) and not first.stderr, first
+    assert re.fullmatch(rb"\S+ \d+:0:-1 key=- from=\S+ kept\n", first.stdout) and b"--peek" in first.stderr, first
     assert b"received 1 message, then no more within 2s" in cli("consume", "script", "--timeout", 2, code=1).stderr
     assert list(stats("script")["subscriptions"]) == ["meridian-cli"]
     cli("produce", "script", "-m", "kept")
@@ -256,6 +256,33 @@ def check_scripts():
     assert b"is sent, but not stored" in cli("produce", "non-persistent://public/default/script").stdout
     wrong_port = ["--service-url", f"pulsar://127.0.0.1:{cluster.nodes[0].ports['http']}"]
     assert b"is an HTTP port" in cli("produce", "script", code=1, server=wrong_port).stderr
+
+
+def check_looking() -> None:
+    cli("produce", "invoices", "-n", 2, "-m", "{{n}}")
+    for _ in range(2):
+        look = cli("consume", "invoices", "--peek", "--from", "earliest", "-n", 2)
+        assert (look.stdout, look.stderr) == (b"1\n2\n", b""), look
+    for flags in (["--peek"], ["-s", "s", "--no-create"]):
+        error = cli("consume", "invoices", "invocies", *flags, code=1).stderr
+        assert b"invocies does not exist (did you mean invoices?)" in error, error
+    assert PREFIX + "invocies" not in cluster.http("GET", ADMIN) and stats("invoices")["subscriptions"] == {}
+    waiting = Terminal("consume", "invocies", "-n", 1)
+    waiting.expect("did you mean invoices?")
+    cli("produce", "invocies", "-m", "at last")
+    waiting.finish()
+    assert not cli("consume", "invoices", "-s", "meridian-cli", "--from", "earliest", "-n", 1).stderr
+
+    for topic, flags in (("implied", ["-s", "s"]), ("implied-too", ["--non-durable"]), ("asked", ["-s", "s", "--create"])):
+        error = cli("consume", topic, *flags, "--timeout", "200ms", code=1).stderr
+        assert (b"--create" in error) == ("--create" not in flags), error
+        assert PREFIX + topic in cluster.http("GET", ADMIN)
+
+    cluster.http("PUT", "/admin/v2/namespaces/public/fixed")
+    cluster.http("POST", "/admin/v2/namespaces/public/fixed/autoTopicCreation", {"allowAutoTopicCreation": False})
+    cluster.http("PUT", "/admin/v2/persistent/public/fixed/orders/partitions", 2)
+    error = cli("consume", "public/fixed/order", "-s", "s", code=1).stderr
+    assert b"did you mean public/fixed/orders?" in error, error
 
 
 def check_terminal():
@@ -303,5 +330,6 @@ try:
     check_write_errors()
     check_input()
     check_scripts()
+    check_looking()
 finally:
     cluster.stop()
