@@ -7,15 +7,25 @@ use std::time::Duration;
 use term::flags::ConnectionArgs;
 
 /// Commands that print no result. An entry does not cover its subcommands.
-const WITHOUT_RESULT: [&str; 8] =
-    ["server", "witness", "playground", "completions", "functions", "context add", "context use", "context remove"];
+const WITHOUT_RESULT: [&str; 9] = [
+    "server",
+    "witness",
+    "playground",
+    "completions",
+    "man",
+    "functions",
+    "context add",
+    "context use",
+    "context remove",
+];
 /// Commands that contact no region. An entry covers its subcommands.
-const WITHOUT_REGION: [&str; 15] = [
+const WITHOUT_REGION: [&str; 16] = [
     "server",
     "witness",
     "functions",
     "playground",
     "completions",
+    "man",
     "context",
     "token",
     "password",

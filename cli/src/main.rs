@@ -25,6 +25,7 @@ mod identity;
 mod json_payload;
 mod lag;
 mod logging;
+mod man;
 mod master_key;
 mod migrate_cmd;
 mod namespace_args;
@@ -53,7 +54,7 @@ use std::process::ExitCode;
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// Geo-replicated, multi-tenant messaging that speaks the Apache Pulsar protocol.
+/// Geo-replicated, multi-tenant messaging for Pulsar, Kafka, MQTT, AMQP, HTTP and PostgreSQL clients.
 #[derive(Debug, Parser)]
 #[command(name = "meridian", version, max_term_width = 110)]
 struct Cli {
@@ -136,6 +137,12 @@ enum Command {
         /// The shell
         shell: clap_complete::Shell,
     },
+    /// Write a man page for every command
+    #[command(after_help = "Example:\n  meridian man ~/.local/share/man/man1")]
+    Man {
+        /// Where to write the pages; created if missing
+        directory: std::path::PathBuf,
+    },
     /// Kills a stalled server; started by `meridian server`
     #[command(name = server::watchdog::SUBCOMMAND, hide = true)]
     Watchdog {
@@ -167,6 +174,7 @@ fn main() -> ExitCode {
         Command::Bench(args) => bench::run(args),
         Command::Admin(args) => admin::run(args),
         Command::Completions { shell } => admin::completions(Cli::command(), shell),
+        Command::Man { directory } => man::write(Cli::command(), &directory),
         Command::Context(command) => context::run(command),
         Command::Acl(command) => acl::run(&command),
         Command::User(command) => user::run(&command),

@@ -146,6 +146,10 @@ const MERGE_CHECK: &[Scenario] = &[
     waiting("admin_cli.py", 5),
     // `produce` and `consume` handle partitions, patterns, files and pipes, and explain themselves at a terminal.
     waiting("cli/produce_consume.py", 20),
+    // `--all-protocols` opens the standard ports, and names the flag of a busy one.
+    waiting("cli/all_protocols.py", 3),
+    // Every command has a man page that `man` formats without a warning.
+    waiting("cli/man_pages.py", 3),
     // A node with shards serves every protocol, and keeps its data when their count changes.
     waiting("sharding/one_node.py", 8),
     // Encrypted tenants leave no message on any disk and go with their keys.

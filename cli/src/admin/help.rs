@@ -73,20 +73,28 @@ pub(super) fn of_verb(noun: &str, verb: &Verb) -> String {
         parts.push(format!("Options:{}", verb.fields.iter().map(option).collect::<String>()));
     }
     parts.push(format!("Permission:\n  {}.", permission(verb.permission)));
-    let arguments = verb.arguments().map(|name| sample(noun, verb, name));
-    let example = command(noun, [first(&verb.names)].into_iter().chain(arguments).chain([verb.example]));
+    let example = example(noun, verb);
     let more = if verb.prints.is_empty() { "--context prod" } else { "-o json" };
     parts.push(format!("Examples:\n  {example}\n  {example} {more}"));
-    parts.push(match verb.action {
-        Action::Unsupported(reason) => format!("Output:\n  Exit code 64: {reason}."),
-        _ if verb.prints.is_empty() => "Output:\n  Nothing; exit code 0 means success.".to_owned(),
-        _ => format!("Output:\n  {}.", verb.prints),
-    });
+    parts.push(format!("Output:\n  {}.", output(verb)));
     parts.push(
         "Times: 30s, 15m, 3h, 7d. Sizes: 10K, 5M, 2G. Addresses and authentication: `meridian admin --help`."
             .to_owned(),
     );
     parts.join("\n\n")
+}
+
+pub(super) fn example(noun: &str, verb: &Verb) -> String {
+    let arguments = verb.arguments().map(|name| sample(noun, verb, name));
+    command(noun, [first(&verb.names)].into_iter().chain(arguments).chain([verb.example]))
+}
+
+pub(super) fn output(verb: &Verb) -> String {
+    match verb.action {
+        Action::Unsupported(reason) => format!("Exit code 64: {reason}"),
+        _ if verb.prints.is_empty() => "Nothing; exit code 0 means success".to_owned(),
+        _ => verb.prints.clone(),
+    }
 }
 
 fn option(field: &Field) -> String {
@@ -106,7 +114,7 @@ pub(super) fn description(field: &Field) -> String {
     format!("{}{words}{need}", field.help)
 }
 
-fn permission(who: Permission) -> &'static str {
+pub(super) fn permission(who: Permission) -> &'static str {
     match who {
         Permission::Anybody => "None",
         Permission::Role => "Any authenticated role",

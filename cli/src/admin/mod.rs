@@ -1,7 +1,7 @@
 //! `meridian admin`: a fast HTTP client with pulsar-admin's nouns and verbs.
 //!
 //! `command_line` finds the verb in the `verbs` tables, `request` parses its flags, `actions` calls the server, `show` prints.
-//! `help` and `completions` use the same tables. `manifest` implements `export` and `apply`.
+//! `help`, `man` and `completions` use the same tables. `manifest` implements `export` and `apply`.
 
 mod actions;
 mod command_line;
@@ -11,6 +11,7 @@ mod functions;
 mod help;
 mod kafka_groups;
 mod listings;
+pub(crate) mod man;
 pub(crate) mod manifest;
 mod messages;
 mod nodes;
