@@ -65,7 +65,7 @@ fn chunks(topics: Vec<TopicMetrics>, metrics: MetricsOptions) -> Vec<String> {
 fn group_series() -> String {
     let group = serde_json::from_str(r#"{"name":"g","partitions":[{"topic":"a","offset":3,"lag":7}]}"#).unwrap();
     let groups = vec![(base::NamespaceName::parse("acme/orders").unwrap(), group)];
-    let metrics = super::groups::GroupMetrics { groups, left_out: 0, unavailable: 0 };
+    let metrics = super::kafka_groups::KafkaMetrics { groups, left_out: 0, unavailable: 0 };
     let mut families = super::text::Families::default();
     metrics.add(&mut families, &super::text::Labels::default());
     families.collect()
