@@ -42,6 +42,7 @@ pub use http::compressed::CompressedPayload;
 pub use http::report::Report;
 pub use http::worker_call::{RelayedRequest, WorkerCall};
 pub use http::{HttpBody, HttpId, HttpRequest, HttpResponse, Method, Scheme};
+pub use metrics::history::SAMPLE_INTERVAL;
 pub use metrics::process::{ProcessUsage, ResourceUsage};
 pub use metrics::{Labels, MetricsPage};
 pub use monitoring::prometheus::MetricsAccess;

@@ -9,6 +9,7 @@ mod columns;
 pub(crate) mod console;
 pub(crate) mod failover;
 pub(crate) mod groups;
+pub(crate) mod history;
 pub(crate) mod kafka_groups;
 mod latency;
 mod node;

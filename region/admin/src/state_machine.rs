@@ -17,6 +17,7 @@ mod commands;
 pub(crate) mod effect;
 mod jobs;
 pub(crate) mod peer_requests;
+mod sampling;
 mod task;
 
 use crate::handler::forwarding;
@@ -78,6 +79,7 @@ pub struct AdminApi {
     peer_views: BTreeMap<HttpId, Requester>,
     limiter: TenantLimiter,
     snapshot: Option<Arc<Snapshot>>,
+    history: Arc<crate::metrics::history::History>,
     /// Scheme, path and query of requests that may still be redirected; empty in a single-node region.
     targets: BTreeMap<HttpId, (Scheme, String)>,
     /// Audit events for changes, emitted with the response.
@@ -106,6 +108,7 @@ impl AdminApi {
             peer_views: BTreeMap::new(),
             limiter: TenantLimiter::new(),
             snapshot: None,
+            history: Arc::default(),
             targets: BTreeMap::new(),
             changes: BTreeMap::new(),
             growing: BTreeSet::new(),
@@ -357,6 +360,9 @@ impl AdminApi {
 
     /// Sends the response and, for a change, its audit event.
     fn reply(&mut self, id: HttpId, mut response: HttpResponse, fx: &mut Effects<AdminEffect>) {
+        if id == sampling::SAMPLER {
+            return;
+        }
         if let Some(to) = self.peer_views.remove(&id) {
             return fx.push(AdminEffect::PeerResponse { to, content: Bytes::copy_from_slice(response.body.whole()) });
         }
@@ -420,6 +426,10 @@ impl AdminApi {
                 let kept = self.snapshot.clone();
                 self.snapshot = new.or_else(|| kept.clone());
                 self.advance(context, number, http, then(context, kept), fx);
+            }
+            Step::History { new, then } => {
+                self.history = new.unwrap_or_else(|| Arc::clone(&self.history));
+                self.advance(context, number, http, then(context, Arc::clone(&self.history)), fx);
             }
             Step::Wait { until, deadline, then } => {
                 let deadline = deadline.unwrap_or(now + VISIBLE_TIME_MAX);

@@ -221,6 +221,7 @@ impl Node {
                 self.broker.set_disks(disks::stats(self));
                 self.with_admin(|admin, core, fx| admin.handle_http(now, id, request, core, fx));
             }
+            Input::SampleTraffic => self.with_admin(|admin, core, fx| admin.sample_traffic(now, core, fx)),
             Input::Memory(budgets) => budgets.apply(&mut self.broker),
             Input::Store { id, result } => self.handle_store(now, id, result),
             Input::JobDone(done) if done.owner == ADMIN_OWNER => {

@@ -24,7 +24,7 @@ use crate::http::pages::Pages;
 use crate::issuers::IssuerClient;
 use crate::listener::Ports;
 use crate::lock::DataLock;
-use crate::metrics::{ServerMetrics, metadata, saturation, volume};
+use crate::metrics::{ServerMetrics, history, metadata, saturation, volume};
 use crate::node_handle::ShardInput;
 use crate::node_identity::random_cookie;
 use crate::protocols::HandlerContext;
@@ -209,7 +209,7 @@ fn complete_config(config: &mut ServerConfig, pool: &Runtime) -> Result<bool, Co
     config.check().map(|()| name_detected) // The seed node list must contain the resolved name.
 }
 
-/// Spawns the tasks that watch the shards' load and the size of the process, of the metadata and of the data volume.
+/// Spawns the tasks that watch the shards' load and traffic, and the size of the process, of the metadata and of the data volume.
 fn spawn_size_monitors(
     config: &ServerConfig,
     shards: &ShardSet,
@@ -221,6 +221,7 @@ fn spawn_size_monitors(
     let resources = config.resources();
     task::spawn(pool, "saturation", saturation::watch(resources.cores, resources.shards, metrics.clone()));
     task::spawn(pool, "memory", memory::watch(resources, shards.clone(), accounts, metrics.clone()));
+    task::spawn(pool, "history", history::sample(shards.first().clone()));
     task::spawn(pool, "metadata-size", metadata::watch(meta.clone(), metrics.clone()));
     volume::spawn(config, metrics, pool);
 }

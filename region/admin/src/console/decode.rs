@@ -10,6 +10,7 @@ use serde::Serialize;
 use std::collections::BTreeMap;
 use wire::payload::{BATCH_MESSAGES_MAX, BatchView, PayloadView};
 use wire::pulsar::{MessageMetadata, SingleMessageMetadata};
+use wire::stored::EntryFormat;
 
 /// Size of a truncated payload.
 pub(super) const SHOWN_BYTES_MAX: usize = 64 << 10;
@@ -27,6 +28,9 @@ pub(super) enum Payloads {
 pub(super) struct Entry {
     /// `ledger:entry`.
     id: String,
+    /// Of its first message.
+    offset: u64,
+    is_kafka: bool,
     publish_time: u64,
     producer: String,
     schema_version: Option<u64>,
@@ -42,6 +46,7 @@ struct Message {
     /// Index within the batch.
     index: Option<usize>,
     key: Option<String>,
+    is_key_base64: bool,
     properties: BTreeMap<String, String>,
     event_time: Option<u64>,
     /// Size of the untruncated payload.
@@ -64,7 +69,8 @@ impl Entry {
 }
 
 pub(super) fn decode_entry(found: &LocatedEntry, payloads: Payloads) -> Entry {
-    let mut entry = Entry { id: found.position.to_string(), ..Entry::default() };
+    let (offset, is_kafka) = (found.head.first_index(), found.head.format == EntryFormat::Kafka);
+    let mut entry = Entry { id: found.position.to_string(), offset, is_kafka, ..Entry::default() };
     let decoded = PayloadView::parse(&found.body).map_err(|error| error.to_string()).and_then(|view| {
         let metadata = &view.metadata;
         (entry.publish_time, entry.producer) = (metadata.publish_time, metadata.producer_name.clone());
@@ -126,6 +132,7 @@ fn message(index: Option<usize>, metadata: SingleMessageMetadata, payload: &[u8]
         size: payload.len(),
         payload: (!metadata.null_value()).then(|| STANDARD.encode(shown)),
         has_binary_key: metadata.ordering_key.is_some() || metadata.partition_key_b64_encoded(),
+        is_key_base64: metadata.partition_key_b64_encoded(),
         key: metadata.partition_key,
         properties: metadata.properties.into_iter().map(|pair| (pair.key, pair.value)).collect(),
     }

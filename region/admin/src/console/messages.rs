@@ -86,7 +86,8 @@ fn read(
     Step::command(command(topic.clone(), TopicOp::Log(LogOp::Shape)), move |_, reply| {
         let AdminReply::Shape(shape) = reply else { return Err(unexpected()) };
         // The extra entry is never read; it only signals that there are more.
-        PageReader { topic, remaining: plan(&shape, limit + 1)?, limit, payloads, read: Vec::new() }.advance()
+        let (remaining, is_compacted) = (plan(&shape, limit + 1)?, shape.compacted.is_some());
+        PageReader { topic, remaining, limit, payloads, is_compacted, read: Vec::new() }.advance()
     })
 }
 
@@ -95,6 +96,8 @@ struct PageReader {
     remaining: VecDeque<TopicOp>,
     limit: usize,
     payloads: Payloads,
+    /// The topic has a compacted log, which is not read here.
+    is_compacted: bool,
     /// Each position that was read, if it is known, and its entry. An open or aborted transaction hides its entries.
     read: Vec<(Option<Position>, Option<LocatedEntry>)>,
 }
@@ -135,7 +138,13 @@ impl PageReader {
             }
             let has_more = !self.remaining.is_empty() || covered < self.read.len();
             let last = last.map(|last| last.to_string());
-            to_vec(&json!({ "entries": entries, "covered": covered, "lastId": last, "hasMore": has_more }))
+            to_vec(&json!({
+                "entries": entries,
+                "covered": covered,
+                "lastId": last,
+                "hasMore": has_more,
+                "isCompacted": self.is_compacted,
+            }))
         })
     }
 }

@@ -7,6 +7,7 @@
 use crate::http::report::{Measure, Report};
 use crate::http::response::ApiError;
 use crate::metrics::console::Snapshot;
+use crate::metrics::history::History;
 use crate::registry::Registry;
 use crate::{HttpBody, HttpRequest, HttpResponse, Scheme};
 use api::admin_command::{AdminCommand, AdminReply};
@@ -119,6 +120,11 @@ pub(crate) enum Step {
     Snapshot {
         new: Option<Arc<Snapshot>>,
         then: Then<Option<Arc<Snapshot>>>,
+    },
+    /// Continues with the history of the console's charts, after `new`, if given, has replaced it.
+    History {
+        new: Option<Arc<History>>,
+        then: Then<Arc<History>>,
     },
     /// Continues when the condition holds, or after a timeout: the awaited change is already durable.
     Wait {

@@ -1,6 +1,6 @@
 //! Routes for the web console, and the groups of all protocols.
 
-use crate::console::{key, lags, messages, names, session, stats, subscriptions};
+use crate::console::{history, key, lags, messages, names, seek, session, stats, subscriptions};
 use crate::table::Route;
 
 pub(super) const GROUPS: &[Route] = rows! { "admin/v2/meridian/groups";
@@ -22,6 +22,11 @@ pub(super) const CONSOLE: &[Route] = rows! { "admin/v2/meridian/console";
     Get "/subscriptions/:tenant/:namespace" (Namespace ListTopics) subscriptions::get;
     Get "/lags" (Broker ReadBroker) lags::get;
     Get "/lags/:tenant" (Tenant ListNamespaces) lags::get;
+    Get "/history" (Broker ReadBroker) history::of_scope;
+    Get "/history/:tenant" (Tenant ListNamespaces) history::of_scope;
+    Get "/history/:tenant/:namespace" (Namespace ListTopics) history::of_scope;
+    Get "/history/:domain/:tenant/:namespace/:topic" (Topic ReadStats) history::of_topic;
+    Get "/position/:domain/:tenant/:namespace/:topic" (Topic ReadMessages) seek::position;
     Get "/key/:domain/:tenant/:namespace/:topic" (Topic ReadMessages) key::get;
     Get "/messages/:domain/:tenant/:namespace/:topic" (Topic ReadMessages) messages::of_topic;
     Get "/messages/:domain/:tenant/:namespace/:topic/:subscription" (Subscription Peek) messages::of_subscription;

@@ -1,7 +1,7 @@
 //! Tests of the console endpoints: paging, the shared snapshot and tenant isolation.
 
 use super::fixture::Fixture;
-use crate::Method::{Get, Put};
+use crate::Method::{Delete, Get, Put};
 use serde_json::{Value, json};
 use std::time::Duration;
 
@@ -132,4 +132,33 @@ fn no_query_reveals_another_tenant() {
         assert!(matches!(status, 401 | 403), "{path}: {status}");
     }
     assert_eq!(get(&mut fixture, "figures/acme/orders?tenants")["tenants"], json!({}), "quotas are for admins");
+}
+
+#[test]
+fn history_sums_partitions_and_does_not_pass_to_a_new_topic_of_the_same_name() {
+    let mut fixture = with_topics((0..100).map(|index| format!("persistent/acme/orders/t{index}")));
+    fixture.ok(Put, "/admin/v2/persistent/acme/orders/split/partitions", "3");
+    fixture.ok(Put, "/admin/v2/persistent/acme/orders/split/subscription/s", "");
+    for _ in 0..3 {
+        fixture.sample_traffic();
+        fixture.sample_traffic(); // It is not due.
+        fixture.advance(crate::SAMPLE_INTERVAL);
+    }
+    let loaded = |fixture: &mut Fixture, topic: &str| -> Value {
+        let history = get(fixture, &format!("history/persistent/acme/orders/{topic}"));
+        history["points"].as_array().unwrap().iter().map(|point| point["loaded"].clone()).collect()
+    };
+    assert_eq!(loaded(&mut fixture, "split"), json!([3, 3]));
+    assert_eq!(loaded(&mut fixture, "split-partition-1"), json!([1, 1]));
+    assert_eq!(loaded(&mut fixture, "t99"), json!([1, 1]));
+    assert_eq!(get(&mut fixture, "history/acme")["points"][0]["from"], 30_000);
+    fixture.ok(Delete, "/admin/v2/persistent/acme/orders/t99", "");
+    assert_eq!(fixture.rejected(Get, &format!("{CONSOLE}/history/persistent/acme/orders/t99"), "").0, 404);
+    fixture.ok(Put, "/admin/v2/persistent/acme/orders/t99", "");
+    assert_eq!(loaded(&mut fixture, "t99"), json!([0, 0]));
+    fixture.set_role(Some("boss"));
+    for path in ["history", "history/globex", "history/globex/events", "history/persistent/globex/events/b"] {
+        let status = fixture.rejected(Get, &format!("{CONSOLE}/{path}"), "").0;
+        assert!(matches!(status, 401 | 403), "{path}: {status}");
+    }
 }

@@ -306,6 +306,13 @@ impl Fixture {
         id
     }
 
+    pub(crate) fn sample_traffic(&mut self) {
+        let mut fx = Effects::new();
+        self.api.sample_traffic(self.now, self.broker.core(), &mut fx);
+        self.settle(fx);
+        (0..100).for_each(|_| self.advance(Duration::ZERO));
+    }
+
     /// Gives the broker an input.
     pub(crate) fn feed_broker(&mut self, input: BrokerInput) {
         self.broker.handle(self.now, input);

@@ -33,6 +33,8 @@ pub enum Input {
     MetaEvents(Vec<MetaEvent>),
     /// Sent at startup, and when memory pressure changes.
     Memory(broker::MemoryBudgets),
+    /// Sent to the first shard every [`admin::SAMPLE_INTERVAL`], for the console's charts.
+    SampleTraffic,
     /// An event on this node's own connection to another region.
     Lane {
         lane: Lane,
