@@ -134,7 +134,7 @@ def check_messages(page, world):
     moment = datetime.fromtimestamp(second, BROWSER_ZONE).strftime("%Y-%m-%dT%H:%M:%S")
     for source in ("", "oldest"):
         go(page, "topic", name="acme/shared/stock", tab="messages", source=source, until=moment, **{"from": moment})
-        expect(page.locator("footer [role=status]")).to_have_text(re.compile(r"^[1-9]\d* messages? in \d+ entries\.$"))
+        expect(page.locator("footer [role=status]")).to_have_text(re.compile(r"^[1-9]\d* found in \d+ messages?\.$"))
         assert all(line[1].startswith(time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(second))) for line in exported(page)[1:])
 
 

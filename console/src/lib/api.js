@@ -102,7 +102,10 @@ export async function request(path, options = {}) {
   if (path.startsWith("ui/api/nodes/") && body?.reason?.startsWith("no such path")) {
     throw new ApiError(status, "The node runs an older version: upgrade it.");
   }
-  throw new ApiError(isOffline ? 0 : status, body?.reason ?? `The server responded with HTTP ${status}.`);
+  throw new ApiError(
+    isOffline ? 0 : status,
+    body?.reason ?? body?.message ?? `The server responded with HTTP ${status}.`,
+  );
 }
 
 /** 401 also means "super users only", so this checks a route that every role may read. */

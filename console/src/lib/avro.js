@@ -4,6 +4,8 @@ import { iso } from "./format.js";
 const DEPTH_MAX = 100;
 /** Values may take no bytes at all, so their number is bounded by itself. */
 const VALUES_MAX = 100_000;
+/** Each value repeats the name of its field, so a few bytes can decode to a lot of text. */
+const NAME_CHARS_MAX = 2 << 20;
 const PRIMITIVES = new Set(["null", "boolean", "int", "long", "float", "double", "bytes", "string"]);
 const UTF8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
@@ -11,7 +13,7 @@ const UTF8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 export const hex = (bytes) => Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
 
 /** A number where that is exact, else its digits. @param {bigint} value */
-const exact = (value) => (Number.isSafeInteger(Number(value)) ? Number(value) : String(value));
+export const exact = (value) => (Number.isSafeInteger(Number(value)) ? Number(value) : String(value));
 
 /** The shortest decimal that is this float. @param {number} value */
 export const float32 = (value) =>
@@ -54,15 +56,31 @@ export function collect(type, space, named) {
   collect([type.type, type.items, type.values, ...fields], space, named);
 }
 
+/** Bounds the time and memory that decoding one message takes. */
+export class Budget {
+  #values = 0;
+  #chars = 0;
+
+  /** @param {number} depth @param {unknown} [name] from the schema, if it becomes part of the result */
+  spend(depth, name) {
+    this.#chars += typeof name === "string" ? name.length : 0;
+    if (depth > DEPTH_MAX || ++this.#values > VALUES_MAX || this.#chars > NAME_CHARS_MAX) {
+      throw new Error("it has more values than are shown");
+    }
+  }
+}
+
+/** @typedef {{ named: Named, spaces: Map<unknown, string> }} Names */
+
 class Reader {
   at = 0;
-  values = 0;
+  budget = new Budget();
 
-  /** @param {Uint8Array} bytes @param {Named} named */
-  constructor(bytes, named) {
+  /** @param {Uint8Array} bytes @param {Names} names */
+  constructor(bytes, { named, spaces }) {
     this.bytes = bytes;
     this.named = named;
-    this.spaces = new Map([...named.values()].map(({ type, space }) => [type, space]));
+    this.spaces = spaces;
   }
 
   /** @param {number} length */
@@ -97,9 +115,9 @@ class Reader {
     return items;
   }
 
-  /** @param {any} type @param {string} space @param {number} depth @returns {unknown} */
-  read(type, space, depth) {
-    if (depth > DEPTH_MAX || ++this.values > VALUES_MAX) throw new Error("it has more values than are shown");
+  /** @param {any} type @param {string} space @param {number} depth @param {string} [field] @returns {unknown} */
+  read(type, space, depth, field) {
+    this.budget.spend(depth, field);
     if (Array.isArray(type)) return this.read(this.choose(type), space, depth + 1);
     if (typeof type !== "string") return logical(type, this.plain(type, this.spaces.get(type) ?? space, depth + 1));
     if (PRIMITIVES.has(type)) return this.read({ type }, space, depth);
@@ -129,15 +147,20 @@ class Reader {
         return UTF8.decode(this.take(Number(this.long())));
       case "fixed":
         return this.take(type.size);
-      case "enum":
-        return this.choose(type.symbols);
+      case "enum": {
+        const symbol = this.choose(type.symbols);
+        this.budget.spend(depth, symbol);
+        return symbol;
+      }
       case "array":
         return this.blocks(() => inner(type.items));
       case "map":
         return Object.fromEntries(this.blocks(() => [inner("string"), inner(type.values)]));
       case "record":
       case "error":
-        return Object.fromEntries(type.fields.map((/** @type {any} */ field) => [field.name, inner(field.type)]));
+        return Object.fromEntries(
+          type.fields.map((/** @type {any} */ field) => [field.name, this.read(field.type, space, depth, field.name)]),
+        );
       default:
         return inner(type.type);
     }
@@ -150,11 +173,24 @@ export const parseAvro = (text) =>
     text.replace(/("(?:[^"\\]|\\[^])*"?)|\/\/[^\n\r]*|\/\*[^]*?(?:\*\/|$)|^\ufeff|\0/g, (_, string) => string ?? " "),
   );
 
+/** @type {WeakMap<object, Names>} */
+const cachedNames = new WeakMap();
+
+/** @param {unknown} schema */
+function namesOf(schema) {
+  let names = cachedNames.get(Object(schema));
+  if (!names) {
+    const named = /** @type {Named} */ (new Map());
+    collect(schema, "", named);
+    names = { named, spaces: new Map([...named.values()].map(({ type, space }) => [type, space])) };
+    cachedNames.set(Object(schema), names);
+  }
+  return names;
+}
+
 /** @param {unknown} schema as JSON has it @param {Uint8Array} bytes @throws when they do not fit */
 export function readAvro(schema, bytes) {
-  const named = new Map();
-  collect(schema, "", named);
-  const reader = new Reader(bytes, named);
+  const reader = new Reader(bytes, namesOf(schema));
   const value = reader.read(schema, "", 0);
   if (reader.at < bytes.length) throw new Error("bytes are left over");
   return value;

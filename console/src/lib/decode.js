@@ -2,6 +2,7 @@
 /** @import { Message, Schema } from "./types.js" */
 import { float32, hex, parseAvro, readAvro } from "./avro.js";
 import { iso, size } from "./format.js";
+import { Protobuf } from "./protobuf.js";
 
 const DAY_MS = 86_400_000;
 const UTF8 = new TextDecoder("utf-8", { fatal: true });
@@ -35,7 +36,7 @@ export const PRIMITIVE_TYPES = Object.keys(PRIMITIVES);
 export const bytesOf = (base64) => Uint8Array.from(atob(base64), (letter) => letter.charCodeAt(0));
 
 /** Printable UTF-8 as text, anything else in hexadecimal. @param {Uint8Array} bytes @param {boolean} [isTruncated] */
-function plain(bytes, isTruncated) {
+export function plain(bytes, isTruncated) {
   try {
     const text = new TextDecoder("utf-8", { fatal: true }).decode(bytes, { stream: isTruncated });
     if (!/[^\P{Cc}\t\r\n]/u.test(text)) return text;
@@ -59,12 +60,27 @@ function keyValue({ data, properties = {} }, bytes) {
   return `${read("key", bytes.slice(4, keyEnd))} → ${read("value", bytes.slice(keyEnd + 4))}`;
 }
 
+/** @type {WeakMap<Schema, (bytes: Uint8Array) => unknown>} */
+const readers = new WeakMap();
+
+/** Parses an Avro or Protobuf definition once. @param {Schema} schema */
+function readerOf(schema) {
+  let reader = readers.get(schema);
+  if (!reader) {
+    const definition = /** @type {any} */ (parseAvro(schema.data));
+    const protobuf = schema.type !== "AVRO" && Protobuf.ofSet(bytesOf(definition.fileDescriptorSet));
+    reader = (bytes) => (protobuf ? protobuf.read(definition.rootMessageTypeName, bytes) : readAvro(definition, bytes));
+    readers.set(schema, reader);
+  }
+  return reader;
+}
+
 /** @param {Schema} schema @param {Uint8Array} bytes @returns {string} */
 function bySchema(schema, bytes) {
   if (schema.type === "NONE" || schema.type === "BYTES") return plain(bytes);
   if (schema.type === "JSON") return UTF8.decode(bytes);
   if (schema.type === "STRING") return new TextDecoder(schema.properties?.__charset, { fatal: true }).decode(bytes);
-  if (schema.type === "AVRO") return JSON.stringify(readAvro(parseAvro(schema.data), bytes));
+  if (schema.type === "AVRO" || schema.type === "PROTOBUF_NATIVE") return JSON.stringify(readerOf(schema)(bytes));
   if (schema.type === "KEY_VALUE") return keyValue(schema, bytes);
   if (!Object.hasOwn(PRIMITIVES, schema.type)) throw new Error("the console does not support this type");
   const [length, read] = PRIMITIVES[schema.type];

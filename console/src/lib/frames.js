@@ -8,7 +8,7 @@ export const UNKNOWN_VERSION =
 /** 64 KiB in Base64, like the limit for browsing. */
 const PAYLOAD_CHARS_MAX = 87_380;
 
-/** `row` is complete if there is no `value` to decode. @typedef {{ position: string, row: MessageRow, value?: { size: number, payload: string } }} Received */
+/** `row` is complete if there is no `value` to decode. @typedef {{ position: string, row: MessageRow, value?: { size: number, payload: string, key: string | null } }} Received */
 
 /** Decodes a MessageIdData, whose fields are all varints. @param {string} base64 */
 export function parseMessageId(base64) {
@@ -49,7 +49,11 @@ export function parseFrame(frame) {
     eventTime: Date.parse(frame.eventTime) || null,
     size,
   };
-  return { position, row: { ...row, message }, value: { size, payload: payload.slice(0, PAYLOAD_CHARS_MAX) } };
+  return {
+    position,
+    row: { ...row, message },
+    value: { size, key: message.key, payload: payload.slice(0, PAYLOAD_CHARS_MAX) },
+  };
 }
 
 /**

@@ -3,6 +3,7 @@
 /** @import { MessageRow } from "./scan.js" */
 /** @import { Received } from "./frames.js" */
 import { ApiError, request, reasonOf } from "./api.js";
+import { Registry, hasSchemaId } from "./confluent.js";
 import { openWebSocket } from "./credentials.js";
 import { UNKNOWN_VERSION, parseFrame, rowOf } from "./frames.js";
 import { Lag } from "./lag.js";
@@ -40,6 +41,9 @@ export class Tail {
   /** @type {Schema[]} */
   #schemas = [];
   #schemasAt = 0;
+  #registry;
+  /** Set for the rest of a batch, so that its messages do not each wait for a time-out. */
+  #registryError = "";
   /** @type {number | undefined} */
   #partitions;
   /** Messages that wait for a list of schema versions that is newer than they are. @type {Received[]} */
@@ -55,6 +59,7 @@ export class Tail {
   /** @param {string} topic */
   constructor(topic) {
     this.topic = topic;
+    this.#registry = new Registry(topic);
   }
 
   async connect() {
@@ -134,16 +139,32 @@ export class Tail {
         () => this.#schemas,
         () => undefined,
       );
-      const rows = batch.map((one) => rowOf(one, schemas));
+      const rows = /** @type {MessageRow[]} */ ([]);
+      this.#registryError = "";
+      for (const one of batch) rows.push(await this.#rowOf(one, schemas));
       const unknown = schemas ? batch.filter((_, at) => rows[at].note === UNKNOWN_VERSION) : [];
       const versions = await this.#storedVersions(unknown);
       batch.forEach((one, at) => {
         const schema = schemas?.find(({ version }) => version === versions.get(one));
-        this.#add(schema ? rowOf(one, [schema]) : rows[at]);
+        this.#add(schema ? { ...rowOf(one, [schema]), key: rows[at].key } : rows[at]);
       });
       await new Promise((resolve) => setTimeout(resolve, DECODE_EVERY_MS));
     }
     this.#isDecoding = false;
+  }
+
+  /** @param {Received} received @param {Schema[] | undefined} schemas @returns {Promise<MessageRow>} */
+  async #rowOf(received, schemas) {
+    const { row, value } = received;
+    if (!value || !hasSchemaId(value)) return rowOf(received, schemas);
+    if (this.#registryError) return { ...rowOf(received, []), note: this.#registryError };
+    try {
+      const [key, decoded] = [await this.#registry.key(value), await this.#registry.value(value, schemas?.at(-1))];
+      return { ...(decoded ? { ...row, ...decoded } : rowOf(received, schemas)), key };
+    } catch (error) {
+      this.#registryError = `Cannot reach the schema registry: ${reasonOf(error)}`;
+      return this.#rowOf(received, schemas);
+    }
   }
 
   /** Reads the schema versions of the newest of these messages from the topic. @param {Received[]} messages */
@@ -168,7 +189,7 @@ export class Tail {
   #receive(data) {
     const [frame, now] = [JSON.parse(data), performance.now()];
     const received = parseFrame(frame);
-    if (this.#isDecoding || this.#schemas.some(needsExactVersion)) {
+    if (this.#isDecoding || this.#schemas.some(needsExactVersion) || (received.value && hasSchemaId(received.value))) {
       this.#pending.push(received);
       if (!this.#isDecoding) this.#decodePending();
     } else {

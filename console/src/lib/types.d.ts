@@ -325,6 +325,7 @@ export interface Schema {
 export interface Message {
   index: number | null;
   key: string | null;
+  isKeyBase64?: boolean;
   properties: Record<string, string>;
   eventTime: number | null;
   size: number;
@@ -334,6 +335,9 @@ export interface Message {
 
 export interface Entry {
   id: string;
+  /** Of its first message. */
+  offset: number;
+  isKafka: boolean;
   publishTime: number;
   producer: string;
   schemaVersion: number | null;
@@ -346,6 +350,7 @@ export interface Stretch {
   /** The number of positions in the page and the last of them, with those that transactions hide. Older nodes omit both. */
   covered?: number;
   lastId?: string | null;
+  isCompacted?: boolean;
   hasMore: boolean;
 }
 

@@ -2,12 +2,12 @@
 /** @import { TabProps } from "../lib/types.js" */
 /** @import { MessageRow } from "../lib/scan.js" */
 import { CONSOLE, request } from "../lib/api.js";
-import { decode } from "../lib/decode.js";
+import { Registry } from "../lib/confluent.js";
 import { html, withFields } from "../lib/html.js";
 import { useLoad } from "../lib/load.js";
 import { topicPath } from "../lib/names.js";
 import { amend } from "../lib/route.js";
-import { schemasOf } from "../lib/scan.js";
+import { decodeStored, schemasOf } from "../lib/scan.js";
 import { LoadStatus } from "../parts/bits.js";
 import { VERBATIM } from "../parts/dialog.js";
 import { MessageFields } from "./messages.js";
@@ -20,10 +20,8 @@ async function lookUp(topic, key) {
     schemasOf(topic),
   ]);
   if (!found.message) return { isDeleted: found.isDeleted };
-  const { schemaVersion, sealed, message } = found;
-  const schema = schemaVersion === null ? schemas.at(-1) : schemas.find((one) => one.version === schemaVersion);
-  const value = sealed ? { text: "", note: `The value cannot be shown: ${sealed}.` } : decode(message, schema);
-  return { row: { ...found, schema, ...value } };
+  const decoded = await decodeStored(found, { ...found.message, key: null }, schemas, new Registry(topic));
+  return { row: { ...found, ...decoded } };
 }
 
 /** @param {TabProps} props */

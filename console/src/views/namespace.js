@@ -9,6 +9,7 @@ import * as region from "../lib/region.js";
 import { link } from "../lib/route.js";
 import { totalSum } from "../lib/sums.js";
 import { Heading, Notice, Tabs, Totals, LoadStatus, primaryRegion } from "../parts/bits.js";
+import { TrafficCharts } from "../parts/chart.js";
 import { Acls } from "./acls.js";
 import { Amqp } from "./amqp.js";
 import { Backlogs } from "./backlogs.js";
@@ -96,5 +97,6 @@ export function Namespace({ caller, query }) {
     <section class="panel">
       <${Tabs} label="Namespace sections" view="namespace" name=${namespace} tabs=${tabs} shown=${shown.tab} />
       <${shown.Tab} caller=${caller} namespace=${namespace} query=${query} />
-    </section>`;
+    </section>
+    ${!shown.tab && html`<${TrafficCharts} scope=${namespace} />`}`;
 }

@@ -4,7 +4,6 @@
 import { count, counted, size, span } from "../lib/format.js";
 import { html } from "../lib/html.js";
 import { SLOW_POLL_MS, FAST_POLL_MS, useLoad } from "../lib/load.js";
-import { historyOf } from "../lib/rates.js";
 import * as region from "../lib/region.js";
 import { link } from "../lib/route.js";
 import { keyOf, topSubscriptions } from "../lib/subscriptions.js";
@@ -32,11 +31,9 @@ async function load(scope) {
     topSubscriptions(scope, SLOWEST),
     region.topicCounts(scope),
   ]);
-  const [all, history] = [[...byNode.values()], historyOf(scope)];
-  history.add(Date.now(), byNode);
+  const all = [...byNode.values()];
   return {
     gaps: gaps.length ? gaps : top.gaps,
-    samples: history.samples,
     topicCount: counts.total,
     total: totalSum(all.map((one) => one.total)),
     throttled: [...new Set(all.flatMap((one) => one.throttled))],
@@ -85,7 +82,7 @@ export function Overview({ caller, scope }) {
   const lags = useLoad(async () => (scope.includes("/") ? null : region.lags(scope)), [scope], SLOW_POLL_MS);
   const nodes = useLoad(async () => (scope ? null : region.nodes()), [scope], SLOW_POLL_MS);
   if (!figures.data) return html`<${Heading} title="Overview" /><${LoadStatus} of=${figures} />`;
-  const { samples, total, topicCount, slowest, gaps } = figures.data;
+  const { total, topicCount, slowest, gaps } = figures.data;
   const found = findings(figures.data, lags.data, nodes.data);
   const isComplete = [figures, lags, nodes].every((one) => one.data !== undefined && !one.error) && !gaps.length;
   const up = nodes.data?.rows.filter((node) => node.up).length;
@@ -103,7 +100,7 @@ export function Overview({ caller, scope }) {
       ${nodes.data && html`<${Tile} label="Nodes up" value="${up} of ${nodes.data.rows.length}" />`}
       ${lags.data?.links.length ? html`<${Tile} label="Replication backlog" value=${count(lags.data.unreplicated.messages)} about="RPO ${span(lags.data.unreplicated.ageMs)}" />` : null}
     </div>
-    <${TrafficCharts} samples=${samples} />
+    <${TrafficCharts} scope=${scope} />
     <div class="columns">
       <${Panel} title="Largest backlogs" tools=${html`<a href=${link("subscriptions")}>All subscriptions</a>`}>
         <${Table} columns=${COLUMNS} rows=${slowest} id=${keyOf} empty="No subscription has a backlog." />

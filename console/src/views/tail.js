@@ -5,6 +5,7 @@ import { useEffect, useMemo, useState } from "preact/hooks";
 import { count, counted } from "../lib/format.js";
 import { UNKNOWN_VERSION } from "../lib/frames.js";
 import { html, withValue } from "../lib/html.js";
+import { contains } from "../lib/scan.js";
 import { BUFFER_MAX, Tail } from "../lib/tail.js";
 import { Notice, state } from "../parts/bits.js";
 import { VERBATIM } from "../parts/dialog.js";
@@ -19,10 +20,6 @@ function statusOf({ isDeleted, isConnected, lag }) {
   if (!isConnected) return ["warn", "Connecting…"];
   return lag.ms < LIVE_LAG_MS_MAX ? ["good", "Live"] : ["warn", `At least ${Math.floor(lag.ms / 1_000)} s behind`];
 }
-
-/** @param {string} search @returns {(row: MessageRow) => boolean} */
-const containing = (search) => (row) =>
-  !search || [row.text, row.message?.key].some((text) => text?.toLowerCase().includes(search.toLowerCase()));
 
 /** @param {TabProps} props */
 export function LiveTail({ topic, parts }) {
@@ -39,7 +36,7 @@ export function LiveTail({ topic, parts }) {
     );
     return () => (clearInterval(timer), tail.stop());
   }, [tail]);
-  tail.filter = containing(search);
+  tail.filter = (row) => contains(row, search);
   const rows = (paused ?? tail).rows.filter(tail.filter).reverse();
   const togglePause = () => setPaused(paused ? null : { rows: [...tail.rows], received: tail.received });
   const clear = () => {

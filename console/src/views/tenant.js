@@ -7,6 +7,7 @@ import { html } from "../lib/html.js";
 import { SLOW_POLL_MS, useLoad } from "../lib/load.js";
 import { link } from "../lib/route.js";
 import { Heading, Panel, Tabs, Totals, LoadStatus, gauge, namespaceLink, state } from "../parts/bits.js";
+import { TrafficCharts } from "../parts/chart.js";
 import { Table } from "../parts/table.js";
 import { AuditPanel, MetricsPanel } from "./audit.js";
 import { CreateNamespaceButton } from "./create.js";
@@ -180,6 +181,7 @@ export function Tenant({ caller, query }) {
       row &&
       html`
       <${Totals} total=${row.total} topicCount=${row.topicCount} />
+      <${TrafficCharts} scope=${name} />
       <${Panel} title="Namespaces"><${Table} columns=${NAMESPACES} rows=${namespaces} empty="No namespaces yet." /><//>
       <${Panel} title="Throttling"><${Table} columns=${THROTTLES} rows=${throttles} empty="Not throttled in the last five minutes." /><//>
       <${UsagePanel} name=${name} record=${record} />

@@ -8,7 +8,7 @@ import { ago, count, counted, rate, size, span } from "../lib/format.js";
 import { html, withValue } from "../lib/html.js";
 import { FAST_POLL_MS, useLoad } from "../lib/load.js";
 import { splitTopic, topicPath, wholeTopic } from "../lib/names.js";
-import { historyOf } from "../lib/rates.js";
+import { liveSample } from "../lib/rates.js";
 import { link } from "../lib/route.js";
 import { Heading, Notice, Tabs, Tile, LoadStatus, state } from "../parts/bits.js";
 import { TrafficCharts } from "../parts/chart.js";
@@ -165,9 +165,7 @@ async function load(topic) {
   const stats = await request(
     `admin/v2/${topicPath(topic)}/${isSum ? "partitioned-stats?perPartition=false" : "stats"}`,
   );
-  const history = historyOf(topic);
-  history.add(Date.now(), new Map([[0, readingOf(stats)]]));
-  return { stats, samples: history.samples, all, parts: isSum ? all : [topic] };
+  return { stats, sample: liveSample(topic, readingOf(stats)), all, parts: isSum ? all : [topic] };
 }
 
 /** @param {Stats} stats */
@@ -207,7 +205,7 @@ export function Topic({ caller, query }) {
     (one) => (isAdmin || !one.adminOnly) && (name?.domain === "persistent" || !one.persistentOnly),
   );
   const shown = tabs.find((one) => one.tab === query.get("tab")) ?? tabs[0];
-  const { stats, samples = [], all = [], parts = [] } = loaded.data ?? {};
+  const { stats, sample, all = [], parts = [] } = loaded.data ?? {};
   const props = { topic, parts, stats, query, isAdmin, reload: loaded.reload };
   const toPart = withValue((name) => (location.hash = link("topic", { name, tab: shown.tab })));
   const namespace = name && `${name.tenant}/${name.namespace}`;
@@ -231,13 +229,13 @@ export function Topic({ caller, query }) {
       stats &&
       html`
       ${stats.publishingHeld && html`<${Notice} tone="warn">${stats.publishingHeld}<//>`}
-      <${Tiles} stats=${stats} sample=${samples.at(-1)} />
+      <${Tiles} stats=${stats} sample=${sample} />
       <section class="panel">
         <${Tabs} label="Topic sections" view="topic" name=${topic} shown=${shown.tab}
           tabs=${tabs.map((one) => ({ ...one, badge: one.count && count(one.count(stats)) }))} />
         ${shown.Tab === Ledgers && parts.length > 1 && html`<${Notice} tone="idle">This is partition 0; choose another above.<//>`}
         <${shown.Tab} ...${props} />
       </section>
-      ${shown.count && html`<${TrafficCharts} samples=${samples} />`}`
+      ${shown.count && html`<${TrafficCharts} topic=${topic} partitions=${parts.length} live=${sample} />`}`
     }`;
 }

@@ -154,7 +154,7 @@ def check_publish_and_search(page, setup):
     producer.flush()
     press(page, "Search")
     expect(page.locator("footer [role=status]")).to_have_text(
-        f"50 messages in 50 entries of {PARTITIONS} partitions; there are more."
+        f"50 found in 50 messages of {PARTITIONS} partitions; there are more."
     )
     screenshot(page, "messages")
     for total in (100, 122):

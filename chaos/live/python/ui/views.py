@@ -91,7 +91,7 @@ def check_namespace_and_topic(page: Page, world: World) -> None:
     screenshot(page, "namespace")
     page.get_by_role("link", name="stock", exact=True).click()
     chart = page.get_by_label("Messages per second")
-    expect(chart).to_contain_text("collecting samples")
+    expect(chart.locator("polyline")).not_to_have_count(0)
     screenshot(page, "topic")
     expect(chart.locator("strong")).to_have_text([re.compile(r"^[1-9]")] * 2)
     page.set_viewport_size({"width": 390, "height": 800})

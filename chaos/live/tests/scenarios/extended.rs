@@ -280,6 +280,10 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     busy("ui/single_sign_on.py", 25),
     // A tenant's admin manages ACLs and quotas of roles in the console, and reads its metrics and audit log.
     busy("ui/self_service.py", 20),
+    // The console finds messages of every protocol, and decodes Confluent's formats.
+    busy("ui/find_messages.py", 40),
+    // Charts have history when they open, and gaps where a node has not measured, on three nodes with two shards.
+    waiting("ui/charts.py", 90),
     // Topics that differ between regions are reported and block planned moves.
     waiting("geo/diverged_topics.py", 6),
     // The drill with three-node regions, Java and Go clients, transactions, a function and a source.
