@@ -83,7 +83,7 @@ pub(crate) fn list(context: &Context<'_>, call: Call) -> Next {
     sources.viewer = Some(call); // I1
     survey::run(context, sources, move |_, findings| {
         let next = findings.last_kafka_group.map(|group| format!("kafka:{group}"));
-        let next = next.or(last_topic.map(|topic| format!("topic:{topic}")));
+        let next = next.or_else(|| last_topic.map(|topic| format!("topic:{topic}")));
         respond(GroupList { groups: findings.groups, is_complete: false, errors: findings.errors, next })
     })
 }

@@ -48,7 +48,7 @@ pub(crate) fn apply(page: &mut GroupPage, replies: &mut impl Iterator<Item = Adm
     for (one, reply) in remote.zip(replies) {
         match reply {
             AdminReply::Translated { offset, .. } => (one.offset, one.region) = (offset.cast_signed(), None),
-            other => outcome = outcome.and(Err(failure_of(other))),
+            other => outcome = outcome.and_then(|()| Err(failure_of(other))),
         }
     }
     outcome
