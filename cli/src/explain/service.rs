@@ -13,8 +13,8 @@ use term::flags::RegionArgs;
 use term::format::OutputArgs;
 use term::pluralize;
 
-/// From this lag on, what a service says about a group with consumers is a warning.
-const STALLED_AFTER_S: u64 = 60;
+/// A group with consumers is stalled if its oldest message has waited this long, and it delivers nothing.
+const STALLED_AFTER_S: u64 = 10;
 
 #[derive(Debug, clap::Args)]
 #[command(allow_missing_positional = true)]
@@ -58,16 +58,21 @@ pub(super) async fn findings(node: &NodeClient, group: &GroupLag) -> Result<Vec<
     let mut findings = Vec::new();
     if group.consumers == 0 {
         let level = if group.lag > Some(0) { Level::Problem } else { Level::Note };
-        findings.push(level.of("no-consumers", "no consumer is connected").remedy(remedy));
+        findings.push(level.of("no-consumer", "no consumer is connected").remedy(remedy));
+    }
+    if group.consumers > 0 && group.lag_seconds >= Some(STALLED_AFTER_S) && group.rate_out <= 0.0 {
+        let cause =
+            format!("messages wait although consumers are connected, which hold {} unacknowledged", group.unacked);
+        let remedy =
+            "look for a consumer that hangs or does not acknowledge; its messages are redelivered when it disconnects";
+        findings.push(Level::Warning.of("stalled", cause).remedy(remedy));
     }
     // A shared subscription has no session of its own.
     if !(group.kind == GroupKind::Mqtt && group.name.starts_with("$share/")) {
         let found: Value =
             node.get(&path(protocol, object, &group.topic.namespace().to_string(), &group.name)?).await?;
-        let is_stalled = group.consumers > 0 && group.lag_seconds >= Some(STALLED_AFTER_S);
-        let level = if is_stalled { Level::Warning } else { Level::Note };
         let sentences = strings(&found["explanation"]).filter(|sentence| *sentence != "The queue has no consumers.");
-        findings.extend(sentences.map(|sentence| level.of(object, sentence)));
+        findings.extend(sentences.map(|sentence| Level::Note.of(object, sentence)));
     }
     if group.lag == Some(0) {
         findings.push(Level::Ok.of("caught-up", "no message waits"));

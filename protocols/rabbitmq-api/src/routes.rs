@@ -39,10 +39,7 @@ fn unsupported(request: &Request) -> Error {
     let Request { method, path, .. } = request;
     let is_absent = method == "DELETE" && path.split('/').nth(2).is_some_and(|list| ABSENT.contains(&list));
     let status = if method == "GET" || is_absent { 404 } else { 501 };
-    Error::new(
-        status,
-        format!("{method} {path:.200} is not supported; the guide 'RabbitMQ's management API' lists the routes"),
-    )
+    Error::new(status, format!("{method} {path:.200} is not supported; docs/guides/amqp.md lists the routes"))
 }
 
 async fn route(session: &Session, request: &Request) -> Result<Response> {

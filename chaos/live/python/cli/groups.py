@@ -183,8 +183,8 @@ def each_kind_is_diagnosed(setup):
     for name, code in (
         ("analytics", "no-members"),
         ("billing", "no-consumer"),
-        ("invoices", "no-consumers"),
-        ("sensor-7", "no-consumers"),
+        ("invoices", "no-consumer"),
+        ("sensor-7", "no-consumer"),
     ):
         assert f"problem  {code}:" in setup.cli("group", "describe", name)
         assert f"is blocked: {code}" in setup.command("explain", "group", NAMESPACE, name, code=1)

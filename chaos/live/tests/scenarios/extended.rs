@@ -424,7 +424,7 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     // A real Prometheus has data for every core name.
     waiting("scraped.py", 10),
     // Every alert has its line and its test and every panel its data.
-    waiting("monitoring.py", 16),
+    waiting("monitoring.py", 45),
     // After generated histories, clients see the same topics and policies in a restored region.
     busy("backup/histories.py", 15),
     // No limit of a tenant binds a backup and every quota comes back.

@@ -71,6 +71,27 @@ fn group_series() -> String {
     families.collect()
 }
 
+#[test]
+fn a_group_has_one_series_for_all_partitions_and_none_for_an_unknown_age() {
+    let mut topics = vec![topic("orders/a-partition-0"), topic("orders/a-partition-1"), topic("orders/read-by-kafka")];
+    topics.iter_mut().for_each(|topic| topic.subscriptions[0].backlog.msg_backlog_no_delayed = 4);
+    topics[2].subscriptions[0].is_internal = true;
+    let name = topics[0].subscriptions[0].name.to_string();
+    let read =
+        |messages, since_ms| [(name.clone(), api::stats::SubscriptionLag { messages, since_ms: Some(since_ms) })];
+    let mut survey = super::groups::GroupMetrics { taken_ms: 10_000, ..Default::default() };
+    let series = |survey: &super::groups::GroupMetrics| {
+        let mut families = super::text::Families::default();
+        survey.add(&mut families, &super::text::Labels::default(), std::slice::from_ref(&topics), 10);
+        let page: String = families.collect();
+        [values(&page, "meridian_group_lag_messages"), values(&page, "meridian_group_lag_seconds")]
+    };
+    survey.subscription_lags.insert(topics[0].name.clone(), read(400, 3_000).into());
+    assert_eq!(series(&survey), [vec![404.0], vec![]], "the second partition was not read");
+    survey.subscription_lags.insert(topics[1].name.clone(), read(40, 1_000).into());
+    assert_eq!(series(&survey), [vec![440.0], vec![9.0]]);
+}
+
 fn page() -> String {
     let mut first = topic("orders/a");
     first.subscriptions[0].consumers.push(("c".into(), 2.0));
