@@ -1,7 +1,7 @@
 //! Console backend under `/ui`: static files, and the few operations that one node's admin API cannot provide.
 //!
-//! A browser talks to one address. Its requests for other nodes are proxied via `/ui/api/nodes/N/…`, and a switchover is driven
-//! here by the code of `meridian geo`.
+//! A browser talks to one address. Its requests for other nodes are proxied via `/ui/api/nodes/N/…`, and a switchover or
+//! failover is driven here by the code of `meridian geo`.
 //!
 //! **Invariants**
 //! - I1  forwarded requests carry only the user's own `Authorization`: the console has no permissions.
@@ -13,30 +13,25 @@
 //! **Tests**  `chaos/live/python/console.py`.
 
 mod files;
+mod moves;
 
-use crate::geo;
 use axum::body::to_bytes;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Redirect, Response};
-use base::{NamespaceName, RegionName};
 use client::access::{Caller, ClientConfig, Credentials};
 use client::admin::api::items;
 use client::exit::Failure;
 use client::http::HttpClient;
 use futures_util::future::BoxFuture;
 use net::tls::ClientTlsOptions;
-use parity::{MoveKind, MovePlan};
-use serde::Deserialize;
+use parity::MoveKind;
 use serde_json::{Value, json};
 use server::{ConsoleLogin, LoginError, PageRequest, Pages, ServerConfig};
 use std::path::PathBuf;
-use std::time::Duration;
 
 const API: &str = "/admin/v2/meridian/console";
 /// Path prefixes that may be forwarded to other nodes.
 const FORWARDED_PREFIXES: [&str; 3] = ["admin/v2/", "topics/", "ui/api/health"];
-/// How long a switchover may keep clients waiting, as on the command line.
-const PAUSE_MAX: Duration = Duration::from_secs(2);
 /// Size limit for this node's `nodes` and `health` responses.
 const RESPONSE_BYTES_MAX: usize = 1 << 20;
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; \
@@ -53,16 +48,6 @@ pub(crate) struct Console {
 
 /// The error is a response that ends the request early.
 type HandlerResult<T = Response> = Result<T, Box<Response>>;
-
-#[derive(Debug, Deserialize)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-struct Switchover {
-    namespace: NamespaceName,
-    to: RegionName,
-    dry_run: bool,
-    #[serde(default)]
-    redeliver: bool,
-}
 
 impl Pages for Console {
     fn handle(&self, request: PageRequest) -> BoxFuture<'_, Response> {
@@ -100,7 +85,9 @@ impl Console {
             (_, _, Some((node, rest))) => self.forward(request, node, rest).await,
             ("GET", "api/build", _) => Ok(reply(StatusCode::OK, &json!(files::build()))),
             ("GET", "api/health", _) => self.health(request).await,
-            ("POST", "api/switchover", _) => self.switch_over(request).await,
+            ("POST", "api/switchover", _) => self.move_primary(request, MoveKind::Switchover).await,
+            ("POST", "api/failover", _) => self.move_primary(request, MoveKind::Failover).await,
+            ("POST", "api/readiness", _) => self.check_readiness(request).await,
             ("GET", "api/openid", _) => Ok(reply(StatusCode::OK, &json!({ "isEnabled": self.login.is_some() }))),
             ("GET", "api/openid/authorization", _) => Ok(login_step(self.login()?.authorization().await)),
             ("POST", "api/openid/token", _) => Ok(login_step(self.login()?.exchange(&body_of(request)?).await)),
@@ -142,19 +129,17 @@ impl Console {
         Ok((status, [(header::CONTENT_TYPE, "application/json")], response.body).into_response())
     }
 
-    async fn switch_over(&self, request: &PageRequest) -> HandlerResult {
+    async fn check_readiness(&self, request: &PageRequest) -> HandlerResult {
         let access = self.access(request, None).await?;
-        let Switchover { namespace, to, dry_run: is_dry_run, redeliver: redelivers } = body_of(request)?;
-        let plan = MovePlan {
-            kind: MoveKind::Switchover,
-            to,
-            is_dry_run,
-            accepts_loss: false,
-            redelivers,
-            pause_max: PAUSE_MAX,
-        };
-        // A separate task, so that closing the page does not leave a switchover half done.
-        let moving = tokio::runtime::Handle::current().spawn(geo::move_one(access, namespace, plan));
+        let check: moves::Check = body_of(request)?;
+        Ok(reply(StatusCode::OK, &check.run(access).await.map_err(|failure| failed(&failure))?))
+    }
+
+    async fn move_primary(&self, request: &PageRequest, kind: MoveKind) -> HandlerResult {
+        let access = self.access(request, None).await?;
+        let wanted: moves::Move = body_of(request)?;
+        // A separate task, so that closing the page does not leave a move half done.
+        let moving = tokio::runtime::Handle::current().spawn(wanted.run(access, kind));
         let outcome = moving.await.map_err(|_| reject(StatusCode::SERVICE_UNAVAILABLE, "the server is stopping"))?;
         Ok(reply(StatusCode::OK, &outcome.map_err(|failure| failed(&failure))?))
     }

@@ -11,13 +11,14 @@ import { isSignOnResponse } from "./lib/openid.js";
 import { figures } from "./lib/region.js";
 import { link, useRoute } from "./lib/route.js";
 import { Notice, LoadStatus } from "./parts/bits.js";
-import { Backlogs } from "./views/backlogs.js";
 import { SinkPage, SourcePage } from "./views/connectors.js";
 import { FunctionPage } from "./views/function.js";
+import { Groups } from "./views/groups.js";
 import { Login } from "./views/login.js";
 import { Namespace } from "./views/namespace.js";
 import { Nodes } from "./views/nodes.js";
 import { Overview } from "./views/overview.js";
+import { AmqpPage, KafkaPage, MqttPage } from "./views/protocols.js";
 import { Regions } from "./views/regions.js";
 import { Sql } from "./views/sql.js";
 import { Tenant } from "./views/tenant.js";
@@ -39,7 +40,12 @@ const VIEWS = [
   { view: "function", under: "topics", title: "Function", depth: 2, Page: FunctionPage },
   { view: "source", under: "topics", title: "Source", depth: 2, Page: SourcePage },
   { view: "sink", under: "topics", title: "Sink", depth: 2, Page: SinkPage },
-  { view: "subscriptions", title: "Subscriptions", depth: 2, Page: Backlogs },
+  { view: "groups", title: "Groups", depth: 2, Page: Groups },
+  // Bookmarks from earlier versions.
+  { view: "subscriptions", under: "groups", title: "Groups", depth: 2, Page: Groups },
+  { view: "kafka", title: "Kafka", depth: 2, Page: KafkaPage },
+  { view: "mqtt", title: "MQTT", depth: 2, adminOnly: true, Page: MqttPage },
+  { view: "amqp", title: "AMQP", depth: 2, adminOnly: true, Page: AmqpPage },
   { view: "sql", title: "SQL", depth: 2, Page: Sql },
   { view: "transactions", title: "Transactions", depth: 0, Page: Transactions },
   { view: "regions", title: "Regions", depth: 1, Page: Regions },
@@ -110,7 +116,11 @@ function Frame({ caller, logOut }) {
   const [chosen, choose] = useState(sessionStore.get("scope"));
   const { scopes, scope } = scopesOf(caller, chosen);
   const depth = scope === "" ? 0 : (scope?.split("/").length ?? 2);
-  const open = VIEWS.filter((one) => one.depth >= depth && (scope !== undefined || /^(topic|sql)/.test(one.view)));
+  const isAdmin = caller.isOperator || caller.tenants.length > 0;
+  const open = VIEWS.filter(
+    (one) =>
+      one.depth >= depth && (isAdmin || !one.adminOnly) && (scope !== undefined || /^(topic|sql)/.test(one.view)),
+  );
   const shown = open.find((one) => one.view === view) ?? open[0];
   const main = useRef(/** @type {HTMLElement | null} */ (null));
   const name = query.get("name");

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import { mergeRows } from "../src/lib/subscriptions.js";
+import { mergeRows } from "../src/lib/groups.js";
 import { topicSum, totalSum } from "../src/lib/sums.js";
 
 const sum = (perPartition, distinct) => ({

@@ -75,7 +75,9 @@ def check_login_and_overview(page, world):
     expect(page.locator(".tile", has_text="Nodes up")).to_contain_text("3 of 3")
     expect(page.get_by_label("Messages per second").locator("strong").first).to_have_text(re.compile(r"^[1-9]\d"))
     expect(page.locator("main")).to_contain_text("1 tenant is throttled: globex")
-    expect(page.locator("tbody tr").first).to_contain_text(re.compile(r"spread.*240$"))  # Its partitions are on all nodes.
+    expect(page.locator("tbody tr").first).to_contain_text(
+        re.compile(r"spread.*No consumers240")
+    )  # Its partitions are on all nodes.
     shoot(page, "overview")
 
 
@@ -166,7 +168,7 @@ def check_topic(page, world):
     go(page, "topic", name=f"{NAMESPACE}/{SCRIPT}")
     press(page, f"Delete {FORMULA}")
     confirm(page, FORMULA, "Delete", "was deleted")
-    expect(page.locator("main")).to_contain_text("No subscriptions")
+    expect(page.locator("main")).to_contain_text("No group reads this topic")
     for name, said in (("acme/orders/absent", "not found"), ("acme/orders/..", "meridian admin"), ("x", "tenant/namespace")):
         go(page, "topic", name=name)
         expect(page.get_by_role("alert")).to_contain_text(said)
@@ -252,7 +254,7 @@ def check_admin_of_a_tenant(page, world):
 
     page.on("response", record)
     log_in(page, token)
-    views = ["Overview", "Topics", "Subscriptions", "SQL", "Regions", "Tenants"]
+    views = ["Overview", "Topics", "Groups", "Kafka", "MQTT", "AMQP", "SQL", "Regions", "Tenants"]
     expect(page.get_by_label("Views").get_by_role("link")).to_have_text(views)
     for view, text in (("overview", "spread"), ("topics", "placed"), ("regions", "acme/shared"), ("tenants", "acme")):
         go(page, view)

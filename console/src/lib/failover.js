@@ -1,5 +1,5 @@
-// The texts that describe a namespace's automatic failover. They follow `meridian geo status`.
-/** @import { AutoFailover, Election, Replicated } from "./types.js" */
+// The texts that describe a namespace's failover. They follow `meridian geo`.
+/** @import { AutoFailover, Election, PossibleLoss, Replicated } from "./types.js" */
 /** @import { Tone } from "../parts/bits.js" */
 import { ago, span } from "./format.js";
 
@@ -38,6 +38,14 @@ function eligibility({ state, voters, standbys }, name) {
 /** Whether each standby may be elected, also those without a state in the record. @param {Replicated} namespace @param {AutoFailover} auto */
 export const standbyStatuses = ({ regions, home }, auto) =>
   regions.filter((name) => name !== home?.home).map((name) => eligibility(auto, name));
+
+/** The surviving regions cannot count what they did not receive. @param {PossibleLoss} loss */
+export function lossText({ region, lastHeardMs }) {
+  const contact = lastHeardMs
+    ? `was last heard from ${ago(lastHeardMs).replace("now", "just now")}`
+    : "is unreachable, and its last contact is unknown";
+  return `Region ${region} ${contact}. Messages and acknowledgements that it had not replicated are missing until it is back, and are lost if it never returns. Only ${region} knows how many there are.`;
+}
 
 /** @param {Election} election */
 export const electionText = ({ from, to, at_ms, silent_ms, votes }) =>

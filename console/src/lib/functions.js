@@ -1,9 +1,9 @@
 // A namespace's functions and connectors, with their lag and the rates of their topics.
-/** @import { FunctionRow, SubscriptionRow } from "./types.js" */
+/** @import { FunctionRow, NodeGroupRow } from "./types.js" */
 import { ApiError, request } from "./api.js";
+import { ROWS_MAX, topGroups } from "./groups.js";
 import { scopePath, splitTopic, wholeTopic } from "./names.js";
 import { figuresOf } from "./region.js";
-import { ROWS_MAX, topSubscriptions } from "./subscriptions.js";
 
 /** Each namespace costs two requests per node. */
 const NAMESPACES_MAX = 8;
@@ -48,7 +48,7 @@ export function namespaceOf(topic) {
 /**
  * The backlog of the function's subscription; null if it is unknown. A pattern stands for its namespace, because a tenant's
  * regular expression could hang the page.
- * @param {FunctionRow} row @param {SubscriptionRow[]} subscriptions
+ * @param {FunctionRow} row @param {NodeGroupRow[]} subscriptions
  */
 export function lagOf({ inputs, patterns, subscription }, subscriptions) {
   const read = new Set([...inputs.map(wholeTopic), ...patterns.map(namespaceOf)]);
@@ -64,13 +64,13 @@ export async function loadTraffic(functions) {
   const namespaces = new Set([...topics, ...functions.flatMap((one) => one.patterns)].map(namespaceOf).filter(Boolean));
   const requests = [...namespaces].slice(0, NAMESPACES_MAX).map((namespace) => {
     const names = [...topics].filter((topic) => namespaceOf(topic) === namespace).slice(0, TOPICS_MAX);
-    return Promise.all([topSubscriptions(namespace, ROWS_MAX), figuresOf(namespace, names)]);
+    return Promise.all([topGroups(namespace, ROWS_MAX), figuresOf(namespace, names)]);
   });
   const responses = (await Promise.allSettled(requests)).flatMap((one) =>
     one.status === "fulfilled" ? [one.value] : [],
   );
   return {
-    subscriptions: responses.flatMap(([{ rows }]) => rows),
+    subscriptions: responses.flatMap(([{ rows }]) => rows.filter((row) => row.kind === "subscription")),
     topics: new Map(responses.flatMap(([, { sums }]) => [...sums])),
     gaps: responses.at(0)?.[0].gaps,
   };

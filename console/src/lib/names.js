@@ -1,4 +1,5 @@
 // Topic and subscription names, and their URL paths.
+/** @import { Caller } from "./types.js" */
 
 /** Servers and proxies limit the size of a request's head. */
 const QUERY_BYTES_MAX = 6_000;
@@ -51,6 +52,9 @@ export function batchQueries(items) {
   }
   return queries;
 }
+
+/** @param {Caller} caller @param {string} tenant */
+export const isAdminOf = (caller, tenant) => caller.isOperator || caller.tenants.includes(tenant);
 
 /** In the order of the server's lists. @param {{ name: string }} a @param {{ name: string }} b */
 export const nameOrder = (a, b) => Number(a.name > b.name) - Number(a.name < b.name);

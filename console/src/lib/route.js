@@ -20,6 +20,12 @@ export function amend(values) {
   location.replace(link(view, { ...Object.fromEntries(query), ...values }));
 }
 
+/** A link to another part of the current page and tab. @param {Record<string, string>} values */
+export function within(values) {
+  const { view, query } = current();
+  return link(view, { name: query.get("name") ?? "", tab: query.get("tab") ?? "", ...values });
+}
+
 export function useRoute() {
   const [route, setRoute] = useState(current);
   useEffect(() => {

@@ -51,22 +51,36 @@ export interface Sum extends Counts {
   distinct?: Record<"topics" | "producers" | "consumers" | "subscriptions", number>;
 }
 
-/** A subscription on the `loaded` partitions of a topic. `partitions` is 0 for a non-partitioned topic. */
-export interface SubscriptionRow {
+export type GroupKind = "subscription" | "kafka" | "share" | "queue" | "mqtt";
+
+/** A reader of a topic that has a position. `backlog` is its lag in messages; null means unknown. */
+export interface GroupRow {
   topic: string;
   name: string;
-  partitions: number;
-  loaded: number;
-  backlog: number;
+  kind: GroupKind;
+  backlog: number | null;
+  lagSeconds: number | null;
   unacked: number;
   rateOut: number;
   consumers: number;
   isBlocked: boolean;
 }
 
-export interface SubscriptionPage {
-  subscriptions: SubscriptionRow[];
+/** A group on the `loaded` partitions of a topic. `partitions` is 0 for a non-partitioned topic. */
+export interface NodeGroupRow extends GroupRow {
+  backlog: number;
+  partitions: number;
+  loaded: number;
+}
+
+export interface GroupPage {
+  subscriptions: NodeGroupRow[];
   hasMore: boolean;
+}
+
+export interface TopicGroups {
+  groups: (Omit<GroupRow, "backlog" | "isBlocked"> & { lag: number | null })[] | null;
+  errors: string[];
 }
 
 export interface Quota {
@@ -178,16 +192,26 @@ export interface Lags {
   hasMore: boolean;
 }
 
-export interface Obstacle {
+/** What stops a move. */
+export interface Blocker {
   what: string;
   advice: string;
+}
+
+/** What a region that is unreachable may have and the new primary lacks: whatever followed these last entries. */
+export interface PossibleLoss {
+  region: string;
+  lastHeardMs: number | null;
+  topics: { topic: string; upTo: string | null; storedMs: number | null }[];
 }
 
 export interface Outcome {
   outcome: "would" | "moved" | "there" | "stays";
   steps?: string[];
-  obstacles?: Obstacle[];
-  obstacle?: Obstacle;
+  obstacles?: Blocker[];
+  obstacle?: Blocker;
+  missing?: PossibleLoss[];
+  warnings?: string[];
   pauseMs?: number;
   redelivered?: number;
 }

@@ -92,7 +92,7 @@ export const Totals = ({ total, topicCount }) => html`
   <div class="tiles">
     <${Tile} label="Rate in" value="${rate(total.rateIn)}/s" about="${size(total.throughputIn)}/s" />
     <${Tile} label="Rate out" value="${rate(total.rateOut)}/s" about="${size(total.throughputOut)}/s" />
-    <${Tile} label="Backlog" value=${count(total.backlog)} about=${counted(total.subscriptions, "subscription")} />
+    <${Tile} label="Backlog" value=${count(total.backlog)} about=${counted(total.subscriptions, "group")} />
     <${Tile} label="Topics" value=${count(topicCount)} about="${count(total.loaded)} loaded" />
     <${Tile} label="Producers" value=${count(total.producers)} />
     <${Tile} label="Consumers" value=${count(total.consumers)} />

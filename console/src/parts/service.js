@@ -5,7 +5,7 @@
 import { count } from "../lib/format.js";
 import { html, withFields } from "../lib/html.js";
 import { SLOW_POLL_MS, useLoad } from "../lib/load.js";
-import { amend, link } from "../lib/route.js";
+import { amend, within } from "../lib/route.js";
 import { callService } from "../lib/services.js";
 import { LoadStatus, Notice } from "./bits.js";
 import { VERBATIM } from "./dialog.js";
@@ -16,13 +16,8 @@ const PAGE = "50";
 /** @typedef {{ service: Service, query: URLSearchParams }} SectionProps */
 /** `total` names a count in the service's summary. @typedef {{ section: string, title: string, total?: string, View: Function }} Section */
 
-/** @param {Service} service @param {Record<string, string>} values */
-const serviceLink = (service, values) =>
-  link("namespace", { name: service.namespace, tab: service.protocol, ...values });
-
-/** Links to a session or a queue. @param {Service} service @param {string} item */
-export const itemLink = (service, item) =>
-  html`<a class="name" href=${serviceLink(service, { item })}><bdi>${item}</bdi></a>`;
+/** Links to a session or a queue. @param {string} item */
+export const itemLink = (item) => html`<a class="name" href=${within({ item })}><bdi>${item}</bdi></a>`;
 
 /** @param {string} title @param {string} key @returns {Column<any>} */
 export const textColumn = (title, key, kind = "third name") => ({
@@ -54,7 +49,7 @@ export function Sections({ service, query, sections, Item }) {
     <nav class="tabs" aria-label="${service.protocol.toUpperCase()} sections">
       ${sections.map(
         ({ section, title, total }) => html`
-        <a href=${serviceLink(service, { section })} aria-current=${section === shown.section ? "page" : undefined}>
+        <a href=${within({ section })} aria-current=${section === shown.section ? "page" : undefined}>
           ${title} ${total && summary && html`<span class="tag">${count(summary[total] ?? 0)}</span>`}</a>`,
       )}
     </nav>

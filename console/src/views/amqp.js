@@ -22,6 +22,7 @@ import {
   usePage,
 } from "../parts/service.js";
 import { Table } from "../parts/table.js";
+import { Bind, DeclareExchange, DeclareQueue } from "./amqp-declare.js";
 
 const FEATURES = {
   durable: "durable",
@@ -43,8 +44,17 @@ const pairs = (table) =>
     .map(([name, value]) => `${name}=${JSON.stringify(value)}`)
     .join(", ");
 
-/** @param {Service} service @returns {Column<any>[]} */
-const bindingColumns = (service) => [
+/** @param {Service} service @param {any} binding */
+const unbinding = (service, binding) => ({
+  title: "Remove the binding",
+  verb: "Unbind",
+  isDangerous: true,
+  run: async () => void (await callService(service, ["unbind"], {}, "POST", binding)),
+  children: html`<p>Messages that only this binding routes from <bdi>${binding.source}</bdi> no longer reach <bdi>${binding.destination}</bdi>.</p>`,
+});
+
+/** @param {Service} service @param {ReturnType<typeof useDialog>["open"]} open @returns {Column<any>[]} */
+const bindingColumns = (service, open) => [
   textColumn("Exchange", "source"),
   {
     title: "Routing key",
@@ -56,16 +66,23 @@ const bindingColumns = (service) => [
     kind: "third name",
     cell: ({ destination, destinationType }) =>
       destinationType === "queue"
-        ? itemLink(service, destination)
+        ? itemLink(destination)
         : html`<span class="dim">exchange</span> <bdi>${destination}</bdi>`,
+  },
+  {
+    title: "Action",
+    kind: "number",
+    cell: (row) => html`<button onClick=${() => open(FormDialog, unbinding(service, row))}>Unbind</button>`,
   },
 ];
 
 /** @param {SectionProps} props */
 function Queues(props) {
+  const page = usePage(props, "queues");
+  const { dialog, open } = useDialog(page.reload);
   /** @type {Column<any>[]} */
   const columns = [
-    { title: "Queue", kind: "wide", cell: (row) => itemLink(props.service, row.name) },
+    { title: "Queue", kind: "wide", cell: (row) => itemLink(row.name) },
     textColumn("Type", "type", "extra"),
     textColumn("Policy", "policy", "name extra"),
     FEATURE_COLUMN,
@@ -75,8 +92,11 @@ function Queues(props) {
     countColumn("Unacked", "messagesUnacknowledged", "extra"),
   ];
   return html`
-    <${Lookup} label="Queue name" name="item" />
-    <${PagedTable} page=${usePage(props, "queues")} columns=${columns} empty="No AMQP client has declared a queue." />`;
+    <${Lookup} label="Queue name" name="item">
+      <button class="primary" onClick=${() => open(DeclareQueue, props)}>Declare queue…</button>
+    <//>
+    <${PagedTable} page=${page} columns=${columns} empty="No queues." />
+    ${dialog}`;
 }
 
 const CONSUMER_COLUMNS = [
@@ -127,8 +147,8 @@ function Queue({ service, name }) {
     <//>
     <${LoadStatus} of=${loaded} />
     ${queue.consumers > 0 && html`<${Table} columns=${CONSUMER_COLUMNS} rows=${queue.consumerDetails} />`}
-    <header><h2>Bindings</h2></header>
-    <${Table} columns=${bindingColumns(service).slice(0, 2)} rows=${queue.bindings} empty="No named exchange routes to it." />
+    <header><h2>Bindings</h2><button onClick=${() => open(Bind, { service, queue: name })}>Add binding…</button></header>
+    <${Table} columns=${bindingColumns(service, open).filter((one) => one.title !== "Destination")} rows=${queue.bindings} empty="No named exchange routes to it." />
     ${dialog}`;
 }
 
@@ -142,12 +162,40 @@ const EXCHANGE_COLUMNS = [
 ];
 
 /** @param {SectionProps} props */
-const Exchanges = (props) =>
-  html`<${PagedTable} page=${usePage(props, "exchanges")} columns=${EXCHANGE_COLUMNS} empty="No exchanges." />`;
+function Exchanges(props) {
+  const page = usePage(props, "exchanges");
+  const { dialog, open } = useDialog(page.reload);
+  /** @param {string} name */
+  const deletion = (name) => ({
+    title: "Delete the exchange",
+    verb: "Delete",
+    name,
+    run: async () => void (await callService(props.service, ["exchanges", name], {}, "DELETE")),
+    children: html`<p>Its bindings are lost, and publishing to it fails.</p>`,
+  });
+  /** @type {Column<any>} */
+  const action = {
+    title: "Action",
+    kind: "number",
+    cell: ({ name }) =>
+      !name.startsWith("amq.") &&
+      html`<button aria-label="Delete ${name}" onClick=${() => open(Confirm, deletion(name))}>Delete</button>`,
+  };
+  return html`
+    <header class="end"><button class="primary" onClick=${() => open(DeclareExchange, props)}>Declare exchange…</button></header>
+    <${PagedTable} page=${page} columns=${[...EXCHANGE_COLUMNS, action]} empty="No exchanges." />
+    ${dialog}`;
+}
 
 /** @param {SectionProps} props */
-const Bindings = (props) =>
-  html`<${PagedTable} page=${usePage(props, "bindings")} columns=${bindingColumns(props.service)} empty="No bindings." />`;
+function Bindings(props) {
+  const page = usePage(props, "bindings");
+  const { dialog, open } = useDialog(page.reload);
+  return html`
+    <header class="end"><button class="primary" onClick=${() => open(Bind, props)}>Add binding…</button></header>
+    <${PagedTable} page=${page} columns=${bindingColumns(props.service, open)} empty="No bindings." />
+    ${dialog}`;
+}
 
 /** @type {Column<any>[]} */
 const POLICY_COLUMNS = [

@@ -42,7 +42,7 @@ const useTenant = ({ caller, scope }) =>
   );
 
 /** @param {FormData} fields */
-function nameIn(fields) {
+export function nameIn(fields) {
   const name = String(fields.get("name")).trim();
   if (/^\.{0,2}$|\//.test(name)) throw new Error("A name cannot be empty, “.” or “..”, or contain a slash.");
   return name;
@@ -50,6 +50,20 @@ function nameIn(fields) {
 
 /** @param {string | undefined} error */
 const failure = (error) => error && html`<${Notice} tone="bad">${error}<//>`;
+
+const KAFKA_RETENTION_MINUTES = 7 * 24 * 60;
+
+/**
+ * The property of a topic that a Kafka client creates, which gives it seven days of retention while its namespace sets none.
+ * It is left out where that would replace a longer default of the server. @param {string} namespace
+ */
+async function kafkaProperties(namespace) {
+  const path = `admin/v2/namespaces${scopePath(namespace)}/retention`;
+  const [own, applied] = await Promise.all([request(path), request(`${path}?applied=true`)]);
+  const { retentionTimeInMinutes: minutes, retentionSizeInMB: size } = applied ?? {};
+  const hasLongerDefault = !own && size && (minutes < 0 || minutes > KAFKA_RETENTION_MINUTES);
+  return hasLongerDefault ? undefined : { "meridian.kafka": "true" };
+}
 
 /** @param {CreateProps & { onClose: () => void }} props */
 function CreateTopic(props) {
@@ -66,9 +80,11 @@ function CreateTopic(props) {
   const run = async (fields) => {
     const name = `${fields.has("persistent") ? "" : "non-"}persistent://${tenant.value}/${namespace.value}/${nameIn(fields)}`;
     const partitions = Number(fields.get("partitions"));
+    const retains = fields.has("persistent") && fields.has("retains");
+    const properties = retains ? await kafkaProperties(`${tenant.value}/${namespace.value}`) : undefined;
     await request(`admin/v2/${topicPath(name)}${partitions ? "/partitions" : ""}`, {
       method: "PUT",
-      body: partitions || undefined,
+      body: partitions ? { partitions, properties } : properties,
     });
     location.hash = link("topic", { name });
   };
@@ -84,6 +100,10 @@ function CreateTopic(props) {
       <div>
         <label class="check"><input type="checkbox" name="persistent" defaultChecked />Persistent</label>
         <small class="dim">A non-persistent topic stores no messages, and is deleted after a minute without clients.</small>
+      </div>
+      <div>
+        <label class="check"><input type="checkbox" name="retains" defaultChecked />Keep messages after they are read, as Kafka does</label>
+        <small class="dim">For 7 days, unless the namespace has a retention. Keys from this console, the CLI and HTTP are then placed with Kafka's hash.</small>
       </div>
     <//>`;
 }

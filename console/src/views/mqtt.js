@@ -34,7 +34,7 @@ const sharing = (group) =>
 function Sessions(props) {
   /** @type {Column<any>[]} */
   const columns = [
-    { title: "Client id", kind: "third", cell: (row) => itemLink(props.service, row.clientId) },
+    { title: "Client id", kind: "third", cell: (row) => itemLink(row.clientId) },
     textColumn("Role", "role", "third name extra"),
     { title: "State", cell: stateOf },
     countColumn("Subscriptions", "subscriptionCount", "extra"),
@@ -98,7 +98,7 @@ function Matches({ topic, ...props }) {
     {
       title: "Client id",
       kind: "third",
-      cell: (row) => (row.clientId ? itemLink(props.service, row.clientId) : sharing(row.group)),
+      cell: (row) => (row.clientId ? itemLink(row.clientId) : sharing(row.group)),
     },
     textColumn("Filter", "filter"),
     countColumn("QoS", "qos"),

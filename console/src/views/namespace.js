@@ -1,10 +1,10 @@
 // One namespace: its totals, its replication, and its topics.
-/** @import { NamespaceTabProps, Primary, ViewProps } from "../lib/types.js" */
+/** @import { Caller, NamespaceTabProps, Primary, ViewProps } from "../lib/types.js" */
 import { request } from "../lib/api.js";
 import { ago } from "../lib/format.js";
 import { html } from "../lib/html.js";
 import { SLOW_POLL_MS, FAST_POLL_MS, useLoad } from "../lib/load.js";
-import { scopePath } from "../lib/names.js";
+import { isAdminOf, scopePath } from "../lib/names.js";
 import * as region from "../lib/region.js";
 import { link } from "../lib/route.js";
 import { totalSum } from "../lib/sums.js";
@@ -12,11 +12,12 @@ import { Heading, Notice, Tabs, Totals, LoadStatus, primaryRegion } from "../par
 import { TrafficCharts } from "../parts/chart.js";
 import { Acls } from "./acls.js";
 import { Amqp } from "./amqp.js";
-import { Backlogs } from "./backlogs.js";
 import { Connectors } from "./connectors.js";
 import { CreateTopicButton } from "./create.js";
 import { Functions } from "./functions.js";
-import { KafkaGroups } from "./groups.js";
+import { Groups } from "./groups.js";
+import { KafkaGroups } from "./kafka.js";
+import { MoveButtons } from "./moves.js";
 import { Mqtt } from "./mqtt.js";
 import { NamespacePermissions } from "./permissions.js";
 import { NamespacePolicies } from "./policies.js";
@@ -27,7 +28,8 @@ const TopicsTab = ({ caller, namespace, query }) =>
   html`<${TopicList} caller=${caller} scope=${namespace} query=${query} isTab />`;
 
 /** @param {NamespaceTabProps} props */
-const SubscriptionsTab = ({ namespace, query }) => html`<${Backlogs} scope=${namespace} query=${query} isTab />`;
+const GroupsTab = ({ caller, namespace, query }) =>
+  html`<${Groups} caller=${caller} scope=${namespace} query=${query} isTab />`;
 
 /** @param {string} namespace */
 async function loadTotals(namespace) {
@@ -42,17 +44,18 @@ const loadReplication = (namespace) =>
     request(`admin/v2/meridian/geo/homes${scopePath(namespace)}`),
   ]);
 
-/** @param {{ regions: string[], primary: Primary }} props */
-const Replication = ({ regions, primary }) => html`
+/** @param {{ caller: Caller, name: string, regions: string[], primary: Primary }} props */
+const Replication = ({ caller, name, regions, primary }) => html`
   <section class="panel facts" aria-label="Replication">
     <p><span class="dim">Regions</span> ${regions.join(", ")}${regions.length < 2 && " (not replicated)"}</p>
     ${(regions.length > 1 || primary.home) && html`<p><span class="dim">Primary region</span> ${primaryRegion(primary)}</p>`}
     ${primary.changed_ms && html`<p><span class="dim">Last changed</span> ${ago(primary.changed_ms)}${primary.by && ` by ${primary.by}`}</p>`}
     ${regions.length > 1 && html`<a href=${link("regions")}>Replication status</a>`}
+    ${regions.length > 1 && html`<div class="tools"><${MoveButtons} caller=${caller} namespace=${{ name, regions, home: primary }} /></div>`}
   </section>`;
 
-/** Only tenant admins may read the replication settings. @param {{ namespace: string, isAdmin: boolean }} props */
-function Summary({ namespace, isAdmin }) {
+/** Only tenant admins may read the replication settings. @param {{ caller: Caller, namespace: string, isAdmin: boolean }} props */
+function Summary({ caller, namespace, isAdmin }) {
   const totals = useLoad(() => loadTotals(namespace), [namespace], FAST_POLL_MS);
   const replication = useLoad(async () => (isAdmin ? loadReplication(namespace) : null), [namespace], SLOW_POLL_MS);
   const [regions, primary] = replication.data ?? [];
@@ -61,14 +64,14 @@ function Summary({ namespace, isAdmin }) {
   return html`
     <${LoadStatus} of=${{ data: {}, error: totals.error ?? replication.error }} />
     <${Totals} ...${totals.data} />
-    ${regions && html`<${Replication} regions=${regions} primary=${primary} />`}`;
+    ${regions && html`<${Replication} caller=${caller} name=${namespace} regions=${regions} primary=${primary} />`}`;
 }
 
 /** Each tab receives `NamespaceTabProps`. @type {{ tab: string, title: string, Tab: Function, adminOnly?: boolean }[]} */
 const TABS = [
   { tab: "", title: "Topics", Tab: TopicsTab },
-  { tab: "subscriptions", title: "Subscriptions", Tab: SubscriptionsTab },
-  { tab: "groups", title: "Kafka groups", Tab: KafkaGroups },
+  { tab: "subscriptions", title: "Groups", Tab: GroupsTab },
+  { tab: "groups", title: "Kafka", Tab: KafkaGroups },
   { tab: "mqtt", title: "MQTT", Tab: Mqtt, adminOnly: true },
   { tab: "amqp", title: "AMQP", Tab: Amqp, adminOnly: true },
   { tab: "functions", title: "Functions", Tab: Functions },
@@ -85,7 +88,7 @@ export function Namespace({ caller, query }) {
     return html`<${Notice} tone="bad">“${namespace}” is not a namespace name: use tenant/namespace.<//>`;
   }
   const [tenant] = namespace.split("/");
-  const isAdmin = caller.isOperator || caller.tenants.includes(tenant);
+  const isAdmin = isAdminOf(caller, tenant);
   const tabs = TABS.filter((one) => isAdmin || !one.adminOnly);
   const shown = tabs.find((one) => one.tab === query.get("tab")) ?? tabs[0];
   const owner = isAdmin ? html`<a href=${link("tenant", { name: tenant })}>${tenant}</a>` : tenant;
@@ -93,7 +96,7 @@ export function Namespace({ caller, query }) {
     <${Heading} title=${namespace} about=${html`Namespace of tenant ${owner}`}>
       <${CreateTopicButton} caller=${caller} scope=${namespace} />
     <//>
-    <${Summary} namespace=${namespace} isAdmin=${isAdmin} />
+    <${Summary} caller=${caller} namespace=${namespace} isAdmin=${isAdmin} />
     <section class="panel">
       <${Tabs} label="Namespace sections" view="namespace" name=${namespace} tabs=${tabs} shown=${shown.tab} />
       <${shown.Tab} caller=${caller} namespace=${namespace} query=${query} />

@@ -1,34 +1,27 @@
-// The overview: problems, live traffic, the largest backlogs and replication.
-/** @import { SubscriptionRow, ViewProps } from "../lib/types.js" */
-/** @import { Column } from "../parts/table.js" */
+// The overview: problems, live traffic, the groups that lag most, and replication.
+/** @import { Caller, ViewProps } from "../lib/types.js" */
 import { count, counted, size, span } from "../lib/format.js";
+import { behindText, groupLink, isBehind, keyOf, topGroups } from "../lib/groups.js";
 import { html } from "../lib/html.js";
 import { SLOW_POLL_MS, FAST_POLL_MS, useLoad } from "../lib/load.js";
 import * as region from "../lib/region.js";
 import { link } from "../lib/route.js";
-import { keyOf, topSubscriptions } from "../lib/subscriptions.js";
 import { totalSum } from "../lib/sums.js";
-import { Heading, Notice, Panel, Tile, LoadStatus, state, topicLink } from "../parts/bits.js";
+import { Heading, Notice, Panel, Tile, LoadStatus, state } from "../parts/bits.js";
 import { TrafficCharts } from "../parts/chart.js";
+import { groupColumns } from "../parts/group.js";
 import { RegionMap } from "../parts/map.js";
 import { Table } from "../parts/table.js";
 
-const SLOWEST = 8;
+/** Of the groups with the largest lag, so many are checked, listed, and named in a notice. */
+const [GROUPS_CHECKED, GROUPS_LISTED, GROUPS_NAMED] = [100, 8, 3];
 const DISK_SHARE_WARN = 0.9;
-
-/** @type {Column<SubscriptionRow>[]} */
-const COLUMNS = [
-  { title: "Topic", kind: "wide", cell: (row) => topicLink(row.topic) },
-  { title: "Subscription", kind: "name", cell: (row) => row.name },
-  { title: "Consumers", kind: "number extra", cell: (row) => count(row.consumers) },
-  { title: "Backlog", kind: "number", cell: (row) => count(row.backlog) },
-];
 
 /** @param {string} scope */
 async function load(scope) {
   const [{ byNode, gaps }, top, counts] = await Promise.all([
     region.figures(scope, ""),
-    topSubscriptions(scope, SLOWEST),
+    topGroups(scope, GROUPS_CHECKED),
     region.topicCounts(scope),
   ]);
   const all = [...byNode.values()];
@@ -37,7 +30,8 @@ async function load(scope) {
     topicCount: counts.total,
     total: totalSum(all.map((one) => one.total)),
     throttled: [...new Set(all.flatMap((one) => one.throttled))],
-    slowest: top.rows.filter((row) => row.backlog),
+    groups: top.rows,
+    behind: top.rows.filter(isBehind),
   };
 }
 
@@ -76,42 +70,48 @@ function findings({ total, throttled }, lags, nodes) {
   return found;
 }
 
+/** @param {{ caller: Caller, rows: Awaited<ReturnType<typeof load>>["behind"] }} props */
+const Behind = ({ caller, rows }) => html`
+  <${Notice} tone="warn">
+    ${rows.slice(0, GROUPS_NAMED).map((row) => html`<p>${behindText(row)} <a href=${groupLink(row, caller)}>See the group</a></p>`)}
+    ${rows.length > GROUPS_NAMED && html`<p>More groups are behind. <a href=${link("groups")}>See all groups</a></p>`}
+  <//>`;
+
 /** @param {ViewProps} props */
 export function Overview({ caller, scope }) {
   const figures = useLoad(() => load(scope), [scope], FAST_POLL_MS);
   const lags = useLoad(async () => (scope.includes("/") ? null : region.lags(scope)), [scope], SLOW_POLL_MS);
   const nodes = useLoad(async () => (scope ? null : region.nodes()), [scope], SLOW_POLL_MS);
   if (!figures.data) return html`<${Heading} title="Overview" /><${LoadStatus} of=${figures} />`;
-  const { total, topicCount, slowest, gaps } = figures.data;
+  const { total, topicCount, groups, behind, gaps } = figures.data;
   const found = findings(figures.data, lags.data, nodes.data);
   const isComplete = [figures, lags, nodes].every((one) => one.data !== undefined && !one.error) && !gaps.length;
   const up = nodes.data?.rows.filter((node) => node.up).length;
   return html`
     <${Heading} title="Overview" about="${scope && `${scope} in `}${scope ? "region" : "Region"} ${caller.region}, Meridian ${caller.version}">
-      ${isComplete && !found.length && state("good", "Healthy")}
+      ${behind.length > 0 ? state("warn", "Consumers are behind") : isComplete && !found.length && state("good", "Healthy")}
     <//>
     <${LoadStatus} of=${{ ...figures, error: figures.error ?? lags.error ?? nodes.error }} />
     ${found.map(([tone, message, view]) => html`<${Notice} tone=${tone}>${message} <a href=${link(view)}>See ${view}</a><//>`)}
+    ${behind.length > 0 && html`<${Behind} caller=${caller} rows=${behind} />`}
     <div class="tiles">
       <${Tile} label="Topics" value=${count(topicCount)} about="${count(total.loaded)} loaded" />
       <${Tile} label="Producers" value=${count(total.producers)} />
-      <${Tile} label="Consumers" value=${count(total.consumers)} about=${counted(total.subscriptions, "subscription")} />
+      <${Tile} label="Consumers" value=${count(total.consumers)} about=${counted(total.subscriptions, "group")} />
       <${Tile} label="Storage" value=${size(total.stored)} about="in loaded topics" />
       ${nodes.data && html`<${Tile} label="Nodes up" value="${up} of ${nodes.data.rows.length}" />`}
       ${lags.data?.links.length ? html`<${Tile} label="Replication backlog" value=${count(lags.data.unreplicated.messages)} about="RPO ${span(lags.data.unreplicated.ageMs)}" />` : null}
     </div>
     <${TrafficCharts} scope=${scope} />
-    <div class="columns">
-      <${Panel} title="Largest backlogs" tools=${html`<a href=${link("subscriptions")}>All subscriptions</a>`}>
-        <${Table} columns=${COLUMNS} rows=${slowest} id=${keyOf} empty="No subscription has a backlog." />
-      <//>
-      ${
-        lags.data?.links.length
-          ? html`
-        <${Panel} title="Regions" tools=${html`<a href=${link("regions")}>Details</a>`}>
-          <${RegionMap} own=${caller.region} links=${lags.data.links} />
-        <//>`
-          : null
-      }
-    </div>`;
+    <${Panel} title="Groups by lag" tools=${html`<a href=${link("groups")}>All groups</a>`}>
+      <${Table} columns=${groupColumns(caller)} rows=${groups.slice(0, GROUPS_LISTED)} id=${keyOf} empty="No loaded topic has a group." />
+    <//>
+    ${
+      lags.data?.links.length
+        ? html`
+      <${Panel} title="Regions" tools=${html`<a href=${link("regions")}>Details</a>`}>
+        <${RegionMap} own=${caller.region} links=${lags.data.links} />
+      <//>`
+        : null
+    }`;
 }

@@ -2,7 +2,6 @@
 /** @import { AutoFailover, Remote, Replicated, ViewProps } from "../lib/types.js" */
 /** @import { Link } from "../lib/sums.js" */
 /** @import { Column } from "../parts/table.js" */
-import { useState } from "preact/hooks";
 import { STATES, electionText, settingsText, standbyStatuses } from "../lib/failover.js";
 import { ago, count, counted, moment, size, span } from "../lib/format.js";
 import { html } from "../lib/html.js";
@@ -21,7 +20,7 @@ import {
 } from "../parts/bits.js";
 import { RegionMap, lagLabel, toneOf } from "../parts/map.js";
 import { Table } from "../parts/table.js";
-import { Switchover } from "./switchover.js";
+import { MoveButtons } from "./moves.js";
 
 /** @param {Link} link */
 function gatewaysOf({ connection }) {
@@ -96,7 +95,6 @@ export function Regions({ caller, scope, query }) {
   const search = query.get("search") ?? "";
   const lags = useLoad(() => region.lags(scope), [scope], FAST_POLL_MS);
   const found = useLoad(async () => (search ? region.lags(scope, search) : null), [scope, search], FAST_POLL_MS);
-  const [moving, setMoving] = useState(/** @type {Replicated | null} */ (null));
   const heading = html`<${Heading} title="Regions" about="Replication from ${caller.region} to other regions. For the opposite direction, open that region's console." />`;
   if (!lags.data) return html`${heading}<${LoadStatus} of=${lags} />`;
   const { links, unreplicated, localNamespaces } = lags.data;
@@ -107,24 +105,33 @@ export function Regions({ caller, scope, query }) {
   );
   /** @type {Column<Replicated>[]} */
   const columns = [
-    { title: "Namespace", kind: "wide", cell: (row) => namespaceLink(row.name) },
+    {
+      title: "Namespace",
+      kind: "half",
+      cell: (row) => html`${namespaceLink(row.name)}
+        <div class="phone"><p><span class="dim">Primary:</span> ${primaryRegion(row.home)}</p>${standbysOf(row)}</div>`,
+    },
     { title: "Regions", kind: "extra", cell: (row) => row.regions.join(", ") },
-    { title: "Primary region", cell: (row) => primaryRegion(row.home) },
-    { title: "Standby regions", kind: "wide", cell: standbysOf },
+    { title: "Primary region", kind: "extra", cell: (row) => primaryRegion(row.home) },
+    { title: "Standby regions", kind: "half extra", cell: standbysOf },
     {
       title: "Last changed",
       kind: "extra",
       cell: ({ home }) => home?.changed_ms && `${ago(home.changed_ms)}${home.by ? ` by ${home.by}` : ""}`,
     },
   ];
-  const move = (/** @type {Replicated} */ row) =>
-    html`<button aria-label="Switch over ${row.name}" onClick=${() => setMoving(row)}>Switch over…</button>`;
-  if (caller.isOperator) columns.push({ title: "Actions", kind: "actions", cell: move });
+  const moves = (/** @type {Replicated} */ row) => html`<${MoveButtons} caller=${caller} namespace=${row} />`;
+  if (caller.isOperator) columns.push({ title: "Actions", kind: "actions", cell: moves });
+  const unreachable = links.filter(
+    ({ name, connection }) =>
+      !connection.isUp && connection.isNeeded && namespaces.some((row) => row.home?.home === name),
+  );
   const loss = unreplicated.messages
     ? `${counted(unreplicated.messages, "message")} would be lost`
     : "no messages would be lost";
   return html`
     ${heading}<${LoadStatus} of=${lags} />
+    ${unreachable.map(({ name }) => html`<${Notice} tone="bad">There is no connection to the primary region ${name}. If it is lost, a super user can fail its namespaces over below.<//>`)}
     ${
       links.length > 0 &&
       html`<${Notice} tone=${unreplicated.messages && links.some((link) => !link.isWell) ? "warn" : "idle"}>
@@ -149,6 +156,5 @@ export function Regions({ caller, scope, query }) {
       html`<${Panel} title="Largest replication backlogs">
       <${Table} columns=${LAGGING} rows=${lagging.sort((a, b) => b.messages - a.messages)} />
     <//>`
-    }
-    ${moving && html`<${Switchover} namespace=${moving} own=${caller.region} onClose=${() => setMoving(null)} />`}`;
+    }`;
 }

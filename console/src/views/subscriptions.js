@@ -1,17 +1,19 @@
-// The subscriptions of a topic, and actions on their cursors.
-/** @import { Subscription, TabProps } from "../lib/types.js" */
+// The groups of a topic, and actions on the cursors of its subscriptions.
+/** @import { Caller, GroupRow, Subscription, TabProps } from "../lib/types.js" */
 /** @import { Column } from "../parts/table.js" */
 import { useState } from "preact/hooks";
 import { request } from "../lib/api.js";
-import { ago, count, counted, rate } from "../lib/format.js";
+import { ago, count, counted } from "../lib/format.js";
+import { KINDS, groupLink, keyOf } from "../lib/groups.js";
 import { html, withValue } from "../lib/html.js";
-import { subscriptionPath } from "../lib/names.js";
+import { subscriptionPath, wholeTopic } from "../lib/names.js";
 import { link } from "../lib/route.js";
-import { subscriptionState } from "../parts/bits.js";
+import { Notice } from "../parts/bits.js";
 import { Confirm } from "../parts/dialog.js";
+import { FIGURES, stateOf } from "../parts/group.js";
 import { Table } from "../parts/table.js";
 
-/** @typedef {Subscription & { name: string }} Row */
+/** @typedef {GroupRow & { own?: Subscription }} Row `own` has the stats of a subscription. */
 /** @typedef {{ topic: string, isWhole: boolean, name: string, id?: string, onClose: () => void }} ActionProps */
 
 /** @param {string} topic @param {string} name @param {string} path @param {unknown} [body] */
@@ -82,26 +84,36 @@ function Delete({ topic, name, onClose }) {
 }
 
 /** @param {Row} row */
-const stateOf = (row) => subscriptionState(row.consumers.length, row.msgBacklog, row.blockedSubscriptionOnUnackedMsgs);
-
-/** @param {Row} row */
 function nameOf(row) {
-  const { "jms.selector": selector, "jms.filtering": filtering } = row.subscriptionProperties ?? {};
-  return html`<bdi>${row.name}</bdi> ${row.isReplicated && html`<span class="tag">replicated</span>`}
+  const { subscriptionProperties, isReplicated, msgDelayed } = row.own ?? {};
+  const { "jms.selector": selector, "jms.filtering": filtering } = subscriptionProperties ?? {};
+  return html`<bdi>${row.name}</bdi> ${isReplicated && html`<span class="tag">replicated</span>`}
+    ${msgDelayed ? html` <span class="tag">${count(msgDelayed)} delayed</span>` : null}
     ${selector && filtering !== "false" && html`<p class="dim">Filter: <code>${selector}</code></p>`}
-    <div class="phone">${stateOf(row)}</div>`;
+    <div class="phone"><p class="dim">${KINDS[row.kind]}</p>${stateOf(row)}</div>`;
 }
 
-/** @param {TabProps} props */
-export function Subscriptions({ topic, parts, stats, reload }) {
+/** @param {Row} row */
+const kindOf = ({ kind, own }) => html`${KINDS[kind]} <span class="dim">${own?.type !== "None" && own?.type}</span>`;
+
+/** @param {TabProps & { caller: Caller, groups: GroupRow[], groupErrors: string[] }} props */
+export function TopicGroups({ caller, topic, parts, stats, groups, groupErrors, reload }) {
   const [action, setAction] = useState(/** @type {{ Action: Function, name: string } | null} */ (null));
   const onClose = () => {
     setAction(null);
     reload();
   };
   /** @param {Row} row */
-  const actions = ({ name, isDurable }) =>
-    isDurable &&
+  const manage = (row) => {
+    const href = groupLink(row, caller);
+    return (
+      href !== link("topic", { name: row.topic }) &&
+      html`<a class="button" aria-label="Manage ${row.name}" href=${href}>Manage</a>`
+    );
+  };
+  /** @param {Row} row */
+  const actions = ({ name, own }) =>
+    own?.isDurable &&
     topic.startsWith("persistent:") &&
     html`
       <a class="button" aria-label="Peek ${name}" href=${link("topic", { name: topic, tab: "messages", source: `of:${name}` })}>Peek</a>
@@ -111,22 +123,19 @@ export function Subscriptions({ topic, parts, stats, reload }) {
       )}`;
   /** @type {Column<Row>[]} */
   const columns = [
-    {
-      title: "Subscription",
-      kind: "wide",
-      cell: nameOf,
-    },
-    { title: "Type", kind: "extra", cell: (row) => (row.type === "None" ? "" : row.type) },
-    { title: "State", kind: "extra", cell: stateOf },
-    { title: "Backlog", kind: "number strong", cell: (row) => count(row.msgBacklog) },
-    { title: "Unacked", kind: "number extra", cell: (row) => count(row.unackedMessages) },
-    { title: "Delayed", kind: "number extra", cell: (row) => count(row.msgDelayed) },
-    { title: "Out/s", kind: "number extra", cell: (row) => rate(row.msgRateOut) },
-    { title: "Last ack", kind: "extra", cell: (row) => ago(row.lastAckedTimestamp) },
-    { title: "Actions", kind: "actions", cell: actions },
+    { title: "Group", kind: "wide", cell: nameOf },
+    { title: "Kind", kind: "extra", cell: kindOf },
+    ...FIGURES,
+    { title: "Last ack", kind: "extra", cell: ({ own }) => own && ago(own.lastAckedTimestamp) },
+    { title: "Actions", kind: "actions", cell: (row) => (row.own ? actions(row) : manage(row)) },
   ];
-  const rows = Object.entries(stats.subscriptions).map(([name, one]) => ({ ...one, name }));
+  const rows = groups.map((row) =>
+    row.kind === "subscription" ? { ...row, own: stats.subscriptions[row.name] } : row,
+  );
+  const hasWholeRows = wholeTopic(topic) !== topic && groups.some((row) => row.kind !== "subscription");
   return html`
-    <${Table} columns=${columns} rows=${rows} id=${(/** @type {Row} */ row) => row.name} empty="No subscriptions." />
+    ${groupErrors.length > 0 && html`<${Notice} tone="warn">Some groups may be missing: ${groupErrors[0]}<//>`}
+    ${hasWholeRows && html`<${Notice} tone="idle">Subscriptions are shown for this partition, and other groups for the whole topic.<//>`}
+    <div class="groups"><${Table} columns=${columns} rows=${rows} id=${keyOf} empty="No group reads this topic." /></div>
     ${action && html`<${action.Action} topic=${topic} isWhole=${parts[0] === topic} name=${action.name} onClose=${onClose} />`}`;
 }

@@ -8,10 +8,12 @@ import { SLOW_POLL_MS, useLoad } from "../lib/load.js";
 import { link } from "../lib/route.js";
 import { Heading, Panel, Tabs, Totals, LoadStatus, gauge, namespaceLink, state } from "../parts/bits.js";
 import { TrafficCharts } from "../parts/chart.js";
+import { useDialog } from "../parts/dialog.js";
 import { Table } from "../parts/table.js";
 import { AuditPanel, MetricsPanel } from "./audit.js";
 import { CreateNamespaceButton } from "./create.js";
 import { RoleQuotasPanel } from "./role-quotas.js";
+import { EditAccess, EditQuotas } from "./tenant-forms.js";
 import { loadTenants, quotaGauge, tenantState } from "./tenants.js";
 import { UsersPanel } from "./users.js";
 
@@ -170,11 +172,15 @@ export function Tenant({ caller, query }) {
   const { tab, Tab } = TABS.find((one) => one.tab === query.get("tab")) ?? TABS[0];
   const tenant = useLoad(async () => (Tab ? undefined : load(name)), [name, tab], SLOW_POLL_MS);
   const { record, roleQuotas, memory, namespaces, throttles, row } = tenant.data ?? {};
+  const { dialog, open } = useDialog(tenant.reload);
+  const edit = (/** @type {string} */ label, /** @type {Function} */ Form) =>
+    caller.isOperator && html`<button onClick=${() => open(Form, { name })}>${label}</button>`;
   return html`
     <${Heading} title=${name} about=${row && tenantState(row)}>
       <a class="button" href=${link("topics", { search: `${name}/` })}>View topics</a>
       <${CreateNamespaceButton} caller=${caller} scope=${name} />
     <//>
+    ${dialog}
     <${Tabs} label="Tenant sections" view="tenant" name=${name} tabs=${TABS} shown=${tab} />
     ${Tab ? html`<${Tab} path="admin/v2/tenants/${encodeURIComponent(name)}" />` : html`<${LoadStatus} of=${tenant} />`}
     ${
@@ -183,14 +189,18 @@ export function Tenant({ caller, query }) {
       <${Totals} total=${row.total} topicCount=${row.topicCount} />
       <${TrafficCharts} scope=${name} />
       <${Panel} title="Namespaces"><${Table} columns=${NAMESPACES} rows=${namespaces} empty="No namespaces yet." /><//>
-      <${Panel} title="Throttling"><${Table} columns=${THROTTLES} rows=${throttles} empty="Not throttled in the last five minutes." /><//>
-      <${UsagePanel} name=${name} record=${record} />
-      <${Panel} title="Memory"><${Table} columns=${MEMORY} rows=${memory} empty="No node reports it." /><//>
+      <div class="columns">
+        <${Panel} title="Quotas" tools=${edit("Edit quotas…", EditQuotas)}>
+          <${Table} columns=${QUOTAS} rows=${row.quotas} empty="No messaging quotas are set." />
+        <//>
+        <${Panel} title="Configuration" tools=${edit("Edit admins and regions…", EditAccess)}>
+          <dl>${Object.entries(record).map(([key, value]) => html`<dt>${key}</dt><dd>${shown(value)}</dd>`)}</dl>
+        <//>
+      </div>
       <${UsersPanel} tenant=${name} callerRole=${caller.role} after=${query.get("after") ?? ""} />
       <${RoleQuotasPanel} tenant=${name} quotas=${roleQuotas} reload=${tenant.reload} />
-      <div class="columns">
-        <${Panel} title="Quotas"><${Table} columns=${QUOTAS} rows=${row.quotas} empty="No messaging quotas are set." /><//>
-        <${Panel} title="Configuration"><dl>${Object.entries(record).map(([key, value]) => html`<dt>${key}</dt><dd>${shown(value)}</dd>`)}</dl><//>
-      </div>`
+      <${Panel} title="Throttling"><${Table} columns=${THROTTLES} rows=${throttles} empty="Not throttled in the last five minutes." /><//>
+      <${UsagePanel} name=${name} record=${record} />
+      <${Panel} title="Memory"><${Table} columns=${MEMORY} rows=${memory} empty="No node reports it." /><//>`
     }`;
 }

@@ -9,7 +9,9 @@ import * as region from "../lib/region.js";
 import { link } from "../lib/route.js";
 import { byName, mergeQuotas, totalSum } from "../lib/sums.js";
 import { Heading, Search, LoadStatus, gauge, state } from "../parts/bits.js";
+import { useDialog } from "../parts/dialog.js";
 import { Export, Table } from "../parts/table.js";
+import { CreateTenant } from "./tenant-forms.js";
 
 const EXPORTED = /** @type {const} */ (["rateIn", "rateOut", "backlog", "stored", "producers", "consumers"]);
 
@@ -98,7 +100,8 @@ const COLUMNS = [
 ];
 
 /** @param {ViewProps} props */
-export function Tenants({ scope, query }) {
+export function Tenants({ caller, scope, query }) {
+  const { dialog, open } = useDialog();
   const search = query.get("search") ?? "";
   const tenants = useLoad(() => loadTenants(scope), [scope], SLOW_POLL_MS);
   const rows = tenants.data?.rows.filter((row) => row.name.toLowerCase().includes(search.trim().toLowerCase()));
@@ -114,7 +117,9 @@ export function Tenants({ scope, query }) {
   return html`
     <${Heading} title="Tenants" about=${tenants.data && `${counted(tenants.data.rows.length, "tenant")}. Rates, backlogs and storage cover loaded topics.`}>
       <${Search} label="Search tenants" value=${search} /><${Export} name="tenants" rows=${exported} />
+      ${caller.isOperator && html`<button class="primary" onClick=${() => open(CreateTenant, { caller })}>Create tenant…</button>`}
     <//>
+    ${dialog}
     <${LoadStatus} of=${tenants} />
     ${
       rows &&

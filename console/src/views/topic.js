@@ -1,10 +1,11 @@
 // One topic. Unlike the lists, this page requests the topic's own stats, which loads the topic.
-/** @import { Consumer, Ledger, Producer, Stats, TabProps, ViewProps } from "../lib/types.js" */
+/** @import { Consumer, GroupRow, Ledger, Producer, Stats, TabProps, ViewProps } from "../lib/types.js" */
 /** @import { Sample } from "../lib/rates.js" */
 /** @import { Column } from "../parts/table.js" */
 import { useEffect, useState } from "preact/hooks";
 import { request } from "../lib/api.js";
 import { ago, count, counted, rate, size, span } from "../lib/format.js";
+import { fetchTopicGroups, joinGroups } from "../lib/groups.js";
 import { html, withValue } from "../lib/html.js";
 import { FAST_POLL_MS, useLoad } from "../lib/load.js";
 import { splitTopic, topicPath, wholeTopic } from "../lib/names.js";
@@ -22,7 +23,7 @@ import { TopicPolicies } from "./policies.js";
 import { PublishButton } from "./publish.js";
 import { RedriveButton } from "./redrive.js";
 import { SchemaTab } from "./schema.js";
-import { Subscriptions } from "./subscriptions.js";
+import { TopicGroups } from "./subscriptions.js";
 import { LiveTail } from "./tail.js";
 import { useFavourites } from "./topics.js";
 
@@ -110,7 +111,7 @@ const Producers = ({ stats }) =>
 
 /** @param {TabProps} props */
 const Consumers = ({ stats }) =>
-  html`<${Table} columns=${CONSUMERS} rows=${consumersOf(stats)} empty="No consumers are connected." />`;
+  html`<${Table} columns=${CONSUMERS} rows=${consumersOf(stats)} empty="No subscription has a consumer. For Kafka, AMQP and MQTT consumers, open their group." />`;
 
 /** @param {TabProps} props */
 function Ledgers({ parts: [topic] }) {
@@ -122,9 +123,9 @@ function Ledgers({ parts: [topic] }) {
     ${log.data && html`<${Table} columns=${LEDGERS} rows=${log.data.ledgers.toReversed().map(filled)} empty="No ledgers yet." />`}`;
 }
 
-/** @type {{ tab: string, title: string, Tab: Function, count?: (stats: Stats) => number, persistentOnly?: boolean, adminOnly?: boolean }[]} */
+/** @type {{ tab: string, title: string, Tab: Function, count?: (stats: Stats, groups: GroupRow[]) => number, persistentOnly?: boolean, adminOnly?: boolean }[]} */
 const TABS = [
-  { tab: "", title: "Subscriptions", Tab: Subscriptions, count: (stats) => Object.keys(stats.subscriptions).length },
+  { tab: "", title: "Groups", Tab: TopicGroups, count: (_, groups) => groups.length },
   { tab: "producers", title: "Producers", Tab: Producers, count: (stats) => stats.publishers.length },
   { tab: "consumers", title: "Consumers", Tab: Consumers, count: (stats) => consumersOf(stats).length },
   { tab: "messages", title: "Messages", Tab: Messages, persistentOnly: true },
@@ -138,8 +139,8 @@ const TABS = [
   { tab: "ledgers", title: "Ledgers", Tab: Ledgers, persistentOnly: true },
 ];
 
-/** @param {Stats} stats */
-const readingOf = (stats) => ({
+/** @param {Stats} stats @param {GroupRow[]} groups */
+const readingOf = (stats, groups) => ({
   takenAt: performance.now(),
   total: {
     rateIn: stats.msgRateIn,
@@ -150,7 +151,7 @@ const readingOf = (stats) => ({
     messagesOut: stats.msgOutCounter,
     bytesIn: stats.bytesInCounter,
     bytesOut: stats.bytesOutCounter,
-    backlog: Object.values(stats.subscriptions).reduce((sum, one) => sum + one.msgBacklog, 0),
+    backlog: groups.reduce((sum, one) => sum + (one.backlog ?? 0), 0),
   },
 });
 
@@ -161,11 +162,19 @@ async function load(topic) {
   const { partitions } = await (whole === topic ? asked : asked.catch(() => ({ partitions: 0 })));
   const all = Array.from({ length: partitions }, (_, index) => `${whole}-partition-${index}`);
   const isSum = partitions > 0 && whole === topic;
-  /** @type {Stats} */
-  const stats = await request(
-    `admin/v2/${topicPath(topic)}/${isSum ? "partitioned-stats?perPartition=false" : "stats"}`,
-  );
-  return { stats, sample: liveSample(topic, readingOf(stats)), all, parts: isSum ? all : [topic] };
+  const [raw, listed] = await Promise.all([
+    request(`admin/v2/${topicPath(topic)}/${isSum ? "partitioned-stats?perPartition=false" : "stats"}`),
+    fetchTopicGroups(topic),
+  ]);
+  const { stats, rows: groups } = joinGroups(topic, raw, listed.groups);
+  return {
+    stats,
+    groups,
+    groupErrors: listed.errors,
+    sample: liveSample(topic, readingOf(stats, groups)),
+    all,
+    parts: isSum ? all : [topic],
+  };
 }
 
 /** @param {Stats} stats */
@@ -175,9 +184,9 @@ function offloadNote(stats) {
   return stats.offloadedStorageSize > 0 && `${size(stats.offloadedStorageSize)} offloaded`;
 }
 
-/** @param {{ stats: Stats, sample: Sample }} props */
-function Tiles({ stats, sample }) {
-  const age = stats.oldestBacklogMessageAgeSeconds;
+/** @param {{ stats: Stats, groups: GroupRow[], sample: Sample }} props */
+function Tiles({ stats, groups, sample }) {
+  const age = groups.reduce((longest, one) => Math.max(longest, one.lagSeconds ?? 0), 0);
   return html`
     <div class="tiles">
       <${Tile} label="Rate in" value="${rate(sample.rateIn)}/s" about="${size(sample.throughputIn)}/s" />
@@ -205,8 +214,8 @@ export function Topic({ caller, query }) {
     (one) => (isAdmin || !one.adminOnly) && (name?.domain === "persistent" || !one.persistentOnly),
   );
   const shown = tabs.find((one) => one.tab === query.get("tab")) ?? tabs[0];
-  const { stats, sample, all = [], parts = [] } = loaded.data ?? {};
-  const props = { topic, parts, stats, query, isAdmin, reload: loaded.reload };
+  const { stats, groups = [], groupErrors, sample, all = [], parts = [] } = loaded.data ?? {};
+  const props = { caller, topic, parts, stats, groups, groupErrors, query, isAdmin, reload: loaded.reload };
   const toPart = withValue((name) => (location.hash = link("topic", { name, tab: shown.tab })));
   const namespace = name && `${name.tenant}/${name.namespace}`;
   return html`
@@ -229,10 +238,10 @@ export function Topic({ caller, query }) {
       stats &&
       html`
       ${stats.publishingHeld && html`<${Notice} tone="warn">${stats.publishingHeld}<//>`}
-      <${Tiles} stats=${stats} sample=${sample} />
+      <${Tiles} stats=${stats} groups=${groups} sample=${sample} />
       <section class="panel">
         <${Tabs} label="Topic sections" view="topic" name=${topic} shown=${shown.tab}
-          tabs=${tabs.map((one) => ({ ...one, badge: one.count && count(one.count(stats)) }))} />
+          tabs=${tabs.map((one) => ({ ...one, badge: one.count && count(one.count(stats, groups)) }))} />
         ${shown.Tab === Ledgers && parts.length > 1 && html`<${Notice} tone="idle">This is partition 0; choose another above.<//>`}
         <${shown.Tab} ...${props} />
       </section>

@@ -68,7 +68,7 @@ const columns = (star, isTab) => [
     kind: "number",
     cell: loaded((sum) => html`<span class=${sum.backlog ? "strong" : "dim"}>${count(sum.backlog)}</span>`),
   },
-  { title: "Slowest subscription", kind: "extra name", cell: (row) => row.sum?.slowest?.[1] },
+  { title: "Slowest group", kind: "extra name", cell: (row) => row.sum?.slowest?.[1] },
   { title: "In/s", kind: "number", cell: loaded((sum) => rate(sum.rateIn)) },
   { title: "Out/s", kind: "number extra", cell: loaded((sum) => rate(sum.rateOut)) },
   { title: "Producers", kind: "number extra", cell: loaded((sum) => count(sum.producers)) },
@@ -157,7 +157,7 @@ export function TopicList({ caller, scope, query, isTab }) {
       empty=${search ? html`No topic matches “<bdi>${search}</bdi>”.` : nothing} />`
     }
     <footer>
-      <span class="dim">Backlogs count entries. Rates are one-minute averages. A dash means that the topic is not loaded.</span>
+      <span class="dim">A backlog is the total lag of the topic's groups. Rates are one-minute averages. A dash means that the topic is not loaded.</span>
       ${
         !order &&
         html`

@@ -1,4 +1,4 @@
-"""The console's read-only views on three nodes: counts of partitioned topics, subscriptions by backlog, namespaces and charts.
+"""The console's read-only views on three nodes: counts of partitioned topics, groups by lag, namespaces and charts.
 
 Screenshots go to FOLDER/screenshots.
 """
@@ -62,15 +62,16 @@ def prepare(world: World) -> list[object]:
 
 
 def check_counts(page: Page, world: World) -> None:
-    expect(page.locator("tbody tr").first.locator("td")).to_have_text(["acme/sales/orders", "invoices", "0", "600"])
+    first = page.locator("tbody tr").first.locator("td")
+    expect(first).to_contain_text(["invoices", "Subscription", "acme/sales/orders", "No consumers", "600"])
     page.get_by_role("link", name="acme/sales/", exact=True).click()
     for label, value in (("Topics", "1"), ("Producers", "1"), ("Consumers", "1"), ("Backlog", "600")):
         expect(tile(page, label)).to_have_text(value)
-    expect(page.locator(".tiles")).to_contain_text("2 subscriptions")
+    expect(page.locator(".tiles")).to_contain_text("2 groups")
     for column in (5, 6):  # Producers and consumers.
         expect(cells(page, "orders").nth(column)).to_have_text("1")
     expect(page.get_by_label("Replication", exact=True)).to_contain_text("east (not replicated)")
-    page.get_by_label("Namespace sections").get_by_role("link", name="Subscriptions").click()
+    page.get_by_label("Namespace sections").get_by_role("link", name="Groups").click()
     expect(page.locator("tbody tr")).to_have_text([re.compile("invoices.*No consumers"), re.compile("audit.*1 consumer")])
 
     page.goto(f"{world.url}#/topics")
@@ -105,14 +106,14 @@ def check_namespace_and_topic(page: Page, world: World) -> None:
 
 def check_subscriptions(page: Page, world: World) -> None:
     page.goto(f"{world.url}#/subscriptions")
-    names = page.locator("tbody bdi.strong")
+    names = page.locator("tbody td:first-child > a")
     expect(names).to_have_count(50)
     expect(names.first).to_have_text("invoices")
-    expect(cells(page, "invoices").nth(3)).to_have_text("600")
-    expect(cells(page, "invoices").nth(4)).to_have_text(re.compile(r"^\d+ (s|min)$"))
-    expect(cells(page, "acme/orders/spread").nth(3)).to_have_text("240")
+    expect(cells(page, "invoices").nth(4)).to_have_text("600")
+    expect(cells(page, "invoices").nth(5)).to_have_text(re.compile(r"^\d+ (s|min)$"))
+    expect(cells(page, "acme/orders/spread").nth(4)).to_have_text("240")
     screenshot(page, "subscriptions")
-    page.get_by_label("Search subscriptions").fill("IDLE-")
+    page.get_by_label("Search groups").fill("IDLE-")
     expect(names).to_have_text(IDLE[:50])
     page.get_by_role("button", name="Next").click()
     expect(names).to_have_text(IDLE[50:])
@@ -124,8 +125,8 @@ def check_restricted_roles(page: Page, world: World) -> None:
     for role, previous, hidden in (("acme-admin", "admin", "globex"), ("clerk", "acme-admin", "acme/orders")):
         page.get_by_role("button", name=f"Log out {previous}").click()
         log_in(page, world, world.keys.token(role))
-        page.get_by_label("Views").get_by_role("link", name="Subscriptions").click()
-        expect(cells(page, "invoices").nth(4)).to_have_text(re.compile(r"^\d"))
+        page.get_by_label("Views").get_by_role("link", name="Groups").click()
+        expect(cells(page, "invoices").nth(5)).to_have_text(re.compile(r"^\d"))
         assert hidden not in page.content(), role
         page.goto(f"{world.url}#/namespace?name=acme/sales")
         expect(tile(page, "Backlog")).to_have_text("600")

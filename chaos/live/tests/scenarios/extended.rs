@@ -284,6 +284,10 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     busy("ui/find_messages.py", 40),
     // Charts have history when they open, and gaps where a node has not measured, on three nodes with two shards.
     waiting("ui/charts.py", 90),
+    // The console lists the groups of all protocols together, and declares queues, exchanges and bindings.
+    busy("ui/protocols.py", 40),
+    // An operator creates a tenant in the console, sets its quotas, checks readiness and fails over.
+    busy("ui/failover.py", 35),
     // Topics that differ between regions are reported and block planned moves.
     waiting("geo/diverged_topics.py", 6),
     // The drill with three-node regions, Java and Go clients, transactions, a function and a source.
