@@ -1,7 +1,7 @@
 //! The groups of all protocols with their lag: the request, and the table that every command shows.
 
 use crate::finding::{one_line, quoted};
-use api::lag::{GroupLag, GroupList};
+use api::lag::{GroupKind, GroupLag, GroupList};
 use base::{NamespaceName, TopicName};
 use client::admin::api::{Api, ensure_success};
 use client::exit::Failure;
@@ -62,7 +62,10 @@ pub(crate) fn rows(groups: &[GroupLag], with_topic: bool) -> Vec<Vec<String>> {
         let [lag, oldest] = cells(group.lag, group.lag_seconds);
         let [name, kind, topic, state] =
             [&group.name, group.kind.name(), group.topic.local(), &group.state].map(one_line);
-        let unacked = if group.kind == api::lag::GroupKind::Kafka { "-".to_owned() } else { group.unacked.to_string() };
+        // These consumers acknowledge up to a position, so the server does not count their messages.
+        let is_uncounted =
+            group.kind == GroupKind::Kafka || matches!(group.state.as_str(), "Exclusive" | "Failover" | "non-durable");
+        let unacked = if is_uncounted { "-".to_owned() } else { group.unacked.to_string() };
         [name, kind, topic, state, group.consumers.to_string(), lag, oldest, unacked]
     };
     let heading = ["GROUP", "KIND", "TOPIC", "STATE", "CONSUMERS", "LAG", "OLDEST", "UNACKED"].map(str::to_owned);

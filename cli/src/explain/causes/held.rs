@@ -275,8 +275,10 @@ impl Held<'_> {
             let cause = format!("the oldest entry of the backlog, {id}, is acknowledged in the open transaction {txn}");
             return level.of("open-transaction", cause).remedy(super::end_transaction(txn));
         }
-        let oldest = oldest
-            .and_then(|(id, place)| Some(format!("; the oldest, {id}, was delivered to {}", place.consumer.as_ref()?)));
+        let oldest = oldest.and_then(|(id, place)| {
+            let consumer = place.consumer.as_ref().filter(|name| !name.is_empty())?;
+            Some(format!("; the oldest, {id}, was delivered to {consumer}"))
+        });
         let cause = format!(
             "everything was delivered, and the backlog of {entries} is not acknowledged{}; last acknowledgement: {}",
             oldest.unwrap_or_default(),
