@@ -9,6 +9,7 @@
 mod acl;
 mod admin;
 mod backup_cmd;
+mod completions;
 mod console;
 mod consume;
 mod context;
@@ -133,10 +134,18 @@ enum Command {
     #[command(subcommand)]
     MasterKey(master_key::MasterKeyCommand),
     /// Print a shell completion script: source <(meridian completions bash)
+    #[command(
+        after_help = "In bash, zsh and fish, the script also completes the names of topics, groups, namespaces and tenants. \
+        It asks the server that the command would contact, for less than a second.\n\nExamples:\n  \
+        source <(meridian completions bash)\n  source <(meridian completions zsh)\n  meridian completions fish | source"
+    )]
     Completions {
         /// The shell
         shell: clap_complete::Shell,
     },
+    /// Prints the candidates for a word; called by the completion scripts
+    #[command(name = "__complete", hide = true)]
+    Complete(completions::CompleteArgs),
     /// Write a man page for every command
     #[command(after_help = "Example:\n  meridian man ~/.local/share/man/man1")]
     Man {
@@ -173,7 +182,8 @@ fn main() -> ExitCode {
         Command::Migrate(args) => migrate_cmd::run(*args),
         Command::Bench(args) => bench::run(args),
         Command::Admin(args) => admin::run(args),
-        Command::Completions { shell } => admin::completions(Cli::command(), shell),
+        Command::Completions { shell } => completions::script(Cli::command(), shell),
+        Command::Complete(args) => completions::complete(Cli::command(), &args),
         Command::Man { directory } => man::write(Cli::command(), &directory),
         Command::Context(command) => context::run(command),
         Command::Acl(command) => acl::run(&command),

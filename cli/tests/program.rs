@@ -45,15 +45,20 @@ fn admin_prints_warning_headers_to_standard_error_and_ignores_proxy_variables() 
 fn bash_completes_nouns_verbs_flags_and_their_words() {
     let script = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&script, meridian(&["completions", "bash"]).stdout).unwrap();
-    let complete = r#"source "$0"; COMP_WORDS=(meridian admin $1); COMP_CWORD=$((${#COMP_WORDS[@]} - 1))
-        _meridian meridian "${COMP_WORDS[COMP_CWORD]}" "${COMP_WORDS[COMP_CWORD-1]}"; echo "${COMPREPLY[@]}""#;
+    let complete = r#"source "$0"; COMP_LINE="meridian admin $1"; COMP_POINT=${#COMP_LINE}
+        _meridian "$2" "${1##* }"; echo "${COMPREPLY[@]}""#;
     for (typed, offered) in [
         ("names", "namespaces"),
         ("topicPolicies set-ret", "set-retention"),
         ("namespaces set-retention --si", "--size"),
         ("namespaces set-backlog-quota a/b --policy c", "consumer_backlog_eviction"),
     ] {
-        let output = Command::new("bash").args(["-c", complete]).arg(script.path()).arg(typed).output().unwrap();
+        let output = Command::new("bash")
+            .args(["-c", complete])
+            .arg(script.path())
+            .args([typed, env!("CARGO_BIN_EXE_meridian")])
+            .output()
+            .unwrap();
         assert_eq!(String::from_utf8_lossy(&output.stdout).trim(), offered, "{typed}");
     }
 }

@@ -150,6 +150,8 @@ const MERGE_CHECK: &[Scenario] = &[
     waiting("cli/all_protocols.py", 3),
     // Every command has a man page that `man` formats without a warning.
     waiting("cli/man_pages.py", 3),
+    // Shells complete commands and the server's names, which stay text.
+    waiting("cli/completion.py", 10),
     // A node with shards serves every protocol, and keeps its data when their count changes.
     waiting("sharding/one_node.py", 8),
     // Encrypted tenants leave no message on any disk and go with their keys.

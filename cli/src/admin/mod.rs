@@ -31,7 +31,7 @@ mod usage;
 mod verbs;
 
 pub(crate) use command_line::AdminArgs;
-pub(crate) use completions::completions;
+pub(crate) use completions::with_verbs;
 
 use client::access::ClientSettings;
 use client::admin::api::Api;
