@@ -152,6 +152,8 @@ const MERGE_CHECK: &[Scenario] = &[
     waiting("cli/man_pages.py", 3),
     // Shells complete commands and the server's names, which stay text.
     waiting("cli/completion.py", 10),
+    // `meridian user` finds the tenant, grants permissions, and prints logins that work.
+    waiting("cli/users.py", 5),
     // A node with shards serves every protocol, and keeps its data when their count changes.
     waiting("sharding/one_node.py", 8),
     // Encrypted tenants leave no message on any disk and go with their keys.
