@@ -11,7 +11,7 @@ from region import Region, parse
 from tokens import Keys
 
 # What needs no token, all of it: a new open route is a decision to be written down here as well.
-OPEN = {"status.html", "livez", "readyz", "admin/v2/brokers/health", "admin/v2/brokers/ready"}
+OPEN = {"status.html", "livez", "readyz", "admin/v2/brokers/health", "admin/v2/brokers/ready", "openapi.json"}
 # Its source authenticates the sender.
 WEBHOOK = "webhooks/:tenant/:namespace/:name"
 PRIMARY_PROBE = "readyz/primary/:tenant/:namespace"

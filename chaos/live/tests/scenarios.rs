@@ -86,6 +86,8 @@ const MERGE_CHECK: &[Scenario] = &[
     waiting("admin/first_use.py", 4),
     // `meridian topic` and `group`, metrics and the console show the groups of every protocol, also after a node's loss.
     busy("cli/groups.py", 40),
+    // `/openapi.json` is valid, and the server has each of its operations.
+    waiting("admin/openapi.py", 10),
     // The Go admin client and the calls of Terraform and KEDA work.
     waiting("go_admin.py", 5),
     // Nothing acknowledged is lost or forgotten by SIGKILL.

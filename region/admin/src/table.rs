@@ -8,13 +8,15 @@ use crate::handler::access::Access;
 use crate::handler::call::Call;
 use crate::handler::step::{Context, Next};
 
+/// A row: method, path, access rule, handler, and after `=>` its summary in `/openapi.json`.
 macro_rules! rows {
-    ($prefix:literal; $($method:ident $path:literal $access:tt $handler:expr;)*) => {
+    ($prefix:literal; $($method:ident $path:literal $access:tt $handler:expr $(=> $summary:literal)?;)*) => {
         &[$(Route {
             method: crate::Method::$method,
             pattern: concat!($prefix, $path),
             access: rows!(@ $access),
             handler: $handler,
+            summary: concat!($($summary)?),
         }),*]
     };
     (@ open) => { crate::handler::access::Access::Open };
@@ -30,6 +32,7 @@ mod functions;
 mod groups;
 mod kafka;
 mod namespace;
+mod openapi;
 mod region;
 mod schema_registry;
 mod services;
@@ -43,6 +46,7 @@ mod unsupported;
 pub(crate) const GROUPS: &[&[Route]] = &[
     topic::KEYS,
     region::PROBES,
+    openapi::OPENAPI,
     region::REGION,
     encryption::ENCRYPTION,
     region::PLACEMENT,
@@ -93,4 +97,6 @@ pub(crate) struct Route {
     /// Mandatory (I1).
     pub access: Access,
     pub handler: Handler,
+    /// Empty if the row has none.
+    pub summary: &'static str,
 }

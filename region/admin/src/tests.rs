@@ -19,6 +19,7 @@ mod namespaces;
 mod nodes;
 mod non_persistent;
 mod offload;
+mod openapi;
 mod owners;
 mod peer_requests;
 mod permissions_doc;

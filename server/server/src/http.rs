@@ -62,7 +62,7 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 /// Chooses an advertised listener, whatever the port is.
 const LISTENER_NAME: &str = "x-pulsar-listenername";
 /// The body of the redirect from `/`, for a client that does not follow it.
-const ROOT_TEXT: &str = "Meridian's console is at /ui/\n";
+const ROOT_TEXT: &str = "Meridian's console is at /ui/, and the description of its HTTP API at /openapi.json\n";
 /// Connections served at once; further ones wait to be accepted.
 pub(crate) const CONNECTIONS_MAX: usize = 8192;
 

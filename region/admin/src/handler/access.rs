@@ -95,7 +95,7 @@ fn denied_error(operation: Operation, denied: &Denied) -> ApiError {
 /// A route's access rule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Access {
-    /// No credentials required: probes and webhooks.
+    /// No credentials required: probes, webhooks and the API's description.
     Open,
     /// Open or authenticated, depending on the configuration.
     Metrics,

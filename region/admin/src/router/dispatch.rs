@@ -1,7 +1,7 @@
 //! Request dispatch: authentication, routing and authorization, before any handler runs.
 //!
 //! **Invariants**
-//! - I1  only probes and webhooks need no credentials, and metrics if so configured.
+//! - I1  only probes, webhooks and the API's description need no credentials, and metrics if so configured.
 //! - I2  authentication is decided before any other error is reported.
 
 use crate::handler::access::{Access, check, is_allowed};
