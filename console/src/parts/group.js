@@ -6,7 +6,7 @@ import { KINDS, groupLink, isBehind } from "../lib/groups.js";
 import { html } from "../lib/html.js";
 import { subscriptionState, topicLink } from "./bits.js";
 
-const unknown = () => html`<span class="dim" title="Unknown">–</span>`;
+const unknown = () => html`<span class="dim" title="Not measured">–</span>`;
 
 /** @param {GroupRow} row */
 export const stateOf = (row) => subscriptionState(row.consumers, row.backlog ?? 0, row.isBlocked);
@@ -30,8 +30,12 @@ export const FIGURES = [
         : html`<span class=${isBehind(row) ? "strong behind" : row.backlog ? "strong" : "dim"}>${count(row.backlog)}</span>`,
   },
   { title: "Lag time", kind: "number", cell: lagTime },
-  { title: "Unacked", kind: "number extra", cell: (row) => count(row.unacked) },
-  { title: "Out/s", kind: "number extra", cell: (row) => rate(row.rateOut) },
+  { title: "Unacked", kind: "number extra", cell: (row) => (row.kind === "kafka" ? unknown() : count(row.unacked)) },
+  {
+    title: "Out/s",
+    kind: "number extra",
+    cell: (row) => (row.kind === "kafka" || row.kind === "mqtt" ? unknown() : rate(row.rateOut)),
+  },
 ];
 
 /** For groups of several topics. `isShort` leaves out their namespace. @param {Caller} caller @returns {Column<GroupRow>[]} */

@@ -139,8 +139,8 @@ const TABS = [
   { tab: "ledgers", title: "Ledgers", Tab: Ledgers, persistentOnly: true },
 ];
 
-/** @param {Stats} stats @param {GroupRow[]} groups */
-const readingOf = (stats, groups) => ({
+/** Its backlog is measured as in the charts' history, without Kafka's groups. @param {Stats} stats */
+const readingOf = (stats) => ({
   takenAt: performance.now(),
   total: {
     rateIn: stats.msgRateIn,
@@ -151,7 +151,7 @@ const readingOf = (stats, groups) => ({
     messagesOut: stats.msgOutCounter,
     bytesIn: stats.bytesInCounter,
     bytesOut: stats.bytesOutCounter,
-    backlog: groups.reduce((sum, one) => sum + (one.backlog ?? 0), 0),
+    backlog: Object.values(stats.subscriptions).reduce((sum, one) => sum + (one.isDurable ? one.msgBacklog : 0), 0),
   },
 });
 
@@ -171,7 +171,7 @@ async function load(topic) {
     stats,
     groups,
     groupErrors: listed.errors,
-    sample: liveSample(topic, readingOf(stats, groups)),
+    sample: liveSample(topic, readingOf(raw)),
     all,
     parts: isSum ? all : [topic],
   };
@@ -186,12 +186,13 @@ function offloadNote(stats) {
 
 /** @param {{ stats: Stats, groups: GroupRow[], sample: Sample }} props */
 function Tiles({ stats, groups, sample }) {
+  const lag = groups.reduce((sum, one) => sum + (one.backlog ?? 0), 0);
   const age = groups.reduce((longest, one) => Math.max(longest, one.lagSeconds ?? 0), 0);
   return html`
     <div class="tiles">
       <${Tile} label="Rate in" value="${rate(sample.rateIn)}/s" about="${size(sample.throughputIn)}/s" />
       <${Tile} label="Rate out" value="${rate(sample.rateOut)}/s" about="${size(sample.throughputOut)}/s" />
-      <${Tile} label="Backlog" value=${count(sample.backlog)} about=${age > 0 && `oldest ${span(age * 1_000)} ago`} />
+      <${Tile} label="Backlog" value=${count(lag)} about=${age > 0 && `oldest ${span(age * 1_000)} ago`} />
       <${Tile} label="Storage" value=${size(stats.storageSize ?? 0)} about=${offloadNote(stats)} />
       ${Object.entries(stats.replication).map(
         ([name, one]) => html`

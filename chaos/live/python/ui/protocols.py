@@ -177,8 +177,9 @@ def check_groups(page: Page, server: Server) -> None:
         ("billing", "Subscription", "30"),
         ("thermostat", "MQTT session", "7"),
     ):
-        cells = [re.compile(re.escape(name)), kind, re.compile("public/default/"), "No consumers", lag, AGE, "0", re.compile(".")]
-        expect(row(page, name).locator("td")).to_have_text(cells)
+        cells = [re.compile(re.escape(name)), kind, re.compile("public/default/"), "No consumers", lag, AGE]
+        expect(row(page, name).locator("td:nth-child(-n + 6)")).to_have_text(cells)
+    expect(row(page, "invoices").locator("td").nth(6)).to_have_text("0")  # Unacknowledged.
     expect(row(page, "dashboard")).to_contain_text("1 consumer")
     names = page.locator("tbody td:first-child > a").all_inner_texts()
     assert set(names) - {"late"} == {MARKUP, "invoices", "billing", "thermostat", "dashboard"}, names
