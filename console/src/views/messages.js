@@ -203,8 +203,7 @@ function Coverage({ scan: { cursors, times, undecoded, filter } }) {
     times &&
       `Scanned from ${moment(times[0])} to ${moment(times[1])}, offsets ${ranges.slice(0, LISTED_MAX).join(", ")}${others}.`,
     filter.text && undecoded > 0 && `${counted(undecoded, "value")} could not be decoded for the search.`,
-    cursors.some((cursor) => cursor.isCompacted) &&
-      "Older messages that only the compacted log holds are not scanned: use Key lookup.",
+    cursors.some((cursor) => cursor.isCompacted) && "Compacted messages are not scanned: use Key lookup to read them.",
   ].filter(Boolean);
   return sentences.length > 0 && html`<p class="coverage dim">${sentences.join(" ")}</p>`;
 }

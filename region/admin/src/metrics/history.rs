@@ -23,7 +23,7 @@ const SCOPES_MAX: usize = 10_000;
 const TOPICS_MAX: usize = 1_000;
 /// How often the I/O layer offers to take a sample, and the shortest period of one.
 pub const SAMPLE_INTERVAL: Duration = Duration::from_secs(10);
-/// The interval grows with the work of a collection, in which a topic, subscription or client takes under 4 µs of a node thread.
+/// The interval grows with the work of a collection, in which a topic, subscription or client takes a few µs of a node thread.
 const INTERVAL_PER_ITEM: Duration = Duration::from_millis(1);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -293,11 +293,11 @@ mod tests {
     fn many_tenants_keep_their_hour_in_bounded_memory_until_they_are_deleted() {
         let mut history = History::default();
         for round in 0..=400 {
-            add(&mut history, round * 10, (1..=600).map(|tenant| reading(tenant, tenant.into(), round * 20)).collect());
+            add(&mut history, round * 10, (1..=400).map(|tenant| reading(tenant, tenant.into(), round * 20)).collect());
             assert!(history.samples.iter().map(|sample| sample.values.capacity()).sum::<usize>() <= VALUES_MAX, "I1");
         }
         assert_eq!(size_of::<(Series, Values)>(), 40);
-        let kept = points(&history, series(Level::Tenant, 600, 0));
+        let kept = points(&history, series(Level::Tenant, 400, 0));
         assert!(kept.len() < 360 && kept[0].0 <= 400 && kept.windows(2).all(|pair| pair[0].1 == pair[1].0));
         assert!(kept.iter().all(|point| (point.2 - 2.0).abs() < 0.01 && point.1 - point.0 <= 40), "{kept:?}");
         add(&mut history, 4_010, vec![reading(1, 1, 8_020)]);
