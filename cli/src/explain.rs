@@ -7,6 +7,7 @@ mod service;
 mod subscription;
 
 pub(crate) use any_group::{findings_of, lines_of};
+pub(crate) use group::fetch as kafka_group;
 
 use crate::template;
 use client::access::WebUrl;

@@ -6,15 +6,17 @@ mod changes;
 mod selection;
 
 use crate::admin::show::columns;
-use crate::finding::Finding;
+use crate::finding::{Finding, one_line};
 use crate::namespace_args::NamespaceArgs;
 use crate::{explain, lag};
-use api::lag::GroupLag;
+use api::group_admin::GroupReport;
+use api::lag::{GroupKind, GroupLag};
 use base::NamespaceName;
 use client::exit::Failure;
 use client::runtime::block_on;
 use selection::{Filter, Named};
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum GroupCommand {
@@ -22,7 +24,7 @@ pub(crate) enum GroupCommand {
     #[command(
         visible_alias = "ls",
         after_help = "LAG is the number of messages that a group has not acknowledged or committed, \
-        and OLDEST is how long the first of them has waited.\n\nExample:\n  meridian group list acme/orders"
+        and OLDEST is how long the first of them has waited. The exit code is 1 if a part of the region did not respond.\n\nExample:\n  meridian group list acme/orders"
     )]
     List {
         /// The namespace, as with --namespace
@@ -61,7 +63,7 @@ async fn list(filter: &Filter, namespace: Option<&NamespaceName>) -> Result<(), 
     let namespace = namespace.unwrap_or(default);
     let list = filter.fetch(&filter.common.api()?, namespace, None).await?;
     output.print(&json!(list.groups), &columns(&lag::rows(&list.groups, true)).join("\n"))?;
-    lag::warn(&list);
+    lag::require_complete(&list)?;
     match list.groups.first() {
         Some(first) if first.lag > Some(0) => {
             term::terminal_note(&format!(
@@ -80,13 +82,22 @@ async fn list(filter: &Filter, namespace: Option<&NamespaceName>) -> Result<(), 
 async fn describe(named: &Named) -> Result<(), Failure> {
     let common = &named.filter.common;
     let list = named.find(&common.api()?).await?;
-    let findings = explain::findings_of(&common.node()?, &list.groups).await;
-    let mut sections = vec![columns(&lag::rows(&list.groups, true)), partitions(&list.groups)];
+    let node = common.node()?;
+    let findings = explain::findings_of(&node, &list.groups).await;
+    let kafka = match list.groups.iter().find(|group| group.kind == GroupKind::Kafka) {
+        Some(group) => explain::kafka_group(&node, group.topic.namespace(), &group.name).await.ok(),
+        None => None,
+    };
+    let mut sections = vec![columns(&lag::rows(&list.groups, true)), partitions(&list.groups, kafka.as_ref())];
     sections.push(explain::lines_of(&list.groups, &findings));
     sections.retain(|lines| !lines.is_empty());
     let with_findings = |(group, findings): (&GroupLag, &Vec<Finding>)| {
         let mut fields = json!(group);
         fields["findings"] = json!(findings);
+        if let Some(report) = kafka.as_ref().filter(|_| group.kind == GroupKind::Kafka) {
+            let offsets = report.partitions.iter().filter(|row| row.topic == group.topic.local());
+            (fields["offsets"], fields["members"]) = (json!(Vec::from_iter(offsets)), json!(report.members));
+        }
         fields
     };
     if common.output.is_json() {
@@ -99,17 +110,30 @@ async fn describe(named: &Named) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The partitions of the topics that have several.
-fn partitions(groups: &[GroupLag]) -> Vec<String> {
-    let mut rows = vec![["TOPIC", "KIND", "PARTITION", "LAG", "OLDEST"].map(str::to_owned)];
-    for group in groups.iter().filter(|group| group.partitions.len() > 1) {
+/// The partitions of a Kafka group with their offsets, and those of other groups if there are several.
+fn partitions(groups: &[GroupLag], kafka: Option<&GroupReport>) -> Vec<String> {
+    let heading = ["TOPIC", "KIND", "PARTITION", "LAG", "OLDEST", "OFFSET", "END", "MEMBER"];
+    let known = kafka.iter().flat_map(|report| &report.partitions);
+    let known: BTreeMap<_, _> = known.map(|row| ((row.topic.as_str(), i64::from(row.partition)), row)).collect();
+    let members = kafka.iter().flat_map(|report| &report.members);
+    let members: BTreeMap<_, _> =
+        members.map(|own| (&own.member_id, format!("{} at {}", own.client_id, own.client_host))).collect();
+    let mut rows = vec![heading.map(str::to_owned)];
+    for group in groups.iter().filter(|group| group.partitions.len() > 1 || group.kind == GroupKind::Kafka) {
         let mut partitions = group.partitions.clone();
         partitions.sort_by_key(|own| own.partition);
         rows.extend(partitions.into_iter().map(|own| {
-            let ([lag, oldest], topic) =
-                (lag::cells(own.lag, own.lag_seconds), crate::finding::one_line(group.topic.local()));
-            [topic, group.kind.name().to_owned(), own.partition.to_string(), lag, oldest]
+            let ([lag, oldest], topic) = (lag::cells(own.lag, own.lag_seconds), group.topic.local());
+            let row = known.get(&(topic, own.partition.into())).filter(|_| group.kind == GroupKind::Kafka);
+            let [offset, end, member] = [
+                row.and_then(|row| Some(row.offset?.to_string())),
+                row.and_then(|row| Some(row.end_offset?.to_string())),
+                row.and_then(|row| Some(one_line(members.get(row.member_id.as_ref()?)?))),
+            ]
+            .map(|cell| cell.unwrap_or_else(|| "-".to_owned()));
+            [one_line(topic), group.kind.name().to_owned(), own.partition.to_string(), lag, oldest, offset, end, member]
         }));
     }
-    if rows.len() > 1 { columns(&rows) } else { Vec::new() }
+    let width = if kafka.is_some() { heading.len() } else { 5 };
+    if rows.len() > 1 { columns(&Vec::from_iter(rows.iter().map(|row| &row[..width]))) } else { Vec::new() }
 }

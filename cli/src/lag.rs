@@ -46,6 +46,16 @@ pub(crate) fn warn(list: &GroupList) {
     list.errors.iter().for_each(|error| term::error_line(&format!("warning: {}", one_line(error))));
 }
 
+/// Fails if groups or their lag are missing from a list that was printed.
+pub(crate) fn require_complete(list: &GroupList) -> Result<(), Failure> {
+    let errors = Vec::from_iter(list.errors.iter().map(|error| one_line(error)));
+    if errors.is_empty() {
+        Ok(())
+    } else {
+        Err(Failure::refused(format!("the list is incomplete: {}", errors.join("; "))))
+    }
+}
+
 /// The cells `LAG` and `OLDEST`.
 pub(crate) fn cells(lag: Option<u64>, seconds: Option<u64>) -> [String; 2] {
     let age = |seconds: u64| match seconds {

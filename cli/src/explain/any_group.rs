@@ -36,11 +36,18 @@ pub(crate) async fn findings_of(node: &NodeClient, groups: &[GroupLag]) -> Vec<V
     let mut all = Vec::new();
     for (index, group) in groups.iter().enumerate() {
         let GroupLag { name, kind, topic, .. } = group;
-        let is_repeated = || groups[..index].iter().any(|other| other.kind == *kind && other.name == *name);
+        let is_same = |other: &&GroupLag| other.kind == *kind && other.name == *name;
+        let is_repeated = || groups[..index].iter().any(|other| is_same(&other));
         let found = match kind {
             _ if index >= DIAGNOSED_MAX => Ok(Vec::new()),
             GroupKind::Kafka if is_repeated() => Ok(Vec::new()),
-            GroupKind::Kafka => group::findings(node, topic.namespace(), name).await,
+            GroupKind::Kafka => match group::fetch(node, topic.namespace(), name).await {
+                Ok(report) => {
+                    let rows = Vec::from_iter(groups.iter().filter(is_same).cloned());
+                    Ok(group::findings(node, topic.namespace(), &report, &rows).await)
+                }
+                Err(failure) => Err(failure),
+            },
             GroupKind::Subscription | GroupKind::Share => subscription::findings(node, topic, name).await,
             GroupKind::Queue | GroupKind::Mqtt => service::findings(node, group).await,
         };
@@ -92,15 +99,18 @@ pub(super) fn run_named(args: &group::GroupArgs) -> Result<(), Failure> {
             let topic = most.and_then(|row| TopicName::new(Domain::Persistent, namespace.clone(), &row.topic).ok());
             let list =
                 topic.and_then(|topic| block_on(fetch(&args.region, &namespace, Some(&topic), Some(&args.group))).ok());
-            let mut rows = list.into_iter().flat_map(|list| list.groups);
-            return group::print(args, &found, rows.find(|row| row.kind == GroupKind::Kafka).as_ref());
+            let rows = list.into_iter().flat_map(|list| list.groups).filter(|row| row.kind == GroupKind::Kafka);
+            let (rows, node) = (Vec::from_iter(rows), args.region.node()?);
+            let findings = block_on(async { Ok(group::findings(&node, &namespace, &found, &rows).await) })?;
+            return group::print(args, &found, rows.first(), &findings);
         }
         Err(failure) if failure.reason().contains("(HTTP 404)") => failure,
         Err(failure) => return Err(failure),
     };
     match block_on(fetch(&args.region, &namespace, None, Some(&args.group))) {
         Ok(list) if !list.groups.is_empty() => report(&args.region, args.output, &list),
-        _ => Err(missing),
+        Ok(list) => lag::require_complete(&list).and(Err(missing)),
+        Err(_) => Err(missing),
     }
 }
 

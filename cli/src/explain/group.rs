@@ -7,8 +7,9 @@ use base::NamespaceName;
 use client::admin::request::argument;
 use client::clock;
 use client::exit::Failure;
+use client::http::encode;
 use client::node::NodeClient;
-use serde_json::json;
+use serde_json::{Value, json};
 use std::cmp::Reverse;
 use term::flags::RegionArgs;
 use term::format::OutputArgs;
@@ -16,6 +17,8 @@ use term::pluralize;
 
 /// Kafka's default of `max.poll.interval.ms`: a working consumer commits more often.
 const STALLED_AFTER_MS: u64 = 300_000;
+/// Topics of a group that are checked for partitions without a commit.
+const TOPICS_MAX: usize = 20;
 
 #[derive(Debug, clap::Args)]
 #[command(
@@ -27,6 +30,9 @@ Example:\n  meridian explain group acme/orders billing"
 pub(crate) struct GroupArgs {
     /// The namespace that its consumers log in to [default: public/default]
     namespace: Option<String>,
+    /// The namespace, as a flag
+    #[arg(long = "namespace", value_name = "TENANT/NAMESPACE", conflicts_with = "namespace")]
+    namespace_flag: Option<String>,
     /// Their group.id, or the name of a subscription, a queue or an MQTT client
     pub(super) group: String,
     #[command(flatten)]
@@ -37,26 +43,58 @@ pub(crate) struct GroupArgs {
 
 impl GroupArgs {
     pub(super) fn namespace(&self) -> &str {
-        self.namespace.as_deref().unwrap_or("public/default")
+        self.namespace.as_deref().or(self.namespace_flag.as_deref()).unwrap_or("public/default")
     }
 }
 
-pub(super) async fn fetch(node: &NodeClient, namespace: &NamespaceName, name: &str) -> Result<GroupReport, Failure> {
+pub(crate) async fn fetch(node: &NodeClient, namespace: &NamespaceName, name: &str) -> Result<GroupReport, Failure> {
     let part = |kind, text: &str| argument(kind, text).map_err(Failure::usage);
     node.get(&format!("/admin/v2/kafka/{}/groups/{}", part("ns", &namespace.to_string())?, part("group", name)?)).await
 }
 
+/// `rows` has the group's lag on some of its topics.
 pub(super) async fn findings(
     node: &NodeClient,
     namespace: &NamespaceName,
-    name: &str,
-) -> Result<Vec<Finding>, Failure> {
-    Ok(diagnose(&namespace.to_string(), &fetch(node, namespace, name).await?, clock::wall_ms()))
+    group: &GroupReport,
+    rows: &[GroupLag],
+) -> Vec<Finding> {
+    if rows.iter().any(|row| row.state == "standby") {
+        let cause = "another region is the primary of the namespace, and serves the group's consumers";
+        return vec![Level::Note.of("elsewhere", cause).remedy("ask that region, which `meridian geo status` names")];
+    }
+    let mut findings = diagnose(&namespace.to_string(), group, clock::wall_ms());
+    // An idle consumer does not commit either.
+    let is_recent = |row: &GroupLag| row.lag_seconds.is_some_and(|seconds| seconds < STALLED_AFTER_MS / 1000);
+    let topics = Vec::from_iter(group.partitions.chunk_by(|one, next| one.topic == next.topic));
+    findings.retain(|finding| finding.code != "stalled" || rows.len() < topics.len() || !rows.iter().all(is_recent));
+    let mut unread = Vec::new();
+    for known in topics.into_iter().take(TOPICS_MAX) {
+        let path = format!("/admin/v2/persistent/{namespace}/{}/partitions", encode(&known[0].topic));
+        let count = node.get::<Value>(&path).await.ok().and_then(|topic| topic["partitions"].as_u64());
+        unread.extend((count > Some(known.len() as u64)).then_some(&known[0].topic));
+    }
+    if !unread.is_empty() {
+        let cause = format!(
+            "{}: some partitions have no committed offset, so the lag leaves out their records",
+            short_list(unread)
+        );
+        findings.retain(|finding| finding.code != "caught-up");
+        findings.push(
+            Level::Note.of("no-commits", cause).remedy("a consumer starts them where its auto.offset.reset says"),
+        );
+    }
+    findings
 }
 
 /// `behind` is the group on the topic whose partition has the largest lag.
-pub(super) fn print(args: &GroupArgs, group: &GroupReport, behind: Option<&GroupLag>) -> Result<(), Failure> {
-    let (findings, name) = (diagnose(args.namespace(), group, clock::wall_ms()), one_line(&group.name));
+pub(super) fn print(
+    args: &GroupArgs,
+    group: &GroupReport,
+    behind: Option<&GroupLag>,
+    findings: &[Finding],
+) -> Result<(), Failure> {
+    let name = one_line(&group.name);
     let lag_seconds = behind.and_then(|behind| behind.lag_seconds);
     let first = findings.first();
     if args.output.is_json() {
@@ -88,7 +126,8 @@ pub(super) fn print(args: &GroupArgs, group: &GroupReport, behind: Option<&Group
 fn diagnose(namespace: &str, group: &GroupReport, now_ms: u64) -> Vec<Finding> {
     let mut findings = of_members(group);
     findings.extend(of_partitions(namespace, group, now_ms));
-    if group.lag == Some(0) || findings.is_empty() {
+    let has_lost_records = findings.iter().any(|finding| finding.code == "out-of-range");
+    if (group.lag == Some(0) && !has_lost_records) || findings.is_empty() {
         findings.push(Level::Ok.of("caught-up", "the group has no records left to read"));
     }
     findings.sort_by_key(|finding| Reverse(finding.level));

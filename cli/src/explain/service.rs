@@ -67,14 +67,19 @@ pub(super) async fn findings(node: &NodeClient, group: &GroupLag) -> Result<Vec<
             "look for a consumer that hangs or does not acknowledge; its messages are redelivered when it disconnects";
         findings.push(Level::Warning.of("stalled", cause).remedy(remedy));
     }
+    // The messages that a session holds for a shared subscription are in the lag of that.
+    let mut holds_messages = false;
     // A shared subscription has no session of its own.
     if !(group.kind == GroupKind::Mqtt && group.name.starts_with("$share/")) {
         let found: Value =
             node.get(&path(protocol, object, &group.topic.namespace().to_string(), &group.name)?).await?;
+        holds_messages = found["inFlight"].as_u64() > Some(0);
         let sentences = strings(&found["explanation"]).filter(|sentence| *sentence != "The queue has no consumers.");
         findings.extend(sentences.map(|sentence| Level::Note.of(object, sentence)));
     }
-    if group.lag == Some(0) {
+    if group.lag == Some(0) && holds_messages {
+        findings.push(Level::Note.of("unacked", "it has not acknowledged messages of a shared subscription"));
+    } else if group.lag == Some(0) {
         findings.push(Level::Ok.of("caught-up", "no message waits"));
     } else if findings.is_empty() {
         findings.push(Level::Note.of("lagging", "the consumers have yet to receive or acknowledge messages"));
@@ -89,7 +94,13 @@ fn run(args: &ServiceArgs, protocol: &str, object: &str, summary: fn(&Value) -> 
         return print_json(&found);
     }
     let causes: Vec<String> = strings(&found["explanation"]).map(one_line).collect();
-    let causes = if causes.is_empty() { "Nothing blocks delivery.".to_owned() } else { causes.join("\n  ") };
+    let causes = if found["explanation"].is_null() {
+        "Only the tenant's admins see the causes. `meridian group describe` shows whether it is stalled.".to_owned()
+    } else if causes.is_empty() {
+        "Nothing blocks delivery.".to_owned()
+    } else {
+        causes.join("\n  ")
+    };
     term::output(&format!("{object} {}: {}\n  {causes}", one_line(&args.name), summary(&found)))
 }
 

@@ -87,7 +87,15 @@ pub(super) async fn findings(node: &NodeClient, topic: &TopicName, name: &str) -
     let mut parts = diagnose(node, topic, name, None).await?;
     parts.sort_by_key(|part| Reverse(part.backlog));
     let (mut seen, worst) = (BTreeSet::new(), Level::worst(parts.iter().flat_map(|part| &part.findings)));
-    let mut all: Vec<Finding> = parts.into_iter().flat_map(|part| part.findings).collect();
+    let is_partitioned = parts.len() > 1;
+    let of_part = |TopicResult { topic, findings, .. }| {
+        let place = topic.partition().filter(|_| is_partitioned).map(|index| format!("in partition {index}, "));
+        let place = place.unwrap_or_default();
+        findings
+            .into_iter()
+            .map(move |finding: Finding| Finding { cause: format!("{place}{}", finding.cause), ..finding })
+    };
+    let mut all: Vec<Finding> = parts.into_iter().flat_map(of_part).collect();
     all.sort_by_key(|finding| Reverse(finding.level));
     // That one partition is fine says nothing while another is not.
     all.retain(|finding| seen.insert(finding.code) && (finding.level > Level::Ok || worst <= Level::Note));

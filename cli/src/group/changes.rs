@@ -94,6 +94,9 @@ fn reset_request(group: &GroupLag, to: Target) -> Result<Request, Failure> {
         (GroupKind::Subscription | GroupKind::Share, Target::Latest) => post("skip_all", None),
         (GroupKind::Subscription | GroupKind::Share, Target::Earliest) => post("resetcursor/0", None),
         (GroupKind::Subscription | GroupKind::Share, Target::Time(ms)) => post(&format!("resetcursor/{ms}"), None),
+        (GroupKind::Queue, _) if group.state == "stream" => Err(Failure::refused(format!(
+            "{name} is a stream, whose consumers each choose their own position with x-stream-offset"
+        ))),
         (GroupKind::Queue, Target::Latest) => Ok(Request::new("DELETE", format!("{path}/messages"), None)),
         (GroupKind::Queue, _) => Err(Failure::refused(format!(
             "{name} is a queue, which cannot return to acknowledged messages; --to latest purges it"

@@ -21,6 +21,7 @@ use crate::kafka_groups::has_groups;
 use api::group_admin::Selection;
 use api::lag::{GroupKind, GroupLag, GroupList};
 use base::{Domain, NamespaceName, TopicName};
+use context::primary::Routing;
 use service::Kind;
 use sources::{Sources, logs_of, may_see};
 use std::collections::BTreeSet;
@@ -32,9 +33,10 @@ const PAGE_LOGS: usize = 1_000;
 /// For each step of a request.
 const STEP_TIME_MAX: Duration = Duration::from_secs(8);
 
-/// Where a page starts. The first has the queues and sessions; Kafka's groups follow, and then the subscriptions.
+/// Where a page starts. The first has the MQTT sessions; queues follow, then Kafka's groups, and then the subscriptions.
 enum Cursor<'a> {
     Start,
+    AfterQueue(&'a str),
     AfterKafkaGroup(&'a str),
     AfterTopic(&'a str),
 }
@@ -43,6 +45,7 @@ impl<'a> Cursor<'a> {
     fn of(call: &'a Call) -> Result<Self, ApiError> {
         let Some(text) = call.query_param("after").filter(|text| !text.is_empty()) else { return Ok(Self::Start) };
         match text.split_once(':') {
+            Some(("queue", queue)) => Ok(Self::AfterQueue(queue)),
             Some(("kafka", group)) => Ok(Self::AfterKafkaGroup(group)),
             Some(("topic", topic)) => Ok(Self::AfterTopic(topic)),
             _ => Err(ApiError::new(400, "'after' must be the 'next' of the previous page")),
@@ -57,12 +60,16 @@ pub(crate) fn list(context: &Context<'_>, call: Call) -> Next {
     if let Some(missing) = topic.as_ref().filter(|topic| !exists(context, topic)) {
         // Also for a caller who may not know whether it exists.
         let is_visible = may_see(context, &call, GroupKind::Subscription, missing, "");
-        return if is_visible { Err(not_found(missing)) } else { respond(GroupList::default()) };
+        return if is_visible {
+            Err(not_found(missing))
+        } else {
+            respond(GroupList { is_complete: true, ..GroupList::default() })
+        };
     }
     let (name, cursor) = (call.query_param("name").map(str::to_owned), Cursor::of(&call)?);
     let mut sources = Sources { topic: topic.clone(), name, with_idle: true, ..Sources::new(STEP_TIME_MAX) };
     let after_group = match cursor {
-        Cursor::Start => Some(""),
+        Cursor::Start | Cursor::AfterQueue(_) => Some(""),
         Cursor::AfterKafkaGroup(group) => Some(group),
         Cursor::AfterTopic(_) => None,
     };
@@ -71,9 +78,23 @@ pub(crate) fn list(context: &Context<'_>, call: Call) -> Next {
         let selection = sources.name.clone().map_or_else(|| Selection::After(after.to_owned()), Selection::One);
         sources.coordinators.push((coordinator, selection));
     }
-    if matches!(cursor, Cursor::Start) {
-        sources.services = services(context, &call, &namespace, topic.as_ref());
+    sources.after_queue = match cursor {
+        Cursor::Start => Some(String::new()),
+        Cursor::AfterQueue(queue) => Some(queue.to_owned()),
+        Cursor::AfterKafkaGroup(_) | Cursor::AfterTopic(_) => None,
+    };
+    sources.services = services(context, &call, &namespace, topic.as_ref());
+    sources
+        .services
+        .retain(|(kind, _)| matches!((&cursor, kind), (Cursor::Start, _) | (Cursor::AfterQueue(_), Kind::Amqp)));
+    let routing = context.core.consumer_routing(&namespace);
+    let is_standby = matches!(routing, Routing::Remote(_));
+    if let Routing::Remote(primary) = routing {
+        let text =
+            format!("region {primary} serves {namespace}: its consumers are there, and these positions are copies");
+        call.warnings.add("groups of a standby", text);
     }
+    let warnings = call.warnings.clone();
     let after_topic = if let Cursor::AfterTopic(topic) = cursor { Some(topic) } else { None };
     let (logs, last_topic) = match &topic {
         Some(topic) => (logs_of(context.directory(), topic), None),
@@ -81,15 +102,25 @@ pub(crate) fn list(context: &Context<'_>, call: Call) -> Next {
     };
     sources.logs = logs.into_iter().filter(|log| may_see(context, &call, GroupKind::Subscription, log, "")).collect();
     sources.viewer = Some(call); // I1
-    survey::run(context, sources, move |_, findings| {
-        let next = findings.last_kafka_group.map(|group| format!("kafka:{group}"));
+    survey::run(context, sources, move |_, mut findings| {
+        for group in findings.groups.iter_mut().filter(|group| is_standby && group.consumers == 0) {
+            "standby".clone_into(&mut group.state);
+        }
+        let next = findings.last_queue.map(|queue| format!("queue:{queue}"));
+        let next = next.or_else(|| findings.last_kafka_group.map(|group| format!("kafka:{group}")));
         let next = next.or_else(|| last_topic.map(|topic| format!("topic:{topic}")));
-        respond(GroupList { groups: findings.groups, is_complete: false, errors: findings.errors, next })
+        if findings.left_out > 0 {
+            warnings.add(
+                "many MQTT sessions",
+                "only the MQTT sessions with the largest lag are listed; select others by name",
+            );
+        }
+        let is_complete = findings.errors.is_empty() && findings.left_out == 0 && next.is_none();
+        respond(GroupList { groups: findings.groups, is_complete, errors: findings.errors, next })
     })
 }
 
 fn respond(list: GroupList) -> Next {
-    let list = GroupList { is_complete: list.errors.is_empty() && list.next.is_none(), ..list };
     Step::report(move |_| serde_json::to_vec(&list))
 }
 

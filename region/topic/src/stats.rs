@@ -6,6 +6,7 @@ pub(crate) mod job;
 pub mod lags;
 mod obstacles;
 pub(crate) mod requests;
+mod subscription_lag;
 
 use crate::TopicEnv;
 use crate::compaction::Compaction;

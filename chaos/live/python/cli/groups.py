@@ -4,6 +4,7 @@ import json
 import re
 import sys
 import time
+from datetime import timedelta
 from pathlib import Path
 
 import pulsar
@@ -14,6 +15,7 @@ from services.fixtures import Mqtt, ThreeNodes, amqp_channel, amqp_take, run_che
 from tokens import Keys
 
 FOLDER, NAMESPACE = sys.argv[1], "acme/shop"
+GROUPS = f"/admin/v2/meridian/groups/{NAMESPACE}"
 ODD_NAME = '<b>50% "für"+a?'
 # By name and kind: the topic, the consumers and the lag.
 EXPECTED = {
@@ -190,6 +192,12 @@ def each_kind_is_diagnosed(setup):
         assert f"is blocked: {code}" in setup.command("explain", "group", NAMESPACE, name, code=1)
     (group,) = json.loads(setup.cli("group", "describe", "analytics", "--json"))
     assert [(own["partition"], own["lag"]) for own in group["partitions"]] == [(0, 100), (1, 90), (2, 80)]
+    assert re.search(r"^clicks +kafka +2 +80 .* 20 +100 +-$", setup.cli("group", "describe", "analytics"), re.MULTILINE)
+    with setup.kafka.consumer("partial") as consumer:
+        consumer.commit(offsets=[TopicPartition("clicks", 0, 100)], asynchronous=False)
+    text = setup.cli("explain", "group", "partial")
+    assert "no-commits: clicks" in text and "caught-up" not in text, text
+    setup.cli("group", "delete", "partial")
     assert "analytics (kafka):" in setup.command("explain", "topic", f"{NAMESPACE}/clicks", code=1)
     assert "(did you mean analytics?)" in setup.cli("group", "describe", "analytic", code=1)
     channel = setup.amqp()
@@ -201,9 +209,11 @@ def each_kind_is_diagnosed(setup):
 def lags_survive_the_loss_of_each_node(setup):
     for node in setup.nodes:
         node.kill()
+        until("the list is complete", lambda: setup.cluster.http("GET", GROUPS)["isComplete"], 60)
         until("the other nodes have all groups", lambda: setup.lags() == EXPECTED, 60)
         setup.check_ages()
         node.start()
+    until("the list is complete", lambda: setup.cluster.http("GET", GROUPS)["isComplete"], 60)
 
 
 def groups_are_reset_and_deleted(setup):
@@ -227,6 +237,28 @@ def groups_are_reset_and_deleted(setup):
     assert setup.groups() == {}
 
 
+def delayed_messages_count_once_they_are_due(setup):
+    setup.pulsar.subscribe(f"{NAMESPACE}/reminders", "mailer", consumer_type=pulsar.ConsumerType.Shared).close()
+    producer = setup.pulsar.create_producer(f"{NAMESPACE}/reminders")
+    producer.send(b"later", deliver_after=timedelta(hours=1))
+    assert setup.lags() == {("mailer", "subscription"): ("reminders", 0, 0)}
+    producer.send(b"now")
+    producer.close()
+    (group,) = setup.groups().values()
+    assert group["lag"] == 1 and group["lagSeconds"] is not None, group
+    setup.cli("topic", "delete", "reminders")
+
+
+def a_reset_does_not_erase_a_stream(setup):
+    channel = setup.amqp()
+    channel.queue_declare("events", durable=True, arguments={"x-queue-type": "stream"})
+    channel.basic_publish("", "events", b"x")
+    assert "is a stream" in setup.cli("group", "reset", "events", "--to", "latest", code=1)
+    assert channel.queue_declare("events", passive=True).method.message_count == 1
+    channel.queue_delete("events")
+    channel.connection.close()
+
+
 def a_partitioned_topic_is_one_topic(setup):
     setup.kafka.create("from-kafka", 2)
     setup.command("admin", "topics", "create", f"{NAMESPACE}/plain")
@@ -248,7 +280,7 @@ def a_long_list_has_each_group_once(setup):
     for topic in ("wide", "wider", "clicks"):
         setup.command("admin", "topics", "create-subscription", f"{NAMESPACE}/{topic}", "-s", f"of-{topic}")
     setup.command("admin", "topics", "create-subscription", f"{NAMESPACE}/zebra", "-s", "last")
-    page = setup.cluster.http("GET", f"/admin/v2/meridian/groups/{NAMESPACE}")
+    page = setup.cluster.http("GET", GROUPS)
     assert page["next"] and not page["isComplete"], page["next"]
     names = [group["name"] for group in json.loads(setup.cli("group", "list", "--json"))]
     assert sorted(names) == ["last", "of-clicks", "of-wide", "of-wider"], names
@@ -265,6 +297,8 @@ def main():
         each_kind_is_diagnosed,
         lags_survive_the_loss_of_each_node,
         groups_are_reset_and_deleted,
+        delayed_messages_count_once_they_are_due,
+        a_reset_does_not_erase_a_stream,
         a_partitioned_topic_is_one_topic,
         a_long_list_has_each_group_once,
     ]

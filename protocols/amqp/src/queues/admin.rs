@@ -249,6 +249,9 @@ fn explain_queue(parts: &Parts, queue: &Queue) -> Vec<String> {
     let is_bound = parts.exchanges.bindings_to(&Destination::Queue(queue.name().to_owned())).next().is_some();
     let state = match &queue.phase {
         Phase::Failed { error, .. } => Some(format!("The {}.", error.text)),
+        Phase::Open if queue.length() == 0 && queue.unsettled > 0 => {
+            Some("All its messages are delivered, and wait for their acknowledgements.".to_owned())
+        }
         Phase::Open if queue.length() == 0 && (is_bound || queue.definition.subscription.is_some()) => {
             Some("The queue has no messages to deliver.".to_owned())
         }

@@ -6,13 +6,17 @@ use serde_json::{Value as Json, json};
 use service::{AdminRequest, Env};
 use std::cmp::Reverse;
 
-/// The longest queues, among those that the parameters `name` and `topic` select.
+/// The longest queues, among those that the parameters `name` and `topic` select. With `after`, the next ones by name.
 pub(crate) fn list(parts: &Parts, request: &AdminRequest, limit: usize, env: &dyn Env) -> Json {
     let selects = |parameter: &str, own: &str| request.query.get(parameter).is_none_or(|wanted| wanted == own);
-    let queues = parts.queues.all().filter(|queue| queue.phase != Phase::Deleted);
-    let selected =
-        queues.filter(|queue| selects("name", queue.name()) && selects("topic", &queue.definition.location.topic));
-    let mut selected = Vec::from_iter(selected.map(|queue| (Reverse(lag(queue)), queue)));
+    let after = request.query.get("after");
+    let queues = parts.queues.all().filter(|queue| queue.phase != Phase::Deleted && !queue.is_delay_queue());
+    let selected = queues.filter(|queue| {
+        selects("name", queue.name())
+            && selects("topic", &queue.definition.location.topic)
+            && after.is_none_or(|after| queue.name() > after.as_str())
+    });
+    let mut selected = Vec::from_iter(selected.map(|queue| (Reverse(lag(queue).filter(|_| after.is_none())), queue)));
     let has_more = selected.len() > limit;
     if has_more {
         selected.select_nth_unstable_by_key(limit, |(lag, queue)| (*lag, queue.name()));

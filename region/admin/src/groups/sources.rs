@@ -26,6 +26,8 @@ pub(super) struct Sources {
     pub logs: Vec<TopicName>,
     pub topic: Option<TopicName>,
     pub name: Option<String>,
+    /// Selects a page of queues by name, instead of the longest.
+    pub after_queue: Option<String>,
     /// Also MQTT sessions that keep up, and Kafka groups without a commit.
     pub with_idle: bool,
     /// Leaves out the coordinators and services that other nodes have by now. The lag of subscriptions is not summed.
@@ -73,8 +75,19 @@ pub(super) fn may_see(context: &Context<'_>, call: &Call, kind: GroupKind, topic
 
 impl Sources {
     pub(super) fn new(step_time: Duration) -> Self {
-        let (coordinators, services, logs, topic, name, viewer) = Default::default();
-        Self { coordinators, services, logs, topic, name, with_idle: false, is_local: false, viewer, step_time }
+        let (coordinators, services, logs, topic, name, after_queue, viewer) = Default::default();
+        Self {
+            coordinators,
+            services,
+            logs,
+            topic,
+            name,
+            after_queue,
+            with_idle: false,
+            is_local: false,
+            viewer,
+            step_time,
+        }
     }
 
     pub(super) fn is_elsewhere(&self, context: &Context<'_>, topic: &TopicName) -> bool {
@@ -97,6 +110,7 @@ impl Sources {
             ("limit", Some(limit.to_string())),
             ("name", self.name.clone()),
             ("topic", self.topic.as_ref().map(|topic| topic.local().to_owned())),
+            ("after", self.after_queue.clone()),
             ("idle", self.with_idle.then(|| true.to_string())),
         ];
         let query = query.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?))).collect();

@@ -145,11 +145,13 @@ impl Survey {
             Ok(page) => page,
             Err(reason) => return self.fail(format!("the {objects} of {namespace} are missing: {reason}")),
         };
-        if has_more {
+        if has_more && kind == Kind::Amqp && self.sources.after_queue.is_some() {
+            self.found.last_queue = items.iter().map(|queue| &queue.name).max().cloned();
+            // The page of the last queues continues with the other groups.
+            self.pages.clear();
+            self.sources.logs.clear();
+        } else if has_more {
             self.found.left_out += 1;
-            let text =
-                format!("only the {} {objects} with the largest lag are listed; select others by name", items.len());
-            self.found.errors.push(text);
         }
         for group in items {
             let is_recent = |since_ms| age_s(context.now.wall_ms, since_ms) < MQTT_IDLE_S;

@@ -27,6 +27,8 @@ pub(crate) struct GroupMetrics {
     pub subscription_lags: BTreeMap<TopicName, BTreeMap<String, SubscriptionLag>>,
     /// `None` if no coordinator was asked.
     pub kafka: Option<KafkaMetrics>,
+    /// Set if the service has more queues.
+    pub last_queue: Option<String>,
     /// Set if the coordinator has more groups.
     pub last_kafka_group: Option<String>,
     /// Services with more groups than they have listed.

@@ -77,6 +77,30 @@ fn lag_counts_the_messages_of_batches_and_dates_the_oldest() {
 }
 
 #[test]
+fn lag_is_exact_with_uneven_batches_and_acknowledgement_holes() {
+    let sizes = [1, 500, 2, 1, 90, 7];
+    for acked in 0..1 << sizes.len() {
+        let mut broker = TestBroker::new(options(), |_| ());
+        broker.connect(1);
+        broker.produce(1, named(1, "p"));
+        broker.subscribe(1, earliest(2, SubType::Shared));
+        broker.flow(1, 1_000);
+        for (number, size) in (0..).zip(sizes) {
+            broker.send(
+                1,
+                number,
+                MessageMetadata { num_messages_in_batch: Some(size), ..MessageMetadata::default() },
+                b"x",
+            );
+        }
+        let (done, left): (Vec<_>, Vec<_>) = (0..).zip(sizes).partition(|(number, _)| (acked >> number) & 1 == 1);
+        broker.ack(1, &Vec::from_iter(done.iter().map(|(number, _)| *number)), None);
+        let lag = stats(&mut broker, BacklogAgeScope::Lag).subscriptions["s"].lag.unwrap();
+        assert_eq!(lag.messages, left.iter().map(|(_, size)| u64::from(size.unsigned_abs())).sum::<u64>(), "{left:?}");
+    }
+}
+
+#[test]
 fn after_a_restart_times_come_from_the_log_and_are_read_once() {
     let mut broker = fixture();
     let before = stats(&mut broker, BacklogAgeScope::Slowest).last_publish_time_stamp;

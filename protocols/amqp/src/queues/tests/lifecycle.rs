@@ -197,6 +197,9 @@ fn the_lag_of_a_queue_counts_ready_and_unacknowledged_messages() {
     let figures = ["name", "lag", "unacked", "consumers"].map(|field| longest["items"][0][field].to_string());
     assert_eq!((figures.join(" ").as_str(), longest["hasMore"].as_bool()), (r#""r" 5 1 0"#, Some(true)));
     assert_eq!(f.admin(false, "lag", &[("topic", "q")])["items"][0]["lag"], 3);
+    let names =
+        ["", "q"].map(|after| f.admin(false, "lag", &[("limit", "1"), ("after", after)])["items"][0]["name"].take());
+    assert_eq!(names, ["q", "r"]);
 }
 
 #[test]
