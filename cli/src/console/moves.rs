@@ -1,6 +1,6 @@
 //! Readiness checks, switchovers and failovers of one namespace, run by the code of `meridian geo` with the user's credentials.
 //!
-//! **Tests**  `chaos/live/python/ui/failover.py`, `console.py` and `console_doors.py`.
+//! **Tests**  `chaos/live/python/ui/failover.py`, `chaos/live/python/console.py` and `chaos/live/python/console_doors.py`.
 
 use crate::geo;
 use base::{NamespaceName, RegionName};

@@ -24,7 +24,7 @@ use crate::http::pages::Pages;
 use crate::issuers::IssuerClient;
 use crate::listener::Ports;
 use crate::lock::DataLock;
-use crate::metrics::{ServerMetrics, history, metadata, saturation, volume};
+use crate::metrics::{ServerMetrics, metadata, saturation, volume};
 use crate::node_handle::ShardInput;
 use crate::node_identity::random_cookie;
 use crate::protocols::HandlerContext;
@@ -221,7 +221,7 @@ fn spawn_size_monitors(
     let resources = config.resources();
     task::spawn(pool, "saturation", saturation::watch(resources.cores, resources.shards, metrics.clone()));
     task::spawn(pool, "memory", memory::watch(resources, shards.clone(), accounts, metrics.clone()));
-    task::spawn(pool, "history", history::sample(shards.first().clone()));
+    task::spawn(pool, "history", crate::sampler::sample(shards.first().clone()));
     task::spawn(pool, "metadata-size", metadata::watch(meta.clone(), metrics.clone()));
     volume::spawn(config, metrics, pool);
 }

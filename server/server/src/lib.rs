@@ -44,6 +44,7 @@ mod passwords;
 mod postgres;
 pub mod preflight;
 mod protocols;
+mod sampler;
 mod services;
 mod shard;
 mod shard_set;

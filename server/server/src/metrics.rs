@@ -9,7 +9,6 @@
 //! **Out of scope**  The node's metrics (`admin::metrics`). No name may be in both: Prometheus rejects a duplicate family.
 
 mod encoding;
-pub(crate) mod history;
 pub(crate) mod metadata;
 mod process;
 pub(crate) mod saturation;

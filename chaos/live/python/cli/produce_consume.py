@@ -189,7 +189,9 @@ def check_write_errors():
     assert stats("full")["subscriptions"]["meridian-cli"]["msgBacklog"] == 2
     reader, writer = os.pipe()
     os.close(reader)
-    done = subprocess.run([BINARY, "consume", "full", "-s", "meridian-cli", *SERVICE], stdout=writer, stderr=subprocess.PIPE, timeout=120)
+    done = subprocess.run(
+        [BINARY, "consume", "full", "-s", "meridian-cli", *SERVICE], stdout=writer, stderr=subprocess.PIPE, timeout=120
+    )
     os.close(writer)
     assert (done.returncode, done.stderr) == (0, b""), done
 

@@ -1,4 +1,4 @@
-"""Kafka Streams and Kafka Connect run with only the ACLs that docs/guides/security.md lists, and no request of theirs is denied."""
+"""Kafka Streams and Kafka Connect run with only the ACLs that docs/guides/security.md lists, and are denied no request."""
 
 import shutil
 import sys

@@ -15,7 +15,9 @@ const CONTINUES: (f64, f64) = (0.7, 0.5);
 /// What relieves a saturated shard, on a node that has `shards`.
 pub fn saturation_remedy(shard: usize, shards: usize) -> &'static str {
     match (shard, shards) {
-        (_, ..=1) => "restart the node with more --shards, and open their ports to clients (docs/guides/production.md#shards)",
+        (_, ..=1) => {
+            "restart the node with more --shards, and open their ports to clients (docs/guides/production.md#shards)"
+        }
         (0, 4..) => "this shard runs the node's storage and geo-replication: publish in larger batches, or add nodes",
         _ => "raise --shards if the others are busy too; otherwise split busy bundles, or add partitions",
     }
