@@ -13,6 +13,7 @@ from pathlib import Path
 from urllib.parse import quote
 
 from region import BINARY, Region, free_ports, run
+from speed_goals import speed_goal
 from tokens import Keys
 
 TOPICS = "/admin/v2/persistent"
@@ -102,7 +103,7 @@ def check_absent_servers(environment: dict[str, str]) -> None:
                 started = time.monotonic()
                 assert candidates(environment, command, flag, f"{scheme}://127.0.0.1:{silent.getsockname()[1]}", "") == []
                 seconds.append(time.monotonic() - started)
-            assert min(seconds) < 1, seconds
+            speed_goal(min(seconds) < 1, seconds)
 
 
 def main(folder: Path) -> None:
