@@ -129,6 +129,7 @@ fn report(region: &RegionArgs, output: OutputArgs, list: &GroupList) -> Result<(
         }));
         print_json(&json!({ "level": level, "verdict": verdict, "groups": groups, "errors": list.errors }))?;
     } else if groups.is_empty() {
+        lag::require_complete(list)?;
         term::output("no subscription, Kafka group, queue or MQTT session reads this topic")?;
     } else {
         term::output(

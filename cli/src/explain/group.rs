@@ -126,8 +126,8 @@ pub(super) fn print(
 fn diagnose(namespace: &str, group: &GroupReport, now_ms: u64) -> Vec<Finding> {
     let mut findings = of_members(group);
     findings.extend(of_partitions(namespace, group, now_ms));
-    let has_lost_records = findings.iter().any(|finding| finding.code == "out-of-range");
-    if (group.lag == Some(0) && !has_lost_records) || findings.is_empty() {
+    let has_uncounted = findings.iter().any(|finding| matches!(finding.code, "out-of-range" | "no-commits"));
+    if (group.lag == Some(0) && !has_uncounted) || findings.is_empty() {
         findings.push(Level::Ok.of("caught-up", "the group has no records left to read"));
     }
     findings.sort_by_key(|finding| Reverse(finding.level));
@@ -233,6 +233,15 @@ fn of_partitions(namespace: &str, group: &GroupReport, now_ms: u64) -> Vec<Findi
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_group_with_an_unread_partition_is_not_caught_up() {
+        let read = json!({ "offset": 9, "startOffset": 0, "endOffset": 9, "lag": 0, "memberId": "m" });
+        let paused = json!({ "partition": 1, "startOffset": 0, "endOffset": 9, "memberId": "m" });
+        let group = json!({ "state": "Stable", "memberCount": 1, "lag": 0, "partitions": [read, paused] });
+        let findings = diagnose("a/b", &serde_json::from_value(group).unwrap(), 0);
+        assert_eq!(Vec::from_iter(findings.iter().map(|finding| finding.code)), ["no-commits"]);
+    }
 
     #[test]
     fn each_cause_is_the_verdict_of_its_state() {
