@@ -47,7 +47,7 @@ def check_keys_and_tokens() -> None:
     assert json.loads(run(f"token show {token} --json").stdout)["claims"] == claims
     assert result("identity create --region east --out identity") == {"region": "east", "directory": "identity"}
     assert result("master-key create --out master.key")["file"] == "master.key"
-    assert "meridian admin topics list" in run("topics list", 2).stderr
+    assert "meridian admin topics stats" in run("topics stats", 2).stderr
 
 
 def check_doctor_without_flags(east: Region, secured: Region) -> None:
