@@ -28,11 +28,12 @@ pub(super) async fn print(api: &Api, request: &Request, form: OutputFormat) -> R
     }
 }
 
-/// `None` for a topic without a log, an older node, or a role that may not list the namespace's topics.
+/// `None` for a topic without a log, an older node, or a role that may not list the namespace's topics. Also if groups are
+/// missing, which would otherwise hide their subscriptions.
 pub(crate) async fn groups_of(api: &Api, topic: &TopicName) -> Option<Vec<GroupLag>> {
     let list = lag::fetch(api, topic.is_persistent().then(|| topic.namespace())?, Some(topic), None).await.ok()?;
     lag::warn(&list);
-    Some(list.groups)
+    list.is_complete.then_some(list.groups)
 }
 
 type Table = Vec<Vec<String>>;
