@@ -15,7 +15,7 @@ use client::node::topic_path;
 use client::runtime::block_on;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
-use tenancy::{KAFKA_RETENTION_MINUTES, KAFKA_TOPIC};
+use tenancy::{KAFKA_RETENTION_MINUTES, KAFKA_TOPIC, Retention};
 use term::{format_bytes, pluralize};
 
 #[derive(Debug, clap::Subcommand)]
@@ -205,19 +205,32 @@ async fn applied_retention(api: &Api, topic: &TopicName) -> Value {
 }
 
 fn retention_text(retention: &Value) -> Option<String> {
-    let (minutes, mebibytes) =
-        (retention["retentionTimeInMinutes"].as_i64()?, retention["retentionSizeInMB"].as_i64()?);
-    let time = match u64::try_from(minutes) {
-        _ if minutes == 0 || mebibytes == 0 => {
-            return Some("none (a message is deleted once every group has read it)".to_owned());
-        }
-        Ok(minutes) if minutes % 1440 == 0 => pluralize(minutes / 1440, "day"),
-        Ok(minutes) if minutes % 60 == 0 => format!("{} h", minutes / 60),
-        Ok(minutes) => format!("{minutes} min"),
-        Err(_) => "forever".to_owned(),
+    let retention: Retention = serde_json::from_value(retention.clone()).ok()?;
+    if retention.keeps_nothing() {
+        return Some("none (a message is deleted once every group has read it)".to_owned());
+    }
+    let time = match retention.ms() {
+        Some(ms) if ms % 86_400_000 == 0 => pluralize(ms / 86_400_000, "day"),
+        Some(ms) if ms % 3_600_000 == 0 => format!("{} h", ms / 3_600_000),
+        Some(ms) if ms % 60_000 == 0 => format!("{} min", ms / 60_000),
+        Some(ms) => format!("{} s", ms as f64 / 1000.0),
+        None => "forever".to_owned(),
     };
-    let size = u64::try_from(mebibytes).map(|size| format!(", up to {}", format_bytes(size.saturating_mul(1 << 20))));
-    Some(time + &size.unwrap_or_default())
+    Some(time + &retention.bytes().map(|size| format!(", up to {}", format_bytes(size))).unwrap_or_default())
+}
+
+/// `None` if the topic is not compacted automatically, or the caller may not read that.
+async fn compaction_text(api: &Api, topic: &TopicName) -> Option<String> {
+    let path = path_of(topic);
+    api.get(&format!("{path}/compactionThreshold?applied=true")).await.ok()?.as_u64().filter(|bytes| *bytes > 0)?;
+    let text = match api.get(&format!("{path}/properties")).await {
+        Ok(own) if own["kafka.cleanup.policy"].as_str().is_some_and(|policy| policy.contains("delete")) => {
+            "on; the retention also deletes the latest values"
+        }
+        Ok(_) => "on; the latest value of each key outlasts the retention",
+        Err(_) => "on",
+    };
+    Some(text.to_owned())
 }
 
 /// The number of partitions; 0 if the topic is not partitioned.
@@ -241,14 +254,23 @@ async fn describe(common: &NamespaceArgs, name: &str, with_partitions: bool) -> 
     let route =
         if partitions > 0 { format!("partitioned-stats?perPartition={with_partitions}") } else { "stats".to_owned() };
     let path = format!("{}/{route}", path_of(&topic));
-    let (stats, retention, groups) =
-        tokio::join!(api.get(&path), applied_retention(&api, &topic), stats::groups_of(&api, &topic));
-    let heading = [("Topic", Some(one_line(&topic.to_string()))), ("Retention", retention_text(&retention))];
+    let (stats, retention, compaction, groups) = tokio::join!(
+        api.get(&path),
+        applied_retention(&api, &topic),
+        compaction_text(&api, &topic),
+        stats::groups_of(&api, &topic)
+    );
+    let is_compacted = compaction.is_some();
+    let heading = [
+        ("Topic", Some(one_line(&topic.to_string()))),
+        ("Retention", retention_text(&retention)),
+        ("Compaction", compaction),
+    ];
     let (stats, heading) =
         (stats?, heading.into_iter().filter_map(|(label, text)| Some(vec![label.to_owned(), text?])));
     let lines = stats::description(&stats, heading.collect(), groups.as_deref(), with_partitions);
-    let json =
-        json!({ "name": topic, "partitions": partitions, "retention": retention, "groups": groups, "stats": stats });
+    let json = json!({ "name": topic, "partitions": partitions, "retention": retention,
+        "compacted": is_compacted, "groups": groups, "stats": stats });
     common.output.print(&json, &lines.join("\n"))
 }
 
@@ -296,5 +318,8 @@ mod tests {
         };
         assert_eq!([text(10_080, -1), text(90, 1024), text(-1, -1)], ["7 days", "90 min, up to 1.0 GiB", "forever"]);
         assert!(text(60, 0).starts_with("none"));
+        assert_eq!(text(-1, 0), "forever", "as in Pulsar, a size of 0 does not limit an unlimited time");
+        let exact = json!({ "retentionTimeInMinutes": 1, "retentionSizeInMB": -1, "retentionTimeInMillis": 1_500 });
+        assert_eq!([retention_text(&exact), retention_text(&Value::Null)], [Some("1.5 s".to_owned()), None]);
     }
 }

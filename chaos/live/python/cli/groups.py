@@ -275,6 +275,19 @@ def a_partitioned_topic_is_one_topic(setup):
     assert not {"from-kafka", "plain"} & setup.kafka.topics()
 
 
+def a_description_says_what_is_kept(setup):
+    for name, config, retention, compaction in (
+        ("brief", {"retention.ms": "90000"}, "90 s", None),
+        ("latest", {"cleanup.policy": "compact"}, "7 days", "on; the latest value of each key outlasts the retention"),
+        ("recent", {"cleanup.policy": "compact,delete"}, "7 days", "on; the retention also deletes the latest values"),
+    ):
+        setup.kafka.create(name, 2, config)
+        lines = dict(re.findall(r"^(Retention|Compaction) +(.*)$", setup.cli("topic", "describe", name), re.MULTILINE))
+        assert (lines["Retention"], lines.get("Compaction")) == (retention, compaction), (name, lines)
+        assert json.loads(setup.cli("topic", "describe", name, "--json"))["compacted"] == bool(compaction)
+        setup.cli("topic", "delete", name)
+
+
 def a_long_list_has_each_group_once(setup):
     setup.cli("topic", "create", "wide", "wider", "-p", "600")
     for topic in ("wide", "wider", "clicks"):
@@ -300,6 +313,7 @@ def main():
         delayed_messages_count_once_they_are_due,
         a_reset_does_not_erase_a_stream,
         a_partitioned_topic_is_one_topic,
+        a_description_says_what_is_kept,
         a_long_list_has_each_group_once,
     ]
     run_checks(checks, setup.nodes, setup)
