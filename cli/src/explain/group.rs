@@ -19,6 +19,8 @@ use term::pluralize;
 const STALLED_AFTER_MS: u64 = 300_000;
 /// Topics of a group that are checked for partitions without a commit.
 const TOPICS_MAX: usize = 20;
+/// The state of a group whose consumers another region serves.
+const STANDBY: &str = "standby";
 
 #[derive(Debug, clap::Args)]
 #[command(
@@ -59,7 +61,7 @@ pub(super) async fn findings(
     group: &GroupReport,
     rows: &[GroupLag],
 ) -> Vec<Finding> {
-    if rows.iter().any(|row| row.state == "standby") {
+    if rows.iter().any(|row| row.state == STANDBY) {
         let cause = "another region is the primary of the namespace, and serves the group's consumers";
         return vec![Level::Note.of("elsewhere", cause).remedy("ask that region, which `meridian geo status` names")];
     }
@@ -104,11 +106,12 @@ pub(super) fn print(
         )?;
     } else {
         let lag = group.lag.map_or_else(|| "unknown".to_owned(), |lag| lag.to_string());
-        let mut lines = vec![format!(
-            "group {name}: {}, {}, lag {lag}",
-            group.state,
-            pluralize(group.member_count as u64, "member")
-        )];
+        // A standby has the group's offsets, but not its members.
+        let state = match behind.filter(|row| row.state == STANDBY) {
+            Some(_) => STANDBY.to_owned(),
+            None => format!("{}, {}", group.state, pluralize(group.member_count as u64, "member")),
+        };
+        let mut lines = vec![format!("group {name}: {state}, lag {lag}")];
         if let Some(GroupLag { topic, lag: lag @ Some(1..), .. }) = behind.filter(|_| lag_seconds.is_some()) {
             let [_, oldest] = crate::lag::cells(*lag, lag_seconds);
             lines.push(one_line(&format!("the oldest unread record of {} has waited {oldest}", topic.local())));

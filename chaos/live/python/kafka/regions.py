@@ -140,6 +140,18 @@ def recreated_topic(regions):
     assert result(west.admin.describe_configs([ConfigResource("topic", "again")]))["retention.ms"].value == "604800000"
 
 
+def a_standby_does_not_call_a_group_empty(regions):
+    def explain():
+        return run("explain", "group", NAMESPACE, "served", "--admin-url", f"http://127.0.0.1:{regions.west.ports['http']}")[1]
+
+    regions.start_in_east()
+    east = regions.clients("east")
+    east.create("served")
+    commit(east, "served", "served", east.send("served", values(5))[2])
+    until("the standby has the group and its records", lambda: "lag 3" in explain() and "elsewhere" in explain())
+    assert explain().startswith("group served: standby, lag 3\n"), explain()
+
+
 def send_idempotent(clients, topic, sequence):
     """The error code and the offset of a batch of producer 77."""
     data = bytearray(batch(b"%d" % sequence))
@@ -298,4 +310,5 @@ if __name__ == "__main__":
         print("NOT RUN: the Java client could not be made")
     both = Regions(sys.argv[1])
     checks = [added_region_and_two_writers, topics_and_configs, aborted_records_and_retries, switchover_under_load]
-    run_checks([*checks, failover_and_failback, recreated_topic], both.nodes["east"] + both.nodes["west"], both)
+    checks += [failover_and_failback, recreated_topic, a_standby_does_not_call_a_group_empty]
+    run_checks(checks, both.nodes["east"] + both.nodes["west"], both)
