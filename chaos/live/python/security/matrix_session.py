@@ -183,8 +183,20 @@ class Session(ExitStack):
     def sql(self, text):
         login = {"user": "app", "password": self.token or "none", "dbname": self.namespace, "gssencmode": "disable"}
         login |= {"sslmode": "verify-full", "sslrootcert": self.server.ca} if self.tls else {"sslmode": "disable"}
+        connections = []
+
+        def is_checked():
+            """Earlier probes with a wrong password can use up the server's budget for checking passwords."""
+            try:
+                connections.append(psycopg.connect(host=self.server.host, port=self.port("sql"), **login))
+            except psycopg.OperationalError as error:
+                if "too many passwords" not in str(error):
+                    raise
+            return connections
+
         try:
-            with psycopg.connect(host=self.server.host, port=self.port("sql"), **login) as connection:
+            until("the server checks the password", is_checked)
+            with connections[0] as connection:
                 return connection.execute(text).fetchall()
         except psycopg.Error as error:
             raise (Denied if error.sqlstate == "42501" or "password is wrong" in str(error) else Refused)(error) from error
