@@ -42,6 +42,11 @@ use tokio::signal::unix::{SignalKind, signal};
 use tracing_subscriber::EnvFilter;
 use worker::Worker;
 
+/// musl's allocator has one lock, and maps and unmaps each large buffer. Huge pages are off, because resident memory is limited and billed.
+#[cfg(target_env = "musl")]
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 /// Runs the functions of a Meridian region.
 #[derive(Parser)]
 #[command(name = "meridian-worker", version)]

@@ -28,6 +28,8 @@ impl<'a> Process<'a> {
         // This path is the running version, also after an upgrade has replaced the file.
         let mut command = Command::new("/proc/self/exe");
         command.arg0("meridian-worker").arg("query").args(std::env::args_os().skip(2)).env("RUST_BACKTRACE", "0");
+        // The static binary's allocator reserves 1 GiB at a time. Only what it has made writable counts for `Resource::Data`.
+        command.env("MIMALLOC_ARENA_EAGER_COMMIT", "0");
         let mut child =
             command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true).spawn()?;
         let (input, output) = child.stdin.take().zip(child.stdout.take()).ok_or(io::ErrorKind::BrokenPipe)?;
