@@ -1,4 +1,7 @@
-"""The archives and packages that `deploy/release` makes of the test build install outside the checkout, and run the tutorial."""
+"""The archives and packages that `deploy/release` makes of the test build install outside the checkout, and run the tutorial.
+
+`release_files.py OUT RELEASE` checks the files in the directory RELEASE instead. `MERIDIAN_BIN` is then that release's server.
+"""
 
 import gzip
 import os
@@ -43,12 +46,14 @@ def check_unknown_licences(directory: Path) -> None:
         assert "sample 1.0.0 has an unknown licence" in refusal(licence), licence
 
 
-def release(dist: Path, version: str) -> None:
+def release(dist: Path) -> None:
     command = (ROOT / "deploy/release", "--fast", "--binaries")
     assert "is missing" in output(*command, dist.parent, dist, code=2)
     output(*command, BINARY.parent, dist)
     assert "is not empty" in output(*command, BINARY.parent, dist, code=2)
 
+
+def check_files(dist: Path, version: str) -> None:
     architecture = output("dpkg", "--print-architecture").strip()
     files = {NOTICES, *(f"{name}_{version}-1_{architecture}.deb" for name in NAMES)}
     files |= {f"{name}-{version}-linux-{platform.machine()}.tar.gz" for name in NAMES}
@@ -141,7 +146,11 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as directory:
         work = Path(directory)
         check_unknown_licences(work / "crate")
-        release(work / "dist", version)
+        if sys.argv[2:]:
+            shutil.copytree(sys.argv[2], work / "dist")
+        else:
+            release(work / "dist")
+        check_files(work / "dist", version)
         check_archives(work, work / "dist", version)
         check_packages(work, work / "dist", version)
 
