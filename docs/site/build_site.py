@@ -1,7 +1,7 @@
 """Builds the manual with mdBook, and checks the links of the result. docs/build-site runs this with the output directory.
 
 The site has the pages of docs/, and under repository/ every other file that they link to, directly or indirectly.
-The table of contents follows the tables of docs/README.md.
+The table of contents follows the tables of docs/README.md. `--markdown OUT` only copies those files, for the archives and packages.
 """
 
 import os
@@ -169,4 +169,7 @@ def main(out: Path) -> None:
 
 
 if __name__ == "__main__":
-    main(Path(sys.argv[1]).resolve())
+    if sys.argv[1] == "--markdown":
+        collect(Path(sys.argv[2]))
+    else:
+        main(Path(sys.argv[1]).resolve())

@@ -12,11 +12,13 @@ import subprocess
 import sys
 import tempfile
 from pathlib import Path
+from urllib.parse import urlsplit
 
 ROOT = Path(__file__).resolve().parents[4]
-sys.path += [str(ROOT / "chaos/live/python/manual"), str(ROOT / "deploy")]
+sys.path += [str(ROOT / "chaos/live/python/manual"), str(ROOT / "deploy"), str(ROOT / "docs/site")]
 
 import notices  # noqa: E402
+from build_site import LINK  # noqa: E402
 from runner import run_steps, unavailable  # noqa: E402
 from steps import Step, read  # noqa: E402
 
@@ -67,7 +69,16 @@ def check_files(dist: Path, version: str) -> None:
     assert not re.search(r"^proptest \d", text, re.MULTILINE), "only tests use it"
 
 
+def check_manual(manual: Path) -> None:
+    assert all((manual / name).exists() for name in ("getting-started.md", "guides/install.md", "CHANGELOG.md"))
+    for page in {file.resolve() for file in manual.rglob("*.md")}:
+        paths = [urlsplit(link["target"]) for link in LINK.finditer(page.read_text()) if link["target"]]
+        broken = [url.path for url in paths if not url.scheme and not (page.parent / url.path).exists()]
+        assert not broken, (page, broken)
+
+
 def check_installation(prefix: Path, version: str) -> None:
+    check_manual(prefix / "share/doc/meridian")
     for name in NAMES:
         assert output(prefix / "bin" / name, "--version").split()[:2] == [name, version]
         assert (prefix / "share/doc" / name / "LICENSE").read_text() == (ROOT / "LICENSE").read_text()
