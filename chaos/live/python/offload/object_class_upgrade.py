@@ -42,9 +42,11 @@ def assert_refused(node: Node, reason: str) -> None:
 def older_nodes() -> None:
     ports = dict(zip(("pulsar", "http", "quic", "peer"), free_ports(4), strict=True))
     new = Node(cluster.folder, cluster.name, 3, ports, cluster.config(3, ports, join=cluster.founders), "127.0.0.1")
-    assert_refused(new, "cannot read the storage class object")
+    by_region = "cannot read the storage class object"
+    assert_refused(new, by_region)
     cluster.nodes[2].stop()
-    assert_refused(cluster.nodes[2], "has format 18")
+    # Version 0.1.0 does not check the format of its data directory.
+    assert_refused(cluster.nodes[2], by_region if OLDEST.endswith("1831921") else "has format 18")
 
 
 if __name__ == "__main__":
