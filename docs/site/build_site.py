@@ -1,7 +1,8 @@
 """Builds the manual with mdBook, and checks the links of the result. docs/build-site runs this with the output directory.
 
 The site has the pages of docs/, and under repository/ every other file that they link to, directly or indirectly.
-The table of contents follows the tables of docs/README.md. `--markdown OUT` only copies those files, for the archives and packages.
+The table of contents follows the tables of docs/README.md.
+`--markdown OUT` only copies those files, for the archives and packages.
 """
 
 import os

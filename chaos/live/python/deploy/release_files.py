@@ -70,8 +70,8 @@ def check_files(dist: Path, version: str) -> None:
 
 
 def check_manual(manual: Path) -> None:
-    assert all((manual / name).exists() for name in ("getting-started.md", "guides/install.md", "CHANGELOG.md"))
-    for page in {file.resolve() for file in manual.rglob("*.md")}:
+    assert all((manual / name).exists() for name in ("getting-started.md", "guides/install.md", "repository/CHANGELOG.md"))
+    for page in manual.rglob("*.md"):
         paths = [urlsplit(link["target"]) for link in LINK.finditer(page.read_text()) if link["target"]]
         broken = [url.path for url in paths if not url.scheme and not (page.parent / url.path).exists()]
         assert not broken, (page, broken)
