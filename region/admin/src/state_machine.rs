@@ -317,7 +317,7 @@ impl AdminApi {
 
     /// The earliest timeout of a task, an outgoing peer request or an incoming one.
     pub fn next_deadline(&self) -> Option<Mono> {
-        earliest(self.peers.next_deadline(), self.tasks.values().map(|task| task.deadline).min())
+        earliest(self.peers.next_deadline(), self.tasks.values().map(Task::due_at).min())
     }
 
     pub fn on_deadline(&mut self, now: Now, core: &BrokerContext, fx: &mut Effects<AdminEffect>) {
@@ -327,13 +327,8 @@ impl AdminApi {
         }
         // Resume one task at a time, so that other work waits for at most one batch.
         let yielded = self.tasks.iter().find(|(_, task)| task.is_yielded()).map(|(number, _)| *number);
-        if let Some(number) = yielded
-            && let Some(Task { http, state: State::Yield { then } | State::Queue { then }, .. }) =
-                self.tasks.remove(&number)
-        {
-            let context = Context { now, core };
-            let next = then(&context, ());
-            self.advance(&context, number, http, next, fx);
+        if let Some(number) = yielded {
+            self.resume(&Context { now, core }, number, fx);
         }
         self.expire_tasks(now, core, fx);
     }

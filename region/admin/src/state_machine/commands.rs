@@ -4,7 +4,10 @@
 //! - I3  at most `COMMANDS_IN_FLIGHT` commands of a request are in flight.
 //! - I5  the peer responses for one request total at most `GATHERED_BYTES_MAX` before they are merged.
 //! - I6  a request is never redirected after part of it was forwarded.
+//! - I7  a best-effort step yields after every `COMMANDS_IN_FLIGHT` commands, because the local broker may reply at once. The time
+//!   until it resumes does not count for its deadline.
 
+use super::task::Batch;
 use super::{AdminApi, AdminEffect, COMMANDS_IN_FLIGHT, GATHERED_BYTES_MAX, State, TASK_TIME_MAX, Task};
 use crate::HttpId;
 use crate::handler::forwarding;
@@ -33,13 +36,13 @@ impl AdminApi {
         if matches!(task.state, State::Keys { .. }) {
             return self.finish_key_fetch(&Context { now, core }, number, reply, fx);
         }
-        let State::Broker { replies, open, gathered, is_best_effort, .. } = &mut task.state else { return };
+        let State::Broker { replies, open, gathered, best_effort, .. } = &mut task.state else { return };
         *gathered += bytes;
         if let Some(slot) = replies.get_mut(index) {
             *slot = Some(if *gathered > GATHERED_BYTES_MAX { too_large() } else { reply }); // I5
         }
         *open -= 1;
-        if !*is_best_effort {
+        if best_effort.is_none() {
             task.deadline = now.mono + TASK_TIME_MAX;
         }
         self.pump(&Context { now, core }, number, fx);
@@ -82,9 +85,25 @@ impl AdminApi {
     ) {
         let replies = commands.iter().map(|_| None).collect();
         let queue = commands.into_iter().enumerate().collect();
-        let state = State::Broker { queue, replies, open: 0, gathered: 0, is_best_effort: time.is_some(), then };
+        let best_effort = time.map(|_| Batch::default());
+        let state = State::Broker { queue, replies, open: 0, gathered: 0, best_effort, then };
         self.tasks.insert(number, Task { http, deadline: context.now.mono + time.unwrap_or(TASK_TIME_MAX), state });
         self.pump(context, number, fx);
+    }
+
+    /// Continues a task that has yielded.
+    pub(super) fn resume(&mut self, context: &Context<'_>, number: u64, fx: &mut Effects<AdminEffect>) {
+        if let Some(Task { state: State::Broker { best_effort: Some(batch), .. }, deadline, .. }) =
+            self.tasks.get_mut(&number)
+        {
+            let now = context.now.mono;
+            *deadline = *deadline + now.since(std::mem::take(batch).yielded_at.unwrap_or(now)); // I7
+            self.pump(context, number, fx);
+        } else if let Some(Task { http, state: State::Yield { then } | State::Queue { then }, .. }) =
+            self.tasks.remove(&number)
+        {
+            self.advance(context, number, http, then(context, ()), fx);
+        }
     }
 
     /// Continues or fails a task whose deadline has passed (I1).
@@ -92,7 +111,7 @@ impl AdminApi {
         let Some(Task { http, state, .. }) = self.tasks.remove(&number) else { return };
         let next = match state {
             State::Wait { then, .. } => then(context, ()),
-            State::Broker { is_best_effort: true, replies, then, .. } => {
+            State::Broker { best_effort: Some(_), replies, then, .. } => {
                 let late = || {
                     AdminReply::Failed(AdminFailure::new(FailureKind::Unavailable, "its owner did not respond in time"))
                 };
@@ -111,9 +130,16 @@ impl AdminApi {
     /// Sends a task's next commands, or resumes the task after the last reply.
     pub(super) fn pump(&mut self, context: &Context<'_>, number: u64, fx: &mut Effects<AdminEffect>) {
         let Some(task) = self.tasks.get_mut(&number) else { return };
-        let State::Broker { queue, replies, open, .. } = &mut task.state else { return };
+        let State::Broker { queue, replies, open, best_effort, .. } = &mut task.state else { return };
+        // I3
         while *open < COMMANDS_IN_FLIGHT {
-            // I3
+            if let Some(batch) = best_effort.as_mut().filter(|_| !queue.is_empty()) {
+                if batch.sent == COMMANDS_IN_FLIGHT {
+                    batch.yielded_at.get_or_insert(context.now.mono); // I7
+                    return;
+                }
+                batch.sent += 1;
+            }
             let Some((index, command)) = queue.pop_front() else { break };
             let destination = forwarding::destination(context.core, &command);
             if let (Destination::Unowned, Some(slot)) = (destination, replies.get_mut(index)) {

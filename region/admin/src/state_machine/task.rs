@@ -34,8 +34,8 @@ pub(super) enum State {
         open: usize,
         /// Bytes received from other nodes so far.
         gathered: usize,
-        /// The task has a fixed deadline, and then continues without the missing replies.
-        is_best_effort: bool,
+        /// If present, the task has a fixed deadline, and then continues without the missing replies.
+        best_effort: Option<Batch>,
         then: Then<Vec<AdminReply>>,
     },
     Wait {
@@ -52,9 +52,25 @@ pub(super) enum State {
     },
 }
 
+/// The commands that a task has sent since it last yielded.
+#[derive(Default)]
+pub(super) struct Batch {
+    pub sent: usize,
+    /// When the task yielded, because the batch is full.
+    pub yielded_at: Option<Mono>,
+}
+
 impl Task {
     pub(super) fn is_yielded(&self) -> bool {
-        matches!(self.state, State::Yield { .. } | State::Queue { .. })
+        matches!(self.state, State::Yield { .. } | State::Queue { .. }) || self.batch_yielded_at().is_some()
+    }
+
+    pub(super) fn due_at(&self) -> Mono {
+        self.batch_yielded_at().unwrap_or(self.deadline)
+    }
+
+    fn batch_yielded_at(&self) -> Option<Mono> {
+        if let State::Broker { best_effort: Some(batch), .. } = &self.state { batch.yielded_at } else { None }
     }
 
     pub(super) fn holds_data(&self) -> bool {

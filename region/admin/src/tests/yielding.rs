@@ -57,6 +57,20 @@ fn excess_concurrent_scrapes_get_503() {
 }
 
 #[test]
+fn listing_groups_takes_several_steps_and_does_not_time_out_between_them() {
+    let mut fixture = with_topics();
+    fixture.ok(Method::Put, "/admin/v2/persistent/acme/orders/t99/subscription/last", "");
+    let request = fixture.start(Method::Get, "/admin/v2/meridian/groups/acme/orders", "");
+    for _ in 0..TOPICS / 64 {
+        assert!(fixture.response_to(request).is_none());
+        assert_eq!(fixture.api.next_deadline(), Some(fixture.now.mono), "AdminApi I7");
+        fixture.advance(Duration::from_secs(1));
+    }
+    let list = fixture.response_to(request).unwrap().json();
+    assert!(list["isComplete"] == true && list["groups"][0]["name"] == "last", "{list}");
+}
+
+#[test]
 fn clearing_the_backlog_of_many_subscriptions_takes_several_steps() {
     let mut fixture = Fixture::seeded();
     let topic = "/admin/v2/persistent/acme/orders/t";
