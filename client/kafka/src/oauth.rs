@@ -76,7 +76,9 @@ impl TokenEndpoint {
         let response = self.client.send(self.request.clone()).await.map_err(|error| {
             let reason = format!("cannot reach the token endpoint at {}: {error}", self.address);
             match error.kind() {
-                ErrorKind::Connect | ErrorKind::Timeout | ErrorKind::Interrupted => Error::Unavailable(reason),
+                ErrorKind::Resolve | ErrorKind::Connect | ErrorKind::Timeout | ErrorKind::Interrupted => {
+                    Error::Unavailable(reason)
+                }
                 _ => Error::Failed(reason),
             }
         })?;

@@ -207,7 +207,7 @@ impl HttpClient {
                     // A local configuration error would recur with every server.
                     ErrorKind::Config => return Err(Failure::config(error)),
                     ErrorKind::Connect => unreachable(&format!("{error}; is the server running there?")),
-                    ErrorKind::Handshake => unreachable(&error),
+                    ErrorKind::Resolve | ErrorKind::Handshake => unreachable(&error),
                     // The request may have been executed, so no other server gets it.
                     ErrorKind::Timeout | ErrorKind::Interrupted | ErrorKind::TooLarge => {
                         return Err(unreachable(&error));

@@ -1,7 +1,7 @@
 //! Opens a connection: TCP to the server or a proxy, a CONNECT tunnel, TLS.
 
 use crate::http_client::connection::Connection;
-use crate::http_client::error::{root_cause, tls_error};
+use crate::http_client::error::{is_failed_lookup, root_cause, tls_error};
 use crate::http_client::{Config, Error, ErrorKind, Tls};
 use hyper::Uri;
 use hyper::http::uri::Scheme;
@@ -59,6 +59,10 @@ where
 {
     let failed = |error: S::Error| match crate::http_client::error::io_error(&error).map(io::Error::kind) {
         Some(io::ErrorKind::TimedOut) => Error::timeout(ErrorKind::Connect, "connection", config.connect_timeout),
+        _ if is_failed_lookup(&error) => {
+            let remedy = "check the host name and this machine's DNS settings, or use an IP address";
+            Error::new(ErrorKind::Resolve, format!("{}; {remedy}", root_cause(&error)))
+        }
         _ => Error::new(ErrorKind::Connect, root_cause(&error)),
     };
     poll_fn(|cx| connector.poll_ready(cx)).await.map_err(failed)?;

@@ -11,6 +11,8 @@ use std::{io, iter};
 pub enum ErrorKind {
     /// The local TLS files cannot be used. Nothing was sent.
     Config,
+    /// The host name does not resolve. Nothing was sent.
+    Resolve,
     /// No connection was established. Nothing was sent.
     Connect,
     /// The TLS handshake was rejected by either side. Nothing was sent.
@@ -87,6 +89,11 @@ fn causes<'a>(error: &'a (dyn StdError + 'static)) -> impl Iterator<Item = &'a (
 
 pub(crate) fn root_cause(error: &(dyn StdError + 'static)) -> String {
     causes(error).last().map(ToString::to_string).unwrap_or_default()
+}
+
+/// The connector's error type is private, and marks a failed lookup only by its text.
+pub(crate) fn is_failed_lookup(error: &(dyn StdError + 'static)) -> bool {
+    causes(error).any(|cause| cause.to_string() == "dns error")
 }
 
 pub(crate) fn io_error<'a>(error: &'a (dyn StdError + 'static)) -> Option<&'a io::Error> {

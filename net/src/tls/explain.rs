@@ -1,6 +1,7 @@
 //! Error messages for failed handshakes, with the remedy.
 
 use crate::tls::certificate::date;
+use rustls::pki_types::ServerName;
 use rustls::{AlertDescription, CertificateError, Error, OtherError};
 use std::sync::Arc;
 
@@ -47,7 +48,13 @@ pub fn explain_server(error: &Error) -> String {
                     "the server's certificate names no host (it has no subject alternative name), so not {host} \
                      either: it has to be reissued with one"
                 ),
-                names => format!("the server's certificate is for {names} and not for {host}: connect by a name that it has"),
+                names => {
+                    // A server advertises an IP address by default.
+                    let is_address = matches!(expected, ServerName::IpAddress(_));
+                    let if_sent = ". If a Meridian server sent the client here, start it with --advertised NAME";
+                    let if_sent = if is_address { if_sent } else { "" };
+                    format!("the server's certificate is for {names} and not for {host}: connect by a name that it has{if_sent}")
+                }
             }
         }
         Error::InvalidMessage(_) => {

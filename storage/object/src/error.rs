@@ -80,9 +80,10 @@ impl Error {
 
     pub(crate) fn is_transient(&self) -> bool {
         match self {
-            Self::Unreachable { cause, .. } => {
-                matches!(cause.kind(), ErrorKind::Connect | ErrorKind::Timeout | ErrorKind::Interrupted)
-            }
+            Self::Unreachable { cause, .. } => matches!(
+                cause.kind(),
+                ErrorKind::Resolve | ErrorKind::Connect | ErrorKind::Timeout | ErrorKind::Interrupted
+            ),
             Self::Rejected(rejection) if rejection.is_misrouted() => true,
             Self::Rejected(rejection) | Self::CredentialsRejected(rejection) => {
                 matches!(rejection.status, 408 | 429 | 500 | 502..=504)

@@ -27,6 +27,13 @@ async fn error_reasons_are_parsed_and_a_huge_chunk_size_fails() {
     assert!(peeked.header("X-Pulsar-Property") == Some(&properties));
 }
 
+#[tokio::test]
+async fn a_name_that_does_not_resolve_is_not_blamed_on_the_server() {
+    // The resolver refuses an empty label without a query.
+    let failure = client("http://empty..label:8080", None).send("GET", "/", None).await.unwrap_err();
+    assert!(failure.is_unreachable() && failure.to_string().ends_with("or use an IP address"), "{failure}");
+}
+
 #[test]
 fn segments_are_percent_encoded() {
     assert_eq!(encode("a b/c~ü"), "a%20b%2Fc~%C3%BC");

@@ -150,6 +150,7 @@ fn a_server_is_checked_for_its_issuer_and_its_name() {
         wrong_host,
         "the server's certificate is for localhost, 127.0.0.1 and not for broker.example.com: connect by a name that it has"
     );
+    assert!(handshake(&server, &trusting(), "192.0.2.1").client.unwrap_err().ends_with("--advertised NAME"));
     let any_host = ClientTlsOptions { any_host: true, ..trusting() };
     assert_eq!(handshake(&server, &any_host, "broker.example.com").client, Ok(()));
     let untrusted = ClientTlsOptions { trust: Some(fixture("curve.pem")), ..ClientTlsOptions::default() };
