@@ -226,7 +226,7 @@ fn of_partitions(namespace: &str, group: &GroupReport, now_ms: u64) -> Vec<Findi
         &|row| is_stable && row.lag > Some(0),
         "the members are behind, most in the first of these",
         &format!(
-            "if the lag grows, add members or partitions, and run `meridian explain throttle {}`",
+            "if an offset does not rise, look in its member's log; otherwise add members or partitions, and run `meridian explain throttle {}`",
             quoted(&tenant)
         ),
     );
