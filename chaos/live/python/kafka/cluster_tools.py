@@ -116,7 +116,11 @@ def configs_and_features(cluster):
     assert "retention.ms=7654321" in cluster.tool("Config", "--describe --entity-type topics")
     cluster.tool("Config", "--alter --group idle.workers --add-config share.auto.offset.reset=earliest")
     assert re.search(r"idle\.workers.*\n.*reset=earliest", cluster.tool("Config", "--describe --entity-type groups"))
-    assert cluster.tool("Config", "--describe --entity-type brokers --all").count(" delete.topic.enable=true") == 3
+    described = cluster.tool("Config", "--describe --entity-type brokers --all")
+    sections = re.findall(
+        r"configs for (broker \d|brokers in the cluster) are:\n(?:  .*\n)*?  delete.topic.enable=true", described
+    )
+    assert sections == ["broker 1", "broker 2", "broker 3", "brokers in the cluster"], described
     assert re.search(r"group\.version.*FinalizedVersionLevel: 1", cluster.tool("Feature", "describe"))
     assert "cannot be changed" in cluster.tool("Feature", "downgrade --feature transaction.version=1", fails=True)
 
