@@ -24,8 +24,6 @@ const NOT_RUN_FILE: &str = "MERIDIAN_NOT_RUN";
 /// When it is set, a scenario that cannot run has failed.
 const STRICT: &str = "MERIDIAN_LIVE_STRICT";
 
-/// Several times what the longest scenario takes on two busy cores.
-const TIMEOUT: Duration = Duration::from_secs(300);
 /// How long the interpreter may take to dump its stack traces.
 const STACK_DUMP_TIMEOUT: Duration = Duration::from_secs(10);
 /// Lines shown from the end of each server's log when a scenario fails.
@@ -40,9 +38,9 @@ fn scripts() -> PathBuf {
 /// Runs one scenario in its own directory; on failure, shows its output and the tails of the server logs.
 ///
 /// # Errors
-/// When the environment is not set up, a check fails, or the scenario takes more than five minutes; under `MERIDIAN_LIVE_STRICT`
+/// When the environment is not set up, a check fails, or the scenario takes longer than `timeout`; under `MERIDIAN_LIVE_STRICT`
 /// also when this machine lacks what the scenario needs.
-fn run(scenario: &str) -> anyhow::Result<()> {
+fn run(scenario: &str, timeout: Duration) -> anyhow::Result<()> {
     let python = std::env::var("MERIDIAN_PYTHON")
         .context("MERIDIAN_PYTHON is not set: run the live tests with `cargo xtask test`")?;
     std::env::var("MERIDIAN_BIN").context("MERIDIAN_BIN is not set: run the live tests with `cargo xtask test`")?;
@@ -55,14 +53,14 @@ fn run(scenario: &str) -> anyhow::Result<()> {
     command.env("PYTHONPATH", &scripts);
     command.stdout(File::create(&out)?).stderr(File::create(&err)?).process_group(0);
     let child = command.spawn().with_context(|| format!("cannot run {scenario}"))?;
-    let ended = wait(child, TIMEOUT)?;
+    let ended = wait(child, timeout)?;
     let output = read_to_string(&out)?;
     let errors = read_to_string(&err)?;
     // The cause comes first, because a CI service may keep only the first lines of a failure.
     ensure!(
         ended.is_some_and(|status| status.success()),
         "{scenario} {}\n{}\n--- whole output\n{output}\n{errors}\n{}",
-        ended.map_or_else(|| format!("did not end within {TIMEOUT:?}"), |status| format!("failed ({status})")),
+        ended.map_or_else(|| format!("did not end within {timeout:?}"), |status| format!("failed ({status})")),
         tail(if errors.is_empty() { &output } else { &errors }, CAUSE_LINES),
         log_tails(dir.path())
     );

@@ -7,12 +7,15 @@ use anyhow::{Result, anyhow, ensure};
 use std::cmp::Reverse;
 use std::sync::mpsc::sync_channel;
 use std::thread;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 /// Capacity of one core, in the units of [`Load`].
 const CAPACITY_PER_CORE: usize = 6;
 /// More cores are not used: all scenarios share one disk.
 const CORES_MAX: usize = 4;
+const TIMEOUT_MIN: Duration = Duration::from_secs(300);
+/// A scenario may take this many times its usual duration, because machines differ in speed.
+const TIMEOUT_FACTOR: u32 = 5;
 
 /// The capacity that a scenario reserves.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -28,6 +31,12 @@ pub struct Scenario {
     script: &'static str,
     load: Load,
     seconds: u32,
+}
+
+impl Scenario {
+    fn timeout(self) -> Duration {
+        TIMEOUT_MIN.max(Duration::from_secs(self.seconds.into()) * TIMEOUT_FACTOR)
+    }
 }
 
 /// A scenario that mostly waits, and tolerates a slow machine.
@@ -114,7 +123,7 @@ impl Queue {
 
 /// Runs the queue until it is empty, and returns the scripts that failed.
 #[expect(clippy::disallowed_methods, reason = "reports how long each scenario took")]
-fn execute(mut queue: Queue, run: fn(&str) -> Result<()>) -> Result<Vec<&'static str>> {
+fn execute(mut queue: Queue, run: fn(&str, Duration) -> Result<()>) -> Result<Vec<&'static str>> {
     let count = queue.pending.len();
     let (sender, finished) = sync_channel(count);
     let mut failed = Vec::new();
@@ -123,7 +132,7 @@ fn execute(mut queue: Queue, run: fn(&str) -> Result<()>) -> Result<Vec<&'static
             let sender = sender.clone();
             thread::spawn(move || {
                 let started = Instant::now();
-                let result = std::panic::catch_unwind(|| run(scenario.script));
+                let result = std::panic::catch_unwind(|| run(scenario.script, scenario.timeout()));
                 let result = result.unwrap_or_else(|_| Err(anyhow!("the runner panicked")));
                 let _ = sender.send((scenario, started.elapsed().as_secs_f64(), result));
             });
@@ -171,7 +180,7 @@ mod tests {
     #[test]
     fn one_core_runs_every_kind_and_failures_do_not_stop_the_rest() {
         let all = vec![timed("fails", 1), busy("panics", 1), waiting("passes", 2), waiting("fails last", 1)];
-        let failed = execute(Queue::new(all, CAPACITY_PER_CORE), |script| {
+        let failed = execute(Queue::new(all, CAPACITY_PER_CORE), |script, _| {
             assert_ne!(script, "panics");
             anyhow::ensure!(script == "passes");
             Ok(())
