@@ -223,6 +223,18 @@ def background_thread(f: Functions, worker: Worker) -> None:
     assert select.select([process], [], [], 30)[0], "the function outlived its worker"
 
 
+def without_path(f: Functions, worker: Worker) -> None:
+    """The worker finds the system's Python, which then does not know its own executable."""
+    worker.kill()
+    worker.command = ["env", "-u", "PATH", *(word for word in worker.command if not word.startswith("--python="))]
+    worker.start()
+    eventually(lambda: f.ask("GET", "")[0], 200)
+    f.create("bare", source("bare.py", "def process(input):\n    return input.upper()\n"), py="bare.py")
+    output = f.subscribe("bare-out")
+    f.send("bare-in", ["a"])
+    assert texts(output, 1) == ["A"]
+
+
 def main() -> None:
     region = Region(FOLDER)
     GRANTED_DIRECTORY.mkdir()
@@ -231,7 +243,7 @@ def main() -> None:
     f = Functions(region)
     eventually(lambda: f.ask("GET", "")[0], 200)
     features = [plain_functions, context, manual_acknowledgement, schemas, packages, load_errors]
-    run_checks([*features, sandbox, network_grant, limits, background_thread], f, worker)
+    run_checks([*features, sandbox, network_grant, limits, background_thread, without_path], f, worker)
     worker.kill()
     f.client.close()
     region.stop()

@@ -66,6 +66,9 @@ fn a_corrupt_payload_adds_a_whole_row_or_nothing() {
 fn recursive_and_exponential_schemas_are_refused() {
     let error = |kind, schema| decoder(kind, &schema).err().unwrap();
     assert!(error("AVRO", record(&json!({"next": ["null", "R"]}))).contains("field next: type R is recursive"));
+    let mut inner = record(&json!({"next": "R"}));
+    inner["name"] = "Inner".into();
+    assert!(error("AVRO", record(&json!({"inner": inner}))).contains("field inner.next: type R is recursive"));
     assert!(error("JSON", json!({"properties": {"next": {"$ref": "#"}}})).contains("is recursive"));
     let doubled = (1..25).fold(json!({"type": "fixed", "name": "T0", "size": 0}), |inner, level| {
         let mut outer = record(&json!({"a": inner, "b": format!("T{}", level - 1)}));

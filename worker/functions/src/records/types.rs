@@ -167,6 +167,10 @@ impl Budget {
     }
 }
 
+/// Adds a field to an error. Nested fields form a path, as in `field order.price: …`.
 pub(crate) fn in_field(name: &str) -> impl FnOnce(String) -> String {
-    move |reason| format!("field {name:.100}: {reason}")
+    move |reason| match reason.strip_prefix("field ") {
+        Some(inner) => format!("field {name:.100}.{inner}"),
+        None => format!("field {name:.100}: {reason}"),
+    }
 }
