@@ -14,7 +14,7 @@ from fixture import FOLDER, Sql, run_checks
 from generator import Generator
 from oracle import Oracle
 from region import Region
-from rewrites import jsonb, notices, repeated_operands, warnings
+from rewrites import jsonb, long_chains, notices, repeated_operands, warnings
 
 CASES = Path(__file__).parent / "cases"
 EACH_ROW, EACH_GROUP = "from t order by id", "from t group by g order by g"
@@ -112,5 +112,6 @@ if __name__ == "__main__":
         both.postgres.execute((CASES / "tables.sql").read_text())
         for table in ("t", "u"):
             both.copy(table, table)
-        checks = [expressions, aggregates, statements, generated, extensions, repeated_operands, jsonb, warnings, notices]
+        checks = [expressions, aggregates, statements, generated, extensions]
+        checks += [repeated_operands, long_chains, jsonb, warnings, notices]
         run_checks(checks, both, stack.close)

@@ -1,10 +1,11 @@
-"""Checks of `differential.py` for rewrites that repeat an operand, for jsonb, and for warnings."""
+"""Checks of `differential.py` for rewrites that repeat an operand, for long chains, for jsonb, and for warnings."""
 
 import region
 from fixture import equal
 from oracle import Oracle, run
 
 DEPTH = 20
+CHAIN = 3000
 # An innermost value, and what is nested around it.
 NESTED = [
     ("sign(n)", "power({}, 4)"),
@@ -80,6 +81,13 @@ def repeated_operands(oracle: Oracle) -> None:
     for outer in ("({}, 1) < (true, 2)", "coalesce(not {}, 1 / id = 1)"):
         oracle.sql.fails(f"select {nest('o', outer)} from t", 400, "too many operations")
     oracle.sql.fails("select (random(), 1) < (0.5, 2)", 400, "random field")
+
+
+def long_chains(oracle: Oracle) -> None:
+    for test in ("id = {0}", "(id = {0} and i > -{0})"):
+        chain = " or ".join(test.format(2 * index) for index in range(CHAIN))
+        oracle.query(f"select id from t where {chain}")
+    oracle.conclude()
 
 
 def jsonb(oracle: Oracle) -> None:

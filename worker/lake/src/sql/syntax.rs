@@ -4,13 +4,17 @@ use crate::sql::error::failed;
 use crate::sql::grammar::Grammar;
 use datafusion::error::{DataFusionError, Result};
 use datafusion::sql::sqlparser::ast::{
-    Expr, Function, FunctionArg, FunctionArgExpr, FunctionArguments, Ident, ObjectName, Query, Statement, Value,
-    VisitMut, VisitorMut,
+    BinaryOperator, Expr, Function, FunctionArg, FunctionArgExpr, FunctionArguments, Ident, ObjectName, Query,
+    Statement, Value, VisitMut, VisitorMut,
 };
 use datafusion::sql::sqlparser::parser::{Parser, ParserError};
 use postgres_wire::sql_state;
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
+use std::{iter, mem};
+
+/// Longer chains of OR are balanced.
+const CHAIN_OPERANDS_MAX: usize = 32;
 
 type Flow = ControlFlow<DataFusionError>;
 
@@ -29,10 +33,39 @@ fn parse<T>(text: &str, part: impl FnOnce(&mut Parser<'_>) -> Result<T, ParserEr
 
 pub(crate) fn statement(text: &str) -> Result<Statement> {
     let statements = parse(text.trim_start_matches('\u{feff}'), |parser| parser.parse_statements())?;
-    let [statement] = <[_; 1]>::try_from(statements).map_err(|all| {
+    let [mut statement] = <[_; 1]>::try_from(statements).map_err(|all| {
         failed(sql_state::SYNTAX_ERROR, format!("the query has {} statements; send exactly one", all.len()))
     })?;
-    Ok(statement)
+    let mut rewriter =
+        Rewriter { before_expression: balance_chain, on_query: &mut |_| Ok(()), on_expression: &mut |_| Ok(None) };
+    statement.visit(&mut rewriter).break_value().map_or(Ok(statement), Err)
+}
+
+/// Turns a long chain of OR into a balanced tree with the same order, because planning is quadratic in the depth.
+/// The optimizer would undo that for AND.
+fn balance_chain(chain: &mut Expr) {
+    let mut links = iter::successors(Some(&*chain), |link| match link {
+        Expr::BinaryOp { left, op: BinaryOperator::Or, .. } => Some(&**left),
+        _ => None,
+    });
+    if links.nth(CHAIN_OPERANDS_MAX).is_none() {
+        return;
+    }
+    let take = |expr: &mut Expr| mem::replace(expr, Expr::value(Value::Null));
+    let (mut rest, mut operands) = (take(chain), Vec::new());
+    while let Expr::BinaryOp { left, op: BinaryOperator::Or, right } = &mut rest {
+        operands.push(take(right));
+        rest = take(left);
+    }
+    *chain = balanced_or(rest, operands);
+}
+
+/// `others` are in reverse order.
+fn balanced_or(first: Expr, mut others: Vec<Expr>) -> Expr {
+    let of_left = others.split_off(others.len().div_ceil(2));
+    let Some(middle) = others.pop() else { return first };
+    let (left, right) = (balanced_or(first, of_left), balanced_or(middle, others));
+    Expr::BinaryOp { left: Box::new(left), op: BinaryOperator::Or, right: Box::new(right) }
 }
 
 /// Like [`expression`].
@@ -74,11 +107,12 @@ pub(crate) fn rewrite(
     on_query: &mut dyn FnMut(&mut Query) -> Result<()>,
     on_expression: &mut dyn FnMut(&mut Expr) -> Result<Option<Expr>>,
 ) -> Result<()> {
-    tree.visit(&mut Rewriter { on_query, on_expression }).break_value().map_or(Ok(()), Err)
+    tree.visit(&mut Rewriter { before_expression: |_| (), on_query, on_expression }).break_value().map_or(Ok(()), Err)
 }
 
 /// The only visitor, because each one compiles a walk of the whole grammar.
 struct Rewriter<'a> {
+    before_expression: fn(&mut Expr),
     on_query: &'a mut dyn FnMut(&mut Query) -> Result<()>,
     on_expression: &'a mut dyn FnMut(&mut Expr) -> Result<Option<Expr>>,
 }
@@ -88,6 +122,11 @@ impl VisitorMut for Rewriter<'_> {
 
     fn pre_visit_query(&mut self, query: &mut Query) -> Flow {
         flow((self.on_query)(query))
+    }
+
+    fn pre_visit_expr(&mut self, expr: &mut Expr) -> Flow {
+        (self.before_expression)(expr);
+        ControlFlow::Continue(())
     }
 
     fn post_visit_expr(&mut self, expr: &mut Expr) -> Flow {
@@ -141,4 +180,18 @@ pub(crate) fn references(tree: &mut impl VisitMut) -> Result<BTreeSet<String>> {
         Ok(None)
     })?;
     Ok(names)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_balanced_chain_keeps_its_operands_in_order() {
+        for count in 1..100 {
+            let operands: Vec<_> = (0..count).map(|index| format!("a{index} AND b")).collect();
+            let text = format!("SELECT {}", operands.join(" OR "));
+            assert_eq!(statement(&text).unwrap().to_string(), text);
+        }
+    }
 }
