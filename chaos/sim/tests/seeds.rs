@@ -140,6 +140,11 @@ fn a_resent_qos_2_message_waits_for_a_first_copy_that_the_object_store_holds_up(
 }
 
 #[test]
+fn a_failback_ends_when_another_node_than_the_queried_one_owns_all_topics() {
+    assert_passes(Kind::Zones.options(495), "zones");
+}
+
+#[test]
 fn transaction_seeds_pass() {
     assert_workload_passes(Workload::Transactions, 0..24);
 }

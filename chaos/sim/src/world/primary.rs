@@ -132,7 +132,8 @@ impl World {
             let (method, path, body) = request(&query.request);
             self.operators.pending.insert(id, (index, query));
             if let Some(host) = host {
-                self.send_http(host, id, method, path, String::new(), body);
+                // The CLI follows a redirect to the node that owns all topics. Here the first node forwards instead.
+                self.send_http(host, id, method, path, "redirect=false".to_owned(), body);
             }
         }
         if let Some(outcome) = self.operators.moves[index].outcome() {
