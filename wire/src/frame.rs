@@ -137,6 +137,7 @@ impl FrameSplitter {
     /// Moves a run of up to `count_max` small SEND frames of one producer from the front of `buf` to `frames`, and returns their
     /// number. They are copied to one allocation, because a topic stores and evicts them together. Any other frame, and any
     /// error, is left to [`Self::next`].
+    #[expect(clippy::indexing_slicing, reason = "`bytes` covers only frames that are complete in the peeked slice")]
     pub fn take_run(&self, buf: &mut BytesMut, count_max: usize, frames: &mut Vec<RawFrame>) -> usize {
         let (mut count, mut bytes, mut first) = (0, 0, None);
         while count < count_max
@@ -265,6 +266,7 @@ pub fn encode_command_into(command: &BaseCommand, out: &mut BytesMut) {
 }
 
 /// Appends a whole SEND_RECEIPT frame.
+#[expect(clippy::indexing_slicing, clippy::cast_possible_truncation, reason = "`frame` holds the longest receipt")]
 pub fn encode_receipt(command: &CommandSendReceipt, out: &mut BytesMut) {
     const KIND: u8 = base_command::Type::SendReceipt as u8;
     const START: usize = SIZES_BYTES + 4;
@@ -289,6 +291,8 @@ pub fn encode_receipt(command: &CommandSendReceipt, out: &mut BytesMut) {
 }
 
 /// Writes a field with a number below 16 at `at`, and returns its end.
+#[expect(clippy::indexing_slicing, reason = "the caller leaves 11 bytes for each field")]
+#[expect(clippy::cast_possible_truncation, reason = "a byte takes the lowest seven bits")]
 fn put_varint_field(number: u8, mut value: u64, out: &mut [u8], mut at: usize) -> usize {
     out[at] = number << 3;
     while value >= 0x80 {
@@ -329,6 +333,7 @@ pub fn encode_send_start(command: &CommandSend, body_bytes: usize, out: &mut Byt
 
 /// Writes sizes and envelope around a command without building a [`BaseCommand`] of it. Holds for types below 16, whose
 /// key is one byte.
+#[expect(clippy::indexing_slicing, reason = "`start` is the length before `out` grows")]
 fn put_enveloped(kind: base_command::Type, command: &impl Message, body_bytes: usize, out: &mut BytesMut) {
     let number = kind as u8;
     let inner = command.encoded_len();

@@ -13,7 +13,8 @@
 //! **Tests**  `tests/conformance.rs` (golden bytes), `tests/properties.rs`, `fuzz/` with its corpus replayed by
 //! `tests/corpus.rs`.
 
-#![cfg_attr(not(test), deny(clippy::indexing_slicing, clippy::cast_possible_truncation))]
+// Also with `cfg(test)`, because the merge check lints only test harnesses.
+#![deny(clippy::indexing_slicing, clippy::cast_possible_truncation)]
 
 #[allow(
     missing_docs,
