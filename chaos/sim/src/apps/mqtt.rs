@@ -101,6 +101,7 @@ fn plan_sites(app: &App, layout: &Layout) -> Vec<Site> {
     history.has_primary = matches!(layout.geography, Geography::Switchover | Geography::Failover);
     history.has_true_clocks = layout.options.has_true_clocks();
     history.is_partitioned = features.partitions > 0;
+    history.limits_memory = layout.options.limits_memory();
     let services = if history.has_primary { 1 } else { layout.regions };
     (0..services)
         .map(|local_region| Site { app: app.clone(), layout: layout.clone(), features, local_region })

@@ -136,6 +136,8 @@ pub struct MqttHistory {
     pub has_true_clocks: bool,
     /// The topic `mqtt` has partitions.
     pub is_partitioned: bool,
+    /// The tenant's memory quota may refuse publishes.
+    pub limits_memory: bool,
     pub connections: Vec<Connection>,
     pub sessions: Vec<Session>,
     pub messages: Vec<Message>,

@@ -33,7 +33,9 @@ fn precedes(run: &Run<'_>, earlier: usize, later: usize) -> bool {
     }
     let (Some(stored), Some(next)) = (run.durable(&first.publish), run.durable(&second.publish)) else { return false };
     let has_same_publisher = first.session.is_some() && first.session == second.session;
-    stored.region == next.region && (has_same_publisher || stored.at <= second.publish.sent)
+    // A client that misses a refusal repeats the message, after the server has accepted later ones.
+    let may_be_refused = run.history.limits_memory && first.publish.was_repeated;
+    stored.region == next.region && ((has_same_publisher && !may_be_refused) || stored.at <= second.publish.sent)
 }
 
 /// No message overtakes one that the session must get. This also finds losses in sessions that have ended.

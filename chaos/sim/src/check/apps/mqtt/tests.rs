@@ -96,6 +96,17 @@ fn confirmed_messages_must_arrive_in_order() {
 }
 
 #[test]
+fn only_a_repeated_message_that_a_quota_may_have_refused_can_be_overtaken() {
+    for (limits_memory, was_repeated) in [(false, true), (true, false), (true, true)] {
+        let mut history = MqttHistory { limits_memory, ..correct() };
+        history.messages[0].publish = Request { sent: at(10), was_repeated, ..request(21) };
+        history.deliveries.swap(0, 1);
+        let found = deliveries::check_order(&Run::new(&history, &Operations::default()));
+        assert_eq!(found.is_empty(), limits_memory && was_repeated, "{found:?}");
+    }
+}
+
+#[test]
 fn a_failover_may_lose_only_what_was_not_replicated() {
     let (mut history, failover) = (correct(), operation(Action::Failover { to: 1 }, 28));
     history.deliveries.remove(1);
