@@ -125,6 +125,11 @@ fn a_kafka_consumer_resumes_in_a_third_region_between_records_and_their_late_cop
 }
 
 #[test]
+fn a_partition_keeps_the_end_of_the_former_primary_when_it_is_loaded_again() {
+    assert_passes(Kind::Workload(Workload::Kafka).options(227), "kafka");
+}
+
+#[test]
 fn a_backfilled_transaction_does_not_overtake_hidden_ones() {
     assert_passes(Kind::Caching.options(182), "caching");
 }

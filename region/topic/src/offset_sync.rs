@@ -7,7 +7,6 @@
 
 use crate::TopicEnv;
 use crate::log::{TopicLog, origin_offset};
-use crate::publishing::queue::PublishQueue;
 use crate::replication::links::{Links, send};
 use api::leader_epoch::{self, LeaderEpochs};
 use base::lazy_box::LazyBox;
@@ -83,20 +82,6 @@ impl OffsetSync {
                 send(env.out, region, RegionFrame::AckSyncReply { link: receiver.link(), payload });
             }
         }
-    }
-}
-
-/// After a planned move, the log ends where the former primary's does, even if its last records were aborted or are deleted. A
-/// consumer that is at that end can then go on.
-pub(crate) fn adopt_remote_end(log: &mut TopicLog, queue: &mut PublishQueue, core: &BrokerContext) {
-    let (end, namespace) = (origin_offset::lowest_own(log, core), log.name().namespace());
-    if end > 0
-        && queue.next_index == log.state().next_index
-        && core.producer_routing(namespace) == Routing::Local
-        && core.primary_record(namespace).is_some_and(|record| !record.failed_over)
-    {
-        queue.next_index = end;
-        log.skip_to_offset(end);
     }
 }
 

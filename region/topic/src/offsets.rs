@@ -11,6 +11,7 @@
 //!
 //! **Tests**  `region/broker/src/topic_tests/offsets.rs`.
 
+pub(crate) mod adoption;
 mod record_time;
 mod retention;
 
@@ -20,6 +21,7 @@ use crate::log::requests::{Completion, Requester, Ticket};
 use crate::log::{TopicLog, imported, origin_offset, time_rule};
 use crate::offset_sync::{epoch_end, leader_epochs};
 use crate::publishing::queue::PublishQueue;
+use adoption::Adoption;
 use api::admin_command::AdminReply;
 use api::event::{BrokerError, ErrorCode};
 use api::io::ConnId;
@@ -56,6 +58,7 @@ struct State {
     /// The first entry of an open transaction, and its first offset.
     unstable: Option<(Position, u64)>,
     retention: Option<RetentionCheck>,
+    adoption: Option<Adoption>,
     /// I3
     is_store_slow: bool,
 }
@@ -106,6 +109,9 @@ const BOUNDS_ONLY: Step = Step::Done { start_after: None, found: None };
 
 impl OffsetQueries {
     pub(crate) fn handle(&mut self, call: OffsetsCall, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+        if let Some(adoption) = self.state.if_used().and_then(|state| state.adoption.as_mut()) {
+            return adoption.delay(call, log, env);
+        }
         // A restore sets the first offset through the admin API, whatever the topic's policy has become since the deletion.
         if matches!(call.query, OffsetQuery::DeleteBefore(_))
             && call.conn != ConnId::ADMIN
@@ -198,6 +204,9 @@ impl OffsetQueries {
     }
 
     pub(crate) fn complete(&mut self, done: Completion, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+        if let Some(adoption) = self.state.or_default().adoption.take_if(|adoption| adoption.is_completed_by(&done)) {
+            return self.complete_adoption(adoption, &done, log, env);
+        }
         let Some(mut query) = self.state.or_default().pending.remove(&done.ticket()) else {
             if let Some(check) = self.retention() {
                 check.complete(done, log, env);
@@ -211,9 +220,12 @@ impl OffsetQueries {
 
     /// The topic is gone: fails the requests that wait (I1).
     pub(crate) fn end(&mut self, reason: &str, env: &mut TopicEnv<'_>) {
-        for query in self.state.if_used().into_iter().flat_map(|state| std::mem::take(&mut state.pending).into_values())
-        {
+        let Some(state) = self.state.if_used() else { return };
+        for query in std::mem::take(&mut state.pending).into_values() {
             query.respond(Err((ErrorCode::NotReady, reason.to_owned())), env);
+        }
+        if let Some(adoption) = state.adoption.take() {
+            adoption.fail(reason, env);
         }
     }
 

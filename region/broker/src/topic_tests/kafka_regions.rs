@@ -1,9 +1,12 @@
-//! Tests of replication where a namespace or a region does not use Kafka.
+//! Tests of Kafka's offsets and groups in two regions, also where a namespace or a region does not use Kafka.
 
-use super::offsets::{find, open_as};
+use super::mirror::run;
+use super::offsets::{API, bounds, find, offsets_request, open_as, outcome, request};
 use super::primary::{change_primary, namespace, regions, set_primary, start_switchover};
 use super::replicated::{EAST, Regions, WEST, region};
-use crate::fixture::{TestBroker, options};
+use super::txn_fixture::{self, Txn};
+use crate::fixture::clients::named;
+use crate::fixture::{TOPIC, TestBroker, options};
 use api::admin_command::{AdminCommand, AdminReply, TopicOp};
 use api::client::ConnInfo;
 use api::event::ClientEvent;
@@ -185,6 +188,51 @@ fn a_consumer_from_another_region_goes_back_even_if_its_request_loads_the_topic(
     open_as(east, Credentials::default());
     let epoch_of_west = LeaderEpochs { current: i32::MAX, region: RegionId(2), sync_points: Vec::new() }.at(0);
     assert_eq!(find(east, OffsetQuery::EpochEnd(epoch_of_west)).bounds.end, 0);
+}
+
+/// East is the primary, and its log has only two aborted records, which west never gets.
+fn with_aborted_records() -> Regions {
+    let mut regions = with_kafka_ports();
+    set_primary(&mut regions, EAST, EAST);
+    create_coordinator(&mut regions, EAST);
+    create_coordinator(&mut regions, WEST);
+    let east = &mut regions.brokers[EAST];
+    txn_fixture::enable(east);
+    let txn = Txn::begin(east);
+    (0..2).for_each(|sequence_id| txn.publish(east, 1, sequence_id, "aborted"));
+    txn.abort(east);
+    run(&mut regions, 3);
+    open_as(&mut regions.brokers[WEST], Credentials::default());
+    regions
+}
+
+#[test]
+fn the_end_of_the_former_primary_survives_a_restart_while_that_region_is_unreachable() {
+    let mut regions = with_aborted_records();
+    set_primary(&mut regions, EAST, WEST);
+    assert_eq!(bounds(&mut regions.brokers[WEST]), (0, 2));
+    regions.cut();
+    let west = &mut regions.brokers[WEST];
+    west.restart();
+    west.advance(Duration::from_secs(10)); // No other region confirms that it is the primary.
+    open_as(west, Credentials::default());
+    assert_eq!(bounds(west), (0, 2));
+    west.connect(1);
+    west.produce(1, named(1, "p"));
+    west.publish(1, 0, "new");
+    assert_eq!(bounds(west), (0, 3));
+}
+
+#[test]
+fn a_fetch_at_the_end_of_the_former_primary_waits_until_that_end_is_durable() {
+    let mut regions = with_aborted_records();
+    regions.brokers[WEST].hold_storage = true;
+    set_primary(&mut regions, EAST, WEST);
+    let west = &mut regions.brokers[WEST];
+    assert_eq!(request(west, offsets_request(TOPIC, OffsetQuery::Offset(2), false)), []);
+    west.release_storage();
+    let found = outcome(&west.events.remove(&API).unwrap()).unwrap();
+    assert_eq!((found.bounds.end, found.start_after.is_some()), (2, true));
 }
 
 #[test]

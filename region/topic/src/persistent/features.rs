@@ -90,7 +90,9 @@ impl Topic {
             path.replication.replicated.settle_freeing(&mut path.log, &path.subs, &path.replication.links, env);
         }
         self.coordinator.settle(path, env);
-        crate::offset_sync::adopt_remote_end(&mut path.log, &mut path.publishing.queue, env.core);
+        if path.log.is_ready() {
+            self.offsets.adopt_remote_end(&mut path.publishing.queue, &mut path.log, env);
+        }
         self.offset_sync.settle(&mut path.log, &path.replication.links, env);
         self.checkpointing.checkpoint_oldest_ledger(&mut self.path, env);
         if group_hold::is_active(&self.path.log) {

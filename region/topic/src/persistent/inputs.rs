@@ -175,7 +175,10 @@ impl Topic {
             TopicCall::LastMessage { key, request_id, subscription } => {
                 self.path.subs.send_last_message(key, request_id, &subscription, &self.path.log, env);
             }
-            TopicCall::Offsets(call) => self.offsets.handle(call, &mut self.path.log, env),
+            TopicCall::Offsets(call) => {
+                self.offsets.adopt_remote_end(&mut self.path.publishing.queue, &mut self.path.log, env);
+                self.offsets.handle(call, &mut self.path.log, env);
+            }
             TopicCall::Txn(message) if message.is_for_coordinator() => {
                 self.coordinator.handle(CoordinatorInput::Message(*message), env)
             }
