@@ -1,13 +1,17 @@
 //! Exchanges the layout of a topic's offsets with other regions, and translates their offsets (`link::cursors::OffsetMap`).
 //!
 //! A report is an `AckSyncReply` frame, whose unknown contents older versions ignore. It replaces the previous one, and is repeated
-//! on every new link. Only topics that track origin offsets report.
+//! on every new link. Only topics that track origin offsets report. A switchover waits until its target reports the primary's end as
+//! durable (`offsets::adoption`).
 //!
 //! **Tests**  `chaos/live/python/kafka/regions.py`, `chaos/live/python/amqp/stream_regions.py`.
 
 use crate::TopicEnv;
+use crate::data_path::DataPath;
 use crate::log::{TopicLog, origin_offset};
-use crate::replication::links::{Links, send};
+use crate::offsets::OffsetQueries;
+use crate::replication::links::replicas::Replica;
+use crate::replication::links::send;
 use api::leader_epoch::{self, LeaderEpochs};
 use base::lazy_box::LazyBox;
 use base::{Mono, Position, RegionId, RegionName};
@@ -28,6 +32,9 @@ struct Report<'a> {
     layout: Cow<'a, OffsetLayout>,
     /// The last entry that the reporting region has of the receiving one.
     watermark: Option<Position>,
+    /// See [`OffsetQueries::durable_end`]. Earlier versions leave it out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    durable_end: Option<u64>,
 }
 
 /// Decides when to report.
@@ -36,14 +43,23 @@ pub(crate) struct OffsetSync(LazyBox<State>);
 
 #[derive(Debug, Default)]
 struct State {
-    /// The end of the log, the links and the leader epoch of the last report.
-    end: u64,
+    /// The ends of the log, the links and the leader epoch of the last report.
+    ends: (u64, Option<u64>),
     links: Vec<u64>,
     epoch: i32,
     sent_at: Mono,
     /// Each change is reported twice: the receiver can use the watermark only once its own link has caught up.
     repeats: bool,
     due: Option<Mono>,
+    remote_ends: Vec<RemoteEnd>,
+}
+
+/// The durable end that a region has reported on a link.
+#[derive(Debug)]
+struct RemoteEnd {
+    region: RegionName,
+    link: u64,
+    end: Option<u64>,
 }
 
 base::untouched!(State);
@@ -53,15 +69,17 @@ impl OffsetSync {
         self.0.due
     }
 
-    pub(crate) fn settle(&mut self, log: &mut TopicLog, links: &Links, env: &mut TopicEnv<'_>) {
+    pub(crate) fn settle(&mut self, offsets: &OffsetQueries, path: &mut DataPath, env: &mut TopicEnv<'_>) {
+        let (log, links) = (&mut path.log, &path.replication.links);
         if !needs_map(log, env.core) {
             return self.0 = LazyBox::default();
         }
         let (state, end) = (self.0.or_default(), log.track_offsets().layout().end());
+        let durable_end = offsets.durable_end(log, env.core);
         let epoch = leader_epoch::current(env.core.directory.primary(log.name().namespace()));
         let numbers = || links.incoming.values().map(|receiver| receiver.link());
         let is_urgent = epoch != state.epoch || !numbers().eq(state.links.iter().copied());
-        let has_changed = is_urgent || end != state.end;
+        let has_changed = is_urgent || (end, durable_end) != state.ends;
         let interval = match env.core.producer_routing(log.name().namespace()) {
             _ if is_urgent => Duration::ZERO,
             Routing::Switchover(..) => SWITCHOVER_INTERVAL,
@@ -73,43 +91,65 @@ impl OffsetSync {
             return;
         };
         let (sent_at, due) = (env.now.mono, has_changed.then(|| env.now.mono + INTERVAL));
-        *state = State { end, links: numbers().collect(), epoch, sent_at, repeats: has_changed, due };
+        let (ends, remote_ends) = ((end, durable_end), std::mem::take(&mut state.remote_ends));
+        *state = State { ends, links: numbers().collect(), epoch, sent_at, repeats: has_changed, due, remote_ends };
         for ((region, origin), receiver) in links.incoming.iter() {
             if env.core.region_number(region) == Some(*origin) {
-                let report =
-                    Report { layout: Cow::Borrowed(map.layout()), watermark: log.state().origins.durable(*origin) };
+                let watermark = log.state().origins.durable(*origin);
+                let report = Report { layout: Cow::Borrowed(map.layout()), watermark, durable_end };
                 let payload = [vec![MARKER], serde_json::to_vec(&report).unwrap_or_default()].concat().into();
                 send(env.out, region, RegionFrame::AckSyncReply { link: receiver.link(), payload });
             }
         }
     }
+
+    /// Returns false if the payload is no report.
+    pub(crate) fn handle_report(
+        &mut self,
+        from: &RegionName,
+        link: u64,
+        payload: &[u8],
+        path: &mut DataPath,
+        core: &BrokerContext,
+    ) -> bool {
+        let Some(Ok(report)) = payload.strip_prefix(&[MARKER]).map(serde_json::from_slice::<Report<'_>>) else {
+            return false;
+        };
+        let (log, links) = (&mut path.log, &path.replication.links);
+        let sent = links.out.get(from).and_then(|link| Some(link.sender.as_ref()?.resume()));
+        let complete = sent.filter(|sent| sent.last_forwarded <= report.watermark).map_or(0, |sent| sent.messages_done);
+        // A new standby may not know yet that the topic is a stream. If that is empty, only the report has its end.
+        if origin_offset::has_one_writer(log, core) {
+            log.track_offsets();
+        }
+        if let Some(region) = core.region_number(from) {
+            log.record_remote_offsets(region, report.layout.into_owned(), complete);
+        }
+        let ends = &mut self.0.or_default().remote_ends;
+        ends.retain(|known| known.region != *from);
+        ends.reserve_exact(1);
+        ends.push(RemoteEnd { region: from.clone(), link, end: report.durable_end });
+        true
+    }
+
+    /// The offsets at the end of the log that the target of a switchover would use again after a crash.
+    pub(crate) fn unstored_in(&self, region: &RegionName, path: &DataPath, core: &BrokerContext) -> u64 {
+        let (log, links) = (&path.log, &path.replication.links);
+        let target = core.primary_record(log.name().namespace()).and_then(|record| record.to.as_ref());
+        // Only a report on its own link tells the target this end.
+        let is_told = links.incoming.keys().any(|(from, _)| from == region) && origin_offset::has_one_writer(log, core);
+        let Some(Replica::Open { link, .. }) = links.replicas.get(region).filter(|_| target == Some(region) && is_told)
+        else {
+            return 0;
+        };
+        let there = self.0.remote_ends.iter().find(|known| known.region == *region && known.link == *link);
+        let here = log.state().offsets.as_ref().map_or(0, |map| map.layout().end());
+        there.and_then(|known| known.end).map_or(0, |end| here.saturating_sub(end))
+    }
 }
 
 fn needs_map(log: &TopicLog, core: &BrokerContext) -> bool {
     !log.settings().remote_regions.is_empty() && origin_offset::is_tracked(log, core)
-}
-
-/// Returns false if the payload is no report.
-pub(crate) fn handle_report(
-    from: &RegionName,
-    payload: &[u8],
-    log: &mut TopicLog,
-    links: &Links,
-    core: &BrokerContext,
-) -> bool {
-    let Some(Ok(report)) = payload.strip_prefix(&[MARKER]).map(serde_json::from_slice::<Report<'_>>) else {
-        return false;
-    };
-    let sent = links.out.get(from).and_then(|link| Some(link.sender.as_ref()?.resume()));
-    let complete = sent.filter(|sent| sent.last_forwarded <= report.watermark).map_or(0, |sent| sent.messages_done);
-    // A new standby may not know yet that the topic is a stream. If that is empty, only the report has its end.
-    if origin_offset::has_one_writer(log, core) {
-        log.track_offsets();
-    }
-    if let Some(region) = core.region_number(from) {
-        log.record_remote_offsets(region, report.layout.into_owned(), complete);
-    }
-    true
 }
 
 pub(crate) fn leader_epochs(log: &TopicLog, core: &BrokerContext) -> LeaderEpochs {

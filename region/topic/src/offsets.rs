@@ -58,7 +58,7 @@ struct State {
     /// The first entry of an open transaction, and its first offset.
     unstable: Option<(Position, u64)>,
     retention: Option<RetentionCheck>,
-    adoption: Option<Adoption>,
+    adoption: Adoption,
     /// I3
     is_store_slow: bool,
 }
@@ -108,10 +108,7 @@ enum Step {
 const BOUNDS_ONLY: Step = Step::Done { start_after: None, found: None };
 
 impl OffsetQueries {
-    pub(crate) fn handle(&mut self, call: OffsetsCall, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
-        if let Some(adoption) = self.state.if_used().and_then(|state| state.adoption.as_mut()) {
-            return adoption.delay(call, log, env);
-        }
+    fn handle(&mut self, call: OffsetsCall, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
         // A restore sets the first offset through the admin API, whatever the topic's policy has become since the deletion.
         if matches!(call.query, OffsetQuery::DeleteBefore(_))
             && call.conn != ConnId::ADMIN
@@ -204,8 +201,8 @@ impl OffsetQueries {
     }
 
     pub(crate) fn complete(&mut self, done: Completion, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
-        if let Some(adoption) = self.state.or_default().adoption.take_if(|adoption| adoption.is_completed_by(&done)) {
-            return self.complete_adoption(adoption, &done, log, env);
+        if self.state.or_default().adoption.complete(&done) {
+            return;
         }
         let Some(mut query) = self.state.or_default().pending.remove(&done.ticket()) else {
             if let Some(check) = self.retention() {
@@ -224,9 +221,7 @@ impl OffsetQueries {
         for query in std::mem::take(&mut state.pending).into_values() {
             query.respond(Err((ErrorCode::NotReady, reason.to_owned())), env);
         }
-        if let Some(adoption) = state.adoption.take() {
-            adoption.fail(reason, env);
-        }
+        state.adoption.fail_waiting(reason, env);
     }
 
     /// Advances a query until it waits or has its response.

@@ -223,6 +223,50 @@ fn the_end_of_the_former_primary_survives_a_restart_while_that_region_is_unreach
     assert_eq!(bounds(west), (0, 3));
 }
 
+fn missing_in_west(regions: &mut Regions) -> u64 {
+    let replies = regions.brokers[EAST].topic_op(TopicOp::Drain);
+    let [AdminReply::Drain(drain)] = &replies[..] else { panic!("{replies:?}") };
+    drain.behind[&region(WEST)].0
+}
+
+#[test]
+fn a_switchover_waits_until_its_target_has_stored_the_end() {
+    let mut regions = with_aborted_records();
+    assert_eq!(missing_in_west(&mut regions), 0, "aborted records are no lag");
+    regions.brokers[WEST].hold_storage = true;
+    start_switchover(&mut regions);
+    regions.settle();
+    assert_eq!(missing_in_west(&mut regions), 2);
+    regions.brokers[WEST].release_storage();
+    regions.settle();
+    assert_eq!(missing_in_west(&mut regions), 0);
+    regions.brokers[WEST].hold_storage = true; // It stores nothing more before its crash.
+    set_primary(&mut regions, EAST, WEST);
+    regions.cut();
+    let west = &mut regions.brokers[WEST];
+    west.restart();
+    west.advance(Duration::from_secs(10));
+    open_as(west, Credentials::default());
+    assert_eq!(bounds(west), (0, 2));
+}
+
+#[test]
+fn the_target_of_a_cancelled_switchover_keeps_the_offsets_of_records_that_arrive_later() {
+    let mut regions = with_aborted_records();
+    regions.hold_entries = true;
+    regions.brokers[EAST].publish(1, 2, "late");
+    start_switchover(&mut regions);
+    run(&mut regions, 12);
+    regions.cut();
+    regions.brokers[WEST].restart();
+    regions.hold_entries = false;
+    regions.connect();
+    run(&mut regions, 5);
+    set_primary(&mut regions, EAST, WEST);
+    open_as(&mut regions.brokers[WEST], Credentials::default());
+    assert_eq!(bounds(&mut regions.brokers[WEST]), (0, 3));
+}
+
 #[test]
 fn a_fetch_at_the_end_of_the_former_primary_waits_until_that_end_is_durable() {
     let mut regions = with_aborted_records();

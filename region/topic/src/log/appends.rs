@@ -56,7 +56,7 @@ impl TopicLog {
         self.request_wake();
     }
 
-    /// Leaves a gap in the offsets. No add with a lower offset may be in flight.
+    /// Leaves a gap in the offsets. No add may be in flight.
     pub(crate) fn skip_to_offset(&mut self, offset: u64) {
         self.state.observe_gap(offset);
         self.state.next_index = offset;

@@ -6,12 +6,15 @@
 
 use crate::log::TopicLog;
 use base::EntryData;
-use bytes::BytesMut;
+use bytes::{Buf, Bytes, BytesMut};
 use context::BrokerContext;
 use entry::{EntryFormat, EntryView};
+use managed::RecordChange;
 use tenancy::Publishers;
 use tenancy::service::Kind;
 use wire::stored::{DedupKey, StoredHead};
+
+const END_KEY: &[u8] = b"adopted";
 
 /// Whether all replicated entries of the topic keep their origin offsets. A Kafka batch always does, and starts the tracking.
 pub(crate) fn is_tracked(log: &TopicLog, core: &BrokerContext) -> bool {
@@ -69,8 +72,18 @@ pub(crate) fn of_head(head: &[u8]) -> Option<u64> {
 
 /// The lowest offset for a message that is published here. The only writer skips the offsets that a former one has used up.
 pub(crate) fn lowest_own(log: &TopicLog, core: &BrokerContext) -> u64 {
-    let end = log.state.offsets.as_ref().map_or(0, |map| map.remote_end());
+    let end = log.state.offsets.as_ref().map_or(0, |map| map.remote_end().max(stored_end(log)));
     if end > log.state.next_index && has_one_writer(log, core) { end } else { 0 }
+}
+
+/// The end of a former primary's log, which may not be durable yet. It is an owner record, which earlier versions ignore.
+pub(crate) fn stored_end(log: &TopicLog) -> u64 {
+    let record = log.ledger.cursors().owner_records(END_KEY).next();
+    record.and_then(|(_, value)| (&value[..]).try_get_u64().ok()).unwrap_or(0)
+}
+
+pub(crate) fn store_end(end: u64) -> RecordChange {
+    RecordChange::Put { key: Bytes::from_static(END_KEY), value: Bytes::copy_from_slice(&end.to_be_bytes()) }
 }
 
 /// Whether only the primary region of the topic's namespace accepts producers.

@@ -85,7 +85,7 @@ impl Topic {
     }
 
     fn admin_drain(&self, id: AdminId, env: &mut TopicEnv<'_>) {
-        let of_messages = || drain_status(&self.path, env);
+        let of_messages = || drain_status(&self.path, &self.offset_sync, env);
         let status = self.groups.drain_status(&self.path.log, env).unwrap_or_else(of_messages);
         reply(env.out, id, AdminReply::Drain(Box::new(status)));
     }

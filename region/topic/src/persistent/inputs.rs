@@ -176,8 +176,7 @@ impl Topic {
                 self.path.subs.send_last_message(key, request_id, &subscription, &self.path.log, env);
             }
             TopicCall::Offsets(call) => {
-                self.offsets.adopt_remote_end(&mut self.path.publishing.queue, &mut self.path.log, env);
-                self.offsets.handle(call, &mut self.path.log, env);
+                self.offsets.handle_after_adoption(call, &mut self.path.publishing.queue, &mut self.path.log, env);
             }
             TopicCall::Txn(message) if message.is_for_coordinator() => {
                 self.coordinator.handle(CoordinatorInput::Message(*message), env)
@@ -224,8 +223,7 @@ impl Topic {
 
     /// Handles a region's reply to a sync frame on our link.
     pub fn handle_sync_reply(&mut self, from: &RegionName, link: u64, payload: &Bytes, env: &mut TopicEnv<'_>) {
-        if crate::offset_sync::handle_report(from, payload, &mut self.path.log, &self.path.replication.links, env.core)
-        {
+        if self.offset_sync.handle_report(from, link, payload, &mut self.path, env.core) {
             self.checkpointing.checkpoint_later(&self.path.log, env.now.mono);
         } else if !self.delayed.handle_sync(from, link, payload, &mut self.path, env) {
             let DataPath { log, subs, replication, .. } = &mut self.path;

@@ -174,7 +174,7 @@ impl Topic {
         }
         env.debug(self.path.log.name(), format_args!("topic loaded"));
         self.path.log.become_ready(env.now);
-        crate::offsets::adoption::restore_end(&mut self.path.log);
+        crate::offsets::adoption::restore_end(&mut self.path.log, env.core);
         self.path.log.resume_after_power_loss(env);
         self.compaction.open(&mut self.path.log, env);
         self.account.open_account(&mut self.path.log, env);

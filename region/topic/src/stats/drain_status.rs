@@ -6,6 +6,7 @@ use crate::TopicEnv;
 use crate::data_path::DataPath;
 use crate::log::TopicLog;
 use crate::log::origin_offset::has_one_writer;
+use crate::offset_sync::OffsetSync;
 use crate::stats::divergence::switchover_blockers;
 use crate::stats::lags::lags;
 use crate::stats::obstacles;
@@ -17,7 +18,7 @@ use tenancy::service::queue_names::is_temporary_subscription;
 use tenancy::service::{Shard, is_mqtt_log};
 
 /// The outstanding work of clients and replication.
-pub(crate) fn drain_status(path: &DataPath, env: &TopicEnv<'_>) -> TopicDrain {
+pub(crate) fn drain_status(path: &DataPath, offset_sync: &OffsetSync, env: &TopicEnv<'_>) -> TopicDrain {
     let DataPath { log, subs, .. } = path;
     let replicated = subs.by_id.values().filter(|sub| sub.merger.is_replicated());
     let is_replicated = |cursor| subs.of_cursor(log.ledger(), cursor).is_some_and(|sub| sub.merger.is_replicated());
@@ -29,7 +30,8 @@ pub(crate) fn drain_status(path: &DataPath, env: &TopicEnv<'_>) -> TopicDrain {
         link.and_then(|link| Some(link.awaited.entries.entries_of(link.awaited.entries.first_origin()?))).unwrap_or(0)
     };
     let behind = lags(env.now, path).into_iter().map(|link| {
-        let messages = link.lag.messages.max(awaited(&link.region));
+        let unstored = offset_sync.unstored_in(&link.region, path, env.core);
+        let messages = link.lag.messages.max(awaited(&link.region)).max(unstored);
         (link.region, (messages, link.lag.bytes))
     });
     TopicDrain {
