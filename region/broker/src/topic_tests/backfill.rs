@@ -6,6 +6,7 @@ use api::admin_command::{AdminReply, TopicOp};
 use api::io::{BrokerInput, RegionEvent};
 use base::{EntryData, LedgerId, Position, RegionId, RegionName, TopicName};
 use bytes::Bytes;
+use context::BrokerOptions;
 use link::cursors::PositionMap;
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -31,7 +32,11 @@ fn at(entry: i64) -> Position {
 }
 
 fn fixture() -> TestBroker {
-    let mut broker = TestBroker::new(options(), |_| ());
+    fixture_with(options())
+}
+
+fn fixture_with(options: BrokerOptions) -> TestBroker {
+    let mut broker = TestBroker::new(options, |_| ());
     for (name, number) in [("east", 1), ("west", 2), ("north", 3)] {
         let data = ClusterData { number: Some(RegionId(number)), ..ClusterData::default() };
         broker.put(keys::cluster_key(&region(name)), &data);
@@ -148,9 +153,12 @@ fn the_log_retains_entries_that_another_region_awaits_from_a_third() {
 
 /// Protects the namespace with `east` as its primary, after `west` has sent two entries that `north` lacks.
 fn after_a_move() -> TestBroker {
-    let mut broker = fixture();
+    move_to_east(fixture(), true)
+}
+
+fn move_to_east(mut broker: TestBroker, protected: bool) -> TestBroker {
     let (home, writer) = (Some(region("east")), Some(region("east")));
-    let record = tenancy::PrimaryRecord { step: 1, home, writer, protected: true, ..Default::default() };
+    let record = tenancy::PrimaryRecord { step: 1, home, writer, protected, ..Default::default() };
     broker.put(keys::primary_key(topic().namespace()), &record);
     receive(&mut broker, "west", RegionFrame::Open { link: OF_WEST, topic: topic(), generation: 0 });
     receive(&mut broker, "north", RegionFrame::Open { link: OF_NORTH, topic: topic(), generation: 0 });
@@ -177,6 +185,24 @@ fn a_protected_primary_sends_its_entries_after_those_of_its_predecessor() {
     assert_eq!(origins_sent(&mut broker), [], "awaited I1");
     north_has(&mut broker, 2);
     assert_eq!(origins_sent(&mut broker), [RegionId(1)]);
+}
+
+#[test]
+fn without_protection_only_a_namespace_that_uses_kafka_waits_for_the_entries_of_the_former_primary() {
+    for uses_kafka in [false, true] {
+        let mut broker = fixture_with(BrokerOptions { kafka_address: Some("broker-1:9092".to_owned()), ..options() });
+        if uses_kafka {
+            // Any frame for the coordinator creates its topic.
+            let key = format!("{}{}", api::nodes::KAFKA_GROUPS_KEY, topic().namespace());
+            receive(&mut broker, "west", RegionFrame::Policy { key, version: 0, writer: WEST, value: Some("".into()) });
+        }
+        let mut broker = move_to_east(broker, false);
+        north_has(&mut broker, 1);
+        broker.advance(Duration::from_secs(1));
+        let early = origins_sent(&mut broker).len();
+        north_has(&mut broker, 2);
+        assert_eq!((early, origins_sent(&mut broker).len()), if uses_kafka { (0, 1) } else { (1, 0) }, "awaited I1");
+    }
 }
 
 #[test]

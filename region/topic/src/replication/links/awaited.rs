@@ -1,17 +1,19 @@
 //! What a link does about the entries that its region should get from third regions.
 //!
-//! Each region sends only what it has published. So a region that is added or was away would store a protected namespace's history
+//! Each region sends only what it has published. So a region that is added or was away would store a namespace's history
 //! grouped by origin, and would never get the entries that only another replica retains.
 //!
 //! **Invariants**
-//! - I1  in a protected namespace, a link passes an entry only when its region has all earlier entries of other origins. It stops
+//! - I1  where [`has_one_order`] holds, a link passes an entry only when its region has all earlier entries of other origins. It stops
 //!   waiting after [`WAIT_MAX`] without progress, and after [`STOPS_MAX`] stops until it has caught up.
 //! - I2  this region backfills the entries that their origin does not send within [`STALL_TIME`]. Without protection the origin may
 //!   retain older ones, which the backfill would skip, so it gets [`UNPROTECTED_STALL_TIME`].
 //!
 //! **Tests**  `region/broker/src/topic_tests/backfill.rs`.
 
+use crate::log::{TopicLog, origin_offset};
 use base::{Mono, Position, RegionId};
+use context::BrokerContext;
 use link::BackfillRetention;
 use std::time::Duration;
 
@@ -23,6 +25,12 @@ const STOPS_MAX: u32 = 32;
 const WAIT_MAX: Duration = Duration::from_secs(30);
 /// A link that waits is woken by the region's report, and otherwise looks again after this time.
 pub(crate) const RETRY_INTERVAL: Duration = Duration::from_secs(5);
+
+/// Whether all regions are to store the entries in one order: the namespace is protected, or consumers keep offsets through a move.
+pub(crate) fn has_one_order(log: &TopicLog, core: &BrokerContext) -> bool {
+    origin_offset::has_one_writer(log, core)
+        && (log.settings().policies.is_protected || origin_offset::is_tracked(log, core))
+}
 
 /// The wait of a connected region for the entries of one origin.
 #[derive(Debug)]

@@ -7,10 +7,11 @@
 //! **Invariants**
 //! - I1  a link exists while the origin is unreachable or removed, and the target region is known to lack some of its entries.
 //!   One that replaces a silent origin (`awaited` I2) ends with the entries that were here when it began.
-//! - I2  in a protected namespace, it sends only entries that the target's own link has passed, which keeps the log's order.
+//! - I2  where `awaited` I1 applies, it sends only entries that the target's own link has passed, which keeps the log's order.
 //!
 //! **Out of scope**  Retention of these entries (`links`: the target region's cursor waits for them).
 
+use super::awaited::has_one_order;
 use super::rates::LinkRead;
 use crate::TopicEnv;
 use crate::log::TopicLog;
@@ -261,9 +262,7 @@ impl Links {
         log: &TopicLog,
         env: &TopicEnv<'_>,
     ) -> Option<Position> {
-        let limit = match self.out.get(&key.to).filter(|_| {
-            log.settings().policies.is_protected && crate::log::origin_offset::has_one_writer(log, env.core)
-        }) {
+        let limit = match self.out.get(&key.to).filter(|_| has_one_order(log, env.core)) {
             Some(own) if own.awaited.keeps_order(env.now.mono) && !own.is_suspended => own.passed(), // I2
             _ => Position::LATEST,
         };

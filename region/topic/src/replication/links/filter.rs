@@ -2,7 +2,8 @@
 
 use crate::TopicEnv;
 use crate::log::TopicLog;
-use crate::log::origin_offset::{self, has_one_writer};
+use crate::log::origin_offset;
+use crate::replication::links::awaited::has_one_order;
 use crate::replication::links::{OutLink, values};
 use base::{EntryData, Position, RegionName};
 use bytes::BytesMut;
@@ -24,7 +25,7 @@ impl OutLink {
         self.order.iter().for_each(|order| order.cut(&mut entries));
         self.copying.iter_mut().for_each(|copying| copying.observe(&entries, env.core.region_number(region), log));
         let (is_protected, remote) = (log.settings().policies.is_protected, env.core.region_number(region));
-        let keeps_order = is_protected && has_one_writer(log, env.core) && self.awaited.keeps_order(env.now.mono);
+        let keeps_order = has_one_order(log, env.core) && self.awaited.keeps_order(env.now.mono);
         let (mut taken, mut is_blocked) = (Vec::<LinkEntry>::with_capacity(entries.len()), false);
         let positions = remote.and_then(|number| log.state().remote_indexes.get(&number));
         let ended = log.ended_position();
