@@ -9,7 +9,6 @@
 use crate::TopicEnv;
 use crate::data_path::DataPath;
 use crate::log::{TopicLog, origin_offset};
-use crate::offsets::OffsetQueries;
 use crate::replication::links::replicas::Replica;
 use crate::replication::links::send;
 use api::leader_epoch::{self, LeaderEpochs};
@@ -32,7 +31,7 @@ struct Report<'a> {
     layout: Cow<'a, OffsetLayout>,
     /// The last entry that the reporting region has of the receiving one.
     watermark: Option<Position>,
-    /// See [`OffsetQueries::durable_end`]. Earlier versions leave it out.
+    /// The end that its log has as the primary, even after a crash. Earlier versions leave it out.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     durable_end: Option<u64>,
 }
@@ -69,13 +68,18 @@ impl OffsetSync {
         self.0.due
     }
 
-    pub(crate) fn settle(&mut self, offsets: &OffsetQueries, path: &mut DataPath, env: &mut TopicEnv<'_>) {
+    pub(crate) fn settle(
+        &mut self,
+        path: &mut DataPath,
+        durable_end: impl FnOnce(&TopicLog) -> Option<u64>,
+        env: &mut TopicEnv<'_>,
+    ) {
         let (log, links) = (&mut path.log, &path.replication.links);
         if !needs_map(log, env.core) {
             return self.0 = LazyBox::default();
         }
         let (state, end) = (self.0.or_default(), log.track_offsets().layout().end());
-        let durable_end = offsets.durable_end(log, env.core);
+        let durable_end = durable_end(log);
         let epoch = leader_epoch::current(env.core.directory.primary(log.name().namespace()));
         let numbers = || links.incoming.values().map(|receiver| receiver.link());
         let is_urgent = epoch != state.epoch || !numbers().eq(state.links.iter().copied());

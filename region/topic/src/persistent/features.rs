@@ -93,7 +93,8 @@ impl Topic {
         if path.log.is_ready() {
             self.offsets.adopt_remote_end(&mut path.publishing.queue, &mut path.log, env);
         }
-        self.offset_sync.settle(&self.offsets, path, env);
+        let core = env.core;
+        self.offset_sync.settle(path, |log| self.offsets.durable_end(log, core), env);
         self.checkpointing.checkpoint_oldest_ledger(&mut self.path, env);
         if group_hold::is_active(&self.path.log) {
             let is_watched = crate::backlog::has_backlog_limit(&self.path.log) || self.is_unused_by_clients();
