@@ -8,6 +8,8 @@
 //!   that is
 //!   more: producers wait for the replay after a takeover, and saving costs at most about one byte per entry.
 //! - I4  in a topic with Kafka's configs or idempotent producers, a trim does not wait for these limits.
+//! - I5  a new primary region does not wait either if it tracks offsets. Consumers bring the former primary's offsets, and after a
+//!   crash they would repeat all records that the saved reports of that region do not cover.
 
 mod dedup_policy;
 
@@ -116,6 +118,15 @@ impl Checkpointing {
     /// The log does not show which batches precede a failover, so only a checkpoint tells the next owner.
     fn save_failover(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
         if path.log.take_unsaved_failover() {
+            self.checkpoint_now(path, env);
+        }
+    }
+
+    /// Saves the offset layouts that other regions have reported (I5). Called when the primary region changed.
+    pub(crate) fn save_remote_offsets(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
+        let record = env.core.primary_record(path.log.name().namespace()).filter(|record| record.to.is_none());
+        let is_primary = record.is_some_and(|record| record.home.as_ref() == Some(&env.core.options.region_name));
+        if is_primary && self.due.is_some() && path.log.is_ready() && path.log.state().offsets.is_some() {
             self.checkpoint_now(path, env);
         }
     }

@@ -171,7 +171,13 @@ pub(crate) fn epoch_end(epoch: i32, start: u64, log: &TopicLog, core: &BrokerCon
         return None;
     }
     // A request that has waited for the topic to load comes before its map. All of its records may then be new to the consumer.
-    let end = |(region, points): (RegionId, usize)| map.map_or(start, |map| map.divergence(region, points, start));
+    let end = |(region, points): (RegionId, usize)| {
+        map.map_or(start, |map| match map.divergence(region, points, start) {
+            // The log may end with a gap, in which a consumer has nothing to skip.
+            end if end >= map.layout().end() => end.max(log.state().next_index),
+            first => first,
+        })
+    };
     match leader_epoch::source(epoch) {
         Some(source) => (source.0 != core.options.region).then(|| end(source)),
         // It last read before the namespace had a primary region, and after a failover it may be from anywhere.

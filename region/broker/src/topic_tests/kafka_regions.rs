@@ -186,8 +186,41 @@ fn a_consumer_from_another_region_goes_back_even_if_its_request_loads_the_topic(
     let east = &mut regions.brokers[EAST];
     east.restart();
     open_as(east, Credentials::default());
-    let epoch_of_west = LeaderEpochs { current: i32::MAX, region: RegionId(2), sync_points: Vec::new() }.at(0);
-    assert_eq!(find(east, OffsetQuery::EpochEnd(epoch_of_west)).bounds.end, 0);
+    assert_eq!(end_for_consumer_from(WEST, east), 0);
+}
+
+/// The offset beyond which OffsetForLeaderEpoch sends back a consumer that has last read in the region `from`.
+fn end_for_consumer_from(from: usize, broker: &mut TestBroker) -> u64 {
+    let region = RegionId(u8::try_from(from).unwrap() + 1);
+    let epoch = LeaderEpochs { current: i32::MAX, region, sync_points: Vec::new() }.at(0);
+    find(broker, OffsetQuery::EpochEnd(epoch)).bounds.end
+}
+
+#[test]
+fn a_consumer_behind_aborted_records_keeps_its_offset_at_a_switchover() {
+    let mut regions = with_aborted_records();
+    set_primary(&mut regions, EAST, WEST);
+    assert_eq!(end_for_consumer_from(EAST, &mut regions.brokers[WEST]), 2);
+}
+
+#[test]
+fn a_new_primary_knows_the_offsets_of_the_former_one_after_a_restart_while_that_region_is_unreachable() {
+    let mut regions = with_kafka_ports();
+    set_primary(&mut regions, EAST, EAST);
+    create_coordinator(&mut regions, EAST);
+    create_coordinator(&mut regions, WEST);
+    regions.publish(EAST, &["a0", "a1"]);
+    run(&mut regions, 3);
+    set_primary(&mut regions, EAST, WEST);
+    set_primary(&mut regions, WEST, EAST);
+    regions.cut();
+    let east = &mut regions.brokers[EAST];
+    east.restart();
+    east.advance(Duration::from_secs(10)); // No other region confirms that it is the primary.
+    open_as(east, Credentials::default());
+    assert_eq!(end_for_consumer_from(WEST, east), 2);
+    let replies = east.topic_op(TopicOp::TranslateOffset(RegionId(2), 2));
+    assert!(matches!(replies[..], [AdminReply::Translated { offset: 2, .. }]), "{replies:?}");
 }
 
 /// East is the primary, and its log has only two aborted records, which west never gets.

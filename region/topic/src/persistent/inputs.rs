@@ -208,6 +208,7 @@ impl Topic {
     /// Called when the primary region or the set of replicated subscriptions changed.
     pub fn apply_primary(&mut self, env: &mut TopicEnv<'_>) {
         self.checkpointing.apply_failover(&mut self.path, env);
+        self.checkpointing.save_remote_offsets(&mut self.path, env);
         self.path.replication.replicated.fence_service_acks(&mut self.path.log, &mut self.path.subs, env);
         self.await_commits_after_failover(env);
         self.path.publishing.queue.apply_durability(&self.path.log, env);
