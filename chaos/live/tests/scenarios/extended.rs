@@ -122,6 +122,8 @@ pub(crate) const EXTENDED: &[Scenario] = &[
     busy("kafka/zones.py", 90),
     // Running Kafka clients follow a switchover without repeating a record, and a failover without skipping one.
     timed("kafka/regions.py", 60),
+    // Running consumers keep their offsets behind aborted records, and when a new primary restarts alone.
+    timed("kafka/moved_consumers.py", 25),
     // Groups with Kafka's consumer protocol follow new topics, and keep their assignments when the coordinator is killed.
     timed("kafka/consumer_protocol.py", 55),
     // Transactional Kafka processors copy each record once while they and the nodes are killed.
