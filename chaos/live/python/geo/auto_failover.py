@@ -93,6 +93,8 @@ def keeps_serving(primary, seconds):
 
 
 def sync_goes_on_without_a_standby(primary, standby):
+    # The topic has no subscription, so only retention keeps its messages.
+    primary.must("admin", "namespaces", "set-retention", NAMESPACE, "--time", "-1", "--size", "-1")
     primary.must("admin", "namespaces", "set-geo-durability", NAMESPACE, "--mode", "sync", "--regions", "1")
     publish(primary, "ledger", ["both"])
     standby.kill()
