@@ -148,8 +148,8 @@ fn of_members(group: &GroupReport) -> Vec<Finding> {
         let awaited = short_list(awaited.map(|member| format!("{} at {}", member.client_id, member.client_host)));
         let cause =
             format!("a rebalance waits for {}", if awaited.is_empty() { "the new assignment" } else { &awaited });
-        let remedy =
-            "if it lasts, restart the consumer that does not poll; it is removed after its max.poll.interval.ms";
+        let remedy = "if it lasts, restart the consumer that does not poll; it is removed after its max.poll.interval.ms, \
+            or after its session.timeout.ms if it has exited";
         return vec![Level::Warning.of("rebalancing", cause).remedy(remedy)];
     }
     let idle =
