@@ -226,10 +226,25 @@ def check_termination(ask, client):
     assert [consumer.receive(10000).data() for _ in range(2)] == [b"first", b"last"]
 
 
+def check_connection_after_termination(ask, client):
+    """The C++ library closes its whole connection if it is told that a topic has ended."""
+    def address():
+        producer.send(b"round trip")
+        return ask("GET", f"{PUBLIC}/beside/stats", status=200)["publishers"][0]["address"]
+
+    producer = client.create_producer(name("beside"), batching_enabled=False)
+    before = address()
+    consumer = client.subscribe(name("finished"), "s")
+    ask("POST", f"{PUBLIC}/finished/terminate", status=200)
+    consumer.get_last_message_id()
+    assert (after := address()) == before, (before, after)
+
+
 def main():
     region = Region(sys.argv[1])
     ask, client = Asker(region), region.client()
-    for check in (check_creation, check_unload, check_stats, check_subscriptions, check_deletion, check_termination):
+    for check in (check_creation, check_unload, check_stats, check_subscriptions, check_deletion, check_termination,
+                  check_connection_after_termination):
         check(ask, client)
     client.close()
     region.stop()

@@ -3,7 +3,7 @@
 //! **Invariants**
 //! - I1  an entry published here is sent as the producer's bytes; one from another region differs only in naming that region in
 //!   `replicated_from`.
-//! - I2  a client is sent only commands that its protocol version knows.
+//! - I2  a client is sent only commands that its protocol version and its library know.
 //!
 //! **Out of scope**  Decoding client commands (`decoder`).
 
@@ -44,6 +44,10 @@ fn last_message(request_id: u64, last: MessageIdView, acknowledged: Position) ->
     commands::last_message_id(request_id, id, commands::message_id_in(acknowledged, partition))
 }
 
+fn knows_end_of_topic(client: ClientProfile) -> bool {
+    client.version >= END_OF_TOPIC_VERSION && client.library != ClientLibrary::Cpp
+}
+
 /// Passes to `send` the commands that encode an event for this client.
 pub(crate) fn encode(event: ClientEvent, client: ClientProfile, wall_ms: u64, mut send: impl FnMut(&BaseCommand)) {
     let version = client.version;
@@ -77,7 +81,7 @@ pub(crate) fn encode(event: ClientEvent, client: ClientProfile, wall_ms: u64, mu
             true => send(&commands::consumer_active(consumer_id)),
             false => send(&commands::consumer_inactive(consumer_id)),
         },
-        ClientEvent::EndOfTopic { consumer_id } if version >= END_OF_TOPIC_VERSION => {
+        ClientEvent::EndOfTopic { consumer_id } if knows_end_of_topic(client) => {
             send(&commands::reached_end_of_topic(consumer_id));
         }
         ClientEvent::LastMessage { request_id, last, acknowledged } => {

@@ -4,7 +4,8 @@
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum ClientLibrary {
     /// C++ and the clients built on it, Python and Node.js. It retries its first SUBSCRIBE only when a `CloseConsumer` follows the
-    /// error (`ConsumerImpl::handleCreateConsumer` of 3.7.0, 4.0.0 and 4.2.0).
+    /// error (`ConsumerImpl::handleCreateConsumer` of 3.7.0, 4.0.0 and 4.2.0). It closes the whole connection when it gets
+    /// `ReachedEndOfTopic`, which it does not know (`ClientConnection::handleIncomingCommand`).
     Cpp,
     /// It reconnects once for an error and once for a `CloseConsumer`. After each successful SUBSCRIBE another goroutine drops the
     /// entry in hand and sends FLOW; if two of these overlap, the second drops an entry that the first has requested
