@@ -94,7 +94,8 @@ def a_value_is_never_rounded_unnoticed():
         pg.sql(f"create table copy.{name} (id int primary key, value {narrow})")
         send(name, "c", id=1, value=None)
         send(name, "c", id=2, value=value)
-        write(name)
+        # The sink fails at its second message, so its status may never show it running.
+        assert (answer := sinks.submit(name, "postgres", configs=sink_configs(name)))[0] == 204, answer
         sinks.reports(name, "would change the value")
         assert pg.sql(f"table copy.{name}") == "1|"
         pg.sql(f"alter table copy.{name} alter value type {wide}")
