@@ -58,7 +58,8 @@ pub(crate) struct HashBudget {
 
 impl Default for HashBudget {
     fn default() -> Self {
-        let (common, reserved) = (LeakyBucket::default(), LeakyBucket::default());
+        let common = LeakyBucket::default();
+        let reserved = LeakyBucket::default();
         Self { common, reserved, shares: Box::new([[LeakyBucket::default(); 256]; TABLES]), now_ms: 0, wall_ms: 0 }
     }
 }

@@ -91,7 +91,8 @@ mod tests {
     use base::NamespaceName;
 
     fn function() -> InternalIdentity {
-        let (namespace, scope) = (NamespaceName::parse("acme/orders").unwrap(), FunctionScope::Namespace);
+        let namespace = NamespaceName::parse("acme/orders").unwrap();
+        let scope = FunctionScope::Namespace;
         InternalIdentity::Function(FunctionIdentity {
             namespace,
             name: "f".to_owned(),
@@ -104,7 +105,8 @@ mod tests {
 
     /// On a server whose only provider is TLS.
     fn authenticate(token: &str, now_ms: u64) -> Result<Principal, AuthError> {
-        let (tls, internal) = (TlsAuth::Enabled, Some(InternalKey::new(b"east")));
+        let tls = TlsAuth::Enabled;
+        let internal = Some(InternalKey::new(b"east"));
         let providers = Providers { token: None, open_id: None, basic: None, tls, anonymous_role: None, internal };
         Authenticator::On(providers).authenticate("token", token.as_bytes(), None, "", now_ms)
     }

@@ -190,7 +190,8 @@ impl Jwk {
         let bytes = |member: &Option<String>| base64(member.as_deref()?);
         match (self.kty.as_str(), self.crv.as_deref()) {
             ("RSA", _) => {
-                let (n, e) = (strip_leading_zeros(bytes(&self.n)?), strip_leading_zeros(bytes(&self.e)?));
+                let n = strip_leading_zeros(bytes(&self.n)?);
+                let e = strip_leading_zeros(bytes(&self.e)?);
                 let fits = RSA_MODULUS_BYTES.contains(&n.len()) && (1..=RSA_EXPONENT_BYTES_MAX).contains(&e.len());
                 fits.then(|| (DecodingKey::from_rsa_raw_components(&n, &e), Algorithm::RSA))
             }

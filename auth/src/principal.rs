@@ -110,7 +110,8 @@ pub struct Principal {
 impl Principal {
     /// A principal without expiry or token metadata.
     pub fn new(role: &str, method: AuthMethod) -> Self {
-        let (role, other_roles) = (role.to_owned(), BTreeSet::new());
+        let role = role.to_owned();
+        let other_roles = BTreeSet::new();
         Self { role, other_roles, expires_at_ms: None, method, token_id: None, issued_at_ms: None, internal: None }
     }
 

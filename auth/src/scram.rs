@@ -80,7 +80,8 @@ impl Verifier {
     }
 
     pub(crate) fn derive(hash: ScramHash, password: &[u8], salt: &[u8], iterations: u32) -> Self {
-        let (mut salted, count) = (vec![0; hash.key_bytes()], NonZeroU32::new(iterations).unwrap_or(NonZeroU32::MIN));
+        let mut salted = vec![0; hash.key_bytes()];
+        let count = NonZeroU32::new(iterations).unwrap_or(NonZeroU32::MIN);
         pbkdf2::derive(hash.algorithms().1, count, salt, password, &mut salted);
         Self::of_salted(hash, &salted, salt, iterations)
     }
@@ -157,7 +158,9 @@ impl ScramVerifiers {
 
     /// The same from a secret `key`, with the default parameters.
     pub(crate) fn decoy(hash: ScramHash, key: &[u8], user: &str) -> Self {
-        let (salt, stored_key, server_key) = (vec![0; SALT_BYTES], Vec::new(), key.to_vec());
+        let salt = vec![0; SALT_BYTES];
+        let stored_key = Vec::new();
+        let server_key = key.to_vec();
         Self::decoy_like(&Verifier { hash, iterations: ITERATIONS_MIN, salt, stored_key, server_key }, user)
     }
 }
@@ -184,13 +187,15 @@ impl ScramFirst {
         if !matches!(binding, "n" | "y") || !(identity.is_empty() || identity.strip_prefix("a=") == Some(name)) {
             return Err("SCRAM supports neither channel binding nor an authorization identity other than the user");
         }
-        let (name, header) = (name.replace("=2C", ",").replace("=3D", "="), format!("{binding},{identity},"));
+        let name = name.replace("=2C", ",").replace("=3D", "=");
+        let header = format!("{binding},{identity},");
         Ok(Self { name, body: message[header.len()..].to_owned(), header, nonce: nonce.to_owned() })
     }
 
     /// `nonce` is unpredictable and has no comma.
     pub fn challenge(self, verifiers: ScramVerifiers, nonce: &str) -> ScramExchange {
-        let (Verifier { salt, iterations, .. }, nonce) = (&verifiers.0[0], format!("{}{nonce}", self.nonce));
+        let Verifier { salt, iterations, .. } = &verifiers.0[0];
+        let nonce = format!("{}{nonce}", self.nonce);
         let challenge = format!("r={nonce},s={},i={iterations}", STANDARD.encode(salt));
         ScramExchange { first: self, challenge, verifiers, nonce }
     }
@@ -220,7 +225,8 @@ impl ScramExchange {
     /// # Errors
     /// The reason, which does not repeat the message.
     pub fn finish(&self, message: &str) -> Result<ScramProof, &'static str> {
-        let (verifiers, hash) = (&self.verifiers.0, self.verifiers.0[0].hash);
+        let verifiers = &self.verifiers.0;
+        let hash = self.verifiers.0[0].hash;
         let (signed, proof) = message.rsplit_once(",p=").ok_or(MALFORMED)?;
         let proof = STANDARD.decode(proof).ok().filter(|proof| proof.len() == hash.key_bytes()).ok_or(MALFORMED)?;
         let rest = signed.strip_prefix(&format!("c={},r=", STANDARD.encode(&self.first.header))).ok_or(MALFORMED)?;

@@ -315,7 +315,9 @@ mod tests {
         for role in ["acme.app", "eu:acme.com.my_app-2"] {
             let user = UserName::of_role(role).unwrap();
             let [secret, other] = [(); 2].map(|()| generator.generate(&user, None));
-            let (text, own, other) = (&secret.text, secret.hashes(), other.hashes());
+            let text = &secret.text;
+            let own = secret.hashes();
+            let other = other.hashes();
             assert!(own.is_well_formed());
             assert_ne!(secret.salts[0].1, secret.salts[1].1);
             assert_eq!(generator.generate(&user, Some(&own)).salts, secret.salts);

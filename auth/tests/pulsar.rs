@@ -46,8 +46,10 @@ fn verified(claim: &str, roles_claim: Option<&str>, claims: &Value) -> Principal
 
 #[test]
 fn tokens_of_long_rsa_keys_are_accepted_with_the_default_algorithm() {
-    let (key_3072, token_3072) = (include_str!("pulsar/RS384.public"), include_str!("pulsar/RS384.jwt"));
-    let (key_4096, token_4096) = (include_str!("pulsar/RS512.public"), include_str!("pulsar/RS512.jwt"));
+    let key_3072 = include_str!("pulsar/RS384.public");
+    let token_3072 = include_str!("pulsar/RS384.jwt");
+    let key_4096 = include_str!("pulsar/RS512.public");
+    let token_4096 = include_str!("pulsar/RS512.jwt");
     for (key, own, foreign) in [(key_3072, token_3072, token_4096), (key_4096, token_4096, token_3072)] {
         let verifier = verifier(PublicAlg::Rs256, key);
         assert_eq!(verifier.verify(own, NOW_MS).unwrap().role, "app");

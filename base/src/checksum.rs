@@ -11,7 +11,8 @@ const ONE: u32 = 1 << 31;
 /// Element `[k][n]` is the factor that appending n × 256^k bytes applies to a checksum.
 static FACTORS: [[u32; 256]; size_of::<usize>()] = {
     let mut factors = [[ONE; 256]; size_of::<usize>()];
-    let (mut k, mut step) = (0, ONE >> 8);
+    let mut k = 0;
+    let mut step = ONE >> 8;
     while k < factors.len() {
         let mut n = 1;
         while n < 256 {
@@ -25,7 +26,8 @@ static FACTORS: [[u32; 256]; size_of::<usize>()] = {
 };
 
 const fn multiply(left: u32, right: u32) -> u32 {
-    let (mut sum, mut bit) = (0, 0);
+    let mut sum = 0;
+    let mut bit = 0;
     while bit < u32::BITS {
         sum = (sum >> 1) ^ (OVERFLOW * (sum & 1)) ^ (right * ((left >> bit) & 1));
         bit += 1;
@@ -61,7 +63,8 @@ mod tests {
     fn both_multiplications_agree() {
         let mut rng = Rng::new(1);
         for both in (0..10_000).map(|_| rng.next_u64()).chain([0, u64::MAX]) {
-            let (left, right) = ((both >> 32) as u32, both as u32);
+            let left = (both >> 32) as u32;
+            let right = both as u32;
             assert_eq!(multiply_fast(left, right), multiply(left, right), "{both:x}");
         }
     }

@@ -87,7 +87,8 @@ mod tests {
     #[test]
     fn a_known_suffix_checksum_gives_the_same_entry() {
         for bytes in [6, 100, 5_000, 131_072] {
-            let (head, body) = (Bytes::from_static(b"head"), Bytes::from(vec![7; bytes]));
+            let head = Bytes::from_static(b"head");
+            let body = Bytes::from(vec![7; bytes]);
             let suffix_crc = crc32c::crc32c(&body[6..]);
             assert_eq!(
                 EntryData::with_suffix_crc(head.clone(), body.clone(), bytes - 6, suffix_crc),

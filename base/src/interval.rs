@@ -20,7 +20,8 @@ impl IntervalSet {
     /// Adds `start..=end`; returns whether the set changed.
     pub fn insert(&mut self, start: i64, end: i64) -> bool {
         assert!(start <= end, "IntervalSet I1: start {start} <= end {end}");
-        let (mut low, mut high) = (start, end);
+        let mut low = start;
+        let mut high = end;
         if let Some((&s, &e)) = self.ranges.range(..=start).next_back() {
             if e >= end {
                 return false;
@@ -99,7 +100,8 @@ mod tests {
     proptest! {
         #[test]
         fn it_behaves_like_a_plain_set(ops in proptest::collection::vec((0i64..60, 0i64..8, 0u8..8), 0..60)) {
-            let (mut set, mut model) = (IntervalSet::new(), BTreeSet::new());
+            let mut set = IntervalSet::new();
+            let mut model = BTreeSet::new();
             for (start, length, kind) in ops {
                 if kind == 0 {
                     set.remove_up_to(start);

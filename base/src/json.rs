@@ -2,7 +2,8 @@
 
 /// Removes the whitespace between the tokens of valid JSON. Parsing it instead would round its numbers.
 pub fn minify(json: &str) -> String {
-    let (mut is_in_string, mut is_escaped) = (false, false);
+    let mut is_in_string = false;
+    let mut is_escaped = false;
     let is_kept = |c: &char| {
         is_in_string ^= *c == '"' && !is_escaped;
         is_escaped = *c == '\\' && !is_escaped;

@@ -391,7 +391,8 @@ mod tests {
 
     #[test]
     fn the_longest_name_and_its_partitions_parse_in_full_form() {
-        let (part, local) = ("p".repeat(PART_BYTES_MAX), "t".repeat(TOPIC_BYTES_MAX));
+        let part = "p".repeat(PART_BYTES_MAX);
+        let local = "t".repeat(TOPIC_BYTES_MAX);
         let longest = TopicName::new(Domain::NonPersistent, NamespaceName::new(&part, &part).unwrap(), &local).unwrap();
         for name in [longest.with_partition(9_999), longest] {
             assert_eq!(TopicName::parse(&name.to_string()), Ok(name));

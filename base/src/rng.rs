@@ -76,7 +76,8 @@ mod tests {
 
     #[test]
     fn the_same_seed_and_label_give_the_same_stream() {
-        let (mut a, mut b) = (Rng::new(7).fork("disk"), Rng::new(7).fork("disk"));
+        let mut a = Rng::new(7).fork("disk");
+        let mut b = Rng::new(7).fork("disk");
         assert!((0..100).all(|_| a.next_u64() == b.next_u64()));
         assert_ne!(Rng::new(7).fork("disk").next_u64(), Rng::new(7).fork("net").next_u64());
     }

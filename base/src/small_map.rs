@@ -102,7 +102,9 @@ mod tests {
 
     #[test]
     fn it_behaves_like_a_btree_map() {
-        let (mut small, mut tree, mut rng) = (SmallMap::default(), BTreeMap::new(), Rng::new(1));
+        let mut small = SmallMap::default();
+        let mut tree = BTreeMap::new();
+        let mut rng = Rng::new(1);
         for value in 0..2_000 {
             let key = rng.next_u64() % 4;
             match rng.next_u64() % 3 {

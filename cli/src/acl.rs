@@ -118,7 +118,8 @@ impl RuleArgs {
             .chain(self.group.iter().map(|name| (Resource::Group, name.as_str())))
             .chain(self.transactional_id.iter().map(|name| (Resource::TransactionalId, name.as_str())))
             .chain(self.on_namespace.then_some((Resource::Namespace, "")));
-        let (effect, mut acls) = (if self.deny { Effect::Deny } else { Effect::Allow }, Vec::new());
+        let effect = if self.deny { Effect::Deny } else { Effect::Allow };
+        let mut acls = Vec::new();
         for (resource, text) in resources {
             let prefix = text.strip_suffix('*').filter(|_| text != WILDCARD);
             let (pattern, name) = prefix.map_or((Pattern::Literal, text), |prefix| (Pattern::Prefixed, prefix));
@@ -133,9 +134,12 @@ impl RuleArgs {
 }
 
 async fn change(args: &RuleArgs, verb: &str) -> Result<(), Failure> {
-    let (target, wanted, done) = (&args.target, args.acls()?, format!("{verb}d"));
+    let target = &args.target;
+    let wanted = args.acls()?;
+    let done = format!("{verb}d");
     wanted.iter().try_for_each(Acl::check).map_err(Failure::usage)?;
-    let (api, mut count) = (target.api()?, 0);
+    let api = target.api()?;
+    let mut count = 0;
     for request in acls::requests(&acls::path(&target.namespace), verb, &wanted) {
         let response = api.send(&request).await;
         if response.is_err() && count > 0 {

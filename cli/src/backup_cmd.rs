@@ -34,7 +34,8 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<(), Failure> {
     if !args.offload.from_offload.is_empty() {
         return offloaded::restore(args).map_err(|failure| failure.map_reason(escape_controls));
     }
-    let (began, from) = (clock::now(), args.from.as_deref().unwrap_or_default());
+    let began = clock::now();
+    let from = args.from.as_deref().unwrap_or_default();
     let report = with_progress("restore", |report| {
         block_on(Box::pin(backup::restore(&args.s3.repository(from), &args.region.options(), &args.options, report)))
     });
@@ -64,8 +65,10 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<(), Failure> {
         }
     };
     counts.into_iter().for_each(|(count, noun)| value[format!("{noun}s")] = json!(count));
-    (value["flags"], value["seconds"]) = (json!(flags), json!(seconds));
-    (value["notes"], value["missing"]) = (json!(notes), json!(missing));
+    value["flags"] = json!(flags);
+    value["seconds"] = json!(seconds);
+    value["notes"] = json!(notes);
+    value["missing"] = json!(missing);
     args.output.print(&value, &text)?;
     check_complete("the restore", &missing, args.fail_on_missing)
 }
@@ -93,7 +96,8 @@ fn with_progress<T>(label: &str, run: impl FnOnce(backup::OnProgress<'_>) -> T) 
 }
 
 fn create(args: &CreateArgs) -> Result<(), Failure> {
-    let (began, repository) = (clock::now(), args.s3.repository(args.to.as_deref().unwrap_or_default()));
+    let began = clock::now();
+    let repository = args.s3.repository(args.to.as_deref().unwrap_or_default());
     let Summary { id, scope, begun_ms, topics, size, added, notes, missing, .. } = with_progress("backup", |report| {
         block_on(Box::pin(backup::create(&repository, &args.region.options(), &args.options, report)))
     })?;
@@ -104,7 +108,8 @@ fn create(args: &CreateArgs) -> Result<(), Failure> {
         })
         .to_string(),
         false => {
-            let (moment, topics) = (format_ms(begun_ms), pluralize(topics, "topic"));
+            let moment = format_ms(begun_ms);
+            let topics = pluralize(topics, "topic");
             format!("backup {id} of {scope} as of {moment}: {topics}, {size}; copied {added} in {seconds:.1} s")
         }
     })?;
@@ -175,6 +180,8 @@ fn prune(args: &PruneArgs) -> Result<(), Failure> {
         json!({ "dryRun": args.options.dry_run, "deleted": backups, "files": files, "bytes": bytes, "kept": kept });
     let verb = if args.options.dry_run { "would delete" } else { "deleted" };
     let lines: String = backups.iter().map(|id| format!("{verb} {id}\n")).collect();
-    let (files, size, kept) = (pluralize(files, "file"), format_bytes(bytes), pluralize(kept, "backup"));
+    let files = pluralize(files, "file");
+    let size = format_bytes(bytes);
+    let kept = pluralize(kept, "backup");
     args.output.print(&value, &format!("{lines}{verb} {files} with {size}; {kept} kept"))
 }

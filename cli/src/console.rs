@@ -104,7 +104,8 @@ impl Console {
 
     /// This node's health from the admin API, plus its disk usage.
     async fn health(&self, request: &PageRequest) -> HandlerResult {
-        let (mut health, data) = (read(request, "health").await?, self.data.clone());
+        let mut health = read(request, "health").await?;
+        let data = self.data.clone();
         if let Ok(Ok(disk)) = tokio::task::spawn_blocking(move || rustix::fs::statvfs(&data)).await {
             // Like `df`: blocks reserved for root are neither used nor free.
             let used = disk.f_blocks.saturating_sub(disk.f_bfree).saturating_mul(disk.f_frsize);

@@ -175,7 +175,8 @@ pub(crate) fn run(args: &ConsumeArgs) -> Result<(), Failure> {
 }
 
 async fn consume(args: &ConsumeArgs) -> Result<(), Failure> {
-    let (options, selection) = (args.options(), args.selection()?);
+    let options = args.options();
+    let selection = args.selection()?;
     let (mut subscriber, found) = Box::pin(subscribe(args, selection, &options)).await?;
     explain_start(args, &options, &found);
     let is_terminal = term::is_terminal();
@@ -206,7 +207,8 @@ async fn subscribe(
     options: &ConsumerOptions,
 ) -> Result<(Subscriber, Subscribed), Failure> {
     let ClientConfig { service, caller, .. } = args.service.access()?;
-    let (client, topics) = (Client::new(&service, &caller), selection.topics.clone());
+    let client = Client::new(&service, &caller);
+    let topics = selection.topics.clone();
     // First, so that a run that fails leaves no subscription on its other topics.
     if args.if_missing() == IfMissing::Fail {
         missing::require(&client, &topics).await?;
@@ -229,7 +231,8 @@ async fn print_messages(
 ) -> Result<(), Failure> {
     let timeout = (!args.timeout.is_zero()).then_some(args.timeout);
     let mut explains_pause = term::has_terminal_notes() && timeout.is_none_or(|timeout| timeout > PAUSE);
-    let (mut printed, mut limit) = (0, timeout);
+    let mut printed = 0;
+    let mut limit = timeout;
     while args.count == 0 || printed < args.count {
         let since = clock::now();
         let left = move || limit.map(|limit| limit.saturating_sub(since.elapsed()));
@@ -237,7 +240,8 @@ async fn print_messages(
             Ok(Some(message)) => message,
             Ok(None) if explains_pause => {
                 explain_pause(args, printed);
-                (explains_pause, limit) = (false, limit.map(|limit| limit.saturating_sub(PAUSE)));
+                explains_pause = false;
+                limit = limit.map(|limit| limit.saturating_sub(PAUSE));
                 continue;
             }
             Ok(None) => return Err(timed_out(args, printed)),
@@ -251,7 +255,8 @@ async fn print_messages(
         if let Err(error) = printer.print(subscriber.topic_of(&message.ticket), &message) {
             return term::ignore_closed_pipe(error);
         }
-        (printed, limit) = (printed + 1, timeout);
+        printed = printed + 1;
+        limit = timeout;
         if !args.no_ack
             && let Err(error) = subscriber.ack(&message.ticket).await
         {
@@ -291,7 +296,8 @@ fn explain_pause(args: &ConsumeArgs, printed: u64) {
 }
 
 fn timed_out(args: &ConsumeArgs, printed: u64) -> Failure {
-    let (timeout, count) = (args.timeout, args.count);
+    let timeout = args.timeout;
+    let count = args.count;
     Failure::refused(match (printed, count) {
         (0, _) => format!("no message within {timeout:?}"),
         (_, 0) => format!("received {}, then no more within {timeout:?}", pluralize(printed, "message")),

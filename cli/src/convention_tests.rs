@@ -46,7 +46,8 @@ const DURATION_WORDS: [&str; 12] = [
 fn commands() -> Vec<(String, Command)> {
     let mut root = Cli::command().disable_help_subcommand(true);
     root.build();
-    let (mut pending, mut found) = (vec![(String::new(), root)], Vec::new());
+    let mut pending = vec![(String::new(), root)];
+    let mut found = Vec::new();
     while let Some((path, command)) = pending.pop() {
         let visible = command.get_subcommands().filter(|sub| !sub.is_hide_set());
         pending.extend(visible.map(|sub| (format!("{path} {}", sub.get_name()).trim().to_owned(), sub.clone())));

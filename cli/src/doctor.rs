@@ -56,7 +56,8 @@ pub(crate) fn run(args: &DoctorArgs) -> Result<(), Failure> {
         Target::Unchecked(finding) => ("the server on this machine".to_owned(), vec![finding]),
     };
     let of_level = |level| findings.iter().filter(|finding| finding.level == level).count() as u64;
-    let (problems, warnings) = (of_level(Level::Problem), of_level(Level::Warning));
+    let problems = of_level(Level::Problem);
+    let warnings = of_level(Level::Warning);
     let summary = format!("{checked}: {}, {}", pluralize(problems, "problem"), pluralize(warnings, "warning"));
     let fails = problems > 0 || (args.strict && warnings > 0);
     if args.output.is_json() {

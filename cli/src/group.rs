@@ -96,7 +96,8 @@ async fn describe(named: &Named) -> Result<(), Failure> {
         fields["findings"] = json!(findings);
         if let Some(report) = kafka.as_ref().filter(|_| group.kind == GroupKind::Kafka) {
             let offsets = report.partitions.iter().filter(|row| row.topic == group.topic.local());
-            (fields["offsets"], fields["members"]) = (json!(Vec::from_iter(offsets)), json!(report.members));
+            fields["offsets"] = json!(Vec::from_iter(offsets));
+            fields["members"] = json!(report.members);
         }
         fields
     };
@@ -123,7 +124,8 @@ fn partitions(groups: &[GroupLag], kafka: Option<&GroupReport>) -> Vec<String> {
         let mut partitions = group.partitions.clone();
         partitions.sort_by_key(|own| own.partition);
         rows.extend(partitions.into_iter().map(|own| {
-            let ([lag, oldest], topic) = (lag::cells(own.lag, own.lag_seconds), group.topic.local());
+            let [lag, oldest] = lag::cells(own.lag, own.lag_seconds);
+            let topic = group.topic.local();
             let row = known.get(&(topic, own.partition.into())).filter(|_| group.kind == GroupKind::Kafka);
             let [offset, end, member] = [
                 row.and_then(|row| Some(row.offset?.to_string())),

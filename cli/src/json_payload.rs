@@ -26,7 +26,8 @@ impl JsonPayload {
     pub(crate) fn new(payload: &[u8]) -> Self {
         let text = String::from_utf8_lossy(payload);
         let Ok(value) = serde_json::from_slice::<Value>(payload) else { return Self::Value(text.into()) };
-        let (original, rewritten) = (minify(&text), value.to_string());
+        let original = minify(&text);
+        let rewritten = value.to_string();
         if original == rewritten {
             return Self::Value(value);
         }

@@ -16,7 +16,8 @@ pub(crate) async fn fetch(
     topic: Option<&TopicName>,
     name: Option<&str>,
 ) -> Result<GroupList, Failure> {
-    let (tenant, local) = (encode(namespace.tenant().as_str()), encode(namespace.local()));
+    let tenant = encode(namespace.tenant().as_str());
+    let local = encode(namespace.local());
     let mut all = GroupList::default();
     loop {
         let query = [("topic", topic.map(TopicName::local)), ("name", name), ("after", all.next.as_deref())];

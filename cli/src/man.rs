@@ -71,7 +71,8 @@ fn write_page(
 
 /// The text after the options in `--help`. Examples get a section, and indented lines keep their layout.
 fn footer(text: &str) -> Roff {
-    let (mut roff, mut has_notes) = (Roff::new(), false);
+    let mut roff = Roff::new();
+    let mut has_notes = false;
     for paragraph in text.split("\n\n").filter(|paragraph| !paragraph.trim().is_empty()) {
         let examples = ["Examples:\n", "Example:\n"].into_iter().find_map(|heading| paragraph.strip_prefix(heading));
         match examples {

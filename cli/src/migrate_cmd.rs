@@ -237,7 +237,8 @@ fn rabbitmq(
     auth: AuthSettings,
     login: Option<(String, String)>,
 ) -> Result<Origin, Failure> {
-    let (source, has_filter) = (&args.source, !args.topic.is_empty() || !args.exclude.is_empty());
+    let source = &args.source;
+    let has_filter = !args.topic.is_empty() || !args.exclude.is_empty();
     let foreign = [
         ("--tenant", !args.tenant.is_empty()),
         ("--namespace", !args.namespace.is_empty()),

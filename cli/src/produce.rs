@@ -108,8 +108,10 @@ async fn produce(args: &ProduceArgs) -> Result<(), Failure> {
             Notice::Note(&format!("{flag} is ignored with --lines, which sends every line of standard input")).emit();
         }
     }
-    let (fields, stream) = (args.fields()?, Stream::open(args)?);
-    let (topic, access) = (full_topic(&args.topic), args.service.access()?);
+    let fields = args.fields()?;
+    let stream = Stream::open(args)?;
+    let topic = full_topic(&args.topic);
+    let access = args.service.access()?;
     let producer =
         ResendingProducer::open(&access.service, &access.caller, &topic, args.producer_name.as_deref()).await?;
     if producer.created_topic {
@@ -121,7 +123,8 @@ async fn produce(args: &ProduceArgs) -> Result<(), Failure> {
 }
 
 fn summary(args: &ProduceArgs, topic: &str, job: &Job<'_>) -> String {
-    let (confirmed, took) = (job.confirmed, job.started.elapsed());
+    let confirmed = job.confirmed;
+    let took = job.started.elapsed();
     let (first, last) = job.ends.map(|[(_, first), (_, last)]| (first.to_string(), last.to_string())).unzip();
     if args.output.is_json() {
         let ms = u64::try_from(took.as_millis()).unwrap_or(u64::MAX);

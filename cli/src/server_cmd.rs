@@ -204,7 +204,8 @@ fn serve(
     guarded
         .map_err(|error| Failure::io("cannot start the watchdog: set [node] watchdog_ms = 0 to do without", error))?;
     let own = config.generated_certificate_dir().map(|dir| dir.join("ca.pem"));
-    let (has_console, host) = (!config.is_witness, client_host(&config));
+    let has_console = !config.is_witness;
+    let host = client_host(&config);
     let console = has_console.then(|| Console::of(&config)).transpose()?.map(|console| Arc::new(console) as _);
     let server = Server::start_with(config, console).map_err(|error| Failure::with_code(error.exit_code(), error))?;
     let mut lines = own.map_or_else(Vec::new, |trust| tls_instructions(&trust, &host, &server.ports));
@@ -406,7 +407,8 @@ mod tests {
         assert_eq!(ports(ServerArgs { worker: true, ..ServerArgs::default() })[4], Some(5432));
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(&file, "[server]\nmqtt_port = 1884\nsql_port = ''\n").unwrap();
-        let (config, kafka_port) = (Some(file.path().to_owned()), Some("0".to_owned()));
+        let config = Some(file.path().to_owned());
+        let kafka_port = Some("0".to_owned());
         let explicit = ServerArgs { config, kafka_port, worker: true, ..ServerArgs::default() };
         assert_eq!(ports(explicit), [Some(0), Some(1884), Some(5672), Some(15672), None]);
         assert_eq!(ServerArgs::default().settings().unwrap().0.kafka_port, None);

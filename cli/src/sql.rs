@@ -97,7 +97,8 @@ fn render(result: &Value, format: RowFormat) -> String {
 
 /// A join can repeat a column's name, and a JSON object cannot: later ones get `_2`, `_3` and so on.
 fn unique(names: &[Value]) -> Vec<String> {
-    let (mut taken, mut seen): (BTreeSet<String>, _) = (names.iter().map(scalar).collect(), BTreeSet::new());
+    let mut taken: BTreeSet<String> = names.iter().map(scalar).collect();
+    let mut seen = BTreeSet::new();
     let key = |name: String| {
         if seen.insert(name.clone()) {
             return name;

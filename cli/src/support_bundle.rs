@@ -106,7 +106,8 @@ type Collected = Vec<(String, Result<Content, String>)>;
 /// Runs the command.
 pub(crate) fn run(args: &BundleArgs) -> Result<(), Failure> {
     let topics = args.topic.iter().map(|topic| parse_topic(topic)).collect::<Result<Vec<_>, _>>()?;
-    let (node, now_ms) = (args.region.node()?, clock::wall_ms());
+    let node = args.region.node()?;
+    let now_ms = clock::wall_ms();
     let mut found = files::gather(args)?;
     found.extend(block_on(async { Ok(collect_remote(&node, &topics).await) })?);
 
@@ -128,7 +129,9 @@ pub(crate) fn run(args: &BundleArgs) -> Result<(), Failure> {
             &json!({ "file": path.display().to_string(), "bytes": packed.len(), "files": entries.keys().collect::<Vec<_>>(), "missing": missing }),
         )?;
     } else {
-        let (path, files, size) = (path.display(), entries.len(), parity::format_bytes(packed.len() as u64));
+        let path = path.display();
+        let files = entries.len();
+        let size = parity::format_bytes(packed.len() as u64);
         let lines = missing.iter().map(|(name, reason)| format!("missing: {name}: {reason}"));
         let last =
             format!("{path}: {files} files, {size}. Secrets are removed, names are not: review it before you send it");
@@ -149,7 +152,8 @@ fn redact(
             secrets.remove_named(value);
         }
     }
-    let (mut entries, mut missing) = (BTreeMap::new(), BTreeMap::new());
+    let mut entries = BTreeMap::new();
+    let mut missing = BTreeMap::new();
     for (name, content) in found {
         match content {
             Ok(Content::Json(value)) => entries.insert(name, format!("{:#}\n", secrets.scrub_json(value))),
@@ -200,7 +204,8 @@ async fn collect_remote(first: &NodeClient, topics: &[TopicName]) -> Collected {
 }
 
 async fn of_topic(node: &NodeClient, topic: &TopicName) -> [(&'static str, String); 4] {
-    let (path, tenant) = (format!("/admin/v2/{}", topic_path(topic)), encode(topic.tenant().as_str()));
+    let path = format!("/admin/v2/{}", topic_path(topic));
+    let tenant = encode(topic.tenant().as_str());
     let has_partitions =
         node.get::<Value>(&format!("{path}/partitions")).await.is_ok_and(|metadata| metadata["partitions"] != 0);
     let kind = if has_partitions { "partitioned-" } else { "" };

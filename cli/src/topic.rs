@@ -150,7 +150,9 @@ async fn each(
     names: &[String],
     change: impl AsyncFn(&Api, &TopicName) -> Result<(Value, String), Failure>,
 ) -> Result<(), Failure> {
-    let (api, mut results, mut outcome) = (common.api()?, Vec::new(), Ok(()));
+    let api = common.api()?;
+    let mut results = Vec::new();
+    let mut outcome = Ok(());
     for topic in names.iter().map(|name| common.topic(name)).collect::<Result<Vec<_>, _>>()? {
         match change(&api, &topic).await {
             Ok(result) => results.push(result),
@@ -182,7 +184,8 @@ async fn create(CreateArgs { names, partitions, retention, common }: &CreateArgs
             )));
         }
         api.send(&Request::new("PUT", format!("{}/partitions", path_of(topic)), Some(body))).await?;
-        let (applied, name) = (applied_retention(api, topic).await, shown_name(topic, &common.namespace));
+        let applied = applied_retention(api, topic).await;
+        let name = shown_name(topic, &common.namespace);
         let kept = retention_text(&applied).map(|text| format!(", retention {text}")).unwrap_or_default();
         let line = format!("created topic {name}: {}{kept}", pluralize(*partitions, "partition"));
         Ok((json!({ "name": topic, "partitions": partitions, "retention": applied }), line))
@@ -239,7 +242,8 @@ pub(crate) async fn require_existing(api: &Api, topic: &TopicName) -> Result<u64
     if response.status != 404 {
         return Ok(ensure_success(response)?.json()["partitions"].as_u64().unwrap_or(0));
     }
-    let (namespace, known) = (topic.namespace(), topics_of(api, topic.namespace()).await);
+    let namespace = topic.namespace();
+    let known = topics_of(api, topic.namespace()).await;
     let similar = suggestion(topic.local(), known.iter().flat_map(BTreeMap::keys).map(TopicName::local));
     match known {
         Err(failure) if failure.reason().contains("does not exist") => Err(failure),
@@ -249,7 +253,8 @@ pub(crate) async fn require_existing(api: &Api, topic: &TopicName) -> Result<u64
 }
 
 async fn describe(common: &NamespaceArgs, name: &str, with_partitions: bool) -> Result<(), Failure> {
-    let (api, topic) = (common.api()?, common.topic(name)?);
+    let api = common.api()?;
+    let topic = common.topic(name)?;
     let partitions = require_existing(&api, &topic).await?;
     let route =
         if partitions > 0 { format!("partitioned-stats?perPartition={with_partitions}") } else { "stats".to_owned() };
@@ -266,8 +271,8 @@ async fn describe(common: &NamespaceArgs, name: &str, with_partitions: bool) -> 
         ("Retention", retention_text(&retention)),
         ("Compaction", compaction),
     ];
-    let (stats, heading) =
-        (stats?, heading.into_iter().filter_map(|(label, text)| Some(vec![label.to_owned(), text?])));
+    let stats = stats?;
+    let heading = heading.into_iter().filter_map(|(label, text)| Some(vec![label.to_owned(), text?]));
     let lines = stats::description(&stats, heading.collect(), groups.as_deref(), with_partitions);
     let json = json!({ "name": topic, "partitions": partitions, "retention": retention,
         "compacted": is_compacted, "groups": groups, "stats": stats });

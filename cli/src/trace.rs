@@ -95,7 +95,8 @@ async fn follow(args: &TraceArgs) -> Result<(RegionTrace, RemoteTraces, Lineage)
         !args.local
             && matches!(state, ReplicationStatus::Origin | ReplicationStatus::Confirmed | ReplicationStatus::Unknown)
     };
-    let (node, path) = (&node, &Message { position: name, ..message.clone() }.path());
+    let node = &node;
+    let path = &Message { position: name, ..message.clone() }.path();
     let queries = here.journey.regions.iter().filter(|(_, state)| may_have(state)).map(|(region, _)| async move {
         (region.clone(), query_region(node, region, path).await.map_err(|failure| failure.to_string()))
     });

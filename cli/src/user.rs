@@ -171,7 +171,8 @@ async fn create(CreateArgs { grant, actions, secret }: &CreateArgs) -> Result<()
     }
     add_secret(&api, secret, &user, None).await?;
     let command = |namespace: &str| {
-        let (role, actions) = (quoted(&user), actions.join(","));
+        let role = quoted(&user);
+        let actions = actions.join(",");
         format!("meridian admin namespaces grant-permission {} --role {role} --actions {actions}", quoted(&namespace))
     };
     for namespace in grant {

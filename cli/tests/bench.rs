@@ -117,7 +117,8 @@ impl Run {
     }
 
     fn end(&mut self) -> Exit {
-        let (mut stderr, mut stdout) = (String::new(), String::new());
+        let mut stderr = String::new();
+        let mut stdout = String::new();
         self.progress.read_to_string(&mut stderr).unwrap();
         self.process.0.stdout.take().unwrap().read_to_string(&mut stdout).unwrap();
         let code = self.process.0.wait().unwrap().code();
@@ -172,13 +173,15 @@ fn all_rows_are_measured_against_baselines_and_goals() {
 
 #[test]
 fn a_peer_gets_the_same_load_in_alternating_order() {
-    let (server, peer) = (Server::start(), Server::start());
+    let server = Server::start();
+    let peer = Server::start();
     let flags = format!("--peer other={} --peer-pid {}", peer.url, peer.process.0.id());
     let (end, raw) = server.bench(&format!("catch-up --rounds 2 --backlog-mib 2 --seconds 0.1 {flags}")).succeeds();
     let order: Vec<_> =
         end.stderr.lines().filter_map(|line| line.strip_prefix("catch-up, ")?.strip_suffix(" of 2")).collect();
     assert_eq!(order, ["server: round 1", "other: round 1", "other: round 2", "server: round 2"]);
-    let (ours, theirs) = (&raw["rounds"][1], &raw["peers"]["other"]["rounds"][1]);
+    let ours = &raw["rounds"][1];
+    let theirs = &raw["peers"]["other"]["rounds"][1];
     assert!(ours["messages"] == 2048 && theirs["messages"] == 2048);
     assert!(ours["server"].is_null() && theirs["server"]["cpu_s"].is_number());
     assert!(end.stdout.contains("may have read from the page cache"), "{}", end.stdout);
@@ -206,7 +209,8 @@ fn a_server_that_dies_under_load_ends_the_run_with_1() {
 
 #[test]
 fn no_results_are_reported_when_a_peer_dies_in_a_later_round() {
-    let (server, peer) = (Server::start(), Server::start());
+    let server = Server::start();
+    let peer = Server::start();
     let mut run = server.bench(&format!("publish --rounds 1000 --seconds 0.1 --rate 1000 --peer {}", peer.url));
     run.wait_for_output("round 2 of");
     peer.process.signal(Signal::KILL);

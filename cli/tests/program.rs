@@ -25,7 +25,8 @@ fn an_unknown_command_is_named_and_exits_with_2() {
 
 #[test]
 fn admin_prints_warning_headers_to_standard_error_and_ignores_proxy_variables() {
-    let (listener, proxy) = (TcpListener::bind("127.0.0.1:0").unwrap(), TcpListener::bind("127.0.0.1:0").unwrap());
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let proxy = TcpListener::bind("127.0.0.1:0").unwrap();
     let [url, proxy_url] = [&listener, &proxy].map(|listener| format!("http://{}", listener.local_addr().unwrap()));
     let server = std::thread::spawn(move || {
         let mut stream = listener.accept().unwrap().0;

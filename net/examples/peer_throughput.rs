@@ -74,11 +74,13 @@ async fn main() -> Result<(), Failure> {
     let identity = Identity::load_or_create(&dir, &RegionName::parse("eu")?);
     std::fs::remove_dir_all(&dir)?;
     let identity = identity?;
-    let ((a, mut up), (b, mut frames)) = (open(&identity, 1)?, open(&identity, 2)?);
+    let (a, mut up) = open(&identity, 1)?;
+    let (b, mut frames) = open(&identity, 2)?;
     a.set_nodes(BTreeMap::from([(NodeId(2), b.local_addr().to_string())]));
     while !matches!(up.recv().await, Some(PeerEvent::Up { .. }) | None) {}
 
-    let (began, cpu) = (Instant::now(), cpu_seconds()?);
+    let began = Instant::now();
+    let cpu = cpu_seconds()?;
     let count = total_bytes / frame.len() as u64;
     let sending = async {
         let mut sent = 0;
@@ -115,7 +117,8 @@ async fn main() -> Result<(), Failure> {
         worst
     };
     let ((), (), worst) = tokio::join!(sending, receiving, latency);
-    let (seconds, cpu) = (began.elapsed().as_secs_f64(), cpu_seconds()? - cpu);
+    let seconds = began.elapsed().as_secs_f64();
+    let cpu = cpu_seconds()? - cpu;
     let bytes = (count * frame.len() as u64) as f64;
     println!(
         "{:.0} MB/s, {:.2} CPU s/GB, slowest of 20 calls meanwhile {:.1} ms ({} byte frames)",

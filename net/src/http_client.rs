@@ -112,7 +112,8 @@ impl Client {
 
     /// Adds the headers of the transport, and puts the request target in the form that the next hop expects.
     fn prepare(&self, request: &mut Request<Bytes>, proxy: Option<&Intercept>) -> Result<(), Error> {
-        let (uri, length) = (request.uri().clone(), request.body().len());
+        let uri = request.uri().clone();
+        let length = request.body().len();
         let has_body = length > 0 || matches!(*request.method(), Method::POST | Method::PUT);
         let host = HeaderValue::from_str(uri.authority().map_or("", |authority| authority.as_str()));
         let headers = request.headers_mut();

@@ -45,7 +45,8 @@ async fn a_node_without_an_id_may_call_an_address_and_is_dialled_once_it_has_joi
 #[tokio::test]
 async fn inbound_peers_are_known_without_a_node_list() {
     let region = Region::new("eu");
-    let (a, mut b) = (region.start(1), region.start(2));
+    let a = region.start(1);
+    let mut b = region.start(2);
     assert_eq!(a.endpoint.inbound_peers(), BTreeMap::new());
     b.dial(&[(1, a.address())]);
     b.until_up(1).await;
@@ -119,7 +120,8 @@ impl CallHandler for BlockingHandler {
 async fn calls_are_bounded_on_both_sides_and_end_at_their_deadline() {
     let region = Region::new("eu");
     let go = Arc::new(Semaphore::new(0));
-    let (few, bind) = (PeerLimits { calls_max: 3, inbound_calls_max: 2, ..limits() }, "127.0.0.1:0".parse().unwrap());
+    let few = PeerLimits { calls_max: 3, inbound_calls_max: 2, ..limits() };
+    let bind = "127.0.0.1:0".parse().unwrap();
     let mut a = region.start_with(region.hello(1), bind, few, Arc::new(Echo));
     let b = region.start_with(region.hello(2), bind, few, Arc::new(BlockingHandler(Arc::clone(&go))));
     a.dial(&[(2, b.address())]);
@@ -159,7 +161,10 @@ async fn unconsumed_bulk_frames_are_bounded_and_delay_neither_calls_nor_cluster_
     let mut fulls = 0;
     while fulls < 20 {
         match a.endpoint.send(NodeId(2), FrameKind::BookieRequest, frame.clone()) {
-            SendOutcome::Queued => (sent, fulls) = (sent + 1, 0),
+            SendOutcome::Queued => {
+                sent = sent + 1;
+                fulls = 0;
+            }
             SendOutcome::Full => {
                 // Bulk is stalled, but a call still succeeds, and gives the other tasks time to run.
                 let answer = a.endpoint.call(NodeId(2), Bytes::from_static(b"x"), TIMEOUT).await;

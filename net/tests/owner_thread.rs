@@ -150,11 +150,13 @@ async fn partially_written_frames_arrive_whole_and_in_order() {
         let few =
             PeerLimits { queue_bytes_max: 2 << 20, inbound_bytes_max: 2 << 20, frame_bytes_max: 1 << 20, ..limits() };
         let start = |node| region.start_with(region.hello(node), "127.0.0.1:0".parse().unwrap(), few, Arc::new(Echo));
-        let (mut a, mut b) = (start(1), start(2));
+        let mut a = start(1);
+        let mut b = start(2);
         a.dial(&[(2, b.address())]);
         a.until_up(2).await;
         // The receiver keeps every permit, so it stops reading: the socket fills, then the queue.
-        let (mut held, mut sent) = (Vec::new(), 0);
+        let mut held = Vec::new();
+        let mut sent = 0;
         while a.endpoint.queue(0, NodeId(2), KIND, frame(sent, 8_000)) == SendOutcome::Queued {
             a.endpoint.flush(NodeId(2), true);
             sent += 1;

@@ -70,9 +70,12 @@ async fn a_plaintext_node_is_reconnected_after_a_restart() {
 
 #[tokio::test]
 async fn a_plaintext_node_still_needs_the_region_certificates() {
-    let (mut own, mut foreign) = (Region::new("eu"), Region::new("eu"));
-    (own.encrypt_bulk, foreign.encrypt_bulk) = (false, false);
-    let (mut a, b) = (own.start(1), foreign.start(2));
+    let mut own = Region::new("eu");
+    let mut foreign = Region::new("eu");
+    own.encrypt_bulk = false;
+    foreign.encrypt_bulk = false;
+    let mut a = own.start(1);
+    let b = foreign.start(2);
     a.dial(&[(2, b.address())]);
     let (reason, _) = a.until_down(2).await;
     assert!(reason.contains("is not signed by the CA of region eu"), "{reason}");

@@ -14,8 +14,10 @@ use tokio::net::TcpStream;
 
 #[tokio::test]
 async fn a_certificate_of_another_authority_is_refused_with_the_remedy() {
-    let (own, foreign) = (Region::new("eu"), Region::new("eu"));
-    let (mut a, b) = (own.start(1), foreign.start(2));
+    let own = Region::new("eu");
+    let foreign = Region::new("eu");
+    let mut a = own.start(1);
+    let b = foreign.start(2);
     a.dial(&[(2, b.address())]);
     let (reason, refused) = a.until_down(2).await;
     assert!(reason.contains("is not signed by the CA of region eu"), "{reason}");
@@ -66,7 +68,8 @@ async fn another_region_under_the_same_authority_is_refused_by_name() {
         let endpoint = PeerEndpoint::open(config, Arc::new(Echo), move |event| drop(tx.try_send(event))).unwrap();
         node::Node { endpoint, events }
     };
-    let (mut a, b) = (start("eu", 1), start("us", 2));
+    let mut a = start("eu", 1);
+    let b = start("us", 2);
     a.dial(&[(2, b.address())]);
     let (reason, _) = a.until_down(2).await;
     assert!(reason.contains("the certificate presented is of another region than eu"), "{reason}");
@@ -75,7 +78,8 @@ async fn another_region_under_the_same_authority_is_refused_by_name() {
 #[tokio::test]
 async fn a_node_id_with_another_cookie_is_rejected_in_both_directions() {
     let region = Region::new("eu");
-    let (mut a, mut b) = (region.start(1), region.start(2));
+    let mut a = region.start(1);
+    let mut b = region.start(2);
     // Node 1 rejects the node that it dials.
     a.endpoint.expect_cookie(NodeId(2), 7);
     a.dial(&[(2, b.address())]);
@@ -99,7 +103,8 @@ async fn a_node_id_with_another_cookie_is_rejected_in_both_directions() {
 #[tokio::test]
 async fn a_node_that_is_not_the_one_dialled_is_refused() {
     let region = Region::new("eu");
-    let (mut a, b) = (region.start(1), region.start(2));
+    let mut a = region.start(1);
+    let b = region.start(2);
     a.dial(&[(3, b.address())]);
     let (reason, _) = a.until_down(3).await;
     assert!(reason.contains("node 3 was dialled and node 2 at node-2:1 answered: correct the address"), "{reason}");
@@ -129,7 +134,8 @@ async fn pending_handshakes_are_limited_in_number_and_time() {
 async fn an_endpoint_that_could_not_work_is_not_opened() {
     let region = Region::new("eu");
     let open = |hello: Hello, limits: PeerLimits| {
-        let (bind, name) = ("127.0.0.1:0".parse().unwrap(), region.name.clone());
+        let bind = "127.0.0.1:0".parse().unwrap();
+        let name = region.name.clone();
         let config =
             PeerConfig { bind, region: name, identity: region.identity.clone(), encrypt_bulk: true, limits, hello };
         PeerEndpoint::open(config, Arc::new(Echo), |_| ()).unwrap_err()

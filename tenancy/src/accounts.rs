@@ -237,9 +237,12 @@ impl Account {
         let mut all = lock(&self.0.refusals);
         let own = all.entry(limit).or_default();
         if own.total == 0 || now >= own.last + PERIOD_GAP {
-            (own.since, own.count) = (now, 0);
+            own.since = now;
+            own.count = 0;
         }
-        (own.total, own.count, own.last) = (own.total + 1, own.count + 1, own.last.max(now));
+        own.total = own.total + 1;
+        own.count = own.count + 1;
+        own.last = own.last.max(now);
         let rule = match limit {
             StateLimit::Pressure => "is among the largest on a node that is at its memory limit".to_owned(),
             _ => format!("has reached its limit {} of {bytes} bytes", limit.name()),
@@ -253,16 +256,20 @@ impl Account {
     /// The text for the client.
     pub fn check_room(&self, growth: Growth, bytes: u64, now: Mono) -> Result<(), String> {
         self.check(growth, now)?;
-        let (tenant, used, limit) = (&self.0.tenant, self.used(), StateLimit::Memory);
+        let tenant = &self.0.tenant;
+        let used = self.used();
+        let limit = StateLimit::Memory;
         let Some(max) = self.memory_limit().filter(|max| used.saturating_add(bytes) > *max) else { return Ok(()) };
-        let (name, remedy) = (limit.name(), limit.remedy(tenant));
+        let name = limit.name();
+        let remedy = limit.remedy(tenant);
         Err(format!(
             "tenant {tenant} uses {used} bytes and needs about {bytes} more, but its limit {name} is {max}: {remedy}"
         ))
     }
 
     fn exceeded(&self, growth: Growth) -> Option<(StateLimit, u64)> {
-        let (used, clients) = (self.used(), self.0.memory[MemoryKind::Clients as usize].load(Relaxed));
+        let used = self.used();
+        let clients = self.0.memory[MemoryKind::Clients as usize].load(Relaxed);
         [StateLimit::Storage, StateLimit::Memory, StateLimit::Pressure].into_iter().find_map(|limit| {
             let max = self.value_of(limit)?;
             let reserve = (max / RESERVE_DIVISOR).max(RESERVE_BYTES_MIN);
@@ -346,7 +353,8 @@ impl Accounts {
     /// Called periodically. While the node is at its memory limit, restricts the tenants that use more than half as much as the
     /// largest (I3). Returns the tenants that hold memory, largest first.
     pub fn review(&self, is_exhausted: bool) -> Vec<(TenantName, Account)> {
-        let (mut all, mut sharing) = (Vec::new(), 0);
+        let mut all = Vec::new();
+        let mut sharing = 0;
         lock(&self.by_tenant).retain(|tenant, account| {
             match account.used() {
                 0 => account.0.restricted_at.store(0, Relaxed),

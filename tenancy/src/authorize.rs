@@ -266,8 +266,8 @@ fn missing_acl_text(
     op: Operation,
     on: Object<'_>,
 ) -> Option<(String, String)> {
-    let (namespace, acls) =
-        (on.namespace().filter(|_| !is_system(directory, op, on))?, acls_of(directory, principal, on));
+    let namespace = on.namespace().filter(|_| !is_system(directory, op, on))?;
+    let acls = acls_of(directory, principal, on);
     let need = acl_needs(op, on).min_by_key(|need| need.verdict(&acls))?;
     let grants = &directory.namespace(namespace)?.grants;
     let has_grant =

@@ -168,7 +168,8 @@ impl AutoFailover {
     /// [`AutoFailoverError`] with the rule and the remedy.
     pub fn start(current: Option<&Self>, settings: FailoverSettings, now_ms: u64) -> Result<Self, AutoFailoverError> {
         settings.check()?;
-        let (state, standbys) = (AutoFailoverState::Starting, BTreeMap::new());
+        let state = AutoFailoverState::Starting;
+        let standbys = BTreeMap::new();
         let Some(current) = current else {
             return Ok(Self { state, settings, since_ms: now_ms, revision: 1, standbys, last_election: None });
         };

@@ -50,7 +50,8 @@ impl BundleRange {
         let mut inside: Vec<u32> = hashes.into_iter().filter(|hash| self.contains(*hash)).collect();
         inside.sort_unstable();
         let at = inside.len() / 2;
-        let (below, above) = (*inside.get(at.checked_sub(1)?)?, *inside.get(at)?);
+        let below = *inside.get(at.checked_sub(1)?)?;
+        let above = *inside.get(at)?;
         // Half of the distance, rounded up: the lower hash belongs to the lower part, the upper one to the upper.
         let boundary = below + (above - below).div_ceil(2);
         (self.lower < boundary && below < boundary && boundary < self.upper).then_some(boundary)

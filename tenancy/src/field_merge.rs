@@ -108,7 +108,8 @@ impl FieldVersions {
         now: &FieldVersion,
         modes: MergeModes,
     ) -> Result<(), Error> {
-        let (before, after) = (leaves(before, modes)?, leaves(after, modes)?);
+        let before = leaves(before, modes)?;
+        let after = leaves(after, modes)?;
         for field in names(&before, &after) {
             if before.get(field) != after.get(field) {
                 self.record(field.clone(), now.clone());
@@ -134,12 +135,14 @@ pub(crate) fn merge<T: Serialize + DeserializeOwned>(
     their_fields: &FieldVersions,
     modes: MergeModes,
 ) -> Result<(T, FieldVersions), Error> {
-    let (ours, theirs) = (leaves(ours, modes)?, leaves(theirs, modes)?);
+    let ours = leaves(ours, modes)?;
+    let theirs = leaves(theirs, modes)?;
     let mut fields = FieldVersions::all((&our_fields.since).max(&their_fields.since).clone());
     let mut merged = Map::new();
     let changed = our_fields.changed.keys().chain(their_fields.changed.keys());
     for field in names(&ours, &theirs).into_iter().chain(changed).collect::<BTreeSet<_>>() {
-        let (our, their) = (our_fields.of(field), their_fields.of(field));
+        let our = our_fields.of(field);
+        let their = their_fields.of(field);
         let (version, value) = if their > our { (their, theirs.get(field)) } else { (our, ours.get(field)) };
         fields.record(field.clone(), version.clone());
         if let Some(value) = value {

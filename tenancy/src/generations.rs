@@ -58,7 +58,8 @@ impl Generation {
 
     /// The primary's record after it has received another region's; `None` if it stays (I2).
     pub fn overruling(self, other: Self) -> Option<Self> {
-        let (number, deleted_ms) = (other.number.saturating_add(1), other.deleted_ms);
+        let number = other.number.saturating_add(1);
+        let deleted_ms = other.deleted_ms;
         (other.rank() > self.rank()).then_some(Self { number, deleted_ms, ..self })
     }
 }
@@ -159,7 +160,8 @@ mod tests {
 
     #[test]
     fn i3_the_oldest_record_without_a_topic_is_evicted_and_the_digest_stays() {
-        let (mut all, namespace) = (Generations::default(), topic("t").namespace().clone());
+        let mut all = Generations::default();
+        let namespace = topic("t").namespace().clone();
         for at in 0..=DELETED_MAX as u64 {
             assert_eq!(all.evicted(&namespace, |_| false).is_some(), at == DELETED_MAX as u64, "I3");
             all.set(&topic(&format!("t{at}")), Some(FIRST.after_deletion(at, 0)));

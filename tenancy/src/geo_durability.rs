@@ -48,7 +48,8 @@ impl TryFrom<RawGeoDurability> for GeoDurability {
         let within = |number: Option<i64>, most: u32| {
             number.and_then(|number| u32::try_from(number).ok()).filter(|number| (1..=most).contains(number))
         };
-        let (seconds, regions) = (raw.seconds, raw.regions);
+        let seconds = raw.seconds;
+        let regions = raw.regions;
         let text = match (raw.mode.to_ascii_lowercase().as_str(), seconds, regions) {
             ("async", None, None) => return Ok(Self::Async),
             ("async", _, _) => "mode async takes neither seconds nor regions".to_owned(),

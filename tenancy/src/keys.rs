@@ -286,8 +286,11 @@ pub fn acls_prefix(namespace: &NamespaceName) -> String {
 }
 
 pub fn acl_key(namespace: &NamespaceName, acl: &Acl) -> String {
-    let (role, name) = (encode(&acl.role), encode(&acl.name));
-    let (resource, pattern, operation) = (acl.resource.name(), acl.pattern.name(), acl.operation.name());
+    let role = encode(&acl.role);
+    let name = encode(&acl.name);
+    let resource = acl.resource.name();
+    let pattern = acl.pattern.name();
+    let operation = acl.operation.name();
     format!("{ACLS}{namespace}/{}/{role}/{resource}/{pattern}/{operation}/{name}", acl.effect.name())
 }
 
@@ -295,7 +298,9 @@ fn read_acl(text: &str) -> Option<Key> {
     let [tenant, local, effect, role, resource, pattern, operation, name] = Vec::from_iter(text.split('/'))[..] else {
         return None;
     };
-    let (resource, pattern, operation) = (resource.parse().ok()?, pattern.parse().ok()?, operation.parse().ok()?);
+    let resource = resource.parse().ok()?;
+    let pattern = pattern.parse().ok()?;
+    let operation = operation.parse().ok()?;
     let acl =
         Acl { role: decode(role)?, resource, name: decode(name)?, pattern, operation, effect: effect.parse().ok()? };
     Some(Key::Acl(NamespaceName::new(tenant, local).ok()?, acl))
@@ -485,7 +490,10 @@ fn topic_text(prefix: &str, topic: &TopicName) -> String {
 
 fn read_topic(rest: &str) -> Option<TopicName> {
     let mut parts = rest.split('/');
-    let (tenant, namespace, domain, local) = (parts.next()?, parts.next()?, parts.next()?, parts.next()?);
+    let tenant = parts.next()?;
+    let namespace = parts.next()?;
+    let domain = parts.next()?;
+    let local = parts.next()?;
     if parts.next().is_some() {
         return None;
     }

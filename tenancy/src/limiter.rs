@@ -203,7 +203,8 @@ impl RateLimiter {
     }
 
     fn renew(&mut self, now: Mono) {
-        let (period_s, burst) = (self.rate.period_s.max(1), Duration::from_secs(self.burst_s.into()));
+        let period_s = self.rate.period_s.max(1);
+        let burst = Duration::from_secs(self.burst_s.into());
         renew(&mut self.messages, now, self.rate.messages, period_s, burst);
         renew(&mut self.bytes, now, self.rate.bytes, period_s, burst);
     }

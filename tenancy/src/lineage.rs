@@ -53,7 +53,8 @@ mod tests {
     fn a_recreated_tenant_differs_from_its_namesake_until_that_is_recreated_too() {
         let first = |at| Lineage { created_ms: Some(at), predecessor: None };
         let again = |old: Lineage, at| Lineage { predecessor: Some(old.deleted_at(at)), ..first(at + 1) };
-        let (east, west) = (again(first(1), 10), again(first(2), 20));
+        let east = again(first(1), 10);
+        let west = again(first(2), 20);
         assert!(!east.is_same_tenant(again(first(30), 50)), "a region that joined later has deleted this tenant");
         for (other, is_same) in
             [(first(2), false), (Lineage::default(), false), (west, true), (first(30), true), (again(west, 40), false)]

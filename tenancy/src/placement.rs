@@ -102,7 +102,8 @@ fn dynamic() -> bool {
 impl Default for ResourceQuota {
     /// Pulsar's defaults.
     fn default() -> Self {
-        let (bandwidth_in, bandwidth_out) = (100_000.0, 300_000.0);
+        let bandwidth_in = 100_000.0;
+        let bandwidth_out = 300_000.0;
         Self { msg_rate_in: 40.0, msg_rate_out: 120.0, bandwidth_in, bandwidth_out, memory: 80.0, dynamic: true }
     }
 }

@@ -269,8 +269,10 @@ impl PolicyRecord {
     /// Assigns the next version, for a write by `region` that replaces `before`.
     #[must_use]
     pub fn versioned(mut self, before: &Self, region: &RegionName, now_ms: u64) -> Self {
-        (self.version, self.writer) = (now_ms.max(before.version + 1), Some(region.clone()));
-        let (mut fields, now) = (before.fields(), FieldVersion(self.version, self.writer.clone()));
+        self.version = now_ms.max(before.version + 1);
+        self.writer = Some(region.clone());
+        let mut fields = before.fields();
+        let now = FieldVersion(self.version, self.writer.clone());
         let recorded = fields.record_changes(&before.policies, &self.policies, &now, merge_mode);
         self.fields = recorded.ok().map(|()| fields);
         self
@@ -281,10 +283,12 @@ impl PolicyRecord {
     /// # Errors
     /// The merged policies do not deserialize.
     pub fn merged(&self, theirs: &Self) -> Result<Self, serde_json::Error> {
-        let (ours, other) = (self.fields(), theirs.fields());
+        let ours = self.fields();
+        let other = theirs.fields();
         let (policies, fields) = merge(&self.policies, &ours, &theirs.policies, &other, merge_mode)?;
         let newest = if (theirs.version, &theirs.writer) > (self.version, &self.writer) { theirs } else { self };
-        let (version, writer) = (newest.version, newest.writer.clone());
+        let version = newest.version;
+        let writer = newest.writer.clone();
         let is_one = fields.is_uniform() && *fields.newest() == FieldVersion(version, writer.clone());
         Ok(Self {
             policies: Policies { bundles: self.policies.bundles.clone(), ..policies },

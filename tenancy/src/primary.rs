@@ -178,7 +178,8 @@ impl PrimaryRecord {
         let protected = self.protected && home.is_some();
         let PrimaryAuthor { writer, by, now_ms } = author;
         let publishers = publishers.unwrap_or(self.publishers);
-        let (writer, changed_ms) = (Some(writer), Some(now_ms));
+        let writer = Some(writer);
+        let changed_ms = Some(now_ms);
         let auto_failover = self.auto_failover.as_deref().map(|auto| match &home {
             Some(to) if term > self.term => Box::new(auto.moved(to, self.home.as_ref()).overridden()),
             Some(to) if home != self.home => Box::new(auto.moved(to, None)),
@@ -238,7 +239,8 @@ impl PrimaryRecord {
     /// The record of a region that a majority has elected for `term`. The primary itself may be elected again, which is no move.
     #[must_use]
     pub fn elected(&self, term: u64, election: ElectionResult) -> Self {
-        let (home, changed_ms) = (Some(election.to.clone()), Some(election.at_ms));
+        let home = Some(election.to.clone());
+        let changed_ms = Some(election.at_ms);
         let is_move = home != self.home;
         let auto_failover = self.auto_failover.as_deref().map(|auto| match is_move {
             true => {

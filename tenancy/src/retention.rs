@@ -53,7 +53,8 @@ impl Retention {
 
     /// `None` is no limit.
     pub fn exact(ms: Option<u64>, bytes: Option<u64>) -> Self {
-        let ((minutes, exact_ms), (megabytes, exact_bytes)) = (split(ms, MINUTE_MS), split(bytes, MIB));
+        let (minutes, exact_ms) = split(ms, MINUTE_MS);
+        let (megabytes, exact_bytes) = split(bytes, MIB);
         Self { minutes, megabytes: megabytes.into(), exact_ms, exact_bytes }
     }
 
@@ -117,8 +118,8 @@ impl Retention {
     /// # Errors
     /// [`PolicyError`] naming the quota that exceeds the retention.
     pub fn check_against(&self, quotas: &BacklogQuotas) -> Result<(), PolicyError> {
-        let (minutes, megabytes) =
-            (u64::try_from(self.minutes).unwrap_or(0), u64::try_from(self.megabytes).unwrap_or(0));
+        let minutes = u64::try_from(self.minutes).unwrap_or(0);
+        let megabytes = u64::try_from(self.megabytes).unwrap_or(0);
         for quota in quotas.values() {
             if megabytes > 0 && quota.limit_bytes.is_some_and(|limit| limit >= megabytes.saturating_mul(1024 * 1024)) {
                 return refuse(format!(

@@ -150,7 +150,7 @@ const ROWS: &[RegionSetting] = rows! {
     /// (`consumer_backlog_eviction`).
     AtStart "topics" "backlog_quota_policy" "backlogQuotaDefaultRetentionPolicy" {
         String,
-        |d, v| choice(v).map(|policy| (d.backlog_by_bytes.policy, d.backlog_by_age.policy) = (policy, policy)),
+        |d, v| { let policy = choice(v)?; d.backlog_by_bytes.policy = policy; d.backlog_by_age.policy = policy; Ok(()) },
         |d| show_choice(&d.backlog_by_bytes.policy)
     }
     /// Producers per topic.
@@ -275,7 +275,8 @@ fn set_topic_type(defaults: &mut BrokerDefaults, value: &str) -> Result<(), Stri
 }
 
 fn set_inactive(defaults: &mut BrokerDefaults, after_s: Option<i32>, frequency_s: i32) {
-    (defaults.inactive_after_s, defaults.inactive_frequency_s) = (after_s, frequency_s);
+    defaults.inactive_after_s = after_s;
+    defaults.inactive_frequency_s = frequency_s;
     defaults.inactive_topics.max_inactive_duration_seconds = after_s.unwrap_or(frequency_s);
 }
 

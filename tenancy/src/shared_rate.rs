@@ -99,7 +99,8 @@ impl SharedRate {
     /// The usage to report: the higher of the last two intervals, so that pausing every other second gains nothing.
     pub fn take_report(&mut self, now: Mono) -> Thousandths {
         let ms = now.since(std::mem::replace(&mut self.reported_at, now)).as_millis().max(1);
-        let (share, is_paid) = (self.limiter.rate(), self.wait_until(now) <= now);
+        let share = self.limiter.rate();
+        let is_paid = self.wait_until(now) <= now;
         let mut report = [0; 2];
         for (index, share) in [share.messages, share.bytes].into_iter().enumerate() {
             let unreported = u128::from(self.unreported[index]);
@@ -128,10 +129,12 @@ impl SharedRate {
 fn fair_share(total: u64, mut others: Vec<u64>) -> u64 {
     others.sort_unstable();
     let nodes = others.len() as u64 + 1;
-    let (mut left, mut among) = (total, nodes);
+    let mut left = total;
+    let mut among = nodes;
     for used in others {
         if used < left / among {
-            (left, among) = (left - used, among - 1);
+            left = left - used;
+            among = among - 1;
         }
     }
     assert!(left / among >= total / nodes, "SharedRate I1: no node gets less than an even share");

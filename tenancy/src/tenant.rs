@@ -157,7 +157,8 @@ impl TenantInfo {
     /// Versions the changed fields, for a write by `region` that replaces `before`.
     #[must_use]
     pub fn versioned(mut self, before: &Self, region: &RegionName, now_ms: u64) -> Self {
-        (self.created_ms, self.predecessor) = (before.created_ms, before.predecessor);
+        self.created_ms = before.created_ms;
+        self.predecessor = before.predecessor;
         let mut fields = before.fields.clone().unwrap_or_default();
         let now = FieldVersion(now_ms.max(fields.newest().0 + 1), Some(region.clone()));
         let recorded = fields.record_changes(before, &self, &now, merge_mode);
@@ -209,7 +210,8 @@ impl TenantInfo {
     /// # Errors
     /// The merged record does not deserialize.
     pub fn merged(&self, theirs: &Self) -> Result<Self, serde_json::Error> {
-        let (ours, other) = (self.fields.clone().unwrap_or_default(), theirs.fields.clone().unwrap_or_default());
+        let ours = self.fields.clone().unwrap_or_default();
+        let other = theirs.fields.clone().unwrap_or_default();
         let (merged, fields): (Self, FieldVersions) = merge(self, &ours, theirs, &other, merge_mode)?;
         let fields = Some(fields).filter(|fields| !fields.is_uniform());
         Ok(Self { admin_roles: merged.admin_roles, fields, ..self.clone() })

@@ -49,8 +49,10 @@ macro_rules! topic_policies {
             /// Drops the local values that another region's change, from `before` to `after`, replaces (I3).
             fn drop_superseded(&mut self, before: &TopicPolicyRecord, after: &TopicPolicyRecord) {
                 let global = |record: &TopicPolicyRecord| record.global.clone().unwrap_or_default().policies;
-                let (global, pinned) = (global(before).over(global(after)), before.pinned.clone().unwrap_or_default());
-                let (before, after) = (&before.policies, &after.policies);
+                let global = global(before).over(global(after));
+                let pinned = before.pinned.clone().unwrap_or_default();
+                let before = &before.policies;
+                let after = &after.policies;
                 $(if before.$value != after.$value && global.$value.is_none() && pinned.$value != self.$value {
                     self.$value = None;
                 })*
@@ -165,8 +167,10 @@ impl TopicPolicyRecord {
     /// Assigns the next version, for a write by `region` that replaces `before`.
     #[must_use]
     pub fn versioned(mut self, before: &Self, region: &RegionName, now_ms: u64) -> Self {
-        (self.version, self.writer) = (now_ms.max(before.version + 1), Some(region.clone()));
-        let (mut fields, now) = (before.fields(), FieldVersion(self.version, self.writer.clone()));
+        self.version = now_ms.max(before.version + 1);
+        self.writer = Some(region.clone());
+        let mut fields = before.fields();
+        let now = FieldVersion(self.version, self.writer.clone());
         let recorded = fields.record_changes(&before.policies, &self.policies, &now, merge_mode);
         self.fields = recorded.ok().map(|()| fields);
         self.local = self.local.filter(|local| !local.is_empty());
@@ -183,16 +187,19 @@ impl TopicPolicyRecord {
     /// # Errors
     /// The merged policies do not deserialize.
     pub fn merged(&self, theirs: &Self) -> Result<Self, serde_json::Error> {
-        let (ours, other) = (self.fields(), theirs.fields());
+        let ours = self.fields();
+        let other = theirs.fields();
         let (policies, fields) = merge(&self.policies, &ours, &theirs.policies, &other, merge_mode)?;
         let newest = if (theirs.version, &theirs.writer) > (self.version, &self.writer) { theirs } else { self };
-        let (version, writer) = (newest.version, newest.writer.clone());
+        let version = newest.version;
+        let writer = newest.writer.clone();
         let is_one = fields.is_uniform() && *fields.newest() == FieldVersion(version, writer.clone());
         let global = match (&self.global, &theirs.global) {
             (Some(ours), Some(theirs)) => Some(Box::new(ours.merged(theirs)?)),
             (ours, theirs) => ours.as_ref().or(theirs.as_ref()).cloned(),
         };
-        let (mut local, pinned) = (self.local.clone(), self.pinned.clone()); // I2
+        let mut local = self.local.clone();
+        let pinned = self.pinned.clone(); // I2
         let merged =
             Self { policies, local: None, pinned, global, version, writer, fields: (!is_one).then_some(fields) };
         if let Some(local) = &mut local {

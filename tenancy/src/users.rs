@@ -34,7 +34,8 @@ pub struct Users {
 
 impl Users {
     pub(crate) fn set(&mut self, user: &UserName, record: Option<UserRecord>) {
-        let (own, name) = (self.tenants.entry(user.tenant().clone()).or_default(), user.name());
+        let own = self.tenants.entry(user.tenant().clone()).or_default();
+        let name = user.name();
         if let Some(old) = own.records.remove(name) {
             own.digest ^= old.digest(name);
             old.deleted_at.into_iter().for_each(|at| _ = own.tombstones.remove(&(at, name.into())));

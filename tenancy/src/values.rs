@@ -35,8 +35,9 @@ impl Persistence {
     /// # Errors
     /// [`PolicyError`] unless ensemble ≥ write quorum ≥ ack quorum ≥ 1.
     pub fn check(&self) -> Result<(), PolicyError> {
-        let (ensemble, write, ack) =
-            (self.bookkeeper_ensemble, self.bookkeeper_write_quorum, self.bookkeeper_ack_quorum);
+        let ensemble = self.bookkeeper_ensemble;
+        let write = self.bookkeeper_write_quorum;
+        let ack = self.bookkeeper_ack_quorum;
         if ack == 0 || ack > write || write > ensemble {
             return refuse(format!(
                 "Bookkeeper Ensemble ({ensemble}) >= WriteQuorum ({write}) >= AckQuorum ({ack}) >= 1 must hold"

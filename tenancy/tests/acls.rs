@@ -49,8 +49,8 @@ fn role(name: &str) -> Principal {
 
 /// With the subscription `s` and the transactional id `x`.
 fn allowed(directory: &Directory, principal: &Principal, topic: &str) -> BTreeSet<Operation> {
-    let (topic, name) =
-        (TopicName::parse(&format!("acme/orders/{topic}")).unwrap(), SubscriptionName::parse("s").unwrap());
+    let topic = TopicName::parse(&format!("acme/orders/{topic}")).unwrap();
+    let name = SubscriptionName::parse("s").unwrap();
     let objects = [
         Object::Tenant(topic.tenant()),
         Object::Namespace(topic.namespace()),
@@ -189,9 +189,11 @@ fn an_unreadable_record_denies_but_does_not_allow() {
 proptest! {
     #[test]
     fn the_index_finds_what_a_search_finds(changes in proptest::collection::vec(("[aéè]{1,3}", any::<[bool; 3]>()), 0..24), name in "[aéè]{1,4}") {
-        let (mut directory, mut all) = (world(&[]), BTreeSet::new());
+        let mut directory = world(&[]);
+        let mut all = BTreeSet::new();
         for (name, [is_prefix, denies, is_deleted]) in changes {
-            let (pattern, effect) = (Pattern::ALL[usize::from(is_prefix)], Effect::ALL[usize::from(!denies)]);
+            let pattern = Pattern::ALL[usize::from(is_prefix)];
+            let effect = Effect::ALL[usize::from(!denies)];
             let one = Acl { name, pattern, effect, ..acl("allow app read group x") };
             set(&mut directory, &one, is_deleted);
             all.remove(&one);

@@ -167,7 +167,9 @@ fn objects<'a>(topic: &'a TopicName, subscription: &'a SubscriptionName, cluster
 #[test]
 fn every_cell_of_the_matrix_is_as_written() {
     let directory = world();
-    let (name, sub, cluster) = (topic("acme/orders/t"), subscription("s"), RegionName::parse("east").unwrap());
+    let name = topic("acme/orders/t");
+    let sub = subscription("s");
+    let cluster = RegionName::parse("east").unwrap();
     for what in Operation::ALL {
         let fitting: Vec<_> = objects(&name, &sub, &cluster).into_iter().filter(|on| what.applies_to(*on)).collect();
         assert_eq!(fitting.len(), 1, "{what:?} applies to one kind of object");
@@ -182,11 +184,14 @@ fn every_cell_of_the_matrix_is_as_written() {
 #[test]
 fn a_proxied_request_needs_both_roles_to_be_allowed() {
     let directory = world();
-    let (name, sub, cluster) = (topic("acme/orders/t"), subscription("s"), RegionName::parse("east").unwrap());
+    let name = topic("acme/orders/t");
+    let sub = subscription("s");
+    let cluster = RegionName::parse("east").unwrap();
     for what in Operation::ALL {
         let on = objects(&name, &sub, &cluster).into_iter().find(|on| what.applies_to(*on)).unwrap();
         for (proxy, original) in ROLES.iter().flat_map(|proxy| ROLES.iter().map(move |original| (proxy, original))) {
-            let (own, client) = (principal(proxy), principal(original));
+            let own = principal(proxy);
+            let client = principal(original);
             let caller = Caller { principal: &own, original: Some(&client) };
             let result = authorize(&directory, Some(caller), &rules(), *what, on);
             let expected = allowed(*what).contains(proxy) && allowed(*what).contains(original);
@@ -198,7 +203,9 @@ fn a_proxied_request_needs_both_roles_to_be_allowed() {
 #[test]
 fn nothing_is_allowed_on_the_wrong_kind_of_object_not_even_to_super_users() {
     let directory = world();
-    let (name, sub, cluster) = (topic("acme/orders/t"), subscription("s"), RegionName::parse("east").unwrap());
+    let name = topic("acme/orders/t");
+    let sub = subscription("s");
+    let cluster = RegionName::parse("east").unwrap();
     for what in Operation::ALL {
         for on in objects(&name, &sub, &cluster).into_iter().filter(|on| !what.applies_to(*on)) {
             assert!(check(&directory, "super", *what, on).is_err(), "I1: {what:?} on {on}");
@@ -317,7 +324,8 @@ fn unknown_and_forbidden_objects_get_the_same_error() {
     // An existing forbidden object, paired with one that does not exist.
     let pairs = [("globex/x/t", "nosuch/x/t"), ("acme/other/t", "acme/none/t"), ("acme/orders/t", "acme/orders/none")];
     for (existing, missing) in pairs {
-        let (existing, missing) = (topic(existing), topic(missing));
+        let existing = topic(existing);
+        let missing = topic(missing);
         for what in [Operation::Lookup, Operation::Produce, Operation::DeleteTopic, Operation::ReadStats] {
             let text = |name: &TopicName| {
                 let denied = check(&directory, "nobody", what, Object::Topic(name)).unwrap_err().to_string();
@@ -389,8 +397,10 @@ fn with_roles(others: &[&str]) -> Principal {
 
 #[test]
 fn a_token_with_several_roles_may_do_what_any_one_of_them_may() {
-    let (directory, orders) = (world(), topic("acme/orders/t"));
-    let (tenant, open) = (TenantName::parse("acme").unwrap(), subscription("open"));
+    let directory = world();
+    let orders = topic("acme/orders/t");
+    let tenant = TenantName::parse("acme").unwrap();
+    let open = subscription("open");
     let requests = [
         (Operation::Produce, Object::Topic(&orders)),
         (Operation::Consume, Object::Subscription(&orders, &open)),
@@ -410,8 +420,9 @@ fn a_token_with_several_roles_may_do_what_any_one_of_them_may() {
 
 #[test]
 fn one_role_must_have_both_the_grant_and_the_place_on_the_subscriptions_list() {
-    let (orders, closed, token) =
-        (topic("acme/orders/t"), subscription("closed"), with_roles(&["consumer", "somebody"]));
+    let orders = topic("acme/orders/t");
+    let closed = subscription("closed");
+    let token = with_roles(&["consumer", "somebody"]);
     let on = Object::Subscription(&orders, &closed);
     let denied = authorize(&world(), Some((&token).into()), &rules(), Operation::Consume, on).unwrap_err();
     assert_eq!(denied.who(), "role 'nobody' (and 2 more in its token)");
@@ -419,11 +430,13 @@ fn one_role_must_have_both_the_grant_and_the_place_on_the_subscriptions_list() {
 
 #[test]
 fn a_function_produces_and_consumes_in_its_scope_and_its_role_name_alone_does_not() {
-    let (directory, cluster) = (world(), RegionName::parse("east").unwrap());
+    let directory = world();
+    let cluster = RegionName::parse("east").unwrap();
     let named = principal("function:acme/orders/f");
     let internal = |identity| Principal { internal: Some(Box::new(identity)), ..named.clone() };
     let [narrow, wide] = [FunctionScope::Namespace, FunctionScope::Tenant].map(|scope| {
-        let (namespace, name) = (NamespaceName::parse("acme/orders").unwrap(), "f".to_owned());
+        let namespace = NamespaceName::parse("acme/orders").unwrap();
+        let name = "f".to_owned();
         internal(InternalIdentity::Function(FunctionIdentity {
             namespace,
             name,
@@ -450,7 +463,8 @@ fn a_function_produces_and_consumes_in_its_scope_and_its_role_name_alone_does_no
         let on = Object::Subscription(&topic(name), &subscription(sub));
         assert_eq!(may(Operation::Consume, on), [false, by_narrow, by_wide, true], "{name} {sub}");
     }
-    let (name, sub) = (topic("acme/orders/t"), subscription("s"));
+    let name = topic("acme/orders/t");
+    let sub = subscription("s");
     for what in Operation::ALL {
         let on = objects(&name, &sub, &cluster).into_iter().find(|on| what.applies_to(*on)).unwrap();
         let by_client = allowed(*what).iter().any(|role| ["producer", "consumer"].contains(role));

@@ -41,8 +41,10 @@ fn settings_are_checked_and_change_only_during_a_pause() {
         start(None, FailoverSettings { voters: ["a", "b"].map(region).into(), ..settings() }),
         Err(AutoFailoverError::Voters(2))
     );
-    let (on, longer) = (*running().auto_failover.unwrap(), FailoverSettings { timeout_ms: 9_000, ..settings() });
-    let (pausing, paused) = (on.pause(false), on.pause(true));
+    let on = *running().auto_failover.unwrap();
+    let longer = FailoverSettings { timeout_ms: 9_000, ..settings() };
+    let pausing = on.pause(false);
+    let paused = on.pause(true);
     assert_eq!(start(Some(&on), settings()).as_ref(), Ok(&on));
     assert!(pausing.needs_lease() && !pausing.is_eligible(&region("west")) && !paused.needs_lease());
     assert_eq!(start(Some(&pausing), longer.clone()), Err(AutoFailoverError::Running));
@@ -56,7 +58,8 @@ fn settings_are_checked_and_change_only_during_a_pause() {
 
 #[test]
 fn a_change_of_the_failover_is_newer_than_its_record_and_older_than_any_move() {
-    let (record, number) = (running(), |_: &RegionName| Some(RegionId(1)));
+    let record = running();
+    let number = |_: &RegionName| Some(RegionId(1));
     let paused = record.with_auto_failover(&region("east"), record.running_failover().unwrap().pause(true)).unwrap();
     let moved = apply(&record, "east", PrimaryTransition::Set { home: region("west") }, None).unwrap();
     assert!(paused.is_newer_than(&record, number) && moved.is_newer_than(&paused, number));
@@ -75,7 +78,8 @@ fn after_a_move_no_standby_is_eligible_and_only_a_manual_failover_needs_no_lease
 
 #[test]
 fn nothing_lets_other_regions_serve_while_it_runs() {
-    let (record, refused) = (running(), Err(AutoFailoverError::Running.into()));
+    let record = running();
+    let refused = Err(AutoFailoverError::Running.into());
     assert_eq!(apply(&record, "east", PrimaryTransition::Clear, None), refused);
     assert_eq!(
         apply(&record, "east", PrimaryTransition::Set { home: region("east") }, Some(Publishers::Everywhere)),
@@ -88,8 +92,8 @@ fn nothing_lets_other_regions_serve_while_it_runs() {
 
 #[test]
 fn the_largest_loss_never_weakens_a_durability_policy() {
-    let (limited, bounded) =
-        (FailoverSettings { max_loss_s: Some(3), ..settings() }, |seconds| GeoDurability::Bounded { seconds });
+    let limited = FailoverSettings { max_loss_s: Some(3), ..settings() };
+    let bounded = |seconds| GeoDurability::Bounded { seconds };
     let policies = [GeoDurability::Async, bounded(9), bounded(1), GeoDurability::Sync { regions: 1 }];
     assert_eq!(policies.map(|policy| limited.durability(policy).0), [bounded(3), bounded(3), policies[2], policies[3]]);
     assert_eq!(policies.map(|policy| settings().durability(policy).0), policies);

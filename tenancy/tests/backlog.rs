@@ -49,7 +49,9 @@ fn age_counts_by_its_own_quota() {
 fn refusing_wins_over_holding_and_holding_over_evicting() {
     let over = Backlog { bytes: 11, oldest_age_s: 11 };
     let action = |bytes, age| check_backlog(&by_bytes(10, bytes), &by_age(10, age), over);
-    let (hold, refuse, evict) = (POLICIES[0], POLICIES[1], POLICIES[2]);
+    let hold = POLICIES[0];
+    let refuse = POLICIES[1];
+    let evict = POLICIES[2];
     assert!(matches!(action(hold, refuse), BacklogAction::RejectProducers(BacklogExcess::Age { .. })));
     assert!(matches!(action(refuse, evict), BacklogAction::RejectProducers(BacklogExcess::Bytes { .. })));
     assert!(matches!(action(evict, hold), BacklogAction::HoldProducers(BacklogExcess::Age { .. })));

@@ -32,7 +32,8 @@ fn pair(
 ) -> Result<(), CallerError> {
     let proxies =
         ProxyRules { roles: BTreeSet::from(["p1".to_owned(), "p2".to_owned()]), authenticate_original: false };
-    let (principal, original) = (role(authenticated), original.map(role));
+    let principal = role(authenticated);
+    let original = original.map(role);
     let caller = Caller { principal: &principal, original: original.as_ref() };
     admit(&directory(), rules, &proxies, caller, interface, NOW_MS)
 }
@@ -99,7 +100,8 @@ fn a_revocation_covers_what_it_names_as_long_as_it_lasts() {
 #[test]
 fn a_revocation_is_lifted_with_its_record_and_a_damaged_one_holds() {
     let mut directory = directory();
-    let (subject, app) = (RevocationTarget::Subject("app".to_owned()), token(None, Some(5)));
+    let subject = RevocationTarget::Subject("app".to_owned());
+    let app = token(None, Some(5));
     let refused = Err(RevokedToken::Subject { subject: "app".to_owned() });
     let damaged = directory.apply(&keys::revoked_key(&subject), Some(b"nonsense"));
     assert!(matches!(damaged, DirectoryChange::Damaged { .. }));
@@ -129,7 +131,8 @@ fn a_named_original_principal_is_rejected_if_all_its_tokens_are_revoked() {
 fn a_revoked_token_counts_for_the_proxy_and_for_who_is_behind_it() {
     let mut directory = directory();
     revoke(&mut directory, &RevocationTarget::Subject("app".to_owned()), &Revocation::default());
-    let (app, other) = (role("app"), role("other"));
+    let app = role("app");
+    let other = role("other");
     for (principal, original) in [(&app, None), (&app, Some(&other)), (&other, Some(&app))] {
         let caller = Caller { principal, original };
         let outcome = admit(&directory, &Authorization::Off, &ProxyRules::default(), caller, Interface::Binary, NOW_MS);

@@ -204,7 +204,8 @@ proptest! {
     #[test]
     fn the_directory_reflects_the_applied_changes(steps in steps()) {
         let name = |n: u8| topic(&format!("{}://t/n{}/x{}", ["persistent", "non-persistent"][usize::from(n % 2)], n % 3, n / 4));
-        let (mut directory, mut model) = (empty(), BTreeMap::new());
+        let mut directory = empty();
+        let mut model = BTreeMap::new();
         for step in steps {
             match step {
                 Step::Put(n) => {
@@ -230,7 +231,8 @@ proptest! {
 
 #[test]
 fn a_topic_id_changes_only_with_the_creation_of_its_topic() {
-    let (mut directory, name) = (empty(), topic("persistent://acme/orders/t"));
+    let mut directory = empty();
+    let name = topic("persistent://acme/orders/t");
     for key in [keys::partitioned_key(&name), keys::topic_key(&name)] {
         let [first, grown, recreated] = [(7, 2), (7, 3), (8, 3)].map(|(created_ms, partitions)| {
             put(&mut directory, &key, &serde_json::json!({ "created_ms": created_ms, "partitions": partitions }));

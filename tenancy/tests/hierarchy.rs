@@ -66,7 +66,8 @@ fn topics_that_reserve_get_equal_turns_at_exactly_the_shared_rate() {
     let mut limit = HierarchicalLimit::new();
     let senders: Vec<LimitId> =
         (0..50).map(|n| limit.open(Mono(0), &topic(&format!("globex/events/t{n}")), namespace_rate(100))).collect();
-    let (mut passed, mut now) = ([0u64; 50], [Mono(0); 50]);
+    let mut passed = [0u64; 50];
+    let mut now = [Mono(0); 50];
     // Each sender sends its next message as soon as the previous one has passed; the earliest goes first.
     while let Some(next) = (0..50).filter(|sender| now[*sender] < Mono(0) + TEN_S).min_by_key(|sender| now[*sender]) {
         let pass_at = limit.reserve(now[next], senders[next], 1, 100);

@@ -13,7 +13,8 @@ const TEN_S: Duration = Duration::from_secs(10);
 /// of charges within `span` from `start` on.
 fn charges_within(limiter: &mut RateLimiter, start: Mono, span: Duration, size: (u32, u64), late_ms: u64) -> u64 {
     let mut rng = Rng::new(7);
-    let (mut now, mut charges) = (start, 0);
+    let mut now = start;
+    let mut charges = 0;
     while now < start + span {
         let until = limiter.try_charge(now, size.0, size.1).expect("the caller waited");
         charges += 1;
@@ -194,7 +195,8 @@ proptest! {
             }
         }
         for first in 0..charged.len() {
-            let (mut sum, from) = (0u64, charged[first].0);
+            let mut sum = 0u64;
+            let from = charged[first].0;
             for (at, messages) in &charged[first..] {
                 // The charge at the window's end is the "one charge" of I1.
                 let allowed = (at.since(from) + CREDIT).as_nanos() * u128::from(rate) / 1_000_000_000 + 1;

@@ -36,7 +36,8 @@ fn at_east() -> PrimaryRecord {
 
 #[test]
 fn a_switchover_stops_all_clients_and_then_serves_at_the_target() {
-    let (east, west) = (region("east"), region("west"));
+    let east = region("east");
+    let west = region("west");
     let primary = at_east();
     assert_eq!((primary.consumers(&east), primary.consumers(&west)), (ServedBy::Local, ServedBy::Remote(&east)));
     let leaving = primary.apply(switchover("west", 10_000), None, author("east", 2)).unwrap();
@@ -102,7 +103,8 @@ fn an_overdue_switchover_is_aborted() {
 #[test]
 fn publishers_stay_where_they_are_when_the_record_says_so() {
     let primary = at_east().apply(set("east"), Some(Publishers::Everywhere), author("east", 2)).unwrap();
-    let (east, west) = (region("east"), region("west"));
+    let east = region("east");
+    let west = region("west");
     assert_eq!((primary.producers(&west), primary.consumers(&west)), (ServedBy::Local, ServedBy::Remote(&east)));
     let leaving = primary.apply(switchover("west", 9), None, author("east", 2)).unwrap();
     assert_eq!(leaving.producers(&east), ServedBy::Local, "it is kept until somebody changes it");

@@ -138,7 +138,8 @@ fn a_grant_and_a_revocation_in_two_regions_both_survive_the_merge() {
 fn a_state_topic_never_expires_and_is_replicated_only_with_a_primary_region() {
     let policies =
         json!({ "replication_clusters": ["east", "west"], "message_ttl_in_seconds": 1, "compaction_threshold": 1 });
-    let (mut directory, state) = (directory_with(&policies), ServiceTopic::state(Kind::Mqtt, &namespace()).unwrap());
+    let mut directory = directory_with(&policies);
+    let state = ServiceTopic::state(Kind::Mqtt, &namespace()).unwrap();
     let own = directory.effective(&state).unwrap();
     assert_eq!((own.storage.message_ttl_s, own.storage.compaction_threshold_bytes), (None, None));
     assert_eq!(json!(own.replication_clusters), json!(["east"]));
@@ -150,7 +151,8 @@ fn a_state_topic_never_expires_and_is_replicated_only_with_a_primary_region() {
 
 #[test]
 fn a_topic_is_temporary_only_in_a_namespace_that_uses_amqp() {
-    let (mut directory, queue) = (directory_with(&json!({})), topic("amq.gen-tmp-1"));
+    let mut directory = directory_with(&json!({}));
+    let queue = topic("amq.gen-tmp-1");
     assert!(!directory.effective(&queue).unwrap().inactive_topics.delete_while_inactive);
     put(&mut directory, &keys::topic_key(&topic(Kind::Amqp.state_topic())), &json!({}));
     assert!(directory.effective(&queue).unwrap().inactive_topics.delete_while_inactive);

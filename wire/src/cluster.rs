@@ -206,7 +206,8 @@ fn decode_kind(kind: u8, mut opened: FrameReader, mut rest: Bytes) -> Result<Clu
         return peer::finish(frame, &opened);
     }
     if matches!(kind, kind::ADMIN_REQUEST | kind::ADMIN_RESPONSE | kind::TXN_MESSAGES | kind::REPAIR) {
-        let (incarnation, id) = (opened.fields.try_get_u64()?, opened.fields.try_get_u64()?);
+        let incarnation = opened.fields.try_get_u64()?;
+        let id = opened.fields.try_get_u64()?;
         peer::finish((), &opened)?;
         let content = take_content(&rest)?;
         return Ok(match kind {
@@ -258,7 +259,8 @@ fn take_load(fields: &mut Bytes) -> Result<ClusterFrame, PeerFrameError> {
     for _ in 0..count {
         // Each item consumes bytes, so a false count fails quickly.
         let namespace = NamespaceName::parse(&peer::take_text(fields)?)?;
-        let (lower, upper) = (fields.try_get_u32()?, fields.try_get_u32()?);
+        let lower = fields.try_get_u32()?;
+        let upper = fields.try_get_u32()?;
         bundles.push(BundleUnits { namespace, lower, upper, units: fields.try_get_u64()? });
     }
     let is_filling = !fields.is_empty() && peer::take_flag(fields)?;

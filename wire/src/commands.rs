@@ -152,7 +152,8 @@ pub fn consumer_migrated(consumer_id: u64, urls: BrokerUrls) -> BaseCommand {
 }
 
 fn migrated(resource_id: u64, kind: ResourceType, urls: BrokerUrls) -> BaseCommand {
-    let (broker_service_url, broker_service_url_tls) = (urls.plain, urls.tls);
+    let broker_service_url = urls.plain;
+    let broker_service_url_tls = urls.tls;
     CommandTopicMigrated { resource_id, resource_type: kind as i32, broker_service_url, broker_service_url_tls }.into()
 }
 
@@ -275,7 +276,8 @@ pub fn message(
     consumer_epoch: Option<u64>,
     permits: u32,
 ) -> CommandMessage {
-    let (redelivery_count, message_permits) = (Some(redelivery_count), Some(permits));
+    let redelivery_count = Some(redelivery_count);
+    let message_permits = Some(permits);
     CommandMessage { consumer_id, message_id, redelivery_count, ack_set, consumer_epoch, message_permits }
 }
 

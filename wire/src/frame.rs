@@ -139,17 +139,21 @@ impl FrameSplitter {
     /// error, is left to [`Self::next`].
     #[expect(clippy::indexing_slicing, reason = "`bytes` covers only frames that are complete in the peeked slice")]
     pub fn take_run(&self, buf: &mut BytesMut, count_max: usize, frames: &mut Vec<RawFrame>) -> usize {
-        let (mut count, mut bytes, mut first) = (0, 0, None);
+        let mut count = 0;
+        let mut bytes = 0;
+        let mut first = None;
         while count < count_max
             && let Some((producer, len)) = self.peek_small_send(&buf[bytes..buf.len().min(RUN_BYTES_MAX)])
             && *first.get_or_insert(producer) == producer
         {
-            (count, bytes) = (count + 1, bytes + len);
+            count = count + 1;
+            bytes = bytes + len;
         }
         let mut run = Bytes::copy_from_slice(&buf[..bytes]);
         buf.advance(bytes);
         frames.extend((0..count).map(|_| {
-            let (total_size, command_size) = (run.get_u32(), run.get_u32());
+            let total_size = run.get_u32();
+            let command_size = run.get_u32();
             let command = run.split_to(command_size as usize);
             RawFrame { command, payload: Some(run.split_to((total_size - COMMAND_SIZE_BYTES - command_size) as usize)) }
         }));
@@ -158,11 +162,13 @@ impl FrameSplitter {
 
     /// The producer and length of the first frame, if it is complete and may be part of a run.
     fn peek_small_send(&self, mut bytes: &[u8]) -> Option<(u64, usize)> {
-        let (total_size, command_size) = (bytes.try_get_u32().ok()?, bytes.try_get_u32().ok()?);
+        let total_size = bytes.try_get_u32().ok()?;
+        let command_size = bytes.try_get_u32().ok()?;
         self.check_total(total_size).ok()?;
         self.check_command(total_size, command_size).ok()?;
         let content = bytes.get(..(total_size - COMMAND_SIZE_BYTES) as usize)?;
-        let ((command, payload), len) = (content.split_at(command_size as usize), SIZES_BYTES + content.len());
+        let (command, payload) = content.split_at(command_size as usize);
+        let len = SIZES_BYTES + content.len();
         if payload.is_empty() || len > RUN_FRAME_BYTES_MAX {
             return None;
         }
@@ -212,7 +218,8 @@ pub fn decode_send_fast(command: &[u8]) -> Option<CommandSend> {
     if *length >= 0x80 || usize::from(*length) != part.len() {
         return None;
     }
-    let (mut send, mut rest) = (CommandSend::default(), part);
+    let mut send = CommandSend::default();
+    let mut rest = part;
     while let Some(key) = rest.split_off_first() {
         // The keys of varint fields 1, 2, 3 and 6. Only transactions, chunks and markers have others.
         match (*key, prost::encoding::decode_varint(&mut rest)) {

@@ -88,7 +88,8 @@ pub(crate) fn open(frame: &Bytes) -> Result<(u8, FrameReader), PeerFrameError> {
     let mut rest = frame.clone();
     let stored = rest.try_get_u32()?;
     let mut head = rest.clone();
-    let (version, kind) = (head.try_get_u8()?, head.try_get_u8()?);
+    let version = head.try_get_u8()?;
+    let kind = head.try_get_u8()?;
     if version != VERSION {
         return Err(PeerFrameError::UnknownVersion(version));
     }
@@ -262,7 +263,8 @@ pub(crate) fn verify_entry(data: EntryData) -> Result<EntryData, PeerFrameError>
     if data.is_intact() {
         return Ok(data);
     }
-    let (stored, computed) = (data.checksum(), EntryData::new(data.head, data.body).checksum());
+    let stored = data.checksum();
+    let computed = EntryData::new(data.head, data.body).checksum();
     Err(PeerFrameError::ChecksumMismatch { stored, computed })
 }
 

@@ -55,7 +55,8 @@ fn stored_heads_have_fixed_bytes() {
     }
     let txn = base::TxnId { coordinator: 2, sequence: 7 };
     for key in [None, Some(DedupKey { highest_sequence_id: 9, producer: "p" })] {
-        let (mut plain, mut out) = (BytesMut::new(), BytesMut::new());
+        let mut plain = BytesMut::new();
+        let mut out = BytesMut::new();
         here.encode_with(None, key, &mut plain);
         here.encode_with(Some(txn), key, &mut out);
         assert_eq!((StoredHead::txn_of(&plain), StoredHead::txn_of(&out)), (None, Some(txn)));
@@ -63,7 +64,8 @@ fn stored_heads_have_fixed_bytes() {
         assert_eq!(StoredHead::decode_with_dedup_key(&out), Ok((here, key)));
     }
     let bytes = take(&mut table, "sent as 9 of producer p");
-    let (sent, mut out) = (DedupKey { highest_sequence_id: 9, producer: "p" }, BytesMut::new());
+    let sent = DedupKey { highest_sequence_id: 9, producer: "p" };
+    let mut out = BytesMut::new();
     here.encode_with(None, Some(sent), &mut out);
     assert_eq!(to_hex(&out), to_hex(&bytes));
     assert_eq!(StoredHead::decode_with_dedup_key(&bytes), Ok((here, Some(sent))));
@@ -175,7 +177,8 @@ fn range(first: i64, end: i64) -> EntryRange {
 }
 
 fn bookie_requests() -> Vec<(&'static str, BookieRequest)> {
-    let (id, ledger) = (ID, LEDGER);
+    let id = ID;
+    let ledger = LEDGER;
     let add = |entry, lac, recovery, data| BookieRequest::Add {
         id,
         ledger,
@@ -207,7 +210,8 @@ fn bookie_requests() -> Vec<(&'static str, BookieRequest)> {
 }
 
 fn bookie_responses() -> Vec<(&'static str, BookieResponse)> {
-    let (id, ledger) = (ID, LEDGER);
+    let id = ID;
+    let ledger = LEDGER;
     let added = |outcome| BookieResponse::Added { id, ledger, entry: EntryId(5), outcome };
     let read = |outcome| BookieResponse::Read { id, ledger, outcome };
     let lac = |outcome| BookieResponse::Lac { id, ledger, outcome };

@@ -40,11 +40,13 @@ fn split(stream: &[u8], chunks: &[usize], limits: FrameLimits) -> Result<Vec<Raw
 fn a_run_ends_at_another_producer_at_its_size_limit_and_at_a_large_frame() {
     let mut pieces = Vec::new();
     for (producer_id, count, bytes) in [(1, 3, 10), (2, 20, 1000), (2, 1, 5000)] {
-        let (send, body) = (CommandSend { producer_id, ..CommandSend::default() }, Bytes::from(vec![7_u8; bytes]));
+        let send = CommandSend { producer_id, ..CommandSend::default() };
+        let body = Bytes::from(vec![7_u8; bytes]);
         (0..count).for_each(|_| encode_send(&send, &body, &mut pieces));
     }
     let stream: Vec<u8> = pieces.concat();
-    let (mut buf, mut frames) = (BytesMut::from(&stream[..]), Vec::new());
+    let mut buf = BytesMut::from(&stream[..]);
+    let mut frames = Vec::new();
     let splitter = FrameSplitter::new(FrameLimits::connected(1024));
     let runs = [2, 99, 99, 99, 99].map(|count_max| splitter.take_run(&mut buf, count_max, &mut frames));
     assert_eq!((runs, frames.len(), buf.len()), ([2, 1, 16, 4, 0], 23, 5016));

@@ -29,7 +29,8 @@ enum NotBuilt {
 
 /// Builds the clients in `dir`, and adds to `skipped` the languages that this machine cannot build.
 pub(crate) fn prepare(root: &Path, dir: &Path, skipped: &mut Vec<String>) -> Outcome {
-    let (sources, examples) = (root.join(SOURCES), root.join("examples"));
+    let sources = root.join(SOURCES);
+    let examples = root.join("examples");
     if let Err(error) = std::fs::create_dir_all(dir) {
         return Outcome::Missing(format!("cannot create {}: {error}", dir.display()));
     }
@@ -52,7 +53,8 @@ fn summarize(builds: [(&str, Result<(), NotBuilt>); 2], skipped: &mut Vec<String
 }
 
 fn java(sources: &Path, examples: &Path, dir: &Path) -> Result<(), NotBuilt> {
-    let (sources, classes) = (sources.join("java"), dir.join("java"));
+    let sources = sources.join("java");
+    let classes = dir.join("java");
     needs(&["mvn", "javac"])?;
     fetch_jars(&sources, &classes)?;
     let tests = [java_sources(&sources)?, java_sources(&sources.join(CASES))?, java_sources(&sources.join(TOUR))?];

@@ -13,7 +13,8 @@ use std::thread;
 /// # Errors
 /// When cargo cannot describe the workspace.
 pub(crate) fn run(root: &Path) -> Result<ExitCode> {
-    let (metadata, steps) = (Metadata::read_with_worker(root, Scope::Workspace)?, Steps::default());
+    let metadata = Metadata::read_with_worker(root, Scope::Workspace)?;
+    let steps = Steps::default();
     thread::scope(|scope| {
         scope.spawn(|| scripts(root, &steps, steps.run("python environment", || python::prepare(root))));
         sources(root, &metadata, &steps);

@@ -65,7 +65,8 @@ fn unpack(root: &Path, tree: &Path) -> Result<()> {
 
 fn adapt(root: &Path, tree: &Path, metadata: &Metadata) -> Result<()> {
     fs::copy(root.join("Cargo.lock"), tree.join("Cargo.lock"))?;
-    let (old, current) = (fs::read_to_string(tree.join("Cargo.toml"))?, fs::read_to_string(root.join("Cargo.toml"))?);
+    let old = fs::read_to_string(tree.join("Cargo.toml"))?;
+    let current = fs::read_to_string(root.join("Cargo.toml"))?;
     fs::write(tree.join("Cargo.toml"), workspace_manifest(&old, &current)?)?;
     let cli = fs::read_to_string(tree.join("cli/Cargo.toml"))?;
     fs::write(tree.join("cli/Cargo.toml"), format!("{cli}\n[[bin]]\nname = \"{}\"\npath = \"src/main.rs\"\n", name()))?;

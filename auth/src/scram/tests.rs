@@ -14,7 +14,8 @@ fn users(password: &str) -> BasicUsers {
 }
 
 fn start(users: &BasicUsers, message: &str, nonce: &str) -> Result<ScramExchange, &'static str> {
-    let (first, hash) = (ScramFirst::parse(message)?, ScramHash::Sha256);
+    let first = ScramFirst::parse(message)?;
+    let hash = ScramHash::Sha256;
     let verifiers = users.scram_verifiers(&first.name, hash).or_else(|| users.scram_decoy(&first.name, hash));
     Ok(first.challenge(verifiers.ok_or("no users")?, nonce))
 }

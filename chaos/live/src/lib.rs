@@ -46,7 +46,8 @@ fn run(scenario: &str, timeout: Duration) -> anyhow::Result<()> {
     std::env::var("MERIDIAN_BIN").context("MERIDIAN_BIN is not set: run the live tests with `cargo xtask test`")?;
     let scripts = scripts();
     let dir = tempfile::tempdir()?;
-    let (out, err) = (dir.path().join("stdout"), dir.path().join("stderr"));
+    let out = dir.path().join("stdout");
+    let err = dir.path().join("stderr");
     let mut command = Command::new(python);
     command.args(["-X", "faulthandler"]).arg(scripts.join(scenario)).arg(dir.path());
     // Scenarios in subdirectories import the shared modules.

@@ -184,7 +184,8 @@ impl Client {
         &mut self,
         act: impl FnOnce(&mut LedgerWriter, &mut Effects<LedgerEffect<WriterEvent>>),
     ) -> StepOutput {
-        let (mut fx, mut outcome) = (Effects::new(), StepOutput::default());
+        let mut fx = Effects::new();
+        let mut outcome = StepOutput::default();
         let Role::Writer(writer) = &mut self.role else { return outcome };
         act(writer, &mut fx);
         for effect in fx.take() {

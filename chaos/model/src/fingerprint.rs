@@ -79,7 +79,8 @@ mod tests {
     fn fingerprints_ignore_sequence_numbers_but_not_owners() {
         let mut ids = RequestIds::new(OwnerId(1), MACHINE);
         let fresh = fingerprint_of(&ids);
-        let (first, second) = (ids.allocate(), ids.allocate());
+        let first = ids.allocate();
+        let second = ids.allocate();
         assert_eq!(fingerprint_of(&first), fingerprint_of(&second));
         assert_eq!(fingerprint_of(&ids), fresh);
         assert_ne!(fingerprint_of(&RequestIds::new(OwnerId(2), MACHINE)), fresh);

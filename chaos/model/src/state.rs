@@ -280,7 +280,8 @@ impl State {
             self.confirm(scene, entry);
         }
         self.last_entries.extend(outcome.ends);
-        let (clients, closed) = (&self.clients, self.store.metadata.closed().is_some());
+        let clients = &self.clients;
+        let closed = self.store.metadata.closed().is_some();
         self.messages.retain(|message| match &**message {
             // Once the ledger is closed, a finished recovery's requests can only add replicas and fences.
             Message::Request { client, .. } => {

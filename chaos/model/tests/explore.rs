@@ -14,7 +14,8 @@ fn safety_properties_hold_in_every_state() {
     for (scene, extent) in Scenario::all() {
         let steps_max = if extent == SearchMode::Exhaustive { 3_000_000 } else { STEPS_MAX };
         let report = explore(scene, 2, steps_max);
-        let (name, whole) = (scene.name, report.exhaustive);
+        let name = scene.name;
+        let whole = report.exhaustive;
         println!("{name}: {} states, {} steps, depth {}, whole: {whole}", report.states, report.steps, report.depth);
         assert!(report.counterexample.is_none(), "{name}: {:#?}", report.counterexample);
         if extent == SearchMode::Exhaustive {

@@ -276,7 +276,8 @@ impl Bug {
 
     /// Whether a run of its kind can show it. The search skips the others.
     fn may_show_in(self, options: &Options) -> bool {
-        let (geo, primary) = (&options.geo, options.geo.primary);
+        let geo = &options.geo;
+        let primary = options.geo.primary;
         match self {
             Self::OriginsUnordered => primary.failovers == 0 && !geo.loses_region && !geo.fault_free,
             // Only these read from a new primary while the former one is cut off.

@@ -76,7 +76,9 @@ pub fn in_order<T: Send>(
     let (send, receive) = std::sync::mpsc::sync_channel(2 * jobs.max(1));
     std::thread::scope(|scope| {
         for _ in 0..jobs.max(1) {
-            let (send, one, next) = (send.clone(), &one, &next);
+            let send = send.clone();
+            let one = &one;
+            let next = &next;
             scope.spawn(move || {
                 loop {
                     let seed = next.fetch_add(1, std::sync::atomic::Ordering::Relaxed);
@@ -87,7 +89,8 @@ pub fn in_order<T: Send>(
             });
         }
         drop(send);
-        let (mut expected, mut early) = (seeds.start, std::collections::BTreeMap::new());
+        let mut expected = seeds.start;
+        let mut early = std::collections::BTreeMap::new();
         for (seed, result) in receive {
             early.insert(seed, result);
             while let Some(result) = early.remove(&expected) {

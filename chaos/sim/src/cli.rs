@@ -88,9 +88,12 @@ impl Runner<'_> {
 
     /// Prints the command that replays each failure, and the time per seed.
     fn report(&self, command: &str, seeds: Range<u64>, run: impl Fn(u64) -> Result<(), String> + Sync) -> bool {
-        let (start, started, jobs) = (seeds.start, (self.elapsed)(), self.args.jobs());
+        let start = seeds.start;
+        let started = (self.elapsed)();
+        let jobs = self.args.jobs();
         let failures_max = self.args.failures_max.unwrap_or(FAILURES_MAX);
-        let (mut count, mut failures) = (0, 0);
+        let mut count = 0;
+        let mut failures = 0;
         in_order(seeds, jobs, run, |seed, result| {
             count += 1;
             let Err(violation) = result else { return ControlFlow::Continue(()) };
@@ -139,7 +142,8 @@ impl Runner<'_> {
     fn clusters(&self, count: u64) -> (bool, u64) {
         let deadline = self.args.cluster_minutes.map(|minutes| (self.elapsed)() + Duration::from_secs(60 * minutes));
         let seeds = self.args.range(count);
-        let (mut has_passed, mut next) = (true, seeds.start);
+        let mut has_passed = true;
+        let mut next = seeds.start;
         while next < seeds.end && deadline.is_none_or(|deadline| (self.elapsed)() < deadline) {
             let step = next..seeds.end.min(next + STEP_SEEDS);
             next = step.end;

@@ -59,7 +59,9 @@ impl Clocks {
         }
         let bound = pick(&mut rng, &BOUNDS);
         let mut clocks: Vec<Self> = (0..nodes).map(|_| Self::within(bound, &mut rng)).collect();
-        let (far_off, drift, which) = (rng.percent(FAR_OFF), Drift(pick(&mut rng, &FAR)), rng.below(3));
+        let far_off = rng.percent(FAR_OFF);
+        let drift = Drift(pick(&mut rng, &FAR));
+        let which = rng.below(3);
         let node = usize::try_from(rng.below(nodes as u64)).unwrap_or(0);
         if let Some(clocks) = clocks.get_mut(node).filter(|_| far_off) {
             clocks.mono = if which == 0 { clocks.mono } else { drift };

@@ -231,7 +231,8 @@ impl Host {
         bug: Option<Bug>,
         rng: &Rng,
     ) -> Result<Vec<Vec<Output>>, StartError> {
-        let (shared, setup) = (options.nodes > 1, self.draw_setup(region, options, bug, rng));
+        let shared = options.nodes > 1;
+        let setup = self.draw_setup(region, options, bug, rng);
         let mut incarnation = 0;
         if shared {
             let Some(taken) = region.take_incarnation(self.node, self.storage.incarnation, &setup, bug) else {
@@ -240,7 +241,8 @@ impl Host {
             };
             incarnation = taken;
         }
-        (self.current_storage, self.storage.incarnation) = (None, incarnation);
+        self.current_storage = None;
+        self.storage.incarnation = incarnation;
         self.boot += 1;
         let layout = LayoutOptions { file_bytes: options.file_bytes, group_bytes_max: 1 << 20 };
         let (mut devices, disks) = self
@@ -259,7 +261,8 @@ impl Host {
         }
         let common = BrokerOptions { shards: setup.shards, ..self.broker_options(region, incarnation, options) };
         self.shard_count = common.shard_count();
-        let (accounts, tenant) = (Accounts::default(), TenantName::parse(NAMESPACE.0).expect("a valid name"));
+        let accounts = Accounts::default();
+        let tenant = TenantName::parse(NAMESPACE.0).expect("a valid name");
         let broker = |shard| self.broker(common.for_shard(shard), &accounts, options, rng);
         let admin = || AdminApi::new(AdminOptions { owner: ADMIN_OWNER, metrics: admin::MetricsAccess::Open });
         let now = self.clocks(at, at);

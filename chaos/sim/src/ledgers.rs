@@ -213,7 +213,8 @@ impl Bookies for Hosts {
         host.boot += 1;
         host.running = Some((bookie, disk));
         self.set_read_only(node, false, turn)?;
-        let (now, below) = (turn.clock(), LedgerId(LEDGER.0 + 1));
+        let now = turn.clock();
+        let below = LedgerId(LEDGER.0 + 1);
         let listing = LedgerListing { known: BTreeSet::from([LEDGER]), below };
         self.with_bookie(node, turn, |bookie, _, fx| bookie.retain_ledgers(now, &listing, fx))
     }
@@ -229,7 +230,8 @@ impl Bookies for Hosts {
 
     fn wipe(&mut self, node: NodeId) {
         if let Some(host) = self.hosts.get_mut(&node).filter(|host| host.running.is_none()) {
-            (host.image, host.wiped) = (DiskImage::default(), true);
+            host.image = DiskImage::default();
+            host.wiped = true;
         }
     }
 
@@ -261,7 +263,8 @@ impl Bookies for Hosts {
                 _ => (),
             }
         }
-        let (now, from) = (turn.clock(), NodeId(CLIENTS_FROM + client as u64));
+        let now = turn.clock();
+        let from = NodeId(CLIENTS_FROM + client as u64);
         self.with_bookie(node, turn, |bookie, _, fx| bookie.handle_request(now, from, request, fx))
     }
 

@@ -251,7 +251,8 @@ impl Options {
     pub fn of_takeover_seed(seed: u64) -> Self {
         let mut rng = Rng::new(seed).fork("takeover options");
         let base = Self::of_cluster_seed(seed);
-        let (faults_for, pause_max) = (rng.range(8, 20) * SECOND, rng.range(100, 400) * MS);
+        let faults_for = rng.range(8, 20) * SECOND;
+        let pause_max = rng.range(100, 400) * MS;
         Self {
             topics: rng.range(1, 2),
             // Some publish throughout the faults, others half as long, so that the read-back sees the last writes.

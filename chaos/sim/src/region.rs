@@ -181,7 +181,8 @@ impl Region {
     fn create_primary_record(&mut self, namespace: &NamespaceName, options: &Options) {
         if options.geo.primary.has_primary() {
             let first = usize::try_from(options.seed).unwrap_or(0) % options.regions;
-            let (home, writer) = (Some(parse_region(first)), Some(parse_region(first)));
+            let home = Some(parse_region(first));
+            let writer = Some(parse_region(first));
             self.put(
                 keys::primary_key(namespace),
                 &PrimaryRecord {
@@ -455,7 +456,8 @@ impl Region {
 }
 
 fn auto_failover(options: &Options) -> Option<AutoFailover> {
-    let (auto, voters) = (options.geo.primary.auto_failover?, (0..options.regions).map(parse_region).collect());
+    let auto = options.geo.primary.auto_failover?;
+    let voters = (0..options.regions).map(parse_region).collect();
     AutoFailover::start(None, FailoverSettings { timeout_ms: auto.timeout_ms, max_loss_s: auto.max_loss_s, voters }, 0)
         .ok()
 }

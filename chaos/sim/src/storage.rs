@@ -77,14 +77,16 @@ impl Storage {
             return Ok((vec![Some(device)], Bookie::new(node, options, log).into()));
         }
         self.may_have_lost |= self.volumes.iter().any(|volume| volume.health == Health::Failed); // I1
-        let (mut devices, mut starts) = (Vec::new(), Vec::new());
+        let mut devices = Vec::new();
+        let mut starts = Vec::new();
         for (index, volume) in self.volumes.iter_mut().enumerate() {
             let is_online = volume.health == Health::Online;
             volume.has_missed_loss |= !is_online && self.may_have_lost;
             let opened = is_online.then(|| SimDisk::open(std::mem::take(&mut volume.image), layout, bug));
             let (device, log) = opened.transpose()?.unzip();
             devices.push(device);
-            let (id, path) = (index.to_string(), format!("/disk-{index}"));
+            let id = index.to_string();
+            let path = format!("/disk-{index}");
             starts.push(DiskStart { id, path, log, has_failed: volume.has_failed });
         }
         let is_clean = !self.may_have_lost || bug == Some(Bug::LostDiskUnnoticed);
@@ -125,7 +127,9 @@ impl Storage {
     /// A device of a running process fails, with these contents.
     pub(crate) fn fail(&mut self, disk: DiskId, image: DiskImage) {
         let volume = &mut self.volumes[disk.0];
-        (volume.image, volume.health, volume.has_failed) = (image, Health::Failed, true);
+        volume.image = image;
+        volume.health = Health::Failed;
+        volume.has_failed = true;
     }
 
     pub(crate) fn record_losses(&mut self, failed: &[DiskId]) {
@@ -138,7 +142,10 @@ impl Storage {
         let may_fail = self.may_fail(disk);
         let volume = &mut self.volumes[disk.0];
         match change {
-            DiskChange::Missing if may_fail => (volume.health, volume.has_failed) = (Health::Failed, true),
+            DiskChange::Missing if may_fail => {
+                volume.health = Health::Failed;
+                volume.has_failed = true;
+            }
             DiskChange::Replaced => self.may_have_lost |= std::mem::take(volume).health != Health::Recorded,
             DiskChange::Returned if volume.health != Health::Online => {
                 self.may_have_lost |= std::mem::take(&mut volume.has_missed_loss);

@@ -78,7 +78,8 @@ fn the_plain_entry_format_survives_failover_and_replication() {
         for seed in 0..4 {
             let options = Options { plain_format: true, ..of_seed(seed) };
             let outcome = sim::world::World::new(options, None, TraceMode::Nothing).run();
-            let (history, replay) = (&outcome.history, format!("{kind} --seed {seed} --plain-format --trace"));
+            let history = &outcome.history;
+            let replay = format!("{kind} --seed {seed} --plain-format --trace");
             assert_eq!(
                 (&outcome.broken, sim::check::check(history)),
                 (&None, Vec::new()),
@@ -166,13 +167,17 @@ fn delayed_delivery_seeds_pass() {
 
 #[test]
 fn offload_seeds_pass_and_read_repair_and_delete_objects() {
-    let (mut reads, mut damaged, mut deletions) = (0, 0, 0);
+    let mut reads = 0;
+    let mut damaged = 0;
+    let mut deletions = 0;
     for seed in 0..30 {
         let outcome = sim::world::World::new(Options::of_offload_seed(seed), None, TraceMode::Nothing).run();
         let found = (&outcome.broken, sim::check::check(&outcome.history));
         assert_eq!(found, (&None, Vec::new()), "cargo run -p sim -- offload --seed {seed} --trace");
         let seen = outcome.history.offload;
-        (reads, damaged, deletions) = (reads + seen.reads, damaged + seen.damaged, deletions + seen.deletions);
+        reads = reads + seen.reads;
+        damaged = damaged + seen.damaged;
+        deletions = deletions + seen.deletions;
     }
     assert!(reads >= 30 && damaged >= 5 && deletions >= 100, "{reads} reads, {damaged} damaged, {deletions} deletions");
 }

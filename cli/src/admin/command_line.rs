@@ -72,8 +72,11 @@ impl CommandLine {
 
 /// Returns the common flags with their values, and the invocation that the other arguments describe.
 fn split_args(known: &clap::Command, all: &[String]) -> Result<(Vec<String>, Invocation), Failure> {
-    let (mut flags, mut words, mut wants_help) = (Vec::new(), Vec::new(), false);
-    let (mut noun, mut verb) = (None::<&Noun>, None::<Verb>);
+    let mut flags = Vec::new();
+    let mut words = Vec::new();
+    let mut wants_help = false;
+    let mut noun = None::<&Noun>;
+    let mut verb = None::<Verb>;
     let mut rest = all.iter().cloned();
     while let Some(word) = rest.next() {
         let name = flag_of(&word);

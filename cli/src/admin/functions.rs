@@ -24,7 +24,8 @@ pub(super) async fn perform(
     request: &Request,
     format: OutputFormat,
 ) -> Result<(), Failure> {
-    let (method, file) = (request.method, Path::new(request.text("file")));
+    let method = request.method;
+    let file = Path::new(request.text("file"));
     let flags = split_fqfn(request.body.clone().unwrap_or_default())?;
     let path = || Ok::<_, Failure>(path_of(component, &flags)? + request.path.trim_end_matches('/'));
     let response = match action {
@@ -39,10 +40,8 @@ pub(super) async fn perform(
         WorkerAction::Deploy => {
             let from_file = request.local["config"].as_str().map(manifest::load_function).transpose()?;
             let mut config = settings(from_file.unwrap_or_default(), &flags)?;
-            let (path, code) = (
-                path_of(component, &config)? + request.path.trim_start_matches('/'),
-                Code::load(&mut config, Path::new(""))?,
-            );
+            let path = path_of(component, &config)? + request.path.trim_start_matches('/');
+            let code = Code::load(&mut config, Path::new(""))?;
             api.transfer(method, &path, Some(&component.form(&config, code.as_ref()))).await?
         }
         WorkerAction::Mirror => return mirror(api, request, &flags, format).await,
@@ -81,7 +80,8 @@ async fn mirror(api: &Api, request: &Request, flags: &Value, format: OutputForma
         if stored.status == 404 { ("POST", Value::Null) } else { ("PUT", ensure_success(stored)?.json()) };
     let tables = stored.get("mirror").filter(|tables| tables.is_object()).cloned().unwrap_or(Value::Bool(true));
     let config = functions::overlay(&json!({"sourceType": "postgres", "mirror": tables}), &given);
-    let (path, form) = (path + request.path.trim_start_matches('/'), Component::Source.form(&config, None));
+    let path = path + request.path.trim_start_matches('/');
+    let form = Component::Source.form(&config, None);
     show::print(&ensure_success(api.transfer(method, &path, Some(&form)).await?)?.json(), format)
 }
 
@@ -120,7 +120,8 @@ fn path_of(component: Component, config: &Value) -> Result<String, Failure> {
 fn settings(from_file: Value, flags: &Value) -> Result<Value, Failure> {
     let mut config = functions::overlay(&split_fqfn(from_file)?, flags);
     let namespace = namespace_of(&config)?;
-    (config["tenant"], config["namespace"]) = (json!(namespace.tenant().as_str()), json!(namespace.local()));
+    config["tenant"] = json!(namespace.tenant().as_str());
+    config["namespace"] = json!(namespace.local());
     let class = config["className"].as_str().and_then(|class| class.rsplit(['.', '$']).next());
     let file = CODE_KEYS.iter().find_map(|key| config[key].as_str()?.rsplit('/').next()?.split('@').next());
     let stem = file.and_then(|file| Path::new(file).file_stem()?.to_str());

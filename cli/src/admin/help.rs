@@ -17,7 +17,8 @@ pub(super) fn of_nouns() -> String {
 
 /// The verbs by group, one line each.
 pub(super) fn of_noun(noun: &Noun) -> String {
-    let (name, verbs) = (first(noun.names), (noun.verbs)());
+    let name = first(noun.names);
+    let verbs = (noun.verbs)();
     let (policies, others): (Vec<_>, Vec<_>) = verbs.iter().partition(|verb| verb.group == POLICIES);
     let width = others.iter().map(|verb| first(&verb.names).len()).max().unwrap_or(0);
     let mut parts = vec![format!("{}.", noun.help), format!("Usage: meridian admin {name} VERB [ARGUMENTS]")];

@@ -9,7 +9,8 @@ use clap_mangen::roff::{Roff, bold, roman};
 pub(crate) fn pages() -> Vec<(Command, Roff)> {
     let mut pages = Vec::new();
     for noun in NOUNS {
-        let (name, mut roff) = (first(noun.names), Roff::new());
+        let name = first(noun.names);
+        let mut roff = Roff::new();
         roff.control("SH", ["VERBS"]);
         for verb in (noun.verbs)() {
             roff.control("SS", [first(&verb.names)]).text([roman(help::usage(name, &verb))]);

@@ -48,7 +48,8 @@ pub(super) async fn apply(api: &Api, request: &Request, form: OutputFormat) -> R
     let plan = || plan_with_pipelines(api, file, &wanted, request.is("prune"));
     let mut steps = plan().await?;
     let diff = |steps: &[Step]| steps.iter().map(Step::to_string).collect::<Vec<_>>();
-    let (shown, will_apply) = (diff(&steps), !request.is("dry") && !steps.is_empty());
+    let shown = diff(&steps);
+    let will_apply = !request.is("dry") && !steps.is_empty();
     if form == OutputFormat::Table {
         show::lines(&shown)?;
     }

@@ -43,7 +43,9 @@ pub(super) async fn peek(api: &Api, request: &Request, form: OutputFormat) -> Re
         let number = request.local[key].as_u64().and_then(|number| usize::try_from(number).ok());
         number.filter(|number| *number > 0).ok_or_else(|| Failure::usage(format!("--{key} must be 1 or more")))
     };
-    let (count, first, mut messages) = (number("count")?, number("position")?, Vec::new());
+    let count = number("count")?;
+    let first = number("position")?;
+    let mut messages = Vec::new();
     for position in first.. {
         let response = api.request("GET", &format!("{}/{position}", request.path), None).await?;
         if response.status == NO_MORE && position > first {
@@ -103,7 +105,8 @@ fn unpack(mut response: HttpResponse) -> Vec<Message> {
 }
 
 fn of_batch(entry: &Value, index: usize, message: wire::payload::BatchMessage) -> Message {
-    let (mut details, own) = (entry.clone(), message.metadata);
+    let mut details = entry.clone();
+    let own = message.metadata;
     details["messageId"] = json!(format!("{}:{index}", scalar(&entry["messageId"])));
     details["key"] = json!(own.partition_key);
     details["eventTime"] = json!(own.event_time.filter(|time| *time > 0).map(rfc3339));

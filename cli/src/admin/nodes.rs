@@ -30,7 +30,8 @@ fn line(node: &Value) -> [String; HEADERS.len()] {
         (false, _) => "down",
     };
     let gateway = if is("gateway") { "yes" } else { "-" };
-    let (state, gateway) = (state.to_owned(), gateway.to_owned());
+    let state = state.to_owned();
+    let gateway = gateway.to_owned();
     [
         text("id"),
         text("zone"),

@@ -16,7 +16,8 @@ const STATUSES: [&str; 4] = ["ERROR", "RUNNING", "SUCCESS", "NOT_RUN"];
 
 pub(super) async fn thresholds(api: &Api, request: &Request) -> Result<Value, Failure> {
     let by_age = Request::new(request.method, format!("{}InSeconds", request.path), request.local.get("time").cloned());
-    let (bytes, seconds) = (api.send(request).await?, api.send(&by_age).await?);
+    let bytes = api.send(request).await?;
+    let seconds = api.send(&by_age).await?;
     let both = json!({ "offloadThresholdInBytes": bytes, "offloadThresholdInSeconds": seconds });
     Ok(if request.method == "GET" { both } else { Value::Null })
 }
@@ -44,8 +45,8 @@ pub(super) async fn trigger(api: &Api, request: &Request) -> Result<Value, Failu
 fn first_kept(internal_stats: &Value, kept_bytes: u64) -> Option<i64> {
     let ledgers = internal_stats["ledgers"].as_array()?;
     let is_closed = internal_stats["lastLedgerCreatedTimestamp"].is_null();
-    let (mut kept, mut bytes) =
-        (ledgers.last()?["ledgerId"].as_i64().filter(|_| is_closed).map(|newest| newest + 1), 0);
+    let mut kept = ledgers.last()?["ledgerId"].as_i64().filter(|_| is_closed).map(|newest| newest + 1);
+    let mut bytes = 0;
     for ledger in ledgers.iter().rev() {
         bytes += ledger["size"].as_u64().unwrap_or(0);
         if bytes > kept_bytes && kept.is_some() {
@@ -57,7 +58,8 @@ fn first_kept(internal_stats: &Value, kept_bytes: u64) -> Option<i64> {
 }
 
 pub(super) async fn status(api: &Api, request: &Request) -> Result<Value, Failure> {
-    let (paths, mut progress) = (partition_paths(api, request).await?, None);
+    let paths = partition_paths(api, request).await?;
+    let mut progress = None;
     loop {
         let mut states = Vec::new();
         for path in &paths {

@@ -16,7 +16,8 @@ type FlagValues<'a> = Vec<(&'a Field, Value)>;
 
 /// Parses the arguments after the noun and verb.
 pub(super) fn read(verb: &Verb, words: &[String], now_ms: u64) -> Result<Request, UsageError> {
-    let (mut arguments, mut given) = (Vec::new(), FlagValues::new());
+    let mut arguments = Vec::new();
+    let mut given = FlagValues::new();
     let mut words = words.iter().map(String::as_str);
     while let Some(word) = words.next() {
         if word == "--" {
@@ -77,7 +78,8 @@ fn apply_defaults<'a>(verb: &'a Verb, given: &mut FlagValues<'a>, now_ms: u64) -
 }
 
 fn build(verb: &Verb, arguments: &[&str], given: FlagValues<'_>) -> Result<Request, UsageError> {
-    let (min, max) = (verb.arguments().filter(|name| verb.needs(name)).count(), verb.arguments().count());
+    let min = verb.arguments().filter(|name| verb.needs(name)).count();
+    let max = verb.arguments().count();
     if !(min..=max).contains(&arguments.len()) {
         let at_most = if min < max { "at most " } else { "" };
         return Err(format!("it takes {at_most}{}, not {}", term::pluralize(max, "argument"), arguments.len()));

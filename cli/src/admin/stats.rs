@@ -92,7 +92,8 @@ fn sections(stats: &Value, heading: Table, readers: Vec<Table>, with_partitions:
 fn totals(stats: &Value) -> Vec<Vec<String>> {
     let traffic = |way: &str| {
         let count = pluralize(stats[format!("msg{way}Counter")].as_u64().unwrap_or(0), "message");
-        let (messages, size) = (rate(&stats[format!("msgRate{way}")]), bytes(&stats[format!("msgThroughput{way}")]));
+        let messages = rate(&stats[format!("msgRate{way}")]);
+        let size = bytes(&stats[format!("msgThroughput{way}")]);
         Some(format!("{messages} msg/s, {size}/s ({count} since the topic was loaded)"))
     };
     let known = |value: &Value| (!value.is_null()).then(|| scalar(value));

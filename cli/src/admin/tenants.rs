@@ -86,7 +86,8 @@ pub(super) async fn write(api: &Api, request: Request) -> Result<Value, Failure>
 /// With `--token`, the namespace, role and token to print. Adds an admin role if the record has none.
 fn onboarding(request: &Request, given: &mut Value) -> Result<Option<Value>, Failure> {
     let word = |key: &str| request.local[key].as_str().map(str::to_owned);
-    let (secret_key, private_key) = (word("secret-key"), word("private-key"));
+    let secret_key = word("secret-key");
+    let private_key = word("private-key");
     match (request.is("token") || word("token-file").is_some(), secret_key.iter().chain(&private_key).count()) {
         (false, 0) if word("expiry").is_none() => return Ok(None),
         (true, 1) => (),
@@ -100,7 +101,8 @@ fn onboarding(request: &Request, given: &mut Value) -> Result<Option<Value>, Fai
     if given["adminRoles"][0].is_null() {
         given["adminRoles"] = json!([format!("{tenant}-admin")]);
     }
-    let (subject, alg) = (scalar(&given["adminRoles"][0]), request.text("alg").to_owned());
+    let subject = scalar(&given["adminRoles"][0]);
+    let alg = request.text("alg").to_owned();
     let args = CreateArgs {
         secret_key,
         private_key,
@@ -158,8 +160,8 @@ mod tests {
     #[test]
     fn every_quota_is_in_the_help_and_sets_a_stored_field() {
         for (word, name, ..) in QUOTAS {
-            let (mut record, (given, value)) =
-                (json!({}), if *word == "regions" { ("All", "true") } else { ("7", "7") });
+            let mut record = json!({});
+            let (given, value) = if *word == "regions" { ("All", "true") } else { ("7", "7") };
             set_quotas(&mut record, &json!({ *word: given })).unwrap();
             let kept = serde_json::to_value(serde_json::from_value::<tenancy::TenantInfo>(record).unwrap()).unwrap();
             assert!(QUOTA_HELP.contains(word) && kept[name].to_string().contains(value), "{word}: {kept}");

@@ -166,7 +166,8 @@ impl RestoreArgs {
             return Err(Failure::usage(format!("--only {part} is not in the tenant that --tenant names")));
         }
         let tenant = tenant.clone().filter(|_| only.is_empty()).map(Selector::Tenant);
-        let (only, source_region) = (only.iter().cloned().chain(tenant).collect(), self.offload.source_region.clone());
+        let only = only.iter().cloned().chain(tenant).collect();
+        let source_region = self.offload.source_region.clone();
         Ok(OffloadRestoreOptions { source_region, only, since, take_ownership, keep_retention, dry_run: *dry_run })
     }
 }

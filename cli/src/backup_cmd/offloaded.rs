@@ -8,7 +8,8 @@ use serde_json::json;
 use term::{escape_controls, format_bytes, pluralize};
 
 pub(super) fn restore(args: &RestoreArgs) -> Result<(), Failure> {
-    let (options, region) = (args.offload_options()?, args.region.options());
+    let options = args.offload_options()?;
+    let region = args.region.options();
     let stores: Vec<_> = args.offload.from_offload.iter().map(|store| args.s3.repository(store)).collect();
     let report = super::with_progress("restore", |update| {
         block_on(Box::pin(backup::restore_offloaded(&stores, &region, &options, update)))
@@ -42,6 +43,8 @@ fn line(restored: &RestoredTopic, keeps_retention: bool) -> String {
         (true, false) => "; its retention becomes unlimited",
         (true, true) => "; its retention deletes some or all of them",
     };
-    let (ledgers, size, until) = (pluralize(*ledgers, "ledger"), format_bytes(*bytes), format_ms(*until_ms));
+    let ledgers = pluralize(*ledgers, "ledger");
+    let size = format_bytes(*bytes);
+    let until = format_ms(*until_ms);
     format!("{topic}  {ledgers}, {entries} entries, {size}, until {until}: {state}{retention}\n")
 }

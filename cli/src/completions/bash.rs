@@ -2,14 +2,19 @@
 
 /// The unquoted words of the line's last command, and the quote that is open at its end. The last word may be empty.
 pub(super) fn split(line: &str) -> (Vec<String>, Option<char>) {
-    let (mut words, mut word, mut quote) = (Vec::new(), None::<String>, None);
+    let mut words = Vec::new();
+    let mut word = None::<String>;
+    let mut quote = None;
     let mut letters = line.chars().peekable();
     while let Some(letter) = letters.next() {
         match (quote, letter) {
             (None, ' ' | '\t' | '\n') => words.extend(word.take()),
             (None, '\\') if letters.next_if_eq(&'\n').is_some() => (),
             (None, '\\') => word.get_or_insert_default().extend(letters.next()),
-            (None, '\'' | '"') => (quote, word) = (Some(letter), Some(word.unwrap_or_default())),
+            (None, '\'' | '"') => {
+                quote = Some(letter);
+                word = Some(word.unwrap_or_default());
+            }
             (Some(open), _) if open == letter => quote = None,
             (Some('"'), '\\') => {
                 word.get_or_insert_default().push(letters.next_if(|next| "$`\"\\".contains(*next)).unwrap_or('\\'));

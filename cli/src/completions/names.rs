@@ -18,11 +18,13 @@ const DEFAULT_NAMESPACE: &str = "public/default";
 
 /// Empty if the server is unreachable, slow or refuses (I2).
 pub(super) fn fetch(line: &Line<'_>, kind: Kind, typed: &str) -> BTreeSet<String> {
-    let (admin, service) = (flags::<AdminApiArgs>(line), flags::<ServiceArgs>(line));
+    let admin = flags::<AdminApiArgs>(line);
+    let service = flags::<ServiceArgs>(line);
     let uses_pulsar = line.flag("--service-url").is_some() && line.flag("--admin-url").is_none();
     // The admin API of the configuration may belong to another region than this address.
     let has_own_address = uses_pulsar && line.values.iter().any(|(flag, _)| flag.get_long() == Some("service-url"));
-    let (typed, namespace) = (typed.to_owned(), line.namespace().map(str::to_owned));
+    let typed = typed.to_owned();
+    let namespace = line.namespace().map(str::to_owned);
     let (sender, receiver) = std::sync::mpsc::sync_channel(1);
     // A thread, because reading a token file or resolving a host name cannot be cancelled.
     std::thread::spawn(move || {

@@ -42,14 +42,16 @@ impl Printer {
     }
 
     fn long(&self, topic: &TopicName, Received { message, ticket }: &Received) -> String {
-        let (id, producer) = (message.id, ticket.producer_name());
+        let id = message.id;
+        let producer = ticket.producer_name();
         let origin = if self.has_legacy_columns {
             legacy_id(id)
         } else {
             let partition = topic.partition().map_or_else(|| "-".to_owned(), |partition| partition.to_string());
             format!("{id} topic={} partition={partition}", topic.partitioned())
         };
-        let (key, text) = (message.key.as_deref().unwrap_or("-"), String::from_utf8_lossy(payload(message)));
+        let key = message.key.as_deref().unwrap_or("-");
+        let text = String::from_utf8_lossy(payload(message));
         format!("{} {origin} key={key} from={producer} {text}", rfc3339(message.publish_time_ms))
     }
 }

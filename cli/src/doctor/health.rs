@@ -112,8 +112,8 @@ fn nodes(facts: &Facts) -> Vec<Finding> {
 fn quorum(facts: &Facts) -> Finding {
     let voters: Vec<&Member> =
         facts.status.nodes.iter().filter(|one| ["leader", "voter"].contains(&one.metadata.as_str())).collect();
-    let (up, majority) =
-        (voters.iter().filter(|voter| facts.unreachable_reason(voter).is_none()).count(), voters.len() / 2 + 1);
+    let up = voters.iter().filter(|voter| facts.unreachable_reason(voter).is_none()).count();
+    let majority = voters.len() / 2 + 1;
     let leader = voters.iter().find(|voter| voter.metadata == "leader" && facts.unreachable_reason(voter).is_none());
     let votes = format!("{up} of {} voters of the metadata respond", voters.len());
     match leader {
@@ -167,7 +167,8 @@ fn volumes(facts: &Facts) -> Vec<Finding> {
     let by_volume = |name| -> BTreeMap<(u64, &str), u64> {
         samples(facts, name).map(|(id, labels, bytes)| ((id, labels), bytes)).collect()
     };
-    let (used, sizes) = (by_volume("meridian_volume_used_bytes"), by_volume("meridian_volume_size_bytes"));
+    let used = by_volume("meridian_volume_used_bytes");
+    let sizes = by_volume("meridian_volume_size_bytes");
     let mut free: Vec<_> = by_volume("meridian_volume_free_bytes").into_iter().collect();
     free.sort_by_key(|(_, bytes)| *bytes);
     let all = free.into_iter().filter_map(|(volume, free)| {
@@ -181,7 +182,8 @@ fn volumes(facts: &Facts) -> Vec<Finding> {
 /// How full the metadata store is, by the thresholds of the alerts. Older nodes do not report it.
 fn metadata(facts: &Facts) -> Option<Finding> {
     let largest = |name| samples(facts, name).map(|(.., bytes)| bytes).max();
-    let (size, limit) = (largest("meridian_metadata_size_bytes")?, largest("meridian_metadata_limit_bytes")?);
+    let size = largest("meridian_metadata_size_bytes")?;
+    let limit = largest("meridian_metadata_limit_bytes")?;
     let used = format!("the metadata store uses {} of {} MiB", size >> 20, limit >> 20);
     let remedy = "shorten retention, consume backlogs or delete topics";
     Some(match size.saturating_mul(100).checked_div(limit)? {
@@ -196,10 +198,12 @@ fn metadata(facts: &Facts) -> Option<Finding> {
 /// The nodes under memory pressure, or else the one nearest to its limit. Older nodes report none.
 fn memory(facts: &Facts) -> Vec<Finding> {
     let by_node = |name| samples(facts, name).map(|(id, _, bytes)| (id, bytes >> 20)).collect::<BTreeMap<u64, u64>>();
-    let (resident, limits) = (by_node("meridian_memory_resident_bytes"), by_node("meridian_memory_limit_bytes"));
+    let resident = by_node("meridian_memory_resident_bytes");
+    let limits = by_node("meridian_memory_limit_bytes");
     let remedy = "raise --memory-limit, add nodes, or set quotas for memory, topics and connections";
     let nodes = samples(facts, "meridian_memory_pressure").filter_map(|(id, _, pressure)| {
-        let (used, limit) = (*resident.get(&id)?, *limits.get(&id)?);
+        let used = *resident.get(&id)?;
+        let limit = *limits.get(&id)?;
         let cause = format!("node {id} uses {used} of {limit} MiB");
         let finding = match pressure {
             0 => Level::Ok.of("memory", cause),
@@ -309,14 +313,15 @@ fn lag(facts: &Facts) -> Vec<Finding> {
 /// A node's clock offset is known only within the round-trip time, so only skew beyond those bounds counts.
 fn clocks(facts: &Facts) -> Option<Finding> {
     let bounds = reports(facts).filter_map(|(id, report)| {
-        let (taken_at, (before, after)) = (report.survey.as_ref().ok()?.taken_at, report.sampled_ms);
+        let taken_at = report.survey.as_ref().ok()?.taken_at;
+        let (before, after) = report.sampled_ms;
         Some((id, taken_at.cast_signed() - after.cast_signed(), taken_at.cast_signed() - before.cast_signed()))
     });
     let bounds: Vec<(u64, i64, i64)> = bounds.collect();
     let (fast, least, _) = bounds.iter().max_by_key(|(_, least, _)| *least)?;
     let (slow, _, most) = bounds.iter().min_by_key(|(.., most)| *most)?;
-    let (remedy, offset) =
-        ("synchronize all clocks with NTP: tokens, expiry, delays and retention depend on them", (*least).max(-most));
+    let remedy = "synchronize all clocks with NTP: tokens, expiry, delays and retention depend on them";
+    let offset = (*least).max(-most);
     // Such a node reports the region's time, not its own.
     if let Some((id, _, off_s)) = samples(facts, "meridian_clock_correction_seconds").find(|(.., off_s)| *off_s > 0) {
         let off = format_duration(off_s.saturating_mul(1000));
@@ -344,7 +349,8 @@ fn certificates(facts: &Facts) -> Vec<Finding> {
         let name = labels.split_once("certificate=\"").and_then(|(_, rest)| rest.split('"').next()).unwrap_or_default();
         ends.entry((name, ends_s)).or_default().push(id);
     }
-    let (mut found, mut last) = (Vec::new(), None);
+    let mut found = Vec::new();
+    let mut last = None;
     for ((name, ends_s), nodes) in ends {
         let finding = certificate(name, &format!(" on node {}", short_list(nodes)), ends_s, facts.now_ms / 1000);
         if last.replace(name) != Some(name) || finding.level > Level::Ok {

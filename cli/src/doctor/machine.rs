@@ -89,7 +89,8 @@ fn disk(dir: &Path) -> (PathBuf, io::Result<Volume>) {
 }
 
 fn volume(dir: &Path) -> io::Result<Volume> {
-    let (space, kind) = (rustix::fs::statvfs(dir)?, rustix::fs::statfs(dir)?.f_type);
+    let space = rustix::fs::statvfs(dir)?;
+    let kind = rustix::fs::statfs(dir)?.f_type;
     let bytes = |blocks: u64| blocks.saturating_mul(space.f_frsize);
     // `f_type` is word-sized, but its values have 32 bits.
     Ok(Volume {

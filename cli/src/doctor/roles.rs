@@ -9,7 +9,8 @@ const STORAGE_NODES_MIN: usize = 3;
 pub(super) fn evaluate(nodes: &[Member]) -> Option<Finding> {
     nodes.iter().find(|node| matches!(node.role.as_str(), "broker" | "storage"))?;
     let up_except = |role: &str| nodes.iter().filter(|node| node.up && node.role != role).count();
-    let (serving, storing) = (up_except("storage"), up_except("broker"));
+    let serving = up_except("storage");
+    let storing = up_except("broker");
     let counts = format!("nodes that serve topics: {serving}; that store them: {storing}");
     let add_broker = "start a node with --node-role broker";
     Some(match serving {

@@ -107,7 +107,8 @@ fn data_dir(machine: &Machine) -> Finding {
 
 /// `location` says where the volume is. As in the console and in `df`'s percentage, the total excludes blocks reserved for root.
 pub(super) fn space(location: &str, free_bytes: u64, used_bytes: u64) -> Finding {
-    let (bytes, reserve) = (free_bytes.saturating_add(used_bytes), preflight::reserve_bytes());
+    let bytes = free_bytes.saturating_add(used_bytes);
+    let reserve = preflight::reserve_bytes();
     let [used, total, free] = [used_bytes, bytes, free_bytes].map(format_bytes);
     let cause = format!("{used} of {total} used, {free} free{location}");
     let level = match free_bytes {
@@ -253,7 +254,7 @@ mod tests {
             (|m| m.fsync = Ok(SYNC_SLOW), Warning, "sync", "20.0 ms"),
             (|m| m.open_files_max = Some(1024), Warning, "limits", "LimitNOFILE"),
             (|m| m.file_bytes_max = Some(1 << 20), Problem, "limits", "ulimit -f"),
-            (|m| (m.now_ms, m.written_ms) = (0, None), Warning, "clock", "1970"),
+            (|m| { m.now_ms = 0; m.written_ms = None; }, Warning, "clock", "1970"),
             (|m| m.written_ms = Some(NOW_MS + 3_600_000), Warning, "clock", "was set back"),
             (|m| m.clock_source = Some("hpet".into()), Warning, "clock", "hpet"),
             (|m| m.ports[0].bound = Err(ErrorKind::AddrInUse.into()), Problem, "ports", "another with --http-port"),

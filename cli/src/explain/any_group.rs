@@ -100,7 +100,8 @@ pub(super) fn run_named(args: &group::GroupArgs) -> Result<(), Failure> {
             let list =
                 topic.and_then(|topic| block_on(fetch(&args.region, &namespace, Some(&topic), Some(&args.group))).ok());
             let rows = list.into_iter().flat_map(|list| list.groups).filter(|row| row.kind == GroupKind::Kafka);
-            let (rows, node) = (Vec::from_iter(rows), args.region.node()?);
+            let rows = Vec::from_iter(rows);
+            let node = args.region.node()?;
             let findings = block_on(async { Ok(group::findings(&node, &namespace, &found, &rows).await) })?;
             return group::print(args, &found, rows.first(), &findings);
         }
@@ -116,7 +117,8 @@ pub(super) fn run_named(args: &group::GroupArgs) -> Result<(), Failure> {
 
 /// Prints the lag and the findings of groups, and fails if one is blocked.
 fn report(region: &RegionArgs, output: OutputArgs, list: &GroupList) -> Result<(), Failure> {
-    let (node, groups) = (region.node()?, &list.groups);
+    let node = region.node()?;
+    let groups = &list.groups;
     let findings = block_on(async { Ok(findings_of(&node, groups).await) })?;
     let firsts = groups.iter().zip(&findings).filter_map(|(group, own)| Some((group, own.first()?)));
     let worst = firsts.min_by_key(|(_, first)| Reverse(first.level));

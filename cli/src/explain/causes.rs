@@ -240,7 +240,8 @@ fn end_transaction(base::TxnId { coordinator, sequence }: base::TxnId) -> String
 fn discarded(evidence: &Evidence<'_>, own: &SubscriptionStats) -> Vec<Finding> {
     let mut found = Vec::new();
     if let Some(rule) = active_selector(&own.subscription_properties) {
-        let (passed, rejected) = (own.filters.filter_accepted_msg_count, own.filters.filter_rejected_msg_count);
+        let passed = own.filters.filter_accepted_msg_count;
+        let rejected = own.filters.filter_rejected_msg_count;
         let level = if rejected > 0 && passed == 0 { Problem } else { Note };
         let cause =
             format!("its filter `{rule}` has rejected {} and let {passed} pass", pluralize(rejected, "message"));
@@ -250,8 +251,8 @@ fn discarded(evidence: &Evidence<'_>, own: &SubscriptionStats) -> Vec<Finding> {
         )));
     }
     if own.traffic.total_msg_expired > 0 {
-        let (expired, last) =
-            (pluralize(own.traffic.total_msg_expired, "message"), evidence.ago(own.times.last_expire_timestamp));
+        let expired = pluralize(own.traffic.total_msg_expired, "message");
+        let last = evidence.ago(own.times.last_expire_timestamp);
         let remedy = "consume sooner, or raise the message TTL of the topic or its namespace";
         found.push(Warning.of("expired", format!("{expired} expired unacknowledged, the last {last}")).remedy(remedy));
     }
@@ -268,7 +269,8 @@ fn discarded(evidence: &Evidence<'_>, own: &SubscriptionStats) -> Vec<Finding> {
 
 /// With an empty backlog: why no new messages arrive.
 fn idle_causes(evidence: &Evidence<'_>) -> Vec<Finding> {
-    let (stats, mut found) = (evidence.stats, Vec::new());
+    let stats = evidence.stats;
+    let mut found = Vec::new();
     let last = evidence.ago(stats.last_publish_time_stamp);
     if evidence.is(|state| state.dispatch.terminated) {
         found.push(
@@ -280,7 +282,8 @@ fn idle_causes(evidence: &Evidence<'_>) -> Vec<Finding> {
     } else {
         found.push(Level::Ok.of("caught-up", format!("nothing waits; last message: {last}")));
     }
-    let (held, limit) = (stats.storage.backlog_size, u64::try_from(stats.storage.backlog_quota_limit_size).ok());
+    let held = stats.storage.backlog_size;
+    let limit = u64::try_from(stats.storage.backlog_quota_limit_size).ok();
     let slowest = stats.subscriptions.iter().max_by_key(|(_, other)| other.backlog.backlog_size);
     if let (Some(limit), Some((slowest, _))) = (limit.filter(|limit| held > 0 && held >= *limit), slowest) {
         let cause = format!(

@@ -100,7 +100,8 @@ pub(super) fn print(
     let lag_seconds = behind.and_then(|behind| behind.lag_seconds);
     let first = findings.first();
     if args.output.is_json() {
-        let (level, verdict) = (first.map(|first| first.level), first.map(|first| first.code));
+        let level = first.map(|first| first.level);
+        let verdict = first.map(|first| first.code);
         print_json(
             &json!({ "group": group.name, "lag": group.lag, "lagSeconds": lag_seconds, "level": level, "verdict": verdict, "findings": findings }),
         )?;
@@ -170,7 +171,8 @@ fn of_partitions(namespace: &str, group: &GroupReport, now_ms: u64) -> Vec<Findi
             findings.push(level.of(code, format!("{names}: {cause}")).remedy(remedy));
         }
     };
-    let (is_stable, tenant) = (group.state == "Stable", namespace.split('/').next().unwrap_or_default());
+    let is_stable = group.state == "Stable";
+    let tenant = namespace.split('/').next().unwrap_or_default();
     let error = group.partitions.iter().find_map(|row| row.error.as_deref()).unwrap_or_default();
     check(Level::Problem, "unavailable", &|row| row.error.is_some(), error, "run `meridian doctor`");
     check(

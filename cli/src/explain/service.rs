@@ -106,7 +106,8 @@ fn run(args: &ServiceArgs, protocol: &str, object: &str, summary: fn(&Value) -> 
 
 /// For the subscription of a service: the command that sees its clients.
 pub(super) fn referral(topic: &TopicName, subscription: &str) -> Option<Finding> {
-    let (whole, namespace) = (topic.partitioned(), topic.namespace());
+    let whole = topic.partitioned();
+    let namespace = topic.namespace();
     let (protocol, command) = match (whole.local(), subscription) {
         ("mqtt", "mqtt") => ("MQTT", format!("session {namespace} CLIENT-ID")),
         // A queue's name is percent-encoded in that of its topic.

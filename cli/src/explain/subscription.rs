@@ -69,7 +69,8 @@ pub(super) fn run(args: &SubscriptionArgs) -> Result<(), Failure> {
     parts.sort_by_key(|part| (Reverse(Level::worst(&part.findings)), Reverse(part.backlog), part.topic.partition()));
     let first = parts.first().and_then(|part| part.findings.first());
     if args.output.is_json() {
-        let (level, verdict) = (first.map(|first| first.level), first.map(|first| first.code));
+        let level = first.map(|first| first.level);
+        let verdict = first.map(|first| first.code);
         print_json(
             &json!({ "topic": topic, "subscription": name.as_str(), "level": level, "verdict": verdict, "topics": parts }),
         )?;
@@ -86,7 +87,8 @@ pub(super) fn run(args: &SubscriptionArgs) -> Result<(), Failure> {
 pub(super) async fn findings(node: &NodeClient, topic: &TopicName, name: &str) -> Result<Vec<Finding>, Failure> {
     let mut parts = diagnose(node, topic, name, None).await?;
     parts.sort_by_key(|part| Reverse(part.backlog));
-    let (mut seen, worst) = (BTreeSet::new(), Level::worst(parts.iter().flat_map(|part| &part.findings)));
+    let mut seen = BTreeSet::new();
+    let worst = Level::worst(parts.iter().flat_map(|part| &part.findings));
     let is_partitioned = parts.len() > 1;
     let of_part = |TopicResult { topic, findings, .. }| {
         let place = topic.partition().filter(|_| is_partitioned).map(|index| format!("in partition {index}, "));
@@ -125,7 +127,8 @@ async fn diagnose(
         let now_ms = state.as_ref().map_or_else(clock::wall_ms, |state| state.now);
         let evidence =
             Evidence { topic: &topic, name, stats: &stats, state: state.as_ref(), permissions: rights, denied, now_ms };
-        let (mut findings, own) = (causes::find(&evidence), stats.subscriptions.get(name));
+        let mut findings = causes::find(&evidence);
+        let own = stats.subscriptions.get(name);
         findings.extend(own.and_then(|_| super::service::referral(&topic, name)));
         let (backlog, consumers) = own.map(|own| (own.backlog.msg_backlog, own.consumers.len())).unzip();
         TopicResult { topic, backlog, consumers, findings }

@@ -109,7 +109,8 @@ pub(super) fn describe(auto: &AutoFailover, now_ms: u64) -> Vec<String> {
         AutoFailoverState::Pausing => "pauses when a majority confirms it",
         AutoFailoverState::Paused => "is paused",
     };
-    let (timeout, voters) = (format_duration(auto.settings.timeout_ms), names(&auto.settings.voters));
+    let timeout = format_duration(auto.settings.timeout_ms);
+    let voters = names(&auto.settings.voters);
     let loss = auto.settings.max_loss_s.map(|seconds| format!(", largest loss {seconds} s")).unwrap_or_default();
     let mut lines = vec![format!("automatic failover {state}: time-out {timeout}{loss}, voters {voters}")];
     if auto.state == AutoFailoverState::On {
@@ -127,7 +128,8 @@ pub(super) fn describe(auto: &AutoFailover, now_ms: u64) -> Vec<String> {
         }));
     }
     lines.extend(auto.last_election.iter().map(|last| {
-        let (ago, silence) = (format_duration(now_ms.saturating_sub(last.at_ms)), format_duration(last.silent_ms));
+        let ago = format_duration(now_ms.saturating_sub(last.at_ms));
+        let silence = format_duration(last.silent_ms);
         format!(
             "{} was elected {ago} ago by {}, after {} was silent for {silence}",
             last.to,

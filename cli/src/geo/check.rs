@@ -46,8 +46,8 @@ pub(super) fn run(args: &CheckArgs) -> Result<(), Failure> {
     let regions = args.region.iter().map(|text| parse_region_arg(text)).collect::<Result<Vec<_>, _>>()?;
     let reports = block_on(check_all(args.common.api.access()?, &regions, &scope, &to))?;
     reports.iter().try_for_each(|report| print(report, &to, args.common.output.is_json()))?;
-    let (all, failed) =
-        (pluralize(reports.len() as u64, "namespace"), reports.iter().filter(|one| !one.is_ready()).count());
+    let all = pluralize(reports.len() as u64, "namespace");
+    let failed = reports.iter().filter(|one| !one.is_ready()).count();
     match failed {
         0 if reports.is_empty() => {
             Err(Failure::refused(format!("no namespace is replicated to region {to}: see `meridian geo protect`")))

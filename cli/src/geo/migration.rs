@@ -83,7 +83,9 @@ pub(crate) struct FailoverArgs {
 /// Runs `switchover` or `failback`.
 pub(super) fn switchover(args: &SwitchoverArgs, kind: MoveKind) -> Result<(), Failure> {
     let mut plan = plan(&args.moving, kind)?;
-    (plan.pause_max, plan.redelivers, plan.accepts_loss) = (args.pause, args.redeliver, args.accept_loss);
+    plan.pause_max = args.pause;
+    plan.redelivers = args.redeliver;
+    plan.accepts_loss = args.accept_loss;
     run(&args.moving, plan)
 }
 

@@ -322,10 +322,12 @@ mod tests {
         let from = RegionName::parse("east").unwrap();
         let topics = vec![("persistent://acme/orders/t".to_owned(), Some("7:41".to_owned()), None)];
         let missing = vec![PossibleLoss { from: from.clone(), since_ms: Some(clock::wall_ms() - 42_000), topics }];
-        let (pause, accepted) = (Duration::ZERO, Vec::new());
+        let pause = Duration::ZERO;
+        let accepted = Vec::new();
         let outcome =
             MoveOutcome::Moved { from: Some(from), pause, redelivered: 0, missing, accepted, verification: None };
-        let (mut tally, namespace) = (tally(MoveKind::Failover), NamespaceName::parse("acme/orders").unwrap());
+        let mut tally = tally(MoveKind::Failover);
+        let namespace = NamespaceName::parse("acme/orders").unwrap();
         let report = MoveReport { outcome: outcome.clone(), warnings: Vec::new() };
         tally.record_result(&namespace, Ok(Some(report.clone()))).unwrap();
         let lines: Vec<String> = tally.missing.values().flat_map(missing_lines).collect();
@@ -338,7 +340,8 @@ mod tests {
 
     #[test]
     fn a_blocked_namespace_is_reported_with_a_remedy_and_fails_the_command() {
-        let (mut tally, namespace) = (tally(MoveKind::Switchover), NamespaceName::parse("acme/orders").unwrap());
+        let mut tally = tally(MoveKind::Switchover);
+        let namespace = NamespaceName::parse("acme/orders").unwrap();
         tally.is_json = true;
         let to = RegionName::parse("west").unwrap();
         let outcome = MoveOutcome::Rejected(MoveBlocker::NotReplicated { to });

@@ -75,7 +75,8 @@ impl ProtectArgs {
 
 /// Runs `protect`.
 pub(super) fn protect(args: &ProtectArgs) -> Result<(), Failure> {
-    let ((scope, regions), common) = (args.scope.read()?, &args.scope.common);
+    let (scope, regions) = args.scope.read()?;
+    let common = &args.scope.common;
     let parse = |name: &String| RegionName::parse(name.trim()).map_err(Failure::usage);
     let standbys: BTreeSet<_> = args.standby.iter().map(parse).collect::<Result<_, _>>()?;
     let wanted = Protection { primary: parse(&args.primary)?, standbys, auto_failover: args.auto_failover()? };

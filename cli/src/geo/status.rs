@@ -52,7 +52,8 @@ pub(crate) struct StatusArgs {
 pub(super) fn run(args: &StatusArgs) -> Result<(), Failure> {
     let scope = Scope::read(args.tenant.as_deref(), args.namespace.as_deref(), args.topic.as_deref())?;
     let access = args.common.api.access()?;
-    let (limit, page) = (usize::from(args.limit), usize::from(args.page));
+    let limit = usize::from(args.limit);
+    let page = usize::from(args.page);
     let (mut survey, node_error, primaries, voter) = block_on(async {
         let deadline = clock::now() + LOAD_TIMEOUT;
         let (mut survey, mut node_error) = gather(&access, &scope, limit * page).await?;
@@ -80,7 +81,8 @@ pub(super) fn run(args: &StatusArgs) -> Result<(), Failure> {
         value["isWell"] = json!(survey.is_healthy() && node_error.is_none() && fenced.is_empty());
         value["fenced"] = json!(fenced);
         value["onlyHere"]["isComplete"] = json!(is_complete);
-        (value["homes"], value["witnesses"]) = (json!(primaries), json!(witnesses));
+        value["homes"] = json!(primaries);
+        value["witnesses"] = json!(witnesses);
         term::output(&serde_json::to_string_pretty(&value).unwrap_or_default())?;
     } else {
         let skipped = limit * (page - 1);
@@ -156,7 +158,8 @@ fn lines(survey: &GeoStatus, skipped: usize, is_complete: bool) -> Vec<String> {
         lines.extend(gateways(&remote.connection.gateways));
         lines.push(String::new());
     }
-    let (region, only_here) = (&survey.region, survey.only_here.lag);
+    let region = &survey.region;
+    let only_here = survey.only_here.lag;
     lines.push(match (only_here.messages, is_complete) {
         (0, true) => format!("If region {region} failed now, no replicated message would be lost."),
         (0, false) => format!("It is not known whether messages would be lost with region {region}."),
@@ -266,7 +269,8 @@ fn of_region(own: &str, name: &str, remote: &RemoteStatus, now_ms: u64, skipped:
         }
         return lines;
     }
-    let (lagging, topics) = (remote.lagging, remote.topics);
+    let lagging = remote.lagging;
+    let topics = remote.topics;
     let topics = pluralize(topics, "topic");
     lines.push(format!("  behind by {} in {lagging} of {topics}, last progress {progress}", amount(remote.lag)));
     let mut table = vec![["", "messages", "size", "age", "last progress"].map(str::to_owned)];
@@ -361,7 +365,8 @@ mod tests {
     #[test]
     fn an_incomplete_survey_does_not_claim_that_nothing_would_be_lost() {
         let mut survey = survey(0, true);
-        (survey.unknown.unloaded, survey.unknown.first) = (2, Some("persistent://acme/orders/u".to_owned()));
+        survey.unknown.unloaded = 2;
+        survey.unknown.first = Some("persistent://acme/orders/u".to_owned());
         let lines = lines(&survey, 0, survey.is_complete());
         assert_eq!(lines[3], "It is not known whether messages would be lost with region east.");
         assert!(lines[4].contains("2 topics not loaded, first persistent://acme/orders/u"), "{}", lines[4]);

@@ -65,7 +65,8 @@ pub(super) fn run(args: &VerifyArgs) -> Result<(), Failure> {
             }
             let mut tasks = inventory::tasks(&clients, &namespace, &policies, &scope).await?;
             tasks.retain(|(topic, _)| after.as_ref().is_none_or(|after| topic > after));
-            let (parallel, is_json) = (usize::from(args.parallel), args.common.output.is_json());
+            let parallel = usize::from(args.parallel);
+            let is_json = args.common.output.is_json();
             let on_result = |topic: &TopicName, finding: TopicOutcome| {
                 verify_report::print_result(topic, &finding, is_json, &mut tally)
             };
@@ -79,7 +80,8 @@ pub(super) fn run(args: &VerifyArgs) -> Result<(), Failure> {
     })?;
     match tally.first {
         Some(first) => {
-            let (equal, different) = (tally.equal, tally.different);
+            let equal = tally.equal;
+            let different = tally.different;
             Err(Failure::refused(format!(
                 "{different} of {} not the same, first {first}",
                 pluralize(equal + different, "topic")

@@ -23,7 +23,8 @@ pub(super) fn print_result(
         TopicOutcome::Diverged(..) => &Comparison::default(),
     };
     let (verdict, acked) = proof;
-    let (names, difference) = (RegionNames::of_verdict(verdict), tally.record(topic, finding));
+    let names = RegionNames::of_verdict(verdict);
+    let difference = tally.record(topic, finding);
     if is_json {
         return term::output(&to_json(topic, proof, &difference, &names).to_string());
     }
@@ -78,8 +79,10 @@ fn digests(verdict: &LogCheckResult, names: &RegionNames<'_>) -> String {
                 counts.iter().map(|(region, count)| format!(", {} {what} {}", entries(*count), names.of(*region)));
             each.collect::<String>()
         };
-        let (trimmed, in_flight) = (excused(&proof.trimmed, "trimmed in"), excused(&proof.in_flight, "in flight to"));
-        let (messages, entries) = (pluralize(proof.messages, "message"), entries(proof.entries));
+        let trimmed = excused(&proof.trimmed, "trimmed in");
+        let in_flight = excused(&proof.in_flight, "in flight to");
+        let messages = pluralize(proof.messages, "message");
+        let entries = entries(proof.entries);
         format!("{}: {messages} in {entries}{last}{chain}{trimmed}{in_flight}", names.of(*origin))
     };
     let mut text = verdict.origins.iter().map(of_origin).collect::<Vec<_>>().join("; ");
@@ -130,7 +133,8 @@ fn to_json(
     };
     let difference = difference.as_ref().map(|(what, advice)| {
         let mut difference = location;
-        (difference["what"], difference["advice"]) = (json!(what), json!(advice));
+        difference["what"] = json!(what);
+        difference["advice"] = json!(advice);
         difference
     });
     json!({
@@ -155,7 +159,8 @@ mod tests {
     use parity::{Difference, Mismatch};
 
     fn verdict(difference: Option<Mismatch>) -> LogCheckResult {
-        let (east, west) = (RegionId(1), RegionId(2));
+        let east = RegionId(1);
+        let west = RegionId(2);
         let name = |name| RegionName::parse(name).unwrap();
         let last = Position::new(LedgerId(7), 41);
         let proof = OriginSummary {

@@ -66,7 +66,8 @@ fn target(text: &str, now_ms: u64) -> Result<Target, String> {
 
 /// The path of the group in the admin API of its protocol. That of a share group is its subscription's.
 fn path_of(group: &GroupLag, kind: GroupKind) -> Result<String, Failure> {
-    let (namespace, name) = (NamespaceArgs::path(group.topic.namespace()), encode(&group.name));
+    let namespace = NamespaceArgs::path(group.topic.namespace());
+    let name = encode(&group.name);
     Ok(match kind {
         GroupKind::Subscription | GroupKind::Share => {
             let name = argument("sub", &group.name).map_err(Failure::usage)?;
@@ -79,7 +80,8 @@ fn path_of(group: &GroupLag, kind: GroupKind) -> Result<String, Failure> {
 }
 
 fn reset_request(group: &GroupLag, to: Target) -> Result<Request, Failure> {
-    let (path, name) = (path_of(group, group.kind)?, quoted(&group.name));
+    let path = path_of(group, group.kind)?;
+    let name = quoted(&group.name);
     let post = |route: &str, body| Ok(Request::new("POST", format!("{path}/{route}"), body));
     match (group.kind, to) {
         (GroupKind::Kafka, _) => {
@@ -109,7 +111,8 @@ fn reset_request(group: &GroupLag, to: Target) -> Result<Request, Failure> {
 }
 
 pub(super) async fn reset(ResetArgs { to, all_topics, group: named }: &ResetArgs) -> Result<(), Failure> {
-    let (common, api) = (&named.filter.common, named.filter.common.api()?);
+    let common = &named.filter.common;
+    let api = named.filter.common.api()?;
     let before = named.find_one(&api, *all_topics).await?;
     for (done, group) in before.iter().enumerate() {
         api.send(&reset_request(group, *to)?).await.map_err(|failure| after_partial(failure, &before[..done]))?;
@@ -149,7 +152,8 @@ fn delete_request(group: &GroupLag, DeleteArgs { force, group: named, .. }: &Del
 }
 
 pub(super) async fn delete(args: &DeleteArgs) -> Result<(), Failure> {
-    let (common, api) = (&args.group.filter.common, args.group.filter.common.api()?);
+    let common = &args.group.filter.common;
+    let api = args.group.filter.common.api()?;
     let groups = args.group.find_one(&api, args.all_topics).await?;
     let mut requests = groups.iter().map(|group| delete_request(group, args)).collect::<Result<Vec<_>, _>>()?;
     requests.dedup();

@@ -67,7 +67,8 @@ impl Filter {
 impl Named {
     /// The groups with this name; at least one.
     pub(super) async fn find(&self, api: &Api) -> Result<GroupList, Failure> {
-        let (filter, name) = (&self.filter, quoted(&self.name));
+        let filter = &self.filter;
+        let name = quoted(&self.name);
         let namespace = &filter.common.namespace;
         let list = filter.fetch(api, namespace, Some(&self.name)).await?;
         if !list.groups.is_empty() {
@@ -87,7 +88,8 @@ impl Named {
 
     /// The rows of the one group that a change applies to. Subscriptions on different topics are different groups.
     pub(super) async fn find_one(&self, api: &Api, all_topics: bool) -> Result<Vec<GroupLag>, Failure> {
-        let (GroupList { groups, errors, .. }, name) = (self.find(api).await?, quoted(&self.name));
+        let GroupList { groups, errors, .. } = self.find(api).await?;
+        let name = quoted(&self.name);
         let kinds: BTreeSet<_> = groups.iter().map(|group| group.kind.name()).collect();
         let is_exact = self.filter.kind.is_some() && self.filter.topic.is_some();
         let problem = match errors.first().filter(|_| !is_exact) {

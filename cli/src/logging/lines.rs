@@ -76,7 +76,8 @@ impl LogWriter {
     fn take(&self, written: &mut Vec<u8>, lost: u64) -> u64 {
         written.clear();
         let mut buffer = self.lock();
-        (buffer.writing, buffer.lost) = (false, buffer.lost + lost);
+        buffer.writing = false;
+        buffer.lost = buffer.lost + lost;
         self.shared.1.notify_all();
         let woken = self.shared.1.wait_while(buffer, |buffer| buffer.bytes.is_empty());
         let mut buffer = woken.unwrap_or_else(PoisonError::into_inner);
@@ -95,7 +96,9 @@ struct Writer {
 
 impl Writer {
     fn run(mut self, on_lost: &impl Fn(u64)) {
-        let (mut taken, mut lost, mut reported) = (Vec::new(), 0, 0);
+        let mut taken = Vec::new();
+        let mut lost = 0;
+        let mut reported = 0;
         loop {
             let all = self.lines.take(&mut taken, lost);
             if lost == 0 && all > reported {

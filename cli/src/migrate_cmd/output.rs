@@ -51,7 +51,8 @@ impl Printer {
             .filter(|text| !before.errors.contains(text))
             .map(|text| format!("retrying: {}", text.trim()));
         warnings.chain(errors).for_each(|line| term::error_line(&escape_controls(&line)));
-        let (messages, bytes) = (pluralize(status.messages, "message"), format_bytes(status.bytes));
+        let messages = pluralize(status.messages, "message");
+        let bytes = format_bytes(status.bytes);
         let verb = if self.subject == Subject::Topics { "copied" } else { "moved" };
         self.print(event, json!(status), format!("{label}: {messages} ({bytes}) {verb}, lag {}{advice}", status.lag))
     }

@@ -90,8 +90,10 @@ pub(super) async fn run(command: ControlCommand) -> Result<(), Failure> {
         ControlCommand::Cut(link) => change(&link, "cut", |change| change.cut = Some(true)).await,
         ControlCommand::Heal(link) => {
             let heal = |change: &mut LinkChange| {
-                (change.cut, change.delay_ms) = (Some(false), Some(0));
-                (change.loss, change.rate_mbit) = (Some(0.0), Some(0.0));
+                change.cut = Some(false);
+                change.delay_ms = Some(0);
+                change.loss = Some(0.0);
+                change.rate_mbit = Some(0.0);
             };
             change(&link, "healed", heal).await
         }
@@ -125,7 +127,9 @@ async fn status(control: &Control) -> Result<(), Failure> {
 }
 
 async fn change(link: &Link, done: &str, fill: impl FnOnce(&mut LinkChange)) -> Result<(), Failure> {
-    let (from, to, both) = (link.from.clone(), link.to.clone(), link.both);
+    let from = link.from.clone();
+    let to = link.to.clone();
+    let both = link.both;
     let mut change = LinkChange { from, to, both, ..LinkChange::default() };
     fill(&mut change);
     post(&link.control, "/link", &change).await?;
@@ -154,7 +158,9 @@ fn table(status: &serde_json::Value) -> Vec<String> {
     let rows = |key: &str| status.get(key).and_then(|rows| rows.as_array()).cloned().unwrap_or_default();
     let mut lines = Vec::new();
     for node in rows("nodes") {
-        let (id, state, pid) = (text(&node, "id"), text(&node, "state"), text(&node, "pid"));
+        let id = text(&node, "id");
+        let state = text(&node, "state");
+        let pid = text(&node, "pid");
         lines.push(format!("{id:<9} {state:<8} pid {pid:<8} {}  {}", text(&node, "pulsar"), text(&node, "http")));
     }
     for link in rows("links") {

@@ -126,7 +126,8 @@ impl<'a> Job<'a> {
     }
 
     async fn send_stream(&mut self, stream: Stream) -> Result<(), Failure> {
-        let (size, is_implicit) = (stream.bytes, stream.is_implicit);
+        let size = stream.bytes;
+        let is_implicit = stream.is_implicit;
         // A bar would overwrite what the user types.
         if !self.args.ids && (size.is_some() || !std::io::stdin().is_terminal()) {
             self.progress = Some(if size.is_some() { Progress::bar("produce") } else { Progress::spinner("produce") });
@@ -170,7 +171,8 @@ impl<'a> Job<'a> {
 
     /// Takes receipts until there is more input; false at its end.
     async fn wait_for_input(&mut self, payloads: &mut Payloads, mut warns: bool) -> Result<bool, Failure> {
-        let (linger, mut is_flushed) = (clock::now() + LINGER, false);
+        let linger = clock::now() + LINGER;
+        let mut is_flushed = false;
         loop {
             tokio::select! {
                 biased;
@@ -199,10 +201,12 @@ impl<'a> Job<'a> {
                 self.handle_receipt(received).await?;
             }
         }
-        (self.queued, self.position) = (self.queued + 1, position);
+        self.queued = self.queued + 1;
+        self.position = position;
         let mut fill = |template: &Template| template.fill(self.queued, clock::wall_ms(), &mut self.rng);
         let payload = payload.unwrap_or_else(|| fill(&self.fields.message).into_bytes()).into();
-        let (key, properties) = (self.fields.key.as_ref().map(fill), self.fields.properties.clone());
+        let key = self.fields.key.as_ref().map(fill);
+        let properties = self.fields.properties.clone();
         let ready =
             self.batcher.push(number, Outgoing { key, properties, value: Some(payload), ..Outgoing::default() });
         self.send_batches(ready).await

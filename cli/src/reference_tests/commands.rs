@@ -50,7 +50,8 @@ fn option(argument: &Arg) -> OptionRow {
     let help = argument.get_long_help().or_else(|| argument.get_help()).map(ToString::to_string).unwrap_or_default();
     let help = prose(&help);
     let (help, in_words) = split_default(&help);
-    let (mut help, mut default) = (help.to_owned(), in_words.to_owned());
+    let mut help = help.to_owned();
+    let mut default = in_words.to_owned();
     if argument.get_action().takes_values() {
         let choices = argument.get_possible_values();
         let choices = codes(choices.iter().filter(|choice| !choice.is_hide_set()).map(|choice| choice.get_name()));

@@ -121,10 +121,12 @@ mod tests {
     #[test]
     fn a_key_validates_its_own_tokens_from_any_source() {
         let dir = tempfile::tempdir().unwrap();
-        let (key, saved) = (dir.path().join("my key"), dir.path().join("app.jwt"));
+        let key = dir.path().join("my key");
+        let saved = dir.path().join("app.jwt");
         std::fs::write(&key, format!("{SECRET}\r\n")).unwrap();
         std::fs::write(&saved, format!("\u{feff}token:{}\n", token(None))).unwrap();
-        let (key, saved) = (key.to_str().unwrap(), saved.to_str().unwrap());
+        let key = key.to_str().unwrap();
+        let saved = saved.to_str().unwrap();
         run(&["validate", "--secret-key", key, saved]).unwrap();
         run(&["validate", "--secret-key", SECRET, "-f", saved]).unwrap();
         run(&["validate", "--secret-key", SECRET, &token(None)]).unwrap();

@@ -107,14 +107,18 @@ pub(super) async fn outputs(
     let ids = [trace.position, published.origin_position.unwrap_or(input.position)];
     let ids = ids.map(|position| Message { position, ..input.clone() });
     let count = find(topic, "partitions").await?["partitions"].as_u64().unwrap_or(0) as u32;
-    let (mut found, mut searched, mut is_complete) = (Vec::new(), 0, true);
+    let mut found = Vec::new();
+    let mut searched = 0;
+    let mut is_complete = true;
     'partitions: for index in 0..count.max(1) {
         let partition = if count == 0 { topic.clone() } else { topic.with_partition(index) };
         let first = find(&partition, &start).await?;
         let (Some(ledger), Some(entry)) = (first["ledgerId"].as_u64(), first["entryId"].as_i64()) else { continue };
-        let (mut after, earlier) = (format!("{ledger}:{}", entry - 1), found.len());
+        let mut after = format!("{ledger}:{}", entry - 1);
+        let earlier = found.len();
         for _ in 0..PAGES_MAX.div_ceil(count.max(1)) {
-            let (page, before) = (page(node, &partition, &after, PAGE_ENTRIES).await?, found.len());
+            let page = page(node, &partition, &after, PAGE_ENTRIES).await?;
+            let before = found.len();
             let own = links(&partition, &page).into_iter().filter(|(from, _)| ids.iter().any(|id| id.overlaps(from)));
             found.extend(own.map(|(_, output)| output));
             searched += page["covered"].as_u64().unwrap_or(0);

@@ -66,7 +66,8 @@ pub async fn topic_ids(cluster: &Cluster, topics: &[String]) -> Result<BTreeMap<
 pub async fn metadata(cluster: &Cluster, topics: Option<&[String]>) -> Result<Metadata, Error> {
     let response = cluster.request(Route::Any, &metadata_request(topics), "topics").await?;
     let brokers = response.brokers.iter().map(|one| Ok((one.node_id.0, Address::new(&one.host, one.port)?)));
-    let (brokers, mut partitions) = (brokers.collect::<Result<BTreeMap<_, _>, Error>>()?, BTreeMap::new());
+    let brokers = brokers.collect::<Result<BTreeMap<_, _>, Error>>()?;
+    let mut partitions = BTreeMap::new();
     for found in response.topics.iter().filter(|found| topics.is_some() || !found.is_internal) {
         let topic: Arc<str> = format!("{:.249}", found.name.as_ref().map_or("", |name| name.as_str())).into();
         check(found.error_code, format_args!("topic {topic}"))?;

@@ -35,7 +35,8 @@ pub struct RecordBatch {
 impl RecordBatch {
     pub fn parse(bytes: Bytes) -> Result<Self, EntryError> {
         entry::verify_checksum(EntryFormat::Kafka, &bytes)?;
-        let (start, last_delta) = ((&bytes[..]).get_i64(), (&bytes[LAST_DELTA_AT..]).get_i32());
+        let start = (&bytes[..]).get_i64();
+        let last_delta = (&bytes[LAST_DELTA_AT..]).get_i32();
         let end = start.checked_add(i64::from(last_delta) + 1).filter(|_| start >= 0 && last_delta >= 0);
         Ok(Self { offsets: start..end.ok_or(EntryError::InvalidBatch("its offsets are negative"))?, bytes })
     }
@@ -68,7 +69,8 @@ impl RecordBatch {
         copy[PRODUCER_AT..COUNT_AT].fill(0xff);
         copy[COUNT_AT..HEADER_BYTES].fill(0);
         let mut batch = Batch::parse(&copy)?;
-        (batch.count, batch.offsets) = (self.count(), (self.offsets.end - self.offsets.start) as u32);
+        batch.count = self.count();
+        batch.offsets = (self.offsets.end - self.offsets.start) as u32;
         batch
             .for_each(&batch.decompress()?, |record| visit(self.offsets.start + i64::from(record.offset_delta), record))
     }
@@ -116,7 +118,8 @@ pub(crate) fn committed(
     conversion_budget: &mut usize,
 ) -> Result<Vec<RecordBatch>, EntryError> {
     aborted.sort_unstable_by(|one, other| other.cmp(one));
-    let (mut batches, mut aborting) = (Vec::new(), BTreeSet::new());
+    let mut batches = Vec::new();
+    let mut aborting = BTreeSet::new();
     while let Some(length) = first_len(&records) {
         let batch = match legacy::is_legacy(&records) {
             false => RecordBatch::parse(records.split_to(length))?,
@@ -127,8 +130,9 @@ pub(crate) fn committed(
                 batch
             }
         };
-        let (flags, producer, end) =
-            (batch.bytes[FLAGS_AT], (&batch.bytes[PRODUCER_AT..]).get_i64(), batch.offsets.end);
+        let flags = batch.bytes[FLAGS_AT];
+        let producer = (&batch.bytes[PRODUCER_AT..]).get_i64();
+        let end = batch.offsets.end;
         while let Some((_, producer)) = aborted.pop_if(|(first, _)| *first < end) {
             aborting.insert(producer);
         }

@@ -26,7 +26,8 @@ impl Bearer {
         let mut encoded = String::new();
         for extension in extensions {
             let (name, value) = extension.split_once('=').unwrap_or_default();
-            let (name, value) = (name.trim(), value.trim());
+            let name = name.trim();
+            let value = value.trim();
             let is_name = !matches!(name, "" | "auth") && name.chars().all(|c| c.is_ascii_alphabetic());
             if !is_name || value.is_empty() || value.contains(char::is_control) {
                 return Err("a SASL extension must be NAME=VALUE, with a name of letters other than 'auth'".to_owned());

@@ -174,7 +174,8 @@ impl Connection {
             && ResponseHeader::decode(&mut frame, R::LAYOUT.starts_with('t').into())
                 .is_ok_and(|header| header.correlation_id == self.correlation_id);
         is_valid.then(|| R::Response::decode(&mut frame, R::VERSION).ok()).flatten().ok_or_else(|| {
-            let (key, address) = (R::KEY, &self.address);
+            let key = R::KEY;
+            let address = &self.address;
             Error::Failed(format!("the {key:?} response of {address} is malformed, or has more than {ITEMS_MAX} items"))
         })
     }

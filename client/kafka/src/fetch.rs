@@ -54,7 +54,9 @@ impl<'a> Fetcher<'a> {
             }
         };
         check(response.error_code, &self.leader)?;
-        let (mut all, mut has_more, mut budget) = (Vec::new(), false, CONVERTED_BYTES);
+        let mut all = Vec::new();
+        let mut has_more = false;
+        let mut budget = CONVERTED_BYTES;
         for found in response.responses {
             let mut partition = Partition { topic: found.topic.as_str().into(), index: 0 };
             for data in found.partitions {
@@ -67,7 +69,8 @@ impl<'a> Fetcher<'a> {
                 let batches = committed(data.records.unwrap_or_default(), aborted.collect(), next, &mut budget)
                     .map_err(|error| Error::Failed(format!("offset {next} in {partition} cannot be read: {error}")))?;
                 has_more |= *next < data.last_stable_offset.min(prefetch_below);
-                let (partition, high_watermark) = (partition.clone(), data.high_watermark);
+                let partition = partition.clone();
+                let high_watermark = data.high_watermark;
                 all.push(Fetched { partition, offsets: start..*next, batches, high_watermark });
             }
         }

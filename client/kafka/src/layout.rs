@@ -41,7 +41,8 @@ impl Scanner<'_> {
                 b't' => {
                     for _ in 0..self.varint()? {
                         self.items_left = self.items_left.checked_sub(1)?;
-                        let (_tag, bytes) = (self.varint()?, self.varint()?);
+                        let _tag = self.varint()?;
+                        let bytes = self.varint()?;
                         self.rest.split_off(..bytes)?;
                     }
                     0

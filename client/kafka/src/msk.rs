@@ -44,7 +44,8 @@ impl MskSigner {
 }
 
 fn signed_url(keys: &AwsKeys, region: &str, now: DateTime<Utc>) -> String {
-    let (host, time) = (format!("kafka.{region}.amazonaws.com"), now.format("%Y%m%dT%H%M%SZ").to_string());
+    let host = format!("kafka.{region}.amazonaws.com");
+    let time = now.format("%Y%m%dT%H%M%SZ").to_string();
     let scope = format!("{}/{region}/kafka-cluster/aws4_request", now.format("%Y%m%d"));
     let credential = format!("{}/{scope}", keys.key_id);
     // Sorted by name, as the signature requires.

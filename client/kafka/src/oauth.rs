@@ -107,7 +107,8 @@ fn parse_url(text: &str) -> Option<(Uri, Address)> {
 
 /// The token and its lifetime.
 fn parse_response(address: &Address, response: &Response<Bytes>) -> Result<(String, Duration), Error> {
-    let (status, json) = (response.status(), serde_json::from_slice::<Value>(response.body()).unwrap_or_default());
+    let status = response.status();
+    let json = serde_json::from_slice::<Value>(response.body()).unwrap_or_default();
     if let Some(token) = json["access_token"].as_str().filter(|_| status.is_success()) {
         let seconds = json["expires_in"].as_u64().or_else(|| json["expires_in"].as_str()?.parse().ok());
         return Ok((token.to_owned(), seconds.map_or(DEFAULT_LIFETIME, Duration::from_secs)));

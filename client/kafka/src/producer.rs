@@ -41,12 +41,14 @@ impl Producer {
         topic: &str,
         transactional_id: String,
     ) -> Result<(Self, Option<String>), Error> {
-        let (key, first) = (transactional_id.as_str(), Partition { topic: topic.into(), index: 0 });
+        let key = transactional_id.as_str();
+        let first = Partition { topic: topic.into(), index: 0 };
         let request = InitProducerIdRequest::default().with_transactional_id(Some(name(key)));
         let request = request.with_transaction_timeout_ms(TRANSACTION_TIMEOUT_MS);
         let response = cluster.request(Route::Transaction(key), &request, key).await?;
         let checkpoint = admin::commits(cluster, key, Some(&first)).await?.pop().map(|commit| commit.metadata);
-        let (id, epoch) = (response.producer_id, response.producer_epoch);
+        let id = response.producer_id;
+        let epoch = response.producer_epoch;
         Ok((Self { topic: first.topic, transactional_id, id, epoch, sequences: BTreeMap::new() }, checkpoint))
     }
 
@@ -58,7 +60,8 @@ impl Producer {
         batches: BTreeMap<i32, Vec<Vec<Record<'_>>>>,
         checkpoint: &str,
     ) -> Result<(), Error> {
-        let (key, subject) = (&self.transactional_id.clone(), &format!("topic {}", self.topic));
+        let key = &self.transactional_id.clone();
+        let subject = &format!("topic {}", self.topic);
         let topic = AddPartitionsToTxnTopic::default().with_name(name(&self.topic));
         let add = AddPartitionsToTxnRequest::default()
             .with_v3_and_below_transactional_id(name(key))
@@ -89,11 +92,13 @@ impl Producer {
     }
 
     fn encode(&mut self, partition: i32, records: Vec<Record<'_>>) -> Bytes {
-        let (mut builder, count, next) =
-            (Builder::default(), records.len() as u32, self.sequences.entry(partition).or_default());
+        let mut builder = Builder::default();
+        let count = records.len() as u32;
+        let next = self.sequences.entry(partition).or_default();
         (0..).zip(records).for_each(|(offset_delta, record)| builder.push(&Record { offset_delta, ..record }));
         let first = std::mem::replace(next, (*next + count) % (1 << 31));
-        let (producer_id, epoch) = (self.id.0.cast_unsigned(), self.epoch.cast_unsigned());
+        let producer_id = self.id.0.cast_unsigned();
+        let epoch = self.epoch.cast_unsigned();
         transactional(builder.finish(Some(ProducerSequence { producer_id, epoch, first, records: count })))
     }
 

@@ -67,7 +67,8 @@ impl Password {
             Mechanism::ScramSha512 => (pbkdf2::PBKDF2_HMAC_SHA512, hmac::HMAC_SHA512),
             _ => (pbkdf2::PBKDF2_HMAC_SHA256, hmac::HMAC_SHA256),
         };
-        let (salt, mut salted) = (STANDARD.decode(field("s=")?).ok()?, vec![0; mac.digest_algorithm().output_len()]);
+        let salt = STANDARD.decode(field("s=")?).ok()?;
+        let mut salted = vec![0; mac.digest_algorithm().output_len()];
         pbkdf2::derive(derivation, iterations, &salt, self.password.as_bytes(), &mut salted);
         let sign = |key: &[u8], text: &str| hmac::sign(&hmac::Key::new(mac, key), text.as_bytes()).as_ref().to_vec();
         let start = format!("c=biws,r={combined}");

@@ -28,7 +28,8 @@ async fn copy([url, input, output, subscription]: [String; 4]) -> Result<(), Fai
     let mut in_flight = JoinSet::new();
     loop {
         consumer.wait(true).await?;
-        let (mut tickets, mut bytes) = (Vec::new(), 0);
+        let mut tickets = Vec::new();
+        let mut bytes = 0;
         while bytes < 512 << 10
             && let Some(received) = consumer.try_next()
         {
@@ -36,7 +37,8 @@ async fn copy([url, input, output, subscription]: [String; 4]) -> Result<(), Fai
             publisher.queue(Outgoing { value: received.message.value, ..Outgoing::default() });
             tickets.push(received.ticket);
         }
-        let (receipts, acknowledge) = (publisher.flush(&Batching::default(), None), consumer.ack(tickets, None));
+        let receipts = publisher.flush(&Batching::default(), None);
+        let acknowledge = consumer.ack(tickets, None);
         in_flight.spawn(async {
             Receipt::all(receipts).await?;
             acknowledge.await

@@ -168,7 +168,8 @@ impl ClientConfig {
             |pick: fn(&ClientSettings) -> &Option<String>| sources.iter().find_map(|source| pick(source).clone());
         let service = first(|settings| &settings.service_url).unwrap_or_else(|| SERVICE_URL.to_owned());
         let web = first(|settings| &settings.admin_url).unwrap_or_else(|| ADMIN_URL.to_owned());
-        let (mut login, mut client_cert) = (None, None);
+        let mut login = None;
+        let mut client_cert = None;
         for AuthSettings { auth_token, auth_plugin, auth_params, tls_cert, tls_key, .. } in
             sources.iter().map(|source| &source.auth)
         {

@@ -97,7 +97,8 @@ struct RequestParts<'a> {
 
 impl HttpClient {
     pub fn new(url: WebUrl, caller: Caller) -> Self {
-        let (timeout, owner) = (caller.timeout.unwrap_or(REQUEST_TIMEOUT), caller.clone());
+        let timeout = caller.timeout.unwrap_or(REQUEST_TIMEOUT);
+        let owner = caller.clone();
         let client = Client::new(Config {
             tls: Tls { config: Arc::new(move || owner.tls()), explain: explain_tls },
             proxies: Proxies::default(),
@@ -146,7 +147,8 @@ impl HttpClient {
     }
 
     async fn follow(&self, path: &str, parts: RequestParts<'_>) -> Result<HttpResponse, Failure> {
-        let (mut url, mut path) = (self.url.clone(), path.to_owned());
+        let mut url = self.url.clone();
+        let mut path = path.to_owned();
         for _ in 0..REDIRECTS_MAX {
             let response = self.send_once(&url, &path, parts).await?;
             let Some(location) =
@@ -168,7 +170,8 @@ impl HttpClient {
                 );
                 return Err(Failure::refused(reason));
             }
-            (url, path) = (next, rest.to_owned());
+            url = next;
+            path = rest.to_owned();
         }
         Err(Failure::refused(format!("{} {path}: more than {REDIRECTS_MAX} redirects", parts.method)))
     }

@@ -66,7 +66,8 @@ fn split(input: Input, bytes_max: usize, mut emit: impl FnMut(Vec<u8>, bool) -> 
         }
         Some(_) => (),
     }
-    let (mut terminator, mut is_first) = (b'\n', true);
+    let mut terminator = b'\n';
+    let mut is_first = true;
     loop {
         let mut line = Vec::new();
         if reader.by_ref().take(bytes_max as u64 + 2).read_until(terminator, &mut line)? == 0 {
@@ -74,7 +75,8 @@ fn split(input: Input, bytes_max: usize, mut emit: impl FnMut(Vec<u8>, bool) -> 
         }
         let is_terminated = line.pop_if(|last| *last == terminator).is_some();
         if std::mem::take(&mut is_first) && !is_terminated && line.contains(&b'\r') {
-            (reader, terminator) = (buffered(Box::new(Cursor::new(line).chain(reader))), b'\r');
+            reader = buffered(Box::new(Cursor::new(line).chain(reader)));
+            terminator = b'\r';
             continue;
         }
         line.pop_if(|last| is_terminated && *last == b'\r');

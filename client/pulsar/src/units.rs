@@ -23,14 +23,17 @@ pub fn duration(text: &str) -> Result<Duration, String> {
 /// Like [`duration`], but a bare number has the unit `bare_unit`.
 pub fn duration_in(text: &str, bare_unit: &str) -> Result<Duration, String> {
     let bad = || format!("'{text}' is not a duration: write 500ms, 30s, 15m, 1h30m, 7d or 1y");
-    let (mut rest, mut total, mut last_unit) = (text.trim(), Duration::ZERO, ("", 0));
+    let mut rest = text.trim();
+    let mut total = Duration::ZERO;
+    let mut last_unit = ("", 0);
     // The terms from right to left, in growing units.
     loop {
         let (head, unit) = rest.split_at(rest.trim_end_matches(|c: char| c.is_ascii_alphabetic()).len());
         let head = head.trim_end();
         let is_first = count(head).is_some();
         let start = if is_first { 0 } else { head.trim_end_matches(|c: char| c.is_ascii_digit() || c == '.').len() };
-        let (before, count) = (&head[..start], count(&head[start..]).ok_or_else(bad)?);
+        let before = &head[..start];
+        let count = count(&head[start..]).ok_or_else(bad)?;
         let unit = if unit.is_empty() && is_first && last_unit.1 == 0 { bare_unit } else { unit };
         let unit_ms = unit_ms(unit);
         // Taking months for minutes would delete messages and backups early.
@@ -43,7 +46,8 @@ pub fn duration_in(text: &str, bare_unit: &str) -> Result<Duration, String> {
         if is_first {
             return Ok(total);
         }
-        (rest, last_unit) = (before.trim_end(), (unit, unit_ms));
+        rest = before.trim_end();
+        last_unit = (unit, unit_ms);
     }
 }
 

@@ -125,7 +125,8 @@ impl Pool {
     }
 
     fn pop(&self, origin: &Uri) -> Option<Connection> {
-        let (mut all, now) = (self.0.lock().unwrap_or_else(PoisonError::into_inner), Instant::now());
+        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let now = Instant::now();
         all.retain(|idle| now < idle.expires);
         let index = all.iter().rposition(|idle| idle.origin == *origin)?;
         Some(all.remove(index).connection)

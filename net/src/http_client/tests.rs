@@ -43,7 +43,8 @@ async fn send(client: &Client, method: &str, url: &str) -> Result<Bytes, Error> 
 
 /// The outcome of a GET to a server that sends `response`, and then closes the connection or keeps it open.
 async fn get(response: &str, closes: bool) -> Result<Bytes, Error> {
-    let ((listener, address), client) = (listen().await, Client::new(config()));
+    let (listener, address) = listen().await;
+    let client = Client::new(config());
     let server = async {
         let mut stream = listener.accept().await.unwrap().0;
         assert!(reply(&mut stream, response).await.starts_with("GET /?a=1 HTTP/1.1\r\n"));
@@ -102,7 +103,8 @@ fn a_malformed_port_does_not_become_the_default_port() {
 
 #[tokio::test]
 async fn only_a_get_is_repeated_when_a_pooled_connection_closes() {
-    let ((listener, address), client) = (listen().await, Client::new(config()));
+    let (listener, address) = listen().await;
+    let client = Client::new(config());
     let server = async {
         let mut methods = Vec::new();
         for _ in 0..2 {
@@ -156,7 +158,8 @@ fn tls() -> (TlsAcceptor, Tls) {
 
 #[tokio::test]
 async fn tls_is_tunnelled_and_the_server_never_sees_the_proxy_login() {
-    let ((listener, address), (acceptor, tls)) = (listen().await, tls());
+    let (listener, address) = listen().await;
+    let (acceptor, tls) = tls();
     let client = Client::new(Config { tls, ..proxied(&address) });
     let proxy = async {
         let mut stream = listener.accept().await.unwrap().0;

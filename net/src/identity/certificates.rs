@@ -101,7 +101,8 @@ impl Identity {
     /// [`IdentityError`] when the CA key is missing or does not belong to this region.
     pub fn renew(dir: &Path, region: &RegionName) -> Result<(), IdentityError> {
         let invalid = |rule: String| IdentityError::Invalid { path: dir.to_owned(), rule };
-        let (ca, ca_key) = (read(dir, CA)?, read(dir, CA_KEY)?);
+        let ca = read(dir, CA)?;
+        let ca_key = read(dir, CA_KEY)?;
         let ca_key = KeyPair::from_pem(&ca_key).map_err(|error| invalid(format!("{CA_KEY}: {error}")))?;
         let generated = ca_params(region).and_then(|params| issue(region, &Issuer::new(params, ca_key)));
         let (cert, key) = generated.map_err(|error| invalid(format!("a certificate cannot be made: {error}")))?;
@@ -109,7 +110,8 @@ impl Identity {
             invalid(format!("{CA_KEY} is not the key of {CA}: ask the CA that issued {CERT} for a new one"))
         })?;
         for (name, text) in [(KEY, key), (CERT, cert)] {
-            let (path, beside) = (dir.join(name), dir.join(name).with_extension("new"));
+            let path = dir.join(name);
+            let beside = dir.join(name).with_extension("new");
             let written = remove(&beside).and_then(|()| write_private(&beside, &text));
             written.and_then(|()| fs::rename(&beside, &path)).map_err(|source| IdentityError::File { path, source })?;
         }
@@ -196,8 +198,10 @@ struct GeneratedFiles {
 }
 
 fn generate(region: &RegionName) -> Result<GeneratedFiles, rcgen::Error> {
-    let (ca_params, ca_key) = (ca_params(region)?, KeyPair::generate()?);
-    let (ca, ca_key_pem) = (ca_params.self_signed(&ca_key)?.pem(), ca_key.serialize_pem());
+    let ca_params = ca_params(region)?;
+    let ca_key = KeyPair::generate()?;
+    let ca = ca_params.self_signed(&ca_key)?.pem();
+    let ca_key_pem = ca_key.serialize_pem();
     let (cert, key) = issue(region, &Issuer::new(ca_params, ca_key))?;
     Ok(GeneratedFiles { ca, ca_key: ca_key_pem, cert, key })
 }
@@ -215,7 +219,8 @@ fn ca_params(region: &RegionName) -> Result<CertificateParams, rcgen::Error> {
 /// Validity starts one day ago, to tolerate clock skew.
 fn set_dates(params: &mut CertificateParams) {
     let start = rcgen::date_time_ymd(1970, 1, 1) + Duration::from_secs(UnixTime::now().as_secs()) - DAY;
-    (params.not_before, params.not_after) = (start, start + DAY + VALIDITY);
+    params.not_before = start;
+    params.not_after = start + DAY + VALIDITY;
 }
 
 /// Issues the region's leaf certificate and key.
@@ -317,9 +322,11 @@ mod tests {
     #[test]
     fn all_clones_present_a_renewed_certificate() {
         let dir = tempfile::tempdir().unwrap();
-        let (path, eu) = (dir.path().join("geo"), region("eu"));
+        let path = dir.path().join("geo");
+        let eu = region("eu");
         let identity = Identity::load_or_create(&path, &eu).unwrap();
-        let (held, first) = (identity.clone(), identity.certificate());
+        let held = identity.clone();
+        let first = identity.certificate();
         Identity::renew(&path, &eu).unwrap();
         assert_eq!(held.certificate(), first);
         identity.reload(&path, &eu).unwrap();
@@ -330,7 +337,8 @@ mod tests {
     #[test]
     fn files_that_cannot_be_used_change_nothing() {
         let dir = tempfile::tempdir().unwrap();
-        let (path, other) = (dir.path().join("geo"), dir.path().join("other"));
+        let path = dir.path().join("geo");
+        let other = dir.path().join("other");
         let identity = Identity::load_or_create(&path, &region("eu")).unwrap();
         Identity::load_or_create(&other, &region("eu")).unwrap();
         let shown = identity.certificate();

@@ -75,7 +75,8 @@ mod tests {
     fn a_buffer_is_reused_once_its_frame_and_all_slices_are_dropped() {
         let mut buffers = BufferPool::default();
         let first = frame(&mut buffers, 100_000);
-        let (at, slice) = (first.as_ptr(), first.slice(10..20));
+        let at = first.as_ptr();
+        let slice = first.slice(10..20);
         drop(first);
         let second = frame(&mut buffers, 100_000);
         assert_ne!(second.as_ptr(), at, "a slice of the first is in use");

@@ -92,7 +92,8 @@ impl BulkReader {
                     self.flow.record_read(bytes.len());
                     // Waits until the owner has released enough frames. The semaphore is never closed.
                     let Some(permit) = self.peer.bulk.acquire(bytes.len()).await else { return StopReason::Closed };
-                    let (from, to_shard) = (self.node.shard(shards.from), shards.to);
+                    let from = self.node.shard(shards.from);
+                    let to_shard = shards.to;
                     self.shared.emit(PeerEvent::Frame { from, to_shard, kind, bytes, permit });
                 }
                 Ok((Header::Rejected, body)) => {

@@ -95,12 +95,14 @@ mod tests {
     #[tokio::test]
     async fn a_response_completes_its_call_and_a_canceled_call_frees_its_slot() {
         let calls = PendingCalls::new(2);
-        let (mut first, second) = (calls.register().unwrap(), calls.register().unwrap());
+        let mut first = calls.register().unwrap();
+        let second = calls.register().unwrap();
         assert_eq!(calls.register().unwrap_err(), CallError::Full);
         calls.complete(first.id, Ok(Bytes::from_static(b"yes")));
         assert_eq!(first.response().await, Ok(Bytes::from_static(b"yes")));
         drop(second);
-        let (mut third, _fourth) = (calls.register().unwrap(), calls.register().unwrap());
+        let mut third = calls.register().unwrap();
+        let _fourth = calls.register().unwrap();
         calls.close();
         assert_eq!(third.response().await, Err(CallError::Lost));
         assert_eq!(calls.register().unwrap_err(), CallError::Down);

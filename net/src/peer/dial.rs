@@ -93,7 +93,9 @@ async fn connect_any(
     let mut best_error = DialError::new("the name resolves to nothing".to_owned());
     loop {
         if let Some(target) = targets.pop_front() {
-            let (client, name, until) = (Arc::clone(&shared.client), name.clone(), Instant::now() + limit);
+            let client = Arc::clone(&shared.client);
+            let name = name.clone();
+            let until = Instant::now() + limit;
             attempts
                 .spawn(async move { (tokio::time::timeout_at(until, connect_tls(target, client, name)).await, until) });
         }

@@ -179,7 +179,8 @@ impl PeerEndpoint {
         bytes: Bytes,
         timeout: Duration,
     ) -> Result<(Hello, Bytes), CallError> {
-        let (size, max) = (bytes.len(), self.shared.limits.frame_bytes_max);
+        let size = bytes.len();
+        let max = self.shared.limits.frame_bytes_max;
         if size > max as usize {
             return Err(CallError::TooLarge { size, max });
         }

@@ -70,7 +70,8 @@ impl Shards {
     }
 
     fn decode(number: u64) -> Result<Self, String> {
-        let (from, to) = ((number / 256) as usize, (number % 256) as usize);
+        let from = (number / 256) as usize;
+        let to = (number % 256) as usize;
         let error = || format!("a frame names shard {}, but a node has at most {SHARDS_MAX}", from.max(to));
         (from.max(to) < SHARDS_MAX).then_some(Self { from, to }).ok_or_else(error)
     }

@@ -207,7 +207,8 @@ impl InboundControl<'_> {
                     let has_capacity = handlers.len() < limits.inbound_calls_max;
                     match has_capacity.then(|| self.peer.control.try_acquire(body.len())).flatten() {
                         Some(permit) => {
-                            let (shared, outbox) = (Arc::clone(self.shared), Arc::clone(outbox));
+                            let shared = Arc::clone(self.shared);
+                            let outbox = Arc::clone(outbox);
                             let from = Some(self.node);
                             handlers.spawn(async move {
                                 let (head, answer) = run_handler(&shared, from, id, body).await;

@@ -58,7 +58,8 @@ impl ActiveConnection {
     }
 
     pub(crate) async fn call(&self, bytes: Bytes, timeout: Duration) -> Result<Bytes, CallError> {
-        let (size, max) = (bytes.len(), self.frame_bytes_max);
+        let size = bytes.len();
+        let max = self.frame_bytes_max;
         if size > max as usize {
             return Err(CallError::TooLarge { size, max });
         }
@@ -238,7 +239,8 @@ impl Link {
         let sockets = [Arc::clone(reader.socket()), Arc::clone(bulk.reader.socket())];
         let mut tasks = JoinSet::new();
         for (kind, socket) in [ConnectionKind::Control, ConnectionKind::Bulk].into_iter().zip(&sockets) {
-            let (current, socket) = (Arc::clone(&current), Arc::clone(socket));
+            let current = Arc::clone(&current);
+            let socket = Arc::clone(socket);
             tasks.spawn(async move {
                 let outbox = if kind == ConnectionKind::Control { &current.control } else { &current.bulk };
                 Disconnect::socket(&outbox.write_to(&socket).await)

@@ -74,7 +74,9 @@ pub(crate) struct FrameReader {
 
 impl FrameReader {
     pub(crate) fn new(socket: SocketReader, frame_bytes_max: u32) -> Self {
-        let (buffer, buffers, activity) = (BytesMut::new(), BufferPool::default(), ActivityTracker::new());
+        let buffer = BytesMut::new();
+        let buffers = BufferPool::default();
+        let activity = ActivityTracker::new();
         let read_bytes = READ_BYTES_LARGE;
         Self { socket, buffer, size: 0, buffers, read_bytes, bytes_since_yield: 0, frame_bytes_max, activity }
     }
@@ -152,7 +154,8 @@ impl FrameReader {
         if self.size == 0 {
             let (mut own, size) = self.buffers.take(bytes);
             own.extend_from_slice(&self.buffer);
-            (self.buffer, self.size) = (own, size);
+            self.buffer = own;
+            self.size = size;
         }
         bytes - self.buffer.len()
     }

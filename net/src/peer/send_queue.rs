@@ -62,7 +62,8 @@ fn cost(body: &Chunks) -> u64 {
 
 impl SendQueue {
     pub(crate) fn new(bytes_max: u64, sent_bytes: Arc<AtomicU64>) -> Self {
-        let (filled, emptied) = (Notify::new(), Notify::new());
+        let filled = Notify::new();
+        let emptied = Notify::new();
         Self { queue: Mutex::default(), bytes_max, sent_bytes, filled, emptied }
     }
 

@@ -93,7 +93,8 @@ impl ServerVerifier {
         now: UnixTime,
     ) -> Result<(), Error> {
         self.trust.verify(leaf, intermediates, now, |intermediates| {
-            let (parsed, authorities) = (ParsedCertificate::try_from(leaf)?, &self.trust.authorities);
+            let parsed = ParsedCertificate::try_from(leaf)?;
+            let authorities = &self.trust.authorities;
             verify_server_cert_signed_by_trust_anchor(&parsed, authorities, intermediates, now, self.algorithms.all)
         })
     }

@@ -50,7 +50,8 @@ impl FileWatcher {
         }
         match read() {
             Ok(value) => {
-                (self.loaded, self.failed) = (current, None);
+                self.loaded = current;
+                self.failed = None;
                 ReloadOutcome::Changed(value)
             }
             Err(error) => {

@@ -53,7 +53,8 @@ impl CertificateAndKey {
 }
 
 fn key_mismatch(certificate: &Path, key: &Path) -> FileError {
-    let (certificate, name) = (certificate.display(), key.display());
+    let certificate = certificate.display();
+    let name = key.display();
     let cause = format!(
         "this private key does not belong to the certificate in {certificate}: name the key that the certificate was \
          requested with; `openssl pkey -in {name} -pubout` and `openssl x509 -in {certificate} -noout -pubkey` print \

@@ -185,7 +185,8 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let directory = dir.path().join("tls");
         let own = ensure_certificates(&directory, &names(&["localhost", "127.0.0.1"])).unwrap();
-        let (ca, first) = (read(&own.trust), read(&own.server));
+        let ca = read(&own.trust);
+        let first = read(&own.server);
         ensure_certificates(&directory, &names(&["localhost"])).unwrap();
         assert_eq!(read(&own.server), first, "it serves as it is");
         ensure_certificates(&directory, &names(&["localhost", "::1", "broker-1"])).unwrap();

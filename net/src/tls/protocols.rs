@@ -126,7 +126,8 @@ mod tests {
 
     #[test]
     fn versions_are_taken_in_any_spelling_and_old_ones_are_ignored() {
-        let (mut rules, mut ignored) = (ProtocolSettings::default(), Vec::new());
+        let mut rules = ProtocolSettings::default();
+        let mut ignored = Vec::new();
         rules.set_versions(&names(&["TLSv1.3", "tlsv1.2", "TLSv1.1", "SSLv3"]), &mut ignored).unwrap();
         assert_eq!(rules.versions().len(), 2);
         assert_eq!(ignored, ["TLSv1.1", "SSLv3"]);
@@ -143,7 +144,8 @@ mod tests {
         for suite in &rustls::crypto::ring::default_provider().cipher_suites {
             assert!(SUITES.iter().any(|(known, _, _)| *known == suite.suite()), "{:?}", suite.suite());
         }
-        let (mut rules, mut ignored) = (ProtocolSettings::default(), Vec::new());
+        let mut rules = ProtocolSettings::default();
+        let mut ignored = Vec::new();
         let list = ["ECDHE-RSA-AES256-GCM-SHA384", "TLS_RSA_WITH_AES_128_CBC_SHA", "tls_aes_128_gcm_sha256"];
         rules.set_suites(&names(&list), &mut ignored).unwrap();
         let offered: Vec<CipherSuite> = rules.provider().cipher_suites.iter().map(|suite| suite.suite()).collect();

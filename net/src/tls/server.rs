@@ -187,7 +187,8 @@ impl LoadedConfig {
             config(rules, &pair, client_verifier.as_ref())
                 .map_err(|error| FileError::new(&options.certificate, error.to_string()))
         };
-        let (pulsar, web) = (make(&options.pulsar)?, make(&options.web)?);
+        let pulsar = make(&options.pulsar)?;
+        let web = make(&options.web)?;
         Ok(Self { pulsar, web, client_verifier, pair, warnings })
     }
 }

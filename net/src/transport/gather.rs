@@ -58,7 +58,8 @@ mod tests {
 
     #[test]
     fn i1_small_chunks_are_coalesced_and_large_ones_are_not_copied() {
-        let (mut gather, large) = (Gather::default(), Bytes::from(vec![1; GATHER_BYTES_MAX + 1]));
+        let mut gather = Gather::default();
+        let large = Bytes::from(vec![1; GATHER_BYTES_MAX + 1]);
         gather.small().extend_from_slice(b"head");
         for chunk in
             [Bytes::from_static(b"body"), large.clone(), large.clone(), Bytes::new(), Bytes::from_static(b"end")]

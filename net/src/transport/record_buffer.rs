@@ -47,7 +47,8 @@ impl RecordBuffer {
     /// At least `bytes` writable bytes after the buffered data.
     pub(crate) fn room(&mut self, bytes: usize) -> &mut [u8] {
         if self.bytes.len() - self.to < bytes {
-            let (filled, wanted) = (self.len(), self.len() + bytes);
+            let filled = self.len();
+            let wanted = self.len() + bytes;
             if self.bytes.len() < wanted {
                 let mut block = block(wanted);
                 block[..filled].copy_from_slice(self.filled());
@@ -55,7 +56,8 @@ impl RecordBuffer {
             } else {
                 self.bytes.copy_within(self.from..self.to, 0);
             }
-            (self.from, self.to) = (0, filled);
+            self.from = 0;
+            self.to = filled;
         }
         &mut self.bytes[self.to..]
     }
@@ -125,7 +127,8 @@ mod tests {
 
     #[test]
     fn bytes_leave_in_the_order_in_which_they_came_however_much_memory_that_takes() {
-        let (mut buffer, mut seen) = (RecordBuffer::default(), Vec::new());
+        let mut buffer = RecordBuffer::default();
+        let mut seen = Vec::new();
         let all: Vec<u8> = (0..4_000_000_u32).map(|at| at.to_le_bytes()[1]).collect();
         for (number, piece) in all.chunks(100_000).enumerate() {
             put(&mut buffer, piece);

@@ -62,7 +62,8 @@ async fn bytes_keep_their_order_when_the_other_side_takes_them_late_and_in_odd_p
     for kind in KINDS {
         let (near, mut far) = pair(kind).await;
         // Write inline until the socket is full, possibly in the middle of a record.
-        let (mut sent, mut number) = (Vec::new(), 0_u8);
+        let mut sent = Vec::new();
+        let mut number = 0_u8;
         loop {
             number = number.wrapping_add(1);
             let piece = vec![number; 10_000];
@@ -105,7 +106,8 @@ async fn a_connection_moves_to_another_runtime_with_everything_that_has_arrived(
         let (there, rest) = std::thread::spawn(there).join().unwrap();
         seen.extend(rest);
         assert!(seen == sent, "{kind:?}");
-        let (mut near, mut back) = (near, there.migrate().unwrap());
+        let mut near = near;
+        let mut back = there.migrate().unwrap();
         assert_eq!(read_exactly(&mut near, 10, 10).await, b"from there");
         near.socket().write(&mut VecDeque::from([Bytes::from_static(b"and on")])).await.unwrap();
         assert_eq!(read_exactly(&mut back, 6, 6).await, b"and on");
@@ -189,7 +191,8 @@ async fn a_handshake_without_end_is_refused_at_its_bound() {
 #[tokio::test]
 async fn the_certificates_of_the_other_side_are_known() {
     let (near, far) = pair(Kind::Tls13).await;
-    let (shown_to_near, shown_to_far) = (near.socket().certificates(), far.socket().certificates());
+    let shown_to_near = near.socket().certificates();
+    let shown_to_far = far.socket().certificates();
     assert!(shown_to_near.len() == 1 && shown_to_far.len() == 1 && shown_to_near != shown_to_far);
     assert!(pair(Kind::Plain).await.1.socket().certificates().is_empty());
 }
@@ -217,7 +220,8 @@ async fn a_lingering_close_delivers_the_error_despite_unread_input() {
 async fn a_library_reads_and_writes_either_kind_as_a_stream() {
     for kind in KINDS {
         let (near, far) = pair(kind).await;
-        let (mut near, mut far) = (Stream::new(near), Stream::new(far));
+        let mut near = Stream::new(near);
+        let mut far = Stream::new(far);
         let sent = body(1_000_000);
         let there = async {
             near.write_all(&sent).await.unwrap();

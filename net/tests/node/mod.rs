@@ -59,7 +59,9 @@ impl Region {
         answerer: Arc<dyn CallHandler>,
     ) -> Node {
         let (tx, events) = mpsc::channel(100_000);
-        let (region, identity, encrypt_bulk) = (self.name.clone(), self.identity.clone(), self.encrypt_bulk);
+        let region = self.name.clone();
+        let identity = self.identity.clone();
+        let encrypt_bulk = self.encrypt_bulk;
         let config = PeerConfig { bind, region, identity, encrypt_bulk, limits, hello };
         let endpoint = PeerEndpoint::open(config, answerer, move |event| drop(tx.try_send(event))).unwrap();
         Node { endpoint, events }
@@ -67,7 +69,8 @@ impl Region {
 
     /// Nodes 1 and 2, connected to each other.
     pub(crate) async fn pair(&self) -> (Node, Node) {
-        let (mut a, mut b) = (self.start(1), self.start(2));
+        let mut a = self.start(1);
+        let mut b = self.start(2);
         a.dial(&[(2, b.address())]);
         b.dial(&[(1, a.address())]);
         a.until_up(2).await;
@@ -170,7 +173,8 @@ impl Relay {
         let address = listener.local_addr().unwrap();
         let (stalled, stalls) = watch::channel(false);
         let seen = Arc::default();
-        let (mut task, tap) = (JoinSet::new(), Arc::clone(&seen));
+        let mut task = JoinSet::new();
+        let tap = Arc::clone(&seen);
         task.spawn(async move {
             let mut flows = JoinSet::new();
             while let Ok((front, _)) = listener.accept().await {

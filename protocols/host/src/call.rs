@@ -29,19 +29,23 @@ impl Call {
 
     /// Asks what the dispatcher of a subscription waits for.
     pub(crate) fn dispatch_status(log: &str, subscription: &str, cx: &Context) -> Self {
-        let (namespace, log, subscription) = (&cx.config.namespace, segment(log), segment(subscription));
+        let namespace = &cx.config.namespace;
+        let log = segment(log);
+        let subscription = segment(subscription);
         let path = format!("/admin/v2/meridian/dispatch/persistent/{namespace}/{log}/{subscription}");
         Self::with_path(Method::Get, path, cx)
     }
 
     fn with_path(method: Method, path: String, cx: &Context) -> Self {
-        let (send_at, give_up_at) = (cx.now.mono, cx.now.mono + OPERATION_TIMEOUT);
+        let send_at = cx.now.mono;
+        let give_up_at = cx.now.mono + OPERATION_TIMEOUT;
         Self { method, path, id: None, send_at, give_up_at, failures: 0 }
     }
 
     pub(crate) fn poll(&mut self, ids: &mut Ids, cx: &mut Context) {
         if self.id.is_none() && cx.is_due(self.send_at) {
-            let (id, method) = (*self.id.insert(ids.next()), self.method);
+            let id = *self.id.insert(ids.next());
+            let method = self.method;
             let query =
                 if method == Method::Delete { "redirect=false&force=true&retire=true" } else { "redirect=false" };
             cx.effects.push(Effect::Http { id, method, path: self.path.clone(), query });

@@ -212,7 +212,8 @@ impl Connections {
     pub(crate) fn confirm_written(&mut self, id: ClientId, bytes: usize) -> bool {
         let Some(client) = self.all.get_mut(&id) else { return false };
         let bytes = bytes.min(client.unwritten);
-        (client.unwritten, client.overrun) = (client.unwritten - bytes, client.overrun.saturating_sub(bytes));
+        client.unwritten = client.unwritten - bytes;
+        client.overrun = client.overrun.saturating_sub(bytes);
         self.unwritten -= bytes;
         let max = if self.unwritten >= ALL_WRITABLE_BYTES { WRITABLE_BYTES_MIN } else { WRITABLE_BYTES / 2 }; // I2
         client.unwritten <= max && std::mem::take(&mut client.is_full)
@@ -283,7 +284,8 @@ mod tests {
 
     #[test]
     fn closed_connections_keep_a_bounded_amount_of_input() {
-        let (mut clients, data) = (Connections::default(), Bytes::from(vec![0; DETACHED_BYTES_MAX / 64]));
+        let mut clients = Connections::default();
+        let data = Bytes::from(vec![0; DETACHED_BYTES_MAX / 64]);
         for id in (1..1000).map(ClientId) {
             clients.add(id);
             clients.push(id, Event::Attached(id, ClientInfo::default()));
@@ -296,7 +298,8 @@ mod tests {
 
     #[test]
     fn a_closed_connection_ends_although_its_service_waits_for_it_to_read() {
-        let (mut clients, id) = (Connections::default(), ClientId(1));
+        let mut clients = Connections::default();
+        let id = ClientId(1);
         clients.add(id);
         clients.set_paused(id, true);
         (0..2 * EVENT_BYTES).for_each(|_| clients.push(id, Event::Data(id, "x".into())));
@@ -310,7 +313,9 @@ mod tests {
 
     #[test]
     fn a_client_that_never_reads_is_closed() {
-        let (mut clients, id, mut events) = (Connections::default(), ClientId(1), VecDeque::new());
+        let mut clients = Connections::default();
+        let id = ClientId(1);
+        let mut events = VecDeque::new();
         clients.add(id);
         for _ in 0..OVERRUN_BYTES_MAX / WRITABLE_BYTES + 3 {
             assert!(events.is_empty());

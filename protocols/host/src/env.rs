@@ -194,7 +194,8 @@ impl Clients for HostEnv {
 
 impl HostEnv {
     fn start_publish(&mut self, topic: &str, message: Message, sender: Option<ClientId>, awaits_fsync: bool) -> Ticket {
-        let (ticket, max) = (self.topics.next_ticket(), self.message_bytes_max());
+        let ticket = self.topics.next_ticket();
+        let max = self.message_bytes_max();
         if message.payload.len() > max || message.size() > max + METADATA_BYTES_MAX {
             let text = format!(
                 "a message for topic {topic} exceeds the limit of {max} bytes; send less, or raise max_message_size"

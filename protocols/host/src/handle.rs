@@ -47,7 +47,9 @@ pub(crate) struct Handle {
 
 impl Handle {
     pub(crate) fn new(role: Role, log: String, ids: Ids) -> Self {
-        let (phase, next_at, failures) = (Phase::Closed, Mono(0), 0);
+        let phase = Phase::Closed;
+        let next_at = Mono(0);
+        let failures = 0;
         Self { log, ids, id: 0, session: LOCAL, error: None, role, phase, was_lost: false, next_at, failures }
     }
 
@@ -66,7 +68,9 @@ impl Handle {
     /// `open` builds the request from its id and the log's full name.
     pub(crate) fn connect(&mut self, cx: &mut Context, open: impl FnOnce(u64, String, &Context) -> ClientRequest) {
         if self.phase == Phase::Closed && cx.is_due(self.next_at) {
-            (self.phase, self.id, self.session) = (Phase::LookingUp, self.ids.next(), LOCAL);
+            self.phase = Phase::LookingUp;
+            self.id = self.ids.next();
+            self.session = LOCAL;
             self.next_at = cx.wake_after(REQUEST_TIMEOUT);
             cx.request(LOCAL, ClientRequest::Lookup { request_id: self.id, topic: cx.full_name(&self.log) });
         } else if self.phase == Phase::Located && self.lacks_consumer(cx) {
@@ -94,7 +98,9 @@ impl Handle {
                 self.phase = Phase::Located;
             }
             ClientEvent::ProducerReady(_) | ClientEvent::Success { .. } => {
-                (self.phase, self.error, self.failures) = (Phase::Open, None, 0);
+                self.phase = Phase::Open;
+                self.error = None;
+                self.failures = 0;
                 if self.role == Role::Consumer && !cx.config.metadata.shard.is_alone() {
                     cx.shard_consumers.insert(self.log.clone(), self.session);
                 }
@@ -123,8 +129,10 @@ impl Handle {
             };
             cx.request(self.session, request);
         }
-        (self.phase, self.id, self.was_lost, self.next_at) =
-            (Phase::Closed, 0, true, cx.now.mono + RETRY.record_failure(&mut self.failures));
+        self.phase = Phase::Closed;
+        self.id = 0;
+        self.was_lost = true;
+        self.next_at = cx.now.mono + RETRY.record_failure(&mut self.failures);
     }
 }
 
@@ -144,7 +152,8 @@ mod tests {
 
     #[test]
     fn i1_a_shard_publishes_only_where_it_holds_its_subscription() {
-        let (cx, mut consumer) = (&mut Context::for_test(), located(Role::Consumer, 1));
+        let cx = &mut Context::for_test();
+        let mut consumer = located(Role::Consumer, 1);
         assert!(opens_producer(1, cx), "a service without shards");
         cx.config.metadata.shard.count = 2;
         assert!(!opens_producer(1, cx));

@@ -62,7 +62,9 @@ pub struct Host {
 
 impl Host {
     pub fn new(now: Now, config: HostConfig, service: Box<dyn Service>) -> Self {
-        let (rng, cx, mut topics) = (Rng::new(config.seed), Context::new(now, config), TopicTasks::default());
+        let rng = Rng::new(config.seed);
+        let cx = Context::new(now, config);
+        let mut topics = TopicTasks::default();
         let state = StateLog::new(&mut topics, &cx);
         let kind = match cx.config.kind {
             Kind::Mqtt => MemoryKind::Mqtt,
@@ -229,7 +231,8 @@ impl Host {
         self.memory.set(HOST_BYTES + self.service.memory_bytes() + state.table.memory_bytes() + clients.memory_bytes());
         self.memory.set_stored(state.table.row_bytes());
         clients.is_short_of_memory = !cx.config.account.allows(Growth::Traffic);
-        let (messages, bytes) = (std::mem::take(&mut unlogged.messages), std::mem::take(&mut unlogged.bytes));
+        let messages = std::mem::take(&mut unlogged.messages);
+        let bytes = std::mem::take(&mut unlogged.bytes);
         if messages > 0 {
             cx.request_node(HostRequest::ChargePublishes { messages, bytes });
         }
@@ -290,7 +293,8 @@ impl Host {
     }
 
     fn serve_storage(&mut self) {
-        let (mut cost, mut consumed) = (0, BTreeMap::new());
+        let mut cost = 0;
+        let mut consumed = BTreeMap::new();
         while cost < TURN_COST_MAX {
             let HostEnv { cx, topics, .. } = &mut self.env;
             if let Some(event) = cx.events.pop_front() {

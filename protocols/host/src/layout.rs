@@ -70,7 +70,8 @@ impl Layout {
         if let Some(creation) = &mut self.creation {
             creation.poll(&mut self.ids, cx);
         } else if !(self.is_confirmed && self.partitions == Some(0)) && cx.is_due(self.next_at) {
-            let (request_id, topic) = (*self.request.insert(self.ids.next()), cx.full_name(&self.topic));
+            let request_id = *self.request.insert(self.ids.next());
+            let topic = cx.full_name(&self.topic);
             // The node responds at once, and so before it reports the partitions.
             if self.wants_id
                 && !self.is_confirmed
@@ -109,9 +110,12 @@ impl Layout {
             // The owner of a new topic reports its partitions before its copy of the metadata has the id.
             Ok(_) if self.lacks_id(cx) => (),
             Ok(count) => {
-                (self.partitions, self.is_confirmed, self.may_create) = (Some(count), true, false);
+                self.partitions = Some(count);
+                self.is_confirmed = true;
+                self.may_create = false;
                 self.is_kafka = is_kafka;
-                (self.next_at, self.failures) = (cx.now.mono + REFRESH_INTERVAL, 0);
+                self.next_at = cx.now.mono + REFRESH_INTERVAL;
+                self.failures = 0;
             }
             Err(error) if error.kind == ErrorKind::NotFound && self.may_create => {
                 self.creation = Some(Call::new(Method::Put, &self.topic, "", cx));

@@ -99,7 +99,8 @@ impl Reader {
         self.layout.poll(cx);
         if !self.is_subscribed && self.layout.is_confirmed && self.consumers.iter().all(|one| one.has_subscribed) {
             // A partition that is added later has only new messages.
-            (self.is_subscribed, self.spec.start) = (true, Start::Earliest);
+            self.is_subscribed = true;
+            self.spec.start = Start::Earliest;
             cx.events.push_back(Event::Subscribed(self.id));
         }
         if self.is_subscribed {

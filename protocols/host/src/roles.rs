@@ -162,7 +162,8 @@ mod tests {
 
     #[test]
     fn traffic_elsewhere_lengthens_a_wait_and_a_lifted_quota_ends_it() {
-        let (mut roles, later) = (throttled(), NOW + Duration::from_secs(60));
+        let mut roles = throttled();
+        let later = NOW + Duration::from_secs(60);
         assert!(matches!(roles.take_charges(NOW).next(), Some(HostRequest::ChargeRole(_, Publish, Amount(1, 1_000)))));
         roles.handle_throttled("app".into(), Publish, later);
         roles.charge(NOW, ClientId(1), Publish, 1);

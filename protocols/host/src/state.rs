@@ -73,7 +73,8 @@ fn settings_hash(cx: &Context) -> u32 {
 
 impl StateLog {
     pub(crate) fn new(topics: &mut TopicTasks, cx: &Context) -> Self {
-        let (topic, subscription) = (cx.state_topic.clone(), "state".to_owned());
+        let topic = cx.state_topic.clone();
+        let subscription = "state".to_owned();
         // A shard restarts at once, when its node may not know yet that the state topic was deleted.
         let create_topic = cx.config.metadata.shard.is_alone() || cx.config.metadata.state_id.is_none();
         let spec = ConsumerSpec { topic, subscription, mode: Mode::Log, start: Start::Earliest, create_topic };
@@ -159,7 +160,8 @@ impl StateLog {
         topics: &mut TopicTasks,
         cx: &Context,
     ) -> Result<Option<Event>, String> {
-        let (previous, topic) = (self.trim.previous.replace(record.id), &cx.state_topic);
+        let previous = self.trim.previous.replace(record.id);
+        let topic = &cx.state_topic;
         if record.message.payload.is_empty() {
             let Some(replay) = self.replay.take_if(|_| record.is_own) else { return Ok(None) };
             self.load(*replay, service, topics, cx);
@@ -171,7 +173,9 @@ impl StateLog {
             return replay.apply(header, piece).map(|()| None).map_err(corrupt);
         }
         if !record.is_own && header.epoch.term() < first_term(&self.table) {
-            (self.trim.before_snapshot, self.trim.candidate, self.trim.skips_snapshot) = (None, None, true);
+            self.trim.before_snapshot = None;
+            self.trim.candidate = None;
+            self.trim.skips_snapshot = true;
             if header.ends_snapshot || self.restart_at.is_some() {
                 self.restart_at = Some(cx.now.mono + LATE_RECORDS_PAUSE); // I3
             }
@@ -210,7 +214,8 @@ impl StateLog {
     pub(crate) fn start_epoch(&mut self, topics: &mut TopicTasks, cx: &Context) {
         if self.replay.is_none() {
             let Epoch { primary, counter, .. } = self.header.epoch;
-            let (primary, counter) = (primary.max(cx.config.replication.primary), counter.saturating_add(1));
+            let primary = primary.max(cx.config.replication.primary);
+            let counter = counter.saturating_add(1);
             self.header.epoch = Epoch { primary, counter, settings: settings_hash(cx) };
             self.new_epoch = Some(topics.next_ticket());
             self.table.restart_snapshot();
@@ -236,7 +241,8 @@ impl StateLog {
         topics: &mut TopicTasks,
         cx: &mut Context,
     ) {
-        let (ticket, is_local) = (topics.next_ticket(), cx.config.replication.primary.is_none());
+        let ticket = topics.next_ticket();
+        let is_local = cx.config.replication.primary.is_none();
         let publish = Publish::new(ticket, Message { payload, ..Message::default() }, None, is_local, cx);
         self.pending_bytes += publish.size();
         self.pending.push_back(PendingRecord { ticket, bytes: publish.size(), completes });

@@ -67,7 +67,8 @@ impl TopicTasks {
 
     fn start(&mut self, cx: &Context, build: impl FnOnce(u64) -> Task) -> u64 {
         self.last_task += 1;
-        let (id, task) = (self.last_task, build(self.last_task));
+        let id = self.last_task;
+        let task = build(self.last_task);
         if let Some(deletion) = self.deletions.get(task.topic()) {
             self.followers.entry(*deletion).or_default().push(id);
             self.waiting.insert(id);
@@ -180,7 +181,8 @@ impl TopicTasks {
     pub(crate) fn poll(&mut self, cx: &mut Context) {
         for _ in 0..POLLS_PER_TURN_MAX {
             let Some(task) = self.timers.pop_due(cx.now.mono) else { return };
-            (self.scheduled, cx.wake_at) = (0, None);
+            self.scheduled = 0;
+            cx.wake_at = None;
             let is_finished = match self.tasks.get_mut(&task).filter(|_| !self.waiting.contains(&task)).map(Box::as_mut)
             {
                 Some(Task::Writer(writer)) => writer.poll(cx),
@@ -240,7 +242,8 @@ impl TopicTasks {
     /// Closes the readers whose acknowledgements are durable, since a switchover waits for them. Returns whether all messages
     /// and acknowledgements are durable.
     pub(crate) fn close_idle(&mut self, cx: &mut Context) -> bool {
-        let (mut idle, mut is_busy) = (Vec::new(), false);
+        let mut idle = Vec::new();
+        let mut is_busy = false;
         for (id, task) in &self.tasks {
             match &**task {
                 Task::Reader(reader) if reader.is_busy() => is_busy = true,

@@ -224,7 +224,8 @@ impl Producer {
             self.fail(&error, cx);
         } else if may_open {
             self.handle.connect(cx, |id, topic, cx| {
-                let (name, epoch) = (Some(cx.producer_name.clone()), cx.now.mono.0);
+                let name = Some(cx.producer_name.clone());
+                let epoch = cx.now.mono.0;
                 let request = CreateProducer {
                     request_id: id,
                     producer_id: id,

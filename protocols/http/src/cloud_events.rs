@@ -92,7 +92,8 @@ fn decode(value: &str) -> String {
 pub(crate) fn to_json(properties: &BTreeMap<String, String>, payload: &[u8]) -> Option<String> {
     let content_type =
         properties.get(CONTENT_TYPE).or_else(|| properties.get("ce_datacontenttype")).map(String::as_str);
-    let (media_type, text) = (media_type(content_type), std::str::from_utf8(payload).ok());
+    let media_type = media_type(content_type);
+    let text = std::str::from_utf8(payload).ok();
     if media_type.starts_with(STRUCTURED_PREFIX) {
         return text.filter(|text| is_json(&media_type) && text.trim_start().starts_with('{')).and_then(single_line);
     }

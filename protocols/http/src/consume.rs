@@ -122,7 +122,9 @@ impl Subscriber {
         spec.check(topics)?;
         let consumers =
             topics.iter().map(|topic| PartitionConsumer::new(topic, spec.start, spec.skip_through)).collect();
-        let (ids, topics, spec) = (topics.iter().cloned().zip(0..).collect(), topics.to_vec(), spec.clone());
+        let ids = topics.iter().cloned().zip(0..).collect();
+        let topics = topics.to_vec();
+        let spec = spec.clone();
         let subscriber =
             Self { consumers, topics, ids, spec, entries: VecDeque::new(), current: None, credit, has_left: false };
         (0..subscriber.consumers.len() as u64).for_each(|consumer| subscriber.subscribe(consumer, fx));
@@ -162,7 +164,8 @@ impl Subscriber {
         }
         lost.into_iter().for_each(|bytes| fx.push(HandlerAction::Consumed { consumer_id, bytes }));
         if let Some(consumer) = self.consumer_mut(consumer_id) {
-            (consumer.subscribed, consumer.queued) = (false, 0);
+            consumer.subscribed = false;
+            consumer.queued = 0;
             if !seeded::is_active("HttpPermitsOutliveConsumer") {
                 consumer.permits = 0;
             }
@@ -261,7 +264,8 @@ impl Subscriber {
             }
             ClientEvent::LastMessage { request_id, acknowledged, .. } => {
                 if let Some(consumer) = self.awaiting_start(request_id) {
-                    (consumer.start, consumer.awaits_start) = (StartAt::After(acknowledged), false);
+                    consumer.start = StartAt::After(acknowledged);
+                    consumer.awaits_start = false;
                 }
                 return Ok(self.progress());
             }
@@ -274,7 +278,8 @@ impl Subscriber {
                 if self.spec.is_by_pattern =>
             {
                 if let Some(consumer) = self.consumer_mut(request_id) {
-                    (consumer.is_deleted, consumer.acks) = (true, Vec::new());
+                    consumer.is_deleted = true;
+                    consumer.acks = Vec::new();
                 }
                 return Ok(self.progress());
             }
@@ -319,7 +324,8 @@ impl Subscriber {
 
     /// Stops delivery; the client's acknowledgements are still sent.
     pub(crate) fn handle_disconnect(&mut self) {
-        (self.credit, self.has_left) = (0, true);
+        self.credit = 0;
+        self.has_left = true;
     }
 
     /// Whether all acknowledgements have been sent to the broker.
@@ -369,7 +375,8 @@ impl Subscriber {
         while self.credit > 0 {
             let Some(current) = &mut self.current else {
                 let delivered = self.entries.pop_front()?;
-                let (consumer, messages) = (usize::try_from(delivered.consumer_id).ok()?, message_count(&delivered));
+                let consumer = usize::try_from(delivered.consumer_id).ok()?;
+                let messages = message_count(&delivered);
                 let bytes = ClientEvent::Entry(delivered.clone()).bytes();
                 self.current =
                     Some(CurrentEntry { consumer, unpacked: UnpackedEntry::new(*delivered), messages, bytes });

@@ -72,7 +72,8 @@ impl MessageId {
         let at = position(&id);
         let batch = match (id.batch_index, id.batch_size) {
             (Some(index), Some(size)) if index >= 0 && size > 0 => {
-                let (index, size) = (u32::try_from(index).ok()?, u32::try_from(size).ok()?);
+                let index = u32::try_from(index).ok()?;
+                let size = u32::try_from(size).ok()?;
                 if index >= size || size > BATCH_MESSAGES_MAX {
                     return None;
                 }
@@ -85,7 +86,8 @@ impl MessageId {
 
     fn parse_plain(text: &str) -> Option<Self> {
         let mut parts = text.split(':');
-        let (ledger, entry) = (parts.next()?.parse().ok()?, parts.next()?.parse().ok()?);
+        let ledger = parts.next()?.parse().ok()?;
+        let entry = parts.next()?.parse().ok()?;
         let partition = parts.next().map_or(Some(-1), |part| part.parse().ok())?;
         let index = parts.next().map_or(Some(-1), |part| part.parse::<i32>().ok())?;
         let batch = u32::try_from(index).ok().map(|index| BatchIndex { index, size: UNKNOWN_SIZE });

@@ -186,7 +186,8 @@ impl TopicLookup {
 
     /// The partitions of all named topics, each once.
     fn partitions(&self) -> Result<Vec<TopicName>, WebError> {
-        let (mut topics, mut seen) = (Vec::new(), BTreeSet::new());
+        let mut topics = Vec::new();
+        let mut seen = BTreeSet::new();
         for (topic, &partitions) in self.wanted.named().iter().zip(self.counts.values()) {
             if let Target::Topic(_, Some(index)) = self.wanted {
                 let text =

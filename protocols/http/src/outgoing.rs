@@ -126,8 +126,11 @@ impl ProducerMessage {
                 "compressionType and uncompressedMessageSize are given together or not at all",
             ));
         }
-        let (keys, algorithm, batch_size) = (Vec::new(), None, None);
-        let (param, uncompressed_size) = (param.into(), self.uncompressed_message_size);
+        let keys = Vec::new();
+        let algorithm = None;
+        let batch_size = None;
+        let param = param.into();
+        let uncompressed_size = self.uncompressed_message_size;
         Ok(PayloadEncryption { keys, param, algorithm, compression, uncompressed_size, batch_size })
     }
 }

@@ -43,7 +43,8 @@ impl PostHandler {
     ) -> Result<Self, WebError> {
         let unsent = params.take_messages(now)?;
         let results = vec![None; unsent.len()];
-        let (open, is_raw_body) = (unsent.len(), params.is_single());
+        let open = unsent.len();
+        let is_raw_body = params.is_single();
         let publisher = Publisher::open_for(now, topics, params.spec, &unsent, fx);
         Ok(Self { publisher, unsent, results, open, is_raw_body })
     }

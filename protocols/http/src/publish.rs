@@ -238,7 +238,8 @@ impl<T> Publisher<T> {
             schema_version: producer.schema_version,
             keys: &self.spec.keys,
         };
-        let (producer_id, body) = (self.first_id + index as u64, message.into_body(now, &origin));
+        let producer_id = self.first_id + index as u64;
+        let body = message.into_body(now, &origin);
         fx.push(HandlerAction::Request(ClientRequest::Publish(PublishRequest {
             producer_id,
             sequence_id,

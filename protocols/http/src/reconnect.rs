@@ -80,7 +80,8 @@ mod tests {
 
     #[test]
     fn a_lost_partition_is_looked_for_until_it_is_back_or_the_time_is_over() {
-        let (mut reconnects, start) = (Reconnects::default(), Mono(0));
+        let mut reconnects = Reconnects::default();
+        let start = Mono(0);
         reconnects.mark_lost(start, 3);
         assert_eq!(reconnects.next_deadline(), Some(start + RETRY_DELAY));
         assert_eq!(reconnects.take_due(start + RETRY_DELAY), Some(vec![3]));

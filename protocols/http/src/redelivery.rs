@@ -62,7 +62,8 @@ mod tests {
 
     #[test]
     fn due_entries_are_redelivered_once_and_the_last_schedule_wins() {
-        let (mut tracker, at) = (RedeliveryTracker::default(), |entry| Position::new(LedgerId(1), entry));
+        let mut tracker = RedeliveryTracker::default();
+        let at = |entry| Position::new(LedgerId(1), entry);
         for entry in 0..4 {
             assert_eq!(tracker.schedule((0, at(entry)), Mono(10)), None);
         }

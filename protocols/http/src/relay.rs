@@ -66,8 +66,10 @@ impl Relay {
             ClientRequest::AckSubscription(request) => {
                 let AckSubscriptionRequest { request_id, topic, subscription, ids } = *request;
                 self.acks.insert(request_id, ids);
-                let (sub_type, durable) = (WireSubType::Shared.into(), Some(true));
-                let (consumer_id, force_topic_creation) = (request_id, Some(false));
+                let sub_type = WireSubType::Shared.into();
+                let durable = Some(true);
+                let consumer_id = request_id;
+                let force_topic_creation = Some(false);
                 let metadata = vec![KeyValue { key: ONLY_EXISTING.to_owned(), value: "true".to_owned() }];
                 let more = CommandSubscribe::default();
                 emit(
@@ -137,7 +139,8 @@ impl Relay {
             }
             Command::Success(done) => match self.acks.remove(&done.request_id) {
                 Some(ids) => {
-                    let (consumer_id, request_id) = (done.request_id, Some(done.request_id));
+                    let consumer_id = done.request_id;
+                    let request_id = Some(done.request_id);
                     let request = AckRequest { consumer_id, request_id, acked: AckedIds::Individual(ids), txn: None };
                     out.push(encode_command(&ack(request).into()));
                     return None;
@@ -145,7 +148,8 @@ impl Relay {
                 None => ClientEvent::Success { request_id: done.request_id },
             },
             Command::Error(error) => {
-                let (code, request_id) = (error_code(error.error()), error.request_id);
+                let code = error_code(error.error());
+                let request_id = error.request_id;
                 ClientEvent::Rejected { request_id, code, text: error.message }
             }
             Command::ProducerSuccess(ready) if ready.producer_ready() => {
@@ -164,7 +168,8 @@ impl Relay {
                 position: receipt.message_id.as_ref().map(position).filter(|at| *at > base::Position::EARLIEST),
             },
             Command::SendError(error) => {
-                let (producer_id, sequence_id) = (error.producer_id, error.sequence_id);
+                let producer_id = error.producer_id;
+                let sequence_id = error.sequence_id;
                 ClientEvent::SendError {
                     producer_id,
                     sequence_id,
@@ -186,7 +191,8 @@ impl Relay {
             })),
             Command::GetLastMessageIdResponse(response) => last_message(&response),
             Command::AckResponse(acked) => {
-                let (request_id, code) = (acked.request_id(), error_code(acked.error()));
+                let request_id = acked.request_id();
+                let code = error_code(acked.error());
                 match acked.error {
                     Some(_) => ClientEvent::Rejected { request_id, code, text: acked.message.unwrap_or_default() },
                     None => ClientEvent::Success { request_id },

@@ -135,7 +135,8 @@ pub struct Session {
 impl Session {
     /// Starts a session by authenticating with the request's credentials.
     pub fn open(now: Now, request: &Request, params: RequestParams, fx: &mut Effects<Effect>) -> Self {
-        let (credentials, content_type) = (request.credentials(), request.content_type.clone());
+        let credentials = request.credentials();
+        let content_type = request.content_type.clone();
         fx.push(Effect::Request {
             node: LOCAL_NODE,
             request: ClientRequest::Authenticate(Box::new(credentials.clone())),
@@ -166,7 +167,8 @@ impl Session {
 
     /// Handles an event from a node.
     pub fn handle_event(&mut self, now: Now, node: usize, event: ClientEvent, fx: &mut Effects<Effect>) {
-        let (bytes, is_entry) = (event.bytes(), matches!(event, ClientEvent::Entry(_)));
+        let bytes = event.bytes();
+        let is_entry = matches!(event, ClientEvent::Entry(_));
         if event == ClientEvent::Ping {
             fx.push(Effect::Request { node, request: ClientRequest::Pong });
         }

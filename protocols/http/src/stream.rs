@@ -91,7 +91,10 @@ impl StreamHandler {
         fx: &mut Effects<HandlerAction>,
     ) -> Result<Self, WebError> {
         let subscriber = Subscriber::open(topics, &params.spec, params.max.unwrap_or(u64::MAX), fx)?;
-        let (remaining, wait, shows_events, last_message) = (params.max, params.wait, params.shows_events, now.mono);
+        let remaining = params.max;
+        let wait = params.wait;
+        let shows_events = params.shows_events;
+        let last_message = now.mono;
         let watch = PartitionWatch::new(now.mono, target, topics);
         Ok(Self { subscriber, watch, remaining, wait, shows_events, begun: false, is_drained: true, last_message })
     }
@@ -160,7 +163,8 @@ impl Handler for StreamHandler {
             return None;
         };
         self.remaining = self.remaining.map(|remaining| remaining - 1);
-        (self.last_message, self.is_drained) = (now.mono, false);
+        self.last_message = now.mono;
+        self.is_drained = false;
         let mut line = line_of(&message, PayloadFormat::Readable, None);
         if self.shows_events
             && message.raw.is_none()

@@ -98,7 +98,8 @@ fn filter_of(wanted: &DeleteAclsFilter) -> Option<AclFilter> {
         MATCH => (None, name, None),
         code => (name, None, PATTERNS.filter(code)?),
     };
-    let (resource, operation) = (RESOURCES.filter(wanted.resource_type_filter)?, OPERATIONS.filter(wanted.operation)?);
+    let resource = RESOURCES.filter(wanted.resource_type_filter)?;
+    let operation = OPERATIONS.filter(wanted.operation)?;
     let filter =
         AclFilter { role, resource, name, pattern, operation, effect: EFFECTS.filter(wanted.permission_type)?, covers };
     wanted.host_filter.as_deref().is_none_or(|host| host == WILDCARD).then_some(filter)
@@ -106,7 +107,8 @@ fn filter_of(wanted: &DeleteAclsFilter) -> Option<AclFilter> {
 
 fn find(scope: &Scope, wanted: &DeleteAclsFilter) -> Fallible<Vec<Acl>> {
     let Some(filter) = filter_of(wanted) else { return Task::Done(Ok(Vec::new())) };
-    let (name, is_match) = (wanted.resource_name_filter.clone(), wanted.pattern_type_filter == MATCH);
+    let name = wanted.resource_name_filter.clone();
+    let is_match = wanted.pattern_type_filter == MATCH;
     let has_name =
         move |acl: &Acl| name.as_deref().is_none_or(|name| name == kafka_name(acl) || (is_match && acl.covers(name)));
     pages(scope.clone(), filter.query(), "", Vec::new()).map(|all| Ok(all?.into_iter().filter(has_name).collect()))
@@ -163,7 +165,8 @@ pub(crate) fn describe(scope: &Scope, request: DescribeAclsRequest) -> Task<Desc
         .with_operation(request.operation)
         .with_permission_type(request.permission_type);
     find(scope, &filter).map(|found| {
-        let ((code, message), mut resources) = (errors::fields(&found), BTreeMap::<_, Vec<_>>::new());
+        let (code, message) = errors::fields(&found);
+        let mut resources = BTreeMap::<_, Vec<_>>::new();
         for own in found.iter().flatten().map(described) {
             let entry = AclDescription::default().with_principal(own.principal).with_host(own.host);
             let entry = entry.with_operation(own.operation).with_permission_type(own.permission_type);

@@ -165,7 +165,8 @@ pub(crate) fn versions() -> ApiVersionsResponse {
 
 /// The levels are fixed, so only a request for the present ones succeeds.
 pub(crate) fn update_features(request: UpdateFeaturesRequest) -> UpdateFeaturesResponse {
-    let (response, updates) = (UpdateFeaturesResponse::default(), request.feature_updates);
+    let response = UpdateFeaturesResponse::default();
+    let updates = request.feature_updates;
     if let Some(other) = updates.iter().find(|one| !FEATURES.contains(&(one.feature.as_str(), one.max_version_level))) {
         let name = other.feature.as_str();
         let text = format!("feature '{name:.100}' cannot be changed: its level follows the version of Meridian");

@@ -156,7 +156,8 @@ mod tests {
 
     #[test]
     fn only_byte_rates_of_users_are_accepted() {
-        let (key, most) = ("producer_byte_rate", Some(i64::MAX as f64));
+        let key = "producer_byte_rate";
+        let most = Some(i64::MAX as f64);
         assert_eq!(patch_of(USER, Some("a"), key, most), Ok(json!({ "a": { "publishBytes": i64::MAX } })));
         assert_eq!(patch_of(USER, None, key, None), Ok(json!({ "*": { "publishBytes": null } })));
         for value in [0.0, -1.0, 1.5, f64::NAN, f64::INFINITY] {

@@ -81,7 +81,8 @@ impl Coalescer {
 
     pub(crate) fn expire(&mut self, now: Mono) {
         if self.held_until.is_some_and(|until| until <= now) {
-            (self.is_saturated, self.backoff) = (false, (self.backoff * 2).clamp(WINDOW, BACKOFF_MAX)); // I3
+            self.is_saturated = false;
+            self.backoff = (self.backoff * 2).clamp(WINDOW, BACKOFF_MAX); // I3
             self.release(self.backoff);
         }
     }
@@ -92,7 +93,8 @@ impl Coalescer {
     }
 
     fn release(&mut self, requests: usize) {
-        (self.held_until, self.released) = (None, requests);
+        self.held_until = None;
+        self.released = requests;
     }
 }
 
@@ -107,7 +109,8 @@ fn count_requests(mut input: &[u8]) -> (usize, bool) {
             return (count, false);
         }
         let Some(rest) = input.get(bytes..) else { return (count, true) };
-        (input, count) = (rest, count + 1);
+        input = rest;
+        count = count + 1;
     }
 }
 
@@ -159,7 +162,9 @@ mod tests {
 
     #[test]
     fn a_client_that_refills_its_window_slowly_is_rarely_held() {
-        let (mut coalescer, one, mut holds) = (with_response_time(HOLD_MAX), requests(1, 16_000), 0);
+        let mut coalescer = with_response_time(HOLD_MAX);
+        let one = requests(1, 16_000);
+        let mut holds = 0;
         for _ in 0..10_000 {
             holds += usize::from(!coalescer.admit(NOW, &one, 4));
             coalescer.expire(NOW + HOLD_MAX);

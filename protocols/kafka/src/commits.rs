@@ -31,7 +31,8 @@ pub(crate) fn commit(scope: &Scope, request: OffsetCommitRequest) -> Task<Offset
     let offsets = request.topics.iter().flat_map(|topic| {
         topic.partitions.iter().map(|one| {
             let metadata = one.committed_metadata.as_deref().unwrap_or("").to_owned();
-            let (offset, leader_epoch) = (one.committed_offset, Some(one.committed_leader_epoch));
+            let offset = one.committed_offset;
+            let leader_epoch = Some(one.committed_leader_epoch);
             (
                 partition(&topic.name, one.partition_index),
                 CommittedOffset { offset, metadata, leader_epoch, region: None, retention_ms },

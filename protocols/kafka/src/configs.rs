@@ -53,7 +53,8 @@ pub(crate) fn list(
         kinds.extend([TOPIC, BROKER, GROUP]);
     }
     Task::all(kinds.into_iter().map(|kind| names(scope, kind).map(move |names| (kind, names)))).map(|lists| {
-        let (response, mut resources) = (ListConfigResourcesResponse::default(), Vec::new());
+        let response = ListConfigResourcesResponse::default();
+        let mut resources = Vec::new();
         for (kind, names) in lists {
             let resource = |name| ConfigResource::default().with_resource_type(kind).with_resource_name(name);
             match names {
@@ -122,7 +123,8 @@ fn change(
     plan: impl FnOnce(&[Config]) -> Result<Changes, Error> + Send + 'static,
 ) -> Fallible<()> {
     if resource_type == GROUP {
-        let (scope, name) = (scope.clone(), name.to_owned());
+        let scope = scope.clone();
+        let name = name.to_owned();
         return group::describe(&scope, &name).and_then(move |configs| match plan(&configs) {
             Ok(changes) if !validate_only => group::apply(&scope, &name, changes),
             checked => Task::Done(checked.map(drop)),
@@ -143,7 +145,8 @@ fn change(
 /// Replaces all of a resource's own configs.
 pub(crate) fn alter(scope: &Scope, request: AlterConfigsRequest) -> Task<AlterConfigsResponse> {
     let results = request.resources.into_iter().map(|resource| {
-        let (kind, name) = (resource.resource_type, resource.resource_name);
+        let kind = resource.resource_type;
+        let name = resource.resource_name;
         let changed = change(scope, (kind, &name), request.validate_only, move |configs| {
             let removed = configs.iter().filter(|one| one.is_own).map(|one| (one.name, None));
             parse(kind, removed.chain(resource.configs.iter().map(|one| (one.name.as_str(), one.value.as_deref()))))
@@ -162,7 +165,8 @@ pub(crate) fn alter_incrementally(
     request: IncrementalAlterConfigsRequest,
 ) -> Task<IncrementalAlterConfigsResponse> {
     let results = request.resources.into_iter().map(|resource| {
-        let (kind, name) = (resource.resource_type, resource.resource_name);
+        let kind = resource.resource_type;
+        let name = resource.resource_name;
         // A broker has no dynamic configs. `kafka-reassign-partitions --verify` deletes its throttles.
         let is_noop = kind == BROKER && resource.configs.iter().all(|one| one.config_operation == DELETE);
         let changed = change(scope, (kind, &name), request.validate_only, move |configs| {
@@ -181,7 +185,8 @@ pub(crate) fn alter_incrementally(
 }
 
 fn new_value(change: &AlterableConfig, configs: &[Config]) -> Result<Option<String>, Error> {
-    let (name, given) = (change.name.as_str(), change.value.as_deref().unwrap_or(""));
+    let name = change.name.as_str();
+    let given = change.value.as_deref().unwrap_or("");
     match change.config_operation {
         SET => Ok(Some(given.to_owned())),
         DELETE => Ok(None),

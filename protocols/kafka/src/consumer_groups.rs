@@ -33,7 +33,8 @@ pub(crate) fn heartbeat(
     request: ConsumerGroupHeartbeatRequest,
     client_id: &[u8],
 ) -> Task<ConsumerGroupHeartbeatResponse> {
-    let (scope, parsed) = (scope.clone(), parse(scope, &request, client_id));
+    let parsed = parse(scope, &request, client_id);
+    let scope = scope.clone();
     let reply = Task::Done(parsed).and_then(move |heartbeat| {
         let regex = match request.subscribed_topic_regex.filter(|_| heartbeat.epoch >= JOIN_EPOCH) {
             Some(regex) => match_topics(&scope, regex.to_string()).map(|found| found.map(Some)),
@@ -61,7 +62,8 @@ pub(crate) fn heartbeat(
 
 /// Without the regular expression.
 fn parse(scope: &Scope, request: &ConsumerGroupHeartbeatRequest, client_id: &[u8]) -> Result<ConsumerHeartbeat, Error> {
-    let (epoch, names) = (request.member_epoch, request.subscribed_topic_names.as_ref());
+    let epoch = request.member_epoch;
+    let names = request.subscribed_topic_names.as_ref();
     let is_complete =
         request.rebalance_timeout_ms >= 0 && (names.is_some() || request.subscribed_topic_regex.is_some());
     let rules = [

@@ -37,7 +37,8 @@ pub(crate) struct Dispatcher {
 impl Dispatcher {
     pub(crate) fn new(scope: Scope, message_bytes_max: u32, seed: u64) -> Self {
         let mut rng = Rng::new(seed);
-        let (producers, fetcher) = (Producers::default(), Fetcher::new(rng.next_u64()));
+        let producers = Producers::default();
+        let fetcher = Fetcher::new(rng.next_u64());
         Self {
             scope,
             message_bytes_max,
@@ -75,7 +76,8 @@ impl Dispatcher {
 
     /// An error closes the connection.
     pub(crate) fn handle(&mut self, now: Mono, request: &Request, out: &mut Output) -> Result<(), String> {
-        let (header, scope) = (request.header, &self.scope);
+        let header = request.header;
+        let scope = &self.scope;
         let task = match header.key {
             ApiKey::Produce => {
                 let body_bytes = request.body.as_ref().map_or(0, |body| body.len());
@@ -181,7 +183,8 @@ fn encoded<R: Encodable + Send + 'static>(header: Header, task: Task<R>) -> Task
 }
 
 fn task_for(request: &Request, scope: &Scope) -> Result<Task<Response>, String> {
-    let (header, version) = (request.header, request.header.version);
+    let header = request.header;
+    let version = request.header.version;
     Ok(match header.key {
         ApiKey::ApiVersions => Task::Done(api_versions(request)),
         ApiKey::Metadata => encoded(header, metadata::metadata(scope, request.decode()?, version)),

@@ -162,7 +162,8 @@ impl Fetcher {
         let wait = Duration::from_millis(request.max_wait_ms.try_into().unwrap_or(0)).min(WAIT_MAX);
         let bytes_min = u64::try_from(request.min_bytes).unwrap_or(0).min(MIN_BYTES_MAX);
         let bytes_max = usize::try_from(request.max_bytes).unwrap_or(0).min(RESPONSE_BYTES_MAX);
-        let (reads_uncommitted, deadline) = (request.isolation_level == 0, Some(now + wait));
+        let reads_uncommitted = request.isolation_level == 0;
+        let deadline = Some(now + wait);
         if self.start_turns(now, out) {
             self.turn_deadline.get_or_insert(now + turns::TURN_TIME);
         }
@@ -173,7 +174,9 @@ impl Fetcher {
     }
 
     fn reader_at(&mut self, now: Mono, wanted: &Wanted, client_id: &[u8], scope: &Scope, out: &mut Output) -> u64 {
-        let (topic, index, offset) = (&*wanted.topic, wanted.index, wanted.offset);
+        let topic = &*wanted.topic;
+        let index = wanted.index;
+        let offset = wanted.offset;
         let unchanged = Some(wanted.reader).filter(|id| self.by_id.contains_key(id));
         if let Some(id) = unchanged.or_else(|| self.ids.get(topic)?.get(&index).copied()) {
             if let Some(Partition { state: State::Open(reader), used_at, .. }) = self.by_id.get_mut(&id)
@@ -301,7 +304,8 @@ impl Fetcher {
         let waiting = self.waiting.as_mut()?;
         waiting.fill_deadline.take_if(|at| *at <= now);
         waiting.deadline.take_if(|at| *at <= now);
-        let (mut available, mut is_due) = (0, waiting.deadline.is_none() || self.session.wanted.is_empty());
+        let mut available = 0;
+        let mut is_due = waiting.deadline.is_none() || self.session.wanted.is_empty();
         for wanted in &self.session.wanted {
             match self.by_id.get(&wanted.reader).map(|partition| &partition.state) {
                 Some(State::Opening) => return None,
@@ -342,7 +346,9 @@ impl Fetcher {
     }
 
     fn respond(&mut self, now: Mono, waiting: &Waiting, out: &mut Output) -> FetchResponse {
-        let (mut total, mut partitions, mut served) = (0, Vec::new(), Vec::new());
+        let mut total = 0;
+        let mut partitions = Vec::new();
+        let mut served = Vec::new();
         for mut wanted in std::mem::take(&mut self.session.wanted) {
             let room = wanted.bytes_max.min(waiting.bytes_max.saturating_sub(total));
             if let Some(reader) = self.reader(wanted.reader) {
@@ -358,7 +364,8 @@ impl Fetcher {
             if bytes > 0 || bounds.is_none() || read_replica.is_some() || bounds != wanted.reported {
                 partitions.push(Fetched { topic: wanted.topic.clone(), index: wanted.index, outcome, read_replica });
             }
-            (total, wanted.reported) = (total + bytes, bounds);
+            total = total + bytes;
+            wanted.reported = bounds;
             if bytes > 0 { &mut served } else { &mut self.session.wanted }.push(wanted);
         }
         // They go last, so that the size limit starves no partition.
@@ -377,7 +384,8 @@ impl Fetcher {
         waiting: &Waiting,
         out: &mut Output,
     ) -> Result<(LogBounds, Parts), Error> {
-        let (share, partitions) = (self.share(), self.by_id.len());
+        let share = self.share();
+        let partitions = self.by_id.len();
         let reader = match self.by_id.get_mut(&id).map(|partition| &mut partition.state) {
             Some(State::Open(reader)) => reader,
             Some(State::Redirected(_, bounds)) => return Ok((*bounds, Parts::default())),

@@ -33,7 +33,8 @@ impl Request {
     /// Parses a frame without its length. An error closes the connection, as in Kafka.
     pub(crate) fn parse(mut frame: Bytes) -> Result<Self, String> {
         let truncated = |_| "a request is shorter than its header".to_owned();
-        let (key, version) = (frame.try_get_i16().map_err(truncated)?, frame.try_get_i16().map_err(truncated)?);
+        let key = frame.try_get_i16().map_err(truncated)?;
+        let version = frame.try_get_i16().map_err(truncated)?;
         let correlation_id = frame.try_get_i32().map_err(truncated)?;
         let api = apis::find(key).ok_or_else(|| format!("API {key} is not supported"))?;
         let header = Header { key: api.key, version, correlation_id };

@@ -106,7 +106,8 @@ pub(crate) fn leave(scope: &Scope, request: LeaveGroupRequest, version: i16) -> 
     };
     let count = members.len();
     scope.group(&request.group_id, GroupOp::Leave(members)).map(move |outcome| {
-        let (response, codes) = (LeaveGroupResponse::default(), item_codes(&outcome, count));
+        let response = LeaveGroupResponse::default();
+        let codes = item_codes(&outcome, count);
         if version < 3 {
             return response.with_error_code(codes.first().copied().unwrap_or(0));
         }

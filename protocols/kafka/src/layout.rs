@@ -59,7 +59,8 @@ impl<'a> Scanner<'a> {
         let tags = if self.is_flexible { self.varint()? } else { 0 };
         self.items_left = self.items_left.checked_sub(tags)?;
         (0..tags).try_for_each(|_| {
-            let (_tag, length) = (self.varint()?, self.varint()?);
+            let _tag = self.varint()?;
+            let length = self.varint()?;
             self.skip(length)
         })
     }

@@ -43,7 +43,8 @@ pub(crate) fn describe(scope: &Scope, request: DescribeLogDirsRequest) -> Task<D
 fn own_replicas(Placement { own, topics }: Placement, sizes: &Value) -> Vec<DescribeLogDirsTopic> {
     let topics = topics.into_iter().map(|(name, partitions)| {
         let partitions = partitions.into_values().flatten().filter(|one| one.replica_nodes.contains(&own)).map(|one| {
-            let (name, index) = (name.as_str(), one.partition_index);
+            let name = name.as_str();
+            let index = one.partition_index;
             // A topic that is not partitioned is its own partition 0.
             let size = sizes.get(format!("{name}-partition-{index}")).or_else(|| sizes.get(name));
             let size = size.and_then(Value::as_i64).unwrap_or(0);

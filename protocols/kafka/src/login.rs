@@ -45,7 +45,8 @@ impl Mechanism {
                 return Ok(SaslStep::Scram(Box::new(first), request));
             }
             Self::ScramFinal(exchange) => {
-                let (proof, (user, namespace)) = (exchange.finish(text)?, split_name(&exchange.first.name));
+                let proof = exchange.finish(text)?;
+                let (user, namespace) = split_name(&exchange.first.name);
                 let login = Login::new(namespace, "basic", &format!("{user}:{}", proof.password))?;
                 Login { server_final: proof.server_final, ..login }
             }

@@ -78,7 +78,8 @@ impl Cluster {
                 nodes.filter_map(|(region, node)| Self::broker(*region, node, &list, &scope)).collect()
             });
             let remote = is_standby.then_some(list.owners);
-            let (leader_epoch, owner_epochs) = (list.leader_epoch, list.owner_epochs);
+            let leader_epoch = list.leader_epoch;
+            let owner_epochs = list.owner_epochs;
             Arc::new(Self {
                 id,
                 own,
@@ -243,7 +244,8 @@ fn topic_by_id(scope: &Scope, id: Uuid, version: i16, cluster: Arc<Cluster>) -> 
 }
 
 fn topic(found: Fallible<(TopicName, u32)>, name: StrBytes, cluster: &Arc<Cluster>) -> Task<MetadataResponseTopic> {
-    let (response, cluster) = (MetadataResponseTopic::default().with_name(Some(name.into())), Arc::clone(cluster));
+    let response = MetadataResponseTopic::default().with_name(Some(name.into()));
+    let cluster = Arc::clone(cluster);
     let found =
         found.and_then(|(topic, count)| scope::known_topic(&topic).map(move |known| Ok((topic, count, known?))));
     found.then(move |found| match found {
@@ -272,7 +274,8 @@ fn partition(
         let response = MetadataResponsePartition::default().with_partition_index(index).with_leader_epoch(epoch);
         let owner = found.and_then(|found| Ok(cluster.owner(&log?, &found)?.node_id));
         // Also without a leader, because tools take another number of replicas for a change of the topic.
-        let (leader, brokers) = (*owner.as_ref().unwrap_or(&cluster.own), cluster.zones());
+        let leader = *owner.as_ref().unwrap_or(&cluster.own);
+        let brokers = cluster.zones();
         let mut nodes = replicas::nodes(leader, index, &brokers, replicas.factor);
         let mut in_sync = nodes[..replicas.in_sync].to_vec();
         // Java's consumer fetches only from listed replicas, and a Metadata request names no rack.

@@ -25,7 +25,8 @@ pub(crate) struct Placement {
 impl Placement {
     /// `None` selects all partitions that the caller may describe.
     pub(crate) fn load(scope: &Scope, selected: Option<Vec<(TopicName, Vec<i32>)>>) -> Task<Self> {
-        let (is_selective, mut wanted) = (selected.is_some(), BTreeMap::<TopicName, BTreeSet<i32>>::new());
+        let is_selective = selected.is_some();
+        let mut wanted = BTreeMap::<TopicName, BTreeSet<i32>>::new();
         selected.into_iter().flatten().for_each(|(name, indexes)| wanted.entry(name).or_default().extend(indexes));
         let names = wanted.keys().map(|name| MetadataRequestTopic::default().with_name(Some(name.clone())));
         let query = MetadataRequest::default()

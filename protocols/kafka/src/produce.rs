@@ -148,7 +148,8 @@ impl Producers {
 
     pub(crate) fn handle(&mut self, header: Header, request: ProduceRequest, body_bytes: usize, scope: &Scope) {
         let number = self.first + self.pending.len() as u64;
-        let (response, wants_response) = (ProduceResponse::default(), request.acks != 0);
+        let response = ProduceResponse::default();
+        let wants_response = request.acks != 0;
         let mut pending = Pending { header, wants_response, response, missing: 0, bytes: 0 };
         let checked = check_request(&request);
         for (topic, data) in request.topic_data.into_iter().enumerate() {
@@ -266,7 +267,8 @@ impl Producers {
         while let Some((id, opened)) = self.tasks.finished.pop_front() {
             match (opened, self.by_id.get_mut(&id)) {
                 (Ok(()), Some(producer)) => {
-                    (producer.is_waiting, producer.is_open) = (false, true);
+                    producer.is_waiting = false;
+                    producer.is_open = true;
                     producer.flush(id, &mut self.tasks, out);
                 }
                 (Ok(()), None) => (),
@@ -321,7 +323,8 @@ impl Producers {
     pub(crate) fn take_response(&mut self) -> Option<Response> {
         let Pending { header, wants_response, response, bytes, .. } =
             self.pending.pop_front_if(|first| first.missing == 0)?;
-        (self.first, self.bytes) = (self.first + 1, self.bytes - bytes);
+        self.first = self.first + 1;
+        self.bytes = self.bytes - bytes;
         if wants_response {
             return Some(header.respond(&response.with_throttle_time_ms(self.throttle.take_ms())));
         }
@@ -373,7 +376,8 @@ fn first_sequence(batch: &[u8]) -> Option<u32> {
 fn send(producer_id: u64, Checked { body, summary, is_transactional, .. }: Checked, out: &mut Output) {
     let sequence_id = summary.earliest_ms.unwrap_or(u64::MAX);
     let highest_sequence_id = summary.has_keyless.then_some(HAS_KEYLESS_RECORD);
-    let (format, txn) = (EntryFormat::Kafka, is_transactional.then_some(TXN_OF_PRODUCER));
+    let format = EntryFormat::Kafka;
+    let txn = is_transactional.then_some(TXN_OF_PRODUCER);
     out.request(ClientRequest::Publish(PublishRequest {
         producer_id,
         sequence_id,

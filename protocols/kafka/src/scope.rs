@@ -105,7 +105,8 @@ impl Scope {
 
     /// Lists the full names of the topics, each partition separately. A pattern selects by local name.
     pub(crate) fn list(&self, pattern: Option<String>) -> Task<Option<ClientEvent>> {
-        let (namespace, domains) = (self.namespace.to_string(), &[Domain::Persistent]);
+        let namespace = self.namespace.to_string();
+        let domains = &[Domain::Persistent];
         let list = move |request_id| ListNamespaceRequest {
             request_id,
             namespace,
@@ -127,7 +128,8 @@ impl Scope {
         group: &str,
         op: GroupOp,
     ) -> Task<Result<GroupReply, GroupError>> {
-        let (namespace, group) = (self.namespace.clone(), group.to_owned());
+        let namespace = self.namespace.clone();
+        let group = group.to_owned();
         // Clients send a listing to every node.
         let coordinator = coordinator_topic(&namespace).filter(|_| op != GroupOp::List);
         let request = move |request_id| GroupRequest { request_id, namespace, group, op, isolation };

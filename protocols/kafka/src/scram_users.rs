@@ -134,7 +134,8 @@ pub(crate) fn alter(scope: &Scope, request: AlterRequest) -> Task<AlterResponse>
         users.entry(new.name).or_default().push(change);
     }
     let results = users.into_iter().map(|(name, changes)| {
-        let (request, scope) = (Task::Done(change_request(scope, &name, changes)), scope.clone());
+        let request = Task::Done(change_request(scope, &name, changes));
+        let scope = scope.clone();
         request.and_then(move |(path, body)| scope.cluster_admin(AdminMethod::Post, path, body)).map(|outcome| {
             let (code, message) = errors::fields(&outcome);
             Altered::default().with_user(name).with_error_code(code).with_error_message(message)

@@ -101,7 +101,9 @@ impl fmt::Debug for Session {
 
 impl Session {
     pub fn new(now: Mono, connection: Connection) -> Self {
-        let (input, out, idle_at) = (BytesMut::new(), Output::default(), now + FIRST_REQUEST_TIMEOUT);
+        let input = BytesMut::new();
+        let out = Output::default();
+        let idle_at = now + FIRST_REQUEST_TIMEOUT;
         Self { connection, listener: None, phase: Phase::Start, input, coalescer: Coalescer::default(), out, idle_at }
     }
 
@@ -154,13 +156,15 @@ impl Session {
             (Phase::Active(dispatcher), event) => dispatcher.handle_event(now, event, &mut self.out),
             (Phase::Authenticating(scope, reply, message), event @ ClientEvent::Connected) => {
                 let message = std::mem::take(message);
-                let (reply, Connection { message_bytes_max, seed, .. }) = (*reply, self.connection.clone());
+                let reply = *reply;
+                let Connection { message_bytes_max, seed, .. } = self.connection.clone();
                 self.phase = Phase::Active(Box::new(Dispatcher::new(scope.clone(), message_bytes_max, seed)));
                 self.out.effects.push(Effect::Consumed(event.bytes()));
                 self.answer_login(reply, Ok(message));
             }
             (Phase::AwaitingVerifiers(first, reply), ClientEvent::ScramVerifiers(verifiers)) => {
-                let (first, reply) = (ScramFirst::clone(first), *reply);
+                let first = ScramFirst::clone(first);
+                let reply = *reply;
                 self.send_challenge(first, verifiers, reply);
             }
             (
@@ -394,7 +398,8 @@ impl Session {
         };
         credentials.namespace = Some(namespace.clone());
         let Connection { local, peer_host, is_tls, .. } = self.connection.clone();
-        let (authorization, listener) = (authorization.map(Into::into), self.listener.clone());
+        let authorization = authorization.map(Into::into);
+        let listener = self.listener.clone();
         let scope = Scope { namespace, authorization, local, peer_host, is_tls, listener };
         if !matches!(self.phase, Phase::Sasl { mechanism: Mechanism::ScramFinal(_), .. }) {
             self.out.effects.push(Effect::Open);

@@ -214,7 +214,8 @@ impl<T> Tasks<T> {
         match task {
             Task::Done(value) => self.finished.push_back(value),
             Task::Wait(calls, then) => {
-                let (id, missing) = (out.next_id(), calls.len());
+                let id = out.next_id();
+                let missing = calls.len();
                 self.running.insert(id, Running { session, unsent: calls.into(), replies: Vec::new(), missing, then });
                 (0..missing.min(CALLS_MAX)).for_each(|_| self.send_next(id, out)); // I1
             }

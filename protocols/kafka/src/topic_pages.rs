@@ -19,7 +19,9 @@ pub(crate) fn describe(
     request: DescribeTopicPartitionsRequest,
 ) -> Task<DescribeTopicPartitionsResponse> {
     let limit = usize::try_from(request.response_partition_limit).unwrap_or(0).clamp(1, PARTITIONS_MAX);
-    let (scope, start, wants_all) = (scope.clone(), request.cursor.unwrap_or_default(), request.topics.is_empty());
+    let scope = scope.clone();
+    let start = request.cursor.unwrap_or_default();
+    let wants_all = request.topics.is_empty();
     let names = match wants_all {
         true => metadata::topic_names(&scope),
         false => Task::Done(request.topics.into_iter().map(|topic| topic.name.0).collect()),
@@ -47,7 +49,8 @@ pub(crate) fn describe(
 fn page(topics: Vec<MetadataResponseTopic>, mut room: usize, next: Option<Cursor>) -> DescribeTopicPartitionsResponse {
     let mut response = DescribeTopicPartitionsResponse::default();
     for topic in topics {
-        let (name, count) = (topic.name.unwrap_or_default(), topic.partitions.len());
+        let name = topic.name.unwrap_or_default();
+        let count = topic.partitions.len();
         let left_out = topic.partitions.get(room).map(|one| one.partition_index);
         if room > 0 || count == 0 {
             let described = DescribeTopicPartitionsResponseTopic::default()

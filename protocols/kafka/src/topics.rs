@@ -31,10 +31,11 @@ pub(crate) fn create(scope: &Scope, request: CreateTopicsRequest) -> Task<Create
     let topics = request.topics.into_iter().map(|wanted| {
         let too_many =
             || Error::new(Code::PolicyViolation, format!("create at most {TOPICS_MAX} topics in one request"));
-        let (scope, checked) =
-            (scope.clone(), if count > TOPICS_MAX { Err(too_many()) } else { check(scope, &wanted) });
+        let checked = if count > TOPICS_MAX { Err(too_many()) } else { check(scope, &wanted) };
+        let scope = scope.clone();
         let created = Task::Done(checked).and_then(move |(topic, partitions, changes)| {
-            let (configs, replicas) = (changes.described(), changes.replicas());
+            let configs = changes.described();
+            let replicas = changes.replicas();
             let created = scope.existing(topic.local()).then(move |found| match found {
                 Ok(_) => Task::Done(Err(Error::new(Code::TopicAlreadyExists, format!("topic {topic} already exists")))),
                 Err(error) if error.kind != Code::UnknownTopicOrPartition => Task::Done(Err(error)),

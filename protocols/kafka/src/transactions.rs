@@ -36,7 +36,8 @@ const FORWARD_TIMEOUT: Duration = Duration::from_secs(2);
 
 fn call(scope: &Scope, transactional_id: &str, op: ProducerOp<Addition>) -> Task<ProducerOutcome> {
     let is_forwarded = matches!(op, ProducerOp::Add { is_implicit: true, .. });
-    let (namespace, transactional_id) = (scope.namespace.clone(), transactional_id.to_owned());
+    let namespace = scope.namespace.clone();
+    let transactional_id = transactional_id.to_owned();
     let request = Box::new(move |request_id| {
         ClientRequest::ProducerTxn(Box::new(ProducerTxnRequest { request_id, namespace, transactional_id, op }))
     });
@@ -195,7 +196,8 @@ pub(crate) fn commit_offsets(
     let offsets = request.topics.iter().flat_map(|topic| {
         topic.partitions.iter().map(|one| {
             let metadata = one.committed_metadata.as_deref().unwrap_or("").to_owned();
-            let (offset, leader_epoch) = (one.committed_offset, Some(one.committed_leader_epoch));
+            let offset = one.committed_offset;
+            let leader_epoch = Some(one.committed_leader_epoch);
             (
                 partition(&topic.name, one.partition_index),
                 CommittedOffset { offset, metadata, leader_epoch, ..CommittedOffset::default() },

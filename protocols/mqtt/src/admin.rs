@@ -96,7 +96,9 @@ fn connection<'a>(ns: &'a Namespace, session: &Session) -> Option<&'a Connection
 }
 
 fn describe_session(ns: &Namespace, id: u64, session: &Session) -> Value {
-    let (record, queue, connection) = (&session.record, ns.queues.queue(id), connection(ns, session));
+    let record = &session.record;
+    let queue = ns.queues.queue(id);
+    let connection = connection(ns, session);
     let version = connection.map(|connection| match connection.encoder.protocol {
         Protocol::V310 => "3.1",
         Protocol::V311 => "3.1.1",
@@ -124,7 +126,8 @@ fn describe_session(ns: &Namespace, id: u64, session: &Session) -> Value {
 
 fn describe_group(ns: &Namespace, subscription: &Subscription) -> Option<Value> {
     let id = subscription.group.filter(|_| ns.is_lender())?;
-    let (group, queue) = (ns.groups.get(id)?, ns.queues.queue(id));
+    let group = ns.groups.get(id)?;
+    let queue = ns.queues.queue(id);
     Some(json!({
         "members": group.members,
         "connected": group.connected.len(),
@@ -155,7 +158,8 @@ fn session_details(ns: &Namespace, id: u64, session: &Session, env: &dyn Env) ->
 }
 
 fn explain_namespace(ns: &Namespace, env: &dyn Env) -> Vec<String> {
-    let (name, skipped) = (log::TOPIC, ns.counters.skipped);
+    let name = log::TOPIC;
+    let skipped = ns.counters.skipped;
     let is_behind = ns.log.is_behind();
     let is_stalled = ns.checkpoints.is_stalled(env.now().mono);
     let sentences = [
@@ -203,7 +207,8 @@ fn explain_session(
     if !ns.is_lender() && !session.shared.is_empty() {
         sentences.push("Its shared groups are in shard 0. `meridian admin mqtt match` shows their queues.".to_owned());
     }
-    let (queue, groups) = (ns.queues.queue(id), session.shared.keys().filter_map(|group| ns.queues.queue(*group)));
+    let queue = ns.queues.queue(id);
+    let groups = session.shared.keys().filter_map(|group| ns.queues.queue(*group));
     let losses = [
         (queue.map_or(0, |queue| queue.dropped), "were dropped at a limit of queued bytes"),
         (groups.map(|queue| queue.dropped).sum(), "its shared groups dropped at a limit of queued bytes"),
@@ -236,8 +241,8 @@ fn find_retained(
     env: &dyn Env,
 ) -> Result<(Vec<Publication>, Option<String>), (u16, String)> {
     topic::check_filter(filter).map_err(invalid)?;
-    let (mut cursor, mut budget) =
-        (Cursor { after: after.to_owned(), ..ns.retained.cursor(u64::MAX) }, Budget::slice());
+    let mut cursor = Cursor { after: after.to_owned(), ..ns.retained.cursor(u64::MAX) };
+    let mut budget = Budget::slice();
     let mut messages: Vec<Publication> = Vec::new();
     while budget.remains()
         && let Some((_, message)) = ns.retained.next(filter, None, &mut cursor, &mut budget, env)
@@ -267,7 +272,8 @@ fn describe_retained(message: &Publication) -> Value {
 /// One page, with `truncated` if there are more.
 fn list_matches(ns: &Namespace, name: &str, limit: usize) -> AdminResponse {
     topic::check_name(name).map_err(invalid)?;
-    let (mut search, mut matches) = (Search::default(), Vec::new());
+    let mut search = Search::default();
+    let mut matches = Vec::new();
     search.start();
     ns.subscriptions.trie.search(&mut search, name, &mut Budget::slice(), |holder, subscription| {
         let session = ns.sessions.get(holder);

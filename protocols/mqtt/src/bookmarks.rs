@@ -40,7 +40,8 @@ impl Bookmark {
         self.ends_with_replicated = received.is_replicated;
         self.publish_time_ms = self.publish_time_ms.max(received.publish_time_ms);
         if received.is_own {
-            (self.own, self.other) = (Some(received.stamp), None);
+            self.own = Some(received.stamp);
+            self.other = None;
         } else if !received.is_replicated {
             self.other = Some(fingerprint(received));
         }
@@ -77,7 +78,8 @@ impl Search {
         }
         let is_last = bookmark.is_last(received);
         if !received.is_replicated && (is_last || bookmark.includes_own(received.stamp)) {
-            (self.routed_through, self.unproven) = (Some(received.id), 0);
+            self.routed_through = Some(received.id);
+            self.unproven = 0;
             if is_last {
                 // Only counts from here on.
                 self.bookmark =

@@ -20,7 +20,8 @@ pub(crate) fn on_new_link(ns: &mut Namespace) {
     ns.borrower.sweep = Some(BorrowerSweep::UnlistLoans(None));
     ns.queues.watched.clear();
     ns.queues.removed.clear();
-    (ns.borrower.has_listed_members, ns.borrower.committing) = (false, 0);
+    ns.borrower.has_listed_members = false;
+    ns.borrower.committing = 0;
     ns.groups.mark_all_changed();
 }
 
@@ -133,7 +134,8 @@ pub(crate) fn return_loans(ns: &mut Namespace, session: u64) {
 }
 
 fn member_state(ns: &Namespace, id: u64, group: &Arc<str>) -> Option<MemberState> {
-    let (session, subscription) = (ns.sessions.get(id)?, ns.subscriptions.get(id, group)?);
+    let session = ns.sessions.get(id)?;
+    let subscription = ns.subscriptions.get(id, group)?;
     let connection = session.client.and_then(|client| ns.connections.get(client));
     let permitted = connection.filter(|own| own.identity.allows(Action::Consume, subscription.filter()));
     Some(MemberState {

@@ -111,7 +111,8 @@ impl Checkpoints {
         if self.is_writing {
             return;
         }
-        let (region, positions) = (env.region().to_owned(), log.positions.clone());
+        let region = env.region().to_owned();
+        let positions = log.positions.clone();
         let row = rows::encode(&(Checkpoint { region, positions, next_id: queues.next_id() }, &log.bookmarks));
         let mut unsaved = sessions.take_unsaved_scans();
         unsaved.extend(receipts.take_unsaved());

@@ -54,7 +54,8 @@ impl Congestion {
     ) {
         let Some(excess) = queue.bytes.checked_sub(limit / 2) else { return };
         let pause = PAUSE_MAX.mul_f64((excess as f64 / (limit / 2) as f64).min(1.0));
-        let (subscription, completed_bytes) = (subscription.clone(), queue.completed_bytes);
+        let subscription = subscription.clone();
+        let completed_bytes = queue.completed_bytes;
         let mut new = Subscriber { subscription, pause, completed_bytes, since: now, makes_progress: false };
         match self.subscribers.get(&holder) {
             Some(old) if completed_bytes >= old.completed_bytes + PROGRESS_BYTES => new.makes_progress = true,

@@ -89,8 +89,10 @@ fn admit(ns: &mut Namespace, client: ClientId, budget: &mut Budget, env: &mut dy
     connection.responses.push(after, Response::Packet(connection.encoder.connack(resumed.is_some(), properties)));
     disconnect::check_keep_alive(ns, client, env);
     ns.connections.wake(client);
-    let (version, expiry_s) = (connect.protocol as u8, connect.properties.session_expiry_interval.unwrap_or(0));
-    let (keep_alive, is_clean) = (connect.keep_alive, connect.clean_start);
+    let version = connect.protocol as u8;
+    let expiry_s = connect.properties.session_expiry_interval.unwrap_or(0);
+    let keep_alive = connect.keep_alive;
+    let is_clean = connect.clean_start;
     let fields =
         || json!({"proto_ver": version, "keepalive": keep_alive, "clean_start": is_clean, "expiry_interval": expiry_s});
     ns.announce(id, "connected", fields, env);
@@ -99,7 +101,8 @@ fn admit(ns: &mut Namespace, client: ClientId, budget: &mut Budget, env: &mut dy
 
 /// The client's own id or an assigned one, either of which belongs to this shard.
 fn client_id(connect: &v5::Connect, env: &mut dyn Env) -> Result<Arc<str>, Failure> {
-    let (shard, mut id) = (env.metadata().shard, connect.client_id.clone());
+    let shard = env.metadata().shard;
+    let mut id = connect.client_id.clone();
     while connect.client_id.is_empty() && (id.is_empty() || !shard.serves(&id)) {
         id = format!("auto-{:016x}", env.random()).into();
     }
@@ -192,7 +195,8 @@ fn open_session(
     let Some((session, connection)) = ns.sessions.get_mut(id).zip(ns.connections.get(client)) else { return false };
     session.uses_no_local |= connection.is_bridge;
     session.packet_bytes_max = connection.encoder.packet_bytes_max;
-    (session.client, session.ends_at) = (Some(client), None);
+    session.client = Some(client);
+    session.ends_at = None;
     session.window.rewind();
     session.shared.keys().for_each(|group| ns.groups.set_connected(*group, id, session.packet_bytes_max, true));
     // The session comes first: after a crash, a will without it would be published.

@@ -69,7 +69,8 @@ fn fill_window(
             budget.spend_on_text(&session.record.client_id);
             mapping::client_hash(&session.record.client_id)
         });
-        let (next, is_done) = (ns.retained.next(&subscription.name, excluded, cursor, budget, env), cursor.is_done);
+        let next = ns.retained.next(&subscription.name, excluded, cursor, budget, env);
+        let is_done = cursor.is_done;
         if is_done {
             session.scans.remove(&subscription.name);
         }
@@ -86,7 +87,8 @@ fn fill_window(
         ns.queues.take(id)?
     };
     budget.spend(1);
-    let (session, (queued, body)) = (ns.sessions.get_mut(id)?, ns.queues.get(entry)?);
+    let session = ns.sessions.get_mut(id)?;
+    let (queued, body) = ns.queues.get(entry)?;
     let mut flight = Flight::new(
         entry,
         session.window.next_slot(env.primary_term()),
@@ -140,7 +142,8 @@ fn member_for_large_message(ns: &mut Namespace, group: u64, chosen: u64) -> Opti
 /// `None` if the member cannot take a message.
 fn lend(ns: &mut Namespace, group: u64, member: u64, budget: &mut Budget, env: &dyn Env) -> Option<()> {
     let Some(session) = ns.sessions.get_mut(member) else { return lending::lend(ns, group, member) };
-    let (client, subscription) = (session.client?, session.shared.get(&group)?);
+    let client = session.client?;
+    let subscription = session.shared.get(&group)?;
     let connection = ns.connections.get(client)?;
     budget.spend(connection.identity.cost());
     let has_room = session.window.has_room(connection.receive_max.min(SHARED_WINDOW_MAX)) && env.is_writable(client);
@@ -166,7 +169,8 @@ fn lend(ns: &mut Namespace, group: u64, member: u64, budget: &mut Budget, env: &
 
 /// Sends or discards the next message of the window. `None` if there is none, or it has to wait.
 fn send_next(ns: &mut Namespace, client: ClientId, id: u64, budget: &mut Budget, env: &mut dyn Env) -> Option<()> {
-    let (connection, session) = (ns.connections.get_mut(client)?, ns.sessions.get_mut(id)?);
+    let connection = ns.connections.get_mut(client)?;
+    let session = ns.sessions.get_mut(id)?;
     let flight = session.window.next_unsent(connection.receive_max)?;
     if connection.responses.blocks_messages()
         || !env.is_writable(client)
@@ -177,7 +181,9 @@ fn send_next(ns: &mut Namespace, client: ClientId, id: u64, budget: &mut Budget,
     budget.spend_on_bytes(flight.bytes);
     budget.spend(connection.identity.cost());
     budget.spend(flight.options.subscription_ids.len() / SUBSCRIPTION_IDS_PER_STEP);
-    let (entry, packet_id, qos) = (flight.entry, flight.slot.packet_id, flight.options.qos);
+    let entry = flight.entry;
+    let packet_id = flight.slot.packet_id;
+    let qos = flight.options.qos;
     let mut is_sent = false;
     if !flight.slot.is_released
         && let Some((_, body)) = ns.queues.get(entry)
@@ -217,7 +223,8 @@ fn encode_header(
     out: &mut Vec<u8>,
     now_ms: u64,
 ) -> bool {
-    let (publication, name) = (&body.publication, body.publication.topic.as_str());
+    let publication = &body.publication;
+    let name = body.publication.topic.as_str();
     let expiry_s = publication.expiry_s(now_ms);
     if expiry_s == Some(0) && !flight.is_duplicate {
         discards.expired += 1;

@@ -151,7 +151,8 @@ pub(crate) fn check_keep_alive(ns: &mut Namespace, client: ClientId, env: &mut d
     let Some(connection) = ns.connections.get_mut(client).filter(|connection| connection.keep_alive_s > 0) else {
         return;
     };
-    let (now, seconds) = (env.now().mono, connection.keep_alive_s);
+    let now = env.now().mono;
+    let seconds = connection.keep_alive_s;
     if connection.input.hold.is_some() || !connection.responses.has_sent_connack || env.has_unread_input(client) {
         connection.input.last_at = now;
     }

@@ -22,7 +22,8 @@ pub(crate) fn list(ns: &Namespace, limit: usize, with_idle: bool) -> Value {
     let sessions = ns.sessions.after("").take(if with_idle { SCANNED_MAX } else { 0 });
     let idle = sessions.filter(|(id, session)| session.subscriptions > 0 && length(ns, *id) == 0).map(|(id, _)| id);
     let mut all = behind.into_iter().map(|(_, holder)| holder).chain(idle).filter_map(|holder| describe(ns, holder));
-    let (mut items, mut bytes) = (Vec::new(), 0);
+    let mut items = Vec::new();
+    let mut bytes = 0;
     while items.len() < limit
         && bytes < NAME_BYTES_MAX
         && let Some(item) = all.next()

@@ -122,13 +122,16 @@ impl Log {
         }
         self.covered = self.positions.clone();
         (self.taken, self.saving, self.acks) = Default::default();
-        let (topic, subscription) = (TOPIC.to_owned(), env.metadata().shard.subscription());
+        let topic = TOPIC.to_owned();
+        let subscription = env.metadata().shard.subscription();
         let spec = ConsumerSpec { topic, subscription, mode: Mode::Log, start: Start::Earliest, create_topic: true };
         self.consumer = Some(env.subscribe(spec));
     }
 
     pub(crate) fn on_subscribed(&mut self, topic_id: Option<u128>) {
-        (self.is_subscribed, self.error, self.topic_id) = (true, None, topic_id);
+        self.is_subscribed = true;
+        self.error = None;
+        self.topic_id = topic_id;
         let moved = self.bookmarks.iter().filter(|(_, bookmark)| bookmark.topic_id != topic_id);
         self.moved_at_ms = moved.clone().map(|(_, bookmark)| bookmark.publish_time_ms).max();
         self.searches = moved.map(|(partition, bookmark)| (*partition, Search::new(*bookmark))).collect();
@@ -137,7 +140,9 @@ impl Log {
 
     pub(crate) fn on_failed(&mut self, error: Error, now: Mono) {
         self.retry_at = (!self.is_subscribed).then_some(now + RETRY_DELAY);
-        (self.consumer, self.is_subscribed, self.is_reading) = (None, false, false);
+        self.consumer = None;
+        self.is_subscribed = false;
+        self.is_reading = false;
         self.interruptions += 1;
         self.has_failed = true;
         self.error = Some(error.text);

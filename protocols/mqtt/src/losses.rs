@@ -48,7 +48,8 @@ impl LossLog {
         let mut holder = describe_holder(ns, ns.queues.last_dropped_from);
         for ((total, text), reported) in totals(ns).into_iter().zip(&mut self.reported) {
             // Only the first cause has a holder.
-            let (count, holder) = (total - std::mem::replace(reported, total), holder.take().unwrap_or_default());
+            let count = total - std::mem::replace(reported, total);
+            let holder = holder.take().unwrap_or_default();
             if count > 0 {
                 env.warn(format!("{count} messages{holder} {text}"));
             }

@@ -42,13 +42,16 @@ impl Machine {
 
     /// Returns the next deadline, unless the state is divided.
     fn advance_split(&mut self, env: &mut dyn Env) -> Option<Mono> {
-        let ((split, refuse_at), ns) = (self.split.as_mut()?, &mut self.ns);
-        let (now, mut budget) = (env.now().mono, Budget::slice());
+        let (split, refuse_at) = self.split.as_mut()?;
+        let ns = &mut self.ns;
+        let now = env.now().mono;
+        let mut budget = Budget::slice();
         ns.peers.notices.clear();
         if split.advance(&mut ns.peers, &mut budget, env) {
             // The split has discarded the other messages of its links.
             ns.peers.rejoin(now);
-            (self.split, self.recovery) = (None, Some(Recovery::start(ns, env)));
+            self.split = None;
+            self.recovery = Some(Recovery::start(ns, env));
             return None;
         }
         ns.peers.advance(&ns.checkpoints, env);
@@ -73,7 +76,9 @@ impl Machine {
     }
 
     fn run_timers(&mut self, env: &mut dyn Env) {
-        let (ns, now, budget) = (&mut self.ns, env.now().mono, &mut Budget::slice());
+        let ns = &mut self.ns;
+        let now = env.now().mono;
+        let budget = &mut Budget::slice();
         while let Some(client) = ns.connections.holds.pop_due(now) {
             ns.connections.wake(client);
         }
@@ -111,7 +116,9 @@ impl Machine {
     }
 
     fn serve_connections(&mut self, env: &mut dyn Env) {
-        let (ns, reading, sending) = (&mut self.ns, &mut Budget::slice(), &mut Budget::slice());
+        let ns = &mut self.ns;
+        let reading = &mut Budget::slice();
+        let sending = &mut Budget::slice();
         while reading.remains()
             && sending.remains()
             && let Some(client) = ns.connections.pop_ready()
@@ -164,11 +171,12 @@ impl Machine {
 
     /// Leaves the sessions and wills as a crash would, since the clients reconnect to the next run.
     fn stop(&mut self, reason: &StopReason, env: &mut dyn Env) {
-        let (shutdown, unavailable) =
-            (Code::ShuttingDown.because(&reason.text), Code::Unavailable.because(&reason.text));
+        let shutdown = Code::ShuttingDown.because(&reason.text);
+        let unavailable = Code::Unavailable.because(&reason.text);
         for (client, connection) in self.ns.connections.iter_mut() {
             connection.responses.flush(client, &self.ns.log, &mut self.ns.checkpoints, env);
-            let (encoder, is_open) = (connection.encoder, connection.responses.has_sent_connack);
+            let encoder = connection.encoder;
+            let is_open = connection.responses.has_sent_connack;
             env.write(client, &if is_open { encoder.disconnect(&shutdown) } else { encoder.refusal(&unavailable) });
         }
         self.losses.flush(&self.ns, env);

@@ -78,7 +78,8 @@ fn from_user_properties(user: &[UserProperty]) -> Vec<(String, String)> {
     let is_event = user.iter().any(|property| &*property.name == "specversion");
     let is_attribute =
         |name: &str| !name.is_empty() && name.bytes().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit());
-    let (mut properties, mut literal) = (Vec::new(), Vec::new());
+    let mut properties = Vec::new();
+    let mut literal = Vec::new();
     for UserProperty { name, value } in user {
         if FIELDS.contains(&&**name) || name.starts_with(CLOUD_EVENTS_PREFIX) {
             literal.push(properties.len().to_string());
@@ -190,7 +191,10 @@ fn encode_properties(message: &Message) -> (Vec<u8>, Option<u64>) {
     let literal: BTreeSet<usize> =
         indexes.take(message.properties.len()).filter_map(|index| index.parse().ok()).collect();
     let is_event = message.property("ce_specversion").is_some();
-    let (mut content_type, mut reply_to, mut correlation, mut ttl_ms) = (None, None, None, None);
+    let mut content_type = None;
+    let mut reply_to = None;
+    let mut correlation = None;
+    let mut ttl_ms = None;
     let mut out = Vec::new();
     for (index, (name, value)) in message.properties.iter().enumerate() {
         let mut add_user_property = |name: &str| {

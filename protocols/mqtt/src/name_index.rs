@@ -100,7 +100,8 @@ mod tests {
     #[test]
     fn names_beyond_the_limit_of_memory_are_still_found() {
         let mut index = NameIndex { free_bytes: indexed_bytes("b/x"), ..NameIndex::default() };
-        let (names, terms) = (["b/x", "a/x", "c/x"], filter_terms("+/x"));
+        let names = ["b/x", "a/x", "c/x"];
+        let terms = filter_terms("+/x");
         names.iter().for_each(|name| index.insert(name));
         let found = ["a", "b", "c"].map(|from| index.candidate(&terms, from).unwrap().to_string());
         assert_eq!((found, index.entries.len()), (["a/x", "b/x", "c/x"].map(String::from), 4));

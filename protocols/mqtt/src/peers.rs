@@ -122,7 +122,9 @@ impl Peers {
             _ if received.is_replicated => {}
             Frame::Hello if received.is_own => {
                 self.links.values_mut().for_each(|link| *link = new_link());
-                (self.join_at, self.has_joined, self.error) = (None, true, None);
+                self.join_at = None;
+                self.has_joined = true;
+                self.error = None;
             }
             _ if !self.has_joined => {}
             // It is from a host that has been replaced, and has ended the links at their other ends.
@@ -205,14 +207,16 @@ impl Peers {
 
     fn publish(&mut self, frame: &Frame<'_>, env: &mut dyn Env) {
         let message = Message { payload: rows::encode(&(self.shard.index, frame)).into(), ..Message::default() };
-        let (bytes, is_notice) = (message.size(), matches!(frame, Frame::Notice(_)));
+        let bytes = message.size();
+        let is_notice = matches!(frame, Frame::Notice(_));
         self.pending_bytes += bytes;
         self.pending.insert(env.publish(service::MQTT_PEERS_TOPIC, message, None), (bytes, is_notice));
     }
 
     fn flush(&mut self, to: u8, checkpoints: &Checkpoints, env: &mut dyn Env) -> Option<()> {
         let link = self.links.get_mut(&to)?;
-        let (id, mut output) = (link.id?, Vec::new());
+        let id = link.id?;
+        let mut output = Vec::new();
         while self.pending_bytes + output.len() < PENDING_BYTES_MAX
             && let Some((_, message)) = link.outbox.pop_front_if(|(after, _)| checkpoints.is_durable(*after))
         {
@@ -245,7 +249,8 @@ impl Peers {
             self.join_at = Some(env.now().mono + HELLO_TIMEOUT);
             return self.publish(&Frame::Hello, env);
         }
-        let (topic, subscription) = (service::MQTT_PEERS_TOPIC.to_owned(), self.shard.subscription());
+        let topic = service::MQTT_PEERS_TOPIC.to_owned();
+        let subscription = self.shard.subscription();
         let spec = ConsumerSpec { topic, subscription, mode: Mode::Log, start: Start::Latest, create_topic: true };
         self.consumer = Some(env.subscribe(spec));
     }

@@ -20,7 +20,8 @@ pub(crate) fn on_publish(
     env: &mut dyn Env,
 ) -> Result<(), Failure> {
     let Some(connection) = ns.connections.get_mut(client) else { return Ok(()) };
-    let (qos, packet_id) = (packet.qos_pid.qos() as u8, packet.qos_pid.pid().map_or(0, Pid::value));
+    let qos = packet.qos_pid.qos() as u8;
+    let packet_id = packet.qos_pid.pid().map_or(0, Pid::value);
     Code::Malformed.unless(qos > 0 || !packet.dup, "malformed packet: DUP is set with QoS 0")?;
     let has_id = packet.properties.subscription_id.is_some();
     Code::ProtocolError.unless(!has_id, "a client's PUBLISH must not have a Subscription Identifier")?;
@@ -62,7 +63,8 @@ pub(crate) fn on_publish(
         mapping::set_origin(&mut message, id, if qos == 2 { packet_id } else { 0 });
     }
     ns.counters.published_bytes += message.payload.len() as u64;
-    let (size, now) = (message.size(), env.now().mono);
+    let size = message.size();
+    let now = env.now().mono;
     let after =
         if is_repeated { After::Nothing } else { After::Publish(ns.log.publish(message, Sender::Client(client), env)) };
     if qos > 0 {

@@ -171,8 +171,11 @@ impl Queues {
             self.bodies.entry(id).and_modify(|body| body.references += 1);
             return id;
         }
-        let (id, mut body) = (self.new_id(), Body::new(publication));
-        (body.is_prepaid, body.revision, body.references) = (revision.is_none(), revision, 1);
+        let id = self.new_id();
+        let mut body = Body::new(publication);
+        body.is_prepaid = revision.is_none();
+        body.revision = revision;
+        body.references = 1;
         self.retained_bodies.extend(revision.zip(Some(id)));
         self.bodies.insert(id, body);
         id
@@ -209,7 +212,8 @@ impl Queues {
 
     /// Appends an entry, and drops the oldest ones if the queue is full.
     pub(crate) fn push(&mut self, entry: Entry, budget: &mut Budget) {
-        let (id, holder) = (self.new_id(), entry.holder);
+        let id = self.new_id();
+        let holder = entry.holder;
         self.insert(id, entry, false);
         while self.queue(holder).is_some_and(|queue| queue.bytes > QUEUE_BYTES_MAX) && self.drop_oldest(holder) {
             budget.spend(1);
@@ -223,7 +227,8 @@ impl Queues {
         entry: impl FnOnce(u64) -> Entry,
         budget: &mut Budget,
     ) -> u64 {
-        let (body, id) = (self.add_unlogged_body(publication), self.next_id);
+        let body = self.add_unlogged_body(publication);
+        let id = self.next_id;
         self.push(entry(body), budget);
         self.release_body(body);
         id
@@ -454,7 +459,8 @@ impl Queues {
         if let hash_map::Entry::Vacant(vacant) = self.bodies.entry(entry.body) {
             let (publication, rest) = postcard::take_from_bytes(env.get(&Table::Bodies.key(entry.body))?).ok()?;
             let body = vacant.insert(Body::new(publication));
-            (body.is_stored, body.publish_time_ms) = (true, rows::decode::<Option<u64>>(rest).flatten());
+            body.is_stored = true;
+            body.publish_time_ms = rows::decode::<Option<u64>>(rest).flatten();
         }
         let is_taken = entry.slot.is_some();
         self.insert(id, entry, is_taken);

@@ -165,7 +165,9 @@ fn load_entry(ns: &mut Namespace, id: u64, mut entry: Entry, budget: &mut Budget
     }
     let window = ns.sessions.get_mut(entry.holder).map(|session| &mut session.window);
     entry.slot.take_if(|slot| window.as_ref().is_some_and(|window| window.contains(slot.packet_id)));
-    let (holder, slot, options) = (entry.holder, entry.slot, entry.options.clone());
+    let holder = entry.holder;
+    let slot = entry.slot;
+    let options = entry.options.clone();
     let bytes = ns.queues.restore(id, entry, env)?;
     budget.spend_on_bytes(bytes);
     if let Some((window, slot)) = window.zip(slot) {

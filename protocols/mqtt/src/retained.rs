@@ -145,7 +145,8 @@ impl Retained {
 
     pub(crate) fn set(&mut self, id: u64, publication: &Publication, provenance: Provenance, env: &mut dyn Env) {
         let Provenance { publish_time_ms, may_be_late, publisher } = provenance;
-        let (key, name) = (key(&publication.topic), publication.topic.as_bytes());
+        let key = key(&publication.topic);
+        let name = publication.topic.as_bytes();
         if may_be_late
             && !base::seeded::is_active("MqttOlderRetainedWins")
             && (deletions::time_of(name, env) > Some(publish_time_ms)

@@ -152,7 +152,8 @@ impl Router {
             let options = &mut self.targets.entry(holder).or_insert_with(new).options;
             if subscription.group.is_some() {
                 // The subscription of the member that gets the message applies later.
-                (options.qos, options.retain) = (qos, retain);
+                options.qos = qos;
+                options.retain = retain;
                 return;
             }
             options.qos = options.qos.max(qos.min(subscription.qos));

@@ -21,7 +21,8 @@ pub(crate) struct Sequences {
 impl Sequences {
     /// Returns false for a further copy.
     pub(crate) fn record(&mut self, received: &Received) -> bool {
-        let (source, sequence_id) = ((received.stamp.producer, received.id.partition), received.stamp.sequence_id);
+        let source = (received.stamp.producer, received.id.partition);
+        let sequence_id = received.stamp.sequence_id;
         if self.highest.get(&source).is_some_and(|(highest, _)| sequence_id <= *highest) {
             return false;
         }

@@ -162,7 +162,8 @@ impl Sessions {
     /// Starts the will delay and the expiry interval of a disconnected session. An interrupted one gets time to reconnect.
     pub(crate) fn start_timers(&mut self, id: u64, env: &dyn Env) {
         let Some(session) = self.sessions.get_mut(&id) else { return };
-        let (record, now) = (&session.record, env.now());
+        let record = &session.record;
+        let now = env.now();
         let Some(disconnected_at_ms) = record.disconnected_at_ms else {
             return self.timers.set(id, Some(now.mono + Duration::from_millis(record.grace_ms())));
         };
@@ -175,7 +176,8 @@ impl Sessions {
 
     /// The rows of as many changed scans as fit in a checkpoint. A finished scan has no value.
     pub(crate) fn take_unsaved_scans(&mut self) -> Vec<(Vec<u8>, Option<Vec<u8>>)> {
-        let (mut changes, mut budget) = (Vec::new(), Budget::slice());
+        let mut changes = Vec::new();
+        let mut budget = Budget::slice();
         while budget.remains()
             && let Some((id, name)) = self.unsaved_scans.pop_first()
         {

@@ -36,7 +36,8 @@ impl Shards {
                 Notice::ClientEvent(_) => {}
             }
         }
-        let (budget, count) = (&mut Budget::slice(), ns.peers.shard.count);
+        let budget = &mut Budget::slice();
+        let count = ns.peers.shard.count;
         self.holds.retain(|_, (barrier, until)| !ns.barrier.has_passed(*barrier) && env.now().mono < *until);
         self.first_peer = (self.first_peer + 1) % count;
         for peer in (self.first_peer..count).chain(0..self.first_peer) {
@@ -86,7 +87,8 @@ impl Shards {
         if ns.peers.shard.is_alone() {
             return;
         }
-        let (now, budget) = (env.now().mono, &mut Budget::slice());
+        let now = env.now().mono;
+        let budget = &mut Budget::slice();
         if !ns.is_lender() {
             borrowing::report(ns, budget);
         }

@@ -173,7 +173,8 @@ impl Split {
 
 /// Why the shard serves no client yet.
 pub(crate) fn obstacle(peers: &Peers, env: &dyn Env) -> String {
-    let (namespace, count) = (env.namespace(), peers.shard.count);
+    let namespace = env.namespace();
+    let count = peers.shard.count;
     match (stored_count(env).filter(|stored| *stored > count), &peers.error) {
         (Some(stored), _) => format!(
             "the MQTT sessions of {namespace} are stored for {stored} shards, but it has {count}: run \
@@ -210,7 +211,8 @@ pub(crate) fn rows_for(child: u8, from: &[u8], env: &mut dyn Env) -> PeerMessage
         }
         Some(Table::Members | Table::ShardCount) | None => false,
     };
-    let (mut page, mut budget) = (Vec::new(), Budget::slice());
+    let mut page = Vec::new();
+    let mut budget = Budget::slice();
     for (key, value) in env.rows(b"", from) {
         if !budget.remains() {
             return PeerMessage::Rows(page, Some(key.to_vec()));
@@ -229,8 +231,10 @@ pub(crate) fn release_steps(id: u64, env: &dyn Env) -> usize {
 
 /// Prepares the removal of a session that a child has taken: its wills must not become due here, and its groups must go on.
 pub(crate) fn release_session(key: &[u8], env: &mut dyn Env) -> Option<()> {
-    let ((id, _), record) = (rows::split_key(key)?, rows::decode::<Record>(env.get(key)?)?);
-    let (wills, shared) = (Table::Wills.key(id), subscriptions::key(id, "$share/"));
+    let (id, _) = rows::split_key(key)?;
+    let record = rows::decode::<Record>(env.get(key)?)?;
+    let wills = Table::Wills.key(id);
+    let shared = subscriptions::key(id, "$share/");
     let keys: Vec<_> = env.rows(&wills, &wills).map(|(key, _)| key.to_vec()).collect();
     keys.iter().for_each(|key| _ = rows::remove(key, env));
     if env.metadata().shard.index == LENDER {

@@ -150,7 +150,8 @@ impl<T> Trie<T> {
     }
 
     pub(crate) fn remove(&mut self, filter: &str, subscriber: u64) -> Option<T> {
-        let (mut id, mut path) = (ROOT, Vec::new());
+        let mut id = ROOT;
+        let mut path = Vec::new();
         for level in filter.split('/') {
             path.push((id, level));
             id = *self.nodes.get(&id)?.children.get(level)?;
@@ -206,7 +207,9 @@ mod tests {
 
     /// The subscribers that match, and the number of slices that `repeats` searches take.
     fn matches(trie: &Trie<()>, name: &str, repeats: usize) -> (Vec<u64>, usize) {
-        let (mut search, mut found, mut slices) = (Search::default(), Vec::new(), 0);
+        let mut search = Search::default();
+        let mut found = Vec::new();
+        let mut slices = 0;
         (0..repeats).for_each(|_| search.start());
         while !search.is_done() {
             trie.search(&mut search, name, &mut Budget::slice(), |subscriber, ()| found.push(subscriber));

@@ -49,7 +49,9 @@ pub(crate) enum Direction {
 
 /// The first statement of `script` that is not empty, and the bytes up to its end.
 pub(crate) fn next(script: &str) -> (Command, usize) {
-    let (mut at, mut start, mut tokens) = (0, 0, Vec::new());
+    let mut at = 0;
+    let mut start = 0;
+    let mut tokens = Vec::new();
     // The number of tokens before the first FOR, and the offset after it.
     let mut first_for = None;
     while let Some(first) = script[at..].chars().next() {
@@ -170,7 +172,8 @@ fn token_length(text: &str, first: char) -> usize {
 }
 
 fn quoted_length(text: &[u8], has_escapes: bool) -> Option<usize> {
-    let (quote, mut at) = (text[0], 1);
+    let quote = text[0];
+    let mut at = 1;
     loop {
         let byte = *text.get(at)?;
         if byte == quote && text.get(at + 1) != Some(&quote) {
@@ -181,7 +184,8 @@ fn quoted_length(text: &[u8], has_escapes: bool) -> Option<usize> {
 }
 
 fn comment_length(text: &[u8]) -> Option<usize> {
-    let (mut depth, mut at) = (1usize, 2);
+    let mut depth = 1usize;
+    let mut at = 2;
     while depth > 0 {
         (depth, at) = match text.get(at..at + 2)? {
             b"/*" => (depth + 1, at + 2),

@@ -103,7 +103,8 @@ impl Session {
     pub fn step(&mut self, input: &mut BytesMut) -> Result<Step, Error> {
         while self.queued.is_empty() && self.out.len() < OUTPUT_BYTES_MAX {
             let (tag, size, outcome) = if let Some((script, at)) = &self.script {
-                let ((command, length), is_first) = (command::next(&script[*at..]), *at == 0);
+                let (command, length) = command::next(&script[*at..]);
+                let is_first = *at == 0;
                 (b'Q', 0, self.continue_script(&command, length, is_first))
             } else {
                 match message_size(input, MESSAGE_BYTES_MAX)? {
@@ -192,7 +193,9 @@ impl Session {
 
     fn parse(&mut self, body: &[u8]) -> Result<(), Error> {
         let mut fields = Fields(body);
-        let (name, text, parameter_types) = (fields.text()?, fields.text()?, fields.list(Fields::u32)?);
+        let name = fields.text()?;
+        let text = fields.text()?;
+        let parameter_types = fields.list(Fields::u32)?;
         let (command, length) = command::next(text);
         if command::next(&text[length..]).0 != Command::Empty {
             return Err(Error::new(
@@ -272,7 +275,8 @@ impl Session {
             return Ok(());
         }
         if let Some(result) = self.result_of(name)? {
-            let (rows, is_complete) = (result.take_rows(rows_max), result.rows.is_empty());
+            let rows = result.take_rows(rows_max);
+            let is_complete = result.rows.is_empty();
             self.send_rows(&statement.command, rows, is_complete);
             return Ok(());
         }
@@ -324,7 +328,8 @@ impl Session {
         match &portal.statement.command {
             _ if portal.binding.result_formats == formats => Ok(()),
             Command::Query(query) if !is_used => {
-                let (query, binding) = (query.clone(), Binding { result_formats: formats, ..portal.binding.clone() });
+                let query = query.clone();
+                let binding = Binding { result_formats: formats, ..portal.binding.clone() };
                 self.open_cursor(name, &query, binding, is_held)
             }
             _ => {
@@ -434,7 +439,8 @@ impl Session {
     }
 
     fn ready(&mut self) {
-        (self.script, self.skips_until_sync) = (None, false);
+        self.script = None;
+        self.skips_until_sync = false;
         if !self.in_transaction {
             self.end_transaction();
         }

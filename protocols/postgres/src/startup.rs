@@ -56,7 +56,8 @@ pub struct Startup {
 
 impl Startup {
     pub fn parse(minor_version: u16, body: &[u8]) -> Result<Self, Error> {
-        let (mut fields, mut settings) = (Fields(body), BTreeMap::new());
+        let mut fields = Fields(body);
+        let mut settings = BTreeMap::new();
         while let Some(name) = Some(fields.text()?).filter(|name| !name.is_empty()) {
             settings.insert(name.to_lowercase(), fields.text()?.to_owned());
         }

@@ -54,7 +54,8 @@ pub(crate) fn end(command: &CommandEndTxn) -> ClientRequest {
 /// An error names the transaction too, because the Java client finds the request by its coordinator.
 pub(crate) fn response(TxnResponse { request_id, kind, txn, result }: TxnResponse) -> BaseCommand {
     let (error, message) = result.err().map(|(code, text)| (i32::from(server_error(code)), text)).unzip();
-    let (txnid_most_bits, txnid_least_bits) = (Some(txn.coordinator), Some(txn.sequence));
+    let txnid_most_bits = Some(txn.coordinator);
+    let txnid_least_bits = Some(txn.sequence);
     macro_rules! command {
         ($name:ident) => {
             $name { request_id, txnid_least_bits, txnid_most_bits, error, message }.into()

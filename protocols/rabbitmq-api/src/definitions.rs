@@ -115,7 +115,8 @@ struct Part {
 
 impl Part {
     async fn check(&self, session: &Session) -> Result<Value> {
-        let (vhost, file) = (&self.vhost, json!(self.objects));
+        let vhost = &self.vhost;
+        let file = json!(self.objects);
         if !vhosts::exists(session, vhost).await? {
             self.settings.as_ref().ok_or_else(|| Error::invalid("it does not exist; add it to 'vhosts'"))?;
         } else if !self.objects.is_empty() && session.get(&vhost.amqp("")).await?["queues"].is_number() {
@@ -202,13 +203,15 @@ impl Import {
         }
         for own in items(&file["permissions"]) {
             self.part(session, &own["vhost"]);
-            let (vhost, user) = (text(&own["vhost"]), text(&own["user"]));
+            let vhost = text(&own["vhost"]);
+            let user = text(&own["user"]);
             let change = permissions::Change::check(session, vhost, user, own);
             let change = self.note(&format!("permission in '{vhost:.255}' of user"), user, change);
             self.permissions.extend(change);
         }
         for own in items(&file["topic_permissions"]).iter().filter(|own| permissions::restricts_keys(own)) {
-            let (user, exchange) = (text(&own["user"]), text(&own["exchange"]));
+            let user = text(&own["user"]);
+            let exchange = text(&own["exchange"]);
             self.causes.insert(format!(
                 "topic permission of user '{user}' on '{exchange}': ACLs cannot restrict routing keys; remove it"
             ));
@@ -221,7 +224,8 @@ impl Import {
     async fn check(&mut self, session: &Session, file: &Value) {
         let parts = std::mem::take(&mut self.parts);
         for part in parts.values() {
-            let (result, name) = (part.check(session).await, &part.vhost.name);
+            let result = part.check(session).await;
+            let name = &part.vhost.name;
             let report = self.note("virtual host", name, result).unwrap_or_default();
             self.warnings
                 .extend(items(&report["warnings"]).iter().map(|one| format!("virtual host '{name}': {}", text(one))));
@@ -262,9 +266,11 @@ impl Import {
             let count = &mut self.needs.entry(user.tenant().clone()).or_default()["users"];
             *count = json!(count.as_u64().unwrap_or(0) + 1);
         }
-        let (changes, mut sums) = (std::mem::take(&mut self.permissions), BTreeMap::<TenantName, i64>::new());
+        let changes = std::mem::take(&mut self.permissions);
+        let mut sums = BTreeMap::<TenantName, i64>::new();
         for change in &changes {
-            let (growth, tenant) = (change.acl_growth(session).await, change.user.tenant());
+            let growth = change.acl_growth(session).await;
+            let tenant = change.user.tenant();
             let sum = sums.entry(tenant.clone()).or_default();
             *sum += self.note("permission of user", &change.user.unescaped(), growth).unwrap_or(0);
             let peak = &mut self.needs.entry(tenant.clone()).or_default()["acls"];

@@ -39,7 +39,8 @@ impl Listing {
             let rule = || Error::invalid(format!("the parameter '{name}' must be a number from 1 to {max}"));
             parsed.map(|number| number.ok_or_else(rule)).transpose()
         };
-        let (is_regex, size) = (request.flag("use_regex")?, number("page_size", PAGE_SIZE_MAX)?.unwrap_or(100));
+        let is_regex = request.flag("use_regex")?;
+        let size = number("page_size", PAGE_SIZE_MAX)?.unwrap_or(100);
         let pattern = given("name").map(|name| if is_regex { name } else { regex::escape(&name) });
         let name =
             pattern.map(|text| RegexBuilder::new(&text).case_insensitive(true).size_limit(REGEX_BYTES_MAX).build());
@@ -92,9 +93,12 @@ impl Listing {
             self.rows.reverse();
         }
         let (page, size) = self.page.unwrap_or((1, usize::MAX));
-        let (total, filtered) = (self.total, self.rows.len());
+        let total = self.total;
+        let filtered = self.rows.len();
         let rows: Vec<&str> = self.rows.iter().skip((page - 1) * size).take(size).map(|row| row.1.as_str()).collect();
-        let (count, pages, mut body) = (rows.len(), filtered.div_ceil(size), format!("[{}]", rows.join(",")));
+        let count = rows.len();
+        let pages = filtered.div_ceil(size);
+        let mut body = format!("[{}]", rows.join(","));
         if page > pages.max(1) {
             return Err(Error::invalid(format!("page {page} is out of range: the list has {pages} pages")));
         }

@@ -46,7 +46,8 @@ impl MigratedUser {
     pub fn create(self, session: &Session) -> Pending<'_, Result<Vec<String>, Error>> {
         let Self { given, mut permission } = self;
         Box::pin(async move {
-            let (role, mut warnings) = (permission.user.to_string(), Vec::new());
+            let role = permission.user.to_string();
+            let mut warnings = Vec::new();
             // The node may not show a new tenant yet.
             if users::resolve(session, &role).ok().as_ref() != Some(&permission.user) {
                 return Err(Error::missing("tenant", permission.user.tenant().as_str()));

@@ -121,7 +121,8 @@ pub(crate) async fn delete(
     name: &str,
     request: &Request,
 ) -> Result<Value> {
-    let (if_empty, if_unused) = (request.flag("if-empty")?, request.flag("if-unused")?);
+    let if_empty = request.flag("if-empty")?;
+    let if_unused = request.flag("if-unused")?;
     if list != "queues" || if_empty || if_unused {
         find(session, vhost, list, name).await?;
     }

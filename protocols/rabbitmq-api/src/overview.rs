@@ -53,7 +53,8 @@ async fn totals(session: &Session) -> Result<Value> {
 
 pub(crate) async fn overview(session: &Session) -> Result<Value> {
     let sum = totals(session).await?;
-    let (node, statistics) = (node_name(&session.get(NODES).await?["here"]), render::statistics(&sum));
+    let node = node_name(&session.get(NODES).await?["here"]);
+    let statistics = render::statistics(&sum);
     let listeners: Value = listeners(session).into_iter().map(|own| merged(own, json!({ "node": node }))).collect();
     let types =
         EXCHANGE_TYPES.map(|name| json!({ "name": name, "description": format!("{name} exchange"), "enabled": true }));

@@ -57,7 +57,8 @@ enum Token {
 
 /// Multiplies out the groups, up to the end of the current one.
 fn alternatives(input: &mut Peekable<Chars<'_>>, depth: usize) -> Option<Vec<Vec<Token>>> {
-    let (mut done, mut current) = (Vec::new(), vec![Vec::<Token>::new()]);
+    let mut done = Vec::new();
+    let mut current = vec![Vec::<Token>::new()];
     loop {
         let tails = match input.next() {
             end @ (None | Some(')')) => return (end.is_none() == (depth == 0)).then(|| [done, current].concat()),

@@ -27,7 +27,9 @@ struct Rule {
 impl Rule {
     /// `None` for an ACL that is no part of a permission.
     fn of_acl(acl: &Value) -> Option<Self> {
-        let (is_group, operation, name) = (acl["resource"] == "group", text(&acl["operation"]), text(&acl["name"]));
+        let is_group = acl["resource"] == "group";
+        let operation = text(&acl["operation"]);
+        let name = text(&acl["name"]);
         let names = match name {
             _ if acl["pattern"] == "prefixed" => Names::Prefix(name.to_owned()),
             "*" => Names::All,
@@ -51,7 +53,8 @@ impl Rule {
 }
 
 fn rules_of(expressions: &Value, vhost: &Vhost) -> Result<BTreeSet<Rule>> {
-    let (mut rules, mut causes) = (BTreeSet::new(), Vec::new());
+    let mut rules = BTreeSet::new();
+    let mut causes = Vec::new();
     for (permission, operation) in OPERATIONS {
         let Some(all) = expressions[permission].as_str().and_then(pattern::parse) else {
             causes.push(format!(
@@ -173,7 +176,8 @@ impl Change {
     }
 
     pub(crate) fn new(vhost: Vhost, user: UserName, given: &Value) -> Result<Self> {
-        let (name, rules) = (user.unescaped(), rules_of(given, &vhost)?);
+        let name = user.unescaped();
+        let rules = rules_of(given, &vhost)?;
         let tenant = vhost.namespace.tenant();
         if user.tenant() != tenant {
             return Err(Error::invalid(format!(
@@ -224,7 +228,8 @@ impl Change {
     }
 
     async fn store(&mut self, session: &Session) -> Result<()> {
-        let (role, (key, value)) = (self.user.to_string(), self.property());
+        let role = self.user.to_string();
+        let (key, value) = self.property();
         session.send("PUT", &self.vhost.properties(), &json!({ key: value })).await?;
         if is_enforced(session, &self.vhost).await? {
             return replace(session, &self.vhost, &role, &self.rules).await;

@@ -31,7 +31,8 @@ fn queue(own: &Value) -> Value {
 }
 
 fn exchange(own: &Value) -> Value {
-    let (mut arguments, mut kind) = (merged(json!({}), own["declaredArguments"].clone()), text(&own["type"]));
+    let mut arguments = merged(json!({}), own["declaredArguments"].clone());
+    let mut kind = text(&own["type"]);
     if own["delayed"] == true {
         arguments["x-delayed-type"] = json!(std::mem::replace(&mut kind, "x-delayed-message"));
     }
@@ -46,7 +47,8 @@ fn exchange(own: &Value) -> Value {
 
 /// Tells the bindings between two objects apart. It has no slash, because Terraform joins its ids with those.
 pub(crate) fn properties_key(own: &Value) -> String {
-    let (key, mut arguments) = (encode(text(&own["routingKey"])), own["arguments"].clone());
+    let key = encode(text(&own["routingKey"]));
+    let mut arguments = own["arguments"].clone();
     arguments.sort_all_objects();
     if arguments.as_object().is_some_and(|fields| !fields.is_empty()) {
         return format!("{key}~{:x}", tenancy::digest_of(&arguments.to_string()));

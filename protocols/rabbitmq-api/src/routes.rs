@@ -184,7 +184,8 @@ async fn list(session: &Session, request: &Request, path: &[&str], out: &mut Lis
 }
 
 async fn write(session: &Session, request: &Request, path: &[&str]) -> Result<Response> {
-    let (body, is_dry_run) = (&request.json()?, request.flag("dryRun")?);
+    let body = &request.json()?;
+    let is_dry_run = request.flag("dryRun")?;
     match (request.method.as_str(), path) {
         ("POST", ["definitions"]) => definitions::import(session, body, is_dry_run).await,
         ("POST", ["definitions", vhost]) => {

@@ -60,7 +60,9 @@ pub(crate) struct Change {
 
 impl Change {
     pub(crate) async fn check(session: &Session, name: &str, given: &Value) -> Result<Self> {
-        let (user, tags, mut warnings) = (resolve(session, name)?, tags(&given["tags"]), Vec::new());
+        let user = resolve(session, name)?;
+        let tags = tags(&given["tags"]);
+        let mut warnings = Vec::new();
         check_limits(given)?;
         let tenant = session.get(&format!("tenants/{}", encode(user.tenant().as_str()))).await.map_err(|error| {
             Error::new(

@@ -10,8 +10,8 @@ const PROPERTY: &str = "rabbitmq.vhost";
 /// The settings to store. A definitions file has them under `metadata`.
 pub(crate) fn parse(body: &Value) -> Result<Value> {
     let own = merged(body.clone(), body["metadata"].clone());
-    let (is_set, queue_type) =
-        (|name: &str| own[name] == true || own[name] == "true", text(&own["default_queue_type"]));
+    let is_set = |name: &str| own[name] == true || own[name] == "true";
+    let queue_type = text(&own["default_queue_type"]);
     let has_limits = !items(&own["limits"]).is_empty() || own["limits"].as_object().is_some_and(|all| !all.is_empty());
     let rules = [
         (is_set("tracing"), "tracing is not supported; turn it off"),
@@ -46,7 +46,8 @@ async fn check_name(session: &Session, vhost: &Vhost) -> Result<()> {
 
 /// Fails if it could not be created under this name.
 pub(crate) async fn exists(session: &Session, vhost: &Vhost) -> Result<bool> {
-    let (tenant, name) = (vhost.namespace.tenant(), vhost.name.trim_start_matches('/'));
+    let tenant = vhost.namespace.tenant();
+    let name = vhost.name.trim_start_matches('/');
     if !session.tenants.iter().any(|own| own == tenant.as_str()) {
         let own = session.tenant().map_or_else(|| "TENANT".to_owned(), |own| own.to_string());
         let (status, cause) = if session.administers(tenant.as_str()) {

@@ -73,7 +73,8 @@ pub(crate) fn connections(
 ) -> (Vec<(RegionName, RegionConnection)>, u64) {
     let core = context.core;
     let own = &core.options.region_name;
-    let (mut needed, mut unreplicated) = (BTreeSet::new(), 0);
+    let mut needed = BTreeSet::new();
+    let mut unreplicated = 0;
     for (_, record) in context.directory().namespaces().filter(|(name, _)| is_selected(name)) {
         let others: Vec<&RegionName> =
             record.policies.replication_clusters.iter().filter(|region| *region != own).collect();
@@ -140,7 +141,8 @@ pub(crate) fn deleted(context: &Context<'_>, call: Call) -> Next {
 
 /// The effective replication policy of a namespace, and one page of the topics whose policy differs from it.
 pub(crate) fn policies(context: &Context<'_>, call: Call) -> Next {
-    let (name, directory) = (call.namespace()?, context.directory());
+    let name = call.namespace()?;
+    let directory = context.directory();
     require_namespace(context, &name)?;
     let namespace = directory.effective_of_namespace(&name).map(ReplicationPolicy::from).unwrap_or_default();
     let after = call.query.get("after").map_or("", String::as_str);

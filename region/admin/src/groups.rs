@@ -66,7 +66,8 @@ pub(crate) fn list(context: &Context<'_>, call: Call) -> Next {
             respond(GroupList { is_complete: true, ..GroupList::default() })
         };
     }
-    let (name, cursor) = (call.query_param("name").map(str::to_owned), Cursor::of(&call)?);
+    let name = call.query_param("name").map(str::to_owned);
+    let cursor = Cursor::of(&call)?;
     let mut sources = Sources { topic: topic.clone(), name, with_idle: true, ..Sources::new(STEP_TIME_MAX) };
     let after_group = match cursor {
         Cursor::Start | Cursor::AfterQueue(_) => Some(""),

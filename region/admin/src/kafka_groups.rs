@@ -50,8 +50,8 @@ pub(crate) fn log_of(
     topic: &str,
     partition: i32,
 ) -> Option<TopicName> {
-    let (topic, index) =
-        (TopicName::new(Domain::Persistent, namespace.clone(), topic).ok()?, partition.try_into().ok()?);
+    let topic = TopicName::new(Domain::Persistent, namespace.clone(), topic).ok()?;
+    let index = partition.try_into().ok()?;
     match context.directory().partitions(&topic) {
         Some(count) => (index < count).then(|| topic.with_partition(index)),
         None => (index == 0 && context.directory().has_topic(&topic)).then_some(topic),
@@ -63,7 +63,8 @@ pub(crate) fn check_group(context: &Context<'_>, call: &Call, topic: &TopicName,
     if is_operator(context, call) {
         return Ok(());
     }
-    let (core, caller) = (context.core, call.identity.as_ref().map(Identity::caller));
+    let core = context.core;
+    let caller = call.identity.as_ref().map(Identity::caller);
     let group = SubscriptionName::parse(group)?;
     let on = Object::Subscription(topic, &group);
     let operation = if call.pattern.ends_with("/offsets") { Operation::Consume } else { Operation::DescribeGroup };
@@ -102,7 +103,8 @@ fn with_group(
 }
 
 fn not_found(call: &Call) -> ApiError {
-    let (group, namespace) = (call.param("group"), format!("{}/{}", call.param("tenant"), call.param("namespace")));
+    let group = call.param("group");
+    let namespace = format!("{}/{}", call.param("tenant"), call.param("namespace"));
     ApiError::new(404, format!("group {group} does not exist; see `meridian admin kafka-groups list {namespace}`"))
 }
 
@@ -117,7 +119,8 @@ pub(crate) fn list(context: &Context<'_>, call: Call) -> Next {
     let selection = Selection::After(call.query_param("after").unwrap_or_default().to_owned());
     inspect(context, call, selection, |context, call, GroupPage { groups, left_out }| {
         let next = groups.last().filter(|_| left_out > 0).map(|last| last.name.clone());
-        let (coordinator, mut survey) = (call.group_coordinator()?, Survey::default());
+        let coordinator = call.group_coordinator()?;
+        let mut survey = Survey::default();
         let is_allowed = |topic: &TopicName, group: &str| check_group(context, &call, topic, group).is_ok();
         for group in groups.into_iter().filter(|group| is_allowed(&coordinator, &group.name)) {
             survey.add(context, coordinator.namespace(), group, is_allowed);
@@ -132,7 +135,8 @@ pub(crate) fn list(context: &Context<'_>, call: Call) -> Next {
 
 pub(crate) fn describe(context: &Context<'_>, call: Call) -> Next {
     with_group(context, call, |context, call, group| {
-        let (group, mut survey) = (group.ok_or_else(|| not_found(&call))?, Survey::default());
+        let group = group.ok_or_else(|| not_found(&call))?;
+        let mut survey = Survey::default();
         survey
             .add(context, &call.namespace()?, group, |topic, group| check_group(context, &call, topic, group).is_ok());
         survey.run(context, Detail::Transactions, PARTITIONS_TIME_MAX, |_, mut groups| {
@@ -144,9 +148,11 @@ pub(crate) fn describe(context: &Context<'_>, call: Call) -> Next {
 
 pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
     with_group(context, call, |context, call, group| {
-        let (group, namespace) = (group.ok_or_else(|| not_found(&call))?, call.namespace()?);
+        let group = group.ok_or_else(|| not_found(&call))?;
+        let namespace = call.namespace()?;
         require_empty(&group)?;
-        let (is_share, mut unsubscribes) = (group.shared_topics.is_some(), Vec::new());
+        let is_share = group.shared_topics.is_some();
+        let mut unsubscribes = Vec::new();
         for (log, _) in lag::partitions(context, &namespace, &group) {
             check_group(context, &call, &log, &group.name)?;
             if is_share && context.directory().has_topic(&log) {

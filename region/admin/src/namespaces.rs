@@ -56,22 +56,21 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
     crate::policies::resource_groups::check_change(is_operator, &None, &given.resource_group_name)?;
     let key = keys::namespace_key(&namespace);
     // The deletion of an earlier namespace of this name may still be running, or have been interrupted.
-    let (own, leftovers) = (
-        key.clone(),
-        vec![
-            keys::topic_policies_prefix(&namespace),
-            keys::schemas_prefix(&namespace),
-            keys::generations_prefix(&namespace),
-            keys::acls_prefix(&namespace),
-        ],
-    );
+    let own = key.clone();
+    let leftovers = vec![
+        keys::topic_policies_prefix(&namespace),
+        keys::schemas_prefix(&namespace),
+        keys::generations_prefix(&namespace),
+        keys::acls_prefix(&namespace),
+    ];
     let edit = move |context: &Context<'_>, found: Option<&[u8]>| {
         if found.is_some() {
             return Err(ApiError::new(409, format!("Namespace already exists: {namespace}")));
         }
         let directory = context.directory();
         directory.tenant(namespace.tenant()).ok_or_else(crate::handler::record::no_tenant)?;
-        let (max, own) = (directory.defaults().max_namespaces_per_tenant, directory.namespaces_of(namespace.tenant()));
+        let max = directory.defaults().max_namespaces_per_tenant;
+        let own = directory.namespaces_of(namespace.tenant());
         crate::cluster::settings::check_count_limit("maxNamespacesPerTenant", max, "namespaces in the tenant", own)?;
         let local = directory.cluster_name();
         let mut policies = given.clone().at_creation(local);
@@ -144,7 +143,8 @@ pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
 pub(crate) fn redirect_to_broker(context: &Context<'_>, call: &Call, path: &str) -> Option<Step> {
     let may_redirect = call.flag("force") && call.query.get("redirect").is_none_or(|value| value != "false");
     let view = context.core.cluster.view().filter(|_| may_redirect && !context.core.node_role().serves())?;
-    let (broker, target) = (view.open_brokers().next()?, format!("/admin/v2/{path}?{}", call.query_text));
+    let broker = view.open_brokers().next()?;
+    let target = format!("/admin/v2/{path}?{}", call.query_text);
     crate::handler::forwarding::redirect(context.core, broker, call.scheme, &target).map(Step::Reply)
 }
 

@@ -139,7 +139,8 @@ fn target(context: &Context<'_>, call: &Call) -> Result<(Kind, NamespaceName, Ve
 fn forward(context: &Context<'_>, call: Call, mut request: AdminRequest) -> Next {
     let (kind, namespace, path) = target(context, &call)?;
     let is_admin = is_allowed(context, Access::On(Operation::ManageServices, Target::Namespace), &call);
-    (request.path, request.query) = (path, call.query);
+    request.path = path;
+    request.query = call.query;
     if context.core.service_shards(kind, &namespace) > 1 && context.directory().has_state_topic(kind, &namespace) {
         return shards::forward(context.core.state_topics(kind, &namespace), request).map(Step::without_redirect);
     }

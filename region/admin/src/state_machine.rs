@@ -163,8 +163,8 @@ impl AdminApi {
             let reason = format!("{TASKS_MAX} admin requests are in progress: try again in a moment"); // I3
             Err(ApiError::new(503, reason))
         } else {
-            let (slot, warnings) =
-                (dispatch::TenantSlot { limiter: &mut self.limiter, id }, self.warnings.begin(id, &request.path));
+            let slot = dispatch::TenantSlot { limiter: &mut self.limiter, id };
+            let warnings = self.warnings.begin(id, &request.path);
             dispatch::dispatch(context, request, &self.options.metrics, keys, slot, warnings, &mut audit) // I2
         };
         match audit {
@@ -211,7 +211,8 @@ impl AdminApi {
     }
 
     pub fn handle_job(&mut self, now: Now, done: JobDone, core: &BrokerContext, fx: &mut Effects<AdminEffect>) {
-        let (context, number) = (Context { now, core }, done.ctx);
+        let context = Context { now, core };
+        let number = done.ctx;
         if let Some(then) = self.jobs.finish(done)
             && let Some(task) = self.tasks.remove(&number)
         {
@@ -446,7 +447,8 @@ impl AdminApi {
         (request, then): (MetaRequest, Then<MetaResponse>),
         fx: &mut Effects<AdminEffect>,
     ) {
-        let (now, core) = (context.now.mono, context.core);
+        let now = context.now.mono;
+        let core = context.core;
         let writes = match &request {
             MetaRequest::Txn { writes, .. } if self.growing.contains(&http) => writes.as_slice(),
             _ => &[],

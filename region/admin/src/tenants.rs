@@ -81,7 +81,8 @@ fn create_record(context: &Context<'_>, call: Call, info: TenantInfo, predecesso
         check(context, &info)?;
     }
     let key = keys::tenant_key(&tenant);
-    let (own, leftovers) = (key.clone(), vec![keys::usage_prefix(&tenant), keys::users_prefix(&tenant)]);
+    let own = key.clone();
+    let leftovers = vec![keys::usage_prefix(&tenant), keys::users_prefix(&tenant)];
     let edit = move |context: &Context<'_>, found: Option<&[u8]>| {
         if found.is_some() {
             return Err(ApiError::new(409, format!("Tenant already exists: {tenant}; change it with POST")));
@@ -106,7 +107,8 @@ fn create_record(context: &Context<'_>, call: Call, info: TenantInfo, predecesso
 pub(crate) fn update(_context: &Context<'_>, call: Call) -> Next {
     let tenant = call.tenant()?;
     add_warnings(&call, &call.required("TenantInfo")?)?;
-    let (body, rejoins) = (call.json()?, call.flag("rejoin"));
+    let body = call.json()?;
+    let rejoins = call.flag("rejoin");
     let key = keys::tenant_key(&tenant);
     edit_record(key.clone(), move |context, found| {
         let old: TenantInfo = decode(found.ok_or_else(no_tenant)?, &key)?;

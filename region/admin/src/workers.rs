@@ -70,7 +70,8 @@ pub(crate) fn relay(context: &Context<'_>, call: Call) -> Next {
 
 /// The request for a tenant's series; `None` if nothing shows that the region has workers.
 pub(crate) fn metrics_request(context: &Context<'_>, call: &Call) -> Result<Option<RelayedRequest>, ApiError> {
-    let (directory, tenant) = (context.directory(), call.tenant()?);
+    let directory = context.directory();
+    let tenant = call.tenant()?;
     let has_workers = context.core.worker_seen_at.get().is_some()
         || directory.namespaces_of(&tenant).any(|(name, _)| directory.has_worker_catalog(name));
     let created_ms = directory.tenant(&tenant).and_then(|info| info.created_ms).unwrap_or(0);
@@ -152,8 +153,10 @@ pub(crate) fn spans(_context: &Context<'_>, _call: Call) -> Next {
 }
 
 pub(crate) fn view(context: &Context<'_>, call: Call) -> Next {
-    let (core, directory) = (context.core, context.directory());
-    let (mut namespaces, mut tenants) = (Vec::new(), BTreeMap::new());
+    let core = context.core;
+    let directory = context.directory();
+    let mut namespaces = Vec::new();
+    let mut tenants = BTreeMap::new();
     for name in directory.namespaces_with_functions() {
         let Some((policies, tenant)) = directory.namespace(name).zip(directory.tenant(name.tenant())) else { continue };
         namespaces.push(json!({
@@ -165,7 +168,8 @@ pub(crate) fn view(context: &Context<'_>, call: Call) -> Next {
             "moving": matches!(core.consumer_routing(name), Routing::Switchover(..) | Routing::Unconfirmed),
         }));
         tenants.entry(name.tenant().as_str()).or_insert_with(|| {
-            let (cpu, memory) = (tenant.max_function_cpu_millis, tenant.max_function_memory_bytes);
+            let cpu = tenant.max_function_cpu_millis;
+            let memory = tenant.max_function_memory_bytes;
             let mut view = json!({ "cpuMillis": cpu, "memoryBytes": memory, "suspended": tenant.is_suspended() });
             if let Some(bytes) = tenant.max_message_size.filter(|bytes| *bytes > 0) {
                 view["messageBytes"] = bytes.into();
@@ -255,7 +259,8 @@ fn issue(context: &Context<'_>, call: &Call, lifetime_ms: u64) -> Next {
     // A cleanup deletes the subscriptions also of an owner that may no longer consume.
     let is_sink = matches!(kind, Some(Kind::Sink) | None);
     let function = FunctionIdentity { namespace, name: name.to_owned(), id, scope, owner_roles, is_sink };
-    let (now_ms, expires_ms) = (context.now.wall_ms, context.now.wall_ms + lifetime_ms);
+    let now_ms = context.now.wall_ms;
+    let expires_ms = context.now.wall_ms + lifetime_ms;
     let token = match &context.core.authenticator {
         Authenticator::Off => None,
         Authenticator::On(providers) => {

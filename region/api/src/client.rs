@@ -57,7 +57,8 @@ impl ConsumerSpec {
 
     /// The event that rejects this consumer.
     pub fn rejection(&self, code: ErrorCode, text: &str) -> ClientEvent {
-        let (request_id, consumer_id) = (self.request_id, self.key.consumer_id);
+        let request_id = self.request_id;
+        let consumer_id = self.key.consumer_id;
         ClientEvent::ConsumerRejected { request_id, consumer_id, code, text: text.to_owned() }
     }
 }

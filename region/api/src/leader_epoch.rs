@@ -62,7 +62,8 @@ mod tests {
         let mut before = current(None);
         assert_eq!(LeaderEpochs { current: before, region: RegionId(9), sync_points: vec![1] }.at(5), 0);
         for (term, step, region) in [(0, 1, 255), (0, 1_023, 1), (1, 0, 7), (127, 0, 2)] {
-            let (record, region) = (PrimaryRecord { term, step, ..PrimaryRecord::default() }, RegionId(region));
+            let record = PrimaryRecord { term, step, ..PrimaryRecord::default() };
+            let region = RegionId(region);
             let epochs = LeaderEpochs { current: current(Some(&record)), region, sync_points: vec![10] };
             assert!([before, epochs.at(9), epochs.at(10), epochs.current].is_sorted_by(|low, high| low < high));
             assert_eq!([epochs.at(10), epochs.current, 5, -1].map(source), [Some((region, 1)), None, None, None]);

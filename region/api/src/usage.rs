@@ -156,8 +156,10 @@ mod tests {
 
     #[test]
     fn a_node_that_trimmed_what_another_stored_has_a_negative_record() {
-        let (mut stored, mut trimmed) = (Usage::default(), Usage::default());
-        (stored[Meter::In], stored[Meter::Stored]) = (Amount(3, 70), Amount(2, 100));
+        let mut stored = Usage::default();
+        let mut trimmed = Usage::default();
+        stored[Meter::In] = Amount(3, 70);
+        stored[Meter::Stored] = Amount(2, 100);
         trimmed[Meter::Stored] = Amount::default() - Amount(1, 60);
         assert_eq!(trimmed.encode(), r#"{"storedBytes":-60,"storedEntries":-1}"#);
         assert_eq!(stored.encode(), r#"{"bytesIn":70,"msgIn":3,"storedBytes":100,"storedEntries":2}"#);

@@ -117,7 +117,8 @@ impl Broker {
     pub(crate) fn handle_bookie_responses(&mut self, now: Now, responses: Vec<(NodeId, BookieResponse)>) {
         let mut unsettled: FixedMap<OwnerId, Option<LedgerId>> = FixedMap::default();
         for (from, response) in responses {
-            let (slot, ledger) = (response.id().owner, stored_in(&response));
+            let slot = response.id().owner;
+            let ledger = stored_in(&response);
             if unsettled.insert(slot, ledger).is_some_and(|before| before != ledger || ledger.is_none()) {
                 self.settle(now); // I2
             }

@@ -91,7 +91,8 @@ struct RouterUsers<'a> {
 impl Broker {
     pub fn new(mut core: BrokerContext, rng: Rng) -> Self {
         let options: &BrokerOptions = &core.options;
-        let (region, pending) = (options.region, options.pending_bytes_max);
+        let region = options.region;
+        let pending = options.pending_bytes_max;
         let mut limits = Limits::new();
         limits.pools.is_sharded = options.shard_count() > 1;
         Self {
@@ -178,7 +179,8 @@ impl Broker {
 
     /// Updates the membership of the metadata Raft group.
     pub fn set_members(&mut self, voters: Vec<NodeId>, learners: Vec<NodeId>) {
-        let (voters, learners) = (voters.into_iter().collect(), learners.into_iter().collect());
+        let voters = voters.into_iter().collect();
+        let learners = learners.into_iter().collect();
         self.core.members = Members { voters, learners };
     }
 
@@ -479,7 +481,8 @@ impl Broker {
 
     /// Sets the metadata leader, if any, and the Raft term.
     pub fn set_leader(&mut self, leader: Option<NodeId>, term: u64) {
-        (self.core.leader, self.core.term) = (leader, term);
+        self.core.leader = leader;
+        self.core.term = term;
     }
 
     /// Chooses the gateway of each lane from the view and the leader.

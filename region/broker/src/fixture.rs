@@ -105,7 +105,8 @@ pub(crate) const SMALL_LEDGERS: SimOverrides = SimOverrides {
 pub(crate) fn options() -> BrokerOptions {
     const NEVER: Duration = Duration::from_secs(3600);
     let standard = BrokerOptions::standard(RegionName::parse("east").unwrap(), RegionId(1));
-    let (plain, tls) = (Some("pulsar://broker-1:6650".to_owned()), Some("pulsar+ssl://[::1]:6651".to_owned()));
+    let plain = Some("pulsar://broker-1:6650".to_owned());
+    let tls = Some("pulsar+ssl://[::1]:6651".to_owned());
     BrokerOptions { urls: BrokerUrls { plain, tls }, keep_alive: NEVER, auth_check: NEVER, ..standard }
 }
 
@@ -174,7 +175,8 @@ impl TestBroker {
         self.broker = Broker::new((self.core)(), Rng::new(8)).with_protocol(&pulsar_protocol::Pulsar);
         self.held_storage.clear();
         self.held_meta.clear();
-        (self.hold_storage, self.hold_meta) = (false, false);
+        self.hold_storage = false;
+        self.hold_meta = false;
         (self.dead, self.paused, self.stuck) = Default::default();
         self.received.clear();
         let records = self.meta.iter_prefix("").filter(|(key, _)| {
@@ -360,7 +362,10 @@ impl TestBroker {
             && self.is_bookie_full
             && !to.is_journal()
         {
-            let (id, ledger, entry, outcome) = (*id, *ledger, *entry, AddOutcome::ReadOnly);
+            let id = *id;
+            let ledger = *ledger;
+            let entry = *entry;
+            let outcome = AddOutcome::ReadOnly;
             let response = BookieResponse::Added { id, ledger, entry, outcome };
             return self.inbox.push_back(BrokerInput::Bookie { from: to, response });
         }
@@ -392,7 +397,8 @@ impl TestBroker {
 
     /// Resumes the bookies, starting with the held requests.
     pub(crate) fn release_storage(&mut self) {
-        (self.hold_storage, self.hold_journal) = (false, false);
+        self.hold_storage = false;
+        self.hold_journal = false;
         while let Some((to, request)) = self.held_storage.pop_front() {
             self.execute_storage(to, request);
             self.run_effects();

@@ -193,7 +193,8 @@ impl Health {
     // ---- the log ----
 
     fn drop_log(&mut self) {
-        (self.log, self.fx) = (None, Effects::new());
+        self.log = None;
+        self.fx = Effects::new();
         self.pending.retain(|_| false);
     }
 
@@ -213,7 +214,9 @@ impl Health {
         let others = env.core.cluster.view().into_iter().flat_map(membership::View::open_nodes);
         let kept: Vec<String> =
             others.filter(|node| *node != env.core.options.node).map(keys::health_log_key).collect();
-        let (mut compare, mut writes, mut ledgers) = (Vec::new(), Vec::new(), Vec::new());
+        let mut compare = Vec::new();
+        let mut writes = Vec::new();
+        let mut ledgers = Vec::new();
         for (key, found) in logs.into_iter().filter(|(key, _)| !kept.contains(key)) {
             let record = serde_json::from_slice::<ManagedRecord>(&found.value);
             ledgers.extend(record.iter().flat_map(|record| &record.ledgers).map(|ledger| ledger.id));
@@ -229,7 +232,8 @@ impl Health {
 
     /// Opens the log. A node that has just started waits until it is registered as alive.
     fn open(&mut self, env: &mut HealthEnv<'_>) {
-        let (core, node) = (env.core, env.core.options.node);
+        let core = env.core;
+        let node = env.core.options.node;
         let is_bookie = core.cluster.view().is_none_or(|view| view.keeps_replicas(node));
         let is_ready = if is_bookie { core.bookies.contains(&node) } else { !core.bookies.is_empty() };
         if self.probe.is_none() || !is_ready {
@@ -245,7 +249,9 @@ impl Health {
             local_bookie: Some(node),
             ..ManagedOptions::new(core.options.region, replication_of(&core.directory.defaults().persistence, core))
         };
-        let (slot, key, mode) = (env.topics.new_slot(), keys::health_log_key(node), OpenMode::CreateIfAbsent);
+        let slot = env.topics.new_slot();
+        let key = keys::health_log_key(node);
+        let mode = OpenMode::CreateIfAbsent;
         let mut log = ManagedLedger::open(slot, key, mode, options, core.bookies.clone(), env.now, &mut self.fx);
         log.context_mut().set_zones(core.zones.clone());
         self.log = Some((slot, Box::new(log)));

@@ -235,7 +235,8 @@ impl Bundles {
     /// Enters a standalone node with several shards into its own view.
     pub(crate) fn register_standalone(&mut self, env: &mut BundleEnv<'_>) {
         let Some(record) = env.core.options.standalone_record() else { return };
-        let (node, alive) = (env.core.options.node.node(), AliveRecord { incarnation: record.incarnation });
+        let node = env.core.options.node.node();
+        let alive = AliveRecord { incarnation: record.incarnation };
         self.handle_record(&tenancy::keys::node_key(node), UNSTORED, Some(&record.encode()), env);
         self.handle_record(&tenancy::keys::alive_key(node), UNSTORED, Some(&alive.encode()), env);
     }
@@ -333,11 +334,14 @@ fn refresh_bookies(env: &mut BundleEnv<'_>) {
     let core = &mut *env.core;
     let Ownership::Shared(view) = &core.cluster else { return };
     let bookies: Vec<NodeId> = view.open_bookies().collect();
-    let (zones, nodes) = (view.zones().collect(), view.bookies().count());
+    let zones = view.zones().collect();
+    let nodes = view.bookies().count();
     if bookies == core.bookies && zones == core.zones && nodes == core.nodes {
         return;
     }
-    (core.bookies, core.zones, core.nodes) = (bookies, zones, nodes);
+    core.bookies = bookies;
+    core.zones = zones;
+    core.nodes = nodes;
     env.push(OwnershipAction::RefreshBookies);
 }
 

@@ -107,7 +107,8 @@ mod tests {
     #[test]
     fn i1_a_response_finds_its_continuation_once() {
         let mut pending = PendingMeta::new(OWNER, 10);
-        let (first, second) = (send(&mut pending, 'a').unwrap().unwrap(), send(&mut pending, 'b').unwrap().unwrap());
+        let first = send(&mut pending, 'a').unwrap().unwrap();
+        let second = send(&mut pending, 'b').unwrap().unwrap();
         assert_eq!((first.owner, second.owner), (OWNER, OWNER));
         assert_eq!(
             (pending.take(second), pending.take(second), pending.take(first)),
@@ -118,9 +119,11 @@ mod tests {
 
     #[test]
     fn i3_one_tenant_cannot_fill_the_queue() {
-        let (mut pending, mut out) = (PendingMeta::new(OWNER, 30), Outbox::new());
+        let mut pending = PendingMeta::new(OWNER, 30);
+        let mut out = Outbox::new();
         let mut fill = |pending: &mut PendingMeta<char>, tenant: &str| {
-            let (tenant, get) = (TenantName::parse(tenant).ok(), MetaRequest::Get { key: "/k".to_owned() });
+            let tenant = TenantName::parse(tenant).ok();
+            let get = MetaRequest::Get { key: "/k".to_owned() };
             (0..).take_while(|_| pending.send_for(tenant.clone(), get.clone(), 'a', &mut out).is_ok()).count()
         };
         assert_eq!((fill(&mut pending, "acme"), fill(&mut pending, "globex")), (20, 6), "I3");

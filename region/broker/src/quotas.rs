@@ -63,7 +63,10 @@ impl QuotaView<'_> {
         for (limit, refusals) in account.refusals().into_iter().filter(|(_, own)| now.mono < own.last + RETENTION) {
             let active = now.mono < refusals.last + EVENT_ENDS_AFTER;
             match all.iter_mut().find(|known| known.limit == limit.name()) {
-                Some(known) => (known.active, known.times) = (known.active || active, known.times + refusals.count),
+                Some(known) => {
+                    known.active = known.active || active;
+                    known.times = known.times + refusals.count;
+                }
                 None => all.push(ThrottleInfo {
                     limit: limit.name(),
                     owner: format!("tenant {tenant}"),
@@ -113,7 +116,8 @@ impl QuotaView<'_> {
             };
             quotas.push(Quota::new(what.setting(), what.as_str(), value.into(), used));
         }
-        let (users, acls) = (self.core.directory.users().count(tenant), self.core.directory.acls().count(tenant));
+        let users = self.core.directory.users().count(tenant);
+        let acls = self.core.directory.acls().count(tenant);
         for (limit, unit, value, used) in
             [("maxUsers", "users", info.max_users, users), ("maxAcls", "ACLs", info.max_acls, acls)]
         {
@@ -128,7 +132,8 @@ impl QuotaView<'_> {
     }
 
     fn throttle(&self, now: Now, event: &ThrottleEvent, info: &TenantInfo) -> Option<ThrottleInfo> {
-        let (topic, tenant) = (&event.topic, event.topic.tenant());
+        let topic = &event.topic;
+        let tenant = event.topic.tenant();
         let policies = self.core.directory.effective(topic)?;
         let (limit, value) = self.limit_of(event, &policies, info);
         let role = event.role.as_deref().filter(|role| !role.is_empty()).unwrap_or(tenancy::DEFAULT_ROLE);
@@ -189,7 +194,8 @@ impl QuotaView<'_> {
         policies: &EffectivePolicies,
         info: &TenantInfo,
     ) -> (&'static str, String) {
-        let (rates, defaults) = (&policies.rates, self.core.directory.defaults());
+        let rates = &policies.rates;
+        let defaults = self.core.directory.defaults();
         let group = rates.resource_group.as_ref().and_then(|name| self.core.directory.resource_group(name));
         let of_role = info.role_quotas.as_ref().and_then(|quotas| quotas.rates(event.role.as_deref()?));
         let [role_publish, role_dispatch] = of_role.unwrap_or_default();
@@ -236,7 +242,8 @@ impl QuotaView<'_> {
             }
         };
         let per = if rate.period_s > 1 { format!(" in {} s", rate.period_s) } else { "/s".to_owned() };
-        let (messages, bytes) = (format!("messages{per}"), format!("bytes{per}"));
+        let messages = format!("messages{per}");
+        let bytes = format!("bytes{per}");
         (limit, format_limits([(rate.messages, &messages), (rate.bytes, &bytes)]))
     }
 }

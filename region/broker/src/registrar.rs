@@ -189,7 +189,8 @@ impl Registrar {
 
     /// Runs a slice of the waiting checks.
     pub(crate) fn on_deadline(&mut self, now: Now, core: &BrokerContext, out: &mut Outbox) -> Vec<Registered> {
-        (self.step, self.budget) = (now.mono, Budget::new(STEP_WORK));
+        self.step = now.mono;
+        self.budget = Budget::new(STEP_WORK);
         let mut finished = Vec::new();
         while !self.budget.is_spent()
             && let Some(request) = self.queue.pop()
@@ -202,7 +203,8 @@ impl Registrar {
     /// Starts a check now, unless the tenant has earlier ones.
     fn submit(&mut self, now: Now, request: QueuedCheck, core: &BrokerContext, out: &mut Outbox) -> Option<Registered> {
         if self.step != now.mono {
-            (self.step, self.budget) = (now.mono, Budget::new(STEP_WORK)); // I3
+            self.step = now.mono;
+            self.budget = Budget::new(STEP_WORK); // I3
         }
         let tenant = request.new.topic.tenant().clone();
         if self.queue.has_waiting(&tenant) {
@@ -267,7 +269,8 @@ impl Registrar {
         out: &mut Outbox,
     ) -> Option<Registered> {
         let warning = request.check.warning().map(|reason| {
-            let (topic, reason) = (&request.new.topic, reason.replace(char::is_control, "?"));
+            let topic = &request.new.topic;
+            let reason = reason.replace(char::is_control, "?");
             format!("topic {topic} accepted a schema that Apache Pulsar refuses and Java clients may fail to parse: {reason}")
         });
         // Frees the parsed definition. After a conflict the check starts over.
@@ -278,7 +281,8 @@ impl Registrar {
             SchemaWait::Admin { version_min, .. } if shared.is_none() => version_min,
             _ => 0,
         });
-        let (key, value) = (keys::schema_version_key(&new.topic, version), schema::encode(&new.schema, now.wall_ms));
+        let key = keys::schema_version_key(&new.topic, version);
+        let value = schema::encode(&new.schema, now.wall_ms);
         self.budget.spend(value.len() / 16);
         let bytes = schema::stored_bytes(&key, &value);
         let allowed = self.check_new(new, core).and_then(|()| check_record(value.len()));
@@ -290,7 +294,8 @@ impl Registrar {
             let outcome = if new.then.is_consumer() { Ok(SchemaVerdict::Compatible) } else { Err(error) };
             return self.finish(request, outcome);
         }
-        let (tenant, namespace) = (new.topic.tenant().clone(), keys::namespace_key(new.topic.namespace()));
+        let tenant = new.topic.tenant().clone();
+        let namespace = keys::namespace_key(new.topic.namespace());
         let compare = vec![Compare::Exists { key: namespace }, Compare::Absent { key: key.clone() }]; // I2
         let txn = MetaRequest::Txn { compare, writes: vec![Write::Put { key: key.clone(), value: value.clone() }] };
         let write = PendingWrite { request, version, key: key.clone(), value, warning };
@@ -357,7 +362,8 @@ impl Registrar {
         bytes: u64,
         core: &BrokerContext,
     ) -> Result<(), BrokerError> {
-        let (topic, tenant) = (&new.topic, new.topic.tenant());
+        let topic = &new.topic;
+        let tenant = new.topic.tenant();
         let Some(info) = core.directory.tenant(tenant) else { return Ok(()) };
         let (writing, writing_bytes) = self.queue.reserved_except(tenant, key);
         let schemas = core.schemas.usage_of_tenant(tenant);

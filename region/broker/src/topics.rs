@@ -330,7 +330,8 @@ impl Topics {
         } else {
             self.timers.set(slot, topic.next_deadline());
             let classes = &env.limits.classes;
-            let (share, read_path) = (classes.share(classes.of_topic(slot)), topic.path.log.ledger().read_path());
+            let share = classes.share(classes.of_topic(slot));
+            let read_path = topic.path.log.ledger().read_path();
             self.cache.record(slot, share, read_path.cache_bytes());
             self.blocks.record(slot, share, read_path.block_bytes());
             if !std::mem::replace(&mut topic.has_spare_capacity, true) {

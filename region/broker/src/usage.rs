@@ -9,7 +9,8 @@ use base::TenantName;
 
 /// Frees the memory of a tenant that was just suspended, or loads its state again. Its services stop by themselves.
 fn apply_suspension(tenant: &TenantName, router: &mut TopicRouter<'_>) {
-    let (now, is_suspended) = (router.now.mono, router.core.is_suspended(tenant));
+    let now = router.now.mono;
+    let is_suspended = router.core.is_suspended(tenant);
     if !router.topics.suspended.set_tenant(tenant, is_suspended) {
         return;
     }

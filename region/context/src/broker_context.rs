@@ -214,7 +214,8 @@ impl BrokerContext {
     /// The entry formats that this region may store: those of the lowest data format among its nodes, because any of them may
     /// own a topic next.
     pub fn entry_formats(&self) -> FormatSet {
-        let (mut setting, mut newest) = (self.options.data_format, entry::DATA_FORMAT_NEWEST);
+        let mut setting = self.options.data_format;
+        let mut newest = entry::DATA_FORMAT_NEWEST;
         for (_, record, _) in self.cluster.view().into_iter().flat_map(View::nodes) {
             setting = setting.min(record.data_format.unwrap_or(entry::DATA_FORMAT_DEFAULT));
             newest = newest.min(record.newest_format.unwrap_or(entry::DATA_FORMAT_DEFAULT));
@@ -350,7 +351,8 @@ impl BrokerContext {
         match self.cluster {
             Ownership::Sole => count,
             Ownership::Shared(_) => {
-                let (shards, index) = (self.options.shard_count() as u64, self.options.node.shard_index() as u64);
+                let shards = self.options.shard_count() as u64;
+                let index = self.options.node.shard_index() as u64;
                 (self.options.node.0 & 0xffff) << LINK_COUNT_BITS
                     | (count % ((1 << LINK_COUNT_BITS) / shards) * shards + index)
             }

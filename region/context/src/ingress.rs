@@ -231,7 +231,8 @@ mod tests {
 
     #[test]
     fn a_connection_over_its_pending_bound_is_paused_until_half_is_answered() {
-        let (mut ingress, mut out) = (Ingress::new(u64::MAX), Outbox::new());
+        let mut ingress = Ingress::new(u64::MAX);
+        let mut out = Outbox::new();
         ingress.open(ConnId(1));
         ingress.charge(ConnId(1), PENDING_BYTES_CONN_MAX, &mut out);
         assert_eq!(effects(&mut out), ["pause"]);
@@ -243,7 +244,8 @@ mod tests {
 
     #[test]
     fn exceeding_the_total_pauses_a_connection_and_closing_one_frees_its_bytes() {
-        let (mut ingress, mut out) = (Ingress::new(PENDING_BYTES_CONN_MAX), Outbox::new());
+        let mut ingress = Ingress::new(PENDING_BYTES_CONN_MAX);
+        let mut out = Outbox::new();
         ingress.open(ConnId(1));
         ingress.open(ConnId(2));
         ingress.charge(ConnId(1), PENDING_BYTES_CONN_MAX - 1, &mut out);
@@ -256,7 +258,8 @@ mod tests {
 
     #[test]
     fn a_connection_whose_publishes_complete_is_not_held_by_one_that_is_stuck() {
-        let (mut ingress, mut out) = (Ingress::new(PENDING_BYTES_CONN_MAX), Outbox::new());
+        let mut ingress = Ingress::new(PENDING_BYTES_CONN_MAX);
+        let mut out = Outbox::new();
         for (conn, bytes) in [(1, PENDING_BYTES_CONN_MAX - 1), (2, 10)] {
             ingress.open(ConnId(conn));
             ingress.charge(ConnId(conn), bytes, &mut out);
@@ -267,7 +270,8 @@ mod tests {
 
     #[test]
     fn the_total_pauses_the_tenant_that_fills_it_and_not_a_modest_one() {
-        let (mut ingress, mut out) = (Ingress::new(PENDING_BYTES_CONN_MAX), Outbox::new());
+        let mut ingress = Ingress::new(PENDING_BYTES_CONN_MAX);
+        let mut out = Outbox::new();
         for (conn, class, bytes) in [(1, 1, PENDING_BYTES_CONN_MAX - 1), (2, 1, 10), (3, 2, 1 << 20)] {
             ingress.open(ConnId(conn));
             ingress.set_class(ConnId(conn), SchedulingClass(class));
@@ -280,7 +284,8 @@ mod tests {
 
     #[test]
     fn held_receipts_pause_only_the_connection_with_too_many() {
-        let (mut ingress, mut out) = (Ingress::new(u64::MAX), Outbox::new());
+        let mut ingress = Ingress::new(u64::MAX);
+        let mut out = Outbox::new();
         ingress.open(ConnId(1));
         ingress.open(ConnId(2));
         (0..RECEIPTS_CONN_MAX).for_each(|_| ingress.hold_receipt(ConnId(1), &mut out));
@@ -295,7 +300,8 @@ mod tests {
 
     #[test]
     fn the_waiting_receipts_of_one_tenant_pause_no_other_and_closed_connections_free_them() {
-        let (mut ingress, mut out) = (Ingress::new(u64::MAX), Outbox::new());
+        let mut ingress = Ingress::new(u64::MAX);
+        let mut out = Outbox::new();
         let floods = (1..=5).map(|conn| (conn, 1, RECEIPTS_CONN_MAX));
         for (conn, class, receipts) in floods.chain([(6, 1, 1), (7, 2, 1_000)]) {
             ingress.open(ConnId(conn));

@@ -82,9 +82,11 @@ impl BrokerContext {
 
     /// `None` if the namespace does not exist.
     pub fn namespace_inventory(&self, name: &NamespaceName) -> Option<NamespaceInventory> {
-        let (directory, tenant) = (&self.directory, name.tenant());
+        let directory = &self.directory;
+        let tenant = name.tenant();
         let policies = directory.effective_of_namespace(name)?;
-        let (settings, offload) = (retention_settings(&policies), policies.storage.offload);
+        let settings = retention_settings(&policies);
+        let offload = policies.storage.offload;
         let can_offload = offload_rules::rule(self, name, &offload).is_ok();
         let has_key = self.keyring.tenant(tenant).is_some() && self.keyring.key_error(tenant, None).is_none();
         let offers = capabilities(StateKind::ObjectStore, can_offload.then_some("an object store"))
@@ -107,7 +109,8 @@ impl BrokerContext {
 
     /// Changes with what [`Self::namespace_inventory`] reads of the namespace and its tenant, and costs much less.
     pub fn inventory_stamp(&self, name: &NamespaceName) -> u64 {
-        let (directory, tenant) = (&self.directory, name.tenant());
+        let directory = &self.directory;
+        let tenant = name.tenant();
         let records = [keys::tenant_key(tenant), keys::namespace_key(name), keys::primary_key(name)];
         let has_key = self.keyring.tenant(tenant).map(|_| self.keyring.key_error(tenant, None).is_none());
         let services = [Kind::Mqtt, Kind::Amqp].map(|kind| directory.has_state_topic(kind, name));
@@ -128,7 +131,8 @@ impl BrokerContext {
 
     /// Whether the storage class `object` applies to the namespace or one of its topics.
     fn writes_objects(&self, name: &NamespaceName) -> bool {
-        let (directory, object) = (&self.directory, Some(tenancy::StorageClass::Object));
+        let directory = &self.directory;
+        let object = Some(tenancy::StorageClass::Object);
         let mut topics = std::iter::successors(directory.next_topic_policies(name, None), |(topic, _)| {
             directory.next_topic_policies(name, Some(topic))
         });

@@ -114,13 +114,16 @@ pub struct Keyring {
 impl Keyring {
     /// `seed` must be fresh system entropy: every key that this process creates is derived from it.
     pub fn new(newest: MasterKey, previous: Vec<MasterKey>, scope: EncryptionScope, seed: Secret) -> Self {
-        let (masters, entropy) = (std::iter::once(newest).chain(previous).collect(), Entropy::new(seed));
+        let masters = std::iter::once(newest).chain(previous).collect();
+        let entropy = Entropy::new(seed);
         Self { local: Some(LocalKeys { masters, salt: entropy.salt(), entropy }), scope, ..Self::default() }
     }
 
     /// Applies a metadata change; returns the tenant if it changed a tenant's key.
     pub fn apply(&mut self, event: &MetaEvent) -> Option<TenantName> {
-        let (key, version, value) = (event.key.as_str(), event.revision, event.value.as_deref());
+        let key = event.key.as_str();
+        let version = event.revision;
+        let value = event.value.as_deref();
         if key == MASTER_KEY {
             self.region = value.map(|value| (version, serde_json::from_slice(value).ok()));
         } else if let Some(node) = key.strip_prefix(NODE_MASTER_KEYS) {
@@ -209,7 +212,8 @@ impl Keyring {
         view: Option<&View>,
         wall_ms: u64,
     ) -> Result<(KeyRecord, Compare, Option<Write>), KeyringError> {
-        let (local, master) = (self.local()?, self.master_in_use(view)?);
+        let local = self.local()?;
+        let master = self.master_in_use(view)?;
         let record = record.rotated(tenant.as_str(), &local.masters, master, &local.entropy, wall_ms)?;
         let first = self.region_master().is_none().then(|| put_region_master(master.id()));
         Ok((record, self.master_unchanged(), first)) // I3
@@ -248,7 +252,8 @@ impl Keyring {
         record: &KeyRecord,
         view: Option<&View>,
     ) -> Result<KeyRecord, KeyringError> {
-        let (local, master) = (self.local()?, self.master_in_use(view)?);
+        let local = self.local()?;
+        let master = self.master_in_use(view)?;
         Ok(record.rewrapped(tenant.as_str(), &local.masters, master, &local.entropy)?)
     }
 

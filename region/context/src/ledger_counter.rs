@@ -23,7 +23,8 @@ pub fn value_of(stored: Option<&Versioned>) -> Option<u64> {
 
 /// The first of `count` ids at or above the floor, and the transaction that takes them.
 pub fn take_above(floor: u64, count: u64, stored: Option<&Versioned>) -> Option<(u64, MetaRequest)> {
-    let (counter, key) = (value_of(stored)?, LEDGER_COUNTER.to_owned());
+    let counter = value_of(stored)?;
+    let key = LEDGER_COUNTER.to_owned();
     let first = counter.max(floor);
     let mut writes = vec![Write::Put { key: key.clone(), value: first.checked_add(count)?.to_string().into() }];
     if let Some(Range { start, end }) = first_jump(counter, floor) {

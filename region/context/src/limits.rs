@@ -306,7 +306,8 @@ impl Limits {
         tenant: &TenantName,
         own: Option<&'a mut RateLimiter>,
     ) -> SubscriptionDispatch<'a> {
-        let (paused_until, is_exempt) = (self.cpu.paused_until(key), self.exempt.contains(&key.0));
+        let paused_until = self.cpu.paused_until(key);
+        let is_exempt = self.exempt.contains(&key.0);
         let (topic, roles) = self.dispatch_rates(key.0, is_exempt);
         let roles = roles.quotas(tenant).is_some().then(|| (tenant.clone(), key)).zip(Some(roles));
         SubscriptionDispatch { roles, paused_until, ..SubscriptionDispatch::new(topic, own) }
@@ -374,7 +375,8 @@ pub struct SubscriptionDispatch<'a> {
 impl<'a> SubscriptionDispatch<'a> {
     /// Removes the rates of the topic, its namespace and its tenant.
     pub fn exempt_from_shared_rates(&mut self) {
-        (self.topic.id, self.topic.pools) = (None, None);
+        self.topic.id = None;
+        self.topic.pools = None;
     }
 
     fn new(topic: TopicDispatch<'a>, own: Option<&'a mut RateLimiter>) -> Self {
@@ -462,7 +464,9 @@ mod tests {
 
     /// Wake-ups and messages in one second of dispatch at this rate.
     fn dispatch_for_a_second(rate: u64) -> (u64, u64) {
-        let (mut now, mut wakeups, mut sent) = (Mono(0), 0, 0);
+        let mut now = Mono(0);
+        let mut wakeups = 0;
+        let mut sent = 0;
         let mut own = RateLimiter::new(now, tenancy::Rate::messages_per_s(rate));
         while now < Mono(0) + Duration::from_secs(1) {
             let topic = TopicDispatch { limit: &mut HierarchicalLimit::default(), id: None, pools: None };

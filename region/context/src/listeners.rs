@@ -153,7 +153,8 @@ impl Choice {
 impl BrokerContext {
     /// Reads this region's listeners from its nodes' records. The view may still hold this node's previous one.
     pub fn refresh_listeners(&mut self) -> Arc<Listeners> {
-        let (options, own) = (&self.options, self.options.own_record());
+        let options = &self.options;
+        let own = self.options.own_record();
         let nodes = self.cluster.view().into_iter().flat_map(|view| view.nodes());
         let others = nodes.filter(|(id, ..)| *id != options.node.node()).map(|(_, record, _)| record);
         let mut listeners = Listeners { remote: self.listeners.remote.clone(), ..Listeners::default() };

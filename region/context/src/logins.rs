@@ -85,7 +85,8 @@ impl BrokerContext {
         wall_ms: u64,
     ) -> Result<Principal, AuthError> {
         let (name, password) = std::str::from_utf8(data).ok().and_then(|text| text.split_once(':')).unwrap_or_default();
-        let (file, mut has_password) = (self.authenticator.password_users(), false);
+        let file = self.authenticator.password_users();
+        let mut has_password = false;
         let user = UserName::splits(name)
             .chain(base::TenantName::parse("public").ok().map(|tenant| (tenant, name)))
             .filter_map(|(tenant, name)| UserName::escaped(tenant, name).ok())

@@ -217,7 +217,8 @@ mod tests {
     }
 
     fn place(options: &OffloadOptions, driver: Option<&str>, bucket: &str) -> String {
-        let (driver, bucket) = (driver.map(str::to_owned), Some(bucket.to_owned()));
+        let driver = driver.map(str::to_owned);
+        let bucket = Some(bucket.to_owned());
         let policy = EffectiveOffload { driver, bucket, ..EffectiveOffload::default() };
         let found = bucket_and_prefix(options, &TenantName::parse("acme").unwrap(), &policy);
         found.map_or_else(|reason| reason, |(bucket, prefix)| format!("{bucket} | {prefix}"))

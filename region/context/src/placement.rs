@@ -67,7 +67,8 @@ impl BrokerContext {
     pub fn local_lookup_result(&self) -> LookupResult {
         let options = &self.options;
         let http_url = Some(options.http_url.clone()).filter(|url| url.starts_with("http://"));
-        let (urls, https_url) = (options.urls.clone(), options.https_url.clone());
+        let urls = options.urls.clone();
+        let https_url = options.https_url.clone();
         LookupResult { is_local: true, keep_address: false, region: None, urls, http_url, https_url, relay_to: None }
     }
 

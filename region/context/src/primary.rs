@@ -160,7 +160,8 @@ impl BrokerContext {
         const STEP_BITS: u32 = 24;
         const TERM_BITS: u32 = 63 - COUNT_BITS - STEP_BITS;
         let moves = |record: &PrimaryRecord| {
-            let (term, step) = (record.term.min((1 << TERM_BITS) - 1), record.step.min((1 << STEP_BITS) - 1));
+            let term = record.term.min((1 << TERM_BITS) - 1);
+            let step = record.step.min((1 << STEP_BITS) - 1);
             (term << STEP_BITS | step) << COUNT_BITS
         };
         self.primary_record(namespace).map_or(0, moves)

@@ -26,13 +26,15 @@ impl BrokerContext {
     pub fn record_region_up(&mut self, region: &RegionName, now: Now) {
         self.regions_up.insert(region.clone());
         let route = self.routes.entry(region.clone()).or_default();
-        (route.since_ms, route.reason) = (Some(now.wall_ms), None);
+        route.since_ms = Some(now.wall_ms);
+        route.reason = None;
     }
 
     pub fn record_region_down(&mut self, region: &RegionName, reason: String, now: Now) {
         self.regions_up.remove(region);
         let route = self.routes.entry(region.clone()).or_default();
-        (route.since_ms, route.reason) = (Some(now.wall_ms), Some(reason));
+        route.since_ms = Some(now.wall_ms);
+        route.reason = Some(reason);
     }
 
     /// Records the relay regions on the route to a reachable region.

@@ -102,7 +102,8 @@ impl SchedulingClasses {
         if class != SchedulingClass::UNASSIGNED {
             let (before, at) = std::mem::replace(&mut self.last_active, (class, now));
             if before != class && before != SchedulingClass::UNASSIGNED {
-                (self.shared_until, self.previous) = (at + SHARED_FOR, before);
+                self.shared_until = at + SHARED_FOR;
+                self.previous = before;
             }
         }
     }

@@ -187,7 +187,8 @@ impl BrokerContext {
 
     /// The reason for rejecting replication of this topic, if it was deleted here and not recreated.
     pub fn deletion_reason(&self, topic: &TopicName) -> Option<String> {
-        let (directory, own) = (&self.directory, self.directory.cluster_name());
+        let directory = &self.directory;
+        let own = self.directory.cluster_name();
         if directory.tombstones().namespace(topic.namespace()).is_some()
             && directory.namespace_record(topic.namespace()).is_none()
         {

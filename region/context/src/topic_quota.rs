@@ -13,7 +13,9 @@ impl BrokerContext {
     /// # Errors
     /// The limit that it would exceed.
     pub fn check_topic_quota(&self, now: Mono, name: &TopicName, count: usize) -> Result<usize, String> {
-        let (directory, namespace, tenant) = (&self.directory, name.namespace(), name.tenant());
+        let directory = &self.directory;
+        let namespace = name.namespace();
+        let tenant = name.tenant();
         let more = count.saturating_sub(directory.counted_as(name));
         if more > 0 {
             self.check_growth(now, name, Growth::Memory)?;

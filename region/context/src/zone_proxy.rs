@@ -20,7 +20,8 @@ impl BrokerContext {
         // The Go client dials any host of its service URL, which may be in another region.
         let may_leave_region = library == ClientLibrary::Go && self.primary_record(namespace).is_some();
         // Other libraries may lack the proxy handshake, as Meridian's tools do.
-        let (zone, can_use_proxy) = (self.zone_of(self.options.node)?, library != ClientLibrary::Other);
+        let zone = self.zone_of(self.options.node)?;
+        let can_use_proxy = library != ClientLibrary::Other;
         let crosses_zones = self.zone_of(owner)? != zone;
         (can_use_proxy && !may_leave_region && crosses_zones && self.listeners.own.contains_key(zone)).then_some(zone)
     }

@@ -226,7 +226,8 @@ impl ConsumerGroup {
     }
 
     fn reconcile(&mut self, request: ConsumerHeartbeat, now: Mono) -> Option<HeartbeatReply> {
-        let (member_id, owned) = (request.member.id, request.owned.as_ref());
+        let member_id = request.member.id;
+        let owned = request.owned.as_ref();
         let member = self.members.get_mut(&member_id)?;
         member.confirmed_epoch = request.epoch;
         member.renew_session(now);

@@ -69,7 +69,8 @@ struct Slot {
 
 impl Slot {
     fn new(group: Group, version: Version, row_bytes: usize) -> Box<Self> {
-        let (retention, next_cleanup) = (OFFSETS_RETENTION, Mono(0));
+        let retention = OFFSETS_RETENTION;
+        let next_cleanup = Mono(0);
         Box::new(Self {
             group,
             version,
@@ -314,7 +315,8 @@ impl Coordinator {
         step: &Step,
         traffic: &mut usize,
     ) -> Outcome {
-        let (exists, now) = (slot.exists(), step.now);
+        let exists = slot.exists();
+        let now = step.now;
         let mut stored =
             Offsets { group: name, table: &mut self.table, catalog, bytes: &mut slot.offset_bytes, traffic };
         match op {
@@ -352,9 +354,12 @@ impl Coordinator {
 
     fn delete(&mut self, name: &str, slot: &mut Slot) {
         self.remove_consumer_rows(name);
-        let (group, offsets) = (rows::key(rows::GROUPS, name), rows::key(rows::OFFSETS, name));
+        let group = rows::key(rows::GROUPS, name);
+        let offsets = rows::key(rows::OFFSETS, name);
         self.table.write(&[Change::Remove(&group), Change::RemovePrefix(&offsets)]);
-        (slot.group, slot.row_bytes, slot.offset_bytes) = (Group::default(), 0, 0);
+        slot.group = Group::default();
+        slot.row_bytes = 0;
+        slot.offset_bytes = 0;
     }
 
     // ---- bookkeeping ----
@@ -364,7 +369,8 @@ impl Coordinator {
         let found = self.groups.remove(name);
         let has_room = found.is_some() || self.groups.len() < GROUPS_MAX;
         let room = if has_room { NAMESPACE_BYTES_MAX.saturating_sub(self.bytes) } else { 0 };
-        let (account, growth) = (self.memory.account().clone(), membership(found.is_some()));
+        let account = self.memory.account().clone();
+        let growth = membership(found.is_some());
         let slot = found.unwrap_or_else(|| Slot::new(Group::default(), self.opened, 0));
         self.bytes -= slot.charged;
         self.member_bytes -= slot.member_bytes;
@@ -377,7 +383,8 @@ impl Coordinator {
         let mut unsaved =
             slot.group.consumer.as_mut().map(|own| consumer_rows::take_unsaved(&name, own)).unwrap_or_default();
         if step.must_store {
-            let (key, value) = (rows::key(rows::GROUPS, &name), rows::encode_group(&slot.group));
+            let key = rows::key(rows::GROUPS, &name);
+            let value = rows::encode_group(&slot.group);
             slot.row_bytes = row_bytes(&key, &value);
             unsaved.push((key, Some(value)));
         }
@@ -477,7 +484,10 @@ fn read_groups(table: &mut Table, version: Version, now: Now) -> Option<BTreeMap
     }
     for (name, own) in consumer_rows::load(table, now.mono)? {
         match groups.get_mut(&name).filter(|slot| slot.group.is_idle()) {
-            Some(slot) => (slot.group.state, slot.group.consumer) = (own.state(), Some(own)),
+            Some(slot) => {
+                slot.group.state = own.state();
+                slot.group.consumer = Some(own);
+            }
             // The group has become a classic one, or an older version, which ignores these rows, has deleted it.
             None => _ = table.write(&[Change::RemovePrefix(&rows::key(consumer_rows::PREFIX, &name))]),
         }

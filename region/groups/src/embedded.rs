@@ -19,7 +19,8 @@ pub(crate) struct Subscription {
 }
 
 pub(crate) fn decode_subscription(mut input: &[u8], room: &mut usize) -> Option<Subscription> {
-    let (version, count) = (input.try_get_i16().ok()?, input.try_get_u32().ok()?);
+    let version = input.try_get_i16().ok()?;
+    let count = input.try_get_u32().ok()?;
     *room = room.checked_sub(count as usize)?;
     let topics = (0..count).map(|_| take_name(&mut input)).collect::<Option<_>>()?;
     let user_bytes = usize::try_from(input.try_get_i32().ok()?).unwrap_or(0);
@@ -37,7 +38,8 @@ pub(crate) fn decode_assignment(input: &[u8], room: &mut usize) -> Option<Partit
 fn decode_partitions(mut input: &[u8], room: &mut usize) -> Option<Partitions> {
     let mut topics = Partitions::new();
     for _ in 0..input.try_get_i32().ok()? {
-        let (indexes, count) = (topics.entry(take_name(&mut input)?).or_default(), input.try_get_u32().ok()?);
+        let indexes = topics.entry(take_name(&mut input)?).or_default();
+        let count = input.try_get_u32().ok()?;
         *room = room.checked_sub(count.max(1) as usize)?;
         for _ in 0..count {
             indexes.insert(input.try_get_i32().ok()?);

@@ -77,7 +77,9 @@ impl Group {
     pub(crate) fn adopt_consumer_state(&mut self, step: &mut Step) {
         let Some(state) = self.consumer.as_ref().map(|own| own.state()) else { return };
         if (state == GroupState::Empty) != (self.state == GroupState::Empty) {
-            (self.protocol_type, self.used_ms, step.must_store) = ("consumer".to_owned(), step.now.wall_ms, true);
+            self.protocol_type = "consumer".to_owned();
+            self.used_ms = step.now.wall_ms;
+            step.must_store = true;
         }
         self.state = state;
     }
@@ -155,7 +157,8 @@ impl Group {
         self.check_protocols(join, known.as_ref())?;
         let before = known.as_ref().and_then(|id| self.members.get(id));
         if let Some(before) = before {
-            (member.assignment, member.owes_sync) = (before.assignment.clone(), before.owes_sync);
+            member.assignment = before.assignment.clone();
+            member.owes_sync = before.owes_sync;
         } else if !is_pending && self.members.len() + self.pending.len() >= MEMBERS_MAX {
             return Err(GroupError::Full);
         }
@@ -281,7 +284,9 @@ impl Group {
         self.generation = self.generation.checked_add(1).unwrap_or(1);
         self.protocol = self.vote();
         if self.members.is_empty() {
-            (self.state, self.rebalance_deadline, self.used_ms) = (GroupState::Empty, None, step.now.wall_ms);
+            self.state = GroupState::Empty;
+            self.rebalance_deadline = None;
+            self.used_ms = step.now.wall_ms;
             step.must_store = true;
             return;
         }
@@ -342,7 +347,8 @@ impl Group {
         step: &mut Step,
     ) -> Result<(), GroupError> {
         let is_other = |(named, own): (&Option<String>, &String)| named.as_ref().is_some_and(|name| name != own);
-        let (state, differs) = (self.state, protocol.iter().zip([&self.protocol_type, &self.protocol]).any(is_other));
+        let state = self.state;
+        let differs = protocol.iter().zip([&self.protocol_type, &self.protocol]).any(is_other);
         let found = self.touch(member, generation, step.now.mono)?;
         if differs {
             return Err(GroupError::InconsistentProtocol);

@@ -66,7 +66,8 @@ impl Offsets<'_> {
         step: &Step,
     ) -> (Vec<Result<(), GroupError>>, Rows) {
         let bytes_max = OFFSETS_BYTES_MAX.min(*self.bytes + step.room).max(*self.bytes);
-        let (mut new, mut total) = (Rows::new(), *self.bytes);
+        let mut new = Rows::new();
+        let mut total = *self.bytes;
         let commit_one = |(partition, mut committed): (Partition, CommittedOffset)| {
             self.authorize(&partition)?;
             let incarnation = self.catalog.incarnation(&partition).ok_or(GroupError::UnknownPartition)?;

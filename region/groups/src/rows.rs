@@ -82,7 +82,8 @@ impl OffsetRow {
     }
 
     pub(crate) fn decode(mut input: &[u8]) -> Option<Self> {
-        let (offset, metadata) = (input.try_get_i64().ok()?, take_text(&mut input)?);
+        let offset = input.try_get_i64().ok()?;
+        let metadata = take_text(&mut input)?;
         Some(Self {
             incarnation: Incarnation { topic: input.try_get_u64().ok()?, log: input.try_get_u64().ok()? },
             committed_ms: input.try_get_u64().ok()?,
@@ -113,9 +114,13 @@ pub(crate) fn encode_group(group: &Group) -> Vec<u8> {
 
 /// The members' sessions start at `now`.
 pub(crate) fn decode_group(mut input: &[u8], now: Mono) -> Option<Group> {
-    let (input, mut group) = (&mut input, Group::default());
-    (group.generation, group.used_ms) = (input.try_get_i32().ok()?, input.try_get_u64().ok()?);
-    (group.protocol_type, group.protocol, group.leader) = (take_text(input)?, take_text(input)?, take_text(input)?);
+    let input = &mut input;
+    let mut group = Group::default();
+    group.generation = input.try_get_i32().ok()?;
+    group.used_ms = input.try_get_u64().ok()?;
+    group.protocol_type = take_text(input)?;
+    group.protocol = take_text(input)?;
+    group.leader = take_text(input)?;
     for _ in 0..input.try_get_u32().ok()? {
         let id = take_text(input)?;
         group.insert(id, MemberState::decode(input, now)?);

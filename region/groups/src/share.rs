@@ -75,7 +75,8 @@ impl ShareGroups {
     pub(crate) fn read(table: &Table) -> Option<Self> {
         let mut all = Self::default();
         for (key, value) in table.rows(ROWS) {
-            let (name, topics) = (rows::group_of(key)?, str::from_utf8(value).ok()?.lines());
+            let name = rows::group_of(key)?;
+            let topics = str::from_utf8(value).ok()?.lines();
             let group = ShareGroup { topics: topics.map(str::to_owned).collect(), ..ShareGroup::default() };
             all.bytes += names_bytes([name]) + names_bytes(&group.topics);
             all.groups.insert(name.to_owned(), group);

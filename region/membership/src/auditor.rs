@@ -74,7 +74,8 @@ impl Auditor {
     }
 
     pub fn set_options(&mut self, options: AuditorOptions) {
-        (self.leader.options, self.worker.options) = (options, options.repair);
+        self.leader.options = options;
+        self.worker.options = options.repair;
     }
 
     /// Marks this as the region's only node: it leads from now on and only probes its own bookie.

@@ -145,7 +145,8 @@ pub struct Balancer {
 impl Balancer {
     /// `owner` identifies its metadata requests.
     pub fn new(owner: OwnerId, options: BalanceOptions) -> Self {
-        let (hot, cooldowns) = (BTreeMap::new(), BTreeMap::new());
+        let hot = BTreeMap::new();
+        let cooldowns = BTreeMap::new();
         let excluded = options.excluded.clone();
         Self {
             owner,
@@ -192,7 +193,9 @@ impl Balancer {
         self.due = self.due.or(Some(now.mono));
         if std::mem::replace(&mut self.leading, leading) != leading {
             self.hot.clear();
-            (self.uneven, self.misplaced, self.pending) = (0, 0, None);
+            self.uneven = 0;
+            self.misplaced = 0;
+            self.pending = None;
         }
     }
 

@@ -118,7 +118,8 @@ pub struct Controller {
 impl Controller {
     /// `owner` identifies its metadata requests.
     pub fn new(me: NodeId, owner: OwnerId) -> Self {
-        let (peers, blocks) = (BTreeMap::new(), BTreeMap::new());
+        let peers = BTreeMap::new();
+        let blocks = BTreeMap::new();
         Self { me, owner, term: 0, leading: None, last_run: Mono(0), peers, blocks, due: None, seq: 0 }
     }
 
@@ -133,7 +134,8 @@ impl Controller {
             }
             ControllerInput::PeerDown { node, refused } => {
                 let peer = self.peers.entry(node).or_default();
-                (peer.up, peer.refused) = (None, refused);
+                peer.up = None;
+                peer.refused = refused;
             }
             ControllerInput::PeerActivity { node } => {
                 self.peers.entry(node).or_default().last_seen = Some(now.mono);

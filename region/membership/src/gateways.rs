@@ -48,7 +48,8 @@ pub fn choose_gateways(view: &View, leader: Option<NodeId>, learners: &BTreeSet<
 pub fn set_partitioned(view: &View, partitioned: bool) -> Option<MetaRequest> {
     let (_, record, version) = view.nodes().find(|(node, ..)| *node == view.me())?;
     (record.gateways.is_some() && record.partitioned != partitioned).then(|| {
-        let (key, value) = (keys::node_key(view.me()), NodeRecord { partitioned, ..record.clone() }.encode());
+        let key = keys::node_key(view.me());
+        let value = NodeRecord { partitioned, ..record.clone() }.encode();
         let compare = vec![Compare::Version { key: key.clone(), version }];
         MetaRequest::Txn { compare, writes: vec![Write::Put { key, value }] }
     })

@@ -36,12 +36,14 @@ async fn main() -> Result<()> {
     let handle = store.handle();
     let mut raw_file = RawFile::create(&dir)?;
     // Interleave the two, because disk speed varies on a shared host.
-    let (mut raw, mut sequential) = (Duration::ZERO, Duration::ZERO);
+    let mut raw = Duration::ZERO;
+    let mut sequential = Duration::ZERO;
     for round in 0..ROUNDS {
         raw += raw_file.write_and_sync(WRITES / ROUNDS)?;
         sequential += write_sequentially(&handle, round * WRITES / ROUNDS, WRITES / ROUNDS).await?;
     }
-    let (raw, sequential) = (per_second(WRITES, raw), per_second(WRITES, sequential));
+    let raw = per_second(WRITES, raw);
+    let sequential = per_second(WRITES, sequential);
     println!("raw pwrite 512 B + fdatasync     {:>9.0}/s  ({:.0} µs each)", raw, 1e6 / raw);
     println!("Txn, one after another           {sequential:>9.0}/s  ({:.2} of raw)", sequential / raw);
     let batches_before = handle.metrics().batches_total;

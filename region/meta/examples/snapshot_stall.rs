@@ -31,7 +31,9 @@ async fn main() -> anyhow::Result<()> {
         quiet.push(probe(&handle).await?);
     }
     report("quiet", quiet);
-    let (mut busy, mut made, mut last) = (Vec::new(), 0, written_at(dir.path()));
+    let mut busy = Vec::new();
+    let mut made = 0;
+    let mut last = written_at(dir.path());
     while made < 3 {
         put(&handle, std::iter::once("/filler".to_owned()), FILLER_BYTES).await?;
         for _ in 0..20 {

@@ -55,12 +55,14 @@ async fn main() -> Result<()> {
     std::fs::create_dir_all(&dir)?;
     let memory = Arc::new(Memory::default());
     let mut stores = open_three(&dir, &memory).await?;
-    let (leader, follower) = (stores[0].handle(), stores[1].handle());
+    let leader = stores[0].handle();
+    let follower = stores[1].handle();
     ensure!(leader.status().is_leader, "the seed node lost its leadership while nothing happened");
 
     for (who, handle) in [("leader", &leader), ("follower", &follower)] {
         for (count, in_flight) in RUNS {
-            let (batches, mut raw) = (leader.metrics().batches_total, raw_syncs(&dir)?);
+            let batches = leader.metrics().batches_total;
+            let mut raw = raw_syncs(&dir)?;
             let creates = creates(handle, who, count, in_flight).await?;
             raw = f64::midpoint(raw, raw_syncs(&dir)?);
             let per_entry = f64::from(count) / (leader.metrics().batches_total - batches) as f64;
@@ -113,7 +115,8 @@ async fn creates(handle: &MetaHandle, who: &str, count: u32, lanes: u32) -> Resu
     let start = Instant::now();
     let mut tasks = JoinSet::new();
     for lane in 0..lanes {
-        let (handle, prefix) = (handle.clone(), format!("/{who}/{lanes}"));
+        let handle = handle.clone();
+        let prefix = format!("/{who}/{lanes}");
         tasks.spawn(async move {
             for index in (lane..count).step_by(lanes as usize) {
                 create(&handle, format!("{prefix}/{index}")).await?;

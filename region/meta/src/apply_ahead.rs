@@ -95,7 +95,8 @@ impl ApplyAhead {
     }
 
     async fn load(&self, meta: SnapshotMeta, bytes: Vec<u8>) {
-        let (applied, updating) = (self.applied.clone(), self.applied.lock_updates().await);
+        let applied = self.applied.clone();
+        let updating = self.applied.lock_updates().await;
         let load = move || match MetaState::from_snapshot(&bytes) {
             Ok(state) => {
                 let events = applied.read().difference(&state);

@@ -180,7 +180,8 @@ impl MetaHandle {
     }
 
     pub fn metrics(&self) -> MetaMetrics {
-        let (writes, wal) = (&self.parts.writes, &self.parts.wal);
+        let writes = &self.parts.writes;
+        let wal = &self.parts.wal;
         let applied = self.parts.applied.read();
         MetaMetrics {
             revision: applied.state.revision(),

@@ -128,7 +128,8 @@ async fn run_node(
     };
     let Tasks { writes, reads, members, role } = tasks;
     let parts = &handle.parts;
-    let (raft, applied) = (parts.raft.clone(), parts.applied.clone());
+    let raft = parts.raft.clone();
+    let applied = parts.applied.clone();
     // Dropping the set aborts these tasks, even if callers are still waiting.
     let mut background = JoinSet::new();
     background.spawn(reads.run());
@@ -190,8 +191,12 @@ async fn start(files: Files, options: MetaOptions) -> Result<(MetaHandle, Tasks)
     let peers = if transport.is_some() { Peers::Reachable } else { Peers::None };
     let (mut log, machine) = open_directory(&files.dir, node.0, files.options, peers, &files.fatal)?;
     let last = log.get_log_state().await.map_err(raft_error)?.last_log_id;
-    let (wal, space, vote_floor) = (log.counters(), log.room(), log.vote_floor());
-    let (applied, snapshots, log_reader) = (machine.applied(), machine.snapshots(), log.get_log_reader().await);
+    let wal = log.counters();
+    let space = log.room();
+    let vote_floor = log.vote_floor();
+    let applied = machine.applied();
+    let snapshots = machine.snapshots();
+    let log_reader = log.get_log_reader().await;
     let config = Arc::new(raft_config(transport.is_some()));
     let client = transport.clone().map(|transport| PeerClient::new(node, transport));
     let raft = Raft::new(node.0, config, PeerNetwork(client.clone()), log, machine).await.map_err(raft_error)?;
@@ -228,7 +233,8 @@ async fn start(files: Files, options: MetaOptions) -> Result<(MetaHandle, Tasks)
         vote_floor: vote_floor.clone(),
     };
     let has_rejoined = watch::Sender::new(is_sole);
-    let (floor, rejoined) = (vote_floor.clone(), has_rejoined.subscribe());
+    let floor = vote_floor.clone();
+    let rejoined = has_rejoined.subscribe();
     let background = RoleTaskParts { transport, compaction, space, vote_floor: floor, has_rejoined: rejoined };
     let mut role_tx = RoleTask::new(node, raft.clone(), applied.clone(), background, (role_tx, leads), connectivity_rx);
     role_tx.publish();

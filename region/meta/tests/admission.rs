@@ -49,7 +49,8 @@ async fn the_leader_refuses_new_data_and_answers_the_rest_of_its_batch() {
 #[tokio::test]
 async fn the_marker_waits_for_every_connected_node_and_is_replayed_after_a_restart() {
     let mut cluster = region().await;
-    let (leader, [older, other]) = (cluster.leader(1, None).await.0, cluster.followers().await);
+    let leader = cluster.leader(1, None).await.0;
+    let [older, other] = cluster.followers().await;
     *cluster.network.older.lock().unwrap() = Some(NodeId(older));
     must_put(&cluster.node(leader), "/list", &"x".repeat(2_500)).await;
     assert!(!has_marker(&cluster, leader), "AdmissionControl I1");

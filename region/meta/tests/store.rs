@@ -250,7 +250,8 @@ fn a_handle_works_from_threads_without_a_runtime_of_the_store() {
     let (responses, received) = sync_channel(4);
     let threads: Vec<_> = (0..4)
         .map(|index| {
-            let (handle, responses) = (store.handle(), responses.clone());
+            let handle = store.handle();
+            let responses = responses.clone();
             std::thread::spawn(move || {
                 let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
                 responses.send(runtime.block_on(handle.request(put(&format!("/{index}"), "v")))).unwrap();

@@ -56,7 +56,8 @@ fn without(leader: NodeId, other: u64) -> Connectivity {
 #[tokio::test]
 async fn a_leader_reported_exited_by_a_majority_is_replaced_within_its_lease_without_loss() {
     let cluster = Cluster::of_three().await;
-    let (leader, [one, two]) = (cluster.leader(1, None).await, cluster.followers().await);
+    let leader = cluster.leader(1, None).await;
+    let [one, two] = cluster.followers().await;
     must_put(&cluster.node(leader.0), "/before", "v").await;
     for node in [one, two] {
         assert_eq!(value(&cluster.node(node), "/before").await.as_deref(), Some("v"));
@@ -74,7 +75,8 @@ async fn a_leader_reported_exited_by_a_majority_is_replaced_within_its_lease_wit
 #[tokio::test]
 async fn a_leader_reported_exited_by_one_voter_stays() {
     let cluster = Cluster::of_three().await;
-    let (leader, [one, two]) = (cluster.leader(1, None).await, cluster.followers().await);
+    let leader = cluster.leader(1, None).await;
+    let [one, two] = cluster.followers().await;
     let before = *cluster.node(leader.0).leadership().borrow();
     cluster.node(two).set_connectivity(without(leader, one));
     for round in 0..20 {
@@ -87,7 +89,8 @@ async fn a_leader_reported_exited_by_one_voter_stays() {
 async fn a_restarted_voter_that_is_still_unreachable_deposes_no_leader() {
     for was_leader in [false, true] {
         let mut cluster = Cluster::of_three().await;
-        let (leader, [one, two]) = (cluster.leader(1, None).await, cluster.followers().await);
+        let leader = cluster.leader(1, None).await;
+        let [one, two] = cluster.followers().await;
         let moved = if was_leader { leader } else { NodeId(two) };
         cluster.stop(moved).await;
         let leader = cluster.leader(one, Some(moved)).await;
@@ -95,8 +98,8 @@ async fn a_restarted_voter_that_is_still_unreachable_deposes_no_leader() {
         let before = *cluster.node(leader.0).leadership().borrow();
         cluster.network.set_unreachable(Some(moved));
         cluster.start(moved.0, Start::Join).await;
-        let (mut own, mut asked) =
-            (cluster.node(moved.0).leadership(), cluster.network.sent_by_unreachable.subscribe());
+        let mut own = cluster.node(moved.0).leadership();
+        let mut asked = cluster.network.sent_by_unreachable.subscribe();
         tokio::select! {
             known = own.wait_for(|known| known.term > before.term) => panic!("it campaigned: {:?}", *known.unwrap()),
             // This many probes take several election timeouts.
@@ -116,7 +119,8 @@ async fn without_a_quorum_requests_end_as_unavailable_and_say_what_they_know() {
     cluster.stop(leader).await;
     cluster.stop(NodeId(followers[0])).await;
     let last = cluster.node(followers[1]);
-    let (write, read) = (last.request(put("/key", "v")), last.request(MetaRequest::Get { key: "/key".to_owned() }));
+    let write = last.request(put("/key", "v"));
+    let read = last.request(MetaRequest::Get { key: "/key".to_owned() });
     let (write, read) = tokio::join!(write, read);
     let MetaResponse::Unavailable { reason } = write else { panic!("{write:?}") };
     assert!(reason.contains("nothing was written"), "{reason}");
@@ -151,7 +155,8 @@ async fn a_watch_at_a_follower_sees_what_another_node_writes() {
 #[tokio::test]
 async fn a_leader_that_resumes_its_term_after_a_restart_never_denies_its_last_write() {
     let mut cluster = Cluster::of_three().await;
-    let (leader, [one, two]) = (cluster.leader(1, None).await, cluster.followers().await);
+    let leader = cluster.leader(1, None).await;
+    let [one, two] = cluster.followers().await;
     let large = "v".repeat(2_000);
     cluster.stop(NodeId(two)).await;
     must_put(&cluster.node(leader.0), "/key", &large).await;

@@ -7,7 +7,8 @@ use std::io::{Write, stdin, stdout};
 use std::process::ExitCode;
 
 fn main() -> std::io::Result<ExitCode> {
-    let (mut verdicts, mut differences) = (0, 0);
+    let mut verdicts = 0;
+    let mut differences = 0;
     for line in stdin().lines() {
         let compared = compare::differences(&serde_json::from_str(&line?)?);
         verdicts += compared.len();

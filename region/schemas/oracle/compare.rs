@@ -14,7 +14,8 @@ pub(crate) fn schema(definition: &Value) -> Schema {
 
 /// For each verdict of Java in a row: how ours differs, if it does. A definition that we accept with a warning counts as invalid.
 pub(crate) fn differences(row: &Value) -> Vec<Option<String>> {
-    let (old, new) = (schema(&row["old"]), schema(&row["new"]));
+    let old = schema(&row["old"]);
+    let new = schema(&row["new"]);
     let validity = |schema: &Schema| {
         let parsed = ParsedSchema::new(schema);
         parsed.validate().map_err(|invalid| invalid.to_string())?;

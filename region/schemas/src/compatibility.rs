@@ -104,7 +104,8 @@ impl Comparison {
     /// Decides what needs no resolution and queues the rest. `prefix` starts messages about the key or value of a pair.
     fn plan(&mut self, strategy: Strategy, old: &ParsedSchema, new: &ParsedSchema, prefix: &str) -> Result<(), String> {
         if old.kind != new.kind {
-            let (before, after) = (old.kind.as_str_name(), new.kind.as_str_name());
+            let before = old.kind.as_str_name();
+            let after = new.kind.as_str_name();
             return Err(format!("Incompatible schema: exists schema type {before}, new schema type {after}"));
         }
         if old.data == new.data && old.kind != Type::KeyValue {

@@ -22,7 +22,8 @@ pub fn schema_pair(data: &[u8]) {
         let schema_data = Bytes::copy_from_slice(definitions.next().unwrap_or_default());
         Schema { schema_data, r#type: kind as i32, ..Schema::default() }
     });
-    let (before, after) = (ParsedSchema::new(&old), ParsedSchema::new(&new));
+    let before = ParsedSchema::new(&old);
+    let after = ParsedSchema::new(&new);
     if let Err(invalid) = before.validate() {
         assert!(invalid.to_string().len() <= MESSAGE_BYTES_MAX);
     }

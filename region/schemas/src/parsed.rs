@@ -35,8 +35,10 @@ pub(crate) enum Body {
 
 impl ParsedSchema {
     pub fn new(schema: &Schema) -> Self {
-        let (kind, data) = (schema.r#type(), schema.schema_data.clone());
-        let (mut json_schema_id, mut normalized) = (None, None);
+        let kind = schema.r#type();
+        let data = schema.schema_data.clone();
+        let mut json_schema_id = None;
+        let mut normalized = None;
         let body = match kind {
             kind if is_avro(kind) => Json::parse(&data).and_then(|mut json| {
                 let definition = Definition::read(&json);

@@ -112,7 +112,8 @@ fn the_deepest_definitions_fit_into_half_of_a_threads_stack() {
             (r#"{"type":"array","items":"#, "}", 1_000),
             (r#"{"type":"record","name":"R#","fields":[{"name":"f","default":null,"type":["null","#, "]}]}", 250),
         ] {
-            let (old, new) = (nest(open, close, depth, "int"), nest(open, close, depth, "long"));
+            let old = nest(open, close, depth, "int");
+            let new = nest(open, close, depth, "long");
             assert_eq!((compare(&old, &new).0, compare(&new, &old).0.is_ok()), (Ok(()), false));
             let spaced = ParsedSchema::new(&nest(open, &format!(" {close}"), depth, "int"));
             assert!(spaced.is_same(&ParsedSchema::new(&old)) && spaced.fingerprint().is_some());

@@ -26,7 +26,8 @@ fn verdicts_are_those_of_pulsar() {
     let mut wrong = Vec::new();
     for kind in [Type::Avro, Type::Json] {
         for row in &rows {
-            let (old, new) = (schema(kind, &row["old"]), schema(kind, &row["new"]));
+            let old = schema(kind, &row["old"]);
+            let new = schema(kind, &row["new"]);
             assert_eq!((validate(&old), validate(&new)), (Ok(()), Ok(())), "{row}");
             let strategies =
                 [("backward", Strategy::Backward), ("forward", Strategy::Forward), ("full", Strategy::Full)];
@@ -120,9 +121,10 @@ fn always_means_always() {
 #[test]
 fn an_error_names_the_path_to_the_field() {
     let inner = |kind: &str| json!({ "type": "record", "name": "I", "fields": [{ "name": "zip", "type": kind }] });
-    let (old, new) = (inner("string"), inner("int"));
-    let (old, new) =
-        (record(json!([{ "name": "home", "type": old }])), record(json!([{ "name": "home", "type": new }])));
+    let old = inner("string");
+    let new = inner("int");
+    let old = record(json!([{ "name": "home", "type": old }]));
+    let new = record(json!([{ "name": "home", "type": new }]));
     let refused =
         check(Strategy::Full, [&schema(Type::Avro, &old)].into_iter(), &schema(Type::Avro, &new)).unwrap_err();
     assert!(refused.to_string().ends_with("home.zip: int does not read string"), "{refused}");
@@ -191,8 +193,10 @@ fn definitions_that_name_themselves_in_many_ways_are_compared_in_good_time() {
         let next = (0..400).map(|n| json!({ "name": format!("f{n}"), "type": ["null", "R"], "default": null }));
         next.chain([json!({ "name": "x", "type": kind })]).collect()
     };
-    let (old, new) = (record(json!(fields("int"))), record(json!(fields("long"))));
-    let (old, new) = (schema(Type::Avro, &old), schema(Type::Avro, &new));
+    let old = record(json!(fields("int")));
+    let new = record(json!(fields("long")));
+    let old = schema(Type::Avro, &old);
+    let new = schema(Type::Avro, &new);
     assert_eq!(check(Strategy::Backward, [&old].into_iter(), &new), Ok(()));
     assert!(check(Strategy::Forward, [&old].into_iter(), &new).is_err());
 }
@@ -209,7 +213,8 @@ fn a_failed_assumption_about_a_recursive_type_propagates() {
     // P reads no text as "z", and Q contains P.
     let p = chain("P", chain("Q", json!("P"), json!([])), z("int"));
     let new = json!([{ "name": "r", "type": [p, "Q"] }]);
-    let (old, new) = (schema(Type::Avro, &record(old)), schema(Type::Avro, &record(new)));
+    let old = schema(Type::Avro, &record(old));
+    let new = schema(Type::Avro, &record(new));
     assert!(check(Strategy::Backward, [&old].into_iter(), &new).is_err());
 }
 

@@ -22,7 +22,8 @@ const ANY_CHARACTER: u8 = 0xfe;
 
 /// A pattern as [`LikeSet::new`] takes it. The escape character stands for itself unless a wildcard or another one follows.
 pub(super) fn pattern(text: &str, escape: Option<char>) -> Vec<u8> {
-    let (mut pattern, mut characters) = (Vec::new(), text.chars().peekable());
+    let mut pattern = Vec::new();
+    let mut characters = text.chars().peekable();
     while let Some(first) = characters.next() {
         let escaped = characters.next_if(|next| Some(first) == escape && ['%', '_', first].contains(next));
         match (first, escaped) {
@@ -97,16 +98,20 @@ impl LikeSet {
     /// For each pattern, whether it matches the whole value.
     pub(super) fn matches(&self, value: &str) -> Vec<bool> {
         let mut state: Box<[u64]> = self.rows[START].as_slice().into();
-        let (rows, word_count) = (self.rows.as_slice(), state.len());
+        let rows = self.rows.as_slice();
+        let word_count = state.len();
         for &byte in value.as_bytes() {
             let advanced: &[u64] = &rows[usize::from(self.row_of[usize::from(byte)])];
             let kept: &[u64] = &rows[KEPT[usize::from(is_continuation(byte))]];
-            let (mut index, mut carry, mut alive) = (0, 0, 0);
+            let mut index = 0;
+            let mut carry = 0;
+            let mut alive = 0;
             // Without iterators this loop is fast in unoptimized test builds too.
             while index < word_count {
                 let word = state[index];
                 state[index] = ((word << 1 | carry) & advanced[index]) | (word & kept[index]);
-                (carry, alive) = (word >> 63, alive | state[index]);
+                carry = word >> 63;
+                alive = alive | state[index];
                 index += 1;
             }
             if alive == 0 {

@@ -204,7 +204,8 @@ impl Parser {
 
     /// A condition with keywords, or `left` alone if none follows.
     fn condition(&mut self, left: Located, depth: usize) -> Result<Node, RuleError> {
-        let (at, property) = (left.0, left.1.property());
+        let at = left.0;
+        let property = left.1.property();
         let name =
             |word: &str| property.map_or_else(|| error_at(at, format!("{word} needs the name of a property")), Ok);
         if self.takes_word("IS") {
@@ -243,7 +244,8 @@ impl Parser {
     }
 
     fn like(&mut self, index: usize) -> Result<Node, RuleError> {
-        let (pattern, mut escape) = (self.text()?, None);
+        let pattern = self.text()?;
+        let mut escape = None;
         if self.takes_word("ESCAPE") {
             let at = self.peek().0;
             escape =
@@ -255,11 +257,15 @@ impl Parser {
 
     /// The terms stay a flat list: precedence depends on the message (`a-b * c`), and a long sum adds no depth.
     fn arithmetic(&mut self, depth: usize) -> Result<Located, RuleError> {
-        let (start, mut terms, mut next) = (self.peek().0, Vec::new(), Some(Operator::Add));
+        let start = self.peek().0;
+        let mut terms = Vec::new();
+        let mut next = Some(Operator::Add);
         while let Some(operator) = next {
-            let (mut is_negated, mut is_signed) = (false, false);
+            let mut is_negated = false;
+            let mut is_signed = false;
             while let Some(is_minus) = self.take_one_of(&[("-", true), ("+", false)]) {
-                (is_negated, is_signed) = (is_negated != is_minus, true);
+                is_negated = is_negated != is_minus;
+                is_signed = true;
             }
             let (at, token) = self.take();
             let parts = self.subtraction(at, &token)?;

@@ -300,14 +300,21 @@ impl<'a> Evaluation<'a> {
 
     /// Adds up the products from left to right.
     fn calculate(&self, terms: &'a [Term]) -> Option<Number> {
-        let (mut sum, mut product) = (Number::ZERO, Number::ZERO);
+        let mut sum = Number::ZERO;
+        let mut product = Number::ZERO;
         let negate = |number| Number::ZERO.apply(Operator::Subtract, number);
         let mut take = |term: &Term, node: &'a Node| {
             let number = self.value(node)?.number()?;
             let number = if term.is_negated { negate(number) } else { number };
             match term.operator {
-                Operator::Add => (sum, product) = (sum.apply(Operator::Add, product), number),
-                Operator::Subtract => (sum, product) = (sum.apply(Operator::Add, product), negate(number)),
+                Operator::Add => {
+                    sum = sum.apply(Operator::Add, product);
+                    product = number;
+                }
+                Operator::Subtract => {
+                    sum = sum.apply(Operator::Add, product);
+                    product = negate(number);
+                }
                 operator => product = product.apply(operator, number),
             }
             Some(())

@@ -92,7 +92,8 @@ impl TestHost {
 
     /// Runs a whole handshake and attaches the client as an admin. A failure has the handshake's output.
     pub fn connect(&mut self, mut handshake: Box<dyn Handshake>, input: &[u8]) -> Result<ClientId, Vec<u8>> {
-        let (mut input, mut output) = (BytesMut::from(input), Vec::new());
+        let mut input = BytesMut::from(input);
+        let mut output = Vec::new();
         let hello = loop {
             match handshake.advance(&mut input, &mut output) {
                 Step::Authenticate(_) => (),

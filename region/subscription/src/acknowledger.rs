@@ -122,7 +122,8 @@ impl Acknowledger {
 
     fn advance(&mut self, up_to: Position, expired: u64, reply: MoveReply, env: &mut Env<'_>) {
         // The position before the first entry cannot be acknowledged, and a cursor in an earlier, empty ledger is already there.
-        let (mark, chain) = (mark_delete(env, self.target.cursor), env.ledger.chain());
+        let mark = mark_delete(env, self.target.cursor);
+        let chain = env.ledger.chain();
         let up_to = if chain.clamp(mark) == up_to { mark.min(up_to) } else { up_to };
         self.start_move(Op::Advance { up_to, expired }, reply, env);
     }
@@ -174,7 +175,8 @@ pub(crate) fn ack_set(id: &AckedId) -> Result<Option<AckSet>, BrokerError> {
 }
 
 pub(crate) fn unknown_entry(position: Position, env: &Env<'_>) -> BrokerError {
-    let (first, last) = (env.ledger.chain().first(), env.ledger.chain().last_confirmed());
+    let first = env.ledger.chain().first();
+    let last = env.ledger.chain().last_confirmed();
     let text = format!(
         "entry {position} does not exist in this topic, which holds {first} to {last}; it was not acknowledged"
     );

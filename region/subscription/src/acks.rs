@@ -51,7 +51,8 @@ impl Subscription {
 
     fn apply_ack(&mut self, key: ConsumerKey, ack: AckRequest, env: &mut Env<'_>) {
         self.meters.or_default().traffic.last_acked_ms = env.now.wall_ms;
-        let (conn, consumer_id) = (key.conn, key.consumer_id);
+        let conn = key.conn;
+        let consumer_id = key.consumer_id;
         let reply = ack.request_id.map(|request_id| AckReply { conn, consumer_id, request_id });
         let outcome = match &ack.acked {
             AckedIds::Individual(ids) => {

@@ -7,7 +7,8 @@ use managed::{Cursor, Entry};
 
 /// Counts `entries` until the filter's work budget is spent; `next` is the position to resume from.
 pub fn analyze(cursor: &Cursor, entries: &[Entry]) -> BacklogAnalysis {
-    let (mut analysis, mut filter) = (BacklogAnalysis::default(), Filter::default());
+    let mut analysis = BacklogAnalysis::default();
+    let mut filter = Filter::default();
     filter.configure(Some(cursor.properties()));
     for entry in entries {
         if filter.is_exhausted() {

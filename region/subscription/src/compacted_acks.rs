@@ -75,7 +75,8 @@ impl FreedAcks {
     /// Reads the cursor property.
     pub fn of(properties: &BTreeMap<String, String>) -> Option<Self> {
         let mut items = properties.get(COMPACTED_POSITION)?.split(' ');
-        let (mark, until) = (parse_position(items.next()?)?, parse_position(items.next()?)?);
+        let mark = parse_position(items.next()?)?;
+        let until = parse_position(items.next()?)?;
         let ack = |item: &str| {
             let mut parts = item.split('=');
             let position = parse_position(parts.next()?)?;

@@ -74,7 +74,8 @@ impl CompactedReader {
 
     /// The position up to which the consumer reads the compacted log.
     fn update_view(&mut self, from: Position, cx: &mut DispatchCtx<'_>, env: &mut Env<'_>) -> Option<Position> {
-        let (horizon, before) = (env.compacted.horizon(), cx.ops.compacted.view());
+        let horizon = env.compacted.horizon();
+        let before = cx.ops.compacted.view();
         if std::mem::replace(&mut self.horizon, horizon) != horizon {
             self.ahead = VecDeque::new();
             self.reading = None;

@@ -67,7 +67,8 @@ struct UnawareOfEnd(BTreeSet<ConsumerKey>);
 impl Consumers {
     pub(super) fn insert(&mut self, spec: ConsumerSpec, read_from: Position) {
         self.joined += 1;
-        let (key, joined) = (spec.key, self.joined);
+        let key = spec.key;
+        let joined = self.joined;
         let meters = ConsumerMeters::default();
         let consumer = Consumer { spec, permits: 0, meters, joined, read_from };
         self.members.insert(key, Box::new(consumer));

@@ -253,7 +253,10 @@ impl CursorOps {
         let ctx = env.requests.context(at.sub);
         let above = self.in_flight.last_key_value().is_none_or(|(last, _)| *last < ctx);
         assert!(above, "CursorOps I1: contexts increase");
-        let (now, cursor, log, fx) = (env.now, at.cursor, &mut *env.ledger, &mut *env.ledger_fx);
+        let now = env.now;
+        let cursor = at.cursor;
+        let log = &mut *env.ledger;
+        let fx = &mut *env.ledger_fx;
         let mut outcome = None;
         std::mem::take(&mut self.dropped)
             .into_iter()

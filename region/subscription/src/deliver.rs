@@ -201,7 +201,8 @@ impl DispatchCtx<'_> {
         if consumer.spec.mqtt_shards().is_some() {
             env.outflow.or_default().record_dropped(self.cursor, entry.position);
         } else if !consumer.spec.is_backup {
-            let (outflow, kind) = (env.outflow.or_default(), consumer.spec.sub_type);
+            let outflow = env.outflow.or_default();
+            let kind = consumer.spec.sub_type;
             outflow.count_delivery(env.ledger, self.cursor, kind, entry, sent.messages, env.is_short_of_memory);
             outflow.delivered += Amount(sent.messages.into(), bytes);
         }
@@ -246,13 +247,15 @@ impl DispatchCtx<'_> {
     }
 
     fn send_stored(&self, env: &mut Env<'_>, key: ConsumerKey, entry: Entry, unacked: Unacked, redeliveries: u32) {
-        let (Entry { position, data }, Unacked { messages: permits, left: live }) = (entry, unacked);
+        let Entry { position, data } = entry;
+        let Unacked { messages: permits, left: live } = unacked;
         let is_whole = env.ledger.chain().dropped_up_to() == Position::EARLIEST;
         let log_start = match cursor(env, self.cursor).map(Cursor::kind) {
             Some(CursorKind::Durable) => log_start::deleted_before(env.ledger),
             _ => log_start::start_offset(env.ledger, env.compacted, is_whole),
         };
-        let (consumer_id, is_compacted) = (key.consumer_id, self.options.is_kafka_compacted);
+        let consumer_id = key.consumer_id;
+        let is_compacted = self.options.is_kafka_compacted;
         let delivery =
             StoredDelivery { consumer_id, position, data, permits, redeliveries, live, log_start, is_compacted };
         if let Some(until) =

@@ -102,7 +102,8 @@ pub(super) fn sparse_run(from: Position, cx: &DispatchCtx<'_>, env: &Env<'_>) ->
     let run = held
         .next_member(from)
         .filter(|next| next.ledger == from.ledger && *next > from && *next <= first_unstable(env))?;
-    let (entries, skipped) = (run.entry.0 - from.entry.0, held.next_absent(run).entry.0 - run.entry.0);
+    let entries = run.entry.0 - from.entry.0;
+    let skipped = held.next_absent(run).entry.0 - run.entry.0;
     let is_sparse = entries < i64::from(DENSE_ENTRIES_MIN) && skipped >= i64::from(READ_ENTRIES_MAX);
     u32::try_from(entries).ok().filter(|_| is_sparse)
 }
@@ -227,7 +228,8 @@ impl DueQueue {
             // One read fetches the following entries too, as long as they are close together.
             let pairs = self.queue.range(start..).zip(self.queue.range(start + 1..));
             let end = start + 1 + pairs.take_while(|(one, next)| is_unread(next) && is_near(one.0, next.0)).count();
-            let (first, last) = (self.queue[start].0, self.queue[end - 1].0);
+            let first = self.queue[start].0;
+            let last = self.queue[end - 1].0;
             let span = u32::try_from(last.entry.0 - first.entry.0 + 1).unwrap_or(u32::MAX).min(READ_ENTRIES_MAX);
             let read = match span < DENSE_ENTRIES_MIN {
                 true => read_sparse(first, span, cx, env),

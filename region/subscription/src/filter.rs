@@ -66,7 +66,8 @@ struct ParsedRule {
 
 impl Filter {
     pub(crate) fn stats(&self) -> FilterStats {
-        let (accepted, rejected) = (self.accepted, self.rejected);
+        let accepted = self.accepted;
+        let rejected = self.rejected;
         FilterStats {
             filter_processed_msg_count: accepted + rejected,
             filter_accepted_msg_count: accepted,
@@ -155,7 +156,8 @@ impl Filter {
     /// A batch with its payload decompressed; `None` if it is corrupt or too large.
     fn decompress(&mut self, body: &Bytes) -> Option<Bytes> {
         let PayloadView { metadata, payload, .. } = PayloadView::parse(body).ok()?;
-        let (codec, size) = (metadata.compression(), metadata.uncompressed_size());
+        let codec = metadata.compression();
+        let size = metadata.uncompressed_size();
         let plain = decompress_within(codec, &payload, size, DECOMPRESSED_BYTES_MAX).ok();
         // A decoder may fail only after it has reached the limit.
         let bytes = plain.as_ref().map_or(DECOMPRESSED_BYTES_MAX, Bytes::len);

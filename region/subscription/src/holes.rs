@@ -60,7 +60,8 @@ pub(super) fn admit(
     if is_known || (!is_partial && joins()) {
         return Ok(());
     }
-    let (name, max) = (cursor.name(), ledger.options().cursor_ranges_max * REJECT_FACTOR);
+    let name = cursor.name();
+    let max = ledger.options().cursor_ranges_max * REJECT_FACTOR;
     let reason = format!(
         "entry {position} was not acknowledged: subscription '{name}' has {max} holes in its acknowledgements, which is the \
          limit; acknowledge older messages first"
@@ -96,7 +97,8 @@ impl AckWarnings {
         let warning = match paused.filter(|_| !self.is_pause_logged) {
             Some(cursor) => {
                 self.is_pause_logged = true;
-                let (holes, max) = (cursor.holes(), ledger.options().cursor_ranges_max);
+                let holes = cursor.holes();
+                let max = ledger.options().cursor_ranges_max;
                 format!(
                     "has {holes} holes in its acknowledgements, and the limit is {max}: it gets no new messages until older \
                      ones are acknowledged, skipped or expired"

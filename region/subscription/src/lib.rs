@@ -240,7 +240,8 @@ impl Subscription {
         self.dispatcher.by_key().map_or(Ok(()), |by_key| by_key.mode.check_joining(&spec, &self.name))?; // I7
         self.filter.set_key_ranges(&spec)?;
         self.reload_filter(env);
-        let (key, kind) = (spec.key, spec.sub_type);
+        let key = spec.key;
+        let kind = spec.sub_type;
         if self.consumers.is_empty() {
             self.acks.ops.compacted.if_used().into_iter().for_each(|acks| acks.set_read(spec.read_compacted));
             let (dispatcher, cx) = self.split();

@@ -28,7 +28,8 @@ impl LogStart {
     /// The newest value, which may not be durable yet.
     pub fn of(ledger: &ManagedLedger) -> Option<Self> {
         let mut value = &ledger.cursors().owner_records(KEY).next()?.1[..];
-        let (offset, ledger) = (value.try_get_u64().ok()?, LedgerId(value.try_get_u64().ok()?));
+        let offset = value.try_get_u64().ok()?;
+        let ledger = LedgerId(value.try_get_u64().ok()?);
         Some(Self { offset, after: Position::new(ledger, value.try_get_i64().ok()?) })
     }
 
@@ -67,7 +68,8 @@ fn with_deletion(mut history: Vec<(u64, u64)>, deleted: Range<u64>, wall_ms: u64
 /// It follows the ledgers that were freed in the middle of the log, because a consumer would pass over them without an error.
 /// `is_whole`: the log has lost no entry, so offsets before its first one are a harmless gap.
 pub fn start_offset(ledger: &ManagedLedger, compacted: &CompactedLog, is_whole: bool) -> u64 {
-    let (chain, summary) = (ledger.chain(), compacted.summary());
+    let chain = ledger.chain();
+    let summary = compacted.summary();
     // Only Kafka's `cleanup.policy` records the first offset of a compacted log.
     let retained = if let Some(kafka) = summary.and_then(|summary| summary.kafka) {
         kafka.start_offset

@@ -71,7 +71,8 @@ impl AckMerger {
             return;
         }
         let at = ledger.cursor(cursor).map_or(Position::EARLIEST, managed::Cursor::mark_delete);
-        let (new_acks, rejected) = (AckedSet::default(), AckedSet::default());
+        let new_acks = AckedSet::default();
+        let rejected = AckedSet::default();
         let merging = MergeState {
             new_acks,
             up_to: (at, at),
@@ -174,10 +175,12 @@ impl AckMerger {
         merging.retry_at = None;
         positions.merge(&std::mem::take(&mut merging.rejected));
         let mut up_to = mark_delete;
-        let (mut each, mut later) = (Vec::new(), AckedSet::default());
+        let mut each = Vec::new();
+        let mut later = AckedSet::default();
         let Some(cursor) = cursor(env, target.cursor) else { return later };
         for (ledger, start, end) in positions.ranges() {
-            let (first, last) = (Position::new(ledger, start), Position::new(ledger, end));
+            let first = Position::new(ledger, start);
+            let last = Position::new(ledger, end);
             let next = env.ledger.chain().next(up_to);
             if last <= up_to || !env.ledger.chain().contains(last) {
                 continue; // It was passed or trimmed meanwhile.

@@ -322,7 +322,8 @@ fn unacked_up_to(cursor: &Cursor, last: Position, ledger: &ManagedLedger) -> Vec
         return Vec::new();
     }
     let acked = cursor.individually_acked().map(|(id, start, end)| (Position::new(id, start), Position::new(id, end)));
-    let (mut spans, mut next) = (Vec::new(), ledger.chain().next(cursor.mark_delete()));
+    let mut spans = Vec::new();
+    let mut next = ledger.chain().next(cursor.mark_delete());
     for (start, end) in acked.take_while(|(start, _)| *start <= last) {
         spans.extend((next < start).then(|| (next, ledger.chain().previous(start))));
         next = ledger.chain().next(end);
@@ -360,7 +361,8 @@ mod tests {
 
     #[test]
     fn an_owed_range_is_stored_as_nested_arrays() {
-        let (first, last) = (Position::new(base::LedgerId(7), 1), Position::new(base::LedgerId(7), 5));
+        let first = Position::new(base::LedgerId(7), 1);
+        let last = Position::new(base::LedgerId(7), 5);
         let stored = serde_json::json!([[first, last], "west"]);
         let range: OwedRange = serde_json::from_value(stored.clone()).unwrap();
         assert_eq!((range.first, range.last), (first, last));

@@ -61,7 +61,8 @@ impl<'a> Rebalance<'a> {
 
     /// Divides a consumer's slots among the others. Returns the slots that moved, with their former owners.
     pub(super) fn leave(table: &'a mut SlotTable, consumer: ConsumerKey) -> Vec<Span> {
-        let (share, consumers) = (table.share(consumer), count(table.owners()));
+        let share = table.share(consumer);
+        let consumers = count(table.owners());
         if share == 0 || consumers == 1 {
             return table.remove_owner(consumer);
         }
@@ -77,7 +78,8 @@ impl<'a> Rebalance<'a> {
         let (_, donor) = self.table.shares().rev().find(|(_, owner)| *owner != consumer)?;
         let span = self.table.spans_of(donor).next()?;
         let other = |span: Option<Span>| span.filter(|span| span.owner != consumer);
-        let (below, above) = (other(self.table.before(span.start)), other(self.table.at(span.end)));
+        let below = other(self.table.before(span.start));
+        let above = other(self.table.at(span.end));
         let share = |span: Option<Span>| span.map_or(0, |span| self.table.share(span.owner));
         let (border, neighbour) = if share(above) >= share(below) { (span.end, above) } else { (span.start, below) };
         let mut taken = 0;

@@ -329,7 +329,8 @@ impl ByKey {
         rotation: &mut RoundRobin,
         capacity: &Capacity<'_, '_>,
     ) -> Vec<ConsumerKey> {
-        let (mut able, mut unable) = (Vec::new(), Vec::new());
+        let mut able = Vec::new();
+        let mut unable = Vec::new();
         for &owner in &self.awake {
             let readiness = capacity.readiness(owner);
             if readiness != Readiness::Ready {

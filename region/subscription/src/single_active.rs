@@ -134,7 +134,8 @@ impl SingleActive {
     pub(super) fn announce(&mut self, cx: &DispatchCtx<'_>, env: &mut Env<'_>) {
         for key in std::mem::take(&mut self.unannounced) {
             if self.sub_type == SubType::Failover && cx.consumers.contains(key) {
-                let (consumer_id, is_active) = (key.consumer_id, self.active == Some(key));
+                let consumer_id = key.consumer_id;
+                let is_active = self.active == Some(key);
                 env.out.emit(key.conn, ClientEvent::ActiveChanged { consumer_id, is_active });
             }
         }
@@ -172,7 +173,8 @@ impl SingleActive {
                 return;
             }
             let permits = cx.consumers.get(active).map_or(0, |consumer| consumer.permits);
-            let (entries_max, bytes_max) = (self.pace.entries(permits), window(env, active.conn));
+            let entries_max = self.pace.entries(permits);
+            let bytes_max = window(env, active.conn);
             match env.read(cx.id, self.read_from, entries_max, bytes_max) {
                 Read::Ready(entries) if entries.is_empty() => return,
                 Read::Ready(entries) => {

@@ -13,7 +13,8 @@ use wire::stored::StoredHead;
 /// Emits the spans of a delivery. `ack_set`: the messages of the batch that are sent; empty for all.
 pub(crate) fn delivered(env: &mut Env<'_>, to: &ConsumerSpec, entry: &Entry, ack_set: &[i64], redeliveries: u32) {
     let Some((topic, subscription)) = &env.traced else { return };
-    let (body, position) = (&entry.data.body, entry.position);
+    let body = &entry.data.body;
+    let position = entry.position;
     let (Ok(view), Ok(head)) = (EntryView::of(&entry.data), StoredHead::decode(&entry.data.head)) else { return };
     let sent = (!ack_set.is_empty()).then(|| AckSet::from_wire(ack_set));
     let is_sent =
@@ -31,7 +32,9 @@ pub(crate) fn delivered(env: &mut Env<'_>, to: &ConsumerSpec, entry: &Entry, ack
         return;
     }
     let step = SpanKind::Delivered { subscription: subscription.clone(), consumer: truncated(&to.name), redeliveries };
-    let (topic, start_ms, bytes) = ((*topic).clone(), head.broker_timestamp_ms, body.len() as u64);
+    let topic = (*topic).clone();
+    let start_ms = head.broker_timestamp_ms;
+    let bytes = body.len() as u64;
     let duration = Duration::from_millis(env.now.wall_ms.saturating_sub(start_ms));
     env.out.effect(BrokerEffect::Spans(Box::new(Spans { step, topic, position, start_ms, duration, bytes, spans })));
 }

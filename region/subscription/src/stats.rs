@@ -185,7 +185,8 @@ fn retrying_stats(by_key: &ByKey) -> RetryingStats {
 
 /// The consumer stats that do not depend on the subscription.
 pub(super) fn base_consumer_stats(consumer: &Consumer, now: Mono) -> ConsumerStats {
-    let (spec, meters) = (&consumer.spec, &consumer.meters);
+    let spec = &consumer.spec;
+    let meters = &consumer.meters;
     ConsumerStats {
         traffic: ConsumerTraffic {
             msg_rate_out: meters.messages.rate(now),

@@ -72,7 +72,8 @@ fn a_due_entry_does_not_overtake_the_backlog() {
 fn a_released_entry_is_held_again_if_the_clock_jumps_back() {
     let mut fixture = Fixture::new();
     fixture.consumer(1, SubType::Shared, 1);
-    let (first, second) = (publish_after(&mut fixture, 1_000), publish_after(&mut fixture, 1_000));
+    let first = publish_after(&mut fixture, 1_000);
+    let second = publish_after(&mut fixture, 1_000);
     fixture.advance(1_000);
     fixture.now.wall_ms -= 500;
     fixture.flow(1, 10);

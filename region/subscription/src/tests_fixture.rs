@@ -99,9 +99,11 @@ pub(super) const OPTIONS: SubscriptionOptions = SubscriptionOptions {
 fn ledger_options(cache: Cache) -> ManagedOptions {
     let mut options = ManagedOptions::new(RegionId(1), ReplicationConfig::new(3, 3, 2).unwrap());
     let ledger_entries_max = if cache == Cache::Large { 1000 } else { 7 };
-    (options.ledger_entries_max, options.retention) = (ledger_entries_max, Retention::FOREVER);
+    options.ledger_entries_max = ledger_entries_max;
+    options.retention = Retention::FOREVER;
     if cache == Cache::Cold {
-        (options.cache_bytes_max, options.read_block_bytes) = (500, 300);
+        options.cache_bytes_max = 500;
+        options.read_block_bytes = 300;
     }
     if matches!(cache, Cache::Cold | Cache::Busy) {
         options.pending_requests_max = 3;
@@ -118,7 +120,8 @@ impl Fixture {
         let now = Now { mono: Mono(1_000_000_000), wall_ms: 1_700_000_000_000 };
         let mut storage = Storage::new(3);
         let mut fx = Effects::new();
-        let (mode, nodes) = (OpenMode::CreateIfAbsent, storage.nodes());
+        let mode = OpenMode::CreateIfAbsent;
+        let nodes = storage.nodes();
         let mut log = ManagedLedger::open(OwnerId(1), "/ml/t".into(), mode, ledger_options(cache), nodes, now, &mut fx);
         storage.drive(now, &mut log, &mut fx);
         let mut requests = StorageRequests::default();
@@ -158,7 +161,9 @@ impl Fixture {
     /// Simulates a crash: reopens the topic from its log, without consumers.
     pub(super) fn reopen(&mut self) {
         self.fx.take();
-        let (mode, nodes, options) = (OpenMode::MustExist, self.storage.nodes(), ledger_options(Cache::Warm));
+        let mode = OpenMode::MustExist;
+        let nodes = self.storage.nodes();
+        let options = ledger_options(Cache::Warm);
         self.log = ManagedLedger::open(OwnerId(1), "/ml/t".into(), mode, options, nodes, self.now, &mut self.fx);
         self.drive();
         self.events.clear();

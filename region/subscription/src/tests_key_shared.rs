@@ -56,7 +56,8 @@ fn every_key_has_one_consumer_and_stays_in_order() {
 #[test]
 fn a_key_waits_for_its_former_owner_and_others_do_not_wait_for_it() {
     let mut fixture = Fixture::new();
-    let (moving, staying) = (name_in(HIGH, 0), name_in(LOW, 0));
+    let moving = name_in(HIGH, 0);
+    let staying = name_in(LOW, 0);
     fixture.consumer(1, SubType::KeyShared, 1000);
     let first = fixture.publish_one(&keyed(&moving));
     fixture.consumer(2, SubType::KeyShared, 1000);
@@ -112,7 +113,8 @@ fn a_departed_consumers_entries_precede_newer_ones_of_the_key() {
 fn a_redelivered_entry_blocks_only_its_own_key() {
     let mut fixture = Fixture::new();
     fixture.consumer(1, SubType::KeyShared, 2);
-    let (a, b) = (name_in(LOW, 0), name_in(LOW, 1));
+    let a = name_in(LOW, 0);
+    let b = name_in(LOW, 1);
     let first = fixture.publish_one(&keyed(&a));
     let second = fixture.publish_one(&keyed(&b));
     fixture.redeliver(1, &[first]);
@@ -131,7 +133,8 @@ fn a_slow_consumer_does_not_hold_up_the_keys_of_others() {
     let mut fixture = Fixture::new();
     fixture.consumer(1, SubType::KeyShared, 0);
     fixture.consumer(2, SubType::KeyShared, 10_000);
-    let (slow, fast) = (name_in(LOW, 0), name_in(HIGH, 0));
+    let slow = name_in(LOW, 0);
+    let fast = name_in(HIGH, 0);
     let mut expected = Vec::new();
     for n in 0..300 {
         let position = fixture.publish_one(&keyed(if n % 3 == 0 { &fast } else { &slow }));
@@ -152,7 +155,8 @@ fn a_consumer_at_its_unacked_limit_holds_up_its_own_keys_only() {
     let mut fixture = Fixture::with(options, Cache::Warm);
     fixture.consumer(1, SubType::KeyShared, 1000);
     fixture.consumer(2, SubType::KeyShared, 1000);
-    let (slow, fast) = (name_in(LOW, 0), name_in(HIGH, 0));
+    let slow = name_in(LOW, 0);
+    let fast = name_in(HIGH, 0);
     for n in 1..=10 {
         fixture.publish_one(&keyed(&slow));
         let position = fixture.publish_one(&keyed(&fast));
@@ -170,7 +174,8 @@ fn reading_ahead_of_a_slow_consumer_is_bounded_and_nothing_is_lost() {
     let mut fixture = Fixture::new();
     fixture.consumer(1, SubType::KeyShared, 0);
     fixture.consumer(2, SubType::KeyShared, 100_000);
-    let (slow, fast) = (name_in(LOW, 0), name_in(HIGH, 0));
+    let slow = name_in(LOW, 0);
+    let fast = name_in(HIGH, 0);
     (0..5000).for_each(|_| fixture.add(&keyed(&slow)));
     fixture.add(&keyed(&fast));
     fixture.settle();
@@ -199,7 +204,8 @@ fn out_of_order_delivery_waives_the_wait() {
 #[test]
 fn sticky_consumers_get_their_ranges_and_uncovered_keys_wait() {
     let mut fixture = Fixture::new();
-    let (low, high) = (name_in(LOW, 0), name_in(HIGH, 0));
+    let low = name_in(LOW, 0);
+    let high = name_in(HIGH, 0);
     fixture.join(spec(1, KeySharedMode::Sticky(vec![(0, 32767)]), KeyOrder::Strict)).unwrap();
     fixture.flow(1, 100);
     let covered = fixture.publish_one(&keyed(&low));

@@ -118,7 +118,8 @@ impl World {
             return; // Keep entries of unowned keys from filling the look-ahead.
         }
         for _ in 0..self.rng.range(1, 6) {
-            let (key, batch) = (self.rng.below(KEYS), if self.rng.one_in(3) { 5 } else { 0 });
+            let key = self.rng.below(KEYS);
+            let batch = if self.rng.one_in(3) { 5 } else { 0 };
             self.bed.add(&Draft { key: Some(format!("key-{key}")), batch, bytes: 10, ..Draft::default() });
             self.drafts.push_back((key, batch));
         }
@@ -226,7 +227,8 @@ impl World {
 
     fn redeliver(&mut self) {
         let Some(id) = self.some_client() else { return };
-        let (all, named) = (self.rng.one_in(4), self.some_of(id));
+        let all = self.rng.one_in(4);
+        let named = self.some_of(id);
         let positions = if all { self.clients[&id].iter().copied().collect() } else { named };
         self.request_redelivery(id, &positions, all);
     }

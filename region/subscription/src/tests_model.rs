@@ -151,7 +151,8 @@ impl World {
         if let Some(ManagedEvent::ReadDone { read, result: Ok(entries) }) = self.bed.events.front()
             && self.rng.one_in(6)
         {
-            let (read, position) = (*read, entries[0].position);
+            let read = *read;
+            let position = entries[0].position;
             let result = Err(ReadError::Unavailable { position, reason: "a test".into() });
             self.bed.events[0] = ManagedEvent::ReadDone { read, result };
         }

@@ -83,7 +83,8 @@ fn a_leave_moves_no_slots_of_other_consumers() {
 
 #[test]
 fn the_ranges_that_move_per_consumer_do_not_grow_with_their_number_and_shares_stay_even() {
-    let (mut ranges, count) = (KeyRanges::new(), 1_200);
+    let mut ranges = KeyRanges::new();
+    let count = 1_200;
     let mut moved = 0;
     for step in 1..2 * count {
         let consumers = if step <= count { step } else { 2 * count - step };
@@ -123,7 +124,8 @@ proptest! {
     fn auto_split_ranges_cover_all_slots_evenly_whoever_comes_and_goes(
         ops in proptest::collection::vec((0u64..40, 0u8..5), 1..120)
     ) {
-        let (mut ranges, mut members) = (KeyRanges::new(), BTreeSet::new());
+        let mut ranges = KeyRanges::new();
+        let mut members = BTreeSet::new();
         for (consumer, op) in ops {
             if op > 1 && members.insert(consumer) {
                 ranges.add_auto(key(consumer)).unwrap();
@@ -172,7 +174,8 @@ proptest! {
 
     #[test]
     fn waiting_entries_keep_both_orders(ops in proptest::collection::vec((0i64..40, 0u16..5, 0u8..3), 0..80)) {
-        let (mut replay, mut model) = (Replay::default(), BTreeMap::new());
+        let mut replay = Replay::default();
+        let mut model = BTreeMap::new();
         for (entry, slot, op) in ops {
             if op == 0 {
                 prop_assert_eq!(replay.remove(at(entry)), model.remove(&at(entry)));

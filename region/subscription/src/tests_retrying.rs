@@ -15,7 +15,8 @@ pub(super) fn handle_nack(fixture: &mut Fixture, conn: u64, command: &CommandNeg
 
 fn nack(fixture: &mut Fixture, conn: u64, failed: &[Position], returned: &[Position]) {
     let ids = |positions: &[Position]| positions.iter().map(|position| message_id(*position)).collect();
-    let (negative_acked, returned) = (ids(failed), ids(returned));
+    let negative_acked = ids(failed);
+    let returned = ids(returned);
     handle_nack(fixture, conn, &CommandNegativeAck { consumer_id: key(conn).consumer_id, negative_acked, returned });
     fixture.settle();
 }

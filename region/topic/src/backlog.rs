@@ -199,7 +199,8 @@ impl BacklogGuard {
         let scan = state.scan.get_or_insert_with(|| Box::new(InheritedScan::new(mark)));
         scan.target = target.min(Position::new(state.inherited, i64::MAX));
         if scan.advance(mark, env.now, log) {
-            (state.due, state.idle_at) = (Some(env.now.mono), None);
+            state.due = Some(env.now.mono);
+            state.idle_at = None;
         }
         scan.unchecked_after(log)
     }
@@ -208,7 +209,8 @@ impl BacklogGuard {
     fn check_delayed(&mut self, path: &mut DataPath, takeovers: &mut PendingTakeovers, env: &mut TopicEnv<'_>) {
         let DataPath { log, subs, publishing, .. } = path;
         log.ensure_delay_index();
-        let (action, mut excess) = (self.check_backlog_quota(log, subs, env), None);
+        let action = self.check_backlog_quota(log, subs, env);
+        let mut excess = None;
         match action {
             BacklogAction::Within => (),
             BacklogAction::HoldProducers(_) | BacklogAction::RejectProducers(_) => {
@@ -287,7 +289,8 @@ impl BacklogGuard {
 
     /// Handles a read of the oldest entry, the sweep or the scan. A failed one is repeated at the next check.
     pub(crate) fn handle_read(&mut self, read: ReadId, result: ReadResult, log: &TopicLog) {
-        let (state, entries) = (self.state.or_default(), result.unwrap_or_default());
+        let state = self.state.or_default();
+        let entries = result.unwrap_or_default();
         if state.reading.take_if(|own| *own == read).is_some() {
             return self.record_oldest(&entries, log);
         }
@@ -447,7 +450,8 @@ fn close_producers_over_quota(publishing: &mut Publishing, takeovers: &mut Pendi
 /// The first entry after which at most `bytes` remain.
 fn last_to_evict(bytes: u64, log: &TopicLog) -> Option<Position> {
     let first = log.chain().first();
-    let (mut low, mut high) = (0, log.chain().entries());
+    let mut low = 0;
+    let mut high = log.chain().entries();
     while low < high {
         let middle = low + (high - low) / 2;
         let fits = log.chain().position_at(first, middle).is_none_or(|p| log.chain().bytes_after(p) <= bytes);

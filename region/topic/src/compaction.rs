@@ -203,12 +203,14 @@ impl Compaction {
     /// Suspends runs for a truncation, or resumes them (I1).
     pub(crate) fn set_truncating(&mut self, is_truncating: bool, now: Mono) {
         let state = self.state(now);
-        (state.is_truncating, state.check_at) = (is_truncating, Some(now));
+        state.is_truncating = is_truncating;
+        state.check_at = Some(now);
     }
 
     /// Deletes the index, empties the compacted log and moves its horizon to `end`. True once that is durable.
     pub(crate) fn truncate(&mut self, end: Position, log: &mut TopicLog, env: &mut TopicEnv<'_>) -> bool {
-        let (state, end) = (self.state(env.now.mono), end.min(log.stable_position()));
+        let state = self.state(env.now.mono);
+        let end = end.min(log.stable_position());
         // A compacted log that remains from an earlier `cleanup.policy` is removed, so that retention applies again.
         let is_remainder = log.cleanup_policy() == Some(CleanupPolicy::Delete);
         let horizon = log.compacted().horizon().filter(|_| !is_remainder).map(|horizon| horizon.max(end));
@@ -292,7 +294,9 @@ impl State {
     }
 
     fn request_run(&mut self, cause: Cause, log: &mut TopicLog, env: &TopicEnv<'_>) {
-        (self.requested_ms, self.trigger.cause, self.failure) = (Some(env.now.wall_ms), cause, None);
+        self.requested_ms = Some(env.now.wall_ms);
+        self.trigger.cause = cause;
+        self.failure = None;
         self.protect(log, env);
     }
 
@@ -358,7 +362,8 @@ impl State {
         log: &mut TopicLog,
         env: &mut TopicEnv<'_>,
     ) {
-        let (now_ms, since_ms) = (env.now.wall_ms, self.requested_ms.take());
+        let now_ms = env.now.wall_ms;
+        let since_ms = self.requested_ms.take();
         self.trigger.record_run(env.now.mono, result.is_ok());
         match result {
             Ok(removed) => {
@@ -391,7 +396,9 @@ impl State {
             self.trigger.record_run(env.now.mono, false);
         }
         if let Some(id) = self.deletion.take() {
-            (self.requested_ms, self.failure, self.stats) = (None, None, CompactionStats::default());
+            self.requested_ms = None;
+            self.failure = None;
+            self.stats = CompactionStats::default();
             env.limits.key_indexes.end_run(log.slot());
             match result {
                 Ok(()) if log.compaction_cursor().is_some() => log.delete_compaction_cursor(MoveReply::Admin(id), env),
@@ -402,7 +409,8 @@ impl State {
                 }
             }
         }
-        (self.check_at, self.readers) = (Some(env.now.mono), LaggingReaders::at(log.compacted().horizon()));
+        self.check_at = Some(env.now.mono);
+        self.readers = LaggingReaders::at(log.compacted().horizon());
         self.protect(log, env);
     }
 }

@@ -81,7 +81,8 @@ impl DataPath {
         if !self.log.is_ready() {
             return; // No client is attached yet; waiting ones are checked once the topic is ready.
         }
-        let (core, namespace) = (env.core, self.log.name().namespace().clone());
+        let core = env.core;
+        let namespace = self.log.name().namespace().clone();
         match core.producer_routing(&namespace) {
             Routing::Local => (),
             Routing::Remote(to) => self.redirect_producers(Some(to), env),
@@ -226,7 +227,8 @@ impl DataPath {
     /// Pending entries that an MQTT shard counts as its backlog. Their publisher no longer waits for them, so a resent QoS 2
     /// message would otherwise pass the shard's barrier before its first copy is stored.
     pub(crate) fn pending_mqtt_backlog(&self, subscription: &SubscriptionName) -> u64 {
-        let (log, publishing) = (&self.log, &self.publishing);
+        let log = &self.log;
+        let publishing = &self.publishing;
         let is_shard = is_mqtt_log(log.name()) && Shard::is_subscription(subscription.as_str());
         if !is_shard {
             return 0;

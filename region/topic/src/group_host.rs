@@ -89,7 +89,8 @@ impl GroupHost {
     /// Responds with the lowest offsets of a log. While the table loads the request is dropped, and its sender repeats it.
     pub(crate) fn handle_hold(&self, request: HoldMessage, env: &mut TopicEnv<'_>) {
         let Some(State::Running { coordinator, .. }) = self.0.as_deref() else { return };
-        let (log, core) = (&request.log, env.core);
+        let log = &request.log;
+        let core = env.core;
         // The view of this node may still lack a new topic.
         if !core.directory.has_topic(log) {
             return;
@@ -273,7 +274,8 @@ impl Namespace<'_> {
         // The admin API authorizes its own requests, and a session admits a client without a role only if none is needed.
         let Some((caller, operation)) = self.caller else { return true };
         SubscriptionName::parse(group).is_ok_and(|group| {
-            let (core, on) = (self.core, Object::Subscription(topic, &group));
+            let core = self.core;
+            let on = Object::Subscription(topic, &group);
             tenancy::authorize(&core.directory, Some(caller), &core.authorization, operation, on).is_ok()
         })
     }
@@ -285,7 +287,8 @@ impl Catalog for Namespace<'_> {
     }
 
     fn incarnation(&self, partition: &Partition) -> Option<Incarnation> {
-        let (directory, log) = (&self.core.directory, log_of(self.name, partition, self.core)?);
+        let directory = &self.core.directory;
+        let log = log_of(self.name, partition, self.core)?;
         if self.core.is_existing_partition(&log) {
             let created_ms = directory.partitioned(&log.partitioned())?.created_ms;
             return Some(Incarnation { topic: created_ms.unwrap_or(1), log: directory.incarnation(&log).unwrap_or(0) });

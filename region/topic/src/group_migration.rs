@@ -84,7 +84,8 @@ impl GroupsLoad {
         for (key, value) in rows {
             table.write(&[Change::Put(key, value)]);
         }
-        (*due, self.is_imported) = (now, true);
+        *due = now;
+        self.is_imported = true;
     }
 }
 
@@ -127,7 +128,8 @@ impl LegacyGroups {
             Some(Export::Loading(load)) if load.bytes > REPLAY_BYTES_MAX || find_cursor(log).is_none() => self.0 = None,
             Some(Export::Loading(load)) => {
                 let Some(table) = load.advance(log, env).transpose() else { return };
-                let (entries, due) = (load.entries, env.now.mono);
+                let entries = load.entries;
+                let due = env.now.mono;
                 let valid = table.and_then(|table| Coordinator::open(table, env.now)).ok().filter(|_| entries > 0);
                 self.0 = valid.map(|mut old| {
                     let rows = old.table_mut().rows(&[]).filter(|(key, _)| *key != OPENED_KEY); // I1

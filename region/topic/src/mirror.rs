@@ -100,7 +100,8 @@ impl Mirror {
 
     /// Reports changes of the local replica, and returns the operations that are due here.
     pub(crate) fn settle(&mut self, path: &DataPath, env: &mut TopicEnv<'_>) -> Vec<Outstanding> {
-        let (log, links) = (&path.log, &path.replication.links);
+        let log = &path.log;
+        let links = &path.replication.links;
         if log.settings().remote_regions.is_empty() {
             self.0 = LazyBox::default();
             return Vec::new();

@@ -74,11 +74,13 @@ impl OffsetSync {
         durable_end: impl FnOnce(&TopicLog) -> Option<u64>,
         env: &mut TopicEnv<'_>,
     ) {
-        let (log, links) = (&mut path.log, &path.replication.links);
+        let log = &mut path.log;
+        let links = &path.replication.links;
         if !needs_map(log, env.core) {
             return self.0 = LazyBox::default();
         }
-        let (state, end) = (self.0.or_default(), log.track_offsets().layout().end());
+        let state = self.0.or_default();
+        let end = log.track_offsets().layout().end();
         let durable_end = durable_end(log);
         let epoch = leader_epoch::current(env.core.directory.primary(log.name().namespace()));
         let numbers = || links.incoming.values().map(|receiver| receiver.link());
@@ -94,8 +96,10 @@ impl OffsetSync {
         else {
             return;
         };
-        let (sent_at, due) = (env.now.mono, has_changed.then(|| env.now.mono + INTERVAL));
-        let (ends, remote_ends) = ((end, durable_end), std::mem::take(&mut state.remote_ends));
+        let sent_at = env.now.mono;
+        let due = has_changed.then(|| env.now.mono + INTERVAL);
+        let ends = (end, durable_end);
+        let remote_ends = std::mem::take(&mut state.remote_ends);
         *state = State { ends, links: numbers().collect(), epoch, sent_at, repeats: has_changed, due, remote_ends };
         for ((region, origin), receiver) in links.incoming.iter() {
             if env.core.region_number(region) == Some(*origin) {
@@ -119,7 +123,8 @@ impl OffsetSync {
         let Some(Ok(report)) = payload.strip_prefix(&[MARKER]).map(serde_json::from_slice::<Report<'_>>) else {
             return false;
         };
-        let (log, links) = (&mut path.log, &path.replication.links);
+        let log = &mut path.log;
+        let links = &path.replication.links;
         let sent = links.out.get(from).and_then(|link| Some(link.sender.as_ref()?.resume()));
         let complete = sent.filter(|sent| sent.last_forwarded <= report.watermark).map_or(0, |sent| sent.messages_done);
         // A new standby may not know yet that the topic is a stream. If that is empty, only the report has its end.
@@ -138,7 +143,8 @@ impl OffsetSync {
 
     /// The offsets at the end of the log that the target of a switchover would use again after a crash.
     pub(crate) fn unstored_in(&self, region: &RegionName, path: &DataPath, core: &BrokerContext) -> u64 {
-        let (log, links) = (&path.log, &path.replication.links);
+        let log = &path.log;
+        let links = &path.replication.links;
         let target = core.primary_record(log.name().namespace()).and_then(|record| record.to.as_ref());
         // Only a report on its own link tells the target this end.
         let is_told = links.incoming.keys().any(|(from, _)| from == region) && origin_offset::has_one_writer(log, core);

@@ -247,7 +247,8 @@ impl OffsetQueries {
                     let producers =
                         if query.call.query == OffsetQuery::Producers { producers_of(log) } else { Vec::new() };
                     env.out.work.add(producers.len() as u64);
-                    let (durable_end, epochs) = (log.state().next_index, leader_epochs(log, env.core));
+                    let durable_end = log.state().next_index;
+                    let epochs = leader_epochs(log, env.core);
                     break Ok(Offsets { bounds, durable_end, producers, start_after, found, epochs });
                 }
                 Step::Failed(reason) => {
@@ -294,13 +295,15 @@ impl Query {
             Err((ErrorCode::NotReady, format!("topic {} cannot be read now: {SLOW_STORAGE}", log.name()))),
             env,
         );
-        (self.deadline, self.has_timed_out) = (None, true);
+        self.deadline = None;
+        self.has_timed_out = true;
     }
 
     /// Starts the search once the end is known. `last` is the position before the offset `end`.
     fn begin(&mut self, end: u64, last: Position, log: &TopicLog) -> Step {
         let start = start_offset(log).min(end);
-        (self.bounds, self.last) = (LogBounds { start, end }, last);
+        self.bounds = LogBounds { start, end };
+        self.last = last;
         match self.call.query {
             OffsetQuery::DurableBounds | OffsetQuery::Producers => BOUNDS_ONLY,
             OffsetQuery::Bounds if self.call.conn == ConnId::ADMIN => {

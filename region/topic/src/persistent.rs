@@ -67,7 +67,8 @@ pub struct Topic {
 impl Topic {
     /// Reports the topic's size to its tenant's account.
     pub fn charge_memory(&mut self) {
-        let (subs, state) = (&self.path.subs, self.path.log.state());
+        let subs = &self.path.subs;
+        let state = self.path.log.state();
         let subscriptions = (subs.by_id.len() + subs.creating.len()) * crate::SUBSCRIPTION_BYTES;
         let sequences = (state.dedup.producer_count() + state.idempotence.producer_count()) * SEQUENCE_BYTES;
         let ledgers = self.path.log.chain().ledgers().len().saturating_sub(2) * LEDGER_BYTES;

@@ -183,12 +183,14 @@ impl Publishing {
         core: &BrokerContext,
         log: &TopicLog,
     ) -> Result<(EntryView, Option<u64>), BrokerError> {
-        let (view, end) = (check_publish(request, core, log)?, self.queue.next_index);
+        let view = check_publish(request, core, log)?;
+        let end = self.queue.next_index;
         if !self.producers.get(key).is_some_and(|producer| producer.spec.metadata.contains_key(KEEPS_OFFSETS)) {
             return Ok((view, None));
         }
         if request.sequence_id != end {
-            let (topic, expected) = (log.name(), request.sequence_id);
+            let topic = log.name();
+            let expected = request.sequence_id;
             let text = format!(
                 "topic {topic} ends at offset {end}, and the import expects {expected}; stop its other producers"
             );

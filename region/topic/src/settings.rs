@@ -75,7 +75,8 @@ pub struct SharedSettings {
 impl SharedSettings {
     /// The current settings. They are resolved on every call, so a stale instance is never returned.
     pub(crate) fn of(&mut self, name: &TopicName, core: &BrokerContext) -> Arc<TopicSettings> {
-        let (settings, namespace) = (TopicSettings::resolve(name, core), name.namespace());
+        let settings = TopicSettings::resolve(name, core);
+        let namespace = name.namespace();
         if let Some(shared) = self.by_namespace.get(namespace).filter(|shared| ***shared == settings) {
             return Arc::clone(shared);
         }
@@ -122,7 +123,8 @@ impl TopicSettings {
             policies.storage.message_ttl_s = None;
             for quota in [&mut policies.backlog_by_bytes, &mut policies.backlog_by_age] {
                 if quota.policy == tenancy::BacklogPolicy::ConsumerBacklogEviction {
-                    (quota.limit_bytes, quota.limit_s) = (None, None);
+                    quota.limit_bytes = None;
+                    quota.limit_s = None;
                 }
             }
         }
@@ -255,7 +257,8 @@ impl TopicSettings {
         options.cached_lag_bytes_max = core.options.cached_lag_bytes_max;
         set_rollover(&mut options, core.directory.defaults().rollover);
         if let Some(overrides) = core.options.sim_overrides {
-            (options.inline_growth_max, options.page_ledgers) = (4, 2);
+            options.inline_growth_max = 4;
+            options.page_ledgers = 2;
             options.ledger_entries_max = overrides.ledger_entries_max;
             options.cursor_log_bytes_max = overrides.cursor_log_bytes_max;
             options.cursor_plain_max = 3;
@@ -290,7 +293,8 @@ fn set_rollover(options: &mut ManagedOptions, rollover: Rollover) {
     options.ledger_bytes_max = or_unlimited(u64::from(rollover.mebibytes_max) << 20);
     options.ledger_age_min = minutes(rollover.minutes_min);
     if rollover.minutes_max > 0 {
-        (options.ledger_age_max, options.scales_ledger_age) = (minutes(rollover.minutes_max), false);
+        options.ledger_age_max = minutes(rollover.minutes_max);
+        options.scales_ledger_age = false;
     }
 }
 

@@ -74,7 +74,8 @@ pub(crate) fn stats_with(
 
 /// The open transactions, and those that have ended since the topic was loaded.
 pub(crate) fn transaction_counts(log: &TopicLog) -> api::stats::TransactionCounts {
-    let (open, totals) = (log.txns().open().len() as u64, log.txns().totals());
+    let open = log.txns().open().len() as u64;
+    let totals = log.txns().totals();
     api::stats::TransactionCounts {
         ongoing_txn_count: open,
         aborted_txn_count: totals.aborted,
@@ -120,7 +121,8 @@ fn metrics_with(traffic: TopicTraffic, now: Now, log: &TopicLog, links: &Links) 
 
 fn storage_stats(log: &TopicLog, subs: &Subscriptions) -> TopicStorage {
     let limit = |limit: Option<u64>| limit.and_then(|limit| i64::try_from(limit).ok()).unwrap_or(-1);
-    let (offloaded, meters) = (log.ledger().store().record().offloaded(), log.meters().offload());
+    let offloaded = log.ledger().store().record().offloaded();
+    let meters = log.meters().offload();
     TopicStorage {
         storage_size: log.chain().bytes() + log.ledger().store().record().attached_bytes(),
         backlog_size: subs.backlog_bytes(log),
@@ -169,7 +171,8 @@ pub(crate) fn internal_stats(cursors: BTreeMap<String, CursorInternals>, log: &T
     stats.ledgers = ledgers.iter().map(|info| ledger_internals(info.ledger, info.entries, info.bytes)).collect();
     let marks = log.ledger().store().record().offloaded();
     for (shown, info) in stats.ledgers.iter_mut().zip(&ledgers) {
-        (shown.offloaded, shown.bookkeeper_deleted) = (info.ledger <= marks.stored, info.ledger <= marks.released);
+        shown.offloaded = info.ledger <= marks.stored;
+        shown.bookkeeper_deleted = info.ledger <= marks.released;
     }
     for name in SetName::ALL {
         let Some(set) = log.ledger().store().attached(name) else { continue };
@@ -213,7 +216,9 @@ pub(crate) fn cursor_internals(cursor: &Cursor, log: &TopicLog) -> CursorInterna
 }
 
 fn ledger_internals(ledger: LedgerId, entries: u64, bytes: u64) -> LedgerInternals {
-    let (ledger_id, entries, size) = (signed(ledger.0), signed(entries), signed(bytes));
+    let ledger_id = signed(ledger.0);
+    let entries = signed(entries);
+    let size = signed(bytes);
     LedgerInternals { ledger_id, entries, size, ..LedgerInternals::default() }
 }
 

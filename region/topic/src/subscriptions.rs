@@ -139,7 +139,8 @@ impl Subscriptions {
             rate = rate.stricter(log.settings().policies.rates.topic_dispatch.rate_above(published));
         }
         let mut own = sub.limiter.take(env.now.mono, rate);
-        let (key, decoded) = ((log.slot(), id.0), env.out.work.decoding);
+        let key = (log.slot(), id.0);
+        let decoded = env.out.work.decoding;
         let mut limit = env.limits.subscription_dispatch(key, log.name().tenant(), own.as_deref_mut());
         if is_shard {
             limit.exempt_from_shared_rates();
@@ -152,7 +153,8 @@ impl Subscriptions {
         let before = sub.consumers.len();
         let done = act(sub, &mut sub_env);
         let has_unread = |next| log.chain().entries_after(log.chain().previous(next)) > 0;
-        let (was_throttled, throttled_roles) = (limit.was_throttled, limit.throttled_roles.into_inner());
+        let was_throttled = limit.was_throttled;
+        let throttled_roles = limit.throttled_roles.into_inner();
         for role in throttled_roles {
             env.limits.await_role(env.now, log.name(), key, &role, sub.read_position().is_some_and(has_unread));
         }

@@ -68,10 +68,12 @@ base::untouched!(State);
 
 impl Transactions {
     pub(crate) fn handle_message(&mut self, message: TxnMessage, path: &mut DataPath, env: &mut TopicEnv<'_>) {
-        let (log, txn) = (&mut path.log, message.txn);
+        let log = &mut path.log;
+        let txn = message.txn;
         match message.signal {
             Signal::Register(wanted) => {
-                let (access, last) = (wanted.access, log.chain().last_confirmed());
+                let access = wanted.access;
+                let last = log.chain().last_confirmed();
                 let grows = log.txns().open().len() >= OPEN_MIN && log.txns().describe(txn).is_none();
                 let allowed =
                     if grows { env.core.check_growth(env.now.mono, log.name(), Growth::Memory) } else { Ok(()) };

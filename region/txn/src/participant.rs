@@ -316,7 +316,8 @@ impl Participant {
             changes.extend(open.save().iter().map(|block| Record::Entries { txn, block: block.clone() }.put()));
         }
         self.journal.push(changes);
-        (self.saved_up_to, self.unsaved) = (Some(last), (0, 0));
+        self.saved_up_to = Some(last);
+        self.unsaved = (0, 0);
     }
 
     // ---- acknowledging ----
@@ -354,7 +355,8 @@ impl Participant {
         let Some(open) = self.open.get_mut(&txn) else { panic!("Participant I1: {txn} acks without registration") };
         let mut changed = acks.into_iter().filter_map(|ack| self.acks.insert(txn, cursor, ack)).peekable();
         while changed.peek().is_some() {
-            let (number, acks) = (open.next_acks, changed.by_ref().take(SLICE).collect());
+            let number = open.next_acks;
+            let acks = changed.by_ref().take(SLICE).collect();
             self.journal.push(vec![Record::Acks { txn, number, cursor, acks }.put()]);
             open.next_acks += 1;
         }
@@ -456,7 +458,9 @@ impl Participant {
         let first = ledger.chain().first();
         if self.has_records && self.open.is_empty() && self.last_finished.is_none_or(|last| last < first) {
             self.journal.push(vec![records::remove(records::PREFIX)]);
-            (self.has_records, self.last_finished, self.saved_up_to) = (false, None, None);
+            self.has_records = false;
+            self.last_finished = None;
+            self.saved_up_to = None;
             self.aborted = PositionSet::default();
             self.forget_hidden();
         }

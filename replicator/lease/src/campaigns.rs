@@ -21,7 +21,8 @@ impl Campaign {
     }
 
     fn begin(&mut self, term: u64, is_pre_vote: bool) {
-        (self.round, self.votes) = (Round { term, is_pre_vote }, BTreeSet::new());
+        self.round = Round { term, is_pre_vote };
+        self.votes = BTreeSet::new();
     }
 }
 

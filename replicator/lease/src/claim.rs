@@ -44,13 +44,15 @@ impl Claim {
     pub fn of(record: &PrimaryRecord, number: impl Fn(&RegionName) -> Option<RegionId>) -> Option<Self> {
         record.running_failover()?;
         let mut rest = record.clone();
-        let (holder, auto) = (rest.home.take()?, rest.auto_failover.take()?.into());
+        let holder = rest.home.take()?;
+        let auto = rest.auto_failover.take()?.into();
         let writer = record.writer.as_ref().and_then(number).map_or(0, |number| number.0);
         Some(Self { holder, writer, auto, rest: Arc::new(rest) })
     }
 
     pub fn record(&self) -> PrimaryRecord {
-        let (home, auto_failover) = (Some(self.holder.clone()), Some(Box::new((*self.auto).clone())));
+        let home = Some(self.holder.clone());
+        let auto_failover = Some(Box::new((*self.auto).clone()));
         PrimaryRecord { home, auto_failover, ..(*self.rest).clone() }
     }
 
@@ -78,7 +80,8 @@ impl Claim {
     }
 
     pub(crate) fn rank(&self) -> Rank {
-        let (auto, rest) = (&self.auto, &self.rest);
+        let auto = &self.auto;
+        let rest = &self.rest;
         Rank { since_ms: auto.since_ms, term: rest.term, step: rest.step, writer: self.writer, revision: auto.revision }
     }
 

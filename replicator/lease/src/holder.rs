@@ -56,7 +56,8 @@ impl Holder {
             return false;
         }
         self.generation += 1;
-        let (generation, former) = (self.generation, self.held.remove(namespace));
+        let generation = self.generation;
+        let former = self.held.remove(namespace);
         self.grants
             .values_mut()
             .filter_map(|grants| grants.refused.get_mut(namespace))

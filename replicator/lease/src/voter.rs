@@ -162,7 +162,8 @@ impl Voter {
     }
 
     fn store(&mut self, namespace: &NamespaceName, claim: Claim) {
-        let (holder, is_new) = (claim.holder.clone(), self.ballots.get(namespace).is_none_or(|ballot| ballot.is_new));
+        let holder = claim.holder.clone();
+        let is_new = self.ballots.get(namespace).is_none_or(|ballot| ballot.is_new);
         let former = self.ballots.insert(namespace.clone(), Ballot { claim, successor: None, is_new });
         former
             .filter(|former| former.claim.holder != holder)

@@ -92,8 +92,9 @@ mod tests {
     fn i1_the_oldest_entries_are_evicted_and_each_is_referenced_once_per_region() {
         let at = |entry| Position::new(LedgerId(3), entry);
         let data = EntryData::new(Bytes::new(), Bytes::from(vec![0; 1 << 20]));
-        let (mut kept, mut sent, east) =
-            (ReceivedCache::default(), SentCache::default(), RegionName::parse("east").unwrap());
+        let mut kept = ReceivedCache::default();
+        let mut sent = SentCache::default();
+        let east = RegionName::parse("east").unwrap();
         for entry in 0..100 {
             kept.insert(at(entry), &data);
             sent.record(at(entry), &data);

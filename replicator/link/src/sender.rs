@@ -291,7 +291,8 @@ impl LinkSender {
         if let Phase::Streaming { .. } = self.phase
             && self.local_state().lacks_history_after(self.reader.after())
         {
-            let (acked, watermark) = (self.acked(), self.durable.last_forwarded);
+            let acked = self.acked();
+            let watermark = self.durable.last_forwarded;
             let trimmed_up_to = log.trimmed_up_to;
             self.halt(now, LinkAlarm::Halted { acked, watermark, trimmed_up_to }, fx); // I6
         }

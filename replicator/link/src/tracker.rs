@@ -150,7 +150,8 @@ impl OriginTracker {
 
 fn decode_record(record: &[u8; RECORD_BYTES]) -> Origin {
     let [region, rest @ ..] = record;
-    let (mut ledger, mut entry) = ([0; 8], [0; 8]);
+    let mut ledger = [0; 8];
+    let mut entry = [0; 8];
     ledger.copy_from_slice(&rest[..8]);
     entry.copy_from_slice(&rest[8..]);
     let position = Position { ledger: LedgerId(u64::from_be_bytes(ledger)), entry: EntryId(i64::from_be_bytes(entry)) };

@@ -32,7 +32,8 @@ impl Mesh {
     }
 
     fn connect(&mut self, one: usize, two: usize) {
-        let (mut first, mut second) = (Vec::new(), Vec::new());
+        let mut first = Vec::new();
+        let mut second = Vec::new();
         self.0[one].handle_up(name(two), &mut first);
         self.0[two].handle_up(name(one), &mut second);
         self.execute(one, first);
@@ -48,12 +49,14 @@ impl Mesh {
 
     /// Delivers frames until none is left. Returns the regions that they passed, or `None` if none reached a region's user.
     fn execute(&mut self, at: usize, effects: Vec<RelayEffect>) -> Option<Vec<usize>> {
-        let (mut path, mut has_arrived) = (Vec::new(), false);
+        let mut path = Vec::new();
+        let mut has_arrived = false;
         let mut pending: VecDeque<_> = effects.into_iter().map(|effect| (at, effect)).collect();
         while let Some((from, effect)) = pending.pop_front() {
             match effect {
                 RelayEffect::Send { to, frame, .. } => {
-                    let (to, mut effects) = (index_of(&to), Vec::new());
+                    let to = index_of(&to);
+                    let mut effects = Vec::new();
                     self.0[to].handle_frame(name(from), frame, &mut effects);
                     path.push(to);
                     pending.extend(effects.into_iter().map(|effect| (to, effect)));

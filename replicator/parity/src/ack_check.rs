@@ -236,7 +236,10 @@ impl AckCheck {
                 self.names.dedup();
                 return self.next_subscription();
             }
-            Stage::Fetching => (self.stage, self.round) = (Stage::Comparing, 0),
+            Stage::Fetching => {
+                self.stage = Stage::Comparing;
+                self.round = 0;
+            }
             Stage::Comparing => self.round += 1,
         }
         if !self.retries.is_empty() && self.round < ROUNDS_MAX {
@@ -250,7 +253,10 @@ impl AckCheck {
 
     fn next_subscription(&mut self) {
         match self.names.pop().filter(|_| self.result.difference.is_none()) {
-            Some(name) => (self.name, self.stage) = (name, Stage::Fetching),
+            Some(name) => {
+                self.name = name;
+                self.stage = Stage::Fetching;
+            }
             None => self.is_done = true,
         }
     }
@@ -279,7 +285,9 @@ impl AckCheck {
                 MissingAcks::Entries { count, first } => AckMismatch::Entries { count, first },
                 MissingAcks::Seek => AckMismatch::Seek,
             };
-            let (subscription, region, other) = (self.name.clone(), region.clone(), other.clone());
+            let subscription = self.name.clone();
+            let region = region.clone();
+            let other = other.clone();
             self.result.difference.get_or_insert(AckDifference { subscription, region, other, mismatch });
         }
     }
@@ -305,7 +313,8 @@ mod tests {
         mut regions: [Option<Region>; 2],
         mut meanwhile: impl FnMut(&mut [Option<Region>; 2]),
     ) -> (AckCheckResult, u64) {
-        let (mut check, mut waited) = (AckCheck::new(names()), 0);
+        let mut check = AckCheck::new(names());
+        let mut waited = 0;
         while check.result().is_none() {
             if check.delay_ms() > 0 {
                 waited += check.delay_ms();

@@ -116,7 +116,8 @@ pub(crate) fn walk(origin: RegionId, views: &[RegionBlocks], block_entries: u32)
             if found.difference.is_none()
                 && let Some(block) = view.blocks.get(*head).filter(|block| key(block.first, block_entries) <= at)
             {
-                let (region, position) = (view.region, block.first);
+                let region = view.region;
+                let position = block.first;
                 found.difference =
                     Some(Difference { mismatch: Mismatch::OutOfOrder, region, other: region, origin, position });
             }

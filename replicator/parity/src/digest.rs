@@ -202,9 +202,11 @@ impl Digest {
                 }
             }
         };
-        let (ledger, entry) = (origin_position.ledger.0.to_be_bytes(), origin_position.entry.0.to_be_bytes());
+        let ledger = origin_position.ledger.0.to_be_bytes();
+        let entry = origin_position.entry.0.to_be_bytes();
         let hash = block.hash.chain(&[&ledger, &entry, &data.body]); // I1
-        let (entries, messages) = (block.entries + 1, block.messages + u64::from(head.messages));
+        let entries = block.entries + 1;
+        let messages = block.messages + u64::from(head.messages);
         self.open.insert(origin.region, Block { last: origin_position, entries, messages, hash, ..block });
     }
 

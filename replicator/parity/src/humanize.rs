@@ -17,9 +17,11 @@ pub fn format_bytes(bytes: u64) -> String {
     if bytes < 1024 {
         return format!("{bytes} B");
     }
-    let (mut tenths, mut unit) = (bytes.saturating_mul(10) / 1024, 0);
+    let mut tenths = bytes.saturating_mul(10) / 1024;
+    let mut unit = 0;
     while tenths >= 10_240 && unit + 1 < UNITS.len() {
-        (tenths, unit) = (tenths / 1024, unit + 1);
+        tenths = tenths / 1024;
+        unit = unit + 1;
     }
     format!("{}.{} {}", tenths / 10, tenths % 10, UNITS.get(unit).copied().unwrap_or_default())
 }

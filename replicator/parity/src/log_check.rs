@@ -229,7 +229,8 @@ impl LogCheck {
                 && is_behind
                 && !self.is_rereading
             {
-                (log.is_read, log.until) = (false, None); // C1
+                log.is_read = false;
+                log.until = None; // C1
             }
             self.suspects.extend(found.suspects.iter().map(|key| (origin, *key)));
             self.found.insert(origin, found);
@@ -255,14 +256,16 @@ impl LogCheck {
 
     /// The entries of a block, within what was known when blocks were compared (C2).
     fn scan_views(&self, scan: &BlockScan) -> Vec<RegionBlocks> {
-        let (origin, size) = (scan.origin, self.block_entries);
+        let origin = scan.origin;
+        let size = self.block_entries;
         let mut views = self.views(origin);
         let known = views.iter().filter_map(|view| view.bounds).map(|(_, last)| last).max();
         for (view, region_scan) in views.iter_mut().zip(&scan.regions) {
             let at = view.blocks.iter().find(|block| key(block.first, size) == scan.key).map(|block| block.at);
             view.blocks = region_scan.entries.iter().filter(|entry| Some(entry.first) <= known).copied().collect();
             view.trimmed = view.trimmed.max(region_scan.trimmed);
-            let (first, last) = (view.blocks.first(), view.blocks.last());
+            let first = view.blocks.first();
+            let last = view.blocks.last();
             if let Some(bounds) = &mut view.bounds {
                 bounds.1 = bounds.1.max(last.map_or(bounds.1, |entry| entry.last));
                 if region_scan.trimmed >= at && at.is_some() {
@@ -321,7 +324,8 @@ impl RegionLog {
             self.is_read = true;
             return;
         };
-        (self.number, self.compacted) = (Some(page.region), page.compacted);
+        self.number = Some(page.region);
+        self.compacted = page.compacted;
         self.lacking_compacted = page.lacking_compacted.first().cloned();
         // If retention advanced meanwhile, there may be a hole after the blocks read earlier.
         let is_kept = |block: &Block| Some(block.at) > page.trimmed;

@@ -86,7 +86,8 @@ mod tests {
     /// East is down and west takes over.
     fn warnings(namespace: ReplicationPolicy, topic: Option<ReplicationPolicy>) -> Vec<String> {
         let topics = topic.map(|policy| (TopicName::parse("acme/orders/t").unwrap(), policy)).into_iter().collect();
-        let (name, west) = (NamespaceName::parse("acme/orders").unwrap(), RegionName::parse("west").unwrap());
+        let name = NamespaceName::parse("acme/orders").unwrap();
+        let west = RegionName::parse("west").unwrap();
         ReplicationPolicies { namespace, topics, next: None }
             .failover_warnings(&name, &west, |region| region.as_str() != "east")
     }

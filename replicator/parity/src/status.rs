@@ -250,7 +250,8 @@ impl StatusBuilder {
 
     /// The status of this node.
     pub fn finish(self, region: &RegionName, unreplicated_namespaces: u64, other_nodes: Vec<NodeAddress>) -> GeoStatus {
-        let (now_ms, topics_max) = (self.now_ms, self.topics_max);
+        let now_ms = self.now_ms;
+        let topics_max = self.topics_max;
         let regions = self.regions.into_iter().map(|(name, sums)| {
             let mut remote = sums.remote;
             remote.tenants = LagRanking::of(sums.tenants, GROUPS_MAX);
@@ -373,7 +374,9 @@ impl RemoteStatus {
             0 => state,
             deleted => format!("{state}; {} deleted there on purpose", pluralize(deleted, "topic")),
         };
-        (self.is_well, self.state, self.advice) = (is_well, state, advice);
+        self.is_well = is_well;
+        self.state = state;
+        self.advice = advice;
     }
 }
 

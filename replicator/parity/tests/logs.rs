@@ -59,7 +59,8 @@ impl Log {
 
     /// Responds like a region, with at most `count` entries per page.
     fn digest(&self, ask: DigestRequest, count: usize) -> DigestPage {
-        let (own, only) = (self.region, ask.only);
+        let own = self.region;
+        let only = ask.only;
         let rules = DigestRules { own, among: names(), block_entries: ask.block_entries, only };
         let mut digest = Digest::resume(ask.open);
         let start = self.entries.partition_point(|(position, _)| Some(*position) < ask.from);
@@ -229,7 +230,8 @@ proptest! {
             .collect();
         prop_assume!(copies.len() > 1);
         let at = pick.index(copies.len() - 1);
-        let (left, right) = (copies[at], copies[at + 1]);
+        let left = copies[at];
+        let right = copies[at + 1];
         let entry = logs[0].entries[left].1.clone();
         logs[0].entries[left].1 = logs[0].entries[right].1.clone();
         logs[0].entries[right].1 = entry;

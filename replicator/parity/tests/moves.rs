@@ -78,7 +78,10 @@ impl World {
                 && home.home.as_ref() == Some(at)
                 && home.until_ms <= Some(self.now.wall_ms)
             {
-                (home.phase, home.to, home.until_ms, home.step) = (PrimaryPhase::Settled, None, None, home.step + 1);
+                home.phase = PrimaryPhase::Settled;
+                home.to = None;
+                home.until_ms = None;
+                home.step = home.step + 1;
             }
         }
     }
@@ -281,7 +284,8 @@ fn a_protected_namespace_moves_only_when_the_target_has_its_deletions() {
     {
         let mut world = World::new(Some("east"));
         world.regions.values_mut().for_each(|region| region.record.protected = true);
-        (world.region("east").deletions, world.region("west").deletions) = (Some(east), Some(west));
+        world.region("east").deletions = Some(east);
+        world.region("west").deletions = Some(west);
         let outcome = world.run("ann", plan(MoveKind::Switchover, "west"));
         assert_eq!(matches!(outcome, MoveOutcome::Moved { .. }), moves, "{outcome:?}");
         assert_eq!(world.region("east").record.home, Some(name(if moves { "west" } else { "east" })));
@@ -323,12 +327,16 @@ fn unacked_messages_block_a_switchover_unless_redelivery_is_allowed() {
 #[test]
 fn a_primary_that_resumed_by_itself_is_not_drained_again() {
     let mut world = World::new(Some("east"));
-    (world.region("east").drain.unacked, world.region("east").pace) = (5, 0);
+    world.region("east").drain.unacked = 5;
+    world.region("east").pace = 0;
     let mut moving = PrimaryMove::new(world.now, plan(MoveKind::Switchover, "west"), world.move_regions());
     while moving.outcome().is_none() {
         if moving.progress().step == "going back" {
             let home = &mut world.region("east").record;
-            (home.phase, home.to, home.until_ms, home.step) = (PrimaryPhase::Settled, None, None, home.step + 1);
+            home.phase = PrimaryPhase::Settled;
+            home.to = None;
+            home.until_ms = None;
+            home.step = home.step + 1;
         }
         world.step("ann", &mut moving, |_| false);
     }
@@ -400,7 +408,8 @@ fn a_failover_that_is_known_to_lose_something_is_refused_unless_that_is_accepted
     let blocker = rejected(world.run("ann", plan(MoveKind::Failover, "west")));
     assert!(blocker.to_string().contains("region east is still reachable, and has 12 messages"), "{blocker}");
     world.region("east").is_dead = true;
-    (world.region("west").received, world.region("north").received) = (received(41), received(43));
+    world.region("west").received = received(41);
+    world.region("north").received = received(43);
     let blocker = rejected(world.run("ann", plan(MoveKind::Failover, "west")));
     assert!(blocker.is_loss() && blocker.remedy().contains("take over in north"), "{blocker}");
     assert!(world.writes.is_empty());

@@ -79,7 +79,8 @@ impl Sender {
                     bbr.end_acks(now);
                 }
                 Controller::LossBased { window, cut } if is_lost && sent > *cut => {
-                    (*window, *cut) = (*window * 0.7, now)
+                    *window = *window * 0.7;
+                    *cut = now;
                 }
                 Controller::LossBased { window, .. } => *window += 3.0 * (PACKET * PACKET) as f64 / *window,
             }
@@ -98,7 +99,9 @@ fn run(link: Bottleneck, others: usize, seconds: u64) -> Vec<(u64, Duration)> {
     let mut senders = vec![Sender::new(Controller::Bbr(Box::new(Bbr::new(start, 1_200))), start)];
     let window = (link.bytes_per_s / 20) as f64;
     senders.extend((0..others).map(|_| Sender::new(Controller::LossBased { window, cut: start }, start)));
-    let (mut now, mut free, mut rng) = (start, start, Rng::new(1));
+    let mut now = start;
+    let mut free = start;
+    let mut rng = Rng::new(1);
     while now < start + Duration::from_secs(seconds) {
         for sender in &mut senders {
             sender.send(now, link, &mut free, &mut rng);

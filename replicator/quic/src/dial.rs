@@ -53,7 +53,8 @@ pub(crate) async fn dial(
 
 /// All addresses of the peer, and the error to report if there are none.
 async fn resolve(peer: &Peer, attempt: usize) -> (Vec<(PeerAddress, SocketAddr)>, String) {
-    let (mut addresses, mut reason) = (Vec::new(), format!("region {} has no address", peer.region));
+    let mut addresses = Vec::new();
+    let mut reason = format!("region {} has no address", peer.region);
     for offset in 0..peer.urls.len() {
         let url = &peer.urls[(attempt + offset) % peer.urls.len()];
         match tokio::net::lookup_host(url.as_str()).await {
@@ -122,7 +123,8 @@ mod tests {
     #[tokio::test]
     async fn one_attempt_covers_every_node_of_a_large_region() {
         let urls = (1..=50).map(|port| SocketAddr::from(([127, 0, 0, 1], port)).into()).collect();
-        let (region, trust) = (RegionName::parse("west").unwrap(), net::identity::Trust::Sha256([0; 32]));
+        let region = RegionName::parse("west").unwrap();
+        let trust = net::identity::Trust::Sha256([0; 32]);
         let (addresses, _) = resolve(&Peer { region, number: RegionId(2), urls, trust }, 7).await;
         assert!(addresses.iter().map(|(_, address)| address.port()).eq((8..=50).chain(1..8)));
     }

@@ -70,14 +70,16 @@ mod tests {
             let key = queue.iter().next().unwrap();
             queue.charge(key, &mut served[key], costs[key], true);
         }
-        let (least, most) = (served.iter().min().unwrap(), served.iter().max().unwrap());
+        let least = served.iter().min().unwrap();
+        let most = served.iter().max().unwrap();
         assert!(most - least <= 50_000, "{served:?}");
     }
 
     #[test]
     fn a_returning_key_is_next_and_has_no_saved_credit() {
         let mut queue = FairQueue::default();
-        let (mut busy, mut quiet) = (0, 0);
+        let mut busy = 0;
+        let mut quiet = 0;
         queue.join('b', &mut busy);
         for _ in 0..1_000 {
             queue.charge('b', &mut busy, 100, true);

@@ -112,7 +112,8 @@ pub(crate) fn check<'a>(hello: &PeerHello, connection: &Connection, table: &'a P
         return Err(format!("region {} is not a peer here", hello.region));
     };
     if peer.number != hello.number {
-        let (expected, found) = (peer.number, hello.number);
+        let expected = peer.number;
+        let found = hello.number;
         return Err(format!("region {} has number {expected} here and calls itself {found}", peer.region));
     }
     let identity = connection.peer_identity().and_then(|any| any.downcast::<Vec<CertificateDer<'static>>>().ok());

@@ -86,7 +86,8 @@ mod tests {
 
     #[test]
     fn one_response_resets_the_timer_which_runs_from_the_first_request() {
-        let (timer, start) = (ResponseTimer::default(), Instant::now());
+        let timer = ResponseTimer::default();
+        let start = Instant::now();
         let after = |seconds| start + Duration::from_secs(seconds);
         let open =
             RegionFrame::Open { link: 1, topic: base::TopicName::parse("persistent://a/b/c").unwrap(), generation: 0 };

@@ -76,8 +76,9 @@ impl Outbound {
             let (queue, rest) = mpsc::channel(FRAMES_MAX);
             (SendQueue { queue, bytes: AtomicU64::new(0), reported_full: AtomicBool::new(false) }, rest)
         };
-        let ((control, control_rx), (links, links_rx), (non_persistent, non_persistent_rx)) =
-            (send_queue(), send_queue(), send_queue());
+        let (control, control_rx) = send_queue();
+        let (links, links_rx) = send_queue();
+        let (non_persistent, non_persistent_rx) = send_queue();
         let queues = Queues { control: control_rx, links: links_rx, non_persistent: non_persistent_rx };
         (Self { control, links, non_persistent, bytes_max, protocol }, queues)
     }
@@ -270,7 +271,8 @@ mod tests {
     fn non_persistent_frames_for_an_older_region_are_rejected() {
         let region = |name| base::RegionName::parse(name).unwrap();
         let relayed = |frame| {
-            let (from, to) = (region("a"), region("c"));
+            let from = region("a");
+            let to = region("c");
             RegionFrame::Relay { from, to, hops: 1, group: 1, frame: Box::new(frame) }
         };
         let (outbound, queues) = Outbound::new(10_000, Protocol::V2);

@@ -119,7 +119,8 @@ impl PeerTask {
 
     async fn consider(&mut self, candidate: Candidate) {
         if let Some(active) = &self.active {
-            let (own, peer) = (self.shared.config.number, self.slot.peer().number);
+            let own = self.shared.config.number;
+            let peer = self.slot.peer().number;
             match if active.is_silent() { Keep::New } else { choose(own, peer, active.key, candidate.key) } {
                 Keep::Current => {
                     return close(&candidate.connection, CloseCode::Duplicate, "another connection is in use");

@@ -73,7 +73,8 @@ fn busy_tenants_get_the_same_share_whatever_their_links_and_sizes_are() {
             scheduler.tenants.values().position(|t| t.block * 8 <= slice.stream && slice.stream < t.block * 8 + 8);
         *sent.get_mut(&tenant.unwrap()).unwrap() += slice.bytes;
     }
-    let (least, most) = (sent.values().min().unwrap(), sent.values().max().unwrap());
+    let least = sent.values().min().unwrap();
+    let most = sent.values().max().unwrap();
     assert!(most - least < 3 * SLICE && *least > 4_000_000, "{sent:?}");
 }
 

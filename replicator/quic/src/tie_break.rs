@@ -47,7 +47,8 @@ mod tests {
 
     #[test]
     fn both_sides_of_two_crossing_connections_keep_the_same_one() {
-        let (small, large) = (RegionId(1), RegionId(2));
+        let small = RegionId(1);
+        let large = RegionId(2);
         // The connection dialled by the small region is `Us` there and `Peer` at the large one.
         assert_eq!(choose(small, large, PEER, US), Keep::New);
         assert_eq!(choose(small, large, US, PEER), Keep::Current);

@@ -41,7 +41,8 @@ impl Writer {
         let stream = match stream {
             Some(stream) => Ok(stream),
             None => {
-                let (region, number) = (config.region.clone(), config.number);
+                let region = config.region.clone();
+                let number = config.number;
                 handshake::send(&self.connection, PeerHello { instance: config.instance, region, number }).await
             }
         };
@@ -49,7 +50,8 @@ impl Writer {
             Ok(stream) => stream,
             Err(error) => return format!("the control stream: {error}"),
         };
-        let (mut batch, mut pieces) = (Vec::with_capacity(BATCH_FRAMES_MAX), Vec::new());
+        let mut batch = Vec::with_capacity(BATCH_FRAMES_MAX);
+        let mut pieces = Vec::new();
         while queue.recv_many(&mut batch, BATCH_FRAMES_MAX).await > 0 {
             let mut cost = 0;
             for queued in batch.drain(..) {
@@ -83,7 +85,8 @@ impl Writer {
             while let Ok(queued) = queue.try_recv() {
                 self.enqueue(&mut scheduler, queued);
             }
-            let (is_idle, is_full) = (scheduler.is_empty(), self.gauge.is_full());
+            let is_idle = scheduler.is_empty();
+            let is_full = self.gauge.is_full();
             if is_idle || is_full {
                 tokio::select! {
                     () = self.gauge.wait_for_room(), if is_full => (),
@@ -125,7 +128,8 @@ impl Writer {
         first: Queued,
         non_persistent: &mut mpsc::Receiver<Queued>,
     ) {
-        let (mut next, mut bytes) = (Some(first), 0);
+        let mut next = Some(first);
+        let mut bytes = 0;
         while let Some(queued) = next {
             bytes += queued.cost;
             self.outbound.admit(queued.cost);

@@ -48,7 +48,8 @@ async fn non_persistent_messages_arrive_once_and_in_order_beside_entries() {
             .send(&b.name, 0, 2, RegionFrame::NonPersistent { topic: topic.clone(), messages: number, body })
             .unwrap();
     }
-    let (mut entries, mut non_persistent) = (0, 0);
+    let mut entries = 0;
+    let mut non_persistent = 0;
     while entries + non_persistent < 2 * COUNT {
         match rb.until_frame().await {
             RegionFrame::NonPersistent { messages, .. } => {
@@ -80,7 +81,8 @@ async fn held_permits_stop_the_sender_and_control_frames_still_pass() {
     let (_a, mut ra, b, mut rb) = connected(small_bounds()).await;
     // Everything that queues, windows and buffers can hold is far below this.
     let sent_max = 600;
-    let (mut sent, mut full) = (0, false);
+    let mut sent = 0;
+    let mut full = false;
     // The receiver takes as many frames as its bound allows and keeps them: then no bulk frame can be handed out any more,
     // and the sender is told to stop.
     let mut held = Vec::new();

@@ -17,8 +17,10 @@ async fn regions_that_trust_each_other_exchange_frames_both_ways() {
 
 #[tokio::test]
 async fn a_fingerprint_of_the_ca_is_as_good_as_its_pem() {
-    let (mut a, mut b) = (Region::new("eu", 1), Region::new("us", 2));
-    let (mut ra, mut rb) = (a.start(limits()), b.start(limits()));
+    let mut a = Region::new("eu", 1);
+    let mut b = Region::new("us", 2);
+    let mut ra = a.start(limits());
+    let mut rb = b.start(limits());
     let by_fingerprint =
         |r: &Region, peer: Peer| Peer { trust: Trust::parse(&r.identity.fingerprint()).unwrap(), ..peer };
     rb.endpoint.set_peers(vec![by_fingerprint(&a, a.as_peer(None))]);
@@ -29,8 +31,11 @@ async fn a_fingerprint_of_the_ca_is_as_good_as_its_pem() {
 
 #[tokio::test]
 async fn a_peer_whose_certificate_comes_from_another_ca_is_refused_by_the_dialler() {
-    let (mut a, mut b, other) = (Region::new("eu", 1), Region::new("us", 2), Region::new("us", 2));
-    let (mut ra, rb) = (a.start(limits()), b.start(limits()));
+    let mut a = Region::new("eu", 1);
+    let mut b = Region::new("us", 2);
+    let other = Region::new("us", 2);
+    let mut ra = a.start(limits());
+    let rb = b.start(limits());
     rb.endpoint.set_peers(vec![a.as_peer(None)]);
     ra.endpoint.set_peers(vec![other.as_peer(Some(rb.address()))]);
     let reason = ra.until_unreachable().await;
@@ -41,8 +46,11 @@ async fn a_peer_whose_certificate_comes_from_another_ca_is_refused_by_the_dialle
 
 #[tokio::test]
 async fn a_dialler_whose_certificate_comes_from_another_ca_is_told_what_to_register() {
-    let (mut a, mut b, other) = (Region::new("eu", 1), Region::new("us", 2), Region::new("eu", 1));
-    let (mut ra, rb) = (a.start(limits()), b.start(limits()));
+    let mut a = Region::new("eu", 1);
+    let mut b = Region::new("us", 2);
+    let other = Region::new("eu", 1);
+    let mut ra = a.start(limits());
+    let rb = b.start(limits());
     rb.endpoint.set_peers(vec![other.as_peer(None)]);
     ra.endpoint.set_peers(vec![b.as_peer(Some(rb.address()))]);
     let reason = ra.until_unreachable().await;
@@ -52,8 +60,10 @@ async fn a_dialler_whose_certificate_comes_from_another_ca_is_told_what_to_regis
 
 #[tokio::test]
 async fn a_wrong_region_number_is_refused_by_name() {
-    let (mut a, mut b) = (Region::new("eu", 1), Region::new("us", 2));
-    let (mut ra, rb) = (a.start(limits()), b.start(limits()));
+    let mut a = Region::new("eu", 1);
+    let mut b = Region::new("us", 2);
+    let mut ra = a.start(limits());
+    let rb = b.start(limits());
     rb.endpoint.set_peers(vec![Peer { number: base::RegionId(9), ..a.as_peer(None) }]);
     ra.endpoint.set_peers(vec![b.as_peer(Some(rb.address()))]);
     let reason = ra.until_unreachable().await;
@@ -62,11 +72,14 @@ async fn a_wrong_region_number_is_refused_by_name() {
 
 #[tokio::test]
 async fn a_region_cannot_impersonate_another_even_when_both_are_peers() {
-    let (mut a, mut b, c) = (Region::new("eu", 1), Region::new("us", 2), Region::new("asia", 3));
+    let mut a = Region::new("eu", 1);
+    let mut b = Region::new("us", 2);
+    let c = Region::new("asia", 3);
     // `eu` calls itself `asia`; its certificate says otherwise.
     let mut impostor = Region::new("asia", 3);
     impostor.identity = a.identity.clone();
-    let (mut ri, rb) = (impostor.start(limits()), b.start(limits()));
+    let mut ri = impostor.start(limits());
+    let rb = b.start(limits());
     rb.endpoint.set_peers(vec![a.as_peer(None), c.as_peer(None)]);
     ri.endpoint.set_peers(vec![b.as_peer(Some(rb.address()))]);
     let reason = ri.until_unreachable().await;

@@ -21,8 +21,10 @@ async fn the_connection_comes_back_after_the_peer_restarts() {
 
 #[tokio::test]
 async fn a_path_that_goes_silent_is_noticed_and_the_connection_comes_back_when_it_heals() {
-    let (mut a, mut b) = (Region::new("eu", 1), Region::new("us", 2));
-    let (mut ra, mut rb) = (a.start(limits()), b.start(limits()));
+    let mut a = Region::new("eu", 1);
+    let mut b = Region::new("us", 2);
+    let mut ra = a.start(limits());
+    let mut rb = b.start(limits());
     let relay = Relay::to(rb.address()).await;
     rb.endpoint.set_peers(vec![a.as_peer(None)]);
     ra.endpoint.set_peers(vec![b.as_peer(Some(relay.address))]);
@@ -41,9 +43,11 @@ async fn a_path_that_goes_silent_is_noticed_and_the_connection_comes_back_when_i
 /// The peer dies silently and comes back under another address; the old connection still looks alive here.
 #[tokio::test]
 async fn a_restarted_peer_that_dials_replaces_its_dead_connection_at_once() {
-    let (mut a, mut b) = (Region::new("eu", 1), Region::new("us", 2));
+    let mut a = Region::new("eu", 1);
+    let mut b = Region::new("us", 2);
     let patient = quic::QuicLimits { idle_timeout: std::time::Duration::from_secs(60), ..limits() };
-    let (mut ra, mut rb) = (a.start(patient), b.start(patient));
+    let mut ra = a.start(patient);
+    let mut rb = b.start(patient);
     let relay = Relay::to(ra.address()).await;
     ra.endpoint.set_peers(vec![b.as_peer(None)]);
     rb.endpoint.set_peers(vec![a.as_peer(Some(relay.address))]);
@@ -59,13 +63,18 @@ async fn a_restarted_peer_that_dials_replaces_its_dead_connection_at_once() {
 
 #[tokio::test]
 async fn regions_that_dial_each_other_settle_on_one_connection() {
-    let (mut a, mut b) = (Region::new("eu", 1), Region::new("us", 2));
+    let mut a = Region::new("eu", 1);
+    let mut b = Region::new("us", 2);
     for _ in 0..5 {
-        let (mut ra, mut rb) = (a.start(limits()), b.start(limits()));
+        let mut ra = a.start(limits());
+        let mut rb = b.start(limits());
         ra.endpoint.set_peers(vec![b.as_peer(Some(rb.address()))]);
         rb.endpoint.set_peers(vec![a.as_peer(Some(ra.address()))]);
         // Whatever crossed, in the end a frame of each side's latest connection reaches the other.
-        let (mut got_a, mut got_b, mut up_a, mut up_b) = (false, false, 0, 0);
+        let mut got_a = false;
+        let mut got_b = false;
+        let mut up_a = 0;
+        let mut up_b = 0;
         while !(got_a && got_b) {
             tokio::select! {
                 event = ra.next() => settle(event, &ra, &b, &mut up_a, &mut got_a),
@@ -92,8 +101,10 @@ fn settle(event: QuicEvent, running: &region::Running, other: &Region, up: &mut 
 
 #[tokio::test]
 async fn a_peer_without_an_address_is_waited_for() {
-    let (mut a, mut b) = (Region::new("eu", 1), Region::new("us", 2));
-    let (mut ra, rb) = (a.start(limits()), b.start(limits()));
+    let mut a = Region::new("eu", 1);
+    let mut b = Region::new("us", 2);
+    let mut ra = a.start(limits());
+    let rb = b.start(limits());
     ra.endpoint.set_peers(vec![b.as_peer(None)]);
     rb.endpoint.set_peers(vec![a.as_peer(Some(ra.address()))]);
     ra.until_up().await;
@@ -101,7 +112,8 @@ async fn a_peer_without_an_address_is_waited_for() {
 
 #[tokio::test]
 async fn an_address_without_a_listener_is_unreachable_and_retried() {
-    let (mut a, mut b) = (Region::new("eu", 1), Region::new("us", 2));
+    let mut a = Region::new("eu", 1);
+    let mut b = Region::new("us", 2);
     let quick = quic::QuicLimits { handshake_timeout: std::time::Duration::from_millis(500), ..limits() };
     let rb = b.start(quick);
     let address = rb.address();
@@ -121,8 +133,10 @@ fn long_idle_timeout() -> quic::QuicLimits {
 
 #[tokio::test]
 async fn a_connection_survives_nat_rebinding() {
-    let (mut a, mut b) = (Region::new("eu", 1), Region::new("us", 2));
-    let (mut ra, mut rb) = (a.start(long_idle_timeout()), b.start(long_idle_timeout()));
+    let mut a = Region::new("eu", 1);
+    let mut b = Region::new("us", 2);
+    let mut ra = a.start(long_idle_timeout());
+    let mut rb = b.start(long_idle_timeout());
     let relay = Relay::to(rb.address()).await;
     rb.endpoint.set_peers(vec![a.as_peer(None)]);
     ra.endpoint.set_peers(vec![b.as_peer(Some(relay.address))]);
@@ -140,10 +154,13 @@ async fn a_connection_survives_nat_rebinding() {
 
 #[tokio::test]
 async fn a_region_that_moved_is_found_under_its_new_address_within_seconds() {
-    let (mut a, mut b) = (Region::new("eu", 1), Region::new("us", 2));
-    let (mut ra, mut rb) = (a.start(long_idle_timeout()), b.start(long_idle_timeout()));
+    let mut a = Region::new("eu", 1);
+    let mut b = Region::new("us", 2);
+    let mut ra = a.start(long_idle_timeout());
+    let mut rb = b.start(long_idle_timeout());
     // What its name resolves to: the old address, and the new one, which leads nowhere at first.
-    let (old, new) = (Relay::to(rb.address()).await, Relay::to(rb.address()).await);
+    let old = Relay::to(rb.address()).await;
+    let new = Relay::to(rb.address()).await;
     new.set_open(false);
     rb.endpoint.set_peers(vec![a.as_peer(None)]);
     let mut peer = b.as_peer(Some(old.address));

@@ -12,8 +12,10 @@ const A: &str = "10.0.0.1:6660";
 const B: &str = "10.0.0.2:6660";
 
 async fn connected(wan: &Wan, limits: QuicLimits) -> (Region, Running, Region, Running) {
-    let (mut a, mut b) = (Region::new("eu", 1), Region::new("us", 2));
-    let (mut ra, mut rb) = (a.start_on(wan.socket(A), limits), b.start_on(wan.socket(B), limits));
+    let mut a = Region::new("eu", 1);
+    let mut b = Region::new("us", 2);
+    let mut ra = a.start_on(wan.socket(A), limits);
+    let mut rb = b.start_on(wan.socket(B), limits);
     rb.endpoint.set_peers(vec![a.as_peer(None)]);
     ra.endpoint.set_peers(vec![b.as_peer(Some(B.parse().unwrap()))]);
     ra.until_up().await;
@@ -59,8 +61,11 @@ async fn run(congestion: Congestion, path: Path, seconds: u64, busy: bool) -> Me
     send(&ra, QUIET, open(QUIET, "quiet"));
     let start = Instant::now() + Duration::from_secs(3);
     let end = start + Duration::from_secs(seconds);
-    let (mut number, mut full, mut bytes) = (0, !busy, 0);
-    let (mut sent, mut delays) = (Vec::new(), Vec::new());
+    let mut number = 0;
+    let mut full = !busy;
+    let mut bytes = 0;
+    let mut sent = Vec::new();
+    let mut delays = Vec::new();
     let mut tick = tokio::time::interval(Duration::from_millis(20));
     while Instant::now() < end {
         while !full {
@@ -102,7 +107,8 @@ async fn the_default_fills_a_lossy_link_and_keeps_a_quiet_tenants_latency() {
         println!("loss {name}: a quiet tenant alone, p99 {alone:.0?}");
         for congestion in [Congestion::Bbr, Congestion::Cubic] {
             let seen = run(congestion, path, 10, true).await;
-            let (p50, p99) = (seen.delay(500), seen.delay(990));
+            let p50 = seen.delay(500);
+            let p99 = seen.delay(990);
             println!(
                 "loss {name}: {congestion:?} uses {:.2} of the line; quiet tenant {p50:.0?} / {p99:.0?}",
                 seen.utilization
@@ -122,7 +128,8 @@ async fn bursts_do_not_queue_on_a_fast_link() {
     let wan = Wan::new(Path::of(1_000, 0));
     let (a, ra, b, mut rb) = connected(&wan, QuicLimits::standard()).await;
     ra.endpoint.send(&b.name, 0, 1, open(1, "bursts")).unwrap();
-    let (mut sent, mut delays) = (Vec::new(), Vec::new());
+    let mut sent = Vec::new();
+    let mut delays = Vec::new();
     let mut tick = tokio::time::interval(Duration::from_millis(40));
     while delays.len() < 10_000 {
         tokio::select! {

@@ -38,7 +38,8 @@ pub(crate) struct FairLimiter<T> {
 
 impl<T> FairLimiter<T> {
     pub(crate) fn new(window: u64, quantum: u32, wait_max: Duration) -> Self {
-        let (in_flight, by_class) = (BTreeMap::new(), BTreeMap::new());
+        let in_flight = BTreeMap::new();
+        let by_class = BTreeMap::new();
         Self {
             window,
             wait_max,

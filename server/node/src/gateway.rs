@@ -99,7 +99,8 @@ impl Gateway {
         if self.gateway == gateway {
             return;
         }
-        let (was, is) = (self.is_gateway(), gateway == Some(self.me));
+        let was = self.is_gateway();
+        let is = gateway == Some(self.me);
         if was {
             for region in self.reported.remove(&self.me).unwrap_or_default() {
                 self.broadcast(&ClusterFrame::RegionDown { region, reason: MOVED.to_owned() }, out);

@@ -173,7 +173,8 @@ fn a_former_gateway_drops_its_connections_and_routes() {
 fn primary_records_from_another_region_reach_every_node() {
     let mut one = gateway();
     let record = |key: &str| {
-        let (key, writer) = (key.to_owned(), base::RegionId(2));
+        let key = key.to_owned();
+        let writer = base::RegionId(2);
         RegionFrame::Policy { key, version: 1, writer, value: None }
     };
     for (key, count) in [("/homes/acme/orders", 2), ("/namespaces/acme/orders", 1)] {

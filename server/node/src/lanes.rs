@@ -71,7 +71,8 @@ impl Lanes {
         for lane in 0..LANES_MAX {
             self.with_lane(lane, out, |gateway, fx| gateway.set_gateway(gateways.get(usize::from(lane)).copied(), fx));
         }
-        let (had_several, has_several) = (self.has_several(), gateways.len() > 1);
+        let had_several = self.has_several();
+        let has_several = gateways.len() > 1;
         self.gateways = gateways.to_vec();
         for (region, lanes) in &mut self.regions {
             if has_several {
@@ -136,7 +137,8 @@ impl Lanes {
 
     /// Handles a frame from another node.
     pub(crate) fn handle_node_frame(&mut self, from: NodeId, frame: ClusterFrame, out: &mut Vec<LaneEffect>) {
-        let ((lane, frame), has_several) = (frame.split_lane(), self.has_several());
+        let (lane, frame) = frame.split_lane();
+        let has_several = self.has_several();
         self.with_lane(lane, out, |gateway, fx| match frame {
             // The sender relies on an old report, and would keep its links off the lanes that work.
             ClusterFrame::Outbound { to: region, .. } if has_several && !gateway.is_connected(&region) => {
@@ -186,7 +188,8 @@ impl Lanes {
     }
 
     fn handle_lane_up(&mut self, lane: Lane, region: RegionName, out: &mut Vec<LaneEffect>) {
-        let (is_first, has_several) = (!self.regions.contains_key(&region), self.has_several());
+        let is_first = !self.regions.contains_key(&region);
+        let has_several = self.has_several();
         let lanes = self.regions.entry(region.clone()).or_default();
         let moving = lanes.add_lane(lane);
         if has_several {

@@ -106,7 +106,8 @@ impl Orphans {
         };
         self.requests += 1;
         let id = RequestId::new(self.owner, self.requests);
-        (search.awaited, search.due) = (Some(id), now + TIMEOUT); // I4
+        search.awaited = Some(id);
+        search.due = now + TIMEOUT; // I4
         self.search = Some(search);
         Some((id, request))
     }
@@ -114,7 +115,8 @@ impl Orphans {
     /// Returns the ledgers to delete.
     pub(crate) fn handle_meta(&mut self, now: Mono, id: RequestId, response: &MetaResponse) -> Vec<LedgerId> {
         let Some(search) = self.search.as_mut().filter(|search| search.awaited == Some(id)) else { return Vec::new() };
-        (search.awaited, search.due) = (None, now + PAUSE);
+        search.awaited = None;
+        search.due = now + PAUSE;
         match (&search.stage, response) {
             (Stage::Counter, MetaResponse::Value(counter)) => {
                 let next = counter.as_ref().and_then(|counter| str::from_utf8(&counter.value).ok()?.parse().ok());

@@ -84,7 +84,9 @@ mod tests {
     use wire::bookie::EntryRange;
 
     fn add(seq: u64) -> BookieRequest {
-        let (id, ledger, entry) = (RequestId::new(OwnerId(20), seq), LedgerId(7), EntryId(3));
+        let id = RequestId::new(OwnerId(20), seq);
+        let ledger = LedgerId(7);
+        let entry = EntryId(3);
         BookieRequest::Add {
             id,
             ledger,
@@ -98,11 +100,13 @@ mod tests {
 
     #[test]
     fn requests_to_a_lost_node_complete_once_with_an_unknown_outcome() {
-        let (mut requests, node) = (PeerRequests::default(), NodeId(2));
+        let mut requests = PeerRequests::default();
+        let node = NodeId(2);
         for seq in 1..=3 {
             requests.record_sent(node, &add(seq));
         }
-        let (id, range) = (RequestId::new(OwnerId(20), 4), EntryRange { first: EntryId(5), end: EntryId(9) });
+        let id = RequestId::new(OwnerId(20), 4);
+        let range = EntryRange { first: EntryId(5), end: EntryId(9) };
         requests.record_sent(node, &BookieRequest::Missing { id, ledger: LedgerId(7), range });
         requests.record_sent(node, &BookieRequest::Delete { id: RequestId::new(OwnerId(20), 9), ledger: LedgerId(7) });
         requests.record_response(node, RequestId::new(OwnerId(20), 1));

@@ -96,7 +96,8 @@ pub(crate) struct Relay {
 
 impl Relay {
     pub(crate) fn new(incarnation: u64) -> Self {
-        let (origin, owner) = (OriginSessions::default(), OwnerSessions::default());
+        let origin = OriginSessions::default();
+        let owner = OwnerSessions::default();
         Self { versions: BTreeMap::new(), links: Links::new(incarnation), origin, owner }
     }
 

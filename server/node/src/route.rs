@@ -143,8 +143,8 @@ impl Node {
 
     /// A further shard, whose broker has the options of [`context::BrokerOptions::for_shard`]. Its bookie stays empty.
     pub fn new_shard(broker: Broker, admin: AdminApi) -> Self {
-        let (id, options) =
-            (broker.core().options.node, BookieOptions { scrub_pass: None, ..BookieOptions::standard() });
+        let id = broker.core().options.node;
+        let options = BookieOptions { scrub_pass: None, ..BookieOptions::standard() };
         let bookie = Bookie::new(id, options, bookie::RecoveredLog::default());
         let listing = LedgerListing { known: BTreeSet::new(), below: base::LedgerId(0) };
         Self::new(Now { mono: Mono(0), wall_ms: 0 }, id, broker, bookie, admin, &listing, &mut Vec::new())

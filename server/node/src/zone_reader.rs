@@ -114,8 +114,10 @@ struct Queue {
 impl Queue {
     /// `None` if there is nothing to read, or no replica in this zone.
     fn next_request(&self, key: QueueKey, id: RequestId, core: &BrokerContext) -> Option<ZoneReadEffect> {
-        let (ledger, from) = (key.ledger, self.waiting.front()?.1.position.entry);
-        let (mut entries_max, mut bytes_max) = (0_u32, 0_u32);
+        let ledger = key.ledger;
+        let from = self.waiting.front()?.1.position.entry;
+        let mut entries_max = 0_u32;
+        let mut bytes_max = 0_u32;
         for (_, reference) in &self.waiting {
             let gap = u32::try_from(reference.position.entry.0 - from.0 - i64::from(entries_max)).unwrap_or(u32::MAX);
             if gap > GAP_ENTRIES_MAX || bytes_max >= READ_BYTES_MAX {
@@ -135,7 +137,8 @@ impl Queue {
                 ZoneReadEffect::Bookie { session: key.session, to: replica_in_zone(metadata, from, core)?, request }
             }
             Some(Storage::Offloaded(location)) => {
-                let (location, from) = (Arc::clone(location), u64::try_from(from.0).ok()?);
+                let location = Arc::clone(location);
+                let from = u64::try_from(from.0).ok()?;
                 let read = ReadRequest { location, from, entries_max, bytes_max, is_sparse: false, next: None };
                 ZoneReadEffect::Store { id, request: StoreRequest::Read(read) }
             }
@@ -163,7 +166,8 @@ impl Queue {
 
 /// This node if it has a replica of the entry, or else a live one of its zone (I3). Every node reads a journal itself.
 fn replica_in_zone(metadata: &LedgerMetadata, entry: EntryId, core: &BrokerContext) -> Option<NodeId> {
-    let (own, bookies) = (core.options.node.node(), &metadata.fragment_of(entry).bookies);
+    let own = core.options.node.node();
+    let bookies = &metadata.fragment_of(entry).bookies;
     let zone = core.zone_of(own)?;
     let replicas = metadata.replication.write_set(entry).iter().filter_map(|slot| bookies.get(slot as usize).copied());
     let is_up = |node| core.cluster.view().is_none_or(|view| view.alive(node).is_some());

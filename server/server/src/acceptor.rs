@@ -184,14 +184,16 @@ impl Acceptor {
 
     /// The message for a plaintext client on a TLS port.
     fn tls_required_message(&self) -> String {
-        let (plain, secure) = (self.protocol.plain.scheme, self.protocol.tls.scheme);
+        let plain = self.protocol.plain.scheme;
+        let secure = self.protocol.tls.scheme;
         let other = self.other_port.map_or_else(String::new, |port| format!(", or with {plain}:// to port {port}"));
         format!("port {} speaks TLS and the client does not: connect with {secure}://{other}", self.port)
     }
 
     /// The message for a TLS client on a plaintext port.
     pub(crate) fn tls_unexpected_message(&self) -> String {
-        let (plain, PortSpec { scheme: secure, setting, .. }) = (self.protocol.plain.scheme, &self.protocol.tls);
+        let plain = self.protocol.plain.scheme;
+        let PortSpec { scheme: secure, setting, .. } = &self.protocol.tls;
         let remedy = match self.other_port {
             Some(port) => format!("connect with {secure}:// to port {port}"),
             None => format!("connect with {plain}://, or turn TLS on with {setting}"),

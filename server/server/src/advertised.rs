@@ -74,7 +74,8 @@ fn parse(entry: &str, config: &ServerConfig) -> Result<Vec<ListenerPort>, String
     }
     let shards = if is_per_shard { config.resources().shards } else { 1 };
     let first = port.parse::<u16>().ok().filter(|port| *port > 0).ok_or("use a port from 1 to 65535")?;
-    let (name, host) = (name.to_owned(), url_host(bare));
+    let name = name.to_owned();
+    let host = url_host(bare);
     let port_of = |shard| {
         let keeps_ports = shard > 0 && (spec.configured)(config) == Some(first);
         let ordinary = keeps_ports.then(|| shard_ports(config, shard).ok()).flatten().unwrap_or_default();
@@ -90,7 +91,8 @@ fn parse_all(setting: &str, entries: &[String], config: &ServerConfig) -> Result
     if entries.len() > ENTRIES_MAX {
         return Err(ConfigError::new(setting, format!("give at most {ENTRIES_MAX} entries")));
     }
-    let (mut all, mut addresses) = (Vec::<ListenerPort>::new(), BTreeSet::new());
+    let mut all = Vec::<ListenerPort>::new();
+    let mut addresses = BTreeSet::new();
     for entry in entries {
         let refuse = |rule: &str| ConfigError::new(setting, format!("'{entry}': {rule}"));
         for port in parse(entry, config).map_err(|rule| refuse(&rule))? {

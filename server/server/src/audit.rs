@@ -141,7 +141,8 @@ impl AuditLog {
     /// Like [`Self::write`], for an event whose object does not name its tenant.
     pub(crate) fn write_for(&self, tenant: Option<TenantName>, event: Box<AuditEvent>) {
         let Some(Queue { entries, clock, shared }) = &self.0 else { return };
-        let (denied, wall_ms) = (event.kind != AuditKind::Change, clock.now().wall_ms);
+        let denied = event.kind != AuditKind::Change;
+        let wall_ms = clock.now().wall_ms;
         if denied && shared.queued_denials.fetch_add(1, Ordering::Relaxed) >= DENIALS_MAX {
             shared.queued_denials.fetch_sub(1, Ordering::Relaxed); // I2
             shared.warn_queue_full(wall_ms);

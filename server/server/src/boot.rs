@@ -94,13 +94,16 @@ impl Server {
     pub fn start_with(mut config: ServerConfig, pages: Option<Arc<dyn Pages>>) -> Result<Self, BootError> {
         config.check()?;
         let secrets = shards::load_secrets(&config)?;
-        let (issuer_client, offload) = (IssuerClient::of(&config)?, tiered::configure(&config)?);
-        let (worker, (_lock, dir_state)) = (supervisor::binary(&config)?, lock_data_dir(&config)?);
+        let issuer_client = IssuerClient::of(&config)?;
+        let offload = tiered::configure(&config)?;
+        let worker = supervisor::binary(&config)?;
+        let (_lock, dir_state) = lock_data_dir(&config)?;
         let pool = io_threads(&config).map_err(io_error("start threads"))?;
         let name_detected = complete_config(&mut config, &pool)?;
         // The certificate needs the host name resolved above.
         let mut certificates = Certificates::open(&config)?;
-        let (clock, listeners) = (Clock::start(), pool.block_on(Listeners::open(&config))?);
+        let clock = Clock::start();
+        let listeners = pool.block_on(Listeners::open(&config))?;
         let (shards, inputs) = ShardSet::channels(secrets.len());
         let node = shards.first();
         let (device, log) = open_log(&config, dir_state, node.clone())?;
@@ -160,7 +163,10 @@ impl Server {
         task::spawn(pool.handle(), "certificates", certificates.watch(clock, metrics));
         let worker = worker.map(|binary| supervisor::command(binary, &config, &urls, me.node));
         let worker = worker.map(|command| Supervisor::start(command, storage.internal_key, clock, pool.handle()));
-        let (region, data, quic, meta) = (config.region, config.data, urls.quic, storage.meta);
+        let region = config.region;
+        let data = config.data;
+        let quic = urls.quic;
+        let meta = storage.meta;
         let tasks = Tasks { worker, stamps };
         Ok(Self { region, ports, quic, data, shard_ports, shards, threads, meta, pool, tasks, background, _lock })
     }
@@ -182,7 +188,8 @@ impl Server {
         self.pool.block_on(self.background.hosts.stop());
         self.shards.all().iter().for_each(|shard| shard.send_blocking(ShardInput::Shutdown));
         let (done, finished) = std::sync::mpsc::sync_channel(1);
-        let (threads, audit) = (self.threads, self.background.audit);
+        let threads = self.threads;
+        let audit = self.background.audit;
         let waiter = std::thread::Builder::new().name("meridian-stop".to_owned()).spawn(move || {
             threads.join();
             audit.finish();

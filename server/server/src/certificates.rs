@@ -105,7 +105,9 @@ impl Certificates {
     pub(crate) async fn watch(mut self, clock: Clock, metrics: ServerMetrics) {
         let mut reloads = signals::reloads();
         loop {
-            let (every, now_s, metrics) = (self.poll_interval, clock.now().wall_ms / 1000, metrics.clone());
+            let every = self.poll_interval;
+            let now_s = clock.now().wall_ms / 1000;
+            let metrics = metrics.clone();
             // File access may block on a hung disk, which must not stall sockets.
             let polled = tokio::task::spawn_blocking(move || {
                 self.poll(now_s, &metrics);
@@ -243,7 +245,8 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let region = RegionName::parse("east").unwrap();
         let mut config = ServerConfig::standalone(dir.path().to_owned(), region.clone());
-        (config.tls.automatic, config.tls.pulsar_port) = (true, Some(0));
+        config.tls.automatic = true;
+        config.tls.pulsar_port = Some(0);
         let mut certificates = Certificates::open(&config).unwrap();
         let directory = dir.path().join("identity");
         let identity = Identity::load_or_create(&directory, &region).unwrap();

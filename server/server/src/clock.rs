@@ -54,7 +54,8 @@ impl Clock {
     }
 
     pub(crate) fn now(&self) -> Now {
-        let (instant, system) = (Self::start().start, system_ms());
+        let instant = Self::start().start;
+        let system = system_ms();
         let mono = u64::try_from(instant.duration_since(self.start).as_nanos()).unwrap_or(u64::MAX);
         let region = region_epoch().map(|epoch| epoch.saturating_add(millis(instant.duration_since(PROCESS.start))));
         let wall_ms = region.filter(|region| region.abs_diff(system) > STEP_MAX_MS).unwrap_or(system);
@@ -114,7 +115,8 @@ mod tests {
     async fn the_timer_fires_once_at_the_earliest_deadline() {
         let clock = Clock::start();
         let mut timer = DeadlineTimer::new(clock);
-        let (soon, late) = (Mono(5_000_000), Mono(0) + Duration::from_secs(3600));
+        let soon = Mono(5_000_000);
+        let late = Mono(0) + Duration::from_secs(3600);
         assert_eq!(timer.wait(Some(late)).now_or_never(), None);
         tokio::time::timeout(Duration::from_secs(60), timer.wait(Some(soon))).await.unwrap();
         assert!(clock.now().mono >= soon);

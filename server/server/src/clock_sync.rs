@@ -102,7 +102,8 @@ impl ClockSync {
         if let Some((endpoint, book)) = &self.peers {
             responses = join_all(book.addresses().into_keys().map(|node| sample(endpoint, node))).await;
         }
-        let (own, overrode) = (system_epoch(), self.estimate.overrides);
+        let own = system_epoch();
+        let overrode = self.estimate.overrides;
         if responses.is_empty() {
             self.estimate = Estimate::default(); // I2
         }

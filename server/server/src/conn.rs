@@ -88,7 +88,8 @@ async fn serve(
         () = evicted.notified() => return,
     };
     let Some((AcceptedConn { reader, tls, tls_common_name }, first, shard)) = accepted else { return };
-    let (context, new_conn) = (&handler.shards[shard], NewConn { conn, from: peer, acceptor });
+    let context = &handler.shards[shard];
+    let new_conn = NewConn { conn, from: peer, acceptor };
     let write_buffer = WriteBuffer::new(pending);
     let info = ConnInfo { peer: peer.to_string(), tls_common_name, tls, listener: new_conn.acceptor.listener.clone() };
     let opened = tokio::select! {

@@ -69,7 +69,8 @@ impl ConsoleLogin {
     /// # Errors
     /// The settings are incomplete, or name an issuer whose tokens are not accepted.
     pub fn of(config: &ServerConfig) -> Result<Option<Self>, ConfigError> {
-        let (own, rules) = (&config.auth.issuers.console, &config.auth.issuers.rules);
+        let own = &config.auth.issuers.console;
+        let rules = &config.auth.issuers.rules;
         if *own == Default::default() {
             return Ok(None);
         }
@@ -86,7 +87,8 @@ impl ConsoleLogin {
         let scopes = own.scopes.iter().filter(|scope| *scope != "openid");
         let scope = scopes.fold("openid".to_owned(), |all, scope| all + " " + scope);
         let token_field = if rules.audiences.contains(&id) { "id_token" } else { "access_token" };
-        let (endpoints, requests) = (OnceCell::new(), Semaphore::new(REQUESTS_MAX));
+        let endpoints = OnceCell::new();
+        let requests = Semaphore::new(REQUESTS_MAX);
         Ok(Some(Self { client, issuer, id, secret, scope, token_field, endpoints, requests }))
     }
 
@@ -127,7 +129,8 @@ impl ConsoleLogin {
         }
         let request = request.body(Bytes::from(form)).map_err(unavailable)?;
         let response = Box::pin(self.client.http.send(request)).await.map_err(unavailable)?;
-        let (status, body) = (response.status(), serde_json::from_slice::<Value>(response.body()).unwrap_or_default());
+        let status = response.status();
+        let body = serde_json::from_slice::<Value>(response.body()).unwrap_or_default();
         match (body[self.token_field].as_str(), body["error"].as_str()) {
             (Some(token), _) if status.is_success() => {
                 Ok(json!({ "token": token, "refreshToken": body["refresh_token"] }))

@@ -47,7 +47,8 @@ impl CpuScheduler {
     /// Records that a tenant is active, and returns its share. The class is the same on all shards.
     pub(crate) fn activate(&self, now: Mono, tenant: &TenantName, directory: &Directory) -> Share {
         let class = base::FixedMap::<(), ()>::default().hasher().hash_one(tenant);
-        let (before, at) = (self.last_class.load(Relaxed), Mono(self.last_active.load(Relaxed)));
+        let before = self.last_class.load(Relaxed);
+        let at = Mono(self.last_active.load(Relaxed));
         // Writes are rare, so that the shards do not contend for the cache line.
         let is_fresh = self.is_shared(now + SHARED_FOR * 9 / 10) || (before == class && now < at + SHARED_FOR / 10);
         if !is_fresh && directory.defaults().shared_window_bytes > 0 {
@@ -97,7 +98,8 @@ impl CpuScheduler {
             ticket = None;
             let (poll, used) = stopwatch::measure(clock, start, || task.as_mut().poll(context));
             let share = inbox.with_cpu(|cpu| {
-                (cpu.used, cpu.longest_wait) = (cpu.used + used, cpu.longest_wait.max(waited));
+                cpu.used = cpu.used + used;
+                cpu.longest_wait = cpu.longest_wait.max(waited);
                 cpu.share.unwrap_or(UNASSIGNED)
             });
             self.gates[pool as usize].charge(start, share.class, used, turn);

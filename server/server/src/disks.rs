@@ -69,7 +69,8 @@ impl Disks {
             DiskOptions { sync_interval, spare_files: config.storage.spare_files, ..config.resources().disk_options() };
         if let Some((manifest, locks)) = layout.apply(&config.data)? {
             let may_survive = config.node.is_multi_node() && config.log_dirs().len() > 1;
-            let (data, manifest) = (config.data.clone(), Mutex::new(manifest));
+            let data = config.data.clone();
+            let manifest = Mutex::new(manifest);
             let monitor = Arc::new(Monitor { data, manifest, notify: Box::new(notify), may_survive });
             return Self::open_labelled(&monitor, locks, &options);
         }
@@ -90,11 +91,13 @@ impl Disks {
         options: &DiskOptions,
     ) -> Result<(Self, Logs), BootError> {
         let mut disks = Self { slots: Vec::new(), monitor: Some(Arc::clone(monitor)), threads: Vec::new() };
-        let (listed, mut starts) = (monitor.manifest().disks.clone(), Vec::new());
+        let listed = monitor.manifest().disks.clone();
+        let mut starts = Vec::new();
         for (disk, lock) in listed.into_iter().zip(locks) {
             let opened = lock.ok_or_else(|| "it is not there".to_owned());
             let opened = opened.and_then(|lock| disks.open_next(monitor, &disk, lock, options));
-            let (id, path) = (disk.id, disk.path.display().to_string());
+            let id = disk.id;
+            let path = disk.path.display().to_string();
             let (slot, log) = opened.or_else(|reason| {
                 let mut text = format!("disk {id} at {path} cannot be used: {reason}; repair it");
                 text.extend(
@@ -130,7 +133,9 @@ impl Disks {
         lock: File,
         options: &DiskOptions,
     ) -> Result<(Slot, Option<RecoveredLog>), String> {
-        let (at, mut slot, mut log) = (self.slots.len(), Slot::default(), None);
+        let at = self.slots.len();
+        let mut slot = Slot::default();
+        let mut log = None;
         let [events, failures, stamps] = [monitor; 3].map(Arc::clone);
         monitor.stamp(at).map_err(|error| error.to_string())?;
         if disk.role == Role::Log {

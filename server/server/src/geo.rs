@@ -92,7 +92,9 @@ impl GeoHandle {
 }
 
 fn peer(name: &RegionName, data: &ClusterData) -> Option<Peer> {
-    let (url, trust, number) = (data.replicator_url.as_ref()?, data.replicator_trust.as_ref()?, data.number?);
+    let url = data.replicator_url.as_ref()?;
+    let trust = data.replicator_trust.as_ref()?;
+    let number = data.number?;
     let warn = |error: &dyn std::fmt::Display| tracing::warn!("region {name} is not connected: {error}");
     let urls = PeerAddress::parse_url(url).inspect_err(|error| warn(error)).ok()?;
     let trust = Trust::parse(trust).inspect_err(|error| warn(error)).ok()?;

@@ -85,7 +85,8 @@ impl HandshakeLimiter {
             }
         }
         pending.last_number += 1;
-        let (number, evicted) = (pending.last_number, Arc::new(Notify::new()));
+        let number = pending.last_number;
+        let evicted = Arc::new(Notify::new());
         pending.by_number.insert(number, (address, Arc::clone(&evicted)));
         pending.by_address.entry(address).or_default().insert(number);
         assert!(

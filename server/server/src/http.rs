@@ -92,7 +92,8 @@ impl HttpHandler {
         pages: Option<Arc<dyn Pages>>,
         mqtt: Option<Arc<ServiceHandler>>,
     ) -> Self {
-        let (node, sessions) = (shards.first().clone(), SessionRegistry::new(shards, message_bytes_max, conns, pool));
+        let node = shards.first().clone();
+        let sessions = SessionRegistry::new(shards, message_bytes_max, conns, pool);
         let free_connections = Arc::new(Semaphore::new(CONNECTIONS_MAX));
         Self { view, node, renderer, free_connections, sessions, pages, mqtt, rabbitmq: None }
     }
@@ -104,7 +105,8 @@ impl HttpHandler {
 
 impl ConnectionHandler for HttpHandler {
     fn serve(&self, incoming: Incoming) -> ConnectionFuture {
-        let (handler, evicted) = (self.clone(), incoming.pending.evicted());
+        let handler = self.clone();
+        let evicted = incoming.pending.evicted();
         Box::pin(async move {
             tokio::select! {
                 () = serve_connection(handler, incoming) => (),
@@ -234,7 +236,8 @@ async fn respond(state: ConnState, request: Request) -> Response {
         // Relative, so that it also works below a proxy's path prefix.
         return (StatusCode::TEMPORARY_REDIRECT, [(header::LOCATION, "ui/")], ROOT_TEXT).into_response();
     }
-    let (authorization, original_principal) = (text(header::AUTHORIZATION.as_str()), text(ORIGINAL_PRINCIPAL));
+    let authorization = text(header::AUTHORIZATION.as_str());
+    let original_principal = text(ORIGINAL_PRINCIPAL);
     let host = parts.uri.authority().map(|authority| authority.as_str()).or_else(|| text(header::HOST.as_str()));
     let mut request = HttpRequest {
         scheme,

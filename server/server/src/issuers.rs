@@ -189,7 +189,9 @@ impl KeyRefresher {
         D: Fn(String, FetchedKeys) -> F + Send + Sync,
         F: Future<Output = ()> + Send,
     {
-        let (mut failures, mut good_until, mut logged) = (0u32, None, IssuerHealth::Healthy);
+        let mut failures = 0u32;
+        let mut good_until = None;
+        let mut logged = IssuerHealth::Healthy;
         loop {
             let fetched = fetch(&self.client, &self.issuer).await;
             let now = Instant::now();

@@ -73,13 +73,12 @@ async fn serve(conn: ConnId, Incoming { stream, from, shard, acceptor, pending }
         seed: RandomState::new().hash_one(conn),
         scram_nonce: scram_nonce.expose(),
     };
-    let (clock, info) = (
-        acceptor.clock,
-        ConnInfo { peer: from.to_string(), tls_common_name, tls, listener: acceptor.listener.clone() },
-    );
+    let clock = acceptor.clock;
+    let info = ConnInfo { peer: from.to_string(), tls_common_name, tls, listener: acceptor.listener.clone() };
     let task = KafkaTask::new(clock.mono(), conn, info, connection, request_memory, share_sessions)
         .with_deferred_credit(DEFERRED_CREDIT_BYTES);
-    let (cpu, inbox) = (Arc::clone(&context.node.cpu), Arc::clone(task.inbox()));
+    let cpu = Arc::clone(&context.node.cpu);
+    let inbox = Arc::clone(task.inbox());
     let mut client = Client { task, node: context.node, clock, reader, pending: Some(pending) };
     tokio::select! {
         // The node is gone only when the process exits.
@@ -152,8 +151,10 @@ impl Client {
         }
         // `readable` may be ready without a yield, and a fast client must not starve other tasks.
         tokio::task::consume_budget().await;
-        let (can_read, is_writing) = (self.task.input().1 > 0, self.task.output().is_some());
-        let (deadline, item) = (self.task.next_deadline(), self.task.inbox().next());
+        let can_read = self.task.input().1 > 0;
+        let is_writing = self.task.output().is_some();
+        let deadline = self.task.next_deadline();
+        let item = self.task.inbox().next();
         tokio::select! {
             readable = self.reader.readable(), if can_read => readable.and_then(|()| self.read())?,
             writable = socket.writable(), if is_writing => writable?,

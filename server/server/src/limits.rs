@@ -102,7 +102,8 @@ impl FdBudget {
         let limit = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
         let fits = fits(u64::try_from(connection.as_raw_fd()).unwrap_or(0), limit);
         if !fits && let Some(refused) = self.count() {
-            let (listener, reserve) = (self.listener, reserve_of(limit));
+            let listener = self.listener;
+            let reserve = reserve_of(limit);
             tracing::warn!(
                 listener,
                 refused,
@@ -119,7 +120,8 @@ impl FdBudget {
             return; // That peer has gone; the next connection may be ready.
         }
         if let Some(failed) = self.count() {
-            let (listener, reason) = (self.listener, files::explain(error));
+            let listener = self.listener;
+            let reason = files::explain(error);
             tracing::warn!(listener, failed, "connections cannot be accepted and wait: {reason}");
         }
         tokio::time::sleep(ACCEPT_PAUSE).await;
@@ -144,7 +146,8 @@ mod tests {
 
     #[test]
     fn a_flood_of_rejections_is_logged_periodically_with_its_count() {
-        let (mut throttle, second) = (LogThrottle::default(), 1_000_000_000);
+        let mut throttle = LogThrottle::default();
+        let second = 1_000_000_000;
         assert_eq!(throttle.count(Mono(second)), Some(1));
         assert!((0..99).all(|_| throttle.count(Mono(2 * second)).is_none()));
         assert_eq!(throttle.count(Mono(11 * second)), Some(100));

@@ -91,7 +91,8 @@ impl Listener {
                 None => None,
             };
             let (stream, from) = self.accept().await;
-            let (acceptor, pending) = (Arc::clone(&self.acceptor), self.limiter.admit(from.ip()));
+            let acceptor = Arc::clone(&self.acceptor);
+            let pending = self.limiter.admit(from.ip());
             let served = self.handler.serve(Incoming { stream, from, shard: self.shard, acceptor, pending });
             let view = if self.handler.syncs_view() { ViewSync::default() } else { self.view.clone() };
             task::spawn(&pool, "connection", async move {

@@ -51,7 +51,8 @@ impl LoadMeter {
         }
         let share = worked.saturating_sub(self.worked).as_nanos() * 100 / window.as_nanos().max(1);
         self.load.0.store(share >= if busy { IDLE_PERCENT } else { BUSY_PERCENT }, Ordering::Relaxed);
-        (self.since, self.worked) = (now, worked);
+        self.since = now;
+        self.worked = worked;
     }
 }
 

@@ -49,7 +49,8 @@ mod tests {
 
     #[test]
     fn a_reason_is_logged_once_per_address_and_floods_are_limited() {
-        let (limiter, start) = (LogLimiter::default(), Mono(0));
+        let limiter = LogLimiter::default();
+        let start = Mono(0);
         let address = |last: u8| IpAddr::from([10, 0, 0, last]);
         assert_eq!(limiter.should_log(start, address(1), "no TLS"), Some(0));
         assert_eq!(limiter.should_log(start, address(1), "no TLS"), None);

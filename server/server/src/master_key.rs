@@ -89,7 +89,8 @@ mod tests {
     #[test]
     fn a_key_is_created_once_tolerates_editors_and_is_rejected_if_exposed() {
         let dir = tempfile::tempdir().unwrap();
-        let (path, data) = (dir.path().join("master.key"), dir.path().join("data"));
+        let path = dir.path().join("master.key");
+        let data = dir.path().join("data");
         let id = create(&path).unwrap();
         assert_eq!(create(&path).unwrap_err().kind(), io::ErrorKind::AlreadyExists);
         assert_ne!(create(&dir.path().join("other.key")).unwrap(), id);

@@ -79,7 +79,9 @@ pub(crate) fn watch(
 ) -> impl Future<Output = ()> {
     report(&resources, &metrics);
     async move {
-        let (limit, mut pressure, mut applied) = (resources.memory_limit_bytes, Pressure::Normal, None);
+        let limit = resources.memory_limit_bytes;
+        let mut pressure = Pressure::Normal;
+        let mut applied = None;
         for sample in 0_u64.. {
             // The read fails while file descriptors are exhausted; the last level then stays.
             if let Some(resident) = proc_bytes(Path::new("/proc/self/status"), "VmRSS:") {

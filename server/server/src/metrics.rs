@@ -167,7 +167,8 @@ impl ServerMetrics {
                 self.scrapes.body(page, self.process.clone(), own, encoding)
             }
             HttpBody::Report(report) => {
-                let (permit, process) = (Arc::clone(&self.writers).acquire_owned().await.ok()?, self.process.clone());
+                let permit = Arc::clone(&self.writers).acquire_owned().await.ok()?;
+                let process = self.process.clone();
                 let write = move || {
                     let _permit = permit;
                     report.write(&|| process.usage())

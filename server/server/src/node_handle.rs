@@ -84,7 +84,8 @@ impl ShardInput {
             ShardCall::Requests { conn, requests } => Self::Requests { conn, requests },
             ShardCall::Input(input) => Self::Node(input),
             ShardCall::Admin { id, request, inbox } => {
-                let ((reply, response), renderer) = (oneshot::channel(), renderer.cloned());
+                let (reply, response) = oneshot::channel();
+                let renderer = renderer.cloned();
                 task::spawn_unnamed(&Handle::current(), async move {
                     let (status, body) = receive(response, renderer).await.unwrap_or_else(|| (503, Bytes::new()));
                     inbox.push(InboxItem::AdminResponse { id, status, body });

@@ -152,7 +152,8 @@ impl NodeIdentity {
         if cookie != self.cookie {
             return Err(IdentityMismatch::Cookie(node));
         }
-        let (starts, stamps) = ([Some(self.incarnation), self.taking], [Some(self.stamp), self.stamping]); // I1
+        let starts = [Some(self.incarnation), self.taking];
+        let stamps = [Some(self.stamp), self.stamping]; // I1
         if !starts.contains(&Some(version.incarnation)) || !stamps.contains(&Some(version.stamp)) {
             let disk = DiskVersion { incarnation: self.incarnation, stamp: self.stamp };
             return Err(IdentityMismatch::StaleCopy { node, disk, region: version });
@@ -168,7 +169,8 @@ impl NodeIdentity {
     /// Marks the stamp after `held` as pending. Store the file before writing that stamp to the metadata (I1).
     pub(crate) fn next_stamp(&mut self, held: u64) -> u64 {
         let next = held + 1;
-        (self.stamp, self.stamping) = (held, Some(next));
+        self.stamp = held;
+        self.stamping = Some(next);
         next
     }
 }
@@ -214,7 +216,8 @@ mod tests {
 
     #[test]
     fn restored_foreign_and_removed_disks_are_distinguished() {
-        let (node, disk) = (NODE, DiskVersion { incarnation: 4, stamp: 0 });
+        let node = NODE;
+        let disk = DiskVersion { incarnation: 4, stamp: 0 };
         let old = identity(4, None).next_incarnation(NODE, seen(6, 0));
         assert_eq!(
             old,

@@ -12,7 +12,8 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// `loaded` is the text that the shards have started with.
 pub(crate) async fn watch(path: PathBuf, loaded: String, shards: ShardSet) {
-    let (mut seen, mut handled) = (Ok(loaded.clone()), Ok(loaded));
+    let mut seen = Ok(loaded.clone());
+    let mut handled = Ok(loaded);
     loop {
         tokio::time::sleep(POLL_INTERVAL).await;
         // File access may block on a hung disk, which must not stall sockets.

@@ -60,7 +60,8 @@ impl From<Error> for End {
 
 impl ConnectionHandler for Arc<PostgresHandler> {
     fn serve(&self, incoming: Incoming) -> ConnectionFuture {
-        let (handler, evicted) = (Self::clone(self), incoming.pending.evicted());
+        let handler = Self::clone(self);
+        let evicted = incoming.pending.evicted();
         Box::pin(async move {
             tokio::select! {
                 () = handler.serve_connection(incoming) => (),

@@ -80,7 +80,8 @@ pub fn check_data_dir(config: &ServerConfig) -> Result<(), String> {
 /// Binds all ports at once, which also detects two settings with the same port, and closes them.
 pub fn ports(config: &ServerConfig) -> Vec<Port> {
     let peers = config.node.is_multi_node().then_some(("[node] peer_port", config.node.peer_port));
-    let (mut ports, mut held) = (Vec::new(), Vec::new());
+    let mut ports = Vec::new();
+    let mut held = Vec::new();
     let mut wanted: Vec<_> = enabled_ports(config).map(|(port, number)| (port.flag, number)).chain(peers).collect();
     match (1..config.resources().shards).map(|shard| shard_ports(config, shard)).collect::<Result<Vec<_>, _>>() {
         Ok(shards) => wanted.extend(shards.iter().flatten().map(|(_, number)| (SHARD_PORTS_SETTING, *number))),

@@ -288,7 +288,8 @@ static SQL: Registration = Registration {
     handshake_limits: HandshakeLimits { total_max: 1024, per_address_max: 256 },
     tls_config: ServerTls::clone,
     handler: |context| {
-        let (node, renderer) = (context.shards.first().clone(), context.renderer.clone());
+        let node = context.shards.first().clone();
+        let renderer = context.renderer.clone();
         Arc::new(PostgresHandler::new(node, renderer, context.has_authentication))
     },
 };
@@ -359,7 +360,8 @@ mod tests {
     #[test]
     fn shards_have_four_ports_each_and_follow_a_free_port_of_the_node() {
         let mut config = ServerConfig::standalone("data".into(), RegionName::parse("east").unwrap());
-        (config.kafka_port, config.tls.pulsar_port) = (Some(9092), Some(0));
+        config.kafka_port = Some(9092);
+        config.tls.pulsar_port = Some(0);
         let ports: Vec<_> = shard_ports(&config, 2).unwrap().iter().map(|port| (port.0.ready_key, port.1)).collect();
         assert_eq!(ports, [("pulsar", 6704), ("pulsar_tls", 0), ("kafka", 6706)]);
         config.shard_port_base = 65_530;

@@ -105,11 +105,13 @@ impl ServiceHandler {
         pending: UnauthenticatedConn,
     ) {
         let conn = ConnId(self.last_conn_id.fetch_add(1, Ordering::Relaxed) + 1);
-        let (hosts, clock) = (&self.hosts, self.hosts.context.clock);
+        let hosts = &self.hosts;
+        let clock = self.hosts.context.clock;
         let session = Session::new(conn, hosts.shards.pick().0);
         let mut admission = Admission::new(clock.now().mono, self.kind, session, hosts.shard_ids(), info, web);
         let mut io = ConnectionIo { conn, channel, shards: hosts.shards.clone(), local_host: None };
-        let (evicted, mut pending) = (pending.evicted(), Some(pending));
+        let evicted = pending.evicted();
+        let mut pending = Some(pending);
         let find_host = |shard, host| hosts.get(shard, host);
         let outcome = tokio::select! {
             outcome = admission::run(&mut admission, &mut io, clock, find_host, &self.large_handshakes, &mut pending) => outcome,

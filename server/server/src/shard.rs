@@ -208,7 +208,8 @@ impl Shard {
 
     /// The same, and returns the CPU time of the ended step too.
     fn measure_step(&mut self, next: Option<Step>) -> (Now, Duration) {
-        let (now, topic) = (self.executors.clock.now(), self.node.take_largest_touched_topic());
+        let now = self.executors.clock.now();
+        let topic = self.node.take_largest_touched_topic();
         if let Some(slow) = self.steps.switch(now.mono, next) {
             slow.log(self.node.broker(), topic.as_ref());
         }
@@ -453,7 +454,8 @@ impl Shard {
     where
         A: Future<Output = MetaResponse> + Send + 'static,
     {
-        let (pending, responses) = (ask(self.executors.meta.clone()), self.executors.meta_responses.clone());
+        let pending = ask(self.executors.meta.clone());
+        let responses = self.executors.meta_responses.clone();
         let shard = self.id.shard_index();
         task::spawn(&self.executors.pool, "meta-request", async move {
             let response = pending.await;

@@ -134,7 +134,9 @@ impl Exporter {
     async fn run(mut self, mut queued: mpsc::Receiver<QueuedSpans>) {
         self.update_metrics();
         while let Some((first, _)) = queued.recv().await {
-            let (mut count, mut batch, until) = (first.count(), vec![first], Instant::now() + BATCH_WAIT);
+            let mut count = first.count();
+            let mut batch = vec![first];
+            let until = Instant::now() + BATCH_WAIT;
             while count < BATCH_SPANS
                 && let Ok(Some((more, _))) = timeout_at(until, queued.recv()).await
             {

@@ -28,7 +28,8 @@ pub(crate) fn load<T: DeserializeOwned>(path: &Path, remedy: &str) -> io::Result
 }
 
 pub(crate) fn store(parent: &Path, name: &str, value: &impl Serialize) -> io::Result<()> {
-    let (dir, spare) = (File::open(parent)?, parent.join(format!("{name}.spare")));
+    let dir = File::open(parent)?;
+    let spare = parent.join(format!("{name}.spare"));
     // If a process exited before it fsynced the exchange, the current spare may still have the file's name on disk.
     dir.sync_all()?;
     let mut file = File::options().write(true).create(true).truncate(false).open(&spare)?;

@@ -117,13 +117,16 @@ pub(crate) fn start(
         return Ok((StoreHandle { runtime: pool.clone(), store: None, meta: meta.clone() }, StoreThreads(None)));
     };
     let threads = runtime(config.threads).map_err(io_error("start the threads of tiered storage"))?;
-    let (runtime, threads) = (threads.handle().clone(), StoreThreads(Some(threads)));
+    let runtime = threads.handle().clone();
+    let threads = StoreThreads(Some(threads));
     let markers = (config.driver == Driver::Directory).then(|| Markers::new(meta.clone(), shared_node));
     let destination = Destination::of_region(&config.options.bucket, &config.options.prefix, server.region.as_str());
     let copies =
         Copies::new(server, node, destination, meta.clone()).map_err(io_error("inspect the data directory"))?;
     let store = Arc::new(runtime.block_on(NodeStore::open(config, &server.region, markers, copies))?);
-    let (guarded, watched, measured) = (Arc::clone(&store), Arc::clone(&store), Arc::clone(&store));
+    let guarded = Arc::clone(&store);
+    let watched = Arc::clone(&store);
+    let measured = Arc::clone(&store);
     // I1
     task::spawn(&runtime, "offload-startup", warn_at_startup(Some(Arc::clone(&store)), meta.clone()));
     task::spawn(&runtime, "offload-metrics", metrics::watch(move || measured.executor.stats(), metrics.clone()));
@@ -138,7 +141,8 @@ pub(crate) fn start(
 
 /// Checks the bucket from a process that is not a running node. A directory that the node would create is not created.
 pub(crate) fn check_before_start(config: StoreConfig, region: &RegionName) -> std::io::Result<StoreReport> {
-    let (directory, bucket) = (probe_directory(&config, region), config.options.bucket);
+    let directory = probe_directory(&config, region);
+    let bucket = config.options.bucket;
     let existing = Path::new(&bucket).ancestors().find(|path| config.driver == Driver::Directory && path.exists());
     let probed = existing.and_then(Path::to_str).unwrap_or(&bucket);
     let threads = runtime(config.threads)?;
@@ -167,7 +171,8 @@ fn probe_directory(config: &StoreConfig, region: &RegionName) -> String {
 impl StoreHandle {
     /// Executes a request in the background, and sends the result to the node (I2).
     pub(crate) fn submit(&self, id: RequestId, request: StoreRequest, node: &NodeHandle) {
-        let (store, node) = (self.store.clone(), node.clone());
+        let store = self.store.clone();
+        let node = node.clone();
         task::spawn(&self.runtime, "store-request", async move {
             let result = match store {
                 Some(store) => Box::pin(store.execute(request)).await,

@@ -30,7 +30,8 @@ impl Urls {
         let addresses = |ports: &Ports| {
             let shard = Self { host: self.host.clone(), ports: vec![ports.clone()], quic: self.quic };
             let BrokerUrls { plain: pulsar_url, tls: pulsar_tls_url } = shard.broker();
-            let (kafka_address, kafka_tls_address) = (shard.kafka_address(), shard.kafka_tls_address());
+            let kafka_address = shard.kafka_address();
+            let kafka_tls_address = shard.kafka_tls_address();
             ShardAddresses { pulsar_url, pulsar_tls_url, kafka_address, kafka_tls_address }
         };
         if self.ports.len() > 1 { self.ports.iter().map(addresses).collect() } else { Vec::new() }

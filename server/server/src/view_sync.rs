@@ -76,7 +76,8 @@ mod tests {
     const ROUND: Duration = Duration::from_millis(10);
 
     fn unavailable_for(outage: Duration) -> ViewSync {
-        let ((sender, waiters), end) = (mpsc::channel(WAITERS_MAX), Instant::now() + outage);
+        let (sender, waiters) = mpsc::channel(WAITERS_MAX);
+        let end = Instant::now() + outage;
         let round = move || async move {
             sleep(ROUND).await;
             Instant::now() >= end

@@ -200,8 +200,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_response_follows_earlier_changes_and_does_not_wait_for_later_ones() {
-        let ((responder, mut responses), (sender, mut changes)) =
-            (ResponseQueue::channel(), mpsc::channel::<u64>(1_000));
+        let (responder, mut responses) = ResponseQueue::channel();
+        let (sender, mut changes) = mpsc::channel::<u64>(1_000);
         (0..1_000).for_each(|revision| sender.try_send(revision).unwrap());
         responder.try_send("committed").unwrap();
         for revision in 0..1_000 {

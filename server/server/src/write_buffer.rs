@@ -91,7 +91,9 @@ impl WriteBuffer {
     pub(crate) fn take(&self) -> VecDeque<Outgoing> {
         let mut state = self.state();
         assert!(state.socket.is_none(), "WriteBuffer I2: the node writes to this socket");
-        (state.bytes, state.tls_pending, state.is_slow) = (0, false, false);
+        state.bytes = 0;
+        state.tls_pending = false;
+        state.is_slow = false;
         let taken = std::mem::take(&mut state.queue);
         state.writing = !taken.is_empty();
         taken

@@ -78,7 +78,8 @@ async fn a_stalled_peer_never_blocks_and_is_aborted_beyond_the_limit() {
 #[tokio::test]
 async fn under_tls_a_record_that_is_half_sent_is_the_writers_and_nothing_overtakes_it() {
     let (mut far, near) = secure_pair().await;
-    let (outlet, near) = (write_buffer(), near.socket());
+    let outlet = write_buffer();
+    let near = near.socket();
     assert!(outlet.lend(near));
     let mut pushed = 0_u32;
     while outlet.is_idle() {
@@ -97,7 +98,8 @@ async fn under_tls_a_record_that_is_half_sent_is_the_writers_and_nothing_overtak
         assert!(outlet.take().is_empty() && outlet.lend(near));
     };
     let reading = async {
-        let (mut seen, all) = (BytesMut::new(), pushed as usize * 10_000 + 4);
+        let mut seen = BytesMut::new();
+        let all = pushed as usize * 10_000 + 4;
         while seen.len() < all {
             seen.reserve(65_536);
             assert!(far.read(&mut seen, 65_536).await.unwrap() > 0);

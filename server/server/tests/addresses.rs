@@ -22,7 +22,9 @@ fn get(port: SocketAddr, path: &str) -> Value {
 fn every_open_port_is_advertised() {
     let dir = tempfile::tempdir().unwrap();
     let mut config = ServerConfig::standalone(dir.path().to_owned(), RegionName::parse("here").unwrap());
-    (config.pulsar_port, config.http_port, config.quic_port) = (Some(0), Some(0), 0);
+    config.pulsar_port = Some(0);
+    config.http_port = Some(0);
+    config.quic_port = 0;
     config.tls = TlsConfig { pulsar_port: Some(0), https_port: Some(0), automatic: true, ..config.tls };
     let server = Server::start(config).unwrap();
     let ports = server.ports.clone();

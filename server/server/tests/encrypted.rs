@@ -25,7 +25,9 @@ fn start(data: &Path, version: &str) -> Server {
     let mut rules = ProtocolSettings::default();
     rules.set_versions(&[version.to_owned()], &mut Vec::new()).unwrap();
     let mut config = ServerConfig::standalone(data.to_owned(), RegionName::parse("here").unwrap());
-    (config.pulsar_port, config.http_port, config.quic_port) = (None, Some(0), 0);
+    config.pulsar_port = None;
+    config.http_port = Some(0);
+    config.quic_port = 0;
     config.tls = TlsConfig {
         pulsar_port: Some(0),
         https_port: Some(0),
@@ -92,7 +94,8 @@ impl Client {
 }
 
 async fn publish_to(data: &Path, port: SocketAddr) {
-    let (reader, buffer) = (dial(data, port).await, BytesMut::new());
+    let reader = dial(data, port).await;
+    let buffer = BytesMut::new();
     let mut client = Client { reader, splitter: FrameSplitter::new(FrameLimits::connected(5 << 20)), buffer };
     client.send(CommandConnect { protocol_version: Some(21), ..CommandConnect::default() }).await;
     assert!(matches!(client.receive().await, Command::Connected(_)));
@@ -122,7 +125,8 @@ async fn get_health(mut stream: impl AsyncReadExt + AsyncWriteExt + Unpin) -> St
 fn clients_of_both_versions_publish_and_ask_through_encrypted_ports() {
     for version in ["TLSv1.2", "TLSv1.3"] {
         let dir = tempfile::tempdir().unwrap();
-        let (data, server) = (dir.path(), start(dir.path(), version));
+        let data = dir.path();
+        let server = start(dir.path(), version);
         let ports = server.ports.clone();
         assert_eq!(ports.get("pulsar"), None);
         let line = server.ready_line();

@@ -71,7 +71,8 @@ impl DiskSet {
 
     /// The set of a node that has never had another disk.
     pub fn single(bookie: Bookie, path: String) -> Self {
-        let (disks, names) = (OnlineDisks::new(vec![Some(bookie)]), vec![(String::new(), path)]);
+        let disks = OnlineDisks::new(vec![Some(bookie)]);
+        let names = vec![(String::new(), path)];
         Self { disks, names, marking: Marking::default(), start: None, homes: FixedMap::default() }
     }
 

@@ -58,7 +58,8 @@ fn a_modified_truncated_or_resplit_entry_does_not_decrypt() {
     let keys = keys(&rotate(&KeyRecord::default(), "acme", &Entropy::new(secret(2))), "acme");
     let cipher = keys.cipher(LOG, LEDGER, keys.current_params().unwrap()).unwrap();
     let stored = cipher.encrypt(EntryId(0), &plain());
-    let (whole, border) = ([&stored.head[..], &stored.body].concat(), stored.head.len());
+    let whole = [&stored.head[..], &stored.body].concat();
+    let border = stored.head.len();
     let opens = |text: &[u8], border: usize| {
         let data = EntryData::new(text[..border].to_vec().into(), text[border..].to_vec().into());
         cipher.decrypt(EntryId(0), &data).is_ok()
@@ -136,7 +137,8 @@ fn versions_are_bounded() {
 
 #[test]
 fn master_key_parsing_tolerates_only_whitespace_case_and_comments() {
-    let (key, digits) = (master(0xab), "ab".repeat(32));
+    let key = master(0xab);
+    let digits = "ab".repeat(32);
     for text in [key.text().to_string(), key.text().replace('\n', "\r\n"), format!("\n {}", digits.to_uppercase())] {
         assert_eq!(MasterKey::parse(&text).unwrap().id(), key.id());
     }

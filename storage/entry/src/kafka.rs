@@ -74,7 +74,9 @@ pub fn validate_and_summarize(body: &Bytes, message_bytes_max: u32) -> Result<(B
     if batch.count != batch.offsets {
         return Err(EntryError::InvalidBatch("its last offset delta does not match its number of records"));
     }
-    let (records, mut headers, mut latest_ms) = (batch.decompress()?, 0, -1);
+    let records = batch.decompress()?;
+    let mut headers = 0;
+    let mut latest_ms = -1;
     batch.for_each(&records, |record| {
         headers += record.headers.len();
         latest_ms = record.timestamp_ms.max(latest_ms);
@@ -150,9 +152,11 @@ pub fn append_shared(
 /// The offset delta and timestamp of a batch's first record from `delta_min` on whose timestamp is at least `time_ms`, or else the
 /// largest.
 pub fn find_by_time(body: &[u8], delta_min: u64, time_ms: Option<u64>) -> Option<(u64, u64)> {
-    let (batch, mut found) = (Batch::parse(body).ok()?, None);
+    let batch = Batch::parse(body).ok()?;
+    let mut found = None;
     let visited = batch.for_each(&batch.decompress().ok()?, |record| {
-        let (delta, time) = (u64::from(record.offset_delta), u64::try_from(record.timestamp_ms).unwrap_or(0));
+        let delta = u64::from(record.offset_delta);
+        let time = u64::try_from(record.timestamp_ms).unwrap_or(0);
         let is_better = match time_ms {
             Some(time_ms) => found.is_none() && time >= time_ms,
             None => found.is_none_or(|(_, best)| time > best),
@@ -208,10 +212,12 @@ fn finish_part(part: Builder, whole: &[u8], is_compressed: bool) -> Bytes {
 /// As [`unpack`].
 pub fn extract(body: &[u8], keep: impl Fn(u32) -> bool) -> Result<(Bytes, u32), EntryError> {
     let batch = Batch::parse(body)?;
-    let (mut kept, mut count) = (batch.builder(), 0);
+    let mut kept = batch.builder();
+    let mut count = 0;
     batch.for_each(&batch.decompress()?, |mut record| {
         if keep(record.offset_delta) {
-            (record.offset_delta, count) = (count, count + 1);
+            record.offset_delta = count;
+            count = count + 1;
             kept.push(&record);
         }
     })?;

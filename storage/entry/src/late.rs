@@ -42,7 +42,8 @@ pub fn mark(data: &EntryData, region: &str, cost: &mut usize) -> Option<EntryDat
         return Some(EntryData::new(crate::with_format(&data.head, EntryFormat::Pulsar), body));
     }
     let batch = Batch::parse(&data.body).ok()?;
-    let (records, mut marked) = (batch.decompress().ok()?, batch.builder());
+    let records = batch.decompress().ok()?;
+    let mut marked = batch.builder();
     *cost += records.len();
     let visited = batch.for_each(&records, |mut record| {
         record.headers.push((PROPERTY.as_bytes(), Some(region.as_bytes())));
@@ -64,7 +65,8 @@ pub fn mark_pulsar(body: &Bytes, region: &str, cost: &mut usize) -> Option<Bytes
         return Some(build_body(&metadata, &payload));
     };
     let count = u32::try_from(count).ok().filter(|count| (1..=BATCH_MESSAGES_MAX).contains(count))?;
-    let (codec, size) = (metadata.compression(), metadata.uncompressed_size());
+    let codec = metadata.compression();
+    let size = metadata.uncompressed_size();
     if !metadata.encryption_keys.is_empty() || size as usize > DECOMPRESSED_BYTES_MAX {
         return None;
     }
@@ -100,7 +102,8 @@ mod tests {
 
         let mut batch = BatchBuilder::default();
         (0..3).for_each(|number| batch.push(SingleMessageMetadata::default(), &[number]));
-        let (plain, codec) = (batch.finish(), CompressionType::Lz4);
+        let plain = batch.finish();
+        let codec = CompressionType::Lz4;
         let metadata = MessageMetadata {
             num_messages_in_batch: Some(3),
             compression: Some(codec as i32),
@@ -123,7 +126,8 @@ mod tests {
         builder.push(&record);
         let data = EntryData::new(crate::with_format(&[1, 0], EntryFormat::Kafka), builder.finish(None));
         let marked = mark(&data, "east", &mut 0).unwrap();
-        let (batch, mut found) = (Batch::parse(&marked.body).unwrap(), 0);
+        let batch = Batch::parse(&marked.body).unwrap();
+        let mut found = 0;
         record.headers.push((PROPERTY.as_bytes(), Some(b"east")));
         batch.for_each(&batch.decompress().unwrap(), |read| found += usize::from(read == record)).unwrap();
         assert_eq!(found, 1);

@@ -87,13 +87,15 @@ pub(crate) fn first_len(bytes: &[u8]) -> Result<usize, EntryError> {
 
 pub(crate) fn verify_checksum(body: &[u8]) -> Result<(), EntryError> {
     first_len(body)?;
-    let (stored, computed) = ((&body[CRC_AT..]).get_u32(), crc32c::crc32c(&body[ATTRIBUTES_AT..]));
+    let stored = (&body[CRC_AT..]).get_u32();
+    let computed = crc32c::crc32c(&body[ATTRIBUTES_AT..]);
     if stored == computed { Ok(()) } else { Err(PayloadError::ChecksumMismatch { stored, computed }.into()) }
 }
 
 /// Builds an entry from a batch whose checksum has been verified, without reading its bytes again.
 pub fn verified_entry(head: Bytes, body: Bytes) -> EntryData {
-    let (covered, checksum) = (body.len() - ATTRIBUTES_AT, (&body[CRC_AT..]).get_u32());
+    let covered = body.len() - ATTRIBUTES_AT;
+    let checksum = (&body[CRC_AT..]).get_u32();
     EntryData::with_suffix_crc(head, body, covered, checksum)
 }
 
@@ -147,7 +149,8 @@ pub(crate) fn append_at(body: &[u8], first: u64, offsets: u32, out: &mut BytesMu
     let copy = &mut out[start..];
     copy[..LENGTH_AT].copy_from_slice(&first.to_be_bytes());
     copy[LEADER_EPOCH_AT..MAGIC_AT].fill(0xff);
-    let (field, last_delta) = (&mut copy[LAST_DELTA_AT..][..4], offsets.saturating_sub(1).to_be_bytes());
+    let field = &mut copy[LAST_DELTA_AT..][..4];
+    let last_delta = offsets.saturating_sub(1).to_be_bytes();
     if *field != last_delta {
         field.copy_from_slice(&last_delta);
         write_checksum(copy);
@@ -164,9 +167,14 @@ impl<'a> Batch<'a> {
             return Err(EntryError::InvalidBatch("bytes follow its declared length"));
         }
         let mut rest = &body[ATTRIBUTES_AT..];
-        let (attributes, last_delta) = (rest.get_u16(), rest.get_i32());
-        let (base_timestamp_ms, max_timestamp_ms) = (rest.get_i64(), rest.get_i64());
-        let (producer_id, epoch, first, count) = (rest.get_i64(), rest.get_i16(), rest.get_i32(), rest.get_u32());
+        let attributes = rest.get_u16();
+        let last_delta = rest.get_i32();
+        let base_timestamp_ms = rest.get_i64();
+        let max_timestamp_ms = rest.get_i64();
+        let producer_id = rest.get_i64();
+        let epoch = rest.get_i16();
+        let first = rest.get_i32();
+        let count = rest.get_u32();
         let offsets = u32::try_from(last_delta).ok().map(|last| last + 1).filter(|offsets| count <= *offsets);
         let offsets = offsets.ok_or(EntryError::InvalidBatch("its last offset delta does not cover its records"))?;
         if attributes & CODEC == 0 && count as usize > rest.len() && !base::seeded::is_active("KafkaFalseCountTooLarge")
@@ -224,7 +232,8 @@ impl<'a> Batch<'a> {
     /// # Errors
     /// The records are malformed, differ from what the header declares, or have more than [`HEADERS_MAX`] headers.
     pub fn for_each<'r>(&self, mut records: &'r [u8], mut visit: impl FnMut(Record<'r>)) -> Result<(), EntryError> {
-        let (mut next_delta, mut headers_left) = (0, HEADERS_MAX); // I2
+        let mut next_delta = 0;
+        let mut headers_left = HEADERS_MAX; // I2
         for _ in 0..self.count {
             let Some((mut record, headers)) = record::take_start(&mut records, self.base_timestamp_ms) else {
                 return Err(record::MALFORMED);
@@ -236,7 +245,8 @@ impl<'a> Batch<'a> {
             if self.attributes & LOG_APPEND_TIME != 0 {
                 record.timestamp_ms = self.max_timestamp_ms;
             }
-            (next_delta, headers_left) = (record.offset_delta + 1, headers_left - record.headers.len());
+            next_delta = record.offset_delta + 1;
+            headers_left = headers_left - record.headers.len();
             visit(record);
         }
         if records.is_empty() { Ok(()) } else { Err(PayloadError::BatchMismatch { messages: self.count }.into()) }
@@ -277,7 +287,8 @@ impl Builder {
     pub fn push(&mut self, record: &Record<'_>) {
         record::put(record, *self.base_timestamp_ms.get_or_insert(record.timestamp_ms), &mut self.records);
         self.max_timestamp_ms = self.max_timestamp_ms.max(Some(record.timestamp_ms));
-        (self.count, self.last_delta) = (self.count + 1, record.offset_delta);
+        self.count = self.count + 1;
+        self.last_delta = record.offset_delta;
     }
 
     /// The batch, uncompressed. `sequence.records` is ignored.

@@ -37,7 +37,8 @@ fn a_plain_entry_and_its_conversion_have_the_same_view() {
         assert_eq!((own.num_messages as usize, own.last_sequence_id()), (records.len(), 6 + records.len() as u64));
         let converted = EntryView::scan(EntryFormat::Pulsar, &to_pulsar(&data)).unwrap();
         assert_eq!(key_hash(&own), key_hash(&converted));
-        let (format, partition_key) = (own.format, own.partition_key.clone());
+        let format = own.format;
+        let partition_key = own.partition_key.clone();
         assert_eq!(own, EntryView { format, partition_key, partition_key_b64: false, ..converted }, "convert I2");
     }
 }
@@ -47,8 +48,10 @@ fn conversion_keeps_keys_values_and_sequence_ids() {
     let data = stored(EntryFormat::Plain, 3, plain::encode(HEADER, &RECORDS));
     let messages = BatchView::new(PayloadView::parse(&to_pulsar(&data)).unwrap().payload, 3).map(Result::unwrap);
     let described = messages.map(|one| {
-        let (metadata, payload) = (one.metadata, one.payload);
-        let (key, is_base64) = (metadata.partition_key(), metadata.partition_key_b64_encoded());
+        let metadata = one.metadata;
+        let payload = one.payload;
+        let key = metadata.partition_key();
+        let is_base64 = metadata.partition_key_b64_encoded();
         format!("{} {key} {is_base64} {payload:?} {}", metadata.sequence_id(), metadata.null_value())
     });
     let expected = [r#"7 /w== true b"one" false"#, r#"8 k false b"" true"#, r#"9  false b"" false"#];
@@ -83,7 +86,8 @@ fn a_damaged_plain_body_is_rejected() {
 
 #[test]
 fn an_entry_of_an_unknown_format_is_counted_and_delivered_with_a_mark() {
-    let (format, body) = (EntryFormat::from_number(200), Bytes::from_static(b"future"));
+    let format = EntryFormat::from_number(200);
+    let body = Bytes::from_static(b"future");
     assert_eq!(EntryView::validate(format, &body), Err(EntryError::UnknownFormat(200)));
     let data = stored(format, 2, body.clone());
     let view = EntryView::of(&data).unwrap();

@@ -102,7 +102,8 @@ impl EntryView {
             EntryFormat::Pulsar | EntryFormat::Unknown(_) => (),
         }
         let view = Self::scan(format, body)?;
-        let (messages, max) = (view.num_messages.cast_signed(), payload::PULSAR_BATCH_MESSAGES_MAX);
+        let messages = view.num_messages.cast_signed();
+        let max = payload::PULSAR_BATCH_MESSAGES_MAX;
         if format == EntryFormat::Pulsar && view.num_messages > max {
             return Err(PayloadError::BatchCount { messages, max }.into());
         }

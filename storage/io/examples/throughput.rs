@@ -53,7 +53,9 @@ fn compare(dir: &Path, total: usize, size: usize, group: usize) {
     for growth in [Growth::Grows, Growth::Allocated] {
         println!("loop, {:<18} {:7.0} MB/s", growth.name(), raw_run(dir, total, group, growth));
     }
-    let (mut device, mut raw, mut cpu) = (Vec::new(), Vec::new(), [0.0; 2]);
+    let mut device = Vec::new();
+    let mut raw = Vec::new();
+    let mut cpu = [0.0; 2];
     for _ in 0..4 {
         for leg in [0, 1, 1, 0] {
             let before = process_cpu_s();
@@ -64,7 +66,8 @@ fn compare(dir: &Path, total: usize, size: usize, group: usize) {
             cpu[leg] += (process_cpu_s() - before) / (8.0 * total as f64 / 1e9);
         }
     }
-    let (device, raw) = (median(&mut device), median(&mut raw));
+    let device = median(&mut device);
+    let raw = median(&mut raw);
     println!("device, recycled files   {device:7.0} MB/s  {:.2} CPU s/GB (both ends)", cpu[1]);
     println!("loop, written before     {raw:7.0} MB/s  {:.2} CPU s/GB   ratio {:.2}", cpu[0], device / raw);
     std::fs::remove_dir_all(&log).unwrap();
@@ -130,7 +133,8 @@ fn device_run(log: &Path, options: &DiskOptions, total: usize, size: usize, recy
         old.into_iter().for_each(|file| device.submit(DiskOp::Free { file }));
         append_all(&device, &events, 1 << 20, size);
     }
-    let (start, before) = (Instant::now(), device.syncs());
+    let start = Instant::now();
+    let before = device.syncs();
     append_all(&device, &events, total, size);
     let seconds = start.elapsed().as_secs_f64();
     (total as f64 / 1e6 / seconds, (device.syncs() - before) as f64 / seconds)
@@ -138,8 +142,10 @@ fn device_run(log: &Path, options: &DiskOptions, total: usize, size: usize, recy
 
 fn append_all(device: &LogDevice, events: &Receiver<DiskEvent>, total: usize, size: usize) {
     let body = Bytes::from((0..size).map(|i| ((i * 17) >> 2) as u8).collect::<Vec<u8>>());
-    let (count, window) = (total / size, (PENDING_BYTES / size).max(1));
-    let (mut sent, mut done) = (0, 0);
+    let count = total / size;
+    let window = (PENDING_BYTES / size).max(1);
+    let mut sent = 0;
+    let mut done = 0;
     while done < count {
         while sent < count && sent - done < window {
             let data = EntryData::new(Bytes::from_static(&[7; 40]), body.clone());
@@ -162,7 +168,8 @@ fn latency(dir: &Path) {
     while events.recv_timeout(Duration::from_secs(2)).is_ok() {}
     let file = OpenOptions::new().create(true).truncate(true).write(true).open(dir.join("latency-raw")).unwrap();
     fill(&file, &vec![0; 1 << 20], 16 << 20);
-    let (mut bare, mut through) = (Vec::new(), Vec::new());
+    let mut bare = Vec::new();
+    let mut through = Vec::new();
     for n in 0..2000u64 {
         let start = Instant::now();
         file.write_all_at(&[1; 4096], n * 4096).unwrap();
@@ -195,9 +202,11 @@ fn opening(dir: &Path) {
 }
 
 fn timed_open(log: &Path, options: &DiskOptions, size: usize, cache: &str) {
-    let (start, before) = (Instant::now(), thread_cpu_ms());
+    let start = Instant::now();
+    let before = thread_cpu_ms();
     let opened = open(log, options);
-    let (wall, cpu) = (start.elapsed().as_secs_f64() * 1e3, thread_cpu_ms() - before);
+    let wall = start.elapsed().as_secs_f64() * 1e3;
+    let cpu = thread_cpu_ms() - before;
     drop(opened);
     println!("-- opening 1 GiB of {size}-byte records, page cache {cache}: {wall:.0} ms, of that {cpu:.0} ms CPU");
 }

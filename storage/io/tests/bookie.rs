@@ -86,7 +86,9 @@ impl Node {
 
     fn add(&mut self, ledger: u64, entry: i64, len: usize) -> RequestId {
         let id = self.id();
-        let (ledger, entry, lac) = (LedgerId(ledger), EntryId(entry), EntryId(entry - 1));
+        let ledger = LedgerId(ledger);
+        let lac = EntryId(entry - 1);
+        let entry = EntryId(entry);
         self.send(BookieRequest::Add {
             id,
             ledger,
@@ -100,7 +102,9 @@ impl Node {
     }
 
     fn read(&mut self, ledger: u64, from: i64) -> ReadOutcome {
-        let (id, ledger, from) = (self.id(), LedgerId(ledger), EntryId(from));
+        let id = self.id();
+        let ledger = LedgerId(ledger);
+        let from = EntryId(from);
         self.send(BookieRequest::Read { id, ledger, from, entries_max: 1, bytes_max: 1, fence: false });
         match self.wait_for(id) {
             BookieResponse::Read { outcome, .. } => outcome,
@@ -174,7 +178,8 @@ fn one_read_returns_many_entries_of_a_ledger_that_lie_far_apart() {
     let ids: Vec<RequestId> = (0..800).map(|n| node.add(1 + n % 20, (n / 20) as i64, 1000)).collect();
     ids.into_iter().for_each(|id| drop(node.wait_for(id)));
     for ledger in (1..=20).map(LedgerId) {
-        let (id, from) = (node.id(), EntryId(3));
+        let id = node.id();
+        let from = EntryId(3);
         node.send(BookieRequest::Read { id, ledger, from, entries_max: 10, bytes_max: 1 << 20, fence: false });
         let BookieResponse::Read { outcome: ReadOutcome::Entries(entries), .. } = node.wait_for(id) else {
             panic!("ledger {ledger} is stored")

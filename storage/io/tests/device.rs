@@ -312,7 +312,8 @@ fn opening_takes_sealed_files_from_their_footers() {
 fn freed_files_are_recycled_and_reads_of_them_fail() {
     let dir = tempfile::tempdir().unwrap();
     let mut opened = TestDevice::open(dir.path(), DiskOptions { pool_files_max: 2, ..small() });
-    let (mut entry, mut freed) = (0, FileId(0));
+    let mut entry = 0;
+    let mut freed = FileId(0);
     for _ in 0..100 {
         opened.append(entry, 60_000);
         entry += 1;
@@ -405,7 +406,8 @@ fn cached_entries_are_reported_before_their_fsync_which_a_request_or_another_rec
     let mut opened = TestDevice::open(dir.path(), DiskOptions { sync_interval: 10 * TIMEOUT, ..small() });
     let cache = |opened: &mut TestDevice, entry: i64| {
         let record = entry_record(LedgerId(1), EntryId(entry), EntryId::NONE, EntryData::default());
-        let (id, record) = (AppendId(entry as u64), bookie::layout::with_cached(record, true));
+        let id = AppendId(entry as u64);
+        let record = bookie::layout::with_cached(record, true);
         opened.device.submit(DiskOp::Append { id, record });
         while !opened.written.contains(&id) && !opened.order.contains(&id) {
             assert!(opened.poll_event(TIMEOUT));

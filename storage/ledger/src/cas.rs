@@ -178,7 +178,8 @@ mod tests {
     #[test]
     fn a_committed_put_wins_and_foreign_responses_are_ignored() {
         let (mut ids, mut cas, _, mut fx) = started();
-        let (foreign, id) = (ids.allocate(), id_of(&mut fx));
+        let foreign = ids.allocate();
+        let id = id_of(&mut fx);
         let committed = MetadataOutcome::Committed { version: 5 };
         assert_eq!(cas.handle(&mut ids, now(1), foreign, committed.clone(), &mut fx), CasStatus::Pending);
         assert_eq!(cas.handle(&mut ids, now(1), id, committed, &mut fx), CasStatus::Won { version: 5 });

@@ -88,9 +88,11 @@ mod tests {
 
     #[test]
     fn machines_of_one_owner_never_share_an_id() {
-        let (mut one, mut two) = (RequestIds::new(OwnerId(7), 1), RequestIds::new(OwnerId(7), 2));
+        let mut one = RequestIds::new(OwnerId(7), 1);
+        let mut two = RequestIds::new(OwnerId(7), 2);
         let other_owner = RequestIds::new(OwnerId(8), 1);
-        let (a, b) = (one.allocate(), two.allocate());
+        let a = one.allocate();
+        let b = two.allocate();
         assert_ne!(a, b);
         assert_ne!(a, one.allocate());
         assert!(one.owns(a) && !one.owns(b) && !two.owns(a) && !other_owner.owns(a));

@@ -194,7 +194,8 @@ impl LedgerMetadata {
     pub fn is_assigned(&self, node: NodeId, range: EntryRange) -> bool {
         self.fragments.iter().any(|fragment| {
             let end = self.fragment_end(fragment.first_entry).unwrap_or(range.end);
-            let (first, end) = (range.first.max(fragment.first_entry), range.end.min(end));
+            let first = range.first.max(fragment.first_entry);
+            let end = range.end.min(end);
             // The striping repeats after `ensemble` entries.
             let end = end.0.min(first.0 + i64::from(self.replication.ensemble()));
             let mut ensemble = fragment.bookies.iter().zip(0..).filter(|(bookie, _)| **bookie == node);
@@ -226,7 +227,8 @@ impl LedgerMetadata {
         let mut fragments: Vec<Fragment> = Vec::with_capacity(self.fragments.len() + 2);
         for fragment in &self.fragments {
             let end = self.fragment_end(fragment.first_entry).unwrap_or(EntryId(i64::MAX));
-            let (from, below) = (from.max(fragment.first_entry), below.min(end));
+            let from = from.max(fragment.first_entry);
+            let below = below.min(end);
             let can_vacate = from < below && fragment.vacant().count() < self.replication.vacancies_max();
             let index = fragment.bookies.iter().position(|bookie| *bookie == node).filter(|_| can_vacate);
             let Some(index) = index else {

@@ -140,7 +140,8 @@ impl Placement {
         let mut bookies = ensemble.to_vec();
         let suspected = |(node, slot): (&NodeId, u32)| suspects.contains(slot).then_some(*node);
         let leaving: Vec<NodeId> = ensemble.iter().zip(0..).filter_map(suspected).collect();
-        let (mut replaced, mut unavailable) = (SlotSet::EMPTY, SlotSet::EMPTY);
+        let mut replaced = SlotSet::EMPTY;
+        let mut unavailable = SlotSet::EMPTY;
         for (slot, bookie) in (0..).zip(&mut bookies.clone()).filter(|(slot, _)| suspects.contains(*slot)) {
             let Ok(index) = usize::try_from(slot) else { continue };
             if let Some(node) = self.pick_replacement(&bookies, &leaving) {
@@ -262,7 +263,8 @@ mod tests {
                 let ensemble = left.pick_ensemble(count);
                 prop_assert_eq!(&ensemble, &right.pick_ensemble(count), "Placement I3");
                 let ensemble = ensemble.unwrap_or_default();
-                let (a, b) = (left.pick_replacement(&ensemble, &[]), right.pick_replacement(&ensemble, &[]));
+                let a = left.pick_replacement(&ensemble, &[]);
+                let b = right.pick_replacement(&ensemble, &[]);
                 prop_assert_eq!(a, b, "Placement I3");
             }
         }
@@ -281,7 +283,8 @@ mod tests {
 
     #[test]
     fn slots_stay_vacant_only_if_every_entry_keeps_its_ack_quorum() {
-        let (three, all) = (ReplicationConfig::new(3, 3, 2).unwrap(), ReplicationConfig::new(3, 3, 3).unwrap());
+        let three = ReplicationConfig::new(3, 3, 2).unwrap();
+        let all = ReplicationConfig::new(3, 3, 3).unwrap();
         let mut placement = Placement::new(nodes(&[4, 7]), Rng::new(1));
         let ensemble = placement.pick_initial_ensemble(three).unwrap();
         assert_eq!((ensemble[2], ensemble.len()), (VACANT, 3));

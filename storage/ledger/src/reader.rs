@@ -261,7 +261,9 @@ impl LedgerReader {
         let end = self.metadata.fragment_end(part.next).unwrap_or(EntryId(i64::MAX)).min(part.end);
         let count = u32::try_from(end.0 - part.next.0).unwrap_or(u32::MAX).min(run);
         assert!(count >= 1, "LedgerReader I1: something is left to read");
-        let (id, ledger, bytes_max) = (self.ids.allocate(), self.ledger, part.bytes_max);
+        let id = self.ids.allocate();
+        let ledger = self.ledger;
+        let bytes_max = part.bytes_max;
         let request = BookieRequest::Read { id, ledger, from: part.next, entries_max: count, bytes_max, fence: false };
         fx.push(LedgerEffect::Bookie { to, request });
         assert!(!part.tried.contains(slot), "LedgerReader I4: slot {slot} is asked once for {}", part.next);
@@ -292,7 +294,8 @@ impl LedgerReader {
         let ledger = self.ledger;
         let result = match read.parts.front() {
             Some(part) if read.found.is_empty() => {
-                let (entry, vacant) = (part.next, self.metadata.fragment_of(part.next).vacant());
+                let entry = part.next;
+                let vacant = self.metadata.fragment_of(part.next).vacant();
                 let may_exist = self.metadata.replication.write_set(entry).without(vacant).without(part.denied);
                 let lost = may_exist.is_empty(); // I3
                 Err(if lost { ReadError::Lost { ledger, entry } } else { ReadError::Unavailable { ledger, entry } })

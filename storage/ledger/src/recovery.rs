@@ -122,8 +122,10 @@ impl LedgerRecovery {
         fx: &mut RecoveryEffects,
     ) -> Self {
         let VersionedMetadata { metadata, version } = metadata;
-        let (phase, deadline) = (Phase::Ended, now.mono);
-        let (attempts, progressed) = (0, false);
+        let phase = Phase::Ended;
+        let deadline = now.mono;
+        let attempts = 0;
+        let progressed = false;
         let mut recovery =
             Self { ids, ledger, metadata, version, options, placement, phase, deadline, attempts, progressed };
         recovery.begin(now, fx);
@@ -295,7 +297,9 @@ impl LedgerRecovery {
         let first_entry = if from_start { EntryId(0) } else { fragment.first_entry };
         let start = lac.next().max(first_entry);
         assert!(start >= fragment.first_entry || from_start, "LedgerRecovery I2: start {start} in the last fragment");
-        let (ledger, options, bookies) = (self.ledger, self.options, fragment.bookies.clone());
+        let ledger = self.ledger;
+        let options = self.options;
+        let bookies = fragment.bookies.clone();
         let reads = TailReads::new(ledger, self.metadata.replication, options, bookies, start);
         let mut write_back = WriteBack::new(ledger, options, self.metadata.clone(), start);
         write_back.replace_unavailable(&mut self.placement);

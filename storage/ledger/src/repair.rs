@@ -120,7 +120,8 @@ impl LedgerRepair {
             RepairWork::Replace { lost, .. } => lost.clone(),
             RepairWork::Refill { bookie, .. } => BTreeSet::from([*bookie]),
         });
-        let (phase, done_below) = (Phase::Ended, EntryId(0));
+        let phase = Phase::Ended;
+        let done_below = EntryId(0);
         let mut repair = Self {
             ledger,
             metadata,
@@ -150,7 +151,8 @@ impl LedgerRepair {
                 match copying.handle_added(from, entry, outcome) {
                     Ok(None) => (),
                     Ok(Some(bytes)) => {
-                        (self.entries, self.bytes) = (self.entries + 1, self.bytes + bytes as u64);
+                        self.entries = self.entries + 1;
+                        self.bytes = self.bytes + bytes as u64;
                         self.attempts = 0;
                         if !copying.is_writing() {
                             self.throttle.end_batch(now.mono);
@@ -283,10 +285,12 @@ impl LedgerRepair {
                 (Some((first, Some(end))), _) => {
                     let targets = self.pick_targets(first);
                     if targets.is_empty() {
-                        (self.done_below, self.no_replacement) = (first.next(), true);
+                        self.done_below = first.next();
+                        self.no_replacement = true;
                         continue;
                     }
-                    let (ledger, replication) = (self.ledger, self.metadata.replication);
+                    let ledger = self.ledger;
+                    let replication = self.metadata.replication;
                     let lacks = match &self.work {
                         RepairWork::Replace { .. } => None,
                         RepairWork::Refill { missing, .. } => Some(&missing[..]),
@@ -417,7 +421,9 @@ impl LedgerRepair {
 
     /// Commits the fragment's new ensemble to the metadata.
     fn swap(&mut self, now: Now, copied: Box<FragmentCopy>, fx: &mut RepairEffects) {
-        let (first, slots, except) = (copied.first(), copied.slots(), copied.unreadable());
+        let first = copied.first();
+        let slots = copied.slots();
+        let except = copied.unreadable();
         let proposed = self.metadata.with_replaced(first, &slots, except);
         let parts = proposed.fragments.len() + 1 - self.metadata.fragments.len();
         if proposed == self.metadata || parts > PARTS_MAX || (parts > 1 && proposed.fragments.len() > FRAGMENTS_MAX) {
@@ -439,7 +445,8 @@ impl LedgerRepair {
     fn handle_conflict(&mut self, now: Now, actual: VersionedMetadata, fx: &mut RepairEffects) {
         let Phase::Swapping { copied, .. } = std::mem::replace(&mut self.phase, Phase::Ended) else { return };
         let first = copied.first();
-        let (before, after) = (self.metadata.fragment_of(first), actual.metadata.fragment_of(first));
+        let before = self.metadata.fragment_of(first);
+        let after = actual.metadata.fragment_of(first);
         let same = before == after && actual.metadata.settled_end(first) == Some(copied.end());
         self.adopt(actual);
         if same {
@@ -463,7 +470,9 @@ impl LedgerRepair {
     fn done(&mut self, fx: &mut RepairEffects) {
         if let (Some(first), Some(last)) = (self.unreadable.first(), self.unreadable.last()) {
             let entries = self.unreadable.iter().map(|range| range.end.0.abs_diff(range.first.0)).sum();
-            let (ledger, first, last) = (self.ledger, first.first, last.end.previous());
+            let ledger = self.ledger;
+            let first = first.first;
+            let last = last.end.previous();
             return self.fail(RepairError::Unreadable { ledger, first, last, entries }, fx);
         }
         if self.no_replacement {

@@ -204,7 +204,8 @@ impl LedgerWriter {
             Phase::Draining | Phase::Closing(_) | Phase::Closed => return Err(AddError::Closed),
             Phase::Fenced => return Err(AddError::Fenced),
         }
-        let (pending_adds, pending_bytes) = (self.pending.len(), self.pending.bytes());
+        let pending_adds = self.pending.len();
+        let pending_bytes = self.pending.bytes();
         let fits = pending_adds < self.options.pending_adds_max
             && pending_bytes.saturating_add(bytes) <= self.options.pending_bytes_max;
         if fits || pending_adds == 0 { Ok(()) } else { Err(AddError::Full { pending_adds, pending_bytes }) } // I6
@@ -437,7 +438,8 @@ impl LedgerWriter {
     }
 
     fn become_closed(&mut self, closed: VersionedMetadata, fx: &mut WriterEffects) {
-        let (last_entry, length) = (self.last_confirmed(), self.length);
+        let last_entry = self.last_confirmed();
+        let length = self.length;
         self.adopt(closed);
         self.phase = Phase::Closed;
         fx.push(LedgerEffect::Event(WriterEvent::Closed { last_entry, length }));
@@ -474,13 +476,15 @@ impl LedgerWriter {
         cached: bool,
         fx: &mut WriterEffects,
     ) {
-        let (ledger, lac) = (self.ledger, self.last_confirmed());
+        let ledger = self.ledger;
+        let lac = self.last_confirmed();
         self.caching.is_used |= cached;
         assert!(slots.intersection(self.masked()).is_empty(), "LedgerWriter I7: no add to a bookie being replaced");
         for (&to, slot) in self.metadata.last_fragment().bookies.iter().zip(0..) {
             if to != VACANT && slots.contains(slot) {
                 self.slots.record_sent(now.mono, slot, entry);
-                let (id, data) = (self.ids.allocate(), data.clone());
+                let id = self.ids.allocate();
+                let data = data.clone();
                 let request = BookieRequest::Add { id, ledger, entry, lac, recovery: false, cached, data };
                 fx.push(LedgerEffect::Bookie { to, request });
             }

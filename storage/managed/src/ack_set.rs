@@ -23,7 +23,8 @@ impl AckSet {
 
     /// Every one of `messages` messages is unacknowledged.
     pub fn all_unacked(messages: u32) -> Self {
-        let (full, rest) = (messages / 64, messages % 64);
+        let full = messages / 64;
+        let rest = messages % 64;
         let mut words: Vec<u64> = (0..full).map(|_| u64::MAX).collect();
         if rest > 0 {
             words.push((1 << rest) - 1);
@@ -98,7 +99,8 @@ mod tests {
 
     #[test]
     fn intersecting_keeps_what_both_acks_leave_over() {
-        let (a, b) = (AckSet::from_wire(&[0b1110, 1]), AckSet::from_wire(&[0b0111]));
+        let a = AckSet::from_wire(&[0b1110, 1]);
+        let b = AckSet::from_wire(&[0b0111]);
         assert_eq!(a.intersect(&b).to_wire(), vec![0b0110]);
         assert!(a.is_unacked(64) && !a.is_unacked(0) && !a.is_unacked(500));
     }

@@ -85,8 +85,10 @@ impl Appender {
 
     /// Queues one add; `flush` sends it.
     pub(crate) fn add(&mut self, ctx: u64, data: EntryData, cached: bool, cx: &Context) -> Result<(), AddRejected> {
-        let (pending, bytes) = (self.pending(), self.bytes + data.len() as u64);
-        let (pending_max, bytes_max) = (cx.options.pending_adds_max, cx.options.pending_bytes_max);
+        let pending = self.pending();
+        let bytes = self.bytes + data.len() as u64;
+        let pending_max = cx.options.pending_adds_max;
+        let bytes_max = cx.options.pending_bytes_max;
         if pending > 0 && (pending >= pending_max || bytes > bytes_max) {
             return Err(AddRejected::Busy { pending, bytes: self.bytes, pending_max, bytes_max });
         }
@@ -161,7 +163,8 @@ impl Appender {
                         key: cipher.as_ref().map(LedgerCipher::params),
                         start: first.map(LedgerStart::of),
                     });
-                    (self.tail, self.next_id) = (Tail::Creating(cipher.map(Box::new)), NextLedgerId::None);
+                    self.tail = Tail::Creating(cipher.map(Box::new));
+                    self.next_id = NextLedgerId::None;
                 }
             }
         }
@@ -417,7 +420,8 @@ impl CurrentLedger {
     }
 
     fn is_full(&self, now: Now, cx: &Context, store: &RecordStore) -> bool {
-        let (options, age) = (&cx.options, now.mono.since(self.opened));
+        let options = &cx.options;
+        let age = now.mono.since(self.opened);
         if options.has_small_ledgers && self.bytes >= SMALL_LEDGER_BYTES {
             return true;
         }

@@ -130,7 +130,8 @@ impl Attachments {
     }
 
     fn commit(&mut self, ctx: u64, commits: Vec<SetCommit>, store: &mut RecordStore) -> Result<(), AttachmentError> {
-        let (mut sets, mut listed) = (BTreeMap::new(), BTreeSet::new());
+        let mut sets = BTreeMap::new();
+        let mut listed = BTreeSet::new();
         for SetCommit { set, ledgers, state } in commits {
             if self.committing.contains_key(&set) {
                 return Err(AttachmentError::Busy);

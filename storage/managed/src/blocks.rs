@@ -128,7 +128,8 @@ impl Blocks {
     pub(crate) fn gap_within(&mut self, mut rank: u64, bytes: u64) -> Option<(u64, u64)> {
         let mut held = 0;
         while let Some(block) = self.blocks.iter_mut().find(|b| (b.first_rank..b.end_rank()).contains(&rank)) {
-            (block.last_used, rank) = (self.clock, block.end_rank());
+            rank = block.end_rank();
+            block.last_used = self.clock;
             held += block.bytes;
             if held >= bytes {
                 return None;

@@ -145,7 +145,8 @@ impl EntryCache {
     /// Evicts the oldest entries until at most `bytes` are held, whatever the readers' lag.
     pub(crate) fn evict_to(&mut self, bytes: u64) {
         if let Some(history) = self.history.if_used().filter(|_| self.bytes > bytes) {
-            (history.lag_bytes, history.settled_bytes) = (0, 0);
+            history.lag_bytes = 0;
+            history.settled_bytes = 0;
         }
         self.fit(bytes);
     }
@@ -237,7 +238,8 @@ mod tests {
 
     #[test]
     fn the_ring_grows_to_a_lag_within_the_limit_and_shrinks_when_that_does_not_help() {
-        let (mut cache, size) = (EntryCache::default(), cost(&entry(0)));
+        let mut cache = EntryCache::default();
+        let size = cost(&entry(0));
         let add = |cache: &mut EntryCache, ranks: std::ops::Range<u64>| {
             ranks.for_each(|rank| cache.push(rank, entry(0), 10 * size));
             cache.ring.len()

@@ -95,7 +95,8 @@ impl Chain {
     }
 
     fn push(&mut self, info: LedgerInfo) {
-        let (start_rank, start_bytes) = (self.end_rank(), self.end_bytes());
+        let start_rank = self.end_rank();
+        let start_bytes = self.end_bytes();
         assert!(self.links.back().is_none_or(|link| link.info.ledger < info.ledger), "Chain I1: ledger ids ascend");
         let link = Link { info, start_rank, start_bytes };
         if info.entries > 0 {
@@ -148,7 +149,8 @@ impl Chain {
     /// Removes the oldest ledgers up to and including `ledger`.
     pub(crate) fn trim(&mut self, ledger: LedgerId) {
         while let Some(link) = self.links.front().filter(|link| link.info.ledger <= ledger) {
-            (self.trimmed_ranks, self.trimmed_bytes) = (link.end_rank(), link.end_bytes());
+            self.trimmed_ranks = link.end_rank();
+            self.trimmed_bytes = link.end_bytes();
             if link.info.entries > 0 {
                 self.trimmed = link.last();
             }
@@ -158,13 +160,18 @@ impl Chain {
 
     /// Removes these ledgers, given in ascending order, from the middle. Returns the first rank that keeps its entry.
     pub(crate) fn free(&mut self, ledgers: &[LedgerId]) -> u64 {
-        let (mut entries, mut bytes, mut kept_from) = (0, 0, 0);
+        let mut entries = 0;
+        let mut bytes = 0;
+        let mut kept_from = 0;
         for link in self.links.iter_mut().rev() {
             if ledgers.binary_search(&link.info.ledger).is_ok() {
-                (self.freed, kept_from) = (self.freed.max(link.last()), kept_from.max(link.end_rank()));
-                (entries, bytes) = (entries + link.info.entries, bytes + link.info.bytes);
+                self.freed = self.freed.max(link.last());
+                kept_from = kept_from.max(link.end_rank());
+                entries = entries + link.info.entries;
+                bytes = bytes + link.info.bytes;
             } else {
-                (link.start_rank, link.start_bytes) = (link.start_rank + entries, link.start_bytes + bytes); // I1
+                link.start_rank = link.start_rank + entries;
+                link.start_bytes = link.start_bytes + bytes; // I1
             }
         }
         self.links.retain(|link| ledgers.binary_search(&link.info.ledger).is_err());

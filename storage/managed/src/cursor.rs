@@ -218,7 +218,8 @@ impl Cursor {
     pub(crate) fn ack(&mut self, chain: &Chain, ledger: LedgerId, start: i64, end: i64) {
         let Some(last) = chain.last_of(ledger) else { return };
         let floor = if ledger == self.mark_delete.ledger { self.mark_delete.entry.0 + 1 } else { 0 };
-        let (start, end) = (start.max(floor), end.min(last.entry.0));
+        let start = start.max(floor);
+        let end = end.min(last.entry.0);
         if ledger < self.mark_delete.ledger || start > end {
             return;
         }
@@ -229,7 +230,8 @@ impl Cursor {
 
     /// Restores the bitmap of a snapshot, whose partly acknowledged batches follow it.
     pub(crate) fn ack_words(&mut self, chain: &Chain, ledger: LedgerId, first: usize, words: &[u64]) {
-        let (mark, entries) = (self.mark_delete, chain.info(ledger).map_or(0, |info| info.entries));
+        let mark = self.mark_delete;
+        let entries = chain.info(ledger).map_or(0, |info| info.entries);
         if ledger < mark.ledger || first.saturating_add(words.len()) as u64 > entries.div_ceil(64) {
             return;
         }
@@ -252,7 +254,9 @@ impl Cursor {
     /// Changes the acknowledged entries of one ledger (I4).
     fn change_set(&mut self, ledger: LedgerId, change: impl FnOnce(&mut RangeSet)) {
         let set = self.acked.entry(ledger).or_default();
-        let (entries, ranges, weight) = (set.entry_count(), set.range_count(), set.weight());
+        let entries = set.entry_count();
+        let ranges = set.range_count();
+        let weight = set.weight();
         change(set);
         self.acked_entries = self.acked_entries + set.entry_count() - entries;
         self.ranges = self.ranges + set.range_count() - ranges;
@@ -263,7 +267,8 @@ impl Cursor {
     }
 
     fn remove_partial(&mut self, ledger: LedgerId, start: i64, end: i64) {
-        let (from, to) = (Position::new(ledger, start), Position::new(ledger, end));
+        let from = Position::new(ledger, start);
+        let to = Position::new(ledger, end);
         while let Some(whole) = self.partial.range(from..=to).next().map(|(position, _)| *position) {
             self.partial_words -= self.partial.remove(&whole).map_or(0, |left| left.words().len());
         }
@@ -294,7 +299,11 @@ impl Cursor {
     pub(crate) fn reset(&mut self, to: Position) {
         self.acked.clear();
         self.partial.clear();
-        (self.acked_entries, self.ranges, self.weight, self.partial_words, self.mark_delete) = (0, 0, 0, 0, to);
+        self.acked_entries = 0;
+        self.ranges = 0;
+        self.weight = 0;
+        self.partial_words = 0;
+        self.mark_delete = to;
         self.durable.lower(to);
     }
 
@@ -376,7 +385,8 @@ impl Cursor {
 
     /// The operations that rebuild this cursor; only `Create` if it has more than `items_max` ranges and batches.
     pub(crate) fn snapshot(&self, id: u64, items_max: usize) -> impl Iterator<Item = CursorOp> + '_ {
-        let (name, properties) = (self.name.clone(), self.properties.clone());
+        let name = self.name.clone();
+        let properties = self.properties.clone();
         let create = CursorOp::Create { id, name, mark_delete: self.mark_delete, properties };
         let acks = self.individually_acked().map(move |(ledger, start, end)| CursorOp::Ack { id, ledger, start, end });
         let partly = self.batch_acks();

@@ -76,7 +76,8 @@ impl CursorIndex {
 
     fn shift(&mut self, id: CursorId, from: Option<Marks>, to: Option<Marks>) {
         let shift = |ordered: &mut Ordered, part: fn(Marks) -> Option<Position>| {
-            let (from, to) = (from.and_then(part), to.and_then(part));
+            let from = from.and_then(part);
+            let to = to.and_then(part);
             if from != to {
                 from.and_then(|from| ordered.remove(&(from, id)));
                 to.and_then(|to| ordered.insert((to, id), ()));
@@ -119,14 +120,18 @@ mod tests {
 
     #[test]
     fn the_index_agrees_with_a_scan_after_every_operation() {
-        let (mut chain, mut rng, mut set) = (Chain::new(&ManagedRecord::empty()), Rng::new(3), CursorSet::new());
+        let mut chain = Chain::new(&ManagedRecord::empty());
+        let mut rng = Rng::new(3);
+        let mut set = CursorSet::new();
         chain.start(LedgerId(1));
         for entry in 0..50 {
             chain.confirm(LedgerId(1), EntryId(entry), 10);
         }
-        let (mut deleted, mut last) = (BTreeMap::new(), 1);
+        let mut deleted = BTreeMap::new();
+        let mut last = 1;
         for _ in 0..3_000 {
-            let (id, at) = (last - rng.next_u64() % last.min(12), (rng.next_u64() % 50).cast_signed());
+            let id = last - rng.next_u64() % last.min(12);
+            let at = (rng.next_u64() % 50).cast_signed();
             let position = Position::new(LedgerId(1), at);
             match rng.next_u64() % 7 {
                 0 => {

@@ -261,7 +261,8 @@ impl CursorLog {
         let writer = cx.writer(ledger, VersionedMetadata { metadata, version });
         if let Phase::Absent = self.phase {
             self.phase = Phase::Open(OpenLedger::new(writer));
-            (self.written_bytes, self.roll_bytes) = (0, 0);
+            self.written_bytes = 0;
+            self.roll_bytes = 0;
             self.roll = None;
         } else {
             roll.registered(writer);
@@ -275,7 +276,8 @@ impl CursorLog {
         };
         let old = std::mem::replace(&mut self.phase, Phase::Open(OpenLedger::new(writer)));
         // The next roll waits until the log has doubled, so that a large snapshot is not rewritten constantly.
-        (self.written_bytes, self.roll_bytes) = (bytes, bytes * 2);
+        self.written_bytes = bytes;
+        self.roll_bytes = bytes * 2;
         let mut outcomes = Vec::new();
         match old {
             Phase::Absent => (),
@@ -319,7 +321,8 @@ impl CursorLog {
                 WriterEvent::EnsembleChanged => (),
                 WriterEvent::Closed { .. } => {
                     let Phase::Closing(writing) = &self.phase else { continue };
-                    let (ledger, bookies) = (writing.writer.ledger(), writing.writer.metadata().bookies());
+                    let ledger = writing.writer.ledger();
+                    let bookies = writing.writer.metadata().bookies();
                     self.phase = Phase::Sealed { ledger, bookies: bookies.into_iter().collect() };
                     outcomes.push(LogOutcome::Closed);
                 }

@@ -387,7 +387,8 @@ mod tests {
 
     #[test]
     fn the_bytes_on_disk_do_not_change() {
-        let (ledger, position) = (LedgerId(300), Position::new(LedgerId(300), 6));
+        let ledger = LedgerId(300);
+        let position = Position::new(LedgerId(300), 6);
         let ops = [
             CursorOp::Create {
                 id: 1,

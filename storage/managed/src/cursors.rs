@@ -82,7 +82,8 @@ impl Cursors {
 
     /// Adopts the state that the open has recovered.
     pub(crate) fn restore(&mut self, set: CursorSet, log: CursorLog) {
-        (self.set, self.log) = (set, log);
+        self.set = set;
+        self.log = log;
     }
 
     // ---- queries ----
@@ -200,7 +201,8 @@ impl Cursors {
         let mut ops: Vec<CursorOp> = Vec::new();
         for (position, partial) in acks.iter().filter(|(position, _)| !cursor.is_acked(*position)) {
             check_entry(chain, cursor, *position, partial.as_ref())?;
-            let (position, id) = (*position, id.0);
+            let position = *position;
+            let id = id.0;
             let Position { ledger, entry: EntryId(entry) } = position;
             match (ops.last_mut(), partial.as_ref().filter(|left| !left.is_empty())) {
                 (_, Some(left)) => ops.push(CursorOp::Partial { id, position, left: left.clone() }),
@@ -236,7 +238,8 @@ impl Cursors {
     }
 
     fn check_room(&self, options: &ManagedOptions) -> Result<(), CursorError> {
-        let (pending, pending_max) = (self.log.pending_count(), options.pending_requests_max);
+        let pending = self.log.pending_count();
+        let pending_max = options.pending_requests_max;
         let full = pending >= pending_max || self.log.pending_bytes() >= RECORD_BYTES_MAX;
         if full { Err(CursorError::Busy { pending, pending_max }) } else { Ok(()) }
     }
@@ -398,7 +401,9 @@ fn check_entry(
     if chain.contains(position) {
         return Ok(());
     }
-    let (name, first, last) = (cursor.name().to_owned(), chain.first(), chain.last_confirmed());
+    let name = cursor.name().to_owned();
+    let first = chain.first();
+    let last = chain.last_confirmed();
     Err(CursorError::NoSuchEntry { name, position, first, last })
 }
 

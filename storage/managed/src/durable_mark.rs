@@ -30,12 +30,14 @@ impl DurableMark {
     /// Called when a record with all operations so far, resulting in `mark`, is in flight.
     pub(crate) fn seal(&mut self, mark: Position) {
         assert!(self.unwritten <= mark, "DurableMark I1: {} is the lowest on the way to {mark}", self.unwritten);
-        (self.in_flight, self.unwritten) = (self.unwritten, mark);
+        self.in_flight = self.unwritten;
+        self.unwritten = mark;
     }
 
     /// Called when the in-flight record, resulting in `mark`, is durable.
     pub(crate) fn confirm(&mut self, mark: Position) {
-        (self.on_disk, self.in_flight) = (mark, mark);
+        self.on_disk = mark;
+        self.in_flight = mark;
     }
 
     pub(crate) fn lowest(self) -> Position {

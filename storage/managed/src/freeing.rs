@@ -98,21 +98,25 @@ impl Freeing {
             return Vec::new();
         }
         // Holds and retention may have changed meanwhile (I1).
-        let (durable, mut ledgers) = (std::mem::take(&mut self.candidates), self.search(now, held, chain, cursors, cx));
+        let durable = std::mem::take(&mut self.candidates);
+        let mut ledgers = self.search(now, held, chain, cursors, cx);
         ledgers.retain(|ledger| durable.binary_search(ledger).is_ok());
         ledgers
     }
 
     /// The bytes that the current ledger has gained since the last search.
     fn growth(&self, chain: &Chain) -> u64 {
-        let ((ledger, bytes), (searched, searched_bytes)) = (current_size(chain), self.searched_size);
+        let (ledger, bytes) = current_size(chain);
+        let (searched, searched_bytes) = self.searched_size;
         if ledger == searched { bytes.saturating_sub(searched_bytes) } else { bytes }
     }
 
     /// The ledgers that could be freed if all acknowledgements were durable.
     fn search(&mut self, now: Now, held: Position, chain: &Chain, cursors: &Cursors, cx: &Context) -> Vec<LedgerId> {
         let Some(slowest) = slowest_with_holes(cursors) else { return Vec::new() };
-        let (mut found, mut blocker, last_acked) = (Vec::new(), None, slowest.last_acked());
+        let mut found = Vec::new();
+        let mut blocker = None;
+        let last_acked = slowest.last_acked();
         for info in chain.ledgers_from(slowest.mark_delete().ledger) {
             let (Some(last), Some(closed_ms)) = (chain.last_of(info.ledger), info.closed_ms) else { break };
             if last > held.min(last_acked) || last == chain.last_confirmed() || found.len() == LEDGERS_MAX {

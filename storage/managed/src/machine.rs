@@ -134,7 +134,8 @@ impl ManagedLedger {
         match &mut self.phase {
             Phase::Stopped(_) => return,
             Phase::Opening(opening) => {
-                let (cx, store) = (&mut self.cx, &mut self.store);
+                let cx = &mut self.cx;
+                let store = &mut self.store;
                 let outcome = match stored {
                     Some(StoreOutcome::Done { .. }) => opening.handle_stored(now, cx, store, fx),
                     Some(failed) => Some(OpenOutcome::Failed(open_error(&failed, cx))),
@@ -298,7 +299,9 @@ impl ManagedLedger {
 
     /// Borrows the read path together with the components that it needs.
     fn read_env<'a>(&'a mut self, now: Now, fx: &'a mut Fx) -> (&'a mut ReadPath, ReadEnv<'a>) {
-        let (record, chain, appender) = (self.store.record(), &self.chain, &self.appender);
+        let record = self.store.record();
+        let chain = &self.chain;
+        let appender = &self.appender;
         (&mut self.read_path, ReadEnv { now, cx: &mut self.cx, record, chain, appender, fx })
     }
 

@@ -103,7 +103,10 @@ pub(crate) struct Offloading {
 impl Offloading {
     pub(crate) fn set_rule(&mut self, rule: Option<OffloadRule>) {
         if self.rule != rule {
-            (self.rule, self.paused_until, self.error, self.recheck) = (rule, None, None, true);
+            self.rule = rule;
+            self.paused_until = None;
+            self.error = None;
+            self.recheck = true;
         }
     }
 
@@ -112,7 +115,10 @@ impl Offloading {
         if last > store.record().offloaded().stored {
             store.change(Change::Offload(OffloadChange::Requested(last)));
         }
-        (self.requested, self.paused_until, self.error, self.recheck) = (self.requested.max(last), None, None, true);
+        self.requested = self.requested.max(last);
+        self.paused_until = None;
+        self.error = None;
+        self.recheck = true;
     }
 
     pub(crate) fn recheck(&mut self) {
@@ -130,7 +136,9 @@ impl Offloading {
             return;
         }
         self.paused_until.take_if(|until| *until <= env.now.mono);
-        (self.recheck, self.waits_after, self.due) = (false, None, self.paused_until);
+        self.recheck = false;
+        self.waits_after = None;
+        self.due = self.paused_until;
         self.steps.retain(|ledger, _| env.chain.info(*ledger).is_some());
         self.commit_finished(env);
         let Some(rule) = self.rule.clone().filter(|_| self.paused_until.is_none()) else { return };
@@ -237,7 +245,8 @@ impl Offloading {
     }
 
     fn fail(&mut self, now: Now, error: String) {
-        (self.error, self.errors) = (Some(error), self.errors + 1);
+        self.error = Some(error);
+        self.errors = self.errors + 1;
         if self.paused_until.is_none() {
             self.pause = (2 * self.pause).clamp(RETRY_MIN, RETRY_MAX);
             self.paused_until = Some(now.mono + self.pause);
@@ -259,7 +268,8 @@ impl Offloading {
         self.is_committing = false;
         self.steps.retain(|ledger, _| finished.binary_search(ledger).is_err());
         if !finished.is_empty() && self.paused_until.is_none() {
-            (self.error, self.pause) = (None, Duration::ZERO);
+            self.error = None;
+            self.pause = Duration::ZERO;
         }
     }
 
@@ -315,7 +325,8 @@ fn send(
         key: record.key,
         topic: TopicDescription::default(),
     };
-    let (id, job) = (env.cx.request_id(), Job { destination: Arc::clone(&rule.destination), description });
+    let id = env.cx.request_id();
+    let job = Job { destination: Arc::clone(&rule.destination), description };
     env.fx.push(ManagedEffect::Offload { id, request: request(Box::new(job)) });
     Some(id)
 }

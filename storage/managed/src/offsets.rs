@@ -60,14 +60,22 @@ fn ledger_bounds(
     record: &ManagedRecord,
     is_before: impl Fn(LedgerStart) -> Option<bool>,
 ) -> (Bound, Bound) {
-    let (mut left, mut right) = (chain.start_rank(), chain.end_rank());
-    let (mut low, mut high) = (Bound { rank: left, index: None }, Bound { rank: right, index: chain.next_index() });
+    let mut left = chain.start_rank();
+    let mut right = chain.end_rank();
+    let mut low = Bound { rank: left, index: None };
+    let mut high = Bound { rank: right, index: chain.next_index() };
     while left < right
         && let Some((ledger, rank, end)) = chain.ledger_ranks(left.midpoint(right))
     {
         match record.ledger(ledger).and_then(|ledger| ledger.start).and_then(|start| Some((start, is_before(start)?))) {
-            Some((start, true)) => (low, left) = (Bound { rank, index: Some(start.index()) }, end),
-            Some((start, false)) => (high, right) = (Bound { rank, index: Some(start.index()) }, rank),
+            Some((start, true)) => {
+                low = Bound { rank, index: Some(start.index()) };
+                left = end;
+            }
+            Some((start, false)) => {
+                high = Bound { rank, index: Some(start.index()) };
+                right = rank;
+            }
             None => left = end,
         }
     }
@@ -121,7 +129,8 @@ impl IndexSearch {
         if low.rank >= high.rank {
             return IndexStep::Absent;
         }
-        (self.reads, self.high_at) = (self.reads + 1, chain.at(high.rank));
+        self.reads = self.reads + 1;
+        self.high_at = chain.at(high.rank);
         let (rank, entries) = match (self.reads, interpolate(*low, *high, index)) {
             (1, Some(rank)) => (rank, 1),
             (2, Some(rank)) => {

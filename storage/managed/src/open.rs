@@ -87,8 +87,10 @@ impl Opening {
     /// If other steps were taken.
     pub(crate) fn created(&self) -> OpenOutcome {
         assert!(matches!(self.step, Step::Reading { .. }), "open_created is called before the record is read");
-        let (chain, deletions) = (Chain::new(&ManagedRecord::created()), Vec::new());
-        let (cursors, cursor_log) = (CursorSet::new(), CursorLog::absent());
+        let chain = Chain::new(&ManagedRecord::created());
+        let deletions = Vec::new();
+        let cursors = CursorSet::new();
+        let cursor_log = CursorLog::absent();
         OpenOutcome::Opened(Box::new(Opened { chain, cursors, cursor_log, deletions }))
     }
 
@@ -166,8 +168,10 @@ impl Opening {
         store: &mut RecordStore,
         fx: &mut Fx,
     ) -> Option<OpenOutcome> {
-        let (name, record) = (cx.key.clone(), store.record());
-        let (trimmed, next) = (record.trimmed.ledger, record.ledgers.first().map(|ledger| ledger.id));
+        let name = cx.key.clone();
+        let record = store.record();
+        let trimmed = record.trimmed.ledger;
+        let next = record.ledgers.first().map(|ledger| ledger.id);
         let pages = store.pages_mut()?;
         if let Err(reason) = items.iter().try_for_each(|(key, page)| pages.load(&name, key, &page.value)) {
             return Some(OpenOutcome::Failed(OpenError::Damaged { name, reason }));
@@ -259,7 +263,8 @@ impl Opening {
                 if is_due(Some(*due), now) {
                     let attempts = *attempts + 1;
                     if attempts > ATTEMPTS_MAX {
-                        let (name, reason) = (cx.key.clone(), "no answer".to_owned());
+                        let name = cx.key.clone();
+                        let reason = "no answer".to_owned();
                         return Some(OpenOutcome::Failed(OpenError::Metadata { name, reason }));
                     }
                     self.step = request_metadata(store.record().pages.as_deref(), attempts, now, cx, fx);
@@ -311,7 +316,8 @@ impl Opening {
             RecoveryOutcome::Pending => None,
             RecoveryOutcome::Done => self.check_recovered(now, cx, store, fx),
             RecoveryOutcome::Failed { reason } => {
-                let (name, ledger) = (cx.key.clone(), self.recoveries[index].ledger());
+                let name = cx.key.clone();
+                let ledger = self.recoveries[index].ledger();
                 Some(OpenOutcome::Failed(OpenError::Recovery { name, ledger, reason }))
             }
             RecoveryOutcome::Damaged { reason } => {

@@ -169,7 +169,8 @@ mod tests {
     proptest! {
         #[test]
         fn both_forms_agree_with_an_interval_set(ops in proptest::collection::vec((0i64..400, 0u8..60), 0..120)) {
-            let (mut set, mut model) = (RangeSet::default(), IntervalSet::new());
+            let mut set = RangeSet::default();
+            let mut model = IntervalSet::new();
             for (start, kind) in ops {
                 if kind == 0 {
                     set.remove_up_to(start - 1);

@@ -154,7 +154,8 @@ impl ReadPath {
     /// Read statistics since the last call.
     pub fn take_counts(&mut self) -> ReadCounts {
         let counts = self.cache.take_counts();
-        let (hit_entries, hit_bytes) = (counts.hit_entries.into(), counts.hit_bytes);
+        let hit_entries = counts.hit_entries.into();
+        let hit_bytes = counts.hit_bytes;
         let (miss_entries, miss_bytes) = self.reads.if_used().map_or((0, 0), Reads::take_fetched);
         let evicted_entries = u64::from(counts.evicted_entries)
             + self.reads.if_used().map_or(0, |reads| reads.blocks_mut().take_evicted());

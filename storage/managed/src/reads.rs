@@ -136,7 +136,8 @@ impl Reads {
     /// Prefetches the first missing blocks, unless they are in flight, beyond the log, or the budget or burst is less than two.
     /// Nothing before `from` is fetched, or blocks evicted behind the last fetch would be refetched endlessly.
     fn read_ahead(&mut self, ahead: ReadAhead, from: u64, scope: &mut ReadScope<'_>) {
-        let (budget, burst) = (scope.cx.options.cache_bytes_max, self.burst.read_ahead_bytes_max());
+        let budget = scope.cx.options.cache_bytes_max;
+        let burst = self.burst.read_ahead_bytes_max();
         if budget.min(burst) < u64::from(scope.cx.options.read_block_bytes) * 2 || !self.blocks.may_read_ahead() {
             return;
         }
@@ -144,7 +145,8 @@ impl Reads {
         if self.is_last_block_short {
             return;
         }
-        let (mut rank, mut wanted) = (ahead.rank, ahead.bytes.min(budget / 4).min(burst));
+        let mut rank = ahead.rank;
+        let mut wanted = ahead.bytes.min(budget / 4).min(burst);
         for _ in 0..FETCHES_AHEAD_MAX {
             let gap = self.blocks.gap_within(rank, wanted);
             let Some((gap, held)) = gap.filter(|(gap, _)| *gap >= from && !scope.cache.holds(*gap)) else { break };
@@ -154,7 +156,8 @@ impl Reads {
             };
             fetch.ahead = Some(ahead);
             let Some(expected) = fetch.expected_bytes else { break };
-            (rank, wanted) = (fetch.end_rank, wanted.saturating_sub(held + expected));
+            rank = fetch.end_rank;
+            wanted = wanted.saturating_sub(held + expected);
             // Reserve half of the fetches for pending reads.
             if wanted == 0 || self.fetches_beside(gap, false, scope) >= FETCHES_MAX / 2 {
                 break;
@@ -169,7 +172,8 @@ impl Reads {
         self.fetch(rank, 0, 0, scope);
         if let Some(fetch) = self.fetches.get_mut(before).filter(|_| self.entry_bytes > 0) {
             let entries = (fetch.bytes_max / 8 * 7 / self.entry_bytes).clamp(1, fetch.end_rank - rank);
-            (fetch.end_rank, fetch.expected_bytes) = (rank + entries, Some(entries * self.entry_bytes));
+            fetch.end_rank = rank + entries;
+            fetch.expected_bytes = Some(entries * self.entry_bytes);
         }
     }
 
@@ -183,7 +187,8 @@ impl Reads {
         // I3: the chain has only confirmed entries.
         let Some((ledger, _, ledger_end)) = scope.chain.ledger_ranks(rank) else { return };
         let block = u64::from(scope.cx.options.read_block_bytes);
-        let (wanted, kept) = (block.min(bytes_max), block.min(scope.cx.options.cache_bytes_max / 4));
+        let wanted = block.min(bytes_max);
+        let kept = block.min(scope.cx.options.cache_bytes_max / 4);
         let (bytes_max, entries_max) = if !self.blocks.may_read_ahead() {
             (wanted.max(1), u64::from(entries_max.max(FETCH_ENTRIES_MIN)))
         } else if wanted <= kept {
@@ -215,7 +220,8 @@ impl Reads {
 
     /// The sparse fetches, or the others, that go where a fetch of `rank` would: to the bookies or to the object store.
     fn fetches_beside(&self, rank: u64, is_sparse: bool, scope: &ReadScope<'_>) -> usize {
-        let (released, is_released) = (scope.record.offloaded().released, is_released(rank, scope));
+        let released = scope.record.offloaded().released;
+        let is_released = is_released(rank, scope);
         let is_alike = |fetch: &&Fetch| fetch.is_sparse == is_sparse && (fetch.ledger <= released) == is_released;
         self.fetches.iter().filter(is_alike).count()
     }
@@ -264,8 +270,10 @@ impl Reads {
         let entries: Vec<Entry> = entries.into_iter().map(entry).collect();
         self.fetched.0 += entries.len() as u64;
         self.fetched.1 += entries.iter().map(|entry| entry.data.len() as u64).sum::<u64>();
-        let (first, end) = (fetch.first_rank, fetch.first_rank + entries.len() as u64);
-        let (mut ahead, mut taken_to) = (fetch.ahead, first);
+        let first = fetch.first_rank;
+        let end = fetch.first_rank + entries.len() as u64;
+        let mut ahead = fetch.ahead;
+        let mut taken_to = first;
         self.pending.retain(|pending| {
             if !(first..end).contains(&pending.rank) {
                 return true;
@@ -327,12 +335,14 @@ impl Reads {
         let limits = ReadLimits { entries_max: 1, bytes_max: 1, is_sparse: true };
         let found = self.lookups.advance(&mut self.readers, scope);
         self.pending.extend(found.into_iter().map(|(id, rank)| PendingRead { id, rank, limits }));
-        let (start, end) = (scope.chain.start_rank(), scope.chain.end_rank());
+        let start = scope.chain.start_rank();
+        let end = scope.chain.end_rank();
         self.pending.retain_mut(|pending| {
             pending.rank = pending.rank.max(start);
             let ended = pending.rank >= end;
             if ended {
-                let (position, reason) = (scope.chain.last_confirmed(), "the log was trimmed up to its end".to_owned());
+                let position = scope.chain.last_confirmed();
+                let reason = "the log was trimmed up to its end".to_owned();
                 scope.fx.push(read_done(pending.id, Err(ReadError::Unavailable { position, reason })));
             }
             !ended

@@ -205,7 +205,8 @@ impl Starts {
                 Some(PackedStart::Timed(distance, time_ms)) => (distance, time_ms),
             };
             let index = expected.wrapping_add(distance);
-            (ledger.start, expected) = (Some(LedgerStart(index, time_ms)), index.wrapping_add(ledger.entries));
+            ledger.start = Some(LedgerStart(index, time_ms));
+            expected = index.wrapping_add(ledger.entries);
         }
     }
 }

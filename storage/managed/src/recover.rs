@@ -106,7 +106,9 @@ impl Recovery {
                 Some(current) if self.role == Role::Abandoned => self.done(Some(current.metadata)),
                 Some(current) => {
                     let mut inner = Effects::new();
-                    let (ids, options, placement) = (cx.machine_ids(), cx.recovery_options(), cx.placement());
+                    let ids = cx.machine_ids();
+                    let options = cx.recovery_options();
+                    let placement = cx.placement();
                     let recovery = LedgerRecovery::start(ids, ledger, current, options, placement, now, &mut inner);
                     self.step = Step::Running(Box::new(recovery));
                     self.handle_events(relay_all(&mut inner, fx))

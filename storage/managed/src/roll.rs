@@ -209,7 +209,8 @@ impl Roll {
 fn snapshot(cursors: &CursorSet, checkpoint: Option<&Checkpoint>, cx: &Context) -> Vec<Bytes> {
     // Seeded bug (CursorLog I2): a snapshot leaves partly acknowledged batches out.
     let forgets = base::seeded::is_active("Managed(SnapshotForgetsBatchAcks)");
-    let (mut records, mut record) = (Vec::new(), RecordWriter::default());
+    let mut records = Vec::new();
+    let mut record = RecordWriter::default();
     let ops = cursors.snapshot(cx.options.cursor_plain_max);
     let ops = ops.filter(|op| !(forgets && matches!(op, CursorOp::Partial { .. })));
     for op in ops.chain(checkpoint.cloned().map(CursorOp::Checkpoint)) {

@@ -106,8 +106,10 @@ pub struct RecordStore {
 
 impl RecordStore {
     pub(crate) fn new(record: ManagedRecord, version: Option<u64>) -> Self {
-        let (ledgers_at_open, removes) = (u32::try_from(record.ledgers.len()).unwrap_or(u32::MAX), Removes::Nothing);
-        let (version, was_stateless) = (version.and_then(NonZeroU64::new), record.stateless);
+        let ledgers_at_open = u32::try_from(record.ledgers.len()).unwrap_or(u32::MAX);
+        let removes = Removes::Nothing;
+        let version = version.and_then(NonZeroU64::new);
+        let was_stateless = record.stateless;
         Self {
             record,
             version,
@@ -144,7 +146,9 @@ impl RecordStore {
         let mut proposed = self.record.clone();
         proposed.serial += 1;
         let first = Compare::unchanged(cx.key.clone(), self.version.map(u64::from));
-        let (mut compare, mut writes, mut removes) = (vec![first], Vec::new(), Removes::Nothing);
+        let mut compare = vec![first];
+        let mut writes = Vec::new();
+        let mut removes = Removes::Nothing;
         compare.extend(cx.options.guard.clone()); // I4
         for change in &changes {
             if let Change::Remove = change {
@@ -229,7 +233,8 @@ impl RecordStore {
             | MetaResponse::Range { .. }
             | MetaResponse::Reserved { .. }
             | MetaResponse::Unavailable { .. } => {
-                (transaction.sent, transaction.due) = (None, now.mono + META_PAUSE);
+                transaction.sent = None;
+                transaction.due = now.mono + META_PAUSE;
                 None
             }
         }
@@ -277,7 +282,8 @@ impl RecordStore {
         let Some(transaction) = self.in_flight.take() else {
             panic!("RecordStore I1: a response belongs to a transaction")
         };
-        (self.record, self.removes) = (transaction.proposed, transaction.removes);
+        self.record = transaction.proposed;
+        self.removes = transaction.removes;
         self.version = NonZeroU64::new(version);
         self.postponed.take_if(|_| transaction.changes.iter().any(starts_ledger));
         StoreOutcome::Done { changes: transaction.changes, version, released: transaction.released }
@@ -362,13 +368,15 @@ impl Transaction {
             return false;
         }
         sent.clone_from(current);
-        (self.sent, self.due) = (None, now.mono);
+        self.sent = None;
+        self.due = now.mono;
         true
     }
 
     fn send(&mut self, now: Now, cx: &mut Context, fx: &mut Fx) {
         let id = cx.request_id();
-        (self.sent, self.due) = (Some(id), now.mono + META_TIMEOUT);
+        self.sent = Some(id);
+        self.due = now.mono + META_TIMEOUT;
         fx.push(ManagedEffect::Meta { id, request: self.request.clone() });
     }
 

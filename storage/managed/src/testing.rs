@@ -224,7 +224,8 @@ impl Bookie {
 
 impl Replica {
     fn read(&self, from: EntryId, entries_max: u32, bytes_max: u32) -> ReadOutcome {
-        let (mut found, mut bytes) = (Vec::new(), 0);
+        let mut found = Vec::new();
+        let mut bytes = 0;
         let mut next = from;
         while let Some(stored) = self.entries.get(&next) {
             bytes += stored.data.len();

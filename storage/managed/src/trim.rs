@@ -74,13 +74,15 @@ pub(crate) fn plan(
     opened: Option<Mono>,
 ) -> TrimPlan {
     let mut plan = TrimPlan { up_to: None, current: RolloverAction::Keep, due: None };
-    let (mut left_bytes, mut keeps_older) = (chain.bytes(), false);
+    let mut left_bytes = chain.bytes();
+    let mut keeps_older = false;
     for info in chain.ledgers().take(LEDGERS_MAX) {
         let (Some(last), Some(closed_ms)) = (chain.last_of(info.ledger), info.closed_ms) else { break };
         left_bytes -= info.bytes;
         let kept = if floor.covers(last) { retained(retentions, left_bytes, closed_ms, now) } else { Some(None) };
         if let Some(wait) = kept {
-            (plan.due, keeps_older) = (wait.map(|wait| now.mono + wait), true);
+            plan.due = wait.map(|wait| now.mono + wait);
+            keeps_older = true;
             break;
         }
         plan.up_to = Some(last);
@@ -203,7 +205,8 @@ mod tests {
             let plan = plan(&chain(), floor, &[Retention::NONE], options, NOW, Some(opened));
             (plan.current, plan.due.map(|due| due.since(opened)))
         };
-        let (fresh, old) = (NOW.mono, NOW.mono - Duration::from_secs(600));
+        let fresh = NOW.mono;
+        let old = NOW.mono - Duration::from_secs(600);
         let due = Some(Duration::from_secs(600));
         assert_eq!(current(Floor::Nothing, fresh, &options()), (RolloverAction::Keep, due));
         assert_eq!(current(Floor::Nothing, old, &options()).0, RolloverAction::Keep, "the clock began later");

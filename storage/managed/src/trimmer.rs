@@ -117,7 +117,8 @@ impl Trimmer {
 
     pub(crate) fn recheck_if_due(&mut self, now: Now) {
         if is_due(self.due, now) {
-            (self.recheck, self.due) = (true, None);
+            self.recheck = true;
+            self.due = None;
         }
     }
 
@@ -176,7 +177,8 @@ impl Trimmer {
         if let Some(last) = self.rare.as_ref().and_then(|rare| rare.retained_after) {
             planned = planned.merge(plan(chain, floor.at_most(last), &[], options, now, opened));
         }
-        (self.recheck, self.due) = (false, planned.due);
+        self.recheck = false;
+        self.due = planned.due;
         planned
     }
 
@@ -254,7 +256,8 @@ impl Trimmer {
         if self.freeing().is_none() && !(is_large() && slowest_with_holes(cursors).is_some()) {
             return;
         }
-        let (held, is_busy) = (self.held(cursors, &cx.options).unwrap_or(Position::LATEST), self.in_flight.is_some());
+        let held = self.held(cursors, &cx.options).unwrap_or(Position::LATEST);
+        let is_busy = self.in_flight.is_some();
         let held = self.unexpired_after(chain, &cx.options).map_or(held, |after| after.min(held));
         let freeing = self.rare.get_or_insert_default().freeing.get_or_insert_default();
         if is_busy {

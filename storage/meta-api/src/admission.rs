@@ -85,7 +85,8 @@ impl Admission {
     /// Checks requests that are to be applied to `state` in this order. Entries that are proposed but not yet applied are not
     /// counted; they are far smaller than the reserve.
     pub fn plan(&self, state: &MetaState, requests: &[MetaRequest]) -> AdmissionPlan {
-        let (mut plan, mut size) = (AdmissionPlan::default(), state.bytes());
+        let mut plan = AdmissionPlan::default();
+        let mut size = state.bytes();
         let all_puts: u64 = requests.iter().map(gross_bytes).sum();
         if size + all_puts <= self.growth_bytes_max {
             return plan;
@@ -216,7 +217,8 @@ mod tests {
 
     #[test]
     fn the_marker_has_a_condition_tag_that_older_versions_reject() {
-        let (marker, mut bytes) = (MetaRequest::admitted_marker(), BytesMut::new());
+        let marker = MetaRequest::admitted_marker();
+        let mut bytes = BytesMut::new();
         marker.encode(&mut bytes);
         assert_eq!((&bytes[..], marker.encoded_len()), (&[1, 2, 1, 0, 0, 0, 4, 0, 0, 0, 0][..], 11));
         assert!(MetaRequest::decode(&bytes).unwrap().is_admitted_marker());

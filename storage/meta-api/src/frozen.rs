@@ -81,7 +81,8 @@ impl FrozenView {
         }
         let start = self.end.as_deref().map_or(Bound::Unbounded, Bound::Excluded);
         let mut live = state.items.range::<str, _>((start, Bound::Unbounded));
-        let (mut chunk, mut bytes) = (Vec::new(), 0);
+        let mut chunk = Vec::new();
+        let mut bytes = 0;
         while chunk.len() < items_max.max(1)
             && bytes < CHUNK_BYTES
             && let Some((key, item)) = live.next()

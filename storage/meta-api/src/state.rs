@@ -125,7 +125,8 @@ impl MetaState {
             Some(_) | None => Bound::Included(prefix),
         };
         let items_max = usize::try_from(limit).unwrap_or(RANGE_ITEMS_MAX).min(RANGE_ITEMS_MAX);
-        let (mut items, mut bytes) = (Vec::new(), 0usize);
+        let mut items = Vec::new();
+        let mut bytes = 0usize;
         for (key, item) in self.iter_from(prefix, start) {
             bytes = bytes.saturating_add(key.len() + item.value.len());
             if items.len() >= items_max || (bytes > RANGE_BYTES_MAX && !items.is_empty()) {

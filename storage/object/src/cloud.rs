@@ -80,7 +80,8 @@ impl Cloud {
     }
 
     pub(crate) async fn list(&self, prefix: &str) -> Result<Vec<Object>, Error> {
-        let (mut objects, mut token) = (Vec::new(), None);
+        let mut objects = Vec::new();
+        let mut token = None;
         loop {
             let options = || PaginatedListOptions { page_token: token.clone(), ..PaginatedListOptions::default() };
             let listed = self.retrying(|| self.store.pages().list_paginated(Some(prefix), options())).await?;

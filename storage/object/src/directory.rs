@@ -28,7 +28,8 @@ impl Directory {
 
     pub(crate) async fn put(&self, key: &Key, body: Bytes) -> Result<(), Error> {
         self.run(key.as_ref(), move |path| {
-            let (parent, partial) = (path.parent().unwrap_or(path), partial(path));
+            let parent = path.parent().unwrap_or(path);
+            let partial = partial(path);
             files::create_dir_durable(parent)?;
             if_exists(fs::remove_file(&partial))?;
             let mut file = File::create_new(&partial)?;
@@ -84,7 +85,8 @@ impl Directory {
     pub(crate) async fn list(&self, prefix: &str) -> Result<Vec<Object>, Error> {
         let prefix = prefix.to_owned();
         self.run("", move |root| {
-            let (mut objects, mut pending) = (Vec::new(), vec![String::new()]);
+            let mut objects = Vec::new();
+            let mut pending = vec![String::new()];
             while let Some(directory) = pending.pop() {
                 for entry in if_exists(fs::read_dir(root.join(&directory)))?.into_iter().flatten() {
                     let entry = entry?;
@@ -113,7 +115,8 @@ impl Directory {
         key: &str,
         work: impl FnOnce(&Path) -> io::Result<T> + Send + 'static,
     ) -> Result<T, Error> {
-        let (root, path) = (self.root.clone(), self.root.join(key));
+        let root = self.root.clone();
+        let path = self.root.join(key);
         let done = tokio::task::spawn_blocking(move || {
             // I2
             fs::metadata(&root).map_err(|error| format!("cannot open directory {}: {error}", root.display()))?;

@@ -17,7 +17,8 @@ pub struct Profile {
 impl Profile {
     /// The profile that the variables name, or the default one if it has keys.
     pub(crate) fn find(variable: &impl Fn(&str) -> Option<String>) -> Option<Self> {
-        let (file, name) = (variable("AWS_SHARED_CREDENTIALS_FILE"), variable("AWS_PROFILE"));
+        let file = variable("AWS_SHARED_CREDENTIALS_FILE");
+        let name = variable("AWS_PROFILE");
         let is_named = file.is_some() || name.is_some();
         let file = file.or_else(|| Some(variable("HOME")? + "/.aws/credentials"))?;
         let profile = Self { file: file.into(), name: name.unwrap_or_else(|| "default".to_owned()) };
@@ -25,7 +26,8 @@ impl Profile {
     }
 
     fn read(&self) -> Result<AwsCredential, Error> {
-        let (file, name) = (self.file.display(), &self.name);
+        let file = self.file.display();
+        let name = &self.name;
         let text = std::fs::read_to_string(&self.file)
             .map_err(|error| Error::Config(format!("cannot read {file}: {error}")))?;
         let value = |key: &str| {

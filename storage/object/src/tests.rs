@@ -53,10 +53,12 @@ async fn run_with<T>(
     work: impl AsyncFnOnce(&Bucket) -> T,
 ) -> (T, Vec<String>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let (bucket, mut heads) = (open(&format!("http://{}", listener.local_addr().unwrap())), Vec::new());
+    let bucket = open(&format!("http://{}", listener.local_addr().unwrap()));
+    let mut heads = Vec::new();
     let server = async {
         for response in responses {
-            let (mut stream, mut head) = (listener.accept().await.unwrap().0, String::new());
+            let mut stream = listener.accept().await.unwrap().0;
+            let mut head = String::new();
             while !head.ends_with("\r\n\r\n") {
                 head.push(char::from(stream.read_u8().await.unwrap().to_ascii_lowercase()));
             }

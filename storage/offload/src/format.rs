@@ -90,10 +90,14 @@ pub(crate) fn encode_trailer(directory: &impl Serialize, object: &mut Vec<u8>) {
 }
 
 pub(crate) fn encode_section(first_entry: u64, all: &[EntryData], has_times: bool, object: &mut Vec<u8>) -> Extent {
-    let (start, mut index, mut entries) = (object.len(), Vec::new(), all.iter().peekable());
+    let start = object.len();
+    let mut index = Vec::new();
+    let mut entries = all.iter().peekable();
     let mut section_ms = 0;
     while entries.peek().is_some() {
-        let (block, mut count, mut latest_ms) = (object.len(), 0, 0);
+        let block = object.len();
+        let mut count = 0;
+        let mut latest_ms = 0;
         while let Some(entry) = entries.next_if(|_| object.len() - block < BLOCK_BYTES) {
             object.put_u16_le(u16::try_from(entry.head.len()).unwrap_or(u16::MAX));
             object.put_u32_le(length(entry.body.len()));
@@ -142,11 +146,14 @@ pub fn decode_index(extent: &Extent, stored: &[u8]) -> Result<Vec<Block>, Format
     if u64::from(crc32c(stored)) != extent.checksum {
         return Err(FormatError::Checksum("index")); // I1
     }
-    let (mut entry, mut offset, mut blocks) = (extent.first_entry, extent.start, Vec::new());
+    let mut entry = extent.first_entry;
+    let mut offset = extent.start;
+    let mut blocks = Vec::new();
     for mut row in stored.chunks_exact(INDEX_ROW_BYTES) {
         let entries = entry..entry.saturating_add(row.get_u32_le().into());
         let bytes = offset..offset.saturating_add(row.get_u32_le().into());
-        (entry, offset) = (entries.end, bytes.end);
+        entry = entries.end;
+        offset = bytes.end;
         blocks.push(Block { entries, bytes, checksum: row.get_u32_le(), latest_ms: row.get_u64_le() });
     }
     let is_whole = (entry - extent.first_entry, offset) == (extent.entries, extent.index);
@@ -167,8 +174,11 @@ impl Block {
     /// # Errors
     /// If the block does not have that entry.
     pub fn entries(&self, stored: &Bytes, from: u64, limits: (u32, u32)) -> Result<Vec<EntryData>, FormatError> {
-        let (entries_max, bytes_max) = (limits.0 as usize, limits.1 as usize);
-        let (mut found, mut bytes, mut at) = (Vec::new(), 0, 0);
+        let entries_max = limits.0 as usize;
+        let bytes_max = limits.1 as usize;
+        let mut found = Vec::new();
+        let mut bytes = 0;
+        let mut at = 0;
         for entry in self.entries.clone() {
             let mut frame = stored.get(at..at + ENTRY_OVERHEAD).ok_or(FormatError::Malformed("block"))?;
             let head = at + ENTRY_OVERHEAD;

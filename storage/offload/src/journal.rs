@@ -18,7 +18,8 @@ pub const DIRECTORY: &str = ".journal/";
 
 /// Joins the results of reads, each with its first entry, as far as they are consecutive.
 pub fn join_reads(results: Vec<(u64, Vec<EntryData>)>) -> Vec<EntryData> {
-    let (first, mut joined) = (results.first().map_or(0, |(from, _)| *from), Vec::new());
+    let first = results.first().map_or(0, |(from, _)| *from);
+    let mut joined = Vec::new();
     for (from, entries) in results {
         if from == first + joined.len() as u64 {
             joined.extend(entries);

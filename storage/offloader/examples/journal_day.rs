@@ -14,10 +14,12 @@ const FLUSHES_PER_HOUR: u64 = 4 * 3600;
 
 fn main() {
     let mut region = Region::new(TOPICS);
-    let (empty_bytes, mut sent) = (region.meta.bytes(), 0);
+    let empty_bytes = region.meta.bytes();
+    let mut sent = 0;
     println!("hour flushes PUTs most-runs most-metadata-bytes entries-of-a-topic GETs-of-its-cold-read");
     for hour in 1..=24 {
-        let (mut runs, mut bytes) = (0, 0);
+        let mut runs = 0;
+        let mut bytes = 0;
         for _ in 0..FLUSHES_PER_HOUR {
             for _ in 0..MESSAGES_PER_FLUSH {
                 region.add(1 + sent % TOPICS, (sent / TOPICS).cast_signed(), 100);
@@ -25,10 +27,12 @@ fn main() {
             }
             region.advance(INTERVAL);
             region.responses.clear();
-            (runs, bytes) = (region.runs().max(runs), (region.meta.bytes() - empty_bytes).max(bytes));
+            runs = region.runs().max(runs);
+            bytes = (region.meta.bytes() - empty_bytes).max(bytes);
         }
-        let (flushes, puts, (entries, gets)) =
-            (region.nodes[WRITER].stats().flushes, region.store.writes, region.cold_read(1));
+        let flushes = region.nodes[WRITER].stats().flushes;
+        let puts = region.store.writes;
+        let (entries, gets) = region.cold_read(1);
         println!("{hour} {flushes} {puts} {runs} {bytes} {entries} {gets}");
     }
 }

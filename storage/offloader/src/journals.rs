@@ -114,7 +114,8 @@ pub struct Journals {
 impl Journals {
     /// `owner` identifies its requests.
     pub fn new(now: Now, owner: OwnerId, options: JournalOptions) -> Self {
-        let (env, next_scan) = (Env::new(now, owner, options), now.mono + SCAN_INTERVAL);
+        let env = Env::new(now, owner, options);
+        let next_scan = now.mono + SCAN_INTERVAL;
         Self {
             env,
             writer: Writer::default(),
@@ -132,8 +133,10 @@ impl Journals {
     }
 
     pub fn handle_request(&mut self, now: Now, from: Requester, to: NodeId, request: BookieRequest) {
-        (self.env.now, self.env.journal) = (now, to);
-        let (env, is_own) = (&mut self.env, to == from.shard.journal());
+        self.env.now = now;
+        self.env.journal = to;
+        let env = &mut self.env;
+        let is_own = to == from.shard.journal();
         let journal = self.journals.entry(to).or_insert_with(|| Journal::new(to));
         if is_own && journal.maintenance.is_none() {
             journal.start_maintenance(now.mono);
@@ -238,7 +241,8 @@ impl Journals {
             return;
         };
         let Some(response) = call.poll(event, env) else { return };
-        (self.scan, self.next_scan) = (None, env.now.mono + SCAN_INTERVAL);
+        self.scan = None;
+        self.next_scan = env.now.mono + SCAN_INTERVAL;
         let MetaResponse::Range { items, .. } = response else { return };
         let own = env.own_journal();
         let is_absent = |id: &NodeId| self.leads.as_ref().is_some_and(|live| !live.contains(&id.journal_writer()));
@@ -252,7 +256,9 @@ impl Journals {
         if env.options.unclean_recovery {
             for id in others {
                 let journal = self.journals.entry(id).or_insert_with(|| Journal::new(id));
-                (env.journal, journal.was_used, journal.runs.is_stale) = (id, true, true);
+                env.journal = id;
+                journal.was_used = true;
+                journal.runs.is_stale = true;
                 journal.reader.start_refresh(&mut journal.runs, env);
                 self.due = earliest(self.due, journal.next_deadline());
             }

@@ -199,7 +199,8 @@ impl Table {
             return None;
         }
         if starts_snapshot {
-            (self.log_bytes, self.snapshot_row_bytes) = (0, self.row_bytes);
+            self.log_bytes = 0;
+            self.snapshot_row_bytes = self.row_bytes;
         }
         let snapshot = self.snapshot.get_or_insert(Snapshot { after: Bound::Unbounded, in_flight: Version(0) });
         if snapshot.in_flight > self.durable {

@@ -18,7 +18,9 @@ fn replayed(entries: &[(LogEntry, Rows)]) -> Table {
 
 fn write_randomly(table: &mut Table, model: &mut Rows, rng: &mut Rng) {
     let [group, member, other, value] = [0; 4].map(|_| u8::try_from(rng.range(0, 7)).unwrap());
-    let (key, second, value) = ([group, member], [other, member], [value; 5]);
+    let key = [group, member];
+    let second = [other, member];
+    let value = [value; 5];
     match rng.range(0, 10) {
         0 => {
             table.write(&[Change::RemovePrefix(&[group])]);
@@ -39,9 +41,13 @@ fn write_randomly(table: &mut Table, model: &mut Rows, rng: &mut Rng) {
 #[test]
 fn i1_i2_a_replay_finds_the_rows_as_of_the_last_stored_entry() {
     for seed in 0..20 {
-        let (mut rng, mut table, mut model) = (Rng::new(seed), Table::new(40), Rows::new());
+        let mut rng = Rng::new(seed);
+        let mut table = Table::new(40);
+        let mut model = Rows::new();
         // The log with the expected rows after each entry, its durable length, and where a replay must start.
-        let (mut log, mut durable, mut needed) = (Vec::<(LogEntry, Rows)>::new(), 0, 0);
+        let mut log = Vec::<(LogEntry, Rows)>::new();
+        let mut durable = 0;
+        let mut needed = 0;
         for _ in 0..400 {
             (0..rng.range(0, 3)).for_each(|_| write_randomly(&mut table, &mut model, &mut rng));
             log.extend(std::iter::from_fn(|| table.take_entry()).map(|entry| (entry, model.clone())));
@@ -71,7 +77,8 @@ fn i3_a_snapshot_has_one_entry_in_flight() {
     for key in 0..20 {
         table.write(&[Change::Put(&[key], &[0; 20])]);
     }
-    let (writes, first) = (table.take_entry().unwrap(), table.take_entry().unwrap());
+    let writes = table.take_entry().unwrap();
+    let first = table.take_entry().unwrap();
     assert!(!writes.starts_snapshot && first.starts_snapshot && !first.ends_snapshot);
     assert!(table.take_entry().is_none());
     table.confirm(first.version);

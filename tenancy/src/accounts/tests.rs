@@ -17,7 +17,8 @@ fn allowed(charge: &Charge) -> Vec<Growth> {
 #[test]
 fn i1_charges_add_up_and_are_returned() {
     let accounts = Accounts::new(1 << 30);
-    let (mut first, second) = (hold(&accounts, "a", 3), hold(&accounts, "a", 4));
+    let mut first = hold(&accounts, "a", 3);
+    let second = hold(&accounts, "a", 4);
     first.set(MIB);
     assert_eq!(second.account().used(), 5 << 20, "I1");
     drop((first, second));
@@ -40,7 +41,8 @@ fn i2_a_growing_tenant_loses_its_clients_last() {
 #[test]
 fn the_default_share_leaves_room_for_the_next_tenant_and_a_quota_replaces_it() {
     let accounts = Accounts::new(1 << 30);
-    let (mut large, small) = (hold(&accounts, "a", 468), hold(&accounts, "b", 1));
+    let mut large = hold(&accounts, "a", 468);
+    let small = hold(&accounts, "b", 1);
     assert_eq!(small.account().memory_limit(), Some(200 << 20));
     large.account().configure(Some(AccountQuotas { memory_bytes_max: 1 << 30, ..AccountQuotas::default() }));
     large.set(900 * MIB);

@@ -61,7 +61,8 @@ impl ResourceAcls {
     }
 
     fn of_name(&self, name: &str) -> Bits {
-        let (mut bits, mut end) = (self.of_literal(name) | self.of_literal(WILDCARD), Bound::Included(name));
+        let mut bits = self.of_literal(name) | self.of_literal(WILDCARD);
+        let mut end = Bound::Included(name);
         while let Some((prefix, own)) = self.prefixes.range::<str, _>((Bound::Unbounded, end)).next_back() {
             let shared = prefix.bytes().zip(name.bytes()).take_while(|(a, b)| a == b).count();
             end = if shared == prefix.len() {
@@ -87,7 +88,8 @@ pub(super) struct RoleAcls([ResourceAcls; Resource::ALL.len()]);
 impl RoleAcls {
     /// Adds the ACL, or removes it if it is there.
     pub(super) fn toggle(&mut self, acl: &Acl) {
-        let (own, bit) = (&mut self.0[acl.resource as usize], bit(acl.effect, acl.operation));
+        let own = &mut self.0[acl.resource as usize];
+        let bit = bit(acl.effect, acl.operation);
         let names = if acl.pattern == Pattern::Literal { &mut own.literals } else { &mut own.prefixes };
         let bits = names.remove(acl.name.as_str()).unwrap_or(0) ^ bit;
         names.extend((bits != 0).then(|| (Box::from(acl.name.as_str()), bits)));

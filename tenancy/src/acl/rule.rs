@@ -118,7 +118,9 @@ pub struct Acl {
 impl Acl {
     /// Sorts before all other ACLs of the role.
     pub(super) fn first_of(role: &str) -> Self {
-        let (resource, pattern, operation) = (Resource::Topic, Pattern::Literal, AclOperation::All);
+        let resource = Resource::Topic;
+        let pattern = Pattern::Literal;
+        let operation = AclOperation::All;
         Self { role: role.to_owned(), resource, name: String::new(), pattern, operation, effect: Effect::Deny }
     }
 

@@ -91,7 +91,8 @@ impl Directory {
         policies.deduplication_enabled = false;
         policies.inactive_topics.delete_while_inactive = false;
         (policies.backlog_by_age, policies.backlog_by_bytes) = Default::default();
-        (policies.schema_validation_enforced, policies.encryption_required) = (false, false);
+        policies.schema_validation_enforced = false;
+        policies.encryption_required = false;
         policies.auto_subscription_creation = true;
         policies.subscription_types_enabled.clear();
         policies.replicate_subscription_state = None;

@@ -51,6 +51,7 @@ pub(super) fn with_log_rules(topic: &TopicName, mut policies: EffectivePolicies)
     let storage = &mut policies.storage;
     storage.retention = crate::retention::Retention::default();
     storage.compaction_threshold_bytes = None;
-    (storage.message_ttl_s, storage.subscription_expiration_minutes) = (None, None);
+    storage.message_ttl_s = None;
+    storage.subscription_expiration_minutes = None;
     policies
 }

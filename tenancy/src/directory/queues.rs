@@ -28,7 +28,8 @@ impl Directory {
             let primary = self.primary(topic.namespace()).and_then(|record| record.home.as_ref());
             let is_standby = primary.is_some_and(|primary| *primary != self.cluster);
             policies.replication_clusters.retain(|region| *region == self.cluster);
-            (policies.geo_durability, policies.storage.retention) = (GeoDurability::Async, Retention::default());
+            policies.geo_durability = GeoDurability::Async;
+            policies.storage.retention = Retention::default();
             policies.storage.compaction_threshold_bytes = None;
             if is_standby { UNUSED_SECONDS } else { UNUSED_SECONDS_WHILE_SERVED }
         } else if self.is_retired_topic(topic) {

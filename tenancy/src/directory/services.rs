@@ -117,9 +117,11 @@ impl Directory {
             policies.replication_clusters.retain(|region| *region == self.cluster);
             policies.geo_durability = GeoDurability::Async;
         }
-        let (storage, is_held) = (&mut policies.storage, self.is_restoring_services(topic.namespace()));
+        let storage = &mut policies.storage;
+        let is_held = self.is_restoring_services(topic.namespace());
         storage.retention = if is_held { Retention::new(-1, -1) } else { Retention::default() };
-        (storage.compaction_threshold_bytes, storage.subscription_expiration_minutes) = (None, None);
+        storage.compaction_threshold_bytes = None;
+        storage.subscription_expiration_minutes = None;
         policies
     }
 }

@@ -39,7 +39,8 @@ impl NamespaceTopics {
     /// Updates the index of names after a change of the topic's records.
     pub(super) fn reindex(&mut self, topic: &TopicName) {
         let Some(index) = self.by_name_hash.get_mut().filter(|_| has_id(topic)) else { return };
-        let (local, entry) = (topic.local(), (name_hash(topic.local()), topic.local().into()));
+        let local = topic.local();
+        let entry = (name_hash(topic.local()), topic.local().into());
         if self.persistent.contains_key(local) || self.partitioned.contains_key(&(Domain::Persistent, local.into())) {
             index.insert(entry);
         } else {

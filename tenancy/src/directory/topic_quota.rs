@@ -21,7 +21,8 @@ impl NamespaceTopics {
         if self.partitioned.is_empty() {
             return 0;
         }
-        let (names, count) = (self.of(topic.domain()), self.partitions(topic));
+        let names = self.of(topic.domain());
+        let count = self.partitions(topic);
         let itself = usize::from(self.is_declared_partition(topic) && !names.contains_key(topic.local()));
         let prefix = format!("{}-partition-", topic.local());
         let later = names.range::<str, _>((Bound::Included(prefix.as_str()), Bound::Unbounded));

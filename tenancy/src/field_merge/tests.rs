@@ -22,7 +22,8 @@ fn edited(record: &PolicyRecord, by: &str, edit: impl FnOnce(&mut Policies)) -> 
 
 /// The policies of two regions after each has merged the other's record.
 fn merge_both_ways(one: &PolicyRecord, two: &PolicyRecord) -> Policies {
-    let (first, second) = (one.merged(two).unwrap(), two.merged(one).unwrap());
+    let first = one.merged(two).unwrap();
+    let second = two.merged(one).unwrap();
     assert_eq!(first, second, "I1");
     assert_eq!(first.merged(&second).unwrap(), first, "I1");
     assert_eq!(first.merged(one).unwrap(), first, "I1");
@@ -42,8 +43,8 @@ fn changes_of_different_fields_at_once_both_hold() {
 
 #[test]
 fn a_revoked_permission_is_not_resurrected_by_an_older_or_concurrent_record() {
-    let (topic, sub) =
-        (TopicName::parse("persistent://acme/orders/a~[]b").unwrap(), SubscriptionName::parse("s").unwrap());
+    let topic = TopicName::parse("persistent://acme/orders/a~[]b").unwrap();
+    let sub = SubscriptionName::parse("s").unwrap();
     let base = edited(&namespace(), "east", |policies| {
         policies.grants.grant_namespace("app", BTreeSet::from([Action::Produce, Action::Consume]));
         policies.grants.grant_topic(&topic, "app", BTreeSet::from([Action::Produce]));
@@ -74,7 +75,9 @@ fn a_revoked_permission_is_not_resurrected_by_an_older_or_concurrent_record() {
 fn a_record_of_an_older_build_was_changed_as_a_whole() {
     let east = edited(&namespace(), "east", |policies| policies.message_ttl_s = Some(60));
     let mut old: PolicyRecord = serde_json::from_value(serde_json::to_value(&east).unwrap()).unwrap();
-    (old.fields, old.version, old.writer) = (None, old.version + 1, Some(region("west")));
+    old.fields = None;
+    old.version = old.version + 1;
+    old.writer = Some(region("west"));
     old.policies.message_ttl_s = Some(7);
     assert_eq!(merge_both_ways(&east, &old).message_ttl_s, Some(7));
     let newer = edited(&old, "east", |policies| policies.max_producers_per_topic = Some(1));
@@ -83,7 +86,8 @@ fn a_record_of_an_older_build_was_changed_as_a_whole() {
 
 #[test]
 fn a_region_keeps_its_own_bundles_and_local_policies() {
-    let (ours, mut theirs) = (namespace(), edited(&namespace(), "west", |policies| policies.message_ttl_s = Some(1)));
+    let ours = namespace();
+    let mut theirs = edited(&namespace(), "west", |policies| policies.message_ttl_s = Some(1));
     theirs.policies.bundles = crate::Bundles::even(9);
     theirs.local.anti_affinity_group = Some("theirs".to_owned());
     let merged = ours.merged(&theirs).unwrap();
@@ -124,7 +128,8 @@ fn only_admin_role_changes_of_a_tenant_are_merged() {
         max_topics: Some(7),
         ..TenantInfo::default()
     };
-    let (east, west) = (tenant(&["alice", "bob"]), tenant(&["carol", "bob"]));
+    let east = tenant(&["alice", "bob"]);
+    let west = tenant(&["carol", "bob"]);
     assert_eq!(west.merged(&east).unwrap(), west, "each region has made its own");
     let changed = TenantInfo { max_topics: None, ..tenant(&["alice", "dave"]) }.versioned(&east, &region("east"), 0);
     let merged = west.merged(&changed).unwrap();

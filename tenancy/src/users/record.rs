@@ -31,7 +31,8 @@ impl UserSecret {
 
     /// The identity of a login with this secret.
     pub fn principal(&self, user: &UserName) -> Principal {
-        let (token_id, issued_at_ms) = (Some(self.hashes.id().to_owned()), Some(self.created_at));
+        let token_id = Some(self.hashes.id().to_owned());
+        let issued_at_ms = Some(self.created_at);
         Principal { token_id, issued_at_ms, ..InternalIdentity::User(user.clone()).into_principal() }
     }
 

@@ -27,7 +27,8 @@ pub(super) async fn read(region: &Region, namespaces: impl Iterator<Item = &Name
 pub(super) async fn restore(region: &Region, all: &Acls, is_dry_run: bool) -> Result<Vec<String>, Failure> {
     let mut differences = Vec::new();
     for (namespace, own) in all {
-        let (path, mut missing) = (format!("{}?restore=true&dryRun={is_dry_run}", acls::path(namespace)), 0);
+        let path = format!("{}?restore=true&dryRun={is_dry_run}", acls::path(namespace));
+        let mut missing = 0;
         for request in acls::requests(&path, "create", own) {
             let response = region.change("POST", &path, request.body.as_ref()).await?;
             missing += response.and_then(|response| response["created"].as_u64()).unwrap_or(0);

@@ -76,7 +76,8 @@ impl<'a> CompactedReader<'a> {
                 None => None,
                 Some(last) => match self.receive().await {
                     Ok(Some((Entry { position, body, row, .. }, live))) if position <= last => {
-                        (self.next, self.received) = (position.next(), self.received.map(|n| n + 1));
+                        self.next = position.next();
+                        self.received = self.received.map(|n| n + 1);
                         outage = Outage::default();
                         if covers(self.copied, position) {
                             continue;
@@ -97,7 +98,8 @@ impl<'a> CompactedReader<'a> {
                 return Ok(None);
             };
             if now != self.compaction {
-                (self.compaction, self.received) = (now, None); // I1
+                self.compaction = now;
+                self.received = None; // I1
                 continue;
             }
             let Some(problem) = problem else {
@@ -177,7 +179,8 @@ fn regroup(body: &Bytes, parts: usize, mut part_of: impl FnMut(usize) -> Option<
         }
     }
     let finish = |batch: BatchBuilder| {
-        let (num_messages_in_batch, plain) = (Some(batch.messages().cast_signed()), batch.finish());
+        let num_messages_in_batch = Some(batch.messages().cast_signed());
+        let plain = batch.finish();
         let metadata = MessageMetadata {
             num_messages_in_batch,
             uncompressed_size: plain.len().try_into().ok(),
@@ -265,8 +268,10 @@ mod tests {
         let body = |payloads: &[&str]| {
             let mut batch = BatchBuilder::default();
             payloads.iter().for_each(|text| batch.push(SingleMessageMetadata::default(), text.as_bytes()));
-            let (num_messages_in_batch, plain) = (Some(batch.messages().cast_signed()), batch.finish());
-            let (compression, uncompressed_size) = (Some(CompressionType::Lz4 as i32), plain.len().try_into().ok());
+            let num_messages_in_batch = Some(batch.messages().cast_signed());
+            let plain = batch.finish();
+            let compression = Some(CompressionType::Lz4 as i32);
+            let uncompressed_size = plain.len().try_into().ok();
             let metadata =
                 MessageMetadata { num_messages_in_batch, compression, uncompressed_size, ..Default::default() };
             build_body(&metadata, &compress(CompressionType::Lz4, plain).unwrap())
@@ -290,7 +295,8 @@ mod tests {
 
     #[test]
     fn acknowledgements_in_a_batch_follow_its_live_messages() {
-        let (ledger, live) = (LedgerId(3), vec![0b1_0110, 1]);
+        let ledger = LedgerId(3);
+        let live = vec![0b1_0110, 1];
         let batches = [vec![0b1_1001], vec![0b1001], vec![-1, 1], vec![0b100]];
         let mut acks = Acks {
             batches: (0..).zip(batches).map(|(entry, left)| (ledger, entry, left)).collect(),

@@ -74,8 +74,10 @@ pub async fn create(
     let id = BackupId::new(clock::wall_ms(), u32::from_le_bytes(random));
     let progress =
         Progress { region: region.name.clone(), tenant: options.tenant.clone(), ..Progress::default() }.into();
-    let (superseded, finished_before) = (vec![id.clone()].into(), catalog.ids().await?);
-    let (meter, next_segment) = (Meter::new(on_progress), Cell::new(0));
+    let superseded = vec![id.clone()].into();
+    let finished_before = catalog.ids().await?;
+    let meter = Meter::new(on_progress);
+    let next_segment = Cell::new(0);
     let job = BackupJob { options, meter, region, catalog, id, next_segment, progress, superseded, finished_before };
     // Before reading any manifest, so that a prune that starts later deletes nothing.
     job.catalog.heartbeat(&job.id).await?;
@@ -118,7 +120,8 @@ impl BackupJob<'_> {
 
     /// Returns only when a checkpoint cannot be written.
     async fn write_checkpoints(&self) -> Failure {
-        let (mut pause, mut saved) = (FIRST_CHECKPOINT, 0);
+        let mut pause = FIRST_CHECKPOINT;
+        let mut saved = 0;
         loop {
             tokio::time::sleep(pause).await;
             let revision = self.progress.borrow().revision;
@@ -126,7 +129,8 @@ impl BackupJob<'_> {
                 if let Err(failure) = self.save_progress().await {
                     return failure;
                 }
-                (pause, saved) = (HEARTBEAT_INTERVAL.min(pause * 2), revision);
+                pause = HEARTBEAT_INTERVAL.min(pause * 2);
+                saved = revision;
             }
         }
     }
@@ -179,13 +183,15 @@ impl BackupJob<'_> {
                 manifest.notes.extend(missing::texts(&missing));
                 manifest.notes.extend(Box::pin(self.region_notes(&manifest.contents.settings)).await?);
                 manifest.notes.extend(crate::users::revocation_notes(&manifest.contents.users));
-                (manifest.missing, manifest.contents.defaults) = (Some(missing), self.region.defaults().await?);
+                manifest.contents.defaults = self.region.defaults().await?;
+                manifest.missing = Some(missing);
                 let stored = self.catalog.check_presence(&manifest.contents, |_| false).await?;
                 let segments = manifest.contents.logs.values_mut().flat_map(|log| &mut log.pieces);
                 segments.filter(|own| own.backup == self.id).for_each(|own| own.etag = etag(own, &stored));
                 return Ok(manifest);
             }
-            (before, round) = (manifest.contents.logs, round + 1);
+            before = manifest.contents.logs;
+            round = round + 1;
         }
     }
 
@@ -210,7 +216,8 @@ impl BackupJob<'_> {
         for id in self.catalog.ids().await?.iter().rev() {
             match self.catalog.manifest(id).await? {
                 Ok(other) if other.region != self.region.name => {
-                    let (place, own) = (&self.catalog.store, &self.region.name);
+                    let place = &self.catalog.store;
+                    let own = &self.region.name;
                     let message =
                         format!("{place} holds backups of region {}: give {own} its own repository", other.region);
                     return Err(Failure::refused(message));
@@ -306,7 +313,9 @@ impl BackupJob<'_> {
                 contents.encrypted.insert(tenant.clone());
             }
         }
-        let (id, region, tenant) = (self.id.clone(), self.region.name.clone(), self.options.tenant.clone());
+        let id = self.id.clone();
+        let region = self.region.name.clone();
+        let tenant = self.options.tenant.clone();
         Ok((Manifest { id, region, tenant, begun_ms, cut_ms, notes, missing: Some(missing), contents }, trimmed_early))
     }
 

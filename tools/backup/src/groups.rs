@@ -150,7 +150,9 @@ impl<'a> Translator<'a> {
 
 /// Commits in a restored log, and describes the commits that were refused because their group has members.
 pub(super) async fn commit(region: &Region, log: &TopicName, commits: Commits) -> Result<Vec<String>, Failure> {
-    let (topic, partition, mut refused) = (log.partitioned(), log.partition().unwrap_or(0), Vec::new());
+    let topic = log.partitioned();
+    let partition = log.partition().unwrap_or(0);
+    let mut refused = Vec::new();
     for (group, (offset, metadata)) in commits {
         let body = json!({ "offsets": [{ "topic": topic.local(), "partition": partition, "offset": offset, "metadata": metadata }] });
         let path = format!("{}/groups/{}/offsets", path_of(log.namespace()), encode(&group));

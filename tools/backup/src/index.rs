@@ -63,7 +63,8 @@ impl Row {
     }
 
     fn numbers(self) -> [u64; COLUMNS] {
-        let (ledger, entry) = (self.position.ledger.0, self.position.entry.0.cast_unsigned());
+        let ledger = self.position.ledger.0;
+        let entry = self.position.entry.0.cast_unsigned();
         let (coordinator, sequence) = self.txn.map_or((0, 0), |txn| (txn.coordinator.saturating_add(1), txn.sequence));
         [
             ledger,
@@ -122,8 +123,9 @@ impl IndexBuilder {
 /// `None` if the file is not the one that `info` describes.
 pub(super) fn rows(info: &IndexInfo, file: &[u8]) -> Option<Vec<Row>> {
     let is_intact = file.len() == info.bytes && crc32c::crc32c(file) == info.crc32c;
-    let (mut rest, mut numbers, mut rows) =
-        (file.strip_prefix(MAGIC).filter(|_| is_intact)?, [0u64; COLUMNS], Vec::new());
+    let mut rest = file.strip_prefix(MAGIC).filter(|_| is_intact)?;
+    let mut numbers = [0u64; COLUMNS];
+    let mut rows = Vec::new();
     while !rest.is_empty() {
         for number in &mut numbers {
             let zigzag = decode_varint(&mut rest).ok()?;

@@ -66,7 +66,8 @@ pub(super) fn catalog(repository: &Repository) -> Result<Catalog, Failure> {
 /// If the repository cannot be read.
 pub async fn list(repository: &Repository) -> Result<BackupList, Failure> {
     let catalog = catalog(repository)?;
-    let (ids, mut backups) = (catalog.ids().await?, Vec::new());
+    let ids = catalog.ids().await?;
+    let mut backups = Vec::new();
     for id in &ids {
         let state = match catalog.manifest(id).await? {
             Ok(manifest) => BackupState::Finished(Box::new(manifest.into_summary())),
@@ -98,7 +99,8 @@ pub async fn verify(
         None => catalog.nonempty_ids().await?,
     };
     // A segment shared by several backups is read once.
-    let (mut results, mut broken) = (BTreeMap::<(String, u32), Option<String>>::new(), 0);
+    let mut results = BTreeMap::<(String, u32), Option<String>>::new();
+    let mut broken = 0;
     let mark = |segment: &Segment| (segment.key(), segment.crc32c);
     for id in &ids {
         let (problems, size): (Vec<String>, _) = match catalog.manifest(id).await? {
@@ -145,7 +147,8 @@ async fn verify_segment(catalog: &Catalog, topic: &TopicName, segment: &Segment)
 /// # Errors
 /// With exit code 75 while a backup runs; if a manifest is damaged, or the repository fails.
 pub async fn prune(repository: &Repository, options: &PruneOptions) -> Result<PruneReport, Failure> {
-    let (catalog, now_ms) = (catalog(repository)?, clock::wall_ms());
+    let catalog = catalog(repository)?;
+    let now_ms = clock::wall_ms();
     let mut files = catalog.store.list("pieces").await?;
     files.extend(catalog.store.list("backups").await?);
     files.extend(catalog.store.list("running").await?);

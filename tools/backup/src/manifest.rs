@@ -284,8 +284,11 @@ impl Manifest {
     }
 
     pub(super) fn into_summary(self) -> Summary {
-        let (scope, size, added) = (self.scope(), self.contents.size(), self.added());
-        let (missing, topics) = (missing::texts(&self.omissions()), self.contents.settings.topics.len());
+        let scope = self.scope();
+        let size = self.contents.size();
+        let added = self.added();
+        let missing = missing::texts(&self.omissions());
+        let topics = self.contents.settings.topics.len();
         let Self { id, region, tenant, begun_ms, notes, .. } = self;
         Summary { id, region, tenant, scope, begun_ms, topics, size, added, notes, missing }
     }

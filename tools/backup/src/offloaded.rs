@@ -66,11 +66,13 @@ pub async fn restore_offloaded(
 ) -> Result<OffloadRestoreReport, Failure> {
     let buckets = stores.iter().map(source::Source::open).collect::<Result<Vec<_>, _>>()?;
     let region = Region::discover(region, None).await?;
-    let (mut planner, mut sources) = (Planner::default(), Vec::new());
+    let mut planner = Planner::default();
+    let mut sources = Vec::new();
     for bucket in &buckets {
         sources.push(bucket.scan(&mut planner, options, &Meter::new(report)).await?);
     }
-    let (source, Plan { topics, notes, missing, problems }) = (sources.join(", "), planner.finish(options));
+    let source = sources.join(", ");
+    let Plan { topics, notes, missing, problems } = planner.finish(options);
     if topics.is_empty() && problems.is_empty() {
         return Err(Failure::refused(format!("{source} has no ledgers that match the flags")));
     }
@@ -132,7 +134,8 @@ impl Restore<'_> {
             keeps_ids: true,
             would_trim: false,
         };
-        let (path, allow_trim) = (format!("{}/restore", path_of(topic)), self.options.keep_retention);
+        let path = format!("{}/restore", path_of(topic));
+        let allow_trim = self.options.keep_retention;
         for batch in batches(ledgers, BATCH_LEDGERS, BATCH_BYTES, |ledger| offload::format::to_json(ledger).len()) {
             let body = json!({ "ledgers": batch, "totalBytes": restored.bytes, "dryRun": is_dry_run, "allowTrim": allow_trim });
             let response = with_retry(async || match self.region.api.request("POST", &path, Some(&body)).await? {

@@ -53,7 +53,8 @@ mod tests {
 
     #[test]
     fn checkpoint_lists_reused_and_new_segments_and_resets_with_its_log() {
-        let (mut progress, segments) = (Progress::default(), [segment(7, 0, 3), segment(7, 3, 2), segment(8, 0, 1)]);
+        let mut progress = Progress::default();
+        let segments = [segment(7, 0, 3), segment(7, 3, 2), segment(8, 0, 1)];
         progress.record(&topic("a"), 5, &segments[..1], &segments[1]);
         progress.record(&topic("a"), 5, &segments[..2], &segments[2]);
         assert_eq!(Progress::decode(&progress.encode()).unwrap().logs, [(topic("a"), log(5, segments))].into());

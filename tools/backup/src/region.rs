@@ -54,7 +54,8 @@ impl Region {
     /// No retries, so that a wrong address or credential fails at once. `tenant` is one that the caller may administer.
     pub(super) async fn discover(options: &RegionOptions, tenant: Option<&TenantName>) -> Result<Self, Failure> {
         let access = options.connection.resolve()?;
-        let (security, caller) = (access.web.security, access.caller.clone().with_timeout(RETRY_TIMEOUT / 2));
+        let security = access.web.security;
+        let caller = access.caller.clone().with_timeout(RETRY_TIMEOUT / 2);
         let api_once = Api::new(HttpClient::new(access.web.clone(), access.caller.clone()));
         let api = Api::new(HttpClient::new(access.web, access.caller));
         let path = |scope: &str| format!("/admin/v2/meridian/geo/status{scope}?topics=0");
@@ -68,7 +69,8 @@ impl Region {
             return Err(Failure::refused(response.reason()).hint(needs));
         };
         let proxy = options.proxy_url.as_deref().map(ServiceUrl::parse).transpose()?;
-        let (jobs, apply_tenant_limits) = (options.jobs.into(), options.apply_tenant_limits);
+        let jobs = options.jobs.into();
+        let apply_tenant_limits = options.apply_tenant_limits;
         Ok(Self {
             name,
             api: api.with_retries(RETRY_TIMEOUT),
@@ -117,7 +119,8 @@ impl Region {
         let paths = tenants.iter().map(|tenant| format!("/admin/v2/namespaces/{}", encode(tenant.as_str())));
         let namespaces: Vec<NamespaceName> = self.list(paths.collect()).await?;
         let path = |name: &NamespaceName| {
-            let (tenant, local) = (encode(name.tenant().as_str()), encode(name.local()));
+            let tenant = encode(name.tenant().as_str());
+            let local = encode(name.local());
             format!("/admin/v2/persistent/{tenant}/{local}?includeSystemTopic=true")
         };
         let mut logs: Vec<TopicName> =
@@ -146,7 +149,8 @@ impl Region {
 
     /// `None`: there is no such topic.
     pub(super) async fn snapshot(&self, topic: &TopicName) -> Result<Option<LogSnapshot>, Failure> {
-        let (mut shape, mut page) = (None::<LogSnapshot>, "0:0".to_owned());
+        let mut shape = None::<LogSnapshot>;
+        let mut page = "0:0".to_owned();
         loop {
             let info = self.api.find(&format!("{}/internal-info?whole=true&page={page}", path_of(topic))).await?;
             if info.is_null() {

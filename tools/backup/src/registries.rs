@@ -37,7 +37,8 @@ pub(super) async fn read(
 pub(super) async fn restore(region: &Region, all: &Registries, is_dry_run: bool) -> Result<Vec<String>, Failure> {
     let mut differences = Vec::new();
     for (namespace, records) in all {
-        let (path, mut missing) = (format!("{}?dryRun={is_dry_run}", path(namespace)), 0);
+        let path = format!("{}?dryRun={is_dry_run}", path(namespace));
+        let mut missing = 0;
         for batch in batches(records, BATCH_RECORDS_MAX, BATCH_BYTES_MAX, String::len) {
             let response = region.change("POST", &path, Some(&json!(batch))).await?;
             missing += response.and_then(|response| response["missing"].as_u64()).unwrap_or(0);

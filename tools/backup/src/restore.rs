@@ -127,7 +127,8 @@ pub async fn restore(
     }
     image.notes.iter().for_each(|text| note(text));
     let Image { contents, flags, notes, missing, .. } = image;
-    let (missing, unset_offsets) = (RefCell::new(missing::texts(&missing).into_iter().collect()), RefCell::default());
+    let missing = RefCell::new(missing::texts(&missing).into_iter().collect());
+    let unset_offsets = RefCell::default();
     let restoring = Restorer {
         meter: Meter::new(on_progress),
         region,
@@ -141,10 +142,12 @@ pub async fn restore(
     restoring.meter.start(restoring.contents.size().messages);
     let Contents { settings, logs, .. } = &restoring.contents;
     let subscriptions: usize = logs.values().map(|log| log.subscriptions.len()).sum();
-    let (namespaces, topics) = (settings.namespaces.len(), settings.topics.len());
+    let namespaces = settings.namespaces.len();
+    let topics = settings.topics.len();
     let report = |outcome| {
         let notes = notes.iter().cloned().chain(restoring.changes.take()).collect();
-        let (flags, missing) = (flags.clone(), restoring.missing.take().into_iter().collect());
+        let flags = flags.clone();
+        let missing = restoring.missing.take().into_iter().collect();
         RestoreReport { flags, namespaces, topics, subscriptions, outcome, notes, missing }
     };
     if options.verify {
@@ -238,7 +241,8 @@ impl Restorer<'_> {
 
     /// Returns the number of messages published.
     async fn execute(&self, claim: &Claim, options: &RestoreOptions) -> Result<u64, Failure> {
-        let (wanted, mut sent) = (&self.contents.settings, 0);
+        let wanted = &self.contents.settings;
+        let mut sent = 0;
         // I3: each step first checks what already exists.
         if claim.stage != Stage::Filled {
             self.set(claim.marked(wanted, Stage::Filling)).await?;

@@ -46,7 +46,8 @@ pub(super) fn manifest(begun_ms: u64, logs: impl IntoIterator<Item = (&'static s
         contents.settings.topics.entry(topic(local).partitioned()).or_default();
         contents.logs.insert(topic(local), log);
     }
-    let (id, tenant) = (BackupId::new(begun_ms, 0), Some(namespace().tenant().clone()));
+    let id = BackupId::new(begun_ms, 0);
+    let tenant = Some(namespace().tenant().clone());
     Manifest {
         id,
         region: "east".to_owned(),

@@ -121,7 +121,8 @@ impl SegmentBuilder {
 
     pub(super) fn finish(self) -> (Segment, Bytes) {
         let bytes = u32::try_from(self.file.len()).expect("a segment and a frame are below 4 GiB");
-        let (crc32c, last_crc32c) = (crc32c::crc32c(&self.file), crc32c::crc32c(&self.file[self.last..]));
+        let crc32c = crc32c::crc32c(&self.file);
+        let last_crc32c = crc32c::crc32c(&self.file[self.last..]);
         (Segment { bytes, crc32c, last_crc32c, ..self.segment }, self.file.freeze())
     }
 }

@@ -85,7 +85,8 @@ impl Id {
 
 impl Cursor {
     fn into_acks(self) -> Acks {
-        let (mut ranges, mut batches) = (self.acknowledged_ranges, self.partly_acknowledged);
+        let mut ranges = self.acknowledged_ranges;
+        let mut batches = self.partly_acknowledged;
         for (ledger, entry, left) in self.compacted_acknowledged {
             if left.is_empty() { ranges.push((ledger, entry, entry)) } else { batches.push((ledger, entry, left)) }
         }

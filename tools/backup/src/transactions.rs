@@ -36,7 +36,8 @@ pub(super) async fn await_outcomes(
     snapshots: &mut Snapshots,
     wait: Duration,
 ) -> Result<Vec<Omission>, Failure> {
-    let (started, mut polls) = (clock::now(), 0);
+    let started = clock::now();
+    let mut polls = 0;
     while clock::now() - started < wait && snapshots.values().any(LogSnapshot::has_open_transaction) {
         tokio::time::sleep(BACKOFF.record_failure(&mut polls)).await;
         if polls == POLLS_BEFORE_NOTE {
@@ -45,7 +46,10 @@ pub(super) async fn await_outcomes(
         let open = snapshots.iter_mut().filter(|(_, snapshot)| snapshot.has_open_transaction());
         let updates = stream::iter(open).map(async |(name, snapshot)| {
             match region.snapshot(name).await?.filter(|now| now.created_ms == snapshot.created_ms) {
-                Some(now) => (snapshot.stable, snapshot.aborted) = (now.stable, now.aborted),
+                Some(now) => {
+                    snapshot.stable = now.stable;
+                    snapshot.aborted = now.aborted;
+                }
                 None => snapshot.stable = None, // The topic was deleted, which the copy notices.
             }
             Ok::<_, Failure>(())
@@ -54,7 +58,8 @@ pub(super) async fn await_outcomes(
     }
     let dropped = snapshots.iter_mut().map(|(name, snapshot)| (name, snapshot.end_at_stable()));
     let note = |(name, entries): (&TopicName, u64)| {
-        let (entries, seconds) = (parity::pluralize(entries, "entry"), WAIT.as_secs());
+        let entries = parity::pluralize(entries, "entry");
+        let seconds = WAIT.as_secs();
         let cause = format!("a transaction that holds them back did not end within {seconds} s");
         Omission::of(
             name,

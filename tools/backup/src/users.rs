@@ -48,8 +48,8 @@ pub(super) async fn restore(
             let response = region.change("POST", &path, Some(&Map::from_iter(batch.iter().map(entry)).into())).await?;
             let response = response.unwrap_or_default();
             let Some(missing) = response["missing"].as_u64().filter(|count| *count > 0) else { continue };
-            let (count, names) =
-                (parity::pluralize(missing, "user"), Vec::from_iter(strings(&response["names"])).join(", "));
+            let count = parity::pluralize(missing, "user");
+            let names = Vec::from_iter(strings(&response["names"])).join(", ");
             report(match is_dry_run {
                 true => format!("tenant {tenant} lacks {count}: {names}"),
                 false => format!(

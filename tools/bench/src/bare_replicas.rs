@@ -68,7 +68,8 @@ impl Drop for Block {
 /// Starts the processes and drives them with the connections, window and duration of `load`.
 pub(super) fn run(harness: &Harness, load: Load) -> Result<BareResult, Failure> {
     assert_eq!(load.batch_bytes(), BLOCK_BYTES, "bare replicas: a block is a batch");
-    let (mut nodes, mut addresses) = (Vec::new(), Vec::<String>::new());
+    let mut nodes = Vec::new();
+    let mut addresses = Vec::<String>::new();
     for replica in 1..=REPLICAS {
         let dir = harness.scratch.join(format!("bare-{replica}"));
         // The last one is the owner.
@@ -79,7 +80,8 @@ pub(super) fn run(harness: &Harness, load: Load) -> Result<BareResult, Failure> 
         nodes.push(node);
     }
     let pids: Vec<u32> = nodes.iter().map(Child::pid).collect();
-    let (owner, start) = (&addresses[REPLICAS - 1], clock::now());
+    let owner = &addresses[REPLICAS - 1];
+    let start = clock::now();
     let (blocks, used) = measure_usage(&pids, || {
         let blocks: io::Result<u64> = std::thread::scope(|scope| {
             let loads: Vec<_> =
@@ -98,8 +100,10 @@ fn send(address: &str, load: Load, start: Instant, timeout: Duration) -> io::Res
     stream.set_nodelay(true)?;
     stream.set_read_timeout(Some(timeout))?;
     stream.set_write_timeout(Some(timeout))?;
-    let (block, mut responses) = (vec![7; BLOCK_BYTES], vec![0; load.window]);
-    let (mut in_flight, mut sent) = (0, 0);
+    let block = vec![7; BLOCK_BYTES];
+    let mut responses = vec![0; load.window];
+    let mut in_flight = 0;
+    let mut sent = 0;
     loop {
         while in_flight < load.window && (sent == 0 || start.elapsed() < load.duration) {
             stream.write_all(&block)?;
@@ -148,7 +152,8 @@ pub(super) fn node(dir: &Path, others: &[SocketAddr]) -> io::Result<()> {
     let quorum = if others.is_empty() { 1 } else { 2 };
     std::thread::spawn(move || -> io::Result<()> {
         loop {
-            let (stream, queues) = (listener.accept()?.0, queues.clone());
+            let stream = listener.accept()?.0;
+            let queues = queues.clone();
             stream.set_nodelay(true)?;
             std::thread::spawn(move || take_blocks(stream, &queues, quorum));
         }
@@ -158,14 +163,16 @@ pub(super) fn node(dir: &Path, others: &[SocketAddr]) -> io::Result<()> {
 
 /// Passes every received block to all `queues`, until the connection ends.
 fn take_blocks(stream: TcpStream, queues: &[SyncSender<Arc<Block>>], quorum: u8) {
-    let (from, (spare, spares)) = (Arc::new(stream), sync_channel::<Vec<u8>>(256));
+    let from = Arc::new(stream);
+    let (spare, spares) = sync_channel::<Vec<u8>>(256);
     loop {
         let mut bytes = spares.try_recv().unwrap_or_default();
         bytes.resize(BLOCK_BYTES, 0);
         if (&*from).read_exact(&mut bytes).is_err() {
             return;
         }
-        let (from, spare) = (Arc::clone(&from), spare.clone());
+        let from = Arc::clone(&from);
+        let spare = spare.clone();
         let block = Arc::new(Block { bytes, missing: AtomicU8::new(quorum), from, spare });
         if queues.iter().any(|queue| queue.send(Arc::clone(&block)).is_err()) {
             return;
@@ -178,7 +185,8 @@ fn forward(mut to: TcpStream) -> io::Result<SyncSender<Arc<Block>>> {
     to.set_nodelay(true)?;
     let (queue, queued) = sync_channel::<Arc<Block>>(4096);
     let sent = Arc::new(Mutex::new(VecDeque::<Arc<Block>>::new()));
-    let (mut responses, unanswered) = (to.try_clone()?, Arc::clone(&sent));
+    let mut responses = to.try_clone()?;
+    let unanswered = Arc::clone(&sent);
     std::thread::spawn(move || {
         while let Ok(block) = queued.recv() {
             lock(&sent).push_back(Arc::clone(&block));

@@ -87,9 +87,12 @@ impl Backlog {
 
     /// Reads all topics at once with one client, like the consumer of a partitioned topic.
     async fn read(self, target: &Target, topics: &[String]) -> Result<Vec<Drain>, Failure> {
-        let (client, mut readers) = (Arc::new(target.client()), JoinSet::new());
+        let client = Arc::new(target.client());
+        let mut readers = JoinSet::new();
         for topic in topics {
-            let (client, target, topic) = (Arc::clone(&client), target.clone(), topic.clone());
+            let client = Arc::clone(&client);
+            let target = target.clone();
+            let topic = topic.clone();
             readers.spawn(async move {
                 let mut drain = Drain::open_with(&client, &target, &topic, SUBSCRIPTION).await?;
                 let taken = drain.take(self.load, self.permits, || ()).await;
@@ -119,7 +122,9 @@ fn round(
     backlog: Backlog,
     alone: Duration,
 ) -> Result<Value, Failure> {
-    let (prefix, live, began_ms) = (harness.fresh_topic(), format!("{}-live", harness.topic), clock::wall_ms());
+    let prefix = harness.fresh_topic();
+    let live = format!("{}-live", harness.topic);
+    let began_ms = clock::wall_ms();
     let topics: Vec<String> = (0..backlog.topics).map(|number| format!("{prefix}-{number}")).collect();
     let first = publish_alone(target, &live, alone)?;
     let messages = harness.block_on(backlog.store(target, &topics))?;
@@ -175,7 +180,8 @@ fn beside_publisher<T>(
     topic: &str,
     work: impl FnOnce() -> Result<T, Failure>,
 ) -> Result<(T, Outcome), Failure> {
-    let (over, (opened, is_open)) = (&AtomicBool::new(false), sync_channel(1));
+    let over = &AtomicBool::new(false);
+    let (opened, is_open) = sync_channel(1);
     std::thread::scope(|scope| {
         let publishing = scope.spawn(move || {
             runtime::block_on(async {

@@ -23,7 +23,8 @@ use tokio::task::JoinSet;
 /// If a connection is rejected or the report cannot be written.
 pub(super) fn run(args: &ConnectionsArgs) -> Result<(), Failure> {
     let common = &args.common;
-    let (harness, target) = (Harness::new(common)?, Target::from_args(common)?);
+    let harness = Harness::new(common)?;
+    let target = Target::from_args(common)?;
     harness.block_on(target.reach())?;
     let ((latencies, mut held, took), used) = measure_usage(&target.pids, || {
         let start = clock::now();

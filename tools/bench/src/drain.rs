@@ -94,7 +94,8 @@ impl Drain {
     async fn take_each(&mut self, load: Load, permits: u32, mut taken: impl FnMut()) -> Result<(), ClientError> {
         self.consumer.window = permits;
         self.consumer.replenish(0);
-        let (mut last, mut acked) = (None, clock::now());
+        let mut last = None;
+        let mut acked = clock::now();
         for _ in 0..load.batches_max {
             let now = clock::now();
             let (id, bytes) = self.entry(now).await?;

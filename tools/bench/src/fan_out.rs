@@ -57,8 +57,10 @@ fn round(harness: &Harness, target: &Target, load: Load, permits: u32, subscript
     drains.into_iter().try_for_each(|drain| harness.block_on(drain.unsubscribe()))?;
     let after = loopback()?;
     let entries = load.batches_max * u64::from(subscriptions);
-    let (bytes, messages) = (load.payload_bytes(entries), entries * u64::from(load.batch));
-    let (speed, baseline) = (mb_per_s(bytes, took), f64::midpoint(before, after));
+    let bytes = load.payload_bytes(entries);
+    let messages = entries * u64::from(load.batch);
+    let speed = mb_per_s(bytes, took);
+    let baseline = f64::midpoint(before, after);
     Ok(json!({
         "loopback_before_mb_per_s": before, "loopback_after_mb_per_s": after, "loopback_mb_per_s": baseline,
         "mb_per_s": speed, "ratio_to_loopback": speed / baseline,
@@ -75,7 +77,8 @@ async fn deliver(
     load: Load,
     permits: u32,
 ) -> Result<(Duration, Vec<Drain>), Failure> {
-    let (mut tasks, mut windows) = (JoinSet::new(), Vec::new());
+    let mut tasks = JoinSet::new();
+    let mut windows = Vec::new();
     for mut drain in drains {
         let window = Arc::new(Semaphore::new(load.window));
         windows.push(Arc::clone(&window));

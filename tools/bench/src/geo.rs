@@ -19,7 +19,8 @@ use wire::pulsar::command_subscribe::{InitialPosition, SubType};
 /// # Errors
 /// If either side fails or messages do not arrive.
 pub(super) fn run(args: &GeoArgs) -> Result<(), Failure> {
-    let (harness, from) = (Harness::new(&args.common)?, Target::from_args(&args.common)?);
+    let harness = Harness::new(&args.common)?;
+    let from = Target::from_args(&args.common)?;
     let to = Target { url: ServiceUrl::parse(&args.to_url)?, ..from.clone() };
     harness.block_on(from.reach())?;
     harness.block_on(to.reach())?;
@@ -65,7 +66,8 @@ async fn publish(
     // Open loop: missed ticks are made up.
     ticks.set_missed_tick_behavior(MissedTickBehavior::Burst);
     let mut sent = 0;
-    let (mut confirmed, mut last_receipt) = (0, clock::now());
+    let mut confirmed = 0;
+    let mut last_receipt = clock::now();
     while confirmed < wanted {
         tokio::select! {
             done = tokio::time::timeout_at((last_receipt + timeout).into(), producer.receipt()) => {

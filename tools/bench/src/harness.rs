@@ -53,7 +53,8 @@ impl Harness {
             std::path::absolute(disk.join(format!("meridian-bench-{}-{}", std::process::id(), clock::wall_ms())))
                 .map_err(|error| Failure::io(format!("cannot find {}", disk.display()), error))
         };
-        let (scratch, remote_scratch) = (scratch_in(&common.disk)?, remote_disk.map(scratch_in).transpose()?);
+        let scratch = scratch_in(&common.disk)?;
+        let remote_scratch = remote_disk.map(scratch_in).transpose()?;
         let topic = format!("{}-{}", full_topic(&common.topic), clock::wall_ms());
         let harness = Self { runtime, probe: None, scratch, remote_scratch, topic, timeout: common.timeout };
         for kind in [SignalKind::interrupt(), SignalKind::terminate()] {
@@ -87,7 +88,9 @@ impl Harness {
     /// On this signal, kills the children, removes the scratch directory and exits.
     fn exit_on(&self, kind: SignalKind) -> io::Result<()> {
         let _inside = self.runtime.enter();
-        let (mut signals, scratch, remote) = (signal(kind)?, self.scratch.clone(), self.remote_scratch.clone());
+        let mut signals = signal(kind)?;
+        let scratch = self.scratch.clone();
+        let remote = self.remote_scratch.clone();
         self.runtime.spawn(async move {
             if signals.recv().await.is_some() {
                 let _guard = child::kill_all();

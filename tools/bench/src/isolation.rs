@@ -83,7 +83,8 @@ pub(super) fn run(args: &IsolationArgs) -> Result<(), Failure> {
             ));
         }
     };
-    let (mut harness, sides) = (Harness::with_remote_disk(&args.common, args.remote_disk.as_deref())?, [side]);
+    let mut harness = Harness::with_remote_disk(&args.common, args.remote_disk.as_deref())?;
+    let sides = [side];
     let mut measured = Vec::new();
     for row in &rows {
         measured.push(series::measure(&mut harness, row, &sides, args.rounds)?);
@@ -220,7 +221,8 @@ struct Rates {
 }
 
 fn with_rates<T>(fixture: &Fixture, run: impl FnOnce() -> Result<T, Failure>) -> Result<(T, Rates), Failure> {
-    let (start, stolen) = (clock::now(), stolen_seconds());
+    let start = clock::now();
+    let stolen = stolen_seconds();
     let (result, used) = measure_usage(&fixture.target.pids, run)?;
     let took = start.elapsed();
     let (written, read) =

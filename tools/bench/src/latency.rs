@@ -39,7 +39,8 @@ pub(super) fn row(load: Load) -> Row {
 /// Tight, paced, publish, paced, tight.
 fn round(harness: &mut Harness, target: &Target, load: Load) -> Result<Value, Failure> {
     let writes_per_s = load.rate / f64::from(load.batch);
-    let (probing, pacing) = (probe::probe_time(load.duration), PACED_TIME_MAX.min(load.duration / 2));
+    let probing = probe::probe_time(load.duration);
+    let pacing = PACED_TIME_MAX.min(load.duration / 2);
     let mut tight = harness.probe(|file| disk_probe(file, SYNC_BYTES, probing))?;
     let mut paced = harness.probe(|file| paced_probe(file, SYNC_BYTES, writes_per_s, pacing))?;
     // One thread: the publisher's own threads must not wake each other.

@@ -54,7 +54,8 @@ impl LocalRegion {
         binary: &Path,
         count: usize,
     ) -> Result<Self, Failure> {
-        let (binary, dir) = (binary.to_owned(), scratch.join(format!("region-{name}")));
+        let binary = binary.to_owned();
+        let dir = scratch.join(format!("region-{name}"));
         let node_dirs = (0..count).map(|node| dir.join(format!("node-{node}"))).collect();
         let mut region = Self {
             name,
@@ -120,7 +121,8 @@ impl LocalRegion {
     fn configure(&self) -> Result<(), Failure> {
         let _uninterrupted = child::children();
         let sections = if self.node_dirs.len() > 1 { self.seed_sections()? } else { vec![String::new()] };
-        let (name, number) = (self.name, self.number);
+        let name = self.name;
+        let number = self.number;
         for (node_dir, section) in self.node_dirs.iter().zip(sections) {
             let data = json!(node_dir.join("data").to_string_lossy());
             let text = format!(

@@ -44,7 +44,8 @@ pub(super) fn row(count: u64) -> Row {
 fn round(harness: &Harness, region: &mut LocalRegion, count: u64) -> Result<Value, Failure> {
     let name = |number: u64| format!("{}-{number}", harness.topic);
     let empty = restart(harness, region, &harness.topic)?;
-    let (target, start) = (region.target()?, clock::now());
+    let target = region.target()?;
+    let start = clock::now();
     let names = (0..count).map(name).collect();
     let (latencies, used) = measure_usage(&target.pids, || {
         harness.block_on(topics::create_subscribed(&target, names, IN_FLIGHT, SUBSCRIPTION))
@@ -64,7 +65,8 @@ fn restart(harness: &Harness, region: &mut LocalRegion, topic: &str) -> Result<R
     region.kill();
     let start = clock::now();
     region.launch()?;
-    let (ready_s, target) = (start.elapsed().as_secs_f64(), region.target()?);
+    let ready_s = start.elapsed().as_secs_f64();
+    let target = region.target()?;
     let publisher = harness.block_on(Publisher::open(&target, topic, Load::unbatched(UNTIL_DONE).up_to(1), 1))?;
     let (outcome, used) = measure_usage(&target.pids, || harness.block_on(publisher.run(start)))?;
     Ok(Restart { ready_s, first_receipt_s: outcome.took.as_secs_f64(), rss_mib: used.map(rss_mib) })

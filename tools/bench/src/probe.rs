@@ -57,7 +57,8 @@ pub(super) fn probe_time(run: Duration) -> Duration {
 
 /// Whether disk performance was stable across a run.
 pub(super) fn is_steady(before: &DiskProbe, after: &DiskProbe) -> bool {
-    let (low, high) = (before.mb_per_s.min(after.mb_per_s), before.mb_per_s.max(after.mb_per_s));
+    let low = before.mb_per_s.min(after.mb_per_s);
+    let high = before.mb_per_s.max(after.mb_per_s);
     low >= high * (1.0 - PROBE_DRIFT_MAX)
 }
 
@@ -89,7 +90,8 @@ impl Aligned {
     }
 
     pub(super) fn bytes(&mut self) -> &mut [u8] {
-        let (start, bytes) = (self.0.as_ptr().align_offset(ALIGN), self.0.len() - ALIGN);
+        let start = self.0.as_ptr().align_offset(ALIGN);
+        let bytes = self.0.len() - ALIGN;
         &mut self.0[start..start + bytes]
     }
 }
@@ -278,7 +280,8 @@ pub(super) fn loopback(connections: u32, bytes: u64) -> io::Result<f64> {
     let listener = TcpListener::bind("127.0.0.1:0")?;
     let pair = |_| Ok((TcpStream::connect(listener.local_addr()?)?, listener.accept()?.0));
     let pairs = (0..connections).map(pair).collect::<io::Result<Vec<_>>>()?;
-    let (block, blocks) = (&vec![0x3c; READ_BYTES], bytes.div_ceil(READ_BYTES as u64));
+    let block = &vec![0x3c; READ_BYTES];
+    let blocks = bytes.div_ceil(READ_BYTES as u64);
     let start = clock::now();
     std::thread::scope(|scope| {
         let mut ends = Vec::new();

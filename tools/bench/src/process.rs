@@ -72,7 +72,9 @@ impl Usage {
         let mut sum = Self::default();
         for pid in pids {
             let read = |file: &str| std::fs::read_to_string(format!("/proc/{pid}/{file}")).unwrap_or_default();
-            let (stat, status, io) = (read("stat"), read("status"), read("io"));
+            let stat = read("stat");
+            let status = read("status");
+            let io = read("io");
             match stat.rsplit_once(") ").and_then(|(_, rest)| rest.chars().next()) {
                 None | Some('Z' | 'X') => return Err(Failure::refused(format!("process {pid} does not run"))),
                 Some('T') => return Err(Failure::refused(format!("process {pid} is stopped"))),
@@ -138,7 +140,8 @@ mod tests {
     #[test]
     fn processes_are_added_up() {
         let me = std::process::id();
-        let (one, two) = (Usage::of(&[me]).unwrap(), Usage::of(&[me, me]).unwrap());
+        let one = Usage::of(&[me]).unwrap();
+        let two = Usage::of(&[me, me]).unwrap();
         assert!(one.rss_bytes > 0 && two.rss_bytes > one.rss_bytes);
         assert!(measure_usage(&[], || Ok(())).unwrap().1.is_none());
     }

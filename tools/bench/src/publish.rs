@@ -79,8 +79,8 @@ impl Load {
     /// # Errors
     /// If the values are valid individually but too large in combination.
     pub(super) fn checked(self) -> Result<Self, Failure> {
-        let (bytes, most) =
-            (self.batch_bytes(), BLOCK_BYTES_MAX.min(BODIES_BYTES_MAX / BODIES / self.connections as usize));
+        let bytes = self.batch_bytes();
+        let most = BLOCK_BYTES_MAX.min(BODIES_BYTES_MAX / BODIES / self.connections as usize);
         if bytes > most {
             return Err(Failure::usage(format!(
                 "--message-size times --batch is {bytes} bytes, and {most} is the most on {} connections: lower one of them",
@@ -284,7 +284,8 @@ impl Publisher {
             .connection()
             .with_timeout(oldest.sent.max(start + self.outcome.took), &mut oldest.receipt)
             .await?;
-        let (now, outcome) = (clock::now(), &mut self.outcome);
+        let now = clock::now();
+        let outcome = &mut self.outcome;
         outcome.intended.record(now.duration_since(oldest.intended));
         outcome.sent.record(now.duration_since(oldest.sent));
         outcome.messages += u64::from(self.load.batch);

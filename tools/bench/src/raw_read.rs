@@ -74,7 +74,8 @@ impl BacklogFiles {
     fn read(&self, wanted: u64, open: impl Fn(&Path) -> io::Result<File>) -> io::Result<(u64, f64)> {
         let mut memory = Aligned::new(READ_BYTES);
         let buffer = memory.bytes();
-        let (mut bytes, mut took) = (0, Duration::ZERO);
+        let mut bytes = 0;
+        let mut took = Duration::ZERO;
         for path in &self.0 {
             let Some(mut file) = unless_gone(open(path))? else { continue };
             let mut read = READ_BYTES;

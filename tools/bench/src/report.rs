@@ -117,7 +117,8 @@ pub(super) fn machine() -> Value {
 /// # Errors
 /// If the file cannot be written.
 pub(super) fn emit_report(summary: &str, common: &Common, report: &Value) -> Result<(), Failure> {
-    let (out, is_json) = (&common.out, common.output.is_json());
+    let out = &common.out;
+    let is_json = common.output.is_json();
     let text = serde_json::to_string_pretty(report).unwrap_or_default();
     term::print_lossy(if is_json { &text } else { summary });
     std::fs::write(out, text).map_err(|error| Failure::io(format!("cannot write {}", out.display()), error))?;

@@ -45,7 +45,8 @@ pub(super) fn measure<'a>(
     rounds: u32,
 ) -> Result<Measured<'a>, Failure> {
     let mut measured = Measured { row, sides: sides.iter().map(|side| (side.name.as_str(), Vec::new())).collect() };
-    let (mut order, progress) = (Vec::new(), Progress::bar(row.name));
+    let mut order = Vec::new();
+    let progress = Progress::bar(row.name);
     for (side, (_, done)) in sides.iter().zip(&mut measured.sides) {
         if let Some(reason) = skip_reason(row, side) {
             term::error_line(&format!("{}, {}: left out: {reason}", row.name, side.name));
@@ -57,7 +58,8 @@ pub(super) fn measure<'a>(
         }
         order.push((side, done));
     }
-    let (mut finished, total) = (0, u64::from(rounds) * order.len() as u64);
+    let mut finished = 0;
+    let total = u64::from(rounds) * order.len() as u64;
     for round in 1..=rounds {
         for (side, done) in &mut order {
             progress.update(finished, total);

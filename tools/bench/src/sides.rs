@@ -159,7 +159,8 @@ fn select_peer<'a>(
     flag: &str,
     arg: &'a str,
 ) -> Result<(&'a mut Target, &'a str), Failure> {
-    let ((name, value), alone) = (named(arg), peers.len() == 1);
+    let (name, value) = named(arg);
+    let alone = peers.len() == 1;
     let found = peers.iter_mut().find(|(peer, _)| name.map_or(alone, |name| name == peer));
     let (_, peer) =
         found.ok_or_else(|| Failure::usage(format!("{flag} {arg} names no peer: begin with the NAME= of a --peer")))?;

@@ -96,7 +96,8 @@ mod tests {
     fn goals_are_judged_by_the_median_of_the_first_side_and_never_by_some_of_its_rounds() {
         let row = throughput::batched(Load::batched(std::time::Duration::from_secs(1)));
         let rounds = |ratios: [f64; 3]| ratios.map(|ratio| json!({ "ratio_to_sink": ratio })).to_vec();
-        let (mut slow, fast) = (rounds([2.0, 0.5, 0.9]), rounds([0.95, 0.1, 1.0]));
+        let mut slow = rounds([2.0, 0.5, 0.9]);
+        let fast = rounds([0.95, 0.1, 1.0]);
         slow[0]["server"] = json!({ "cpu_s_per_gb": 0.1 });
         let text = render(&[Measured { row: &row, sides: vec![("a", slow.clone()), ("b", fast.clone())] }]);
         assert!(text.contains("0.90 (0.50–2.00)  0.95 (0.10–1.00)  ≥ 0.95: not met"), "{text}");

@@ -28,8 +28,8 @@ fn round(harness: &Harness, target: &Target, load: Load) -> Result<Value, Failur
     let bare = bare_replicas::run(harness, load)?;
     let (outcome, used) =
         measure_usage(&target.pids, || harness.block_on(publish::run(target, &harness.fresh_topic(), load)))?;
-    let (bare_speed, bare_cost) =
-        (mb_per_s(bare.bytes, bare.took), bare.used.map(|used| used.cpu_s_per_gb(bare.bytes)));
+    let bare_speed = mb_per_s(bare.bytes, bare.took);
+    let bare_cost = bare.used.map(|used| used.cpu_s_per_gb(bare.bytes));
     let baseline = json!({
         "bare_bytes": bare.bytes, "bare_mb_per_s": bare_speed, "bare_cpu_s_per_gb": bare_cost,
         "ratio_to_bare": outcome.mb_per_s() / bare_speed,

@@ -36,7 +36,8 @@ pub(super) fn unbatched(load: Load) -> Row {
 
 /// Disk, sink, publish, disk.
 fn round(harness: &mut Harness, target: &Target, load: Load) -> Result<Value, Failure> {
-    let (block, probing) = (load.batch_bytes(), probe::probe_time(load.duration));
+    let block = load.batch_bytes();
+    let probing = probe::probe_time(load.duration);
     let before = harness.probe(|file| disk_probe(file, block, probing))?;
     let sink = harness.probe(|file| probe::sink(file, block, load.duration))?;
     let (outcome, used) = measure_usage(&target.pids, || harness.block_on(publish::run(target, &harness.topic, load)))?;

@@ -60,11 +60,15 @@ enum Producers {
 
 /// `meridian bench topics`. Each run is compared with small raw fsyncs on the same disk, just before and after it.
 pub(super) fn run(args: &TopicsArgs) -> Result<(), Failure> {
-    let (mut harness, target) = (Harness::new(&args.common)?, Target::from_args(&args.common)?);
+    let mut harness = Harness::new(&args.common)?;
+    let target = Target::from_args(&args.common)?;
     harness.block_on(target.reach())?;
-    let (mut lines, mut runs) = (Vec::new(), Vec::new());
+    let mut lines = Vec::new();
+    let mut runs = Vec::new();
     for in_flight in [1, args.in_flight] {
-        let (prefix, count, subscription) = (harness.fresh_topic(), args.count, args.subscription.as_deref());
+        let prefix = harness.fresh_topic();
+        let count = args.count;
+        let subscription = args.subscription.as_deref();
         let plan = Plan { prefix: &prefix, count, in_flight, subscription };
         let before = raw_syncs(&mut harness)?;
         let (leg, used) = measure_usage(&target.pids, || {
@@ -194,7 +198,9 @@ async fn create_at(
         (topic, Producer::create(&connection, command).await, sent.elapsed())
     };
     let mut responses = stream::iter(topics).map(create).buffer_unordered(in_flight);
-    let (mut latencies, mut moved, mut open) = (Latencies::default(), Vec::new(), Vec::new());
+    let mut latencies = Latencies::default();
+    let mut moved = Vec::new();
+    let mut open = Vec::new();
     while let Some((topic, created, took)) = responses.next().await {
         match created {
             Ok(producer) => {

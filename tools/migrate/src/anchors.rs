@@ -55,7 +55,8 @@ mod tests {
         for (copied, number) in (1..256).flat_map(|copied| (0..18).map(move |number| (copied, number))) {
             let is_copied = |number: &u64| (copied >> (number / 2)) & 1 == 1;
             let starts: Vec<_> = (0..16).step_by(2).filter(is_copied).collect();
-            let (mut anchors, mut step) = (Anchors::new(), Search::Read(starts.len() as u64 - 1));
+            let mut anchors = Anchors::new();
+            let mut step = Search::Read(starts.len() as u64 - 1);
             while let Search::Read(ordinal) = step {
                 let anchor = Anchor { ordinal, unit: 2 * ordinal, width: 2 };
                 assert!(anchors.insert(at(starts[ordinal as usize]), anchor).is_none());

@@ -98,7 +98,8 @@ async fn commit(
     now: &Translated,
 ) -> Result<Option<&'static str>, Failure> {
     let path = format!("{}/groups/{}/offsets", namespace_path("/admin/v2/kafka", log.topic.namespace()), encode(group));
-    let (topic, partition) = (log.topic.partitioned(), log.topic.partition().unwrap_or(0));
+    let topic = log.topic.partitioned();
+    let partition = log.topic.partition().unwrap_or(0);
     let offset =
         json!({ "topic": topic.local(), "partition": partition, "offset": now.next, "metadata": now.metadata });
     let body = |is_dry_run: bool| Some(json!({ "offsets": [offset], "dryRun": is_dry_run }));
@@ -122,7 +123,8 @@ async fn acknowledge(
 ) -> Result<Option<&'static str>, Failure> {
     let TargetLog { target, topic, spans, .. } = log;
     let stats = target.find(&format!("{}/stats?excludePublishers=true", path_of(topic))).await?;
-    let (stored, path) = (&stats["subscriptions"][name], subscription_path(topic, name));
+    let stored = &stats["subscriptions"][name];
+    let path = subscription_path(topic, name);
     if stored["consumers"].get(0).is_some() {
         return Ok(Some(IN_USE));
     }

@@ -98,8 +98,8 @@ impl<'a> KafkaSource<'a> {
 impl Source for KafkaSource<'_> {
     fn list(&self) -> Pending<'_, Listing> {
         Box::pin(async {
-            let (metadata, mut topics) =
-                (admin::metadata(&self.cluster, None).await.map_err(failure)?, BTreeMap::new());
+            let metadata = admin::metadata(&self.cluster, None).await.map_err(failure)?;
+            let mut topics = BTreeMap::new();
             for Partition { topic, .. } in metadata.partitions.keys() {
                 match TopicName::new(Domain::Persistent, self.namespace.clone(), topic) {
                     Ok(name) if !self.context.options.filter.selects(&name) => (),
@@ -158,7 +158,8 @@ impl Source for KafkaSource<'_> {
             let partition = in_kafka(name);
             let leader = self.metadata.borrow().leader(&partition).map_err(failure)?.clone();
             let offset = async |bound| admin::offset(&self.cluster, &leader, &partition, bound).await.map_err(failure);
-            let (start, end) = (offset(Bound::Start).await?, offset(Bound::HighWatermark).await?);
+            let start = offset(Bound::Start).await?;
+            let end = offset(Bound::HighWatermark).await?;
             let stable = offset(Bound::LastStable).await?;
             let cursors = self.commits.borrow().get(&partition).cloned().unwrap_or_default();
             let log = at_offset(start)..at_offset(stable);
@@ -169,7 +170,8 @@ impl Source for KafkaSource<'_> {
     }
 
     fn open<'a>(&'a self, name: &'a TopicName, seen: &Observation, from: Position) -> Box<dyn Feed + 'a> {
-        let (partition, offsets) = (in_kafka(name), from.max(seen.log.start).entry.0..seen.log.end.entry.0);
+        let partition = in_kafka(name);
+        let offsets = from.max(seen.log.start).entry.0..seen.log.end.entry.0;
         let leader = self.metadata.borrow().leader(&partition).cloned();
         let fetcher = leader.map(|leader| Fetcher::new(&self.cluster, leader, [(partition, offsets.start)].into()));
         Box::new(KafkaFeed { fetcher, offsets })

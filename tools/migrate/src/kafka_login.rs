@@ -69,7 +69,8 @@ impl SaslOptions {
             (Some(token), None, None) => Ok(TokenSource::Given(Box::new(move || token.data()))),
             (None, Some(url), Some((id, secret))) => {
                 let credentials = ClientCredentials { id, secret, scope: self.scope.clone() };
-                let (tls, proxies) = (tls(self.token_endpoint_trust.clone()), Proxies::from_env(&mut Vec::new()));
+                let tls = tls(self.token_endpoint_trust.clone());
+                let proxies = Proxies::from_env(&mut Vec::new());
                 let endpoint = TokenEndpoint::new(url, &credentials, tls, proxies).map_err(Failure::usage)?;
                 Ok(TokenSource::Endpoint(Box::new(endpoint)))
             }

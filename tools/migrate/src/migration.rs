@@ -88,7 +88,8 @@ impl<'a> Migration<'a> {
 
     async fn execute(&mut self) -> Result<(), Failure> {
         let catch = |kind| signal(kind).map_err(|error| Failure::io("cannot catch signals", error));
-        let (mut interrupt, mut terminate) = (catch(SignalKind::interrupt())?, catch(SignalKind::terminate())?);
+        let mut interrupt = catch(SignalKind::interrupt())?;
+        let mut terminate = catch(SignalKind::terminate())?;
         let mut stop = async || tokio::select! { _ = interrupt.recv() => (), _ = terminate.recv() => () };
         if !self.context.options.once {
             tokio::select! { failure = Box::pin(self.follow()) => return Err(failure), () = stop() => () }
@@ -180,7 +181,9 @@ impl<'a> Migration<'a> {
 
     /// Lists the source, and reads the settings of all topics, or of those that are new or have more partitions.
     async fn survey(&mut self, reads_all: bool) -> Result<(), Failure> {
-        let (listing, mut unapplied, mut names) = (self.source.list().await?, Vec::new(), BTreeSet::new());
+        let listing = self.source.list().await?;
+        let mut unapplied = Vec::new();
+        let mut names = BTreeSet::new();
         for (namespace, topics) in &listing {
             let known = self.applied.get(namespace).filter(|_| !reads_all);
             let is_known = |topic, count: u32| {

@@ -43,7 +43,9 @@ pub(crate) struct Partition<'a> {
 
 impl<'a> Partition<'a> {
     pub(crate) fn new(context: &'a Context<'a>, source: &'a dyn Source, topic: TopicName) -> Self {
-        let (log, mirror, seen) = (TargetLog::new(&context.target, topic), Mirror::default(), Observation::default());
+        let log = TargetLog::new(&context.target, topic);
+        let mirror = Mirror::default();
+        let seen = Observation::default();
         Self {
             context,
             source,
@@ -115,7 +117,9 @@ impl<'a> Partition<'a> {
 
     /// Whether the source still has what follows the copy.
     fn check_continuity(&self) -> Result<(), Failure> {
-        let (topic, stored, next) = (&self.log.topic, &self.seen.log, self.log.scanned.max(self.log.copied.next));
+        let topic = &self.log.topic;
+        let stored = &self.seen.log;
+        let next = self.log.scanned.max(self.log.copied.next);
         if self.log.copied.next > stored.end && (self.context.is_kafka() || !stored.is_empty()) {
             return Err(mismatch(stored.end));
         }
@@ -163,7 +167,8 @@ impl<'a> Partition<'a> {
 
     /// Marks an empty target as a copy, and decides whether it keeps Kafka's offsets.
     async fn prepare_offsets(&mut self) -> Result<(), Failure> {
-        let (log, is_kafka) = (&mut self.log, self.context.is_kafka());
+        let log = &mut self.log;
+        let is_kafka = self.context.is_kafka();
         let is_empty = log.copied.messages == 0 && !log.has_foreign_entries();
         if !is_kafka && !is_empty {
             return Ok(());
@@ -187,7 +192,9 @@ impl<'a> Partition<'a> {
 
     /// Returns whether it has reached the observed end.
     async fn copy(&mut self) -> Result<bool, Failure> {
-        let (topic, from, until) = (self.log.topic.clone(), self.log.copied, clock::now() + VISIT_TIME_MAX);
+        let topic = self.log.topic.clone();
+        let from = self.log.copied;
+        let until = clock::now() + VISIT_TIME_MAX;
         let mut feed = self.source.open(&topic, &self.seen, from.next);
         let mut entries = feed.next().await?;
         if !entries.is_empty() {
@@ -240,7 +247,8 @@ impl<'a> Partition<'a> {
     }
 
     async fn finish(&self) -> Result<(), Failure> {
-        let (target, topic) = (&self.context.target, &self.log.topic);
+        let target = &self.context.target;
+        let topic = &self.log.topic;
         let first = if self.context.options.verify { 0 } else { self.log.in_sequence.saturating_sub(1) };
         let surplus = compare(self.source, &self.seen, &self.log, first).await?;
         if surplus > 0 {

@@ -106,8 +106,8 @@ impl<'a> PulsarSource<'a> {
         let default =
             |unit: &str| self.defaults[format!("backlogQuotaDefaultLimit{unit}")].as_str()?.parse::<f64>().ok();
         let mut is_limited = ["Bytes", "GB", "Second"].into_iter().filter_map(default).any(|limit| limit > 0.0);
-        let (topic, namespace) =
-            (path_of(&partition.partitioned()), namespace_path("/admin/v2/namespaces", partition.namespace()));
+        let topic = path_of(&partition.partitioned());
+        let namespace = namespace_path("/admin/v2/namespaces", partition.namespace());
         // With `applied=true`, Pulsar would add its defaults to the namespace's cached policies.
         for (path, query) in [(&namespace, ""), (&topic, ""), (&topic, "?isGlobal=true")] {
             let quotas = self.endpoint.find(&format!("{path}/backlogQuotaMap{query}")).await?;
@@ -184,7 +184,8 @@ impl Source for PulsarSource<'_> {
             let internal = self.endpoint.find(&format!("{}/internalStats", path_of(partition))).await?;
             let stats =
                 self.endpoint.find(&format!("{}/stats?subscriptionBacklogSize=false", path_of(partition))).await?;
-            let (spans, mut cursors) = (Spans::of_stats(&internal), self.cursors(partition, &stats, &internal));
+            let spans = Spans::of_stats(&internal);
+            let mut cursors = self.cursors(partition, &stats, &internal);
             let end = positions_after(&internal["lastConfirmedEntry"]).next().unwrap_or(Position::EARLIEST);
             if stats["subscriptions"][CLIENT_NAME]["totalMsgExpired"].as_u64() > Some(0) {
                 self.context.warn(format!(

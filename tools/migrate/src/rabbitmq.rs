@@ -75,7 +75,8 @@ pub(crate) async fn run(
         return Ok(None);
     }
     let catch = |kind| signal(kind).map_err(|error| Failure::io("cannot catch signals", error));
-    let (mut interrupt, mut terminate) = (catch(SignalKind::interrupt())?, catch(SignalKind::terminate())?);
+    let mut interrupt = catch(SignalKind::interrupt())?;
+    let mut terminate = catch(SignalKind::terminate())?;
     let mut stop = async || tokio::select! { _ = interrupt.recv() => (), _ = terminate.recv() => () };
     let mut work = Box::pin(migration.execute());
     loop {
@@ -91,7 +92,8 @@ pub(crate) async fn run(
 
 impl Migration<'_> {
     async fn plan(&self) -> Result<Plan, Failure> {
-        let (context, RabbitOptions { virtual_host, namespace, moves_messages, .. }) = (self.context, self.options);
+        let context = self.context;
+        let RabbitOptions { virtual_host, namespace, moves_messages, .. } = self.options;
         Connection::open(self.options).await?.close().await?;
         let survey = Box::pin(self.survey()).await?;
         if survey.queues.is_empty() && !context.options.filter.topics.is_empty() {
@@ -109,7 +111,8 @@ impl Migration<'_> {
         let counts = LISTS.map(|list| format!("{list}: {}", survey.definitions.count(list)));
         changes.push(format!("import virtual host '{virtual_host}' into {namespace} ({})", counts.join(", ")));
         for host in items(&self.management.get("/api/vhosts?columns=name,default_queue_type").await?) {
-            let (other, kind) = (text(&host["name"]), text(&host["default_queue_type"]));
+            let other = text(&host["name"]);
+            let kind = text(&host["default_queue_type"]);
             if other != virtual_host {
                 context
                     .warn(format!("virtual host '{other}': run the command again with /{} in --from", encode(other)));
@@ -133,7 +136,8 @@ impl Migration<'_> {
                 context.warn(format!("the age of queue '{}' and its messages: {rule}", queue.name()));
             }
         }
-        let (queues, lag) = (survey.queues.len(), survey.queues.iter().map(|queue| queue.count.messages).sum());
+        let queues = survey.queues.len();
+        let lag = survey.queues.iter().map(|queue| queue.count.messages).sum();
         let warnings = std::mem::take(&mut context.status.borrow_mut().warnings);
         Ok(Plan { namespaces: 1, topics: queues, partitions: queues, subscriptions: 0, lag, changes, warnings })
     }
@@ -172,7 +176,8 @@ impl Migration<'_> {
         if !listed.is_array() || !exported["queues"].is_array() {
             return Err(Failure::usage("--from-admin is not RabbitMQ's management API; its port is usually 15672"));
         }
-        let (definitions, mut queues) = (Definitions::select(&exported, &self.options.namespace), Vec::new());
+        let definitions = Definitions::select(&exported, &self.options.namespace);
+        let mut queues = Vec::new();
         definitions.warnings.iter().for_each(|warning| self.context.warn(warning));
         let mut source = Connection::open(self.options).await?;
         for listed in items(&listed) {
@@ -180,8 +185,8 @@ impl Migration<'_> {
             if listed["exclusive"] == true {
                 self.context.warn("exclusive queues and their messages: only their own connections can read them");
             } else if self.context.options.filter.selects_any(&[queue.name().to_owned()]) {
-                let (count, path) =
-                    (source.count(queue.name()).await, format!("/api/queues/{host}/{}", encode(queue.name())));
+                let count = source.count(queue.name()).await;
+                let path = format!("/api/queues/{host}/{}", encode(queue.name()));
                 // The queue was deleted since the listing.
                 if count.is_err() && self.management.find(&path).await?.is_null() {
                     source = Connection::open(self.options).await?;
@@ -232,7 +237,9 @@ impl Migration<'_> {
 
     async fn run_rounds(&self, locks: &mut Locks) -> Result<(), Failure> {
         let is_once = self.context.options.once || !self.options.moves_messages;
-        let (mut imported, mut rounds, mut progress) = (None, 0, (clock::now(), 0));
+        let mut imported = None;
+        let mut rounds = 0;
+        let mut progress = (clock::now(), 0);
         loop {
             let outcome = Box::pin(self.round(locks, &mut imported)).await;
             {
@@ -255,7 +262,8 @@ impl Migration<'_> {
                     status.state = State::Finished;
                     return Ok(());
                 } else if is_last {
-                    let (moved, reasons) = (status.messages, status.errors.join("\n  "));
+                    let moved = status.messages;
+                    let reasons = status.errors.join("\n  ");
                     return Err(Failure::refused(format!(
                         "messages moved: {moved}; others stay in the source:\n  {reasons}"
                     )));

@@ -38,7 +38,8 @@ impl Settings {
         name: &NamespaceName,
         topics: Vec<(&TopicName, &u32)>,
     ) -> Result<Self, Failure> {
-        let (tenant, namespace) = (name.tenant().as_str(), source.namespace(name).await?);
+        let tenant = name.tenant().as_str();
+        let namespace = source.namespace(name).await?;
         let scope = json!({ tenant: { name.local(): {} } });
         let existing = Box::pin(setup::read(&context.target.api, &json!({}), &scope)).await?["tenants"][tenant].clone();
         let read = topics.into_iter().map(async |(topic, partitions)| {
@@ -51,7 +52,8 @@ impl Settings {
     }
 
     fn manifest(&self, stage: Stage, has_schemas: bool) -> Value {
-        let (mut tenant, mut namespace) = (json!({}), json!({}));
+        let mut tenant = json!({});
+        let mut namespace = json!({});
         if stage != Stage::Empty {
             tenant["adminRoles"] =
                 strings(&self.namespace["adminRoles"]).chain(strings(&self.existing["adminRoles"])).collect();
@@ -61,7 +63,8 @@ impl Settings {
             }
             let inherited = [&self.namespace["policies"], &self.existing["namespaces"][self.name.local()]["policies"]];
             for (name, topic) in &self.topics {
-                let (mut topic, domain) = (topic.clone(), if name.is_persistent() { "" } else { "non-persistent://" });
+                let mut topic = topic.clone();
+                let domain = if name.is_persistent() { "" } else { "non-persistent://" };
                 if name.is_persistent() {
                     let stage = if self.switched.contains(name) { Stage::Final } else { stage };
                     suspend(&mut topic["policies"], inherited, stage, has_schemas);

@@ -122,7 +122,8 @@ impl Entry {
             }
             Self::Kafka(batch) => batch
                 .for_each(|offset, one| {
-                    let (key, is_tombstone) = (one.key.map(digest), one.value.is_none());
+                    let key = one.key.map(digest);
+                    let is_tombstone = one.value.is_none();
                     let content = digest((one.timestamp_ms, one.key, one.value, one.headers));
                     all.push(Digest { position: at_offset(offset), content, key, is_tombstone });
                 })
@@ -139,7 +140,8 @@ mod tests {
     #[test]
     fn a_stamp_leaves_the_message_as_it_was() {
         let metadata = MessageMetadata { partition_key: Some("key".repeat(9)), ..MessageMetadata::default() };
-        let (body, position) = (wire::payload::build_body(&metadata, b"value"), Position::new(LedgerId(7), 9));
+        let body = wire::payload::build_body(&metadata, b"value");
+        let position = Position::new(LedgerId(7), 9);
         let view = PayloadView::parse(&body).unwrap();
         let stamped = Entry::Pulsar(position, Box::new(view.clone())).encode((1 << 32) + 5);
         assert_eq!(PayloadView::parse(&stamped).unwrap(), view);

@@ -73,7 +73,10 @@ impl<'a> TargetLog<'a> {
         while now.in_sequence < end {
             let ordinal = if end == now.spans.len() { end - 1 } else { now.in_sequence.midpoint(end) };
             match Box::pin(now.read(ordinal)).await? {
-                Some(copied) => (now.in_sequence, now.copied) = (ordinal + 1, copied),
+                Some(copied) => {
+                    now.in_sequence = ordinal + 1;
+                    now.copied = copied;
+                }
                 None => end = ordinal,
             }
         }

@@ -18,10 +18,12 @@ pub(crate) async fn compare(
 ) -> Result<usize, Failure> {
     let Some(start) = log.spans.position(ordinal).filter(|_| ordinal < log.in_sequence) else { return Ok(0) };
     let mut reader = Reader::open(log.target, &log.topic, start, View::Stored, PERMITS).await?;
-    let (mut stored, mut next_ordinal) = (next_digests(&mut reader).await?, ordinal + 1);
+    let mut stored = next_digests(&mut reader).await?;
+    let mut next_ordinal = ordinal + 1;
     let from = stored.front().map_or(Position::EARLIEST, |first| first.position).max(seen.log.start);
     let copied = Observation { log: seen.log.start..log.copied.next.min(seen.log.end), ..seen.clone() };
-    let (mut feed, mut surplus) = (source.open(&log.topic, &copied, from), BTreeSet::new());
+    let mut feed = source.open(&log.topic, &copied, from);
+    let mut surplus = BTreeSet::new();
     let mut pass = |own: Digest, is_in_source: bool| match own.key {
         Some(key) if is_in_source || own.is_tombstone || !copied.log.contains(&own.position) => {
             _ = surplus.remove(&key)
@@ -39,7 +41,10 @@ pub(crate) async fn compare(
                 while stored.front().is_none_or(|own| own.position < wanted.position) {
                     match stored.pop_front() {
                         Some(own) => pass(own, false),
-                        None => (stored, next_ordinal) = (next_digests(&mut reader).await?, next_ordinal + 1),
+                        None => {
+                            stored = next_digests(&mut reader).await?;
+                            next_ordinal = next_ordinal + 1;
+                        }
                     }
                 }
                 if stored.pop_front() != Some(wanted) {

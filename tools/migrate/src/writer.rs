@@ -37,7 +37,8 @@ impl Writer {
             return Err(mismatch(entry.start()));
         }
         let index = offset.unwrap_or(self.sent.messages);
-        let (body, sequence_id) = (entry.encode(index), self.end.unwrap_or(index));
+        let body = entry.encode(index);
+        let sequence_id = self.end.unwrap_or(index);
         entry::tagged::view(&body).map_err(|error| {
             Failure::refused(format!("the target cannot store entry {}: {error}; use --exclude", entry.start()))
         })?;

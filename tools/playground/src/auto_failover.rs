@@ -25,8 +25,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 pub(super) async fn protect(world: &World, admin: &Caller) -> Result<(), Failure> {
     let Some(first) = world.specs().next().filter(|_| world.specs_of(WITNESS).next().is_some()) else { return Ok(()) };
     let config = ClientConfig::of_admin(&first.admin_url(), admin.clone())?;
-    let (http, path) =
-        (HttpClient::new(config.web.clone(), admin.clone()), format!("/admin/v2/namespaces/{NAMESPACE}"));
+    let http = HttpClient::new(config.web.clone(), admin.clone());
+    let path = format!("/admin/v2/namespaces/{NAMESPACE}");
     let created = http.send("PUT", &path, Some(&json!({ "deduplicationEnabled": true }))).await?;
     if created.status == 409 {
         return Ok(());

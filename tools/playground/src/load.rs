@@ -60,7 +60,9 @@ struct Writer {
 
 impl Writer {
     fn new(world: &Arc<World>, region: &str, caller: &Caller, run: u64) -> Self {
-        let (world, region, caller) = (Arc::clone(world), region.to_owned(), caller.clone());
+        let world = Arc::clone(world);
+        let region = region.to_owned();
+        let caller = caller.clone();
         Self { world, region, caller, run, last: 0, sent_ms: VecDeque::new() }
     }
 

@@ -85,7 +85,8 @@ async fn publish_kafka(node: &NodeSpec, password: String) -> Attempt {
 
 async fn publish_mqtt(node: &NodeSpec, password: String) -> Attempt {
     let mut stream = TcpStream::connect(("127.0.0.1", node.mqtt_port)).await?;
-    let (username, password) = (Some(NAMESPACE.into()), Some(password.into()));
+    let username = Some(NAMESPACE.into());
+    let password = Some(password.into());
     let connect = Connect { username, password, ..Connect::new("playground".into(), 10) };
     let topic = TopicName::try_from("probe").map_err(|error| error.to_string())?;
     let publish = Publish::new(QosPid::Level1(Pid::default()), topic, PAYLOAD.into());

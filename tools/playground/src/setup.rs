@@ -108,13 +108,15 @@ fn cluster_toml(data: &Path, spec: &NodeSpec, specs: &[NodeSpec]) -> Result<Stri
     net::identity::Identity::load_or_create(&identity, &region)
         .map_err(|error| Failure::io("cannot make an identity", error))?;
     let identity = Value::from(identity.display().to_string());
-    let (founders, port) = (nodes.join(", "), spec.peer_port);
+    let founders = nodes.join(", ");
+    let port = spec.peer_port;
     Ok(format!("\n[node]\nfounders = [{founders}]\npeer_port = {port}\nidentity = {identity}\nwatchdog_ms = 0\n"))
 }
 
 fn node_toml(spec: &NodeSpec, secret: &Path) -> String {
     let text = |path: &Path| Value::from(path.display().to_string()).to_string();
-    let (data, secret) = (text(&spec.dir.join("data")), text(secret));
+    let data = text(&spec.dir.join("data"));
+    let secret = text(secret);
     format!(
         "# Written by `meridian playground`.\n[server]\ndata = {data}\nregion = \"{region}\"\nregion_number = {number}\n\
          bind = \"127.0.0.1\"\npulsar_port = {pulsar}\nhttp_port = {http}\nkafka_port = {kafka}\n\

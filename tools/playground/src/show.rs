@@ -19,9 +19,13 @@ pub(super) fn welcome(world: &World, data: &Path, control: SocketAddr, no_load: 
     ];
     lines.push(String::new());
     for spec in world.specs() {
-        let (id, service, admin) = (bold(&format!("{:<7}", spec.id)), spec.client_url(), spec.admin_url());
+        let id = bold(&format!("{:<7}", spec.id));
+        let service = spec.client_url();
+        let admin = spec.admin_url();
         lines.push(format!("  {id} {service}   {admin}   console {}/ui/", spec.http_url()));
-        let (mqtt, amqp, kafka) = (spec.mqtt_port, spec.amqp_port, spec.kafka_port);
+        let mqtt = spec.mqtt_port;
+        let amqp = spec.amqp_port;
+        let kafka = spec.kafka_port;
         lines.push(format!("          mqtt://127.0.0.1:{mqtt}     amqp://127.0.0.1:{amqp}   Kafka 127.0.0.1:{kafka}"));
         lines.push(format!("          postgresql://127.0.0.1:{}/acme.orders", spec.sql_port));
     }
@@ -65,7 +69,8 @@ fn automatic_failover(world: &World, data: &Path, control: SocketAddr) -> Vec<St
     let others: String = world.specs().skip(1).map(|spec| format!(",127.0.0.1:{}", spec.pulsar_port)).collect();
     let client =
         format!("--service-url {}{others} --auth-token {}", first.pulsar_url(), token_file(data, "acme").display());
-    let (primary, port) = (&first.region, control_flag(control));
+    let primary = &first.region;
+    let port = control_flag(control);
     vec![
         String::new(),
         paint("1", &format!("Cut off the primary of {NAMESPACE}, and watch it fail over by itself:")),
@@ -95,7 +100,8 @@ fn tutorial(world: &World, data: &Path, control: SocketAddr) -> Vec<String> {
         None => String::new(),
     };
     let auth_flags = |role: &str| format!("--auth-token {}{trust}", token_file(data, role).display());
-    let (user, admin) = (auth_flags("acme"), format!("--admin-url {} {}", there.admin_url(), auth_flags("admin")));
+    let user = auth_flags("acme");
+    let admin = format!("--admin-url {} {}", there.admin_url(), auth_flags("admin"));
     let topic = format!("{FAILOVER_NAMESPACE}/new");
     let read = |count: u8, url: String| {
         format!("meridian consume {topic} -s till --from earliest -n {count} --service-url {url} {user}")
@@ -241,7 +247,8 @@ mod tests {
 
     #[test]
     fn nodes_are_numbered_if_a_region_has_several() {
-        let (up, killed) = (paint("32", "up"), paint("31", "killed"));
+        let up = paint("32", "up");
+        let killed = paint("31", "killed");
         let single = [("east-0", Running), ("west-0", Killed)];
         assert_eq!(node_states(single.into_iter()), format!("east {up} west {killed}"));
         let several = [("east-0", Running), ("east-1", Running), ("west-0", Running), ("west-1", Killed)];

@@ -241,7 +241,8 @@ impl World {
             (0..self.nodes.len()).filter(|at| self.nodes.get(*at).is_some_and(|n| is_selected(&n.0))).collect();
         if selected.is_empty() {
             let known: Vec<&str> = self.all_specs().map(|spec| spec.id.as_str()).collect();
-            let (known, regions) = (known.join(", "), self.regions().join(", "));
+            let known = known.join(", ");
+            let regions = self.regions().join(", ");
             return Err(Failure::refused(format!(
                 "there is no node '{id}': take one of {known}, or all of a region: {regions}"
             )));
@@ -331,7 +332,8 @@ impl World {
             settings: link.settings(),
             lag_ms: invariants.lag_ms(&link.from, &link.to, now_ms),
         });
-        let (serving, receipts) = (lock(&self.serving).clone(), lock(&self.receipts).clone());
+        let serving = lock(&self.serving).clone();
+        let receipts = lock(&self.receipts).clone();
         Status {
             nodes: nodes.collect(),
             links: links.collect(),

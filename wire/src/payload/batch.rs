@@ -117,7 +117,9 @@ fn visit_field(mut rest: &[u8], field: u32, mut visit: impl FnMut(Option<u64>)) 
         let metadata;
         let size = usize::try_from(rest.try_get_u32().ok()?).ok()?;
         (metadata, rest) = rest.split_at_checked(size)?;
-        let (mut fields, mut payload_bytes, mut found) = (FieldReader::new(metadata), 0, None);
+        let mut fields = FieldReader::new(metadata);
+        let mut payload_bytes = 0;
+        let mut found = None;
         while let Some((number, value)) = fields.next().ok()? {
             match (number, value) {
                 (PAYLOAD_SIZE, FieldValue::Varint(value)) => payload_bytes = usize::try_from(int32(value)).ok()?,

@@ -47,8 +47,10 @@ impl<'a> Labels<'a> {
 
 /// Reads a message's metadata; also returns its payload size, if present.
 fn read<'a>(metadata: &'a [u8], numbers: &Fields) -> Result<(Labels<'a>, usize), FieldError> {
-    let (mut labels, mut payload_bytes) = (Labels::default(), 0);
-    let (mut key, mut key_b64) = (None, false);
+    let mut labels = Labels::default();
+    let mut payload_bytes = 0;
+    let mut key = None;
+    let mut key_b64 = false;
     let mut fields = FieldReader::new(metadata);
     while let Some((number, value)) = fields.next()? {
         match value {
@@ -68,7 +70,8 @@ fn read<'a>(metadata: &'a [u8], numbers: &Fields) -> Result<(Labels<'a>, usize),
 
 /// A KeyValue; `None` when a part is no UTF-8.
 fn property(pair: &[u8]) -> Result<Option<(&str, &str)>, FieldError> {
-    let (mut name, mut value) = (&[][..], &[][..]);
+    let mut name = &[][..];
+    let mut value = &[][..];
     let mut fields = FieldReader::new(pair);
     while let Some((number, found)) = fields.next()? {
         match (number, found) {

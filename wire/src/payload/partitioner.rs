@@ -45,7 +45,8 @@ pub fn java_string_hash(text: &str) -> u32 {
 /// MurmurHash2 with Kafka's seed, without its sign.
 pub fn murmur2(key: &[u8]) -> u32 {
     const FACTOR: u32 = 0x5bd1_e995;
-    let ((words, tail), mut hash) = (key.as_chunks::<4>(), 0x9747_b28c ^ u32::try_from(key.len()).unwrap_or(u32::MAX));
+    let (words, tail) = key.as_chunks::<4>();
+    let mut hash = 0x9747_b28c ^ u32::try_from(key.len()).unwrap_or(u32::MAX);
     for word in words {
         let word = u32::from_le_bytes(*word).wrapping_mul(FACTOR);
         hash = hash.wrapping_mul(FACTOR) ^ (word ^ (word >> 24)).wrapping_mul(FACTOR);

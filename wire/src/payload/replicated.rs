@@ -95,7 +95,8 @@ const ONE: u32 = 1 << 31;
 
 /// The product of two polynomials modulo the Castagnoli polynomial.
 fn multiply(a: u32, mut b: u32) -> u32 {
-    let (mut product, mut term) = (0, ONE);
+    let mut product = 0;
+    let mut term = ONE;
     while term != 0 {
         if a & term != 0 {
             product ^= b;

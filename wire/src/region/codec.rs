@@ -269,8 +269,11 @@ fn read_non_link(kind: u8, rest: &mut FrameReader) -> Result<RegionFrame, PeerFr
         },
         kind::ROUTES => RegionFrame::Routes { routes: take_list(fields, |fields| take_list(fields, take_region))? },
         kind::RELAY => {
-            let (from, to) = (take_region(fields)?, take_region(fields)?);
-            let (hops, group, kind) = (fields.try_get_u8()?, fields.try_get_u64()?, fields.try_get_u8()?);
+            let from = take_region(fields)?;
+            let to = take_region(fields)?;
+            let hops = fields.try_get_u8()?;
+            let group = fields.try_get_u64()?;
+            let kind = fields.try_get_u8()?;
             if matches!(kind, kind::HELLO | kind::ROUTES | kind::RELAY | kind::DEQUEUED | kind::DROPPED) {
                 return Err(PeerFrameError::UnknownKind(kind)); // These kinds are never relayed.
             }

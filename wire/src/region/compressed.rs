@@ -40,8 +40,9 @@ pub fn encode_compressed(frame: &RegionFrame, out: &mut Vec<Bytes>) -> bool {
 /// Reads what [`encode_compressed`] wrote.
 pub(super) fn read(rest: &mut FrameReader) -> Result<RegionFrame, PeerFrameError> {
     let fields = &mut rest.fields;
-    let (link, previous, position) =
-        (fields.try_get_u64()?, peer::take_position(fields)?, peer::take_position(fields)?);
+    let link = fields.try_get_u64()?;
+    let previous = peer::take_position(fields)?;
+    let position = peer::take_position(fields)?;
     let size = fields.try_get_u32()?;
     if size > BODY_BYTES_MAX {
         return Err(PeerFrameError::FrameTooLarge { size, max: BODY_BYTES_MAX });

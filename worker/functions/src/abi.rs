@@ -134,7 +134,8 @@ impl<'a> Reader<'a> {
     }
 
     fn id(&mut self) -> Result<MessageId, String> {
-        let (ledger, entry) = (self.u64()?, self.u64()?);
+        let ledger = self.u64()?;
+        let entry = self.u64()?;
         Ok(MessageId { ledger, entry, partition: self.u32()?.cast_signed(), batch_index: self.u32()?.cast_signed() })
     }
 
@@ -173,7 +174,8 @@ mod tests {
         let mut request = [&[PUBLISH][..], &[0; 16]].concat();
         [None, Some(&b"key"[..]), Some(b"value")].into_iter().for_each(|field| put_field(field, &mut request));
         request.put_u32_le(0);
-        let (mut host, mut outputs) = (Host::default(), Vec::new());
+        let mut host = Host::default();
+        let mut outputs = Vec::new();
         assert!((0..request.len()).all(|length| call(&mut host, &request[..length]).is_err()));
         assert_eq!(call(&mut host, &request), Ok(None));
         host.take_outputs(&mut outputs);

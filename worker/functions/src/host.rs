@@ -134,7 +134,9 @@ impl Host {
 
     /// Drops the effects of the last invocation, except for its logs and metrics.
     pub fn roll_back(&mut self) {
-        (self.outputs, self.output_bytes, self.acks) = (Vec::new(), 0, Vec::new());
+        self.outputs = Vec::new();
+        self.output_bytes = 0;
+        self.acks = Vec::new();
         self.state.roll_back();
     }
 }

@@ -54,7 +54,8 @@ impl FromInput for Output {
 
     fn inherit_key(&mut self, input: &Message) {
         if self.key.is_none() {
-            (self.key, self.key_is_binary) = (input.key.clone(), input.key_is_binary);
+            self.key = input.key.clone();
+            self.key_is_binary = input.key_is_binary;
             self.ordering_key.clone_from(&input.ordering_key);
         }
         if self.event_time_ms == 0 {

@@ -127,7 +127,8 @@ impl Reservation {
         ];
         for (quota, used, limit, scale, unit, flag) in limits {
             if let Some(limit) = limit.filter(|limit| used > *limit) {
-                let (used, limit) = (used as f64 / scale, limit as f64 / scale);
+                let used = used as f64 / scale;
+                let limit = limit as f64 / scale;
                 return Err(format!(
                     "the functions of tenant {tenant} would reserve {used} {unit}, and its quota {quota} is {limit}: lower \
                      {flag} or --parallelism, stop a function, or have the quota raised"

@@ -67,7 +67,8 @@ pub fn last_number(rows: &Rows, stream: &str) -> u64 {
 
 /// The changes that make the rows under `to` equal those under `from`.
 pub fn copy(rows: &Rows, from: &str, to: &str) -> Vec<Change> {
-    let (wanted, found) = (read(rows, from), read(rows, to));
+    let wanted = read(rows, from);
+    let found = read(rows, to);
     let changed = wanted.keys().filter(|key| wanted.get(*key) != found.get(*key));
     let removed = found.keys().filter(|key| !wanted.contains_key(*key));
     changed.chain(removed).map(|key| row(to, key, wanted.get(key).map(String::as_str))).collect()

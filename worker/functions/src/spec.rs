@@ -207,7 +207,8 @@ impl Spec {
                     .to_owned(),
             );
         } else if self.guarantee != Guarantee::AtMostOnce {
-            (self.order, self.has_pipeline_order) = (Order::Partition, true);
+            self.order = Order::Partition;
+            self.has_pipeline_order = true;
         } else if self.parallelism > 1 {
             self.warnings.push(UNORDERED_INSTANCES.to_owned());
         }
@@ -216,7 +217,8 @@ impl Spec {
     /// A step that was created before pipelines were ordered keeps its Shared subscription, and so all its instances stay busy.
     pub fn adapt_to(&mut self, is_ordered_by_default: bool) {
         if self.has_pipeline_order && !is_ordered_by_default {
-            (self.order, self.has_pipeline_order) = (Order::None, self.parallelism == 1);
+            self.order = Order::None;
+            self.has_pipeline_order = self.parallelism == 1;
             self.warnings.extend((self.parallelism > 1).then(|| UNORDERED_INSTANCES.to_owned()));
         }
     }
@@ -362,7 +364,8 @@ fn window(fields: &mut Fields) -> Result<Option<WindowSpec>, String> {
     let mut size = |name| fields.number(name, 1..=WINDOW_MAX);
     let counts = (size("windowLengthCount")?, size("slidingIntervalCount")?);
     let times = (size("windowLengthDurationMs")?, size("slidingIntervalDurationMs")?);
-    let (lag_ms, late_topic) = (fields.number("maxLagMs", 0..=WINDOW_MAX)?, fields.topic("lateDataTopic")?);
+    let lag_ms = fields.number("maxLagMs", 0..=WINDOW_MAX)?;
+    let late_topic = fields.topic("lateDataTopic")?;
     fields.tuning(&["watermarkEmitIntervalMs", "processingGuarantees", "actualWindowFunctionClassName"]);
     if fields.runtime == Runtime::Java {
         fields.skip(&["timestampExtractorClassName"]);

@@ -53,7 +53,8 @@ impl Default for State {
 
 impl State {
     pub fn new(rows: SharedRows, writer: String, bytes_max: u64) -> Self {
-        let (accepted, pending) = (BTreeMap::new(), BTreeMap::new());
+        let accepted = BTreeMap::new();
+        let pending = BTreeMap::new();
         Self { rows, writer, bytes_max, accepted, pending, growth: 0, accepted_growth: 0, accepted_bytes: 0 }
     }
 
@@ -87,7 +88,8 @@ impl State {
     /// A limit is exceeded, or the key has a value that is not a number.
     pub fn increment(&mut self, key: &str, amount: i64) -> Result<i64, String> {
         check_sizes(key, &[])?;
-        let (sum, row) = (self.counter(key)?, value_row(key) + &self.writer);
+        let sum = self.counter(key)?;
+        let row = value_row(key) + &self.writer;
         let sum = sum.checked_add(amount).ok_or_else(|| format!("counter '{key}' would exceed 64 bits"))?;
         let own = self.row(&row).and_then(|row| number(&row)).unwrap_or(0);
         self.set_row(row, tagged(&own.wrapping_add(amount).to_be_bytes()))?;
@@ -146,7 +148,9 @@ impl State {
 
     /// The accepted changes. The caller commits them, and waits until the rows have them before it uses the state again.
     pub fn take_changes(&mut self) -> Vec<Change> {
-        (self.growth, self.accepted_growth, self.accepted_bytes) = (0, 0, 0);
+        self.growth = 0;
+        self.accepted_growth = 0;
+        self.accepted_bytes = 0;
         std::mem::take(&mut self.accepted).into_iter().collect()
     }
 
@@ -193,7 +197,8 @@ impl State {
 
 fn check_sizes(key: &str, value: &[u8]) -> Result<(), String> {
     if key.len() > KEY_BYTES_MAX || value.len() > VALUE_BYTES_MAX {
-        let (key, value) = (key.len(), value.len());
+        let key = key.len();
+        let value = value.len();
         return Err(format!("a state key has at most 4 KiB and a value 1 MiB, not {key} and {value} bytes; split it"));
     }
     Ok(())

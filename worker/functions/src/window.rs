@@ -123,7 +123,8 @@ impl Windows {
                 }
                 let (latest, arrived) = self.partitions.entry(Arc::clone(&message.topic)).or_default();
 
-                (*latest, *arrived) = (time.min(now_ms).max(*latest), now_ms);
+                *latest = time.min(now_ms).max(*latest);
+                *arrived = now_ms;
                 self.progress.latest_event_ms = self.progress.latest_event_ms.max(*latest);
                 time
             }
@@ -132,7 +133,8 @@ impl Windows {
             return Some(message);
         }
         // The copy releases the rest of the message's batch.
-        (message.value, message.ordering_key) = (message.value.map(|value| Bytes::copy_from_slice(&value)), None);
+        message.value = message.value.map(|value| Bytes::copy_from_slice(&value));
+        message.ordering_key = None;
         let slot = (position, self.progress.received);
         self.progress.received += 1;
         self.bytes += message.bytes();
@@ -214,6 +216,7 @@ fn encode(message: &Message) -> Bytes {
 
 fn decode(row: &[u8]) -> Result<Message, String> {
     let mut input = Reader(row);
-    let (key_is_binary, message) = (input.byte()? != 0, input.message()?);
+    let key_is_binary = input.byte()? != 0;
+    let message = input.message()?;
     Ok(Message { key_is_binary, schema: input.field()?.and_then(|json| serde_json::from_slice(json).ok()), ..message })
 }

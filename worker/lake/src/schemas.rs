@@ -146,7 +146,8 @@ impl Topic {
                 // A listing can be too large, or need a permission that single lookups do not.
                 let list = get(http, namespace, "schemas?deleted=true").await.ok().flatten();
                 let ids = list.and_then(|list| list.as_array()?.iter().map(|one| one["id"].as_u64()).collect());
-                (recent.has_listed, recent.listed_ids) = (true, ids);
+                recent.has_listed = true;
+                recent.listed_ids = ids;
             }
             if recent.listed_ids.as_ref().is_some_and(|ids| !ids.contains(&id.into())) {
                 return Ok(None);
@@ -167,7 +168,9 @@ impl Topic {
 
 /// The file and its imports, one per line. The registry limits their number and size.
 async fn protobuf_files(http: &HttpClient, namespace: &NamespaceName, id: u32) -> Result<String, ClientError> {
-    let (mut files, mut pending, mut seen) = (Vec::new(), vec![format!("schemas/ids/{id}")], BTreeSet::new());
+    let mut files = Vec::new();
+    let mut pending = vec![format!("schemas/ids/{id}")];
+    let mut seen = BTreeSet::new();
     while let Some(path) = pending.pop() {
         let file = get(http, namespace, &format!("{path}?format=serialized&deleted=true")).await?.unwrap_or_default();
         files.extend(file["schema"].as_str().map(str::to_owned));

@@ -24,7 +24,8 @@ pub fn from_text(text: &str) -> Option<Vec<Option<String>>> {
 
 /// The text before the closing quote, and what follows that.
 fn unquote(text: &str) -> Option<(String, &str)> {
-    let (mut characters, mut element) = (text.chars(), String::new());
+    let mut characters = text.chars();
+    let mut element = String::new();
     loop {
         match characters.next()? {
             '"' => return Some((element, characters.as_str())),
@@ -51,7 +52,9 @@ pub fn from_binary(mut bytes: &[u8]) -> Option<Vec<Option<&[u8]>>> {
     fn number(bytes: &mut &[u8]) -> Option<i32> {
         bytes.split_off(..4)?.try_into().ok().map(i32::from_be_bytes)
     }
-    let [dimensions, _has_nulls, _element_type] = [number(&mut bytes)?, number(&mut bytes)?, number(&mut bytes)?];
+    let dimensions = number(&mut bytes)?;
+    let _has_nulls = number(&mut bytes)?;
+    let _element_type = number(&mut bytes)?;
     let (count, lower_bound) = if dimensions == 0 { (0, 1) } else { (number(&mut bytes)?, number(&mut bytes)?) };
     let mut elements = Vec::new();
     for _ in 0..count {

@@ -74,7 +74,8 @@ impl Catalog {
     /// Takes the tenant, the namespace and the local name of each topic.
     pub fn set_tables(&mut self, mut names: Vec<[String; 3]>) {
         names.sort_unstable();
-        let (mut tables, mut taken) = (Tables::default(), BTreeSet::new());
+        let mut tables = Tables::default();
+        let mut taken = BTreeSet::new();
         for [tenant, schema, name] in names {
             let entry = tables.schemas.entry((tenant.clone(), schema.clone()));
             let schema_oid = *entry.or_insert_with(|| new_oid(&format!("{tenant}/{schema}"), &mut taken));

@@ -53,7 +53,8 @@ impl Session {
     }
 
     pub(crate) fn all_settings(&self) -> Vec<(&str, String)> {
-        let (path, mut all) = (quote_ident(&self.schema), BTreeMap::new());
+        let path = quote_ident(&self.schema);
+        let mut all = BTreeMap::new();
         let mut in_order: Vec<(&str, &str)> = DEFAULTS.to_vec();
         in_order.extend(self.settings.iter().map(|(name, value)| (name.as_str(), value.as_str())));
         in_order.extend(FIXED_SETTINGS);

@@ -13,7 +13,9 @@ fn parse(text: &str) -> Box<Query> {
 /// The rows as JSON, and the number of topics whose columns were fetched.
 fn run(text: &str) -> (String, usize) {
     let session = Session { tenant: "acme".into(), schema: "shop".into(), role: "app".into(), ..Session::default() };
-    let (query, mut catalog, mut fetched) = (parse(text), Catalog::new(session), 0);
+    let query = parse(text);
+    let mut catalog = Catalog::new(session);
+    let mut fetched = 0;
     loop {
         match execute(&query, &catalog, &Binding::default(), &[]).unwrap() {
             Outcome::Rows(rows) => {

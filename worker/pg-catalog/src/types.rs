@@ -49,8 +49,11 @@ fn parse_definition(line: &'static str) -> Option<(u32, Definition)> {
     let fields: Vec<_> = line.split('\t').collect();
     let [oid, name, bytes, category, element, array, by_value, alignment, storage, collation] =
         *fields.first_chunk()?;
-    let (element, array, collation) = (element.parse().ok()?, array.parse().ok()?, collation.parse().ok()?);
-    let (bytes, is_by_value) = (bytes.parse().ok()?, by_value == "t");
+    let element = element.parse().ok()?;
+    let array = array.parse().ok()?;
+    let collation = collation.parse().ok()?;
+    let bytes = bytes.parse().ok()?;
+    let is_by_value = by_value == "t";
     Some((
         oid.parse().ok()?,
         Definition { name, bytes, category, element, array, is_by_value, alignment, storage, collation },

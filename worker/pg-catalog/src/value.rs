@@ -31,7 +31,8 @@ impl Value {
                 text.split_whitespace().map(|word| Self::parse(word, Type::INT8)).collect()
             }
             Class::Array => {
-                let (elements, kind) = (array::from_text(text).ok_or_else(malformed)?, kind.element_or_error()?);
+                let elements = array::from_text(text).ok_or_else(malformed)?;
+                let kind = kind.element_or_error()?;
                 elements.into_iter().map(|text| text.map_or(Ok(Self::Null), |text| Self::parse(&text, kind))).collect()
             }
             Class::Text if kind == Type::CHAR => Ok(text[..text.floor_char_boundary(1)].into()),

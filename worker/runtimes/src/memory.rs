@@ -160,7 +160,8 @@ mod tests {
     #[test]
     fn i3_a_steady_instance_survives_the_growth_of_others() {
         let pool = pool(512, 1024);
-        let (mut steady, mut greedy) = (pool.reserve(), Vec::from_iter((0..10).map(|_| pool.reserve())));
+        let mut steady = pool.reserve();
+        let mut greedy = Vec::from_iter((0..10).map(|_| pool.reserve()));
         assert!(steady.resize(200 << 20));
         for mib in 1..200 {
             greedy.iter_mut().for_each(|one| _ = one.resize(mib << 20));

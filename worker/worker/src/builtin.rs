@@ -58,7 +58,9 @@ impl Builtin {
 
     /// `given` is a type, or the name or URL of an archive.
     pub(crate) fn find(runtime: Runtime, given: &str) -> Result<Self, String> {
-        let (all, kind, given) = (Self::all(runtime), runtime.kind(), given.trim().to_ascii_lowercase());
+        let all = Self::all(runtime);
+        let kind = runtime.kind();
+        let given = given.trim().to_ascii_lowercase();
         let given = given.trim_start_matches("builtin://");
         if let Some(found) = all.iter().find(|builtin| builtin.name == given) {
             return Ok(*found);

@@ -143,7 +143,8 @@ impl Catalog {
     }
 
     pub(crate) fn functions(&self) -> Vec<Arc<Function>> {
-        let (rows, mut parsed) = (self.rows(), lock(&self.parsed));
+        let rows = self.rows();
+        let mut parsed = lock(&self.parsed);
         let rows = rows.lock();
         parsed.retain(|key, (row, _)| rows.get(key) == Some(row));
         for (key, row) in rows.under(FUNCTIONS) {
@@ -242,7 +243,8 @@ impl CatalogLock<'_> {
         {
             return Ok(());
         }
-        let (namespace, limit) = (&self.catalog.namespace, RECORD_BYTES_MAX >> 20);
+        let namespace = &self.catalog.namespace;
+        let limit = RECORD_BYTES_MAX >> 20;
         Err(ApiError::new(
             412,
             format!("the functions and packages of {namespace} have {limit} MiB of settings; delete some"),

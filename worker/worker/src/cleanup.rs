@@ -22,7 +22,8 @@ const DELETION_AGE_MIN_MS: u64 = 5000;
 const CLEANED_UP_TO: &str = "cleanedUpTo";
 
 pub(crate) async fn run(worker: Arc<Worker>) {
-    let (region, mut tasks) = (&worker.region, BTreeMap::new());
+    let region = &worker.region;
+    let mut tasks = BTreeMap::new();
     for round in 1u64.. {
         tokio::time::sleep(INTERVAL).await;
         if round.is_multiple_of(INTERVALS_PER_EVICTION) {

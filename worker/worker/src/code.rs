@@ -69,7 +69,8 @@ impl CodeCache {
         };
         let _busy = file.busy.lock().await;
         if !file.path.exists() {
-            let (content, temporary) = (content.await?, file.path.with_extension(random_id()));
+            let content = content.await?;
+            let temporary = file.path.with_extension(random_id());
             let write = async {
                 tokio::fs::write(&temporary, content).await?;
                 tokio::fs::File::open(&temporary).await?.sync_all().await?;

@@ -59,7 +59,8 @@ pub(crate) async fn limit(
     let mut slot = None;
     loop {
         let poll_until_busy = poll_fn(|context| {
-            let (started, before) = (client::clock::now(), thread_time());
+            let started = client::clock::now();
+            let before = thread_time();
             let is_done = work.as_mut().poll(context).is_ready();
             let used = thread_time().saturating_sub(before);
             record(used);

@@ -45,7 +45,8 @@ impl Environment {
         index: u32,
         stats: Arc<InstanceStats>,
     ) -> Result<Arc<Self>, String> {
-        let (mut settings, mut secrets) = (function.spec.user_config.clone(), Vec::new());
+        let mut settings = function.spec.user_config.clone();
+        let mut secrets = Vec::new();
         for (name, value) in worker.settings.secrets(function).await? {
             // A server may repeat one header of several, or a token without its scheme.
             let headers: BTreeMap<String, String> = serde_json::from_str(&value).unwrap_or_default();
@@ -182,15 +183,18 @@ impl Context for Environment {
     fn set_error(&self, error: Option<&str>) {
         let mut report = self.stats.report();
         report.has_gap &= error.is_some();
-        (report.running, report.error) = (error.is_none(), error.map(|text| self.redact(text)).unwrap_or_default());
+        report.running = error.is_none();
+        report.error = error.map(|text| self.redact(text)).unwrap_or_default();
     }
 
     fn report_gap(&self, cause: &str) {
         self.warn(cause);
         self.set_error(Some(cause));
         let mut report = self.stats.report();
-        (report.has_gap, report.activity) = (true, "stopped at a gap".to_owned());
-        (report.lag_messages, report.lag_bytes) = (None, None);
+        report.has_gap = true;
+        report.activity = "stopped at a gap".to_owned();
+        report.lag_messages = None;
+        report.lag_bytes = None;
     }
 
     fn warn(&self, problem: &str) {

@@ -39,8 +39,9 @@ impl Follower {
         let options = ConsumerOptions { reads_compacted: true, ..ConsumerOptions::reader(InitialPosition::Earliest)? };
         let mut consumer = Consumer::new(client.clone(), options);
         consumer.subscribe(&TopicName::parse(&topic.full_name()).map_err(ClientError::failed)?, QUEUE_SIZE).await?;
-        let (rows, partition, (report, progress)) =
-            (SharedRows::default(), consumer.partition(0).clone(), watch::channel(Ok(None)));
+        let rows = SharedRows::default();
+        let partition = consumer.partition(0).clone();
+        let (report, progress) = watch::channel(Ok(None));
         let target = rows.clone();
         let task = Task::spawn(async move {
             let error = follow(consumer, &target, &prefix, bytes_max, &report).await;

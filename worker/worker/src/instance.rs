@@ -47,13 +47,17 @@ pub(crate) async fn run(instance: Instance) {
         () = async { tokio::time::sleep(instance.stopped().await).await } => (),
     }
     let mut report = instance.stats.report();
-    (report.running, report.memory_bytes) = (false, 0);
+    report.running = false;
+    report.memory_bytes = 0;
 }
 
 async fn restart_sessions(instance: &Instance) {
-    let (mut runner, mut pace, mut failures) = (None, commit::Pace::default(), 0);
+    let mut runner = None;
+    let mut pace = commit::Pace::default();
+    let mut failures = 0;
     loop {
-        let (started, commits) = (client::clock::now(), pace.commits);
+        let started = client::clock::now();
+        let commits = pace.commits;
         let Err(error) = Box::pin(run_session(instance, &mut runner, &mut pace)).await else { return };
         tracing::debug!(function = %instance.function.name, instance = instance.index, "restarting: {error}");
         instance.stats.report().record_system_error(&error.to_string());

@@ -116,7 +116,8 @@ fn run(mut settings: Settings) -> Result<(), Failure> {
 
 async fn serve(settings: Settings) -> Result<(), Failure> {
     let listen = |kind| signal(kind).map_err(|error| Failure::io("signals", error));
-    let (mut terminate, mut interrupt) = (listen(SignalKind::terminate())?, listen(SignalKind::interrupt())?);
+    let mut terminate = listen(SignalKind::terminate())?;
+    let mut interrupt = listen(SignalKind::interrupt())?;
     let worker = Arc::new(Worker::new(settings)?);
     let background = [
         Task::spawn(relay::run(Arc::clone(&worker))),

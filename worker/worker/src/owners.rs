@@ -29,7 +29,8 @@ pub(crate) async fn run(worker: Arc<Worker>) {
 }
 
 async fn check(worker: &Worker) -> Result<Denials, ApiError> {
-    let (region, mut groups) = (&worker.region, BTreeMap::<String, (Value, Vec<_>)>::new());
+    let region = &worker.region;
+    let mut groups = BTreeMap::<String, (Value, Vec<_>)>::new();
     for function in worker.catalogs.functions(region) {
         let Function { name, record, spec } = &*function;
         if let Some(owner) = record.owner.as_ref().filter(|_| !region.tenant(&name.namespace).suspended) {
@@ -38,7 +39,8 @@ async fn check(worker: &Worker) -> Result<Denials, ApiError> {
             members.push((name.clone(), record.version));
         }
     }
-    let (groups, mut denials) = (Vec::from_iter(groups.into_values()), Denials::default());
+    let groups = Vec::from_iter(groups.into_values());
+    let mut denials = Denials::default();
     for groups in groups.chunks(OWNERS_PER_REQUEST) {
         let body: Value = groups.iter().map(|(deployment, _)| deployment.clone()).collect();
         let request = region.call("POST", "/admin/v2/worker/owners", Some(&body));

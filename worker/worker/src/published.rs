@@ -27,7 +27,8 @@ impl Published {
         applied: &mut Sequences,
     ) -> Result<u64, ClientError> {
         self.0.retain(|_, state| state.follower.is_open());
-        let (mut missed, mut published) = (0u64, Sequences::default());
+        let mut missed = 0u64;
+        let mut published = Sequences::default();
         for (stream, last) in applied.streams() {
             let committed = self.last_number(worker, partition, stream).await.unwrap_or(0).max(last);
             published.follow(stream, committed);

@@ -142,7 +142,8 @@ impl Region {
     }
 
     pub(crate) fn record_workers(&self, node: &str, workers: Vec<WorkerView>) {
-        let (before, now) = (self.workers(), client::clock::now());
+        let before = self.workers();
+        let now = client::clock::now();
         {
             let mut lists = lock(&self.workers_by_node);
             lists.insert(node.to_owned(), (now, workers));

@@ -20,7 +20,9 @@ const BACKOFF: Backoff = Backoff::from_millis(100, 250);
 const WARNINGS_MAX: usize = 16;
 
 pub(crate) async fn run(worker: Arc<Worker>) {
-    let (mut changes, mut polls, start) = (worker.region.changes.subscribe(), BTreeMap::new(), random_id());
+    let mut changes = worker.region.changes.subscribe();
+    let mut polls = BTreeMap::new();
+    let start = random_id();
     loop {
         let view = worker.region.view();
         polls.retain(|url, _| view.nodes.contains(url));
@@ -43,7 +45,9 @@ struct Node {
 impl Node {
     /// The node bounds the requests in progress.
     async fn serve(self: Arc<Self>, start: String) {
-        let (mut handlers, mut awaited, mut failures) = (JoinSet::new(), BTreeMap::new(), 0);
+        let mut handlers = JoinSet::new();
+        let mut awaited = BTreeMap::new();
+        let mut failures = 0;
         loop {
             while handlers.try_join_next().is_some() {}
             match Box::pin(self.poll(&start, &mut awaited)).await {

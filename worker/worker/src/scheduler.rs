@@ -46,7 +46,8 @@ impl Scheduler {
     }
 
     pub(crate) async fn run(&mut self) {
-        let (mut changes, mut ticks) = (self.worker.region.changes.subscribe(), tokio::time::interval(SAMPLE_INTERVAL));
+        let mut changes = self.worker.region.changes.subscribe();
+        let mut ticks = tokio::time::interval(SAMPLE_INTERVAL);
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         let _cleanup = Task::spawn(crate::source_cleanup::follow_namespaces(Arc::clone(&self.worker)));
         changes.mark_changed();
@@ -66,7 +67,8 @@ impl Scheduler {
 
     fn reconcile(&mut self) {
         let worker = &self.worker;
-        let (view, here) = (worker.region.view(), Assignment::Worker(worker.identity.id.clone()));
+        let view = worker.region.view();
+        let here = Assignment::Worker(worker.identity.id.clone());
         let namespaces: BTreeMap<_, _> = view.namespaces.iter().map(|namespace| (&namespace.name, namespace)).collect();
         let mut wanted = BTreeMap::new();
         let functions = worker.catalogs.functions(&worker.region);
@@ -95,7 +97,8 @@ impl Scheduler {
             !has_ended
         });
         for (key, function) in wanted {
-            let (index, regions) = (key.1, &namespaces[&function.name.namespace].clusters);
+            let index = key.1;
+            let regions = &namespaces[&function.name.namespace].clusters;
             self.running.entry(key).or_insert_with(|| Running::start(worker, function, index, regions.clone()));
         }
     }
@@ -134,7 +137,8 @@ impl Scheduler {
 
 impl Running {
     fn start(worker: &Arc<Worker>, function: Arc<Function>, index: u32, regions: Vec<String>) -> Self {
-        let (stats, (stop, stop_signal)) = (Arc::new(InstanceStats::default()), watch::channel(None));
+        let stats = Arc::new(InstanceStats::default());
+        let (stop, stop_signal) = watch::channel(None);
         *stats.report() = Report {
             function: function.name.to_string(),
             instance: index,
@@ -183,11 +187,13 @@ impl Running {
         let loaded_bytes = state.map_or(0, |follower| follower.rows.lock().bytes());
         let mut report = self.stats.report();
         report.memory_bytes = report.memory_bytes.max(loaded_bytes);
-        let (total, elapsed) = (report.total, std::mem::replace(&mut self.sampled, now()).elapsed());
+        let total = report.total;
+        let elapsed = std::mem::replace(&mut self.sampled, now()).elapsed();
         let since = |seconds: usize| {
             total.combine(self.samples[self.samples.len().saturating_sub(seconds)], u64::saturating_sub)
         };
-        (report.last_minute, report.rate) = (since(60), since(5).received as f64 / 5.0);
+        report.last_minute = since(60);
+        report.rate = since(5).received as f64 / 5.0;
         let amounts = Amounts {
             invocations: since(1).processed.saturating_add(since(1).user_errors),
             cpu_ns: report.cpu_ns - std::mem::replace(&mut self.billed_cpu_ns, report.cpu_ns),

@@ -133,7 +133,8 @@ impl Settings {
     }
 
     pub(crate) fn check_warehouse(&self) -> Result<(), String> {
-        let (configured, effective) = (self.configured_warehouse()?.url, self.warehouse()?.url);
+        let configured = self.configured_warehouse()?.url;
+        let effective = self.warehouse()?.url;
         if configured != effective {
             tracing::warn!(
                 "--tables is {configured}, but the environment names another Azure account, so tables are written to \
@@ -187,7 +188,8 @@ impl Settings {
     }
 
     pub(crate) async fn secrets(&self, function: &Function) -> Result<BTreeMap<String, String>, String> {
-        let (namespace, mut secrets) = (&function.name.namespace, BTreeMap::new());
+        let namespace = &function.name.namespace;
+        let mut secrets = BTreeMap::new();
         for (name, secret) in &function.spec.secrets {
             let value = match (secret, &self.secrets_dir) {
                 (Secret::Literal(value), _) => value.clone(),

@@ -33,7 +33,8 @@ pub(crate) async fn clean_up(worker: &Worker, source: &Function) -> Result<(), S
 
 /// A namespace is deleted together with its catalog, so only the workers' memory still has its sources.
 pub(crate) async fn follow_namespaces(worker: Arc<Worker>) {
-    let (region, mut known) = (&worker.region, BTreeMap::<NamespaceName, Vec<Arc<Function>>>::new());
+    let region = &worker.region;
+    let mut known = BTreeMap::<NamespaceName, Vec<Arc<Function>>>::new();
     let mut changes = region.changes.subscribe();
     loop {
         let mut absent = std::mem::take(&mut known);

@@ -30,7 +30,8 @@ impl SourceStates {
         if let Some(state) = states.get(id).and_then(Weak::upgrade) {
             return Some(state);
         }
-        let (topic, bytes_max) = (SystemTopic::state(&source.name.namespace, id), source.spec.limits.memory_bytes);
+        let topic = SystemTopic::state(&source.name.namespace, id);
+        let bytes_max = source.spec.limits.memory_bytes;
         let follower = Follower::open(&catalog.client, &topic, SEQUENCES.to_owned(), bytes_max).await.ok()?;
         let state = Arc::new(SourceState { source, follower });
         states.insert(id.to_owned(), Arc::downgrade(&state));

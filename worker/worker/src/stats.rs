@@ -80,7 +80,8 @@ impl Report {
 
     /// The instance has stopped, and will start again.
     pub(crate) fn record_system_error(&mut self, text: &str) {
-        (self.running, self.error) = (false, shortened(text).to_owned());
+        self.running = false;
+        self.error = shortened(text).to_owned();
         self.total.system_errors += 1;
         self.restarts += 1;
         self.activity.clear();
@@ -93,9 +94,11 @@ impl Report {
 
     /// Without the texts that only the view of one function shows.
     fn summary(&mut self) -> Self {
-        let (logs, system_errors) = (std::mem::take(&mut self.logs), std::mem::take(&mut self.system_errors));
+        let logs = std::mem::take(&mut self.logs);
+        let system_errors = std::mem::take(&mut self.system_errors);
         let summary = Self { user_errors: self.user_errors.back().cloned().into_iter().collect(), ..self.clone() };
-        (self.logs, self.system_errors) = (logs, system_errors);
+        self.logs = logs;
+        self.system_errors = system_errors;
         summary
     }
 }

@@ -28,7 +28,8 @@ pub(crate) async fn locate(worker: &Worker, name: &TopicName) -> Result<Option<L
 
 /// Like [`locate`], with the current catalog of the table's namespace.
 async fn locate_in(worker: &Worker, catalog: Option<&Catalog>, name: &TopicName) -> Result<Option<Location>, ApiError> {
-    let (region, topic) = (&worker.region, topic::of_table(name));
+    let region = &worker.region;
+    let topic = topic::of_table(name);
     let Some(table) = catalog.and_then(|catalog| record::Table::find(catalog, &topic)) else { return Ok(None) };
     let found = unless_missing(topic::describe(region, &topic, None).await)?;
     let location = found.filter(|found| table.belongs_to(region, found)).map(|_| table.location(&worker.settings));

@@ -54,8 +54,9 @@ impl Worker {
                 data.display()
             )));
         }
-        let (python, java, java_runtime) =
-            (settings.python.clone(), settings.java.clone(), settings.java_runtime.clone());
+        let python = settings.python.clone();
+        let java = settings.java.clone();
+        let java_runtime = settings.java_runtime.clone();
         let runtimes = [
             (Runtime::Wasm, true),
             (Runtime::Source, true),

@@ -124,7 +124,8 @@ pub(super) fn check(packages: &[Package]) -> Vec<Finding> {
             continue;
         };
         let broken = package.dependencies.iter().filter_map(|edge| {
-            let (name, in_tests) = (edge.name.as_str(), edge.kind.as_deref() == Some("dev"));
+            let name = edge.name.as_str();
+            let in_tests = edge.kind.as_deref() == Some("dev");
             let does_io = IO_CRATES.contains(&name) || matches!(level_of(name), Some((_, Kind::Io)));
             if kind != Kind::Io && does_io {
                 return Some(format!("depends on {name}, but must not do I/O"));
@@ -176,7 +177,8 @@ pub(super) fn check_sources(dirs: &[(String, String)], sources: &[SourceFile]) -
             Some((_, Kind::Simulation)) => (false, &CLOCK_WORDS[..], "in a simulation"),
             Some((_, Kind::Io)) | None => continue,
         };
-        let (prefix, binaries) = (format!("{dir}src/"), format!("{dir}src/bin/"));
+        let prefix = format!("{dir}src/");
+        let binaries = format!("{dir}src/bin/");
         let is_checked =
             |file: &&SourceFile| file.path.starts_with(&prefix) && (is_pure || !file.path.starts_with(&binaries));
         for file in sources.iter().filter(is_checked) {

@@ -95,7 +95,9 @@ struct Tree {
 
 impl Tree {
     fn read(root: &Path) -> Result<Self> {
-        let (mut sources, mut pages, mut paths) = (Vec::new(), Vec::new(), BTreeSet::new());
+        let mut sources = Vec::new();
+        let mut pages = Vec::new();
+        let mut paths = BTreeSet::new();
         let mut dirs: Vec<PathBuf> = vec![root.to_path_buf()];
         while let Some(dir) = dirs.pop() {
             let entries = std::fs::read_dir(&dir).with_context(|| format!("cannot list {}", dir.display()))?;

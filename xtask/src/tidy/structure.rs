@@ -51,7 +51,8 @@ fn used_modules(code: &str, root: &str, depth: usize) -> Vec<String> {
     let starts = code.match_indices(root).chain(code.match_indices(&supers));
     let mut used = Vec::new();
     for (at, root) in starts.filter(|(at, _)| !code[..*at].ends_with(|c| c == ':' || is_word(c))) {
-        let (mut nesting, mut is_first) = (0, true);
+        let mut nesting = 0;
+        let mut is_first = true;
         for piece in code[at + root.len()..].split_inclusive(|c| !is_word(c)) {
             let word = piece.trim_end_matches(|c| !is_word(c));
             if !word.is_empty() && std::mem::take(&mut is_first) {

@@ -135,7 +135,8 @@ fn is_allowed(expression: &str) -> bool {
 /// Splits outside of parentheses.
 fn split<'a>(expression: &'a str, word: &str) -> Vec<&'a str> {
     let mut parts = Vec::new();
-    let (mut from, mut depth) = (0, 0_i32);
+    let mut from = 0;
+    let mut depth = 0_i32;
     for (at, c) in expression.char_indices() {
         depth += i32::from(c == '(') - i32::from(c == ')');
         if depth == 0 && at >= from && expression[at..].starts_with(word) {

@@ -100,7 +100,8 @@ impl State {
             FailoverSettings { timeout_ms: TIMEOUT_MS, max_loss_s: None, voters: NAMES.iter().cloned().collect() };
         let auto =
             AutoFailover::start(None, settings, 0).ok()?.confirmed()?.with_standby(&NAMES[WEST], Standby::Eligible);
-        let (home, auto_failover) = (Some(NAMES[EAST].clone()), Some(Box::new(auto)));
+        let home = Some(NAMES[EAST].clone());
+        let auto_failover = Some(Box::new(auto));
         let record =
             PrimaryRecord { writer: home.clone(), home, protected: true, auto_failover, ..PrimaryRecord::default() };
         let region =
@@ -210,7 +211,9 @@ impl State {
     }
 
     fn request(&mut self, kind: Kind, index: usize, voter: usize) -> Option<Message> {
-        let (region, namespace, now) = (&self.regions[index], NAMESPACE.as_ref()?, self.holder_time());
+        let region = &self.regions[index];
+        let namespace = NAMESPACE.as_ref()?;
+        let now = self.holder_time();
         if kind == Kind::Renewal {
             return region
                 .holder
@@ -231,7 +234,9 @@ impl State {
             self.delayed = Some(Arc::new((region, voter, message)));
             return Some(());
         };
-        let (from, now, holder_time) = (&NAMES[region], self.voter_time(), self.holder_time());
+        let from = &NAMES[region];
+        let now = self.voter_time();
+        let holder_time = self.holder_time();
         let response = match message {
             Message::Renewal(renewal) => {
                 Message::Renewed(Arc::make_mut(&mut self.voters[voter]).renew(now, from, renewal))
@@ -254,8 +259,11 @@ impl State {
     }
 
     fn decide(&mut self, decision: Decision) -> Option<()> {
-        let (record, east, west) = (&self.regions[EAST].record, &NAMES[EAST], &NAMES[WEST]);
-        let (auto, author) = (record.running_failover()?, PrimaryAuthor { writer: east.clone(), by: None, now_ms: 0 });
+        let record = &self.regions[EAST].record;
+        let east = &NAMES[EAST];
+        let west = &NAMES[WEST];
+        let auto = record.running_failover()?;
+        let author = PrimaryAuthor { writer: east.clone(), by: None, now_ms: 0 };
         let next = match decision {
             Decision::Bar => {
                 record.with_auto_failover(east, auto.with_standby(west, Standby::Barred { reason: String::new() }))
@@ -268,9 +276,11 @@ impl State {
     }
 
     fn write(&mut self, index: usize) -> Option<()> {
-        let (region, own) = (&self.regions[index], &NAMES[index]);
+        let region = &self.regions[index];
+        let own = &NAMES[index];
         let next = if let Some(elected) = region.campaigns.elected().next() {
-            let (from, votes) = (elected.base.holder.clone(), Default::default());
+            let from = elected.base.holder.clone();
+            let votes = Default::default();
             region.record.elected(elected.term, ElectionResult { from, to: own.clone(), at_ms: 0, silent_ms: 0, votes })
         } else {
             let confirmed = region
@@ -290,7 +300,8 @@ impl State {
     fn set_record(&mut self, index: usize, record: PrimaryRecord) -> Option<()> {
         let region = Arc::make_mut(&mut self.regions[index]);
         region.holder.set_claim(NAMESPACE.as_ref()?, claim_of(&record).filter(|claim| claim.holder == NAMES[index]));
-        (region.record, region.campaigns) = (Arc::new(record), Campaigns::default());
+        region.record = Arc::new(record);
+        region.campaigns = Campaigns::default();
         Some(())
     }
 }

@@ -69,12 +69,14 @@ async fn change(app: &App, layout: &Layout, subject: &Subject, deletes: bool) {
             (Method::Put, format!("{}/{name}", users_path()), json!({})),
         ],
         Subject::Acl { role, denies } => {
-            let (verb, effect) = (if deletes { "delete" } else { "create" }, if *denies { "deny" } else { "allow" });
+            let verb = if deletes { "delete" } else { "create" };
+            let effect = if *denies { "deny" } else { "allow" };
             let acl = json!({ "role": role, "resource": "topic", "name": "t", "operation": "read", "effect": effect });
             vec![(Method::Post, acls_path(), json!({ verb: [acl] }))]
         }
     };
-    let (region, nodes) = (app.index(layout.regions), if app.percent(30) { 1 } else { layout.nodes });
+    let region = app.index(layout.regions);
+    let nodes = if app.percent(30) { 1 } else { layout.nodes };
     let admin = Admin { app: app.clone(), region, nodes };
     for (method, path, body) in requests {
         let request_step = app.step();
@@ -94,7 +96,8 @@ async fn change(app: &App, layout: &Layout, subject: &Subject, deletes: bool) {
                 Written::Value(text(&user["secrets"][0]["id"]))
             }
         };
-        let (subject, confirmed_step) = (subject.clone(), response.map(|response| response.step));
+        let subject = subject.clone();
+        let confirmed_step = response.map(|response| response.step);
         let change = Change { subject, written, region, is_on_first_node: nodes == 1, request_step, confirmed_step };
         app.history().confirmed += u64::from(confirmed_step.is_some());
         return app.history().access.changes.push(change);
@@ -113,7 +116,8 @@ fn items(array: &Value) -> impl Iterator<Item = &Value> {
 async fn list(app: &App, region: usize) -> Listing {
     let admin = Admin { app: app.clone(), region, nodes: 1 };
     let attempt = async || {
-        let (request_step, mut values) = (app.step(), BTreeSet::new());
+        let request_step = app.step();
+        let mut values = BTreeSet::new();
         for user in items(&admin.attempt(Method::Get, &users_path(), "").await?["users"]) {
             let valid = items(&user["secrets"]).filter(|secret| secret["isValid"] == true);
             values.extend(valid.map(|secret| (Subject::User(text(&user["name"])), text(&secret["id"]))));

@@ -81,12 +81,14 @@ async fn leftover_queue(endpoint: &Endpoint) -> Option<String> {
 }
 
 async fn wait_for_consumers(app: &App) {
-    let (mut fewest, mut progress_at) = (usize::MAX, app.now());
+    let mut fewest = usize::MAX;
+    let mut progress_at = app.now();
     while app.now() < progress_at + DRAIN_TIMEOUT {
         let unconsumed = unconsumed_amqp_messages(&app.history().amqp, &app.operations());
         let Some(first) = unconsumed.first() else { return };
         if unconsumed.len() < fewest {
-            (fewest, progress_at) = (unconsumed.len(), app.now());
+            fewest = unconsumed.len();
+            progress_at = app.now();
             app.set_status(first.clone());
         }
         app.sleep(500 * MS).await;

@@ -58,7 +58,8 @@ pub(super) async fn run(app: App, layout: Layout) {
 }
 
 async fn produce(app: App, region: usize) {
-    let (mut producer, mut client) = (Producer::new(&app, region, ORIGINAL, "writer"), TxnClient::new(&app, region));
+    let mut producer = Producer::new(&app, region, ORIGINAL, "writer");
+    let mut client = TxnClient::new(&app, region);
     let txn_percent = if app.percent(50) { 40 } else { 0 };
     while !app.is_healed() || app.history().confirmed == 0 {
         let txn = if app.percent(txn_percent) { Some(client.begin(10 * SECOND).await) } else { None };
@@ -85,7 +86,8 @@ async fn acknowledge_some(app: App, subscription: Subscription) {
         loop {
             let deliveries = consumer.receive(Time::MAX).await?;
             for entry in deliveries.chunk_by(|a, b| a.position == b.position).filter(|_| app.percent(75)) {
-                let (first, request_step) = (app.history().admin.acks.len(), app.step());
+                let first = app.history().admin.acks.len();
+                let request_step = app.step();
                 let acks = entry.iter().map(|one| Acknowledgement {
                     message: one.message,
                     request_step,
@@ -108,7 +110,8 @@ async fn read_backlog(admin: &Admin, topic: &str) -> Result<Vec<MessageNumber>, 
         stats["subscriptions"][SUBSCRIPTION]["msgBacklog"].as_u64().ok_or("the subscription was not restored")?;
     let subscription = Subscription::new(admin.region, topic, SUBSCRIPTION, SubType::Exclusive);
     let mut consumer = Subscription { restored_from: Some(ORIGINAL), ..subscription }.subscribe(app).await?;
-    let (mut messages, mut received) = (Vec::new(), 0);
+    let mut messages = Vec::new();
+    let mut received = 0;
     while received < entries {
         let deliveries = consumer.receive(Time::MAX).await?;
         received += deliveries.chunk_by(|a, b| a.position == b.position).count() as u64;

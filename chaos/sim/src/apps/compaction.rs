@@ -29,7 +29,8 @@ const LEDGERS_KEPT_MAX: usize = 2;
 const FINAL_LOOKUPS: usize = 25;
 
 pub(super) async fn run(app: App, layout: Layout) {
-    let (admins, keys) = (layout.admins(&app), [3, 12, 60][app.index(3)]);
+    let admins = layout.admins(&app);
+    let keys = [3, 12, 60][app.index(3)];
     for admin in &admins {
         let subscription = |name| Subscription::new(admin.region, &admin.topic, name, SubType::Exclusive);
         let follower = Subscription { reads_compacted: true, ack_type: AckType::Cumulative, ..subscription("table") };
@@ -44,7 +45,8 @@ pub(super) async fn run(app: App, layout: Layout) {
     }
     app.begin_faults().await;
 
-    let (mut tasks, uses_txns) = (Vec::new(), app.percent(30));
+    let mut tasks = Vec::new();
+    let uses_txns = app.percent(30);
     for admin in &admins {
         tasks.push(app.spawn(format!("writer-{}", admin.region), write(admin.clone(), keys, uses_txns)));
         tasks.push(app.spawn(format!("lookups-{}", admin.region), look_up_repeatedly(admin.clone(), keys)));
@@ -92,7 +94,8 @@ fn any_key(app: &App, region: usize, keys: usize) -> String {
 
 async fn write(admin: TopicAdmin, keys: usize, uses_txns: bool) {
     let TopicAdmin { app, region, topic, .. } = admin;
-    let (mut producer, mut client) = (Producer::new(&app, region, &topic, "writer"), TxnClient::new(&app, region));
+    let mut producer = Producer::new(&app, region, &topic, "writer");
+    let mut client = TxnClient::new(&app, region);
     let pause_max = app.range(100 * MS, SECOND);
     while !app.is_healed() || app.history().confirmed == 0 {
         if app.percent(20) {
@@ -129,7 +132,8 @@ async fn look_up_repeatedly(admin: TopicAdmin, keys: usize) {
 }
 
 async fn look_up(admin: &TopicAdmin, key: &str) -> Result<(), Failure> {
-    let (app, request_step) = (&admin.app, admin.app.step());
+    let app = &admin.app;
+    let request_step = admin.app.step();
     let Response { status, body, step } =
         admin.request(Method::Get, &admin.path("/topics", &format!("keys/{key}")), "").await?;
     let text = String::from_utf8_lossy(&body);
@@ -143,7 +147,9 @@ async fn look_up(admin: &TopicAdmin, key: &str) -> Result<(), Failure> {
             return Ok(());
         }
     };
-    let (region, topic, key) = (admin.region, admin.topic.clone(), key.to_owned());
+    let region = admin.region;
+    let topic = admin.topic.clone();
+    let key = key.to_owned();
     app.history().lookups.push(KeyRead { region, topic, key, found, request_step, step });
     Ok(())
 }
@@ -181,7 +187,8 @@ async fn compact(admin: &TopicAdmin) {
 
 /// Reads from the start to the last message id, as a table view does.
 async fn read_table(admin: &TopicAdmin, is_final: bool) -> Result<(), Failure> {
-    let (app, request_step) = (&admin.app, admin.app.step());
+    let app = &admin.app;
+    let request_step = admin.app.step();
     let reader = Subscription::reader(admin.region, &admin.topic, &format!("reader-{request_step}"));
     let reader = Subscription { reads_compacted: true, ..reader };
     app.history().ordered.insert(reader.key.clone());

@@ -86,7 +86,8 @@ impl Subscription {
     /// Creates the subscription, and starts a task that receives and acknowledges until the run ends. `asks_last_id`: the task
     /// also requests the last message id now and then.
     pub(super) async fn follow(self, app: &App, asks_last_id: bool) {
-        let (app, mut first) = (app.clone(), Some(retry(app, async || self.subscribe(app).await).await));
+        let mut first = Some(retry(app, async || self.subscribe(app).await).await);
+        let app = app.clone();
         app.clone().spawn(format!("{:?}", self.key), async move {
             let attempt = async || {
                 let mut consumer = match first.take() {
@@ -127,7 +128,8 @@ impl Consumer {
     /// Receives up to the last message id, as a table view does.
     pub(super) async fn read_to_end(&mut self) -> Result<Vec<MessageNumber>, Failure> {
         let last = self.last_id().await?.position;
-        let (mut messages, mut is_at_end) = (Vec::new(), last.entry.0 < 0);
+        let mut messages = Vec::new();
+        let mut is_at_end = last.entry.0 < 0;
         while !is_at_end {
             let deliveries = self.receive(self.app.now() + 5 * SECOND).await?;
             let newest =
@@ -141,7 +143,8 @@ impl Consumer {
     /// Like the Java client, skips the messages of a batch that are acknowledged or compacted out.
     fn unpack(&mut self, frame: &Frame, deliveries: &mut Vec<Delivery>) {
         let Command::Message(command) = &frame.command else { return };
-        let (at, sub) = (position(&command.message_id), &self.subscription.key);
+        let at = position(&command.message_id);
+        let sub = &self.subscription.key;
         let mut history = self.app.history();
         let Some((parts, is_batch)) = frame.body.as_ref().and_then(parts_of) else {
             return history.invalid.push(format!("{sub:?} got an entry at {at} that cannot be parsed"));
@@ -165,7 +168,8 @@ impl Consumer {
                 history.invalid.push(format!("{sub:?} got a message at {at} that was never sent: {part:?}"));
                 continue;
             };
-            let (step, wall_ms) = (frame.stamp.step, frame.stamp.wall_ms);
+            let step = frame.stamp.step;
+            let wall_ms = frame.stamp.wall_ms;
             history.received.push(Received { sub: sub.clone(), message, position: at, step, wall_ms });
             deliveries.push(Delivery { message, position: at, batch: is_batch.then_some((index, size)) });
         }
@@ -221,7 +225,8 @@ impl Consumer {
         let Command::GetLastMessageIdResponse(response) = &frame.command else {
             return Err(unexpected(&frame.command));
         };
-        let (sub, position) = (self.subscription.key.clone(), position(&response.last_message_id));
+        let sub = self.subscription.key.clone();
+        let position = position(&response.last_message_id);
         Ok(LastId { sub, position, request_step, step: frame.stamp.step })
     }
 }

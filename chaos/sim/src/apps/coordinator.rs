@@ -82,7 +82,8 @@ impl TxnClient {
 
     /// Requests a commit or an abort, and returns the outcome that the response implies.
     pub(super) async fn end(&mut self, txn: TxnNumber, action: TxnAction) -> Outcome {
-        let ((most, least), step) = (self.app.history().txns[txn].id, self.app.step());
+        let (most, least) = self.app.history().txns[txn].id;
+        let step = self.app.step();
         if action == TxnAction::Commit {
             self.app.history().txns[txn].commit_step.get_or_insert(step);
         }

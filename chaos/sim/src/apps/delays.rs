@@ -101,7 +101,8 @@ fn any_due_time(app: &App) -> u64 {
 
 async fn publish(admin: TopicAdmin) {
     let TopicAdmin { app, region, topic, .. } = admin;
-    let (mut producer, pause_max) = (Producer::new(&app, region, &topic, "scheduler"), app.range(200 * MS, SECOND));
+    let mut producer = Producer::new(&app, region, &topic, "scheduler");
+    let pause_max = app.range(200 * MS, SECOND);
     while !app.is_healed() {
         for _ in 0..app.range(1, 6) {
             let draft = Draft { key: Some(format!("key-{}", app.index(6))), ..Draft::default() };
@@ -117,7 +118,8 @@ async fn publish(admin: TopicAdmin) {
 
 /// Cancels or reschedules messages that have reached this region, each at most once.
 async fn change_repeatedly(admin: TopicAdmin) {
-    let (app, audit) = (&admin.app, audit_of(&admin));
+    let app = &admin.app;
+    let audit = audit_of(&admin);
     while !app.is_healed() {
         app.pause(SECOND).await;
         let candidates: Vec<Received> = {
@@ -135,8 +137,11 @@ async fn change_repeatedly(admin: TopicAdmin) {
 }
 
 async fn change(admin: &TopicAdmin, chosen: &Received, deliver_at_ms: Option<u64>) {
-    let (app, Received { message, position, .. }) = (&admin.app, chosen);
-    let (index, request_step, result) = (app.history().changes.len(), app.step(), ChangeResult::Unknown);
+    let app = &admin.app;
+    let Received { message, position, .. } = chosen;
+    let index = app.history().changes.len();
+    let request_step = app.step();
+    let result = ChangeResult::Unknown;
     let change = ScheduleChange { region: admin.region, message: *message, deliver_at_ms, request_step, result };
     app.trace(format_args!("{change:?}"));
     app.history().changes.push(change);

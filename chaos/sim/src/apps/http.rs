@@ -61,7 +61,8 @@ pub(super) async fn run(app: App, layout: Layout) {
 
 /// Creates an admin resource, unless it exists.
 async fn create(app: &App, layout: &Layout, region: usize, resource: &str, body: &str) {
-    let (admin, path) = (layout.admin(app, region), format!("/admin/v2/{resource}"));
+    let admin = layout.admin(app, region);
+    let path = format!("/admin/v2/{resource}");
     let attempt = async || {
         let response = admin.request(Method::Put, &path, body).await?;
         if matches!(response.status, 204 | 409) { Ok(()) } else { Err(format!("{path}: {response:?}")) }

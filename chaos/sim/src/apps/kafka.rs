@@ -136,7 +136,8 @@ fn start_writers(context: &Context) -> Vec<TaskHandle> {
 }
 
 fn start_readers(context: &Context) -> (Vec<Group>, Vec<TaskHandle>) {
-    let (app, mut groups) = (&context.app, Vec::new());
+    let app = &context.app;
+    let mut groups = Vec::new();
     let mut add_group = |name| {
         let protocol = context.pick(&[GroupProtocol::Classic, GroupProtocol::Consumer]);
         let group = Group { name, protocol, cluster: context.any_cluster() };
@@ -178,11 +179,13 @@ fn start_readers(context: &Context) -> (Vec<Group>, Vec<TaskHandle>) {
 /// Reads every partition from its start, until it has the durable records and no further one arrives.
 async fn read_back_logs(context: &Context, cluster: usize) {
     let app = &context.app;
-    let (mut client, mut fetcher) = (context.client("kafka-audit", cluster, context.any_release()), Fetcher::default());
+    let mut client = context.client("kafka-audit", cluster, context.any_release());
+    let mut fetcher = Fetcher::default();
     let partitions = [EVENTS, RESULTS].into_iter().flat_map(|topic| context.partitions(topic));
     let mut logs: BTreeMap<_, _> = partitions.map(|partition| (partition, Log::new())).collect();
     logs.keys().for_each(|partition| fetcher.assign(partition.clone(), None));
-    let (sent, deadline) = (app.step(), app.now() + FINAL_READ_TIMEOUT);
+    let sent = app.step();
+    let deadline = app.now() + FINAL_READ_TIMEOUT;
     let mut missing = durable_records(&app.history().kafka, sent);
     while app.now() < deadline {
         fetcher.fetch(&mut client).await;

@@ -46,7 +46,8 @@ fn topic_of(namespace: &str) -> String {
 
 /// Ends with the faults, or after a deletion with an unknown outcome: that may still delete what is created under the name.
 async fn recreate_repeatedly(admin: &Admin, target: Target, namespace: &str) {
-    let (app, region) = (&admin.app, admin.region);
+    let app = &admin.app;
+    let region = admin.region;
     let topic = topic_of(namespace);
     let path = match target {
         Target::Topic => topic_path(&topic),
@@ -122,7 +123,8 @@ async fn publish_some(app: &App, producer: &mut Producer) -> Vec<MessageNumber> 
 async fn add_and_remove_region(app: &App, layout: &Layout) {
     const TOPIC: &str = "persistent://sim/extended/events";
     const PATH: &str = "/admin/v2/namespaces/sim/extended";
-    let (admin, added) = (layout.admin(app, 0), layout.regions - 1);
+    let admin = layout.admin(app, 0);
+    let added = layout.regions - 1;
     let verify = async |after, expected: &[MessageNumber]| {
         let read = async || {
             let reader = Subscription::reader(added, TOPIC, &format!("reader-{}", app.step()));

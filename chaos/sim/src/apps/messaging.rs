@@ -65,7 +65,8 @@ async fn produce(app: App, mut producer: Producer) {
 /// Pauses a topic's owner, publishes through its successor, and requests the last message id on a connection to the former owner.
 async fn query_paused_owner(app: &App, layout: &Layout) -> Result<(), Failure> {
     app.pause(layout.options.faults_for / 8).await;
-    let (region, topic) = (app.region_or(0), &layout.topics[0]);
+    let region = app.region_or(0);
+    let topic = &layout.topics[0];
     let mut reader = Subscription::reader(region, topic, "observer").subscribe(app).await?;
     app.pause_owner(region, topic);
     // A producer whose lookup reaches the paused node waits for it, so several start one after another.
@@ -74,7 +75,8 @@ async fn query_paused_owner(app: &App, layout: &Layout) -> Result<(), Failure> {
     while !is_published.get() && producers.len() < PRODUCERS_AFTER_PAUSE_MAX {
         app.sleep(500 * MS).await;
         let name = format!("after-pause-{}", producers.len());
-        let (mut producer, is_published) = (Producer::new(app, region, topic, &name), Rc::clone(&is_published));
+        let mut producer = Producer::new(app, region, topic, &name);
+        let is_published = Rc::clone(&is_published);
         producer.follows_primary = true;
         producer.push(&[Draft::default()], None);
         producers.push(app.spawn(name, async move { is_published.set(producer.flush().await) }));

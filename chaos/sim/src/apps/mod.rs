@@ -130,7 +130,9 @@ pub(crate) fn start(options: &Options, is_traced: bool) -> Option<Runtime> {
         runtime.add_workload(OPERATOR, async move |app| operator::run(app, layout).await);
     }
     // The nemesis plans its faults before these connections exist.
-    let (app, kills, faults_for) = (runtime.app.clone(), 3 * options.kills, options.faults_for);
+    let app = runtime.app.clone();
+    let kills = 3 * options.kills;
+    let faults_for = options.faults_for;
     runtime.app.spawn("connection faults", async move {
         app.until(u64::MAX, || (app.shared().stage >= Stage::Faults).then_some(())).await;
         for _ in 0..kills {

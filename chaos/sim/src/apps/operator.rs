@@ -23,7 +23,8 @@ pub(super) async fn run(app: App, layout: Layout) {
     let actions = layout.options.composition.map_or(0, |composition| composition.operator_actions);
     let mut tasks = Vec::new();
     for _ in 0..actions {
-        let (app, layout) = (app.clone(), layout.clone());
+        let app = app.clone();
+        let layout = layout.clone();
         tasks.push(app.clone().spawn("operator action", async move {
             app.pause(layout.options.faults_for - SECOND).await;
             if let Err(failure) = act(&app, &layout).await {
@@ -107,7 +108,8 @@ async fn any_bundle(admin: &Admin) -> Result<Split, Failure> {
 }
 
 async fn split_bundle(admin: &Admin) -> Result<(), Failure> {
-    let (split, unloads) = (any_bundle(admin).await?, admin.app.percent(50));
+    let split = any_bundle(admin).await?;
+    let unloads = admin.app.percent(50);
     let target = format!("{}/{}_{}/split?unload={unloads}", namespace_path(), split.lower, split.upper);
     if change(admin, Method::Put, &target, "").await?.status < 300 {
         admin.app.history().admin.splits.push(split);

@@ -50,7 +50,9 @@ pub(super) fn payload_of(number: MessageNumber) -> String {
 
 impl Producer {
     pub(super) fn new(app: &App, region: usize, topic: &str, name: &str) -> Self {
-        let (app, topic, name) = (app.clone(), topic.to_owned(), format!("{name}-{region}"));
+        let app = app.clone();
+        let topic = topic.to_owned();
+        let name = format!("{name}-{region}");
         Self {
             app,
             region,
@@ -71,7 +73,8 @@ impl Producer {
 
     /// Queues one entry for [`Self::flush`], and returns the numbers of its messages.
     pub(super) fn push(&mut self, drafts: &[Draft], txn: Option<TxnNumber>) -> Range<MessageNumber> {
-        let (publish_time_ms, step) = (self.app.wall_ms() + self.skew_ms, self.app.step());
+        let publish_time_ms = self.app.wall_ms() + self.skew_ms;
+        let step = self.app.step();
         let mut history = self.app.history();
         let messages = history.messages.len()..history.messages.len() + drafts.len();
         history.messages.extend(drafts.iter().map(|draft| Published {
@@ -87,7 +90,8 @@ impl Producer {
             receipt: None,
             may_repeat: false,
         }));
-        let (id, count) = (txn.map(|txn| history.txns[txn].id), drafts.len() as u64);
+        let id = txn.map(|txn| history.txns[txn].id);
+        let count = drafts.len() as u64;
         let command = CommandSend {
             producer_id: 1,
             sequence_id: self.sequence_id,
@@ -105,7 +109,8 @@ impl Producer {
 
     /// Sends the queued entries; false if the broker refused any.
     pub(super) async fn flush(&mut self) -> bool {
-        let (app, mut is_accepted) = (self.app.clone(), true);
+        let app = self.app.clone();
+        let mut is_accepted = true;
         retry(&app, async || self.send_pending(&mut is_accepted).await).await;
         is_accepted
     }
@@ -122,7 +127,8 @@ impl Producer {
             connection.send_bytes(bytes);
         }
         while let Some(oldest) = self.pending.front() {
-            let (frame, sequence_id) = (connection.response().await?, oldest.command.sequence_id);
+            let frame = connection.response().await?;
+            let sequence_id = oldest.command.sequence_id;
             // The Java client matches an error to the highest sequence id of a batch.
             let highest = oldest.command.highest_sequence_id.unwrap_or(sequence_id);
             match &frame.command {
@@ -155,7 +161,8 @@ impl Producer {
         let has_failed_over = self.app.operations().has_failover();
         for number in self.pending.iter().flat_map(|pending| pending.messages.clone()) {
             let message = &mut self.app.history().messages[number];
-            (message.region, message.may_repeat) = (region, has_failed_over);
+            message.region = region;
+            message.may_repeat = has_failed_over;
         }
     }
 
@@ -207,6 +214,7 @@ fn body_of(command: &CommandSend, messages: &[Published], first: MessageNumber) 
         };
         batch.push(single, payload(number, message).as_bytes());
     }
-    let (num_messages_in_batch, highest_sequence_id) = (command.num_messages, command.highest_sequence_id);
+    let num_messages_in_batch = command.num_messages;
+    let highest_sequence_id = command.highest_sequence_id;
     build_body(&MessageMetadata { num_messages_in_batch, highest_sequence_id, ..metadata }, &batch.finish())
 }

@@ -37,19 +37,23 @@ pub(super) struct Admin {
 impl Admin {
     /// Sends a request to any node, and follows redirects.
     pub(super) async fn request(&self, method: Method, target: &str, body: &str) -> Result<Response, Failure> {
-        let (app, region) = (&self.app, self.region);
+        let app = &self.app;
+        let region = self.region;
         let (path, query) = target.split_once('?').unwrap_or((target, ""));
         let mut node = app.range(1, self.nodes);
         for _ in 0..=REDIRECTS_MAX {
             app.shared().http_requests += 1;
             let id = HttpId(FIRST_ID + app.shared().http_requests);
             app.shared().http.insert(id, None);
-            let (path, query, body) = (path.to_owned(), query.to_owned(), Bytes::from(body.to_owned()));
+            let path = path.to_owned();
+            let query = query.to_owned();
+            let body = Bytes::from(body.to_owned());
             app.emit(Effect::Http { id, region, node, method, path, query, body });
             let response = app.until(app.now() + TIMEOUT, || app.shared().http.get_mut(&id)?.take()).await;
             app.shared().http.remove(&id);
             let (response, step) = response.ok_or_else(|| format!("{target} in region {region}: no response"))?;
-            let (status, body) = (response.status, render_body(response.body));
+            let status = response.status;
+            let body = render_body(response.body);
             app.trace(format_args!("{method:?} {target} in region {region}, node {node}: {status} {body:?}"));
             let location = response.headers.iter().find(|(name, _)| name.eq_ignore_ascii_case("location"));
             match location.and_then(|(_, url)| node_of(url)) {
@@ -96,7 +100,8 @@ impl Admin {
     /// Sets the regions to which a namespace is replicated.
     pub(super) async fn set_regions(&self, namespace_path: &str, regions: Range<usize>) {
         let names = Value::from_iter(regions.map(name_of)).to_string();
-        let (target, mut is_certain) = (format!("{namespace_path}/replication"), true);
+        let target = format!("{namespace_path}/replication");
+        let mut is_certain = true;
         retry(&self.app, async || {
             self.attempt(Method::Post, &target, &names).await.inspect_err(|_| is_certain = false)
         })

@@ -169,7 +169,8 @@ impl App {
         if self.is_healed() {
             return;
         }
-        let (app, for_time) = (self.clone(), self.range(3 * SECOND, 7 * SECOND));
+        let app = self.clone();
+        let for_time = self.range(3 * SECOND, 7 * SECOND);
         let operation = self.begin_operation(Action::Pause { region });
         self.emit(Effect::PauseOwner { region, topic: topic.to_owned(), for_time });
         self.spawn("pause", async move {
@@ -416,7 +417,8 @@ impl Runtime {
             let is_done = is_stopped || task.future.as_mut().poll(&mut context).is_ready();
             let step = self.app.step();
             if let Some(status) = self.app.shared().status.take() {
-                (task.status, task.status_step) = (status, step);
+                task.status = status;
+                task.status_step = step;
             }
             if is_done {
                 self.tasks.remove(next);

@@ -180,7 +180,8 @@ impl Worker {
         let timeout = if is_short { self.app.range(20 * MS, SECOND) } else { self.app.range(3 * SECOND, 12 * SECOND) };
         let txn = self.client.begin(timeout).await;
         if !self.app.is_healed() && self.app.percent(15) {
-            let (app, mut rival) = (self.app.clone(), TxnClient::new(&self.app, self.region));
+            let app = self.app.clone();
+            let mut rival = TxnClient::new(&self.app, self.region);
             self.app.spawn(format!("abort of transaction {txn}"), async move {
                 app.pause(600 * MS).await;
                 rival.end(txn, TxnAction::Abort).await;

@@ -71,7 +71,8 @@ impl JournalChecker {
 
     fn missing_entry(&mut self, region: &Region, acked: &[Acked]) -> Option<String> {
         region.ledgers().find_map(|(ledger, metadata)| {
-            let (journal, last) = (metadata.journal()?, metadata.closed().map(|(last, _)| last));
+            let journal = metadata.journal()?;
+            let last = metadata.closed().map(|(last, _)| last);
             self.ledgers.insert(ledger, last);
             let receipts = acked.iter().filter_map(|acked| acked.position).filter(|at| at.ledger == ledger);
             let needed = last.or_else(|| receipts.map(|at| at.entry).max())?;
@@ -81,7 +82,8 @@ impl JournalChecker {
     }
 
     fn first_missing(&self, journal: NodeId, ledger: LedgerId) -> EntryId {
-        let (prefix, mut next) = (keys::runs(journal), 0);
+        let prefix = keys::runs(journal);
+        let mut next = 0;
         let runs = || self.runs.iter().filter(|(key, _)| key.starts_with(&prefix));
         while let Some(row) = runs().find_map(|(_, run)| run.find(ledger, next)) {
             next = row.extent.end_entry();

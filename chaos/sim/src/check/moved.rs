@@ -14,7 +14,8 @@ fn got<'a>(history: &'a History, sub: &SubKey) -> BTreeSet<&'a Message> {
 pub(super) fn check_moved(history: &History, found: &mut Vec<Violation>) {
     let whole = |moved: &&Moved| !history.is_lost(moved.from.region) && !history.is_lost(moved.to.region);
     for moved in history.moved.iter().filter(whole) {
-        let (before, after) = (got(history, &moved.from), got(history, &moved.to));
+        let before = got(history, &moved.from);
+        let after = got(history, &moved.to);
         for message in before.intersection(&after) {
             let text = format!("{:?} got {message:?}, which was acknowledged in the other region", moved.to);
             found.push(Violation::new(ViolationKind::AckForgotten, text));

@@ -14,7 +14,9 @@ use crate::history::{History, OwnerChanged};
 
 pub(super) fn check_owners(history: &History, found: &mut Vec<Violation>) {
     for change in history.log_changes.iter().filter(|change| change.owner != Some(change.by)) {
-        let (by, owner, step) = (change.by, change.owner, change.step);
+        let by = change.by;
+        let owner = change.owner;
+        let step = change.step;
         let text = format!("O1: the log of {} was changed by {by:?} in step {step}, owner was {owner:?}", change.topic);
         found.push(Violation::new(ViolationKind::Ownership, text));
     }

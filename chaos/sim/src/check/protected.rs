@@ -19,7 +19,8 @@ pub(super) fn check_recovery_point(history: &History, found: &mut Vec<Violation>
         let all = history.delivered.iter().chain(&history.discarded);
         all.filter(|one| one.sub.name == name && !of_lost.contains(&one.boot)).flat_map(|one| one.present()).collect()
     };
-    let (stored, delivered) = (got(AUDIT), got(MOVER));
+    let stored = got(AUDIT);
+    let delivered = got(MOVER);
     let in_lost = history.delivered.iter().filter(|one| one.sub.name == MOVER && of_lost.contains(&one.boot));
     let entries: BTreeMap<_, _> = in_lost.map(|one| (one.position, one.messages.as_slice())).collect();
     let mut first_acked = BTreeMap::new();

@@ -17,13 +17,15 @@ pub(super) fn check_quota(history: &History, found: &mut Vec<Violation>) {
         let region = history.producers[acked.producer].region;
         by_incarnation.entry((region, acked.boot)).or_default().push((acked.at, acked.last - acked.first + 1));
     }
-    let (rate, span_s) = (u64::from(rate), SPAN / SECOND);
+    let rate = u64::from(rate);
+    let span_s = SPAN / SECOND;
     for ((region, boot), mut times) in by_incarnation {
         let clock = history.quota_clocks.get(region).copied().unwrap_or_default();
         let late = (rate * clock.local_time(history.receipt_delay)).div_ceil(SECOND);
         let allowed = rate * clock.local_time(SPAN) * 102 / 100 / SECOND + history.charge_max + late;
         times.sort_unstable();
-        let (mut from, mut sum) = (0, 0);
+        let mut from = 0;
+        let mut sum = 0;
         for to in 0..times.len() {
             sum += times[to].1;
             while times[to].0 - times[from].0 >= SPAN {

@@ -99,7 +99,8 @@ mod tests {
         };
         let of_region =
             |region: usize| (0..).zip(read[region]).map(move |(entry, number)| delivered(region, entry, *number));
-        let (absent, unhealthy) = (Some(absent.iter().copied().collect()), unhealthy.iter().copied().collect());
+        let absent = Some(absent.iter().copied().collect());
+        let unhealthy = unhealthy.iter().copied().collect();
         let history = History {
             regions: 2,
             producers: vec![ProducerPlan { region: 0, topic: topic(), messages: 2, local: false }],

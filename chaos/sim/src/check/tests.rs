@@ -120,7 +120,8 @@ fn a_swap_is_found_as_order_and_as_divergence() {
     let audit: Vec<usize> = (0..history.delivered.len())
         .filter(|i| history.delivered[*i].sub == sub(0, AUDIT) && history.delivered[*i].messages[0].producer == 1)
         .collect();
-    let (a, b) = (audit[0], audit[1]);
+    let a = audit[0];
+    let b = audit[1];
     let first = history.delivered[a].messages.clone();
     history.delivered[a].messages = history.delivered[b].messages.clone();
     history.delivered[b].messages = first;
@@ -157,7 +158,8 @@ fn a_forgotten_acknowledgement_is_found() {
     let mut history = good();
     let position = history.delivered[1].position;
     let key = history.delivered[1].sub.clone();
-    let (positions, parts) = (vec![position], vec![]);
+    let positions = vec![position];
+    let parts = vec![];
     history.confirmed_acks.push(AckConfirmed { sub: key.clone(), positions, parts, step: 50, at: 0, boot: 1 });
     assert_eq!(check(&history), []);
     let mut again = history.delivered[1].clone();
@@ -219,7 +221,8 @@ fn too_much_within_ten_seconds_is_found() {
 fn a_quota_is_measured_in_seconds_of_its_servers_clock() {
     let exceeds = |messages: usize, gain: i32| {
         let mut history = good();
-        (history.quota, history.quota_clocks) = (Some(100), vec![Drift(gain); 2]);
+        history.quota = Some(100);
+        history.quota_clocks = vec![Drift(gain); 2];
         let one = Acked { first: 0, last: 0, ..history.acked[0].clone() };
         history.acked = vec![one; messages];
         kinds(&history).contains(&ViolationKind::Quota)

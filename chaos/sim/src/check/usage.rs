@@ -36,7 +36,8 @@ pub(crate) fn check_usage(history: &History, found: &mut Vec<Violation>) {
         let of = |wanted: &dyn Fn(usize) -> bool| {
             sum(logs().flat_map(|(_, log)| log.values()).filter(|(_, by)| wanted(*by)).map(|(size, _)| *size))
         };
-        let (all, own) = (of(&|_| true), of(&|by| history.producers[by].region == region));
+        let all = of(&|_| true);
+        let own = of(&|by| history.producers[by].region == region);
         expect("all that came in", sum([usage[Meter::In], usage[Meter::ReplicatedIn]]), (all, all));
         let for_others = |amount| sum((1..history.regions).map(|_| amount));
         if history.has_primary {
@@ -80,7 +81,8 @@ fn acknowledged(
     sub: &SubKey,
     own: &Received,
 ) -> (Amount, Amount) {
-    let (nothing, once) = (Amount::default(), sum(own.values().map(|(size, _)| *size)));
+    let nothing = Amount::default();
+    let once = sum(own.values().map(|(size, _)| *size));
     let is_twin = |other: &&SubKey| other.name == MOVER && other.topic == sub.topic && other.region != sub.region;
     let seeks = history.seeks.iter().filter(|seek| seek.sub == *sub).count();
     let answered = history.confirmed_acks.iter().filter(|answered| answered.sub == *sub);
@@ -120,11 +122,15 @@ mod tests {
 
     /// The violations for a region that stored and delivered a 50-byte batch of two, given two usage reports.
     fn violations(change: impl Fn(&mut Usage), then: impl Fn(&mut Usage)) -> Vec<String> {
-        let (topic, position) = ("t".to_owned(), Position::new(LedgerId(1), 0));
+        let topic = "t".to_owned();
+        let position = Position::new(LedgerId(1), 0);
         let sub = SubKey { region: 0, topic: topic.clone(), name: AUDIT.to_owned() };
-        let (messages, absent) = ((0..2).map(|number| Message { producer: 0, number }).collect(), Vec::new());
+        let messages = (0..2).map(|number| Message { producer: 0, number }).collect();
+        let absent = Vec::new();
         let mut first = Usage::default();
-        (first[Meter::In], first[Meter::Out], first[Meter::Stored]) = (Amount(2, 50), Amount(2, 50), Amount(1, 73));
+        first[Meter::In] = Amount(2, 50);
+        first[Meter::Out] = Amount(2, 50);
+        first[Meter::Stored] = Amount(1, 73);
         let mut last = first;
         change(&mut first);
         then(&mut last);

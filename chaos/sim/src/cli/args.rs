@@ -123,7 +123,10 @@ impl Args {
             "--shape" => pins.topology = Some(choice(value, Topology::ALL, |(name, _)| name)?.1),
             "--geography" => pins.geography = Some(choice(value, Geography::ALL, Geography::name)?),
             "--nodes" => pins.nodes = Some(choice(value, [1, 3], |count| count)?),
-            "--roles" => (self.has_roles, pins.nodes) = (true, Some(3)),
+            "--roles" => {
+                self.has_roles = true;
+                pins.nodes = Some(3);
+            }
             "--shards" => pins.shards = Some(choice(value, 1..=8, |count| count)?),
             "--fault-free" => pins.is_fault_free = true,
             "--no-operator" => pins.has_no_operator = true,

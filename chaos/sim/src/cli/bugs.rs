@@ -76,7 +76,8 @@ pub(super) fn catch(args: &Args) -> Result<bool, String> {
     let seeds = args.range(args.seeds.unwrap_or(SEEDS_TO_CATCH));
     let mut are_caught = true;
     for bug in bugs {
-        let (name, kind) = (bug.name(), bug.kind());
+        let name = bug.name();
+        let kind = bug.kind();
         let mut searched = bug.seeds(seeds.start).take(seeds.clone().count());
         let found = searched.find_map(|seed| Some((seed, detect(args.options(kind, seed), bug)?)));
         are_caught &= found.is_some();

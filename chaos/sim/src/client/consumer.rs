@@ -137,7 +137,9 @@ impl Consumer {
 
     /// Diagnostic text for a run that does not finish.
     pub fn status(&self) -> String {
-        let (sub, held, pending) = (&self.plan.sub, self.held.len(), self.pending_acks.len());
+        let sub = &self.plan.sub;
+        let held = self.held.len();
+        let pending = self.pending_acks.len();
         format!(
             "{} of {}/{}/{} {:?}, {held} unacked, {pending} unanswered acks, {} permits, newest {:?}, since a seek {:?}",
             self.plan.name, sub.region, sub.topic, sub.name, self.state, self.permits, self.newest, self.newest_now

@@ -98,12 +98,15 @@ impl Producer {
     pub fn restart(&mut self) {
         self.next = self.pending.front().map_or(self.next, |pending| pending.first);
         self.pending.clear();
-        (self.sequence_id, self.epoch) = (None, 0);
+        self.sequence_id = None;
+        self.epoch = 0;
     }
 
     /// Diagnostic text for a run that does not finish.
     pub fn status(&self) -> String {
-        let (state, next, of) = (self.state, self.next, self.plan.messages);
+        let state = self.state;
+        let next = self.next;
+        let of = self.plan.messages;
         format!("producer {} {state:?} {next}/{of}, {} unanswered", self.index, self.pending.len())
     }
 
@@ -167,7 +170,8 @@ impl Producer {
             highest_sequence_id: (count > 1).then_some(sequence_id + count - 1),
             ..CommandSend::default()
         };
-        (self.next, self.sequence_id) = (self.next + count, Some(sequence_id + count));
+        self.next = self.next + count;
+        self.sequence_id = Some(sequence_id + count);
         let stored_bytes = tagged::untag(body.clone()).1.len() as u64;
         io.history.entry_bytes.insert(Message { producer: self.index, number: first }, stored_bytes);
         wire::frame::encode_send(&command, &body, &mut io.sends);

@@ -32,7 +32,8 @@ impl SimDisk {
     pub(crate) fn write_cached(&mut self, now: Mono) -> Option<DiskEvent> {
         self.writer
             .set_unsynced_from(self.cache.as_ref().filter(|cache| !cache.queue.is_full())?.queue.unsynced_from());
-        let (plan, cache) = (self.next_plan(now)?, self.cache.as_mut()?);
+        let plan = self.next_plan(now)?;
+        let cache = self.cache.as_mut()?;
         let ids = if plan.sync == SyncRule::Barrier { Vec::new() } else { plan.cached.clone() };
         cache.dirty.push(plan.clone());
         cache.queue.push(now, plan, None);

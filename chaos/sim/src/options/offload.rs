@@ -51,7 +51,9 @@ impl Options {
         };
         let is_calm = base.geo.fault_free;
         let mut fault = |choices: &[u64]| rng.pick(choices).copied().filter(|_| !is_calm).unwrap_or(0);
-        let (errors, outages, damage) = (fault(&[0, 5, 30]), fault(&[0, 1, 3]), fault(&[0, 10, 50]));
+        let errors = fault(&[0, 5, 30]);
+        let outages = fault(&[0, 1, 3]);
+        let damage = fault(&[0, 10, 50]);
         let offload = Offload {
             threshold_age: rng.percent(25).then(|| rng.range(0, 3) * SECOND),
             deletion_lag: *rng.pick(&[0, 100, 2000]).unwrap_or(&0) * MS,

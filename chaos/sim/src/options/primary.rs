@@ -52,14 +52,16 @@ impl Options {
         let geo = &mut options.geo;
         geo.primary.protected = true;
         if geo.primary.failovers == 0 && Rng::new(seed).fork("protected options").percent(50) {
-            (geo.loses_region, geo.fault_free) = (true, false);
+            geo.loses_region = true;
+            geo.fault_free = false;
         }
         Self { topics: 2, ..options }
     }
 
     /// Like [`Self::of_protected_seed`], with an automatic failover instead of an operator's.
     pub fn of_lease_seed(seed: u64) -> Self {
-        let (mut options, mut rng) = (Self::of_protected_seed(seed), Rng::new(seed).fork("lease options"));
+        let mut options = Self::of_protected_seed(seed);
+        let mut rng = Rng::new(seed).fork("lease options");
         let auto = AutoFailoverOptions {
             timeout_ms: rng.range(2_000, 3_000),
             max_loss_s: rng.percent(30).then_some(1),
@@ -67,7 +69,9 @@ impl Options {
             isolations: rng.range(1, 3),
         };
         let geo = &mut options.geo;
-        (geo.primary.failovers, geo.primary.auto_failover, geo.fault_free) = (0, Some(auto), false);
+        geo.primary.failovers = 0;
+        geo.primary.auto_failover = Some(auto);
+        geo.fault_free = false;
         geo.loses_region |= auto.is_sync;
         // The lease's assumption about clocks.
         options.clocks.iter_mut().for_each(|clocks| clocks.mono.0 = clocks.mono.0.clamp(-50_000, 50_000));

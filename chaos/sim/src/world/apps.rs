@@ -68,7 +68,8 @@ pub(super) fn drive(world: &mut World) {
         && !matches!(world.phase, Phase::Collecting { .. })
     {
         let mut shared = runtime.app.shared();
-        (shared.now, shared.step) = (world.now, world.step);
+        shared.now = world.now;
+        shared.step = world.step;
         shared.stage = match world.phase {
             Phase::Connecting => shared.stage,
             Phase::Faults { .. } => Stage::Faults,

@@ -202,7 +202,8 @@ impl World {
 
     fn pass_frames(&mut self, id: ConnId) {
         let Some(conn) = self.conns.get_mut(&id).filter(|conn| conn.server_open && !conn.paused) else { return };
-        let (server, mut frames) = (conn.server, Vec::from(std::mem::take(&mut conn.held)));
+        let server = conn.server;
+        let mut frames = Vec::from(std::mem::take(&mut conn.held));
         frames.retain(|frame| {
             let command = decode_command(&frame.command).ok().and_then(|command| command.command);
             let (early, reaches) = command.map_or((None, true), |command| self.injector.early_response(&command));
@@ -237,8 +238,10 @@ impl World {
         let Some(conn) = self.conns.get_mut(&id) else { return };
         conn.to_client_at = conn.to_client_at.max(self.now + delay);
         let at = conn.to_client_at;
-        let (server, host) = (conn.server, conn.server.host);
-        let (region, wall_ms) = (self.hosts[host].region, self.hosts[host].clocks(0, self.now).wall_ms);
+        let server = conn.server;
+        let host = conn.server.host;
+        let region = self.hosts[host].region;
+        let wall_ms = self.hosts[host].clocks(0, self.now).wall_ms;
         let stamp = SendStamp { region, step: self.step, at: self.now, boot: server.id(), wall_ms };
         let len = bytes.len() as u64;
         let is_message = matches!(bytes, Outgoing::Two(..));
@@ -261,7 +264,8 @@ impl World {
         let Some(conn) = self.conns.get_mut(&id) else { return };
         if std::mem::take(&mut conn.server_open) {
             self.history.ended.push(Ended { client: conn.client as u64, closed: None, step: self.step });
-            let (server, at) = (conn.server, conn.to_client_at.max(self.now));
+            let server = conn.server;
+            let at = conn.to_client_at.max(self.now);
             self.queue.schedule(at, Event::ClientClosed { conn: id });
             self.feed_at(at, server, Input::Client(ClientInput::Closed { conn: id }));
         }

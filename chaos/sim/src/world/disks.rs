@@ -151,15 +151,16 @@ pub(super) fn on_read(world: &mut World, by: ShardRef, disk: DiskId, op: &DiskOp
 
 pub(super) fn plan_faults(world: &mut World, until: Time) {
     let Some(scale) = world.options.scale else { return };
-    let (mut rng, from) = (world.seed.fork("disk faults"), world.now);
+    let mut rng = world.seed.fork("disk faults");
+    let from = world.now;
     for host in world.probes.hosts() {
         for _ in 0..scale.disk_faults {
             let disk = DiskId(one_of(usize::try_from(scale.disks).unwrap_or(1), &mut rng));
             let at = rng.range(from, until);
             // Some crashes come before the other disks have recorded the failure.
             let longest = if rng.percent(30) { world.options.disk_delay } else { 6 * SECOND };
-            let (later, change) =
-                (until.min(at + rng.below(longest)), DiskChange::ALL[one_of(DiskChange::ALL.len(), &mut rng)]);
+            let later = until.min(at + rng.below(longest));
+            let change = DiskChange::ALL[one_of(DiskChange::ALL.len(), &mut rng)];
             let mut faults = match rng.below(8) {
                 0 => {
                     vec![(at, DiskFault::Space { free_bytes: 0 }), (later, DiskFault::Space { free_bytes: DISK_BYTES })]
@@ -178,7 +179,8 @@ pub(super) fn plan_faults(world: &mut World, until: Time) {
 
 pub(super) fn on_fault(world: &mut World, index: usize, disk: DiskId, fault: DiskFault) {
     let host = &mut world.hosts[index];
-    let (shard, device) = (host.shard(0), host.process.as_mut().map(|process| &mut process.devices[disk.0]));
+    let shard = host.shard(0);
+    let device = host.process.as_mut().map(|process| &mut process.devices[disk.0]);
     match fault {
         DiskFault::BackUp => device.into_iter().flatten().for_each(|device| host.storage.back_up(disk, device)),
         DiskFault::Fail => {

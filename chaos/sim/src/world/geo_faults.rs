@@ -51,7 +51,9 @@ pub enum GeoFault {
 
 impl World {
     pub(super) fn plan_geo_faults(&mut self, from: Time, until: Time) {
-        let (regions, ways, geo) = (self.regions.len(), self.links.len(), self.options.geo.clone());
+        let regions = self.regions.len();
+        let ways = self.links.len();
+        let geo = self.options.geo.clone();
         let mut rng = self.rng.nemesis.fork("wide");
         let mut faults = Vec::new();
         for _ in 0..geo.outages {
@@ -61,11 +63,13 @@ impl World {
             });
         }
         for _ in 0..geo.one_way_cuts {
-            let (link, side) = (one_of(ways, &mut rng), one_of(2, &mut rng));
+            let link = one_of(ways, &mut rng);
+            let side = one_of(2, &mut rng);
             faults.push(GeoFault::OneWayCut { link, side, for_time: rng.range(100 * MS, 20 * SECOND) });
         }
         for _ in 0..geo.departures {
-            let (via, region) = (one_of(regions, &mut rng), one_of(regions, &mut rng));
+            let via = one_of(regions, &mut rng);
+            let region = one_of(regions, &mut rng);
             faults.push(GeoFault::Departure { via, region, for_time: rng.range(100 * MS, 10 * SECOND) });
         }
         if let Some(auto) = geo.primary.auto_failover {
@@ -131,7 +135,8 @@ impl World {
         };
         faults.into_iter().for_each(|fault| self.on_fault(fault));
         if self.rng.nemesis.percent(BALLOT_LOSS_PERCENT) {
-            let (region, after) = (one_of(self.regions.len(), &mut self.rng.nemesis), self.rng.nemesis.below(for_time));
+            let region = one_of(self.regions.len(), &mut self.rng.nemesis);
+            let after = self.rng.nemesis.below(for_time);
             self.queue.schedule(self.now + after, Event::Fault(Fault::Geo(GeoFault::BallotLoss { region })));
         }
     }

@@ -154,7 +154,8 @@ impl World {
         if !self.links[link].arrives(conn, to) {
             return;
         }
-        let (end, from) = (self.links[link].ends[to], self.remote_region(link, to));
+        let end = self.links[link].ends[to];
+        let from = self.remote_region(link, to);
         if let Some(ack) = self.injector.early_ack(&frame) {
             self.send_frame(end, self.links[link].lane, &from, 0, ack);
         }
@@ -191,7 +192,8 @@ impl World {
         if conn != net.conn || !std::mem::take(&mut net.up[side]) {
             return;
         }
-        let (end, region) = (net.ends[side], self.remote_region(link, side));
+        let end = net.ends[side];
+        let region = self.remote_region(link, side);
         let event = RegionEvent::Down { region, reason: "silence".to_owned() };
         self.feed(self.hosts[end].shard(0), Input::Lane { lane: self.links[link].lane, event });
     }

@@ -74,7 +74,8 @@ pub(super) fn track(world: &mut World) {
         let is_failover = newest.term > previous.term;
         let mut moves = operations.list.iter_mut().filter(|one| one.action.is_move());
         if let Some(cause) = moves.rfind(|one| one.action.is_failover() == is_failover) {
-            (cause.end_step, cause.end_time) = (None, None);
+            cause.end_step = None;
+            cause.end_time = None;
         }
     }
     let is_agreed = newest.phase == PrimaryPhase::Settled && records.iter().all(|record| record == newest);

@@ -169,7 +169,10 @@ impl Fault {
 impl World {
     pub(super) fn plan_faults(&mut self, until: Time) {
         let options = self.options.clone();
-        let (from, hosts, ways, regions) = (self.now, self.hosts.len(), self.links.len(), self.regions.len());
+        let from = self.now;
+        let hosts = self.hosts.len();
+        let ways = self.links.len();
+        let regions = self.regions.len();
         let mut faults = self.draw_cluster_faults();
         let rng = &mut self.rng.nemesis;
         let any = |rng: &mut Rng| one_of(hosts, rng);
@@ -189,7 +192,8 @@ impl World {
             faults.push(Fault::Kill { client });
         }
         for _ in 0..options.stalls {
-            let (link, side) = (one_of(ways, rng), one_of(2, rng));
+            let link = one_of(ways, rng);
+            let side = one_of(2, rng);
             faults.push(Fault::Stall { link, side, for_time: rng.range(100 * MS, 15 * SECOND) });
         }
         for _ in 0..options.slow_disks {

@@ -110,7 +110,8 @@ pub(super) fn plan_outages(world: &mut World, until: Time) {
     let Some(offload) = world.options.offload else { return };
     for _ in 0..offload.outages {
         let rng = &mut world.objects.rng;
-        let (region, from) = (one_of(world.regions.len(), rng), world.now + rng.below(until - world.now));
+        let region = one_of(world.regions.len(), rng);
+        let from = world.now + rng.below(until - world.now);
         let outage = ObjectEvent::Outage { region, until: from + rng.below(15 * SECOND) };
         world.queue.schedule(from, Event::Object(Box::new(outage)));
     }
@@ -132,7 +133,8 @@ pub(super) fn send(world: &mut World, by: ShardRef, id: RequestId, request: Stor
     if let StoreRequest::Journal(request) = &request {
         object_class::record_request(world, by, request);
     }
-    let (region, reply) = (world.hosts[by.host].region, Some((by, id)));
+    let region = world.hosts[by.host].region;
+    let reply = Some((by, id));
     let hangs = offload.class.is_some()
         && matches!(world.phase, Phase::Faults { .. })
         && world.objects.hangs.percent(offload.errors / 10);
@@ -158,9 +160,11 @@ pub(super) fn handle(world: &mut World, event: ObjectEvent) {
         }
         ObjectEvent::Damage { region, upload, key } if !world.objects.buckets[region].verified.contains(&upload) => {
             world.trace.record(world.now, format_args!("store {region}: {} is damaged", key.1));
-            let (objects, rng) = (&mut world.objects.buckets[region].store.objects, &mut world.objects.rng);
+            let objects = &mut world.objects.buckets[region].store.objects;
+            let rng = &mut world.objects.rng;
             if let Some(object) = objects.remove(&key).filter(|_| rng.percent(70)) {
-                let (mut bytes, at) = (object.to_vec(), one_of(object.len() / 2, rng));
+                let mut bytes = object.to_vec();
+                let at = one_of(object.len() / 2, rng);
                 if rng.percent(50) {
                     bytes[at] ^= 1
                 } else {
@@ -198,7 +202,8 @@ fn serve(world: &mut World, offload: Offload, region: usize, request: StoreReque
 }
 
 fn execute(world: &mut World, offload: Offload, region: usize, request: &StoreRequest) -> StoreResult {
-    let (bucket, seen) = (&mut world.objects.buckets[region], &mut world.history.offload);
+    let bucket = &mut world.objects.buckets[region];
+    let seen = &mut world.history.offload;
     let skips = world.injector.is(Bug::VerificationSkipped) && matches!(request, StoreRequest::Verify(_));
     let result = if skips { Ok(StoreResponse::Done) } else { bucket.store.execute(request) };
     match request {
@@ -217,7 +222,8 @@ fn execute(world: &mut World, offload: Offload, region: usize, request: &StoreRe
         && matches!(world.phase, Phase::Faults { .. })
         && world.objects.rng.percent(offload.damage)
     {
-        let (upload, key) = (upload.name.clone(), (upload.bucket.clone(), upload.key(*part)));
+        let key = (upload.bucket.clone(), upload.key(*part));
+        let upload = upload.name.clone();
         schedule(world, offload.deletion_lag + offload.delay, ObjectEvent::Damage { region, upload, key });
     }
     result
@@ -230,7 +236,8 @@ pub(super) fn poll(world: &mut World) {
     }
     for (region, bucket) in world.regions.iter().zip(&mut world.objects.buckets) {
         if std::mem::take(&mut bucket.has_changed) && world.history.offload.violation.is_none() {
-            let (Bucket { store, intact, journals, .. }, history) = (bucket, &mut world.history);
+            let Bucket { store, intact, journals, .. } = bucket;
+            let history = &mut world.history;
             let found = world.options.object_class().and_then(|class| {
                 journals
                     .check(region, store, &history.acked)

@@ -24,7 +24,8 @@ impl World {
     /// The current owners of what a request is about to change.
     pub(super) fn owners_before(&self, region: usize, request: &MetaRequest) -> OwnersBefore {
         let MetaRequest::Txn { writes, .. } = request else { return OwnersBefore::default() };
-        let (mut before, region) = (OwnersBefore::default(), &self.regions[region]);
+        let mut before = OwnersBefore::default();
+        let region = &self.regions[region];
         for write in writes {
             let (Write::Put { key, .. } | Write::Delete { key }) = write;
             if key.starts_with(keys::OWNERS) {
@@ -38,7 +39,8 @@ impl World {
 
     /// A request was committed.
     pub(super) fn record_change(&mut self, index: usize, by: NodeIncarnation, before: OwnersBefore) {
-        let (region, step) = (&self.regions[index], self.step);
+        let region = &self.regions[index];
+        let step = self.step;
         for (bundle, before) in before.owners {
             // Any node may remove the owner records of a deleted namespace.
             if let Some(Key::Owner(namespace, _)) = Key::parse(&bundle)

@@ -126,12 +126,14 @@ impl World {
 
     /// Whether the frame is on its way.
     pub(super) fn send_to_peer(&mut self, by: ShardRef, to: NodeId, frame: PeerFrame) -> bool {
-        let (from, frame) = (by.host, Envelope { from: by.shard, to: to.shard_index(), frame });
+        let from = by.host;
+        let frame = Envelope { from: by.shard, to: to.shard_index(), frame };
         let region = self.hosts[from].region;
         let Some(to) = self.hosts.iter().position(|host| host.region == region && host.node == to.node()) else {
             return false;
         };
-        let (at, waits) = (self.now + self.peer_delay(), self.peers.is_cut(from, to));
+        let at = self.now + self.peer_delay();
+        let waits = self.peers.is_cut(from, to);
         let Some(link) = self.peers.links.get_mut(&(from, to)).filter(|link| link.alive && link.up) else {
             return false;
         };
@@ -167,10 +169,13 @@ impl World {
     }
 
     fn check_link(&mut self, from: usize, to: usize) {
-        let (boot, to_boot) = (self.hosts[from].boot, self.hosts[to].boot);
-        let (from_runs, to_runs) = (self.hosts[from].process.is_some(), self.hosts[to].process.is_some());
+        let boot = self.hosts[from].boot;
+        let to_boot = self.hosts[to].boot;
+        let from_runs = self.hosts[from].process.is_some();
+        let to_runs = self.hosts[to].process.is_some();
         let cut = self.peers.is_cut(from, to) || self.peers.is_cut(to, from);
-        let (from_wakes, to_wakes) = (self.hosts[from].is_awake(), self.hosts[to].is_awake());
+        let from_wakes = self.hosts[from].is_awake();
+        let to_wakes = self.hosts[to].is_awake();
         let link = self.peers.links.entry((from, to)).or_default();
         if !from_runs || link.boots.0 != boot {
             // The dialler died: what it sent last may arrive.
@@ -220,7 +225,8 @@ impl World {
 
     /// The dialler notices that the connection is gone.
     fn end_link(&mut self, from: usize, to: usize) {
-        let (lingers, pause) = (self.rng.peers.below(50 * MS), self.rng.peers.range(100 * MS, SECOND));
+        let lingers = self.rng.peers.below(50 * MS);
+        let pause = self.rng.peers.range(100 * MS, SECOND);
         let node = self.hosts[to].node;
         let Some(link) = self.peers.links.get_mut(&(from, to)) else { return };
         link.alive = false;
@@ -234,12 +240,16 @@ impl World {
 
     /// Resets the dialler's connection; false if there is none, or the dialler is not running.
     pub(super) fn reset_link(&mut self, from: usize, to: usize) -> bool {
-        let (boot, node) = (self.hosts[from].boot, self.hosts[to].node);
+        let boot = self.hosts[from].boot;
+        let node = self.hosts[to].node;
         let hears = self.hosts[from].is_awake();
         let link = self.peers.links.get_mut(&(from, to)).filter(|link| hears && link.alive && link.boots.0 == boot);
         let Some(link) = link else { return false };
-        (link.alive, link.up, link.refused) = (false, false, true);
-        (link.lingers_until, link.try_at) = (self.now + self.rng.peers.below(50 * MS), self.now);
+        link.alive = false;
+        link.up = false;
+        link.refused = true;
+        link.lingers_until = self.now + self.rng.peers.below(50 * MS);
+        link.try_at = self.now;
         link.held.clear();
         self.feed_all(from, || Input::PeerDown { node, refused: true });
         true
@@ -248,8 +258,11 @@ impl World {
     fn dial_peer(&mut self, from: usize, to: usize) {
         let cut = self.peers.is_cut(from, to) || self.peers.is_cut(to, from);
         let to_host = &self.hosts[to];
-        let (node, to_boot, boot) = (to_host.node, to_host.boot, self.hosts[from].boot);
-        let (is_down, wakes) = (to_host.process.is_none() && !to_host.booting, to_host.is_awake());
+        let node = to_host.node;
+        let to_boot = to_host.boot;
+        let boot = self.hosts[from].boot;
+        let is_down = to_host.process.is_none() && !to_host.booting;
+        let wakes = to_host.is_awake();
         let incarnation = to_host.process.as_ref().map_or(0, |process| process.incarnation);
         let pause = self.rng.peers.range(100 * MS, SECOND);
         let Some(link) = self.peers.links.get_mut(&(from, to)).filter(|link| link.try_at <= self.now) else { return };
@@ -263,7 +276,10 @@ impl World {
             }
         } else if wakes {
             link.conn += 1;
-            (link.alive, link.up, link.refused, link.silent_since) = (true, true, false, None);
+            link.alive = true;
+            link.up = true;
+            link.refused = false;
+            link.silent_since = None;
             link.boots = (boot, to_boot);
             link.free_at = [self.now; 4];
             self.feed_all(from, || Input::Relay(RelayInput::PeerUp { node, version: RELAY_VERSION }));

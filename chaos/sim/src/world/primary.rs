@@ -56,13 +56,15 @@ impl World {
 
     /// The moves that a seed decides.
     pub(super) fn plan_moves(&mut self, from: Time, until: Time) {
-        let (regions, primary) = (self.regions.len(), self.options.geo.primary);
+        let regions = self.regions.len();
+        let primary = self.options.geo.primary;
         if !primary.has_primary() {
             return;
         }
         let mut rng = self.rng.nemesis.fork("moves");
         for number in 0..primary.switchovers + primary.failovers {
-            let (to, planned) = (one_of(regions, &mut rng), number < primary.switchovers);
+            let to = one_of(regions, &mut rng);
+            let planned = number < primary.switchovers;
             let at = from + SECOND + rng.below(until - from);
             self.queue.schedule(at, Event::Fault(Fault::MovePrimary { to, planned }));
             if self.history.is_ordered && !self.options.geo.loses_region && !self.options.geo.fault_free {
@@ -74,7 +76,8 @@ impl World {
             }
             if rng.percent(20) {
                 // A concurrent operator, with the same or another target.
-                let (to, soon) = (one_of(regions, &mut rng), rng.below(SECOND));
+                let to = one_of(regions, &mut rng);
+                let soon = rng.below(SECOND);
                 self.queue.schedule(at + soon, Event::Fault(Fault::MovePrimary { to, planned }));
             }
         }
@@ -232,7 +235,9 @@ impl World {
         if !self.options.geo.primary.has_primary() {
             return;
         }
-        let (region, step, at) = (self.hosts[host].region, self.step, self.now);
+        let region = self.hosts[host].region;
+        let step = self.step;
+        let at = self.now;
         for event in events.iter().filter(|event| matches!(Key::parse(&event.key), Some(Key::Primary(_)))) {
             let record: PrimaryRecord =
                 event.value.as_ref().and_then(|value| serde_json::from_slice(value).ok()).unwrap_or_default();
@@ -262,7 +267,8 @@ impl World {
 /// The HTTP request that the CLI sends.
 fn request(ask: &MoveRequest) -> (Method, String, Bytes) {
     let write = |mut write: Value, (term, step): (u64, u64)| {
-        (write["term"], write["step"]) = (json!(term), json!(step));
+        write["term"] = json!(term);
+        write["step"] = json!(step);
         ("homes", Some(write))
     };
     let (what, body) = match ask {

@@ -91,10 +91,12 @@ pub(super) fn probe(world: &mut World, index: usize) {
         fence: false,
     });
     let adds = promises.fenced.iter().map(|&ledger| {
-        let (entry, data) = (UNUSED_ENTRY, EntryData::new(Bytes::new(), Bytes::from_static(b"probe")));
+        let entry = UNUSED_ENTRY;
+        let data = EntryData::new(Bytes::new(), Bytes::from_static(b"probe"));
         BookieRequest::Add { id: id(entry), ledger, entry, lac: EntryId::NONE, recovery: false, cached: false, data }
     });
-    let (to, requests) = (host.shard(0), reads.chain(adds).collect::<Vec<_>>());
+    let to = host.shard(0);
+    let requests = reads.chain(adds).collect::<Vec<_>>();
     for request in requests {
         world.feed(to, Input::PeerRequest { from: PROBER, request });
     }
@@ -124,7 +126,8 @@ pub(super) fn record_response(world: &mut World, by: ShardRef, to: NodeId, respo
 
 fn check(world: &mut World, index: usize, response: &BookieResponse) {
     let Some(promises) = world.probes.0.get_mut(&index) else { return };
-    let (host, history) = (&world.hosts[index], &mut world.history.scale);
+    let host = &world.hosts[index];
+    let history = &mut world.history.scale;
     match *response {
         BookieResponse::Added { ledger, outcome: AddOutcome::Stored, .. } => {
             history.bookie_violations.push(format!("B2: host {index} has forgotten its fence of ledger {ledger}"));

@@ -121,7 +121,8 @@ impl World {
 
     /// Counts the messages that a power loss cannot have taken. The others get a fixed time to arrive.
     fn missing_synced(&self, sub: &SubKey) -> Option<(SubKey, usize)> {
-        let (history, got) = (&self.history, self.progress.got.get(sub));
+        let history = &self.history;
+        let got = self.progress.got.get(sub);
         let owed = history.acked.iter().filter(|acked| {
             history.producers[acked.producer].reaches(sub.region, &sub.topic) && !history.was_unsynced(acked)
         });

@@ -42,8 +42,10 @@ impl World {
         let mut rng = self.rng.nemesis.fork("recovery");
         let step = Fault::Recovery;
         // Long enough for regions to connect again after a crash, and to replicate something.
-        let (start, lasts) = (from + rng.range(SECOND, 2 * SECOND), rng.range(5 * SECOND, 7 * SECOND));
-        let (fails, back) = (start + lasts, rng.range(2 * SECOND, 4 * SECOND));
+        let start = from + rng.range(SECOND, 2 * SECOND);
+        let lasts = rng.range(5 * SECOND, 7 * SECOND);
+        let fails = start + lasts;
+        let back = rng.range(2 * SECOND, 4 * SECOND);
         let mut faults = match recovery {
             Recovery::Failback => vec![
                 (start, Fault::Cut { link: 0, for_time: lasts + back }),
@@ -87,7 +89,8 @@ impl World {
                 self.regions[FAILED].restore_metadata();
                 let history = &mut self.history;
                 if let Some(restored) = &mut history.restored {
-                    (restored.steps.end, restored.times.end) = (self.step, self.now + 1);
+                    restored.steps.end = self.step;
+                    restored.times.end = self.now + 1;
                 }
                 // The snapshot does not record which of these the other region has.
                 let sent = history.sent.iter().map(|sent| sent.message.clone());

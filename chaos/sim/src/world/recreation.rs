@@ -74,8 +74,9 @@ impl World {
     pub(super) fn plan_deletions(&mut self, from: Time, until: Time) {
         let mut rng = self.seed.fork("topic deletions");
         for _ in 0..self.options.topic_deletions {
-            let (at, only, is_everywhere) =
-                (from + rng.below(until - from), one_of(self.regions.len(), &mut rng), rng.percent(30));
+            let at = from + rng.below(until - from);
+            let only = one_of(self.regions.len(), &mut rng);
+            let is_everywhere = rng.percent(30);
             for region in (0..self.regions.len()).filter(|region| is_everywhere || *region == only) {
                 self.queue.schedule(at + rng.below(300 * MS), Event::Fault(Fault::DeleteTopic { region }));
             }

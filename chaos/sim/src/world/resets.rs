@@ -11,7 +11,8 @@ impl World {
     pub(super) fn plan_resets(&mut self, from: Time, until: Time) {
         let mut rng = self.rng.nemesis.fork("resets");
         for _ in 0..self.options.cluster.resets {
-            let (host, at) = (one_of(self.hosts.len(), &mut rng), from + rng.below(until - from));
+            let host = one_of(self.hosts.len(), &mut rng);
+            let at = from + rng.below(until - from);
             let mut seen_by = self.hosts_of(self.hosts[host].region);
             seen_by.retain(|other| *other != host);
             match rng.below(3) {

@@ -38,9 +38,11 @@ impl World {
             return;
         }
         self.trace.record(self.now, format_args!("start {index}"));
-        let (host, now) = (&mut self.hosts[index], self.now);
+        let host = &mut self.hosts[index];
+        let now = self.now;
         host.booting = false;
-        let (region, shards_before) = (&mut self.regions[host.region], host.shard_count);
+        let region = &mut self.regions[host.region];
+        let shards_before = host.shard_count;
         match host.start(region, now, &self.options, self.injector.bug, &self.seed) {
             Ok(outputs) => {
                 memory::update(self);
@@ -88,7 +90,8 @@ impl World {
             Input::PeerRequest { from, request } => self.probes.record_request(to.host, *from, request),
             _ => (),
         }
-        let (started, mut outputs) = (process.started, Vec::new());
+        let started = process.started;
+        let mut outputs = Vec::new();
         let now = host.clocks(started, self.now);
         if let Some((shard, _)) = host.running(to) {
             shard.node.handle(now, input, &mut outputs);
@@ -149,7 +152,8 @@ impl World {
         let host = &mut self.hosts[to.host];
         let Some(process) = host.process_of(to) else { return };
         process.shards[to.shard].timer.take_if(|timer| *timer <= self.now);
-        let (started, mut outputs) = (process.started, Vec::new());
+        let started = process.started;
+        let mut outputs = Vec::new();
         let now = host.clocks(started, self.now);
         let Some((shard, _)) = host.running(to) else { return };
         if shard.node.next_deadline().is_some_and(|at| at <= now.mono) {
@@ -194,7 +198,8 @@ impl World {
             Output::ConnectRegions { active, lane } => self.set_active(by.host, lane, active),
             Output::PeerRequest { to, request } => {
                 repair::record_request(self, by.host, &request);
-                let (id, fake) = (request.id(), self.injector.fake_response(&request));
+                let id = request.id();
+                let fake = self.injector.fake_response(&request);
                 let request = self.injector.to_bookie(request);
                 if !self.send_to_peer(by, to, PeerFrame::Request(request)) {
                     let unsent = Input::PeerUnsent { to, id };
@@ -271,7 +276,8 @@ impl World {
     /// An owner's first write of a topic's log record opens the log.
     pub(super) fn record_opening(&mut self, by: ShardRef, owner: OwnerId, request: &MetaRequest) {
         let MetaRequest::Txn { writes, .. } = request else { return };
-        let (region, boot) = (self.hosts[by.host].region, by.id());
+        let region = self.hosts[by.host].region;
+        let boot = by.id();
         for write in writes {
             let Write::Put { key, .. } = write else { continue };
             let log = key.strip_prefix("/ml/").filter(|_| !key.ends_with(tenancy::keys::USAGE_MARK));
@@ -373,6 +379,8 @@ fn describe_cluster(frame: &ClusterFrame) -> String {
 /// The topic of `TENANT/NAMESPACE/DOMAIN/NAME`.
 fn topic_of(path: &str) -> Option<String> {
     let mut parts = path.splitn(4, '/');
-    let (tenant, namespace, domain) = (parts.next()?, parts.next()?, parts.next()?);
+    let tenant = parts.next()?;
+    let namespace = parts.next()?;
+    let domain = parts.next()?;
     Some(format!("{domain}://{tenant}/{namespace}/{}", parts.next()?))
 }

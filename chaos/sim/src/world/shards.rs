@@ -15,8 +15,10 @@ use std::cmp::Ordering;
 const CHANNEL_DELAY: Time = 2 * MS;
 
 pub(super) fn send(world: &mut World, by: ShardRef, to: NodeId, message: ShardMessage) {
-    let (host, shard) = (&mut world.hosts[by.host], to.shard_index());
-    let (from, at) = (host.node.shard(by.shard), world.now + world.rng.peers.below(CHANNEL_DELAY));
+    let host = &mut world.hosts[by.host];
+    let shard = to.shard_index();
+    let from = host.node.shard(by.shard);
+    let at = world.now + world.rng.peers.below(CHANNEL_DELAY);
     let Some(process) = host.process_of(by) else { return };
     let last = process.channels.entry((by.shard, shard)).or_default();
     *last = at.max(*last); // I1
@@ -37,7 +39,8 @@ pub(super) fn record_start(world: &mut World, host: usize, before: usize) {
 pub(super) fn plan_stalls(world: &mut World, until: Time) {
     let mut rng = world.seed.fork("shard stalls");
     for _ in 0..world.options.scale.map_or(0, |scale| scale.shard_stalls) {
-        let (host, for_time) = (one_of(world.hosts.len(), &mut rng), rng.range(10 * MS, 3 * SECOND));
+        let host = one_of(world.hosts.len(), &mut rng);
+        let for_time = rng.range(10 * MS, 3 * SECOND);
         world.queue.schedule(rng.range(world.now, until), Event::Fault(Fault::StallShard { host, for_time }));
     }
 }

@@ -155,7 +155,8 @@ impl World {
 
     /// Gives a write an unknown outcome: it happens now, later, or never (I1).
     fn lose_outcome(&mut self, to: ShardRef, id: RequestId, request: MetaRequest) {
-        let (region, by) = (self.hosts[to.host].region, self.incarnation_of(to));
+        let region = self.hosts[to.host].region;
+        let by = self.incarnation_of(to);
         match self.rng.meta.below(4) {
             0 => (),
             1 => {
@@ -196,8 +197,8 @@ impl World {
 
     /// Schedules watch events for every node, each with its own delay.
     pub(super) fn announce_changes(&mut self, region: usize) {
-        let (up_to, lag) =
-            (self.regions[region].changes(), self.options.cluster.watch_lag.max(self.options.meta_delay));
+        let up_to = self.regions[region].changes();
+        let lag = self.options.cluster.watch_lag.max(self.options.meta_delay);
         for host in self.hosts_of(region) {
             let boot = self.hosts[host].boot;
             if self.hosts[host].process.as_ref().is_some_and(|process| process.watched < up_to) {

@@ -96,7 +96,8 @@ impl World {
                 let host = others[0];
                 self.hosts[host].snapshot_disk();
                 self.schedule_fault(0, Fault::Crash { host, down_for: rng.range(10 * MS, 150 * MS) });
-                let (at, down_for) = (rng.range(SECOND, 4 * SECOND), rng.range(10 * MS, 150 * MS));
+                let at = rng.range(SECOND, 4 * SECOND);
+                let down_for = rng.range(10 * MS, 150 * MS);
                 self.schedule_fault(at, Fault::OldDisk { host, down_for });
                 let down = Fault::Crash { host: owner, down_for: rng.range(SECOND, 4 * SECOND) };
                 self.schedule_fault(at + down_for + rng.range(200 * MS, 2 * SECOND), down);

@@ -178,7 +178,8 @@ impl Turn<'_> {
 
     fn call_shard(&mut self, shard: usize, calls: Vec<ShardCall>) {
         if !calls.is_empty() {
-            let (to, at) = (ShardRef { shard, ..self.shard }, self.world.now + self.world.tasks.draw_delay());
+            let to = ShardRef { shard, ..self.shard };
+            let at = self.world.now + self.world.tasks.draw_delay();
             let free_at = &mut self.world.tasks.shard(to).channel_free_at;
             *free_at = at.max(*free_at);
             self.world.queue.schedule(*free_at, Event::Task(TaskEvent::Calls { to, calls }));
@@ -232,14 +233,17 @@ pub(super) fn crash(world: &mut World, host: usize) {
 fn environment(world: &mut World, shard: ShardRef) -> Option<(Now, u32)> {
     let host = &mut world.hosts[shard.host];
     let process = host.process_of(shard)?;
-    let (started, bytes_max) = (process.started, process.shards[0].node.broker().core().options.message_bytes_max);
+    let started = process.started;
+    let bytes_max = process.shards[0].node.broker().core().options.message_bytes_max;
     Some((host.clocks(started, world.now), bytes_max))
 }
 
 fn run(world: &mut World, id: TaskId) {
     let Some(task) = world.tasks.running.get_mut(&id) else { return };
     task.is_scheduled = false;
-    let (shard, waker, stream) = (task.shard, task.waker.clone(), task.stream.clone());
+    let shard = task.shard;
+    let waker = task.waker.clone();
+    let stream = task.stream.clone();
     let host = &mut world.hosts[shard.host];
     let Some(started) = host.process_of(shard).filter(|process| !process.frozen).map(|process| process.started) else {
         return;

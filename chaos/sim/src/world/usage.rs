@@ -24,7 +24,8 @@ impl World {
 
     /// Starts the usage check. Skipped with a seeded bug, which must be caught by its effect on messages.
     pub(super) fn begin_counting(&mut self) {
-        let (since, next) = (self.now, self.now + COUNTED_AFTER);
+        let since = self.now;
+        let next = self.now + COUNTED_AFTER;
         // The history does not show what a deleted topic had stored.
         let is_over = self.injector.bug.is_some() || self.history.is_recovery || self.history.recreated.is_some();
         if is_over { super::phases::finish(self) } else { self.phase = Phase::Counting { since, next } }

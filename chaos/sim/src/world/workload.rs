@@ -187,12 +187,15 @@ impl World {
         let mut rng = self.seed.fork(&format!("recreations of {topic}"));
         let own = one_of(2, &mut rng);
         let key = |region, name| SubKey { region, topic: topic.to_owned(), name };
-        let (from, to) = (key(own, incarnation(last)), key(1 - own, RECREATED.to_owned()));
+        let from = key(own, incarnation(last));
+        let to = key(1 - own, RECREATED.to_owned());
         self.history.subs.push(from.clone());
         self.history.moved.push(Moved { from, to: to.clone() });
         for sub in [key(own, incarnation(0)), to] {
-            let (index, is_first) = (self.clients.len(), sub.region == own);
-            let (sub_type, acking) = (SubType::Exclusive, AckMode::Individual);
+            let index = self.clients.len();
+            let is_first = sub.region == own;
+            let sub_type = SubType::Exclusive;
+            let acking = AckMode::Individual;
             let plan = ConsumerPlan { sub_type, acking, nacks: 0, ..self.mover(index, sub, &mut rng) };
             let mut consumer = Consumer::new(index, plan);
             if is_first {
@@ -215,7 +218,9 @@ impl World {
             let sub = SubKey { region, topic: topic.to_owned(), name: MOVER.to_owned() };
             let mut plan = self.mover(index, sub, rng);
             if cumulative {
-                (plan.sub_type, plan.acking, plan.nacks) = (SubType::Exclusive, AckMode::Cumulative, 0);
+                plan.sub_type = SubType::Exclusive;
+                plan.acking = AckMode::Cumulative;
+                plan.nacks = 0;
             }
             self.clients.push(Client::Consumer(Box::new(Consumer::new(index, plan))));
             self.wake_at(index, rng.range(1, 50) * MS);

@@ -90,7 +90,8 @@ pub(super) fn functions() -> Vec<Verb> {
     let auth = local("--update-auth-data", "auth", ON, "Ignored: workers renew a function's token themselves");
     let update = [&create[..], &[auth]].concat();
     let instance = path("--instance-id", "instance", Number, "Only this instance, counted from 0").optional();
-    let (one, logs) = (named(&[instance]), named(&[instance.at(super::Target::Local)]));
+    let one = named(&[instance]);
+    let logs = named(&[instance.at(super::Target::Local)]);
     let trigger = named(&[
         local("--trigger-value --triggerValue", "value", Text, "The payload").either(),
         local("--trigger-file --triggerFile", "file", File, "A file with the payload").either(),

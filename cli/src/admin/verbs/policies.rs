@@ -240,7 +240,8 @@ pub(super) fn of_namespaces() -> Vec<Verb> {
             "replication" | "allowedClusters" => return grouped([("Replication", vec![set, get])]),
             "resourcegroup" => {
                 set.path.push_str("/{group}");
-                (set.permission, remove.permission) = (Permission::Super, Permission::Super);
+                set.permission = Permission::Super;
+                remove.permission = Permission::Super;
             }
             "schemaValidationEnforced" => get.fields.push(APPLIED),
             "antiAffinity" | "persistence/bookieAffinity" => remove.names += &format!("|delete-{}", policy.names),

@@ -273,7 +273,8 @@ pub(super) fn resource_quotas() -> Vec<Verb> {
 }
 
 pub(super) fn isolation() -> Vec<Verb> {
-    let (kind, parameters) = ("auto_failover_policy.policy_type", "auto_failover_policy.parameters");
+    let kind = "auto_failover_policy.policy_type";
+    let parameters = "auto_failover_policy.parameters";
     let policy = [
         key("--namespaces", "namespaces", List, "Patterns of namespaces").required(),
         key("--primary", "primary", List, "Patterns of the nodes that serve them").required(),

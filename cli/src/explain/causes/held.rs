@@ -125,8 +125,8 @@ impl Held<'_> {
         }
         if self.own.backlog.blocked_subscription_on_unacked_msgs {
             let level = if self.is_recent(self.own.times.last_acked_timestamp) { Warning } else { Problem };
-            let (unacked, max) =
-                (self.own.backlog.unacked_messages, limit(dispatch.map(|own| own.unacked_max_per_subscription)));
+            let unacked = self.own.backlog.unacked_messages;
+            let max = limit(dispatch.map(|own| own.unacked_max_per_subscription));
             let cause =
                 format!("its consumers hold {unacked} unacknowledged messages, at the subscription's limit{max}");
             return Some(level.of("unacked-limit", cause).remedy(remedy("maxUnackedMessagesPerSubscription")));
@@ -164,8 +164,8 @@ impl Held<'_> {
         let holders = self.consumers_where(|one| {
             is_awaited(one) || (one.draining.draining_hashes_count > 0 && self.own.backlog.msg_in_replay > 0)
         });
-        let (keys, messages) =
-            (self.own.draining.draining_hashes_count, self.own.draining.draining_hashes_unacked_messages);
+        let keys = self.own.draining.draining_hashes_count;
+        let messages = self.own.draining.draining_hashes_unacked_messages;
         let cause = format!(
             "keys of {keys} hashes belong to another consumer now, and wait for {} that {} got and has not acknowledged",
             pluralize(messages, "message"),
@@ -176,7 +176,8 @@ impl Held<'_> {
     }
 
     fn retried_key(&self) -> Option<Finding> {
-        let (keys, messages) = (self.own.retrying.retrying_hashes_count, self.own.retrying.retrying_positions_count);
+        let keys = self.own.retrying.retrying_hashes_count;
+        let messages = self.own.retrying.retrying_positions_count;
         let cause =
             format!("keys of {keys} hashes wait behind {} that a consumer failed on", pluralize(messages, "message"));
         let remedy = "have them acknowledged, or give the consumer a dead-letter topic";
@@ -248,7 +249,8 @@ impl Held<'_> {
                           --admin-url URL` reports nodes that are down and lost replicas",
                 });
         }
-        let (out, came) = (self.own.traffic.msg_rate_out, self.evidence.stats.traffic.msg_rate_in);
+        let out = self.own.traffic.msg_rate_out;
+        let came = self.evidence.stats.traffic.msg_rate_in;
         let who = if self.own.is_durable { "it" } else { "this reader" };
         let cause = format!(
             "{who} is {} entries behind; in the last minute it got {out:.0} messages a second, and {came:.0} came",

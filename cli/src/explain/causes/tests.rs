@@ -35,7 +35,8 @@ fn diagnose(change: &Value) -> Vec<Finding> {
     }
     let inside: Option<DispatchState> = serde_json::from_value(all["inside"].clone()).unwrap();
     let rights: ConsumePermissions = serde_json::from_value(all["rights"].clone()).unwrap();
-    let (topic, stats) = (TopicName::parse("acme/orders/t").unwrap(), serde_json::from_value(stats).unwrap());
+    let topic = TopicName::parse("acme/orders/t").unwrap();
+    let stats = serde_json::from_value(stats).unwrap();
     let denied = all["denied"].as_str().map(str::to_owned);
     find(&Evidence {
         topic: &topic,

@@ -35,7 +35,9 @@ impl<'a> Message<'a> {
     fn take(rest: &mut &'a [u8]) -> Result<Self, EntryError> {
         let whole = first_len(rest).and_then(|length| rest.split_off(..length)).ok_or(MALFORMED)?;
         let (mut head, body) = whole.split_at_checked(MAGIC_AT).ok_or(MALFORMED)?;
-        let (offset, _length, stored) = (head.get_i64(), head.get_u32(), head.get_u32());
+        let offset = head.get_i64();
+        let _length = head.get_u32();
+        let stored = head.get_u32();
         let mut checksum = flate2::Crc::new();
         checksum.update(body);
         if checksum.sum() != stored {
@@ -45,9 +47,11 @@ impl<'a> Message<'a> {
     }
 
     fn parse(offset: i64, mut body: &'a [u8]) -> Option<Self> {
-        let (magic, attributes) = (body.try_get_u8().ok()?, body.try_get_u8().ok()?);
+        let magic = body.try_get_u8().ok()?;
+        let attributes = body.try_get_u8().ok()?;
         let timestamp_ms = if magic == 0 { NO_TIMESTAMP } else { body.try_get_i64().ok()? };
-        let (key, value) = (take_bytes(&mut body)?, take_bytes(&mut body)?);
+        let key = take_bytes(&mut body)?;
+        let value = take_bytes(&mut body)?;
         (magic <= 1 && body.is_empty()).then_some(Self { offset, magic, attributes, timestamp_ms, key, value })
     }
 
@@ -90,8 +94,10 @@ pub(crate) fn take_batch(records: &mut Bytes) -> Result<RecordBatch, EntryError>
 }
 
 fn join<'a>(first: Message<'a>, rest: &mut &'a [u8]) -> Result<RecordBatch, EntryError> {
-    let (available, append_time_ms) = (rest.len(), first.append_time_ms());
-    let (mut ahead, mut messages) = (*rest, vec![first]);
+    let available = rest.len();
+    let append_time_ms = first.append_time_ms();
+    let mut ahead = *rest;
+    let mut messages = vec![first];
     // A damaged message fails when it starts the next batch, so that the error names its offset.
     while let Ok(next) = Message::take(&mut ahead)
         && available - ahead.len() <= JOINED_BYTES
@@ -109,7 +115,8 @@ fn unpack(wrapper: &Message<'_>) -> Result<RecordBatch, EntryError> {
         repair_lz4_header(&mut compressed).ok_or(MALFORMED)?;
     }
     let plain = decompress(wrapper.codec().into(), &compressed)?;
-    let (mut rest, mut messages) = (&plain[..], Vec::new());
+    let mut rest = &plain[..];
+    let mut messages = Vec::new();
     while !rest.is_empty() {
         messages.push(Message::take(&mut rest)?);
     }
@@ -137,7 +144,8 @@ fn build(messages: &[Message<'_>], base: i64, append_time_ms: Option<u64>) -> Re
     if !messages.is_sorted_by(|one, next| one.offset < next.offset) {
         return Err(MALFORMED);
     }
-    let (first, mut builder) = (messages.first().ok_or(MALFORMED)?.offset, Builder::default());
+    let first = messages.first().ok_or(MALFORMED)?.offset;
+    let mut builder = Builder::default();
     for &Message { offset, timestamp_ms, key, value, .. } in messages {
         let offset_delta = u32::try_from(offset.abs_diff(first)).map_err(|_| MALFORMED)?;
         builder.push(&Record { offset_delta, timestamp_ms, key, value, headers: Vec::new() });
@@ -203,7 +211,8 @@ mod tests {
 
     #[test]
     fn a_damaged_message_fails_at_its_offset() {
-        let (mut bytes, mut next) = (SEGMENT.to_vec(), 0);
+        let mut bytes = SEGMENT.to_vec();
+        let mut next = 0;
         bytes[SEGMENT.windows(6).position(|window| window == b"value1").unwrap()] ^= 1;
         assert!(read(&bytes, &mut next, usize::MAX).unwrap_err().to_string().contains("wrong checksum"));
         assert_eq!(next, 1);

@@ -88,7 +88,8 @@ impl Api {
 
     /// Appends the Kafka groups of the pages that follow `first`. `query` is its request, and ends with `?` or `&`.
     pub async fn all_groups(&self, query: &str, first: Value) -> Result<Vec<Value>, Failure> {
-        let (mut groups, mut page) = (Vec::new(), first);
+        let mut groups = Vec::new();
+        let mut page = first;
         loop {
             groups.extend(page["groups"].as_array().into_iter().flatten().cloned());
             let Some(next) = page["next"].as_str() else { return Ok(groups) };
@@ -103,7 +104,8 @@ impl Api {
 
     /// The users of all pages of a listing. `first` is the response to `query`, a path with a `?`.
     pub async fn all_users(&self, query: &str, first: Value) -> Result<Vec<Value>, Failure> {
-        let (mut users, mut page) = (Vec::new(), first);
+        let mut users = Vec::new();
+        let mut page = first;
         loop {
             users.extend(page["users"].as_array().into_iter().flatten().cloned());
             match users.last().and_then(|last| last["name"].as_str()).filter(|_| page["hasMore"] == true) {

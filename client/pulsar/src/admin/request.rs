@@ -48,7 +48,8 @@ pub fn argument(name: &str, text: &str) -> Result<String, String> {
         }
         "package" | "package-name" => {
             let (kind, rest) = text.split_once("://").unwrap_or_default();
-            let (kind, (rest, version)) = (kind.to_ascii_lowercase(), rest.split_once('@').unwrap_or((rest, "latest")));
+            let kind = kind.to_ascii_lowercase();
+            let (rest, version) = rest.split_once('@').unwrap_or((rest, "latest"));
             let version = (name == "package").then_some(version);
             let parts = [kind.as_str()].into_iter().chain(rest.split('/')).chain(version);
             joined(parts.collect(), 4 + usize::from(version.is_some())).ok_or_else(|| {

@@ -119,10 +119,8 @@ pub(super) async fn start(
     protection: &Protection,
     wanted: Wanted,
 ) -> Result<(), Failure> {
-    let (home, body) = (
-        &protection.primary,
-        json!({ "do": "start", "timeout_ms": wanted.timeout_ms, "max_loss_s": wanted.max_loss_s }),
-    );
+    let home = &protection.primary;
+    let body = json!({ "do": "start", "timeout_ms": wanted.timeout_ms, "max_loss_s": wanted.max_loss_s });
     let mut started = Primaries::new();
     for namespace in namespaces {
         let mut response = send(regions, home, namespace, &body).await?;
@@ -219,7 +217,8 @@ async fn await_all(
     patience: Duration,
     is_done: impl Fn(&AutoFailover) -> bool,
 ) -> Result<Vec<NamespaceName>, Failure> {
-    let (mut deadline, mut waiting) = (clock::now() + patience, Vec::new());
+    let mut deadline = clock::now() + patience;
+    let mut waiting = Vec::new();
     for (namespace, record) in records {
         while let Some(home) = record.home.clone().filter(|_| !record.auto_failover.as_deref().is_some_and(&is_done)) {
             let path = format!("meridian/geo/homes/{}", namespace_path(namespace));

@@ -78,7 +78,8 @@ pub async fn mirror_differences(
         return Ok(Vec::new());
     }
     let topology = Topology::discover(first, &Scope::Namespace(namespace.clone()).path(), overrides).await?;
-    let (regions, mut all) = (topology.namespace_regions(namespace).await?, Vec::new());
+    let regions = topology.namespace_regions(namespace).await?;
+    let mut all = Vec::new();
     for standby in &regions {
         all.extend(check(&topology, namespace.clone(), &regions, &standby.name, RESOLVE_TIME).await.obstacles);
     }
@@ -94,7 +95,8 @@ pub(super) async fn check(
     to: &RegionName,
     patience: Duration,
 ) -> CheckReport {
-    let (record, until) = (super::primary::newest(regions), clock::now() + patience);
+    let record = super::primary::newest(regions);
+    let until = clock::now() + patience;
     // Without a primary, the clients of every other region would move.
     let is_source = |name: &&RegionName| *name != to && record.home.as_ref().is_none_or(|home| home == *name);
     let sources: Vec<_> = regions.iter().map(|region| &region.name).filter(is_source).collect();
@@ -137,10 +139,8 @@ pub(super) async fn readiness(
 ) -> Result<Readiness, MoveBlocker> {
     let unreachable = |reason| MoveBlocker::Unreachable { region: region.clone(), reason, is_primary: false };
     let rejected = |reason| MoveBlocker::Rejected { region: region.clone(), reason };
-    let (http, path) = (
-        topology.http(region).map_err(unreachable)?,
-        format!("/admin/v2/meridian/geo/check/{}", namespace_path(namespace)),
-    );
+    let http = topology.http(region).map_err(unreachable)?;
+    let path = format!("/admin/v2/meridian/geo/check/{}", namespace_path(namespace));
     let response =
         send_with_retry(http, "GET", &path, None).await.map_err(|failure| unreachable(failure.reason().to_owned()))?;
     match response.status {

@@ -72,7 +72,8 @@ impl<'a> RegionNames<'a> {
 /// Describes a difference between logs and its remedy.
 fn explain(difference: &Difference, topic: &TopicName, names: &RegionNames<'_>) -> (String, String) {
     let Difference { mismatch, position, .. } = difference;
-    let (region, other) = (names.of(difference.region), names.of(difference.other));
+    let region = names.of(difference.region);
+    let other = names.of(difference.other);
     let origin = names.of(difference.origin);
     let entry = format!("{topic}: entry {position} of origin {origin}");
     let again = format!(

@@ -119,14 +119,16 @@ impl Migration {
     ) -> Result<(), Failure> {
         let migration = Arc::new(self);
         let (progress_tx, mut progress_rx) = mpsc::channel::<ProgressUpdate>(UPDATES_MAX);
-        let (mut running, mut queued) = (JoinSet::new(), namespaces.into_iter());
+        let mut running = JoinSet::new();
+        let mut queued = namespaces.into_iter();
         observer.expect(queued.len());
         let mut ticks = tokio::time::interval(PROGRESS_INTERVAL);
         loop {
             while running.len() < parallel
                 && let Some(namespace) = queued.next()
             {
-                let (migration, progress_tx) = (Arc::clone(&migration), progress_tx.clone());
+                let migration = Arc::clone(&migration);
+                let progress_tx = progress_tx.clone();
                 running.spawn(async move { (namespace.clone(), migration.drive(&namespace, &progress_tx).await) });
             }
             tokio::select! {
@@ -205,7 +207,8 @@ impl Migration {
             }
             let mut tasks = JoinSet::new();
             for query in moving.requests() {
-                let (migration, namespace) = (Arc::clone(self), namespace.clone());
+                let migration = Arc::clone(self);
+                let namespace = namespace.clone();
                 tasks.spawn(async move {
                     let response = rpc::send(&migration.topology, &namespace, &query).await;
                     (query.region, response)

@@ -21,7 +21,8 @@ pub async fn read(http: &HttpClient, namespace: &NamespaceName) -> Result<Replic
         let page: ReplicationPolicies = serde_json::from_slice(&response.body)
             .map_err(|error| Failure::refused(format!("cannot parse the policies of {namespace}: {error}")))?;
         all.topics.extend(page.topics);
-        (all.namespace, all.next) = (page.namespace, page.next);
+        all.namespace = page.namespace;
+        all.next = page.next;
     }
     Ok(all)
 }

@@ -116,7 +116,8 @@ async fn write(
     })?;
     let learn = MoveQuery { region: region.clone(), request: MoveRequest::PutRecord(Box::new(current.clone())) };
     rpc::send(topology, namespace, &learn).await;
-    (change["term"], change["step"]) = (json!(current.term), json!(current.step));
+    change["term"] = json!(current.term);
+    change["step"] = json!(current.step);
     let path = format!("/admin/v2/meridian/geo/homes/{}", namespace_path(namespace));
     let response = send_with_retry(http, "POST", &path, Some(&change)).await?;
     if !response.is_success() {

@@ -289,7 +289,8 @@ impl Regions {
         let own: BTreeSet<_> = ours.topics.local_subscriptions.iter().map(|one| (&one.topic, &one.name)).collect();
         let shared = theirs.topics.local_subscriptions.iter().find(|one| own.contains(&(&one.topic, &one.name)));
         shared.filter(|_| !ours.inventory.namespace.is_protected).map_or(Ok(()), |one| {
-            let (topic, name) = (&one.topic, &one.name);
+            let topic = &one.topic;
+            let name = &one.name;
             let reason = format!(
                 "regions {primary} and {standby} each have their own subscription {name} of {topic}, and would skip each other's \
                  acknowledged messages"
@@ -310,7 +311,8 @@ impl Regions {
         if response.status == 404 {
             return Ok(());
         }
-        let (theirs, unset) = (require_success(standby, &response)?, json!(tenancy::Policies::default()));
+        let theirs = require_success(standby, &response)?;
+        let unset = json!(tenancy::Policies::default());
         let remedy = format!("save what you need with `meridian backup`, and delete the namespace in region {standby}");
         for listing in [format!("persistent/{path}"), format!("persistent/{path}/partitioned")] {
             if let Some(topic) = strings(&self.call(standby, "GET", &listing, None).await?).first() {
@@ -337,7 +339,8 @@ impl Regions {
         tenant: &TenantName,
         region: &RegionName,
     ) -> Result<BTreeSet<(String, Option<u64>)>, Failure> {
-        let (api, query) = (Api::new(self.http(region)?.clone()), format!("{}?limit=500", users_path(tenant)));
+        let api = Api::new(self.http(region)?.clone());
+        let query = format!("{}?limit=500", users_path(tenant));
         let users = api.all_users(&query, api.find(&query).await?).await?;
         Ok(users
             .iter()
@@ -347,7 +350,8 @@ impl Regions {
 
     /// A standby's tenant of this name may be another team's, whose users and admins would gain access.
     async fn require_same_tenant(&self, tenant: &TenantName, wanted: &Protection) -> Result<(), Failure> {
-        let (path, primary) = (format!("tenants/{}", encode(tenant.as_str())), &wanted.primary);
+        let path = format!("tenants/{}", encode(tenant.as_str()));
+        let primary = &wanted.primary;
         let admins = strings(&self.call(primary, "GET", &path, None).await?["adminRoles"]);
         for standby in &wanted.standbys {
             let theirs = self.users(tenant, standby).await?;
@@ -372,7 +376,8 @@ impl Regions {
     async fn mirror_tenant(&self, tenant: &TenantName, protects_new: bool, wanted: &Protection) -> Result<(), Failure> {
         let name = encode(tenant.as_str());
         let record = self.call(&wanted.primary, "GET", &format!("tenants/{name}"), None).await?;
-        let (regions, primary) = (Vec::from_iter(wanted.regions()), protects_new.then_some(&wanted.primary));
+        let regions = Vec::from_iter(wanted.regions());
+        let primary = protects_new.then_some(&wanted.primary);
         // The standbys come first, so that they accept what the primary sends.
         for region in wanted.standbys.iter().chain([&wanted.primary]) {
             let body = json!({ "regions": regions, "primary": primary, "tenant": (*region != wanted.primary).then_some(&record) });
@@ -406,7 +411,8 @@ impl Regions {
     }
 
     async fn protect(&self, namespace: &NamespaceName, wanted: &Protection) -> Result<(), Failure> {
-        let (path, topology) = (format!("namespaces/{}", namespace_path(namespace)), &self.topology);
+        let path = format!("namespaces/{}", namespace_path(namespace));
+        let topology = &self.topology;
         let replication = format!("{path}/replication");
         let mut regions = BTreeSet::from_iter(strings(&self.call(&wanted.primary, "GET", &replication, None).await?));
         regions.extend(wanted.regions().map(RegionName::to_string));

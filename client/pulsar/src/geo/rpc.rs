@@ -36,7 +36,8 @@ pub(super) async fn send(topology: &Topology, namespace: &NamespaceName, query: 
 /// The path and the POST body.
 fn request(operation: &MoveRequest) -> (&'static str, Option<Value>) {
     let update = |mut update: Value, (term, step): (u64, u64)| {
-        (update["term"], update["step"]) = (json!(term), json!(step));
+        update["term"] = json!(term);
+        update["step"] = json!(step);
         ("homes", Some(update))
     };
     match operation {

@@ -122,7 +122,8 @@ impl Topology {
             return Ok(());
         }
         let known: Vec<&str> = self.known.keys().map(RegionName::as_str).collect();
-        let (own, known) = (&self.regions.own, known.join(", "));
+        let own = &self.regions.own;
+        let known = known.join(", ");
         Err(Failure::refused(format!(
             "region {region} is not registered in region {own}, which has {known}: see `meridian admin clusters create`"
         )))

@@ -58,7 +58,8 @@ pub async fn compare(
     parallel: usize,
     mut on_result: impl FnMut(&TopicName, TopicOutcome) -> Result<(), Failure>,
 ) -> Result<(), Failure> {
-    let (mut running, mut done) = (JoinSet::new(), BTreeMap::new());
+    let mut running = JoinSet::new();
+    let mut done = BTreeMap::new();
     let mut queued = tasks.into_iter().enumerate();
     for turn in 0..queued.len() {
         while !done.contains_key(&turn) {

@@ -46,7 +46,8 @@ pub async fn add(
         record["replicatorTrust"] = trust.into();
     }
     let regions = Regions::discover(first, overrides).await?;
-    let (names, mut records): (Vec<_>, Vec<_>) = (regions.topology.known.keys().cloned().collect(), Vec::new());
+    let names: Vec<_> = regions.topology.known.keys().cloned().collect();
+    let mut records: Vec<_> = Vec::new();
     for region in &names {
         require_no_replaced_primary(&regions, region).await?;
         let theirs = replicator_of(regions.http(region)?, region).await?;
@@ -89,7 +90,8 @@ pub async fn remove(
     overrides: &[(RegionName, String)],
     name: &RegionName,
 ) -> Result<Vec<RegionName>, Failure> {
-    let (regions, mut having) = (Regions::discover(first, overrides).await?, Vec::new());
+    let regions = Regions::discover(first, overrides).await?;
+    let mut having = Vec::new();
     for region in regions.topology.known.keys() {
         if status(&regions, region).await?.witnesses.contains_key(name) {
             having.push(region.clone());

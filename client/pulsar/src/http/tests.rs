@@ -70,9 +70,10 @@ fn client(url: &str, trust: Option<PathBuf>) -> HttpClient {
 async fn a_redirect_from_plaintext_to_tls_keeps_the_credentials() {
     let dir = tempfile::tempdir().unwrap();
     let (tls, trust) = server(dir.path());
-    let (plain, secure) =
-        (TcpListener::bind("127.0.0.1:0").await.unwrap(), TcpListener::bind("127.0.0.1:0").await.unwrap());
-    let (first, second) = (plain.local_addr().unwrap(), secure.local_addr().unwrap());
+    let plain = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let secure = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let first = plain.local_addr().unwrap();
+    let second = secure.local_addr().unwrap();
     let client = client(&format!("http://{first}"), Some(trust));
     let servers = async {
         let moved =
@@ -110,8 +111,10 @@ async fn a_redirect_from_tls_to_plaintext_is_rejected() {
 
 #[tokio::test]
 async fn a_server_that_is_not_trusted_or_speaks_no_tls_is_named_with_the_remedy() {
-    let (dir, other) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-    let ((tls, _), (_, foreign)) = (server(dir.path()), server(other.path()));
+    let dir = tempfile::tempdir().unwrap();
+    let other = tempfile::tempdir().unwrap();
+    let (tls, _) = server(dir.path());
+    let (_, foreign) = server(other.path());
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let client = client(&format!("https://{}", listener.local_addr().unwrap()), Some(foreign));
     let (result, _) = tokio::join!(client.send("GET", "/", None), async {

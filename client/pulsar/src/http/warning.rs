@@ -3,7 +3,9 @@
 /// The texts of one header value, in which a proxy may have joined several warnings with commas. A value without a quoted text
 /// is returned whole.
 pub(super) fn texts(value: &str) -> Vec<String> {
-    let (mut texts, mut letters, mut expects_text) = (Vec::new(), value.chars(), true);
+    let mut texts = Vec::new();
+    let mut letters = value.chars();
+    let mut expects_text = true;
     while let Some(letter) = letters.next() {
         match letter {
             ',' => expects_text = true,

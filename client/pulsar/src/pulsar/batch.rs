@@ -69,7 +69,8 @@ impl Batcher {
             Some(key) => batcher.partitioner.partition(key, batcher.partitions),
             None => batcher.round_robin,
         };
-        let (bytes, mut ready) = (encoded_bytes(&message), Vec::new());
+        let bytes = encoded_bytes(&message);
+        let mut ready = Vec::new();
         while self.unfinished.get(&route(self)).is_some_and(|batch| batch.bytes + bytes > self.bytes_max) {
             ready.extend(self.finish(route(self)));
         }
@@ -111,7 +112,8 @@ mod tests {
     fn batches(mut batcher: Batcher, keys: &[Option<&str>]) -> Vec<(usize, Vec<u64>)> {
         let mut ready = Vec::new();
         for (number, key) in (1..).zip(keys) {
-            let (key, payload) = (key.map(str::to_owned), vec![0; 100].into());
+            let key = key.map(str::to_owned);
+            let payload = vec![0; 100].into();
             ready.extend(batcher.push(number, Outgoing { key, value: Some(payload), ..Outgoing::default() }));
         }
         ready.extend(batcher.flush());

@@ -45,7 +45,8 @@ impl Connection {
         settings: &Arc<Settings>,
         limit: Duration,
     ) -> Result<Self, ClientError> {
-        let (caller, is_worker) = (lock(&settings.caller).clone(), settings.mode == Mode::Worker);
+        let caller = lock(&settings.caller).clone();
+        let is_worker = settings.mode == Mode::Worker;
         let started = tokio::time::Instant::now();
         let stream = match &settings.dialer {
             Some(dial) => timeout(limit, dial(url.clone())).await,

@@ -121,8 +121,11 @@ impl Consumer {
             Mode::Worker if options.reads_compacted => Overflow::Fail(usize::MAX),
             Mode::Worker => Overflow::Fail(8 * PREFETCH_BYTES),
         };
-        let (inbox, decoder) = (Arc::new(Inbox::new(overflow)), Decoder::new(client.mode()));
-        let (partitions, ready, schemas) = (Vec::new(), VecDeque::new(), BTreeMap::new());
+        let inbox = Arc::new(Inbox::new(overflow));
+        let decoder = Decoder::new(client.mode());
+        let partitions = Vec::new();
+        let ready = VecDeque::new();
+        let schemas = BTreeMap::new();
         let acks_duplicates = client.mode() == Mode::Worker;
         Self {
             client,
@@ -240,9 +243,11 @@ impl Consumer {
     fn unpack(&mut self, delivery: &Delivery) -> Result<(), ClientError> {
         let mode = self.client.mode();
         let budget = PREFETCH_BYTES / self.partitions.len();
-        let (partition, at) = (&mut self.partitions[delivery.partition], &delivery.command.message_id);
+        let partition = &mut self.partitions[delivery.partition];
+        let at = &delivery.command.message_id;
         let id = MessageId { ledger: at.ledger_id, entry: at.entry_id, partition: partition.number, batch_index: -1 };
-        let (topic, position) = (Arc::clone(&partition.topic), (id.ledger, id.entry));
+        let topic = Arc::clone(&partition.topic);
+        let position = (id.ledger, id.entry);
         let is_ordered = self.options.kind == SubType::Exclusive && partition.is_persistent;
         if mode == Mode::Worker && is_ordered && Some(position) <= partition.last {
             return Err(format!("the subscription on {topic} was rewound; subscribing again").into()); // I1
@@ -313,7 +318,8 @@ impl Consumer {
             let ids =
                 if is_cumulative { vec![acks::cumulative(&group[group.len() - 1])] } else { acks::individual(group) };
             for ids in ids.chunks(IDS_PER_ACK) {
-                let (entries, ids) = (self.partition(group[0].entry.partition).clone(), ids.to_vec());
+                let entries = self.partition(group[0].entry.partition).clone();
+                let ids = ids.to_vec();
                 requests.push(async move { entries.ack_in(transaction, ack_type, ids).await });
             }
         }

@@ -209,17 +209,21 @@ impl Decoder {
         template: &Message,
         out: &mut VecDeque<Received>,
     ) -> Result<usize, Unreadable> {
-        let (mut template, mut body) = (template.clone(), delivery.body.clone());
-        let (partition, position) = (delivery.partition, (template.id.ledger, template.id.entry));
+        let mut template = template.clone();
+        let mut body = delivery.body.clone();
+        let partition = delivery.partition;
+        let position = (template.id.ledger, template.id.entry);
         let redeliveries = delivery.command.redelivery_count();
         let mut entry = Entry { partition, position, redeliveries, messages: 1, ..Entry::default() };
         if self.has_heads
             && let Some((head, origin, rest)) = entry::with_head::split(&delivery.body)
         {
             let position = in_log(position.0, position.1);
-            (template.origin, body) = ((!origin.is_empty()).then(|| origin.into()), rest);
+            template.origin = (!origin.is_empty()).then(|| origin.into());
+            body = rest;
             let origin = head.origin.map_or(position, |at| (at.position.ledger.0, at.position.entry.0.cast_unsigned()));
-            let (offset, time_ms) = (head.first_index(), head.broker_timestamp_ms);
+            let offset = head.first_index();
+            let time_ms = head.broker_timestamp_ms;
             entry.stored = Some(Stored {
                 offset,
                 time_ms,
@@ -279,11 +283,14 @@ impl Decoder {
         if metadata.num_chunks_from_msg() > 1 {
             let Some(whole) = self.join(&entry, template, &metadata, &payload)? else { return Ok(0) };
             entry.earlier_chunks = whole.entries.iter().map(|chunk| (chunk.id.ledger, chunk.id.entry)).collect();
-            (payload, limit) = (whole.payload(), ChunkLimits::of(self.mode).message_bytes);
+            payload = whole.payload();
+            limit = ChunkLimits::of(self.mode).message_bytes;
         }
         let payload = decompress_within(metadata.compression(), &payload, metadata.uncompressed_size(), limit)
             .map_err(Unreadable::Corrupt)?;
-        let (entry, bytes, publish_time_ms) = (self.share(entry), payload.len(), metadata.publish_time);
+        let entry = self.share(entry);
+        let bytes = payload.len();
+        let publish_time_ms = metadata.publish_time;
         let mut push = |batch_index: i32, single: SingleMessageMetadata, value: Bytes| {
             let message = Message {
                 topic: Arc::clone(&template.topic),

@@ -28,7 +28,8 @@ pub fn in_log(ledger: u64, entry: u64) -> super::Position {
 fn encode_id(id: MessageId) -> String {
     let (ledger_id, entry_id) = in_log(id.ledger, id.entry);
     let known = |number: i32| (number >= 0).then_some(number);
-    let (partition, batch_index) = (known(id.partition), known(id.batch_index));
+    let partition = known(id.partition);
+    let batch_index = known(id.batch_index);
     STANDARD.encode(MessageIdData { ledger_id, entry_id, partition, batch_index, ..Default::default() }.encode_to_vec())
 }
 
@@ -62,7 +63,8 @@ pub(super) fn entry(
     codec: CompressionType,
 ) -> EncodedEntry {
     let first = &messages[0];
-    (metadata.partition_key, metadata.ordering_key) = (first.key.clone(), first.ordering_key.clone());
+    metadata.partition_key = first.key.clone();
+    metadata.ordering_key = first.ordering_key.clone();
     metadata.partition_key_b64_encoded = first.key_is_binary.then_some(true);
     let mut payload = if messages.len() == 1 {
         for_each_property(first, |key, value| {
@@ -73,7 +75,8 @@ pub(super) fn entry(
         metadata.null_value = first.value.is_none().then_some(true);
         first.value.clone().unwrap_or_default()
     } else {
-        (metadata.num_messages_in_batch, metadata.highest_sequence_id) = (send.num_messages, send.highest_sequence_id);
+        metadata.num_messages_in_batch = send.num_messages;
+        metadata.highest_sequence_id = send.highest_sequence_id;
         let mut batch = Vec::with_capacity(messages.iter().map(Outgoing::bytes).sum());
         (send.sequence_id..)
             .zip(messages)
@@ -84,7 +87,8 @@ pub(super) fn entry(
     if let Some(smaller) =
         entry::compression::compress(codec, payload.clone()).filter(|packed| packed.len() < payload.len())
     {
-        (payload, metadata.compression) = (smaller, Some(codec as i32));
+        payload = smaller;
+        metadata.compression = Some(codec as i32);
     }
     let metadata = metadata.encode_to_vec();
     let size = (metadata.len() as u32).to_be_bytes();
@@ -103,7 +107,8 @@ fn for_each_property(message: &Outgoing, mut visit: impl FnMut(&str, &str)) {
 
 /// The numbers are those of the fields of `SingleMessageMetadata`.
 fn put_batched(message: &Outgoing, sequence_id: u64, out: &mut Vec<u8>) {
-    let (start, value) = (out.len(), message.value.as_deref().unwrap_or_default());
+    let start = out.len();
+    let value = message.value.as_deref().unwrap_or_default();
     out.put_u32(0);
     for_each_property(message, |key, value| {
         put_length(

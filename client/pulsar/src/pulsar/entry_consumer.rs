@@ -99,7 +99,8 @@ impl EntryConsumer {
 
     /// Acknowledges any number of entries, and waits until that is durable.
     pub async fn ack(&self, kind: AckType, ids: impl IntoIterator<Item = MessageIdData>) -> Result<(), ClientError> {
-        let (mut group, mut weight) = (Vec::new(), 0);
+        let mut group = Vec::new();
+        let mut weight = 0;
         for id in ids {
             weight += 1 + id.ack_set.len();
             group.push(id);

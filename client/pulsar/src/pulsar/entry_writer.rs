@@ -48,8 +48,8 @@ impl EntryWriter {
 
     /// If entries keep their offsets, `sequence_id` is the end of the log before this one, and `offset` its first offset.
     pub async fn send(&mut self, sequence_id: u64, offset: Option<u64>, body: Bytes) -> Result<(), ClientError> {
-        let (command, bytes) =
-            (CommandSend { sequence_id, highest_sequence_id: offset, ..Default::default() }, body.len());
+        let command = CommandSend { sequence_id, highest_sequence_id: offset, ..Default::default() };
+        let bytes = body.len();
         self.pending.push_back((self.producer.send_body(command, body), bytes));
         self.pending_bytes += bytes;
         self.unwritten_bytes += bytes;

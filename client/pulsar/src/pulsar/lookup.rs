@@ -198,7 +198,8 @@ impl Client {
         connection: &Connection,
         request: impl Fn(u64) -> C,
     ) -> Result<Command, ClientError> {
-        let (started, mut failures) = (clock::now(), 0);
+        let started = clock::now();
+        let mut failures = 0;
         loop {
             let response = Box::pin(connection.call(&request)).await;
             let Some(wait) = &self.quota_wait else { return response };
@@ -214,7 +215,8 @@ impl Client {
     }
 
     async fn look_up(&self, topic: &str) -> Result<Arc<Connection>, ClientError> {
-        let (mut connection, mut authoritative) = (self.connect().await?, None);
+        let mut connection = self.connect().await?;
+        let mut authoritative = None;
         for _ in 0..REDIRECTS_MAX {
             let request = |request_id| CommandLookupTopic {
                 topic: topic.to_owned(),
@@ -364,7 +366,8 @@ pub(super) async fn request_all<T, F: Future<Output = Result<T, ClientError>>>(
     if count == 1 {
         return Ok(vec![Box::pin(request(0)).await?]);
     }
-    let (request, last_success) = (&request, &Mutex::new(clock::now()));
+    let request = &request;
+    let last_success = &Mutex::new(clock::now());
     let requests = stream::iter(0..count).map(|index| retry_throttled(last_success, move || request(index)));
     requests.buffered(IN_FLIGHT_MAX).try_collect().await
 }

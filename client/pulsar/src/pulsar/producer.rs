@@ -63,13 +63,15 @@ impl Producer {
         schema: Option<&Schema>,
     ) -> Result<Self, ClientError> {
         let connection = client.owner(&topic).await?;
-        let (producer_name, schema) = (name.map(str::to_owned), schema.and_then(schema::to_wire));
+        let producer_name = name.map(str::to_owned);
+        let schema = schema.and_then(schema::to_wire);
         Self::create(&connection, CommandProducer { topic, producer_name, schema, ..Default::default() }).await
     }
 
     /// Creates the producer on this connection, without a lookup. The IDs of `command` are filled in.
     pub async fn create(connection: &Arc<Connection>, command: CommandProducer) -> Result<Self, ClientError> {
-        let (topic, has_schema) = (command.topic.clone(), command.schema.is_some());
+        let topic = command.topic.clone();
+        let has_schema = command.schema.is_some();
         let user_provided_producer_name = Some(command.producer_name.is_some());
         let request = |producer_id, request_id| CommandProducer {
             producer_id,
@@ -162,7 +164,8 @@ impl Producer {
     }
 
     fn metadata(&self, publish_time: u64) -> MessageMetadata {
-        let (producer_name, schema_version) = (self.name.clone(), self.schema_version.clone());
+        let producer_name = self.name.clone();
+        let schema_version = self.schema_version.clone();
         MessageMetadata { publish_time, producer_name, schema_version, ..MessageMetadata::default() }
     }
 
@@ -213,8 +216,8 @@ impl Producer {
     ) -> Vec<Receipt> {
         let chunks = value.chunks((self.message_bytes_max / 2).max(1));
         metadata.uuid = Some(format!("{}-{}", self.name, self.next_sequence));
-        (metadata.num_chunks_from_msg, metadata.total_chunk_msg_size) =
-            (Some(chunks.len() as i32), Some(value.len() as i32));
+        metadata.num_chunks_from_msg = Some(chunks.len() as i32);
+        metadata.total_chunk_msg_size = Some(value.len() as i32);
         metadata.uncompressed_size = Some(value.len() as u32);
         let send = |(index, chunk)| {
             let part = Outgoing { value: Some(value.slice_ref(chunk)), ..message.clone() };

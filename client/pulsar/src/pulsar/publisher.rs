@@ -74,7 +74,8 @@ impl Publisher {
     /// The server would refuse the message.
     pub fn check(&self, message: &Outgoing) -> Result<(), String> {
         let Producer { topic, message_bytes_max, .. } = &self.producers[0];
-        let (limit, value) = (*message_bytes_max, message.value.as_ref().map_or(0, Bytes::len));
+        let limit = *message_bytes_max;
+        let value = message.value.as_ref().map_or(0, Bytes::len);
         if message.deliver_at_ms > 0
             && message.deliver_at_ms.saturating_sub(crate::clock::wall_ms()) > self.delay_ms_max
         {
@@ -123,7 +124,8 @@ impl Publisher {
     }
 
     pub fn flush(&mut self, batching: &Batching, transaction: Option<&Transaction>) -> Vec<Receipt> {
-        let (transaction, mut receipts) = (transaction.filter(|_| self.topic.is_persistent()), Vec::new());
+        let transaction = transaction.filter(|_| self.topic.is_persistent());
+        let mut receipts = Vec::new();
         self.round_robin = (self.round_robin + usize::from(!self.queued.is_empty())) % self.producers.len();
         for (index, mut messages) in std::mem::take(&mut self.queued) {
             if batching.by_key {

@@ -160,7 +160,8 @@ impl ResendingProducer {
     async fn attach(&mut self, indexes: &[usize]) -> Result<(), ClientError> {
         indexes.iter().for_each(|index| self.partitions[*index].is_used = true);
         let open = |at: usize| {
-            let (client, topic) = (&self.client, &self.partitions[indexes[at]].topic);
+            let client = &self.client;
+            let topic = &self.partitions[indexes[at]].topic;
             let command = CommandProducer {
                 topic: topic.to_string(),
                 producer_name: self.name.clone(),

@@ -36,7 +36,8 @@ impl Settings {
     /// A token file is read again on each call.
     pub(super) fn credentials(&self) -> Result<AuthData, ClientError> {
         let auth = lock(&self.caller).auth.clone();
-        let (method, data) = (auth.method(), auth.data().map_err(ClientError::Config)?);
+        let method = auth.method();
+        let data = auth.data().map_err(ClientError::Config)?;
         Ok(AuthData { auth_method_name: method.map(str::to_owned), auth_data: method.map(|_| data.into()) })
     }
 

@@ -139,7 +139,8 @@ impl Socket {
     }
 
     async fn read(&self, mut reader: ReadHalf<Stream>) -> Result<(), ClientError> {
-        let (mut buffer, mut last_read) = (BytesMut::new(), 0);
+        let mut buffer = BytesMut::new();
+        let mut last_read = 0;
         let mut splitter = FrameSplitter::new(FrameLimits::connected(MESSAGE_BYTES_MAX));
         let invalid = |error| match error {
             FrameError::FrameTooLarge { size: HTTP_AS_SIZE, .. } => {

@@ -95,7 +95,9 @@ impl Subscriber {
     ) -> Result<(Self, Subscribed), ClientError> {
         let Selection { topics, patterns, waits_for_missing, detects_existing, permits } = selection;
         let client = Client::new(url, caller);
-        let (mut found, mut awaited, mut partitioned) = (Subscribed::default(), Vec::new(), BTreeMap::new());
+        let mut found = Subscribed::default();
+        let mut awaited = Vec::new();
+        let mut partitioned = BTreeMap::new();
         for topic in topics {
             let layout = client.probe(&topic, !waits_for_missing).await?;
             found.missing.extend(layout.was_missing.then(|| topic.clone()));
@@ -352,7 +354,8 @@ impl Subscriber {
 
     /// Returns false if acknowledgements may be lost.
     async fn close_partition(&self, index: usize) -> Result<bool, ClientError> {
-        let (Partition { topic, last_acked, .. }, entries) = (&self.partitions[index], self.consumer.partition(index));
+        let Partition { topic, last_acked, .. } = &self.partitions[index];
+        let entries = self.consumer.partition(index);
         let unconfirmed = last_acked.as_ref().filter(|_| self.options.durable && topic.is_persistent());
         if !entries.is_open() && entries.connection().is_open() {
             // The server has closed it.
@@ -370,7 +373,8 @@ impl Subscriber {
 
     /// Subscribes to new topics and partitions. They are read from the start, since all their messages are newer than this consumer.
     async fn discover(&mut self) -> Result<(), ClientError> {
-        let (mut topics, mut awaited) = (Vec::new(), Vec::new());
+        let mut topics = Vec::new();
+        let mut awaited = Vec::new();
         for topic in &self.awaited {
             match self.client.probe(topic, false).await? {
                 layout if layout.was_missing => awaited.push(topic.clone()),

@@ -81,7 +81,8 @@ fn short_topic_names_are_completed() {
 
 #[tokio::test]
 async fn a_lookup_follows_redirects_and_gives_up_on_a_cycle() {
-    let (mut first, mut second) = (Broker::start().await, Broker::start().await);
+    let mut first = Broker::start().await;
+    let mut second = Broker::start().await;
     first.redirect = Some(second.url.clone());
     let client = Client::new(&first.url, &Caller::anonymous());
     assert_eq!(first.serve(second.serve(client.owner(TOPIC))).await.unwrap().url(), &second.url);
@@ -156,7 +157,8 @@ async fn a_reconnect_resends_exactly_the_unconfirmed_batches() {
     for byte in 0..2 {
         producer.send(Batch::single(vec![byte])).await.unwrap();
     }
-    let ((first, _), (_, second_body)) = (next!(broker, Send), next!(broker, Send));
+    let (first, _) = next!(broker, Send);
+    let (_, second_body) = next!(broker, Send);
     broker.confirm(&first).await;
     broker.disconnect();
     assert_eq!(producer.receipt().await.unwrap().messages().next().unwrap().1.to_string(), "7:10:-1");
@@ -208,7 +210,8 @@ async fn a_rejection_fails_later_entries_only_in_a_worker() {
         let send =
             |sequence_id| producer.send_body(CommandSend { sequence_id, ..Default::default() }, batch_body(1).into());
         let [rejected, later] = [0, 1].map(send);
-        let (producer_id, error) = (next!(broker, Send).0.producer_id, ServerError::NotAllowedError as i32);
+        let producer_id = next!(broker, Send).0.producer_id;
+        let error = ServerError::NotAllowedError as i32;
         broker.send(pulsar::CommandSendError { producer_id, sequence_id: 0, error, message: "no".into() }, &[]).await;
         let (second, _) = next!(broker, Send);
         broker.confirm(&second).await;
@@ -239,7 +242,8 @@ async fn closing_reports_acknowledgements_lost_to_an_unload_and_closes_the_other
         let mut broker = Broker::start().await;
         let options = ConsumerOptions { durable, ..Default::default() };
         let mut subscriber = subscriber_of(&mut broker, &["unloaded", "other"], options).await;
-        let (consumer_id, other) = (next!(broker, Subscribe).0.consumer_id, broker.consumer_id);
+        let consumer_id = next!(broker, Subscribe).0.consumer_id;
+        let other = broker.consumer_id;
         broker.consumer_id = consumer_id;
         broker.deliver(0, &[], &batch_body(1)).await;
         broker.send(pulsar::CommandCloseConsumer { consumer_id, ..Default::default() }, &[]).await;
@@ -259,7 +263,8 @@ async fn only_a_persistent_topic_is_asked_for_its_start() {
     let mut broker = Broker::start().await;
     let options = ConsumerOptions { from: InitialPosition::Latest, ..Default::default() };
     let _subscriber = subscriber_of(&mut broker, &["non-persistent://public/default/t", TOPIC], options).await;
-    let (_, (persistent, _)) = (next!(broker, Subscribe), next!(broker, Subscribe));
+    next!(broker, Subscribe);
+    let (persistent, _) = next!(broker, Subscribe);
     assert_eq!(persistent.topic, TOPIC);
     assert_eq!(next!(broker, GetLastMessageId).0.consumer_id, persistent.consumer_id);
 }
@@ -300,7 +305,8 @@ async fn a_transaction_acknowledges_cumulatively_and_its_consumer_refuses_a_rede
 
 #[test]
 fn a_full_inbox_pauses_reading_unless_a_response_is_awaited() {
-    let (mut routes, inbox) = (Routes::default(), Arc::new(Inbox::new(Overflow::Pause)));
+    let mut routes = Routes::default();
+    let inbox = Arc::new(Inbox::new(Overflow::Pause));
     let may_read = |routes: &mut Routes| routes.poll_may_read(&Context::from_waker(Waker::noop())).is_ready();
     routes.add_handle(1);
     routes.deliver_to(1, Arc::clone(&inbox), 0);
@@ -327,11 +333,14 @@ async fn an_inbox_that_has_overflowed_takes_no_entry_after_the_gap() {
 
 #[test]
 fn a_first_chunk_restarts_its_message_and_keeps_the_earlier_entries() {
-    let (mut decoder, mut out, mut template) = (Decoder::default(), VecDeque::new(), Message::default());
+    let mut decoder = Decoder::default();
+    let mut out = VecDeque::new();
+    let mut template = Message::default();
     for (entry, name) in (0..).zip(["a1", "a2", "A0", "A1", "A2"]) {
         let chunk_id = name[1..].parse().ok();
         let metadata = MessageMetadata { chunk_id, num_chunks_from_msg: Some(3), ..Default::default() };
-        (template.id.ledger, template.id.entry) = (7, entry);
+        template.id.ledger = 7;
+        template.id.entry = entry;
         assert!(decoder.decode(&delivery(build_body(&metadata, name.as_bytes())), &template, &mut out).is_ok());
     }
     let Received { message, ticket } = out.pop_front().unwrap();
@@ -342,7 +351,8 @@ fn a_first_chunk_restarts_its_message_and_keeps_the_earlier_entries() {
 
 #[test]
 fn the_memory_for_chunks_is_bounded() {
-    let (mut decoder, mut out) = (Decoder::default(), VecDeque::new());
+    let mut decoder = Decoder::default();
+    let mut out = VecDeque::new();
     let mut add = |number: usize, index, total_chunk_msg_size| {
         let metadata = MessageMetadata {
             uuid: Some(number.to_string()),

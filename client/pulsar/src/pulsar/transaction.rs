@@ -34,7 +34,8 @@ impl Coordinator {
         subscription: &str,
         inputs: &[String],
     ) -> Result<Transaction, ClientError> {
-        let (connection, txn_ttl_millis) = (&self.connection, Some(timeout.as_millis() as u64));
+        let connection = &self.connection;
+        let txn_ttl_millis = Some(timeout.as_millis() as u64);
         let request =
             |request_id| CommandNewTxn { request_id, txn_ttl_millis, tc_id: Some(self.number), scalable: None };
         let Command::NewTxnResponse(new) = connection.call(request).await? else {
@@ -42,7 +43,8 @@ impl Coordinator {
         };
         let id = (new.txnid_most_bits(), new.txnid_least_bits());
         let transaction = Transaction { connection: Arc::clone(connection), id, is_open: true };
-        let (txnid_most_bits, txnid_least_bits) = (Some(id.0), Some(id.1));
+        let txnid_most_bits = Some(id.0);
+        let txnid_least_bits = Some(id.1);
         let outputs = outputs.chunks(NAMES_PER_REQUEST).map(|topics| {
             let partitions = topics.to_vec();
             connection.call(move |request_id| CommandAddPartitionToTxn {
@@ -66,8 +68,8 @@ impl Coordinator {
                 scalable: None,
             })
         });
-        let (outputs, inputs) =
-            (futures_util::future::try_join_all(outputs), futures_util::future::try_join_all(inputs));
+        let outputs = futures_util::future::try_join_all(outputs);
+        let inputs = futures_util::future::try_join_all(inputs);
         tokio::try_join!(outputs, inputs)?;
         Ok(transaction)
     }
@@ -87,7 +89,8 @@ impl Transaction {
     }
 
     fn end(&self, request_id: u64, action: TxnAction) -> CommandEndTxn {
-        let (txnid_most_bits, txnid_least_bits) = (Some(self.id.0), Some(self.id.1));
+        let txnid_most_bits = Some(self.id.0);
+        let txnid_least_bits = Some(self.id.1);
         CommandEndTxn { request_id, txnid_least_bits, txnid_most_bits, txn_action: Some(action as i32), scalable: None }
     }
 }

@@ -54,7 +54,8 @@ async fn addresses_that_never_answer_do_not_hide_the_one_that_does() {
     // Each silent address gets the whole handshake timeout, and the test must finish long before that.
     let limits = PeerLimits { handshake_timeout: Duration::from_secs(600), ..PeerLimits::standard() };
     let (shared, listener) = pair(limits);
-    let ((_one, first), (_two, second)) = (silent_listener("127.0.0.2"), silent_listener("127.0.0.3"));
+    let (_one, first) = silent_listener("127.0.0.2");
+    let (_two, second) = silent_listener("127.0.0.3");
     let targets = [first, second, listener.local_addr()].into();
     let opening = handshake_request(&shared, ConnectionKind::Control, 1, Some(NodeId(2)));
     let dialled = connect_any(&shared, targets, &opening).await;

@@ -21,7 +21,8 @@ fn wide(text: &str) -> Vec<u8> {
 
 /// The chain that these files yield.
 fn presented(dir: &TestDir, certificate: &[u8], key: &[u8]) -> Vec<CertificateDer<'static>> {
-    let (certificate, key) = (dir.write("tls.crt", certificate), dir.write("tls.key", key));
+    let certificate = dir.write("tls.crt", certificate);
+    let key = dir.write("tls.key", key);
     let provider = rustls::crypto::ring::default_provider();
     let pair = crate::tls::pair::CertificateAndKey::read(&certificate, &key, &provider)
         .unwrap_or_else(|error| panic!("{error}"));
@@ -31,7 +32,8 @@ fn presented(dir: &TestDir, certificate: &[u8], key: &[u8]) -> Vec<CertificateDe
 
 #[test]
 fn every_form_of_a_certificate_is_the_same_certificate() {
-    let (broker, key) = (text("broker.pem"), text("broker.key"));
+    let broker = text("broker.pem");
+    let key = text("broker.key");
     let one_line = broker.replace('\n', " ");
     let forms: [(&str, Vec<u8>); 12] = [
         ("PEM", broker.clone().into_bytes()),
@@ -219,7 +221,8 @@ fn an_invalid_period_and_a_world_readable_key_cause_warnings() {
     ];
     for (years, expected) in cases {
         let (certificate, key) = self_signed("old", years);
-        let (certificate, key) = (dir.write("tls.crt", certificate), dir.write("tls.key", key));
+        let certificate = dir.write("tls.crt", certificate);
+        let key = dir.write("tls.key", key);
         let (_, warnings) = load(options(&certificate, &key)).unwrap();
         assert_eq!(warnings.iter().map(|warning| dir.strip_path(warning)).collect::<Vec<_>>(), [expected]);
     }

@@ -12,7 +12,8 @@ use std::sync::Arc;
 
 /// Exchanges bytes until neither side has any; returns each side's first error.
 fn pump(client: &mut ClientConnection, server: &mut ServerConnection) -> (Result<(), Error>, Result<(), Error>) {
-    let (mut of_client, mut of_server) = (Ok(()), Ok(()));
+    let mut of_client = Ok(());
+    let mut of_server = Ok(());
     loop {
         let mut moved = false;
         let mut wire = Vec::new();
@@ -70,7 +71,8 @@ pub(super) fn trusting() -> ClientTlsOptions {
 }
 
 fn presenting(name: &str) -> ClientTlsOptions {
-    let (certificate, key) = (fixture(&format!("{name}.pem")), fixture(&format!("{name}.key")));
+    let certificate = fixture(&format!("{name}.pem"));
+    let key = fixture(&format!("{name}.key"));
     ClientTlsOptions { certificate: Some(certificate), key: Some(key), ..trusting() }
 }
 
@@ -135,8 +137,8 @@ fn a_non_ca_certificate_in_the_trust_file_is_trusted_only_for_itself() {
     forged.distinguished_name.push(DnType::CommonName, "admin");
     let forged_key = KeyPair::generate().unwrap();
     let forged = forged.signed_by(&forged_key, &Issuer::new(params, key)).unwrap();
-    let (forged, forged_key) =
-        (dir.write("forged.pem", forged.pem()), dir.write("forged.key", forged_key.serialize_pem()));
+    let forged = dir.write("forged.pem", forged.pem());
+    let forged_key = dir.write("forged.key", forged_key.serialize_pem());
     let forger = ClientTlsOptions { certificate: Some(forged), key: Some(forged_key), ..trusting() };
     let result = handshake(&server, &forger, "localhost");
     assert!(result.server.is_err(), "TrustStore I1");
@@ -170,7 +172,8 @@ fn a_server_that_signed_its_own_certificate_is_trusted_by_that_certificate() {
     assert!(handshake(&server, &pinned, "other").client.unwrap_err().contains("is for localhost and not for other"));
     let dir = TestDir::new();
     let (old, key) = self_signed("old", 2001..2002);
-    let (old, key) = (dir.write("old.pem", old), dir.write("old.key", key));
+    let old = dir.write("old.pem", old);
+    let key = dir.write("old.key", key);
     let (server, _) = load(options(&old, &key)).unwrap();
     let pinned = ClientTlsOptions { trust: Some(old), ..ClientTlsOptions::default() };
     assert!(handshake(&server, &pinned, "localhost").client.is_err(), "it has expired");

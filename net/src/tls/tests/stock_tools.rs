@@ -23,7 +23,8 @@ fn server_trusting(trust: PathBuf, client_auth: ClientAuth) -> (ServerTls, Vec<S
 
 fn present(server: &ServerTls, certificates: &[&str]) -> HandshakeResult {
     let dir = TestDir::new();
-    let (certificate, key) = (Some(bundle(&dir, certificates)), Some(stock("app.key")));
+    let certificate = Some(bundle(&dir, certificates));
+    let key = Some(stock("app.key"));
     handshake(server, &ClientTlsOptions { certificate, key, ..trusting() }, "localhost")
 }
 

@@ -40,7 +40,8 @@ fn sent(from: &mut Session) -> Vec<u8> {
 
 /// Decrypts all of `staged`; returns the plaintext and the final status.
 fn open_all(session: &mut Session, staged: &mut [u8]) -> Result<(Vec<u8>, DecryptStatus), Error> {
-    let (mut plain, mut used) = (Vec::new(), 0);
+    let mut plain = Vec::new();
+    let mut used = 0;
     loop {
         let (step, opened) = session.decrypt(&mut staged[used..], &mut |bytes| plain.extend_from_slice(bytes))?;
         used += step;
@@ -59,7 +60,8 @@ fn records(session: &mut Session, pieces: &[&Bytes]) -> Vec<usize> {
     let mut pieces: VecDeque<Bytes> = pieces.iter().copied().cloned().collect();
     session.encrypt_chunks(&mut pieces).unwrap();
     let sealed = sent(session);
-    let (mut lengths, mut at) = (Vec::new(), 0);
+    let mut lengths = Vec::new();
+    let mut at = 0;
     while let Some(bytes) = record_bytes(&sealed[at..]) {
         lengths.push(bytes - OVERHEAD_BYTES);
         at += bytes;
@@ -93,7 +95,8 @@ fn record(encrypter: &mut dyn MessageEncrypter, number: u64, typ: ContentType, p
 #[test]
 fn large_pieces_fill_records_and_small_ones_share_them() {
     let (mut client, _server) = pair();
-    let (small, large) = (Bytes::from(vec![1; 100]), Bytes::from(vec![2; 2 * PLAIN_BYTES_MAX + 50]));
+    let small = Bytes::from(vec![1; 100]);
+    let large = Bytes::from(vec![2; 2 * PLAIN_BYTES_MAX + 50]);
     assert_eq!(records(&mut client, &[&small, &large]), [100, PLAIN_BYTES_MAX, PLAIN_BYTES_MAX, 50]);
     assert_eq!(records(&mut client, &[&small, &small, &large, &small]), [200, PLAIN_BYTES_MAX, PLAIN_BYTES_MAX, 150]);
     let half = Bytes::from(vec![3; PLAIN_BYTES_MAX / 2 + 1]);
@@ -114,7 +117,8 @@ fn encryption_pauses_at_the_limit_and_resumes_after_a_write() {
     let (mut client, mut server) = pair();
     let body: Vec<u8> = (0..1_000_000_u32).map(|at| at.to_le_bytes()[1]).collect();
     let mut pieces = VecDeque::from([Bytes::from(body.clone())]);
-    let (mut arrived, mut rounds) = (Vec::new(), 0);
+    let mut arrived = Vec::new();
+    let mut rounds = 0;
     while !pieces.is_empty() || !client.ciphertext().is_empty() {
         client.encrypt_chunks(&mut pieces).unwrap();
         assert!(client.ciphertext().len() <= SEALED_BYTES_MAX, "I1");
@@ -129,7 +133,8 @@ fn partial_writes_do_not_grow_the_buffer() {
     let (mut client, mut server) = pair();
     let body: Vec<u8> = (0..5_000_000_u32).map(|at| at.to_le_bytes()[1]).collect();
     let mut pieces = VecDeque::from([Bytes::from(body.clone())]);
-    let (mut wire, mut arrived) = (Vec::new(), Vec::new());
+    let mut wire = Vec::new();
+    let mut arrived = Vec::new();
     while !pieces.is_empty() || !client.ciphertext().is_empty() {
         client.encrypt_chunks(&mut pieces).unwrap();
         let took = client.ciphertext().len().min(10_000);
@@ -151,7 +156,8 @@ fn partial_writes_do_not_grow_the_buffer() {
 fn records_that_arrive_in_pieces_are_opened_when_they_are_whole() {
     let (mut client, mut server) = pair();
     client.encrypt_chunks(&mut VecDeque::from([Bytes::from(vec![7; 40_000])])).unwrap();
-    let (mut staged, mut plain) = (Vec::new(), 0);
+    let mut staged = Vec::new();
+    let mut plain = 0;
     for piece in sent(&mut client).chunks(1000) {
         staged.extend_from_slice(piece);
         loop {
@@ -235,7 +241,8 @@ fn a_forged_record_ends_the_session_and_the_other_side_is_told() {
 #[test]
 fn a_partial_handshake_message_does_not_block_writes() {
     let (client, mut server) = pair();
-    let (mut encrypter, mut staged) = (forge(client), Vec::new());
+    let mut encrypter = forge(client);
+    let mut staged = Vec::new();
     // A key update split across three records, one of them empty.
     for (number, part) in [&[24, 0][..], &[], &[0, 1, 0]].into_iter().enumerate() {
         staged.extend(record(&mut *encrypter, number as u64, ContentType::Handshake, part));

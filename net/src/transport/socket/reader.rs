@@ -44,7 +44,9 @@ impl SocketReader {
     /// `staged_bytes_max` is 0 for a plain connection.
     pub(crate) fn new(socket: Socket, staged_bytes_max: usize) -> Self {
         let reads_plaintext = socket.session.is_none();
-        let (socket, staged, rest) = (Arc::new(socket), RecordBuffer::default(), BytesMut::new());
+        let socket = Arc::new(socket);
+        let staged = RecordBuffer::default();
+        let rest = BytesMut::new();
         Self { socket, staged, staged_bytes_max, rest, starved: true, reads_plaintext }
     }
 
@@ -95,7 +97,8 @@ impl SocketReader {
     /// error sent to the peer.
     pub async fn lingering_close(mut self) {
         let _ = rustix::net::shutdown(&self.socket.tcp, Shutdown::Write);
-        (self.reads_plaintext, self.starved) = (true, true);
+        self.reads_plaintext = true;
+        self.starved = true;
         let mut scratch = BytesMut::with_capacity(DISCARD_BYTES);
         while self.read(&mut scratch, DISCARD_BYTES).await.is_ok() {
             scratch.clear();
@@ -226,7 +229,8 @@ impl SocketReader {
 
 /// A read that does not fill `out` has drained the socket. Clearing its readiness then saves the system call that would find that out.
 fn read_available(tcp: &TcpStream, out: &mut impl BufMut) -> io::Result<usize> {
-    let (room, mut read) = (out.chunk_mut().len(), 0);
+    let room = out.chunk_mut().len();
+    let mut read = 0;
     // `try_io` clears only the readiness that it saw before the read, so later data is not missed.
     let outcome = tcp.try_io(Interest::READABLE, || {
         read = tcp.try_read_buf(out)?;

@@ -76,12 +76,14 @@ impl<'a> Access<'a> {
     }
 
     pub(crate) fn may_consume(&self, queue: &QueueDefinition) -> bool {
-        let (topic, subscription) = (&queue.location.topic, &queue.location.subscription);
+        let topic = &queue.location.topic;
+        let subscription = &queue.location.subscription;
         self.permissions.allows_subscription(topic, subscription) || self.temporary_owner(topic) == Some(self.client)
     }
 
     pub(crate) fn check_consume(&self, queue: &QueueDefinition, env: &mut dyn Env) -> Result<()> {
-        let (topic, subscription) = (&queue.location.topic, &queue.location.subscription);
+        let topic = &queue.location.topic;
+        let subscription = &queue.location.subscription;
         if self.may_consume(queue) {
             return Ok(());
         }
@@ -125,7 +127,8 @@ impl<'a> Access<'a> {
 
     /// An exclusive queue ends with its connection anyway.
     pub(crate) fn check_delete(&self, queue: &QueueDefinition, env: &mut dyn Env) -> Result<()> {
-        let (topic, subscription) = (&queue.location.topic, &queue.location.subscription);
+        let topic = &queue.location.topic;
+        let subscription = &queue.location.subscription;
         if queue.is_exclusive || self.permissions.allows_deletion(topic, subscription, queue.subscription.is_none()) {
             return Ok(());
         }

@@ -34,7 +34,8 @@ pub(crate) fn handle(parts: &mut Parts, request: &AdminRequest, env: &mut dyn En
         (_, ["queues", name]) | (true, ["queues", name, "messages"]) => {
             let queue =
                 parts.queues.named(name).ok_or_else(|| (404, format!("no queue '{name}' in this virtual host")))?;
-            let (id, messages) = (queue.id, queue.length());
+            let id = queue.id;
+            let messages = queue.length();
             match (request.is_delete, path.len()) {
                 (false, _) => return Ok(inspect_queue(parts, queue, env)),
                 (true, 2) => lifecycle::delete(parts, id, "by an operator", env),
@@ -245,7 +246,8 @@ fn inspect_queue(parts: &Parts, queue: &Queue, env: &dyn Env) -> Json {
 }
 
 fn explain_queue(parts: &Parts, queue: &Queue) -> Vec<String> {
-    let (settings, topic) = (&queue.settings, &queue.definition.location.topic);
+    let settings = &queue.settings;
+    let topic = &queue.definition.location.topic;
     let is_bound = parts.exchanges.bindings_to(&Destination::Queue(queue.name().to_owned())).next().is_some();
     let state = match &queue.phase {
         Phase::Failed { error, .. } => Some(format!("The {}.", error.text)),

@@ -127,7 +127,9 @@ impl Barrier {
     }
 
     pub(crate) fn abort(&mut self) -> Vec<Operation> {
-        (self.stage, self.is_purging, self.purged) = (Stage::Idle, false, 0);
+        self.stage = Stage::Idle;
+        self.is_purging = false;
+        self.purged = 0;
         self.round.drain(..).chain(self.next_round.drain(..)).chain(self.deferred.drain(..)).collect()
     }
 }

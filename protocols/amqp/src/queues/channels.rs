@@ -242,7 +242,8 @@ impl Channels {
         let handle = ConsumerHandle(self.last_serial);
         self.clients.entry(channel.client).and_modify(|client| client.consumers += 1);
         self.by_id.entry(channel).and_modify(|channel| _ = channel.consumers.insert(handle));
-        let (credit, cursor) = (spec.needs_credit.then_some(0), Cursor::default());
+        let credit = spec.needs_credit.then_some(0);
+        let cursor = Cursor::default();
         let consumer = Consumer {
             channel,
             queue,
@@ -262,8 +263,8 @@ impl Channels {
 
     pub(crate) fn remove_consumer(&mut self, handle: ConsumerHandle) -> Option<Consumer> {
         let consumer = self.consumers.remove(&handle)?;
-        let (channel, client) =
-            (self.by_id.get_mut(&consumer.channel)?, self.clients.get_mut(&consumer.channel.client)?);
+        let channel = self.by_id.get_mut(&consumer.channel)?;
+        let client = self.clients.get_mut(&consumer.channel.client)?;
         self.selector_bytes -= consumer.spec.selector.as_ref().map_or(0, String::len);
         client.consumers -= 1;
         client.parked.remove(&(consumer.last_delivery, handle));
@@ -283,7 +284,8 @@ impl Channels {
     }
 
     pub(crate) fn block(&self, consumer: &Consumer, env: &dyn Env) -> Option<Block> {
-        let (channel, needs_ack) = (self.by_id.get(&consumer.channel)?, !consumer.is_presettled());
+        let channel = self.by_id.get(&consumer.channel)?;
+        let needs_ack = !consumer.is_presettled();
         let (unsettled, limit) = self.unsettled_of(consumer.channel.client);
         let is_channel_full = channel.prefetch > 0 && channel.prefetched >= channel.prefetch;
         let blocks = [
@@ -341,7 +343,8 @@ impl Channels {
     }
 
     pub(crate) fn settle(&mut self, id: ChannelId, tag: u64, env: &dyn Env) -> Option<Unsettled> {
-        let (channel, client) = (self.by_id.get_mut(&id)?, self.clients.get_mut(&id.client)?);
+        let channel = self.by_id.get_mut(&id)?;
+        let client = self.clients.get_mut(&id.client)?;
         let unsettled = channel.unsettled.remove(&tag)?;
         if let Some(at) = unsettled.deadline {
             channel.deadlines.remove(&(at, tag));
@@ -386,7 +389,8 @@ impl Channels {
     }
 
     pub(crate) fn start_turn(&mut self) {
-        (self.turn, self.input_work) = (self.turn + 1, 0);
+        self.turn = self.turn + 1;
+        self.input_work = 0;
     }
 
     /// Counts the work that a client's input has caused, and the memory that it holds until `release`.

@@ -138,7 +138,9 @@ impl Cleanup {
         let Queue { id, reader, writing_bytes, .. } = *queue;
         self.by_reader.extend(reader.filter(|_| self.tasks.contains_key(&id)).map(|reader| (reader, id)));
         self.proceed(id, env, |task| {
-            (task.reader, task.is_subscribed, task.writing_bytes) = (reader, is_subscribed, writing_bytes);
+            task.reader = reader;
+            task.is_subscribed = is_subscribed;
+            task.writing_bytes = writing_bytes;
             task.is_held = false;
         });
     }
@@ -204,7 +206,8 @@ impl Cleanup {
             self.by_ticket.insert(env.unsubscribe(reader, task.remains.owns_topic), id);
         } else if task.reader.is_none() {
             let reader = env.subscribe(task.remains.location.consumer(Start::Latest, false));
-            (task.reader, task.is_subscribed) = (Some(reader), false);
+            task.reader = Some(reader);
+            task.is_subscribed = false;
             self.by_reader.insert(reader, id);
         }
     }
@@ -232,7 +235,8 @@ impl Cleanup {
                 ErrorKind::NotFound if is_unsubscribed_and_idle => self.finish(id, false, store, env),
                 ErrorKind::NotFound => self.proceed(id, env, |task| task.reader = None),
                 _ => {
-                    (task.reader, task.error) = (None, Some(error.into()));
+                    task.reader = None;
+                    task.error = Some(error.into());
                     self.retries.set(id, Some(env.now().mono + RETRY));
                 }
             },

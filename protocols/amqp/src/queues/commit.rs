@@ -53,7 +53,8 @@ pub(crate) fn check(
 }
 
 fn check_size(topic: &str, message: &Message, env: &dyn Env) -> Result<()> {
-    let (bytes, limit) = (message.body.len(), env.metadata().message_bytes_max_of(topic));
+    let bytes = message.body.len();
+    let limit = env.metadata().message_bytes_max_of(topic);
     if bytes > limit {
         let rule = format!("maxMessageSize of topic '{topic}' or its tenant, which is {limit}");
         return invalid(format!("a message of {bytes} bytes exceeds {rule}; send smaller messages, or raise it"));

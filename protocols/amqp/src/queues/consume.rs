@@ -13,7 +13,9 @@ use std::sync::Arc;
 
 pub(crate) fn set_credit(parts: &mut Parts, handle: ConsumerHandle, credit: u32, is_drain: bool) {
     let Some(consumer) = parts.channels.consumers.get_mut(&handle) else { return };
-    (consumer.credit, consumer.is_draining, consumer.is_drained) = (Some(credit), is_drain, false);
+    consumer.credit = Some(credit);
+    consumer.is_draining = is_drain;
+    consumer.is_drained = false;
     if let Some(queue) = consumer.queue.and_then(|id| parts.queues.get_mut(id)) {
         consumer.drain_requests += u64::from(is_drain);
         if is_drain && consumer.drain_requests == 1 {
@@ -47,7 +49,8 @@ fn return_to_queue(parts: &mut Parts, unsettled: Unsettled, outcome: Outcome, en
         parts.traffic.acknowledged.add(1, env.now().wall_ms);
     }
     let is_exhausted = queue.settle(entry, outcome, &mut parts.cache, env);
-    let (name, settings) = (queue.name(), &queue.settings);
+    let name = queue.name();
+    let settings = &queue.settings;
     if is_exhausted && settings.dead_letter_exchange.is_none() {
         let remedy = "give it an x-dead-letter-exchange, or an x-delivery-limit of -1";
         parts.warnings.log(format!("queue '{name}' drops messages that exceed its delivery limit; {remedy}"), env);
@@ -132,7 +135,8 @@ pub(crate) fn close_channel(parts: &mut Parts, channel: ChannelId, env: &mut dyn
 
 pub(crate) fn detach(parts: &mut Parts, id: ClientId, env: &mut dyn Env) {
     let Some(client) = parts.channels.clients.get(&id) else { return };
-    let (channels, queues) = (client.channels.clone(), client.exclusive_queues.clone());
+    let channels = client.channels.clone();
+    let queues = client.exclusive_queues.clone();
     channels.into_iter().for_each(|channel| close_channel(parts, channel, env));
     queues.into_iter().for_each(|queue| lifecycle::delete(parts, queue, "with its connection", env));
     parts.channels.clients.remove(&id);
@@ -141,7 +145,8 @@ pub(crate) fn detach(parts: &mut Parts, id: ClientId, env: &mut dyn Env) {
 pub(crate) fn reauthorize(parts: &mut Parts, id: ClientId, permissions: Arc<Permissions>, env: &mut dyn Env) {
     let Some(client) = parts.channels.clients.get_mut(&id) else { return };
     client.permissions = permissions;
-    let (channels, exclusive_queues) = (client.channels.clone(), client.exclusive_queues.clone());
+    let channels = client.channels.clone();
+    let exclusive_queues = client.exclusive_queues.clone();
     let Ok(access) = Access::of(parts, id) else { return };
     let mut revoked = Vec::new();
     for channel in channels {

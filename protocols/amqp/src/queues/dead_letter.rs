@@ -81,7 +81,8 @@ pub(crate) fn record(message: &mut Message, queue: &str, settings: &QueueSetting
         message.key = Some(key.clone());
     }
     message.exchange = settings.dead_letter_exchange.clone().unwrap_or_default();
-    (message.ttl_ms, message.deliver_at_ms) = (None, None);
+    message.ttl_ms = None;
+    message.deliver_at_ms = None;
 }
 
 /// The queues that the message has left since a consumer last rejected it. Entering one of them would close an endless cycle.

@@ -22,7 +22,8 @@ fn check_not_default(exchange: &str) -> Result<()> {
 }
 
 pub(crate) fn exchange(parts: &mut Parts, client: ClientId, spec: ExchangeSpec, env: &mut dyn Env) -> Result<()> {
-    let (access, name) = (Access::of(parts, client)?, &spec.name);
+    let access = Access::of(parts, client)?;
+    let name = &spec.name;
     check_not_default(name)?;
     match (parts.exchanges.get(name), spec.mode) {
         (Ok(own), Declare::Exact) => {
@@ -147,7 +148,8 @@ pub(crate) fn queue(parts: &mut Parts, client: ClientId, spec: &QueueSpec, env: 
 }
 
 fn existing_queue(parts: &mut Parts, client: ClientId, spec: &QueueSpec, env: &mut dyn Env) -> Result<QueueId> {
-    let (access, name) = (Access::of(parts, client)?, &spec.name);
+    let access = Access::of(parts, client)?;
+    let name = &spec.name;
     let Queue { id, ref definition, settings: ref effective, .. } = *access.queue(name)?;
     access.check_declare(definition, env)?;
     if spec.mode != Declare::Exact {
@@ -166,7 +168,8 @@ fn existing_queue(parts: &mut Parts, client: ClientId, spec: &QueueSpec, env: &m
     if may_change
         && (own.settings != settings || own.is_from_producer || (allows_dead_letters && !own.may_dead_letter_anywhere))
     {
-        (own.settings, own.is_from_producer) = (settings, false);
+        own.settings = settings;
+        own.is_from_producer = false;
         own.may_dead_letter_anywhere |= allows_dead_letters;
         parts.policies.apply(queue, env.now());
         queue.record(&mut parts.store, env);
@@ -181,9 +184,11 @@ pub(crate) fn subscription(
     mut spec: SubscriptionSpec,
     env: &mut dyn Env,
 ) -> Result<QueueId> {
-    let (access, is_exclusive) = (Access::of(parts, client)?, spec.name.is_empty());
+    let access = Access::of(parts, client)?;
+    let is_exclusive = spec.name.is_empty();
     if is_exclusive {
-        (spec.name, spec.is_durable) = (names::generate("temporary-", env), false);
+        spec.name = names::generate("temporary-", env);
+        spec.is_durable = false;
     }
     names::check_length("topic", &spec.topic)?;
     names::check_length("subscription", &spec.name)?;

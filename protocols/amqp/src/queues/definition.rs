@@ -274,10 +274,12 @@ impl QueueSettings {
 
     /// About the arguments of a valid declaration that have no effect.
     pub(crate) fn warnings(&self, spec: &QueueSpec) -> Vec<String> {
-        let (name, arguments) = (&spec.name, Arguments::of_queue(&spec.name, &spec.arguments));
+        let name = &spec.name;
+        let arguments = Arguments::of_queue(&spec.name, &spec.arguments);
         let mut warnings =
             if self.is_stream() { Arguments::of_stream(name, &spec.arguments).ignored() } else { arguments.ignored() };
-        let (strategy, timeout) = (Strategy::parse(&arguments), arguments.positive("x-consumer-timeout"));
+        let strategy = Strategy::parse(&arguments);
+        let timeout = arguments.positive("x-consumer-timeout");
         let errors = [strategy.as_ref().err(), timeout.as_ref().err()];
         warnings.extend(errors.into_iter().flatten().map(|error| format!("{}, so it is ignored", error.text)));
         if strategy == Ok(Some(Strategy::AtLeastOnce)) && !self.keeps_dead_letters() {
@@ -331,7 +333,8 @@ impl QueueSettings {
 
     /// The arguments that declare a queue with these settings.
     pub(crate) fn arguments(&self) -> Json {
-        let (mut arguments, defaults) = (json!(self), json!(Self::default()));
+        let mut arguments = json!(self);
+        let defaults = json!(Self::default());
         if self.kind == QueueKind::Quorum && self.effective_delivery_limit().is_none() {
             arguments["x-delivery-limit"] = json!(-1);
         }
@@ -397,7 +400,8 @@ impl ExchangeSettings {
                 spec.kind
             ));
         };
-        let (mut hash_header, mut hash_property) = (None, None);
+        let mut hash_header = None;
+        let mut hash_property = None;
         if kind == ExchangeKind::ConsistentHash {
             hash_header = arguments.name("hash-header")?;
             hash_property = arguments.get("hash-property", "message_id, correlation_id or timestamp", variant)?;
@@ -435,7 +439,8 @@ pub(crate) fn check_equivalent<T: Serialize + Eq>(kind: &str, name: &str, receiv
     if received == current {
         return Ok(());
     }
-    let (received, current) = (json!(received), json!(current));
+    let received = json!(received);
+    let current = json!(current);
     let mut settings = received.as_object().into_iter().flat_map(|settings| settings.keys());
     let setting = settings.find(|setting| received[setting] != current[setting]).map_or("", String::as_str);
     let show = |all: &Json| if all[setting].is_null() { "none".to_owned() } else { all[setting].to_string() };

@@ -19,7 +19,8 @@ pub(crate) struct DeliveryCounts {
 /// The publish time orders the rows for eviction. It also tells apart the messages that have one id in two regions, or before
 /// and after a restore.
 fn key(id: MessageId, publish_time_ms: u64) -> Vec<u8> {
-    let (ledger, entry) = (id.position.ledger.0, id.position.entry.0);
+    let ledger = id.position.ledger.0;
+    let entry = id.position.entry.0;
     let parts: [&[u8]; 4] =
         [&publish_time_ms.to_be_bytes(), &ledger.to_be_bytes(), &entry.to_be_bytes(), &id.index.to_be_bytes()];
     [vec![DELIVERY_COUNT], parts.concat()].concat()

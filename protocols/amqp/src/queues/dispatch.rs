@@ -87,7 +87,8 @@ fn offer(parts: &mut Parts, id: QueueId, env: &mut dyn Env) -> Option<Progress> 
     let (head, group) = queue.window.head().map(|head| (head.key, head.group))?;
     let handle = queue.rotation.next(queue.window.sequence)?;
     let consumer = parts.channels.consumers.get(&handle)?;
-    let (channel, is_browser) = (consumer.channel, consumer.spec.is_browser);
+    let channel = consumer.channel;
+    let is_browser = consumer.spec.is_browser;
     let is_others_group = group.is_some_and(|group| !queue.groups.allows(group, handle, consumer.selector()));
     let is_selective = is_browser || consumer.rule.is_some() || is_others_group;
     let recipient = Recipient { channel, consumer: Some(handle), is_settled: consumer.is_presettled(), is_browser };
@@ -126,7 +127,8 @@ fn examine(
     handle: ConsumerHandle,
     env: &mut dyn Env,
 ) -> Option<Result<(Key, Arc<Message>), Progress>> {
-    let (queue, consumer) = (parts.queues.get_mut(id)?, parts.channels.consumers.get_mut(&handle)?);
+    let queue = parts.queues.get_mut(id)?;
+    let consumer = parts.channels.consumers.get_mut(&handle)?;
     let is_browser = consumer.spec.is_browser;
     if !is_browser {
         consumer.cursor.set_epoch(queue.groups.epoch);
@@ -136,7 +138,8 @@ fn examine(
         queue.rotation.starve(handle, is_browser || consumer.rule.is_some());
         return Some(Err(Progress::Made));
     };
-    let (key, is_requeued) = (entry.key, requeued.is_some());
+    let key = entry.key;
+    let is_requeued = requeued.is_some();
     if is_requeued && consumer.cursor.beyond(key).is_none() {
         // The cursor will reach it in its proper place.
         consumer.cursor.pass_requeued(entry);
@@ -176,8 +179,9 @@ pub(crate) fn deliver(
 ) -> Option<Delivery> {
     let queue = parts.queues.get_mut(id)?;
     let entry = queue.window.get(key)?;
-    let (is_redelivered, delivery_count, publish_time_ms) =
-        (entry.is_redelivered, entry.delivery_count, entry.publish_time_ms);
+    let is_redelivered = entry.is_redelivered;
+    let delivery_count = entry.delivery_count;
+    let publish_time_ms = entry.publish_time_ms;
     parts.schedule.spend(entry.size / 2_048);
     parts.counters.redelivered += u64::from(is_redelivered);
     queue.traffic.deliver(is_redelivered, env.now().wall_ms);
@@ -213,7 +217,8 @@ pub(crate) fn end_drain_without_credit(parts: &mut Parts, handle: ConsumerHandle
     if let Some(consumer) =
         parts.channels.consumers.get_mut(&handle).filter(|own| own.is_draining && own.credit == Some(0))
     {
-        (consumer.is_draining, consumer.is_drained) = (false, true);
+        consumer.is_draining = false;
+        consumer.is_drained = true;
         parts.notices.push_back(Notice::Drained { channel: consumer.channel, consumer: handle });
     }
 }

@@ -50,7 +50,8 @@ pub(crate) fn write_copies(parts: &mut Parts, id: QueueId, env: &mut dyn Env) {
         let has_room = |_: &mut _| queue.writing_bytes < WRITING_BYTES_PER_QUEUE_MAX && parts.outbox.admit(id);
         let Some(Outgoing { job, number, message }) = queue.outgoing.pop_front_if(has_room) else { return };
         base::release_if_empty(&mut queue.outgoing);
-        let (size, body_bytes) = (message.size(), message.payload.len() as u64);
+        let size = message.size();
+        let body_bytes = message.payload.len() as u64;
         if is_full(queue, Amount { messages: 1, bytes: body_bytes }, &parts.channels)
             && !publish::is_commit(parts.outbox.purpose(job), &parts.channels)
         {
@@ -87,7 +88,8 @@ pub(crate) fn write_copies(parts: &mut Parts, id: QueueId, env: &mut dyn Env) {
 
 /// Messages that waiting consumers will take as soon as they are stored do not count.
 pub(crate) fn is_full(queue: &Queue, added: Amount, channels: &Channels) -> bool {
-    let (settings, expected) = (&queue.settings, queue.backlog.expected);
+    let settings = &queue.settings;
+    let expected = queue.backlog.expected;
     if settings.overflow == Overflow::DropHead {
         return false;
     }
@@ -105,7 +107,8 @@ pub(crate) fn is_full(queue: &Queue, added: Amount, channels: &Channels) -> bool
 /// As in RabbitMQ, a dead letter that meets a full queue is dropped, unless its source has the strategy `at-least-once`.
 fn refuse(parts: &mut Parts, id: QueueId, job: JobId, message: Arc<service::Message>, env: &mut dyn Env) {
     let Some(queue) = parts.queues.get(id) else { return publish::finish_write(parts, job, Ok(()), env) };
-    let (error, settings) = (Error::queue_full(queue.name()), &queue.settings);
+    let error = Error::queue_full(queue.name());
+    let settings = &queue.settings;
     let keeps = |source| parts.queues.get(source).is_some_and(|own| own.settings.keeps_dead_letters());
     let client = match parts.outbox.purpose(job) {
         Some(&Purpose::Publish(client, _)) => client,
@@ -162,7 +165,8 @@ pub(crate) fn send_dead_letter(parts: &mut Parts, id: QueueId, env: &mut dyn Env
     {
         queue.window.park(entry);
         queue.unpark_at.get_or_insert_with(|| env.now().mono + PARKING_TIME);
-        (queue.stranded, queue.forward_error) = (queue.stranded + 1, Some(ErrorKind::NotFound.because(obstacle)));
+        queue.stranded = queue.stranded + 1;
+        queue.forward_error = Some(ErrorKind::NotFound.because(obstacle));
         return;
     }
     if base::seeded::is_active("AmqpDeadLetterAckedEarly") {
@@ -223,7 +227,8 @@ fn route_dead_letter(
     reason: Reason,
     env: &dyn Env,
 ) -> Result<Routed> {
-    let (definition, settings) = (&source.definition, &source.settings);
+    let definition = &source.definition;
+    let settings = &source.settings;
     if settings.dead_letter_exchange.is_none() && !definition.keeps_rejected {
         let obstacle = Some("its policy no longer names a dead-letter exchange".to_owned());
         return Ok(Routed { targets: Targets::default(), obstacle, is_kept: false });
@@ -250,7 +255,9 @@ fn route_dead_letter(
         }
         targets.queues = vec![source.id];
     }
-    let (matched, cycle, exchange) = (targets.count(), dead_letter::cycle(message), &message.exchange);
+    let matched = targets.count();
+    let cycle = dead_letter::cycle(message);
+    let exchange = &message.exchange;
     targets.queues.retain(|id| parts.queues.get(*id).is_some_and(|queue| !cycle.contains(queue.name())));
     let obstacle = (targets.count() == 0).then(|| match matched {
         0 => format!("exchange '{exchange}' is missing, or routes them to no queue; check their keys and its bindings"),

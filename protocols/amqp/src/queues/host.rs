@@ -247,7 +247,10 @@ impl VirtualHost {
     /// Limits the unsettled deliveries of all the channel's consumers together; 0 is no limit. With `holds_all`, consumers that
     /// do not acknowledge also wait while the limit is reached.
     pub(crate) fn set_channel_prefetch(&mut self, channel: ChannelId, prefetch: u32, holds_all: bool) {
-        self.parts.channels.adjust(channel, |own| (own.prefetch, own.prefetch_holds_all) = (prefetch, holds_all));
+        self.parts.channels.adjust(channel, |own| {
+            own.prefetch = prefetch;
+            own.prefetch_holds_all = holds_all;
+        });
     }
 
     /// Stops or resumes deliveries from queues, for `channel.flow` or a full session window.

@@ -99,7 +99,8 @@ impl<'a> ImportCheck<'a> {
     }
 
     fn queue(&mut self, spec: &QueueSpec) -> Result<bool> {
-        let (name, settings) = (&spec.name, QueueSettings::parse(spec)?);
+        let name = &spec.name;
+        let settings = QueueSettings::parse(spec)?;
         let existing = self.parts.queues.named(name).map(|queue| &queue.definition);
         if existing.is_some_and(|own| own.is_exclusive) {
             return invalid("it exists and is exclusive to a connection; close that");
@@ -121,7 +122,8 @@ impl<'a> ImportCheck<'a> {
     }
 
     fn exchange(&mut self, spec: &ExchangeSpec) -> Result<bool> {
-        let (name, settings) = (&spec.name, ExchangeSettings::parse(spec)?);
+        let name = &spec.name;
+        let settings = ExchangeSettings::parse(spec)?;
         self.warnings.extend(settings.warnings(spec));
         if let Ok(own) = self.settings_of(name) {
             return check_equivalent("exchange", name, &settings, own).map(|()| false);

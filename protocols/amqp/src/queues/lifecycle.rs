@@ -90,7 +90,9 @@ fn resume_deleted(parts: &mut Parts, letters: &Unforwarded, env: &mut dyn Env) -
     let id = parts.queues.insert(letters.queue.clone(), env.now().mono).id;
     let queue = parts.queues.unlist(id)?;
     let reader = env.subscribe(letters.queue.location.consumer(Start::Latest, false));
-    (queue.phase, queue.reader, queue.forwarded_at) = (Phase::Deleted, Some(reader), env.now().mono);
+    queue.phase = Phase::Deleted;
+    queue.reader = Some(reader);
+    queue.forwarded_at = env.now().mono;
     queue.awaited = letters.awaited(env);
     queue.regulate(&mut parts.cache, env);
     parts.queues.by_reader.insert(reader, id);
@@ -110,7 +112,8 @@ pub(crate) fn open(parts: &mut Parts, id: QueueId, env: &mut dyn Env) -> bool {
         Phase::Closed | Phase::Failed { .. } => match parts.cleanup.is_clear(&queue.definition.location, id) {
             // The end of a cleanup must be durable too, or a restart would repeat it on this queue.
             Ok(true) => {
-                (queue.phase, queue.version) = (Phase::Recording, parts.store.commit_for(Waiter::Queue(id), env))
+                queue.phase = Phase::Recording;
+                queue.version = parts.store.commit_for(Waiter::Queue(id), env);
             }
             Ok(false) => (),
             Err(error) => fail(parts, id, error, env),
@@ -122,7 +125,8 @@ pub(crate) fn open(parts: &mut Parts, id: QueueId, env: &mut dyn Env) -> bool {
                 if definition.subscription.is_some() { Start::Latest } else { cleanup::start_of(&location.topic, env) };
             let create_topic = definition.may_create_topic && (definition.owns_topic || queue.is_topic_missing);
             let reader = env.subscribe(location.consumer(start, create_topic));
-            (queue.phase, queue.reader) = (Phase::Subscribing, Some(reader));
+            queue.phase = Phase::Subscribing;
+            queue.reader = Some(reader);
             parts.queues.by_reader.insert(reader, id);
             parts.schedule.spend(OPEN_WORK);
         }
@@ -134,7 +138,8 @@ pub(crate) fn open(parts: &mut Parts, id: QueueId, env: &mut dyn Env) -> bool {
 
 pub(crate) fn on_subscribed(parts: &mut Parts, reader: ConsumerId, env: &mut dyn Env) {
     let Some(queue) = parts.queues.reading_with(reader) else { return };
-    let (id, topic) = (queue.id, &queue.definition.location.topic);
+    let id = queue.id;
+    let topic = &queue.definition.location.topic;
     if queue.phase == Phase::Deleted {
         parts.queues.by_sync.insert(env.sync(reader), id);
         return;
@@ -157,13 +162,16 @@ pub(crate) fn on_subscribed(parts: &mut Parts, reader: ConsumerId, env: &mut dyn
     purge::on_subscribed(queue, reader, &mut parts.store, env);
     let ticket = env.sync(reader);
     queue.backlog.on_sync();
-    (queue.phase, queue.is_new, queue.is_topic_missing) = (Phase::Counting(ticket), false, false);
+    queue.phase = Phase::Counting(ticket);
+    queue.is_new = false;
+    queue.is_topic_missing = false;
     parts.queues.by_sync.insert(ticket, id);
 }
 
 pub(crate) fn on_failed(parts: &mut Parts, reader: ConsumerId, error: Error, env: &mut dyn Env) {
     let Some(queue) = parts.queues.by_reader.remove(&reader).and_then(|id| parts.queues.get_mut(id)) else { return };
-    let (id, is_missing) = (queue.id, error.kind == ErrorKind::NotFound);
+    let id = queue.id;
+    let is_missing = error.kind == ErrorKind::NotFound;
     queue.reader = None;
     if queue.phase == Phase::Deleted {
         release(parts, id, false, env);
@@ -177,7 +185,8 @@ pub(crate) fn on_failed(parts: &mut Parts, reader: ConsumerId, error: Error, env
         && queue.phase == Phase::Subscribing
     {
         queue.definition.owns_topic |= queue.definition.subscription.is_none();
-        (queue.phase, queue.is_topic_missing) = (Phase::Recording, true);
+        queue.phase = Phase::Recording;
+        queue.is_topic_missing = true;
         queue.record(&mut parts.store, env);
     } else {
         fail(parts, id, error, env);
@@ -190,7 +199,8 @@ fn fail(parts: &mut Parts, id: QueueId, error: Error, env: &mut dyn Env) {
     let kind = if queue.is_new { error.kind } else { ErrorKind::Unavailable };
     let error = kind.because(format!("queue '{}' cannot read its topic: {}", queue.name(), error.text));
     queue.phase = Phase::Failed { error: error.clone(), retry_at: env.now().mono + RETRY };
-    (queue.inherited, queue.stranded) = (queue.definition.was_consumed.then(Inherited::default), 0);
+    queue.inherited = queue.definition.was_consumed.then(Inherited::default);
+    queue.stranded = 0;
     queue.window.clear(&mut parts.cache);
     queue.regulate(&mut parts.cache, env);
     let is_new = queue.is_new;
@@ -228,7 +238,8 @@ pub(crate) fn delete(parts: &mut Parts, id: QueueId, cause: &str, env: &mut dyn 
     queue.definition.settings = queue.settings.clone();
     let QueueDefinition { name, location, owns_topic, .. } = queue.definition.clone();
     let phase = std::mem::replace(&mut queue.phase, Phase::Deleted);
-    (queue.backlog, queue.forwarded_at) = (Backlog::default(), env.now().mono);
+    queue.backlog = Backlog::default();
+    queue.forwarded_at = env.now().mono;
     queue.window.clear_ready(&mut parts.cache);
     queue.regulate(&mut parts.cache, env);
     parts.schedule.spend(OPEN_WORK);

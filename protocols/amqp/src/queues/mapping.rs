@@ -44,7 +44,8 @@ pub(crate) fn encode(message: &Message) -> service::Message {
     ];
     properties.extend(own.into_iter().filter_map(|(name, text)| text.map(|text| ([PREFIX, name].concat(), text))));
     properties.extend(message.extensions.iter().map(|(name, text)| ([PREFIX, name].concat(), text.clone())));
-    let (key, payload) = (message.key.clone(), message.body.clone());
+    let key = message.key.clone();
+    let payload = message.body.clone();
     service::Message { key, properties, payload, event_time_ms, deliver_at_ms: message.deliver_at_ms }
 }
 
@@ -74,7 +75,8 @@ fn encode_fields(message: &Message, properties: &mut Properties) {
 }
 
 fn encode_headers(message: &Message, properties: &mut Properties) {
-    let (fields, mut shapes) = (properties.len(), Map::new());
+    let fields = properties.len();
+    let mut shapes = Map::new();
     for (name, value) in message.headers.iter().filter(|(name, _)| !name.starts_with(INTERNAL_PREFIX)) {
         let attribute = cloud_events::attribute(name);
         let is_displaced = properties[..fields].iter().any(|(field, _)| field == name);

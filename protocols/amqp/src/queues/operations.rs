@@ -71,10 +71,12 @@ pub(crate) fn advance_barrier(parts: &mut Parts, id: QueueId, env: &mut dyn Env)
     {
         if queue.window.ready_count() > 0 && barrier.can_reuse_sync(env.now().mono) {
             // A request that finds the window empty after all goes into the next round.
-            (barrier.stage, barrier.was_paused) = (Stage::Settling(SETTLING_STEPS), true);
+            barrier.stage = Stage::Settling(SETTLING_STEPS);
+            barrier.was_paused = true;
             return;
         }
-        (barrier.stage, barrier.synced_through) = (Stage::Purging, through);
+        barrier.stage = Stage::Purging;
+        barrier.synced_through = through;
         purge::start(queue, &mut parts.outbox, env);
     }
     let (Stage::Purging, Some(reader)) = (queue.barrier.stage, queue.reader) else { return };
@@ -92,7 +94,8 @@ pub(crate) fn advance_barrier(parts: &mut Parts, id: QueueId, env: &mut dyn Env)
     if barrier.round.iter().any(|operation| matches!(operation, Operation::Delete { if_empty: true, .. })) {
         barrier.sync_deadline = env.now().mono;
     }
-    (barrier.was_paused, barrier.is_stale) = (false, false);
+    barrier.was_paused = false;
+    barrier.is_stale = false;
     queue.regulate(&mut parts.cache, env);
     queue.barrier.reading_from = queue.is_reading.then_some(queue.window.sequence);
     queue.backlog.on_sync();
@@ -106,8 +109,10 @@ pub(crate) fn on_synced(parts: &mut Parts, ticket: Ticket, unread: u64, env: &mu
     if queue.phase == Phase::Counting(ticket) {
         queue.phase = Phase::Open;
     } else if queue.barrier.stage == Stage::Syncing(ticket) {
-        (queue.barrier.stage, queue.barrier.unread) = (Stage::Settling(SETTLING_STEPS), unread);
-        let (barrier, now) = (&mut queue.barrier, env.now().mono);
+        queue.barrier.stage = Stage::Settling(SETTLING_STEPS);
+        queue.barrier.unread = unread;
+        let barrier = &mut queue.barrier;
+        let now = env.now().mono;
         let blocker = queue.reader.filter(|_| unread > 0).and_then(|reader| env.blocker(reader));
         // The read that a blocker has held back gets its own time.
         let is_unblocked = std::mem::replace(&mut barrier.blocker, blocker).is_some() && blocker.is_none();
@@ -192,7 +197,8 @@ fn execute(parts: &mut Parts, id: QueueId, operation: &Operation, is_idle: bool,
             return Ok(Verdict::NextRound);
         }
         Operation::Declare(caller) => {
-            let (name, consumers) = (queue.name().to_owned(), queue.rotation.consumers.len() as u32);
+            let name = queue.name().to_owned();
+            let consumers = queue.rotation.consumers.len() as u32;
             parts.notices.push_back(caller.reply(Ok(Reply::Queue { name, messages: queue.length(), consumers })));
         }
         Operation::Purge(_) if !parts.store.is_durable(queue.version) => return Ok(Verdict::Wait),
@@ -233,7 +239,8 @@ fn delete(
     env: &mut dyn Env,
 ) -> Result<Verdict> {
     let Some(queue) = parts.queues.get(id) else { return Ok(Verdict::Finished) };
-    let (name, messages) = (queue.name(), queue.length());
+    let name = queue.name();
+    let messages = queue.length();
     if if_unused && !queue.rotation.consumers.is_empty() {
         return invalid(format!("queue '{name}' is in use; cancel its consumers first"));
     }

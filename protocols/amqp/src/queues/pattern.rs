@@ -54,7 +54,8 @@ fn compile(text: &str) -> Result<Dfa, String> {
 
 /// Splits off `^(?!…)` and `(?<!…)$`.
 fn conditions(text: &str) -> Vec<(String, bool)> {
-    let (mut items, mut all) = (top_level_items(text), Vec::new());
+    let mut items = top_level_items(text);
+    let mut all = Vec::new();
     let inside = |item: &str, start: &str| Some(item.strip_prefix(start)?.strip_suffix(')')?.to_owned());
     while !items.contains(&"|") && all.len() + 1 < CONDITIONS_MAX {
         if let ["^", first, ..] = items[..]
@@ -78,7 +79,11 @@ fn conditions(text: &str) -> Vec<(String, bool)> {
 
 /// Characters, escapes, classes and groups, each with its quantifier.
 fn top_level_items(text: &str) -> Vec<&str> {
-    let (mut items, mut start, mut depth, mut is_in_class, mut is_escaped) = (Vec::new(), 0, 0, false, false);
+    let mut items = Vec::new();
+    let mut start = 0;
+    let mut depth = 0;
+    let mut is_in_class = false;
+    let mut is_escaped = false;
     for (at, character) in text.char_indices() {
         if at > 0 && depth == 0 && !is_in_class && !is_escaped && !"*+?{".contains(character) {
             items.push(&text[std::mem::replace(&mut start, at)..at]);

@@ -123,7 +123,8 @@ impl Policy {
 
     /// About the keys that have no effect.
     pub(crate) fn warnings(&self) -> Vec<String> {
-        let (name, keys) = (&self.spec.name, self.spec.definition.keys());
+        let name = &self.spec.name;
+        let keys = self.spec.definition.keys();
         let warning = |own: &String| {
             let cause = match own.as_str() {
                 "alternate-exchange" if matches!(self.spec.apply_to, ApplyTo::All | ApplyTo::Exchanges) => return None,

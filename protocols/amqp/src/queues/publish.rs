@@ -124,8 +124,8 @@ pub(crate) fn publish(
     }
     if let Some(requester) = requester {
         env.charge_unlogged(client, message.size() as u64);
-        let (message, publish_time_ms) =
-            (Arc::new(mapping::decode(encode_routed(&mut message.clone()))), env.now().wall_ms);
+        let message = Arc::new(mapping::decode(encode_routed(&mut message.clone())));
+        let publish_time_ms = env.now().wall_ms;
         let delivery = Delivery {
             tag: 0,
             message,
@@ -289,7 +289,8 @@ fn prepare_for_queues(parts: &mut Parts, queues: &[QueueId], message: &mut Messa
     let mut needs_keys = false;
     for id in queues {
         let Some(queue) = parts.queues.get_mut(*id) else { continue };
-        let (settings, has_priorities) = (&queue.settings, &mut queue.definition.has_priorities);
+        let settings = &queue.settings;
+        let has_priorities = &mut queue.definition.has_priorities;
         needs_keys |= settings.dead_letter_exchange.is_some() && settings.dead_letter_key.is_none();
         if settings.max_priority.is_some() {
             message.priority = message.priority.or(message.default_priority);
@@ -416,7 +417,8 @@ pub(crate) fn finish_write(parts: &mut Parts, job_id: JobId, result: Result<()>,
                 Err(error) => {
                     let text = format!("queue '{}' keeps dead letters until a restart: {}", source.name(), error.text);
                     parts.warnings.log(text, env);
-                    (source.stranded, source.forward_error) = (source.stranded + 1, Some(error));
+                    source.stranded = source.stranded + 1;
+                    source.forward_error = Some(error);
                 }
             }
             source.forward_error.take_if(|_| source.stranded == 0 && source.forwarding_bytes == 0);

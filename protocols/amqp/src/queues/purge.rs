@@ -38,7 +38,8 @@ pub(crate) fn on_subscribed(queue: &mut Queue, reader: ConsumerId, store: &mut S
 pub(crate) fn start(queue: &mut Queue, outbox: &mut Outbox, env: &mut dyn Env) {
     let has_purge = queue.barrier.round.iter().any(|own| matches!(own, Operation::Purge(_) | Operation::AdminPurge(_)));
     if let Some(reader) = queue.reader.filter(|_| has_purge) {
-        (queue.purge.length, queue.purge.cursor) = (queue.length(), Cursor::default());
+        queue.purge.length = queue.length();
+        queue.purge.cursor = Cursor::default();
         queue.definition.purged_at_ms = env.now().wall_ms.max(queue.definition.purged_at_ms + 1);
         queue.barrier.stage =
             Stage::FindingEnds(wait_for(env.find_ends(reader), queue.id, PurgeStep::FindEnds, outbox));
@@ -49,17 +50,21 @@ pub(crate) fn on_done(parts: &mut Parts, id: QueueId, job: JobId, step: PurgeSte
     match (step, parts.queues.existing(id)) {
         (PurgeStep::FindEnds, Some(queue)) if queue.barrier.stage == Stage::FindingEnds(job) => {
             let Some(reader) = queue.reader else { return };
-            let (positions, topic_id) = (env.ends(reader), env.topic_id(reader));
+            let positions = env.ends(reader);
+            let topic_id = env.topic_id(reader);
             queue.purge.ends.clone_from(&positions);
             queue.definition.stream_bytes = 0;
             queue.definition.purged_through = Some(LogEnd { region: env.region().to_owned(), topic_id, positions });
             queue.record(&mut parts.store, env);
-            (queue.barrier.stage, queue.barrier.is_purging, queue.barrier.purged) = (Stage::Purging, true, 0);
+            queue.barrier.stage = Stage::Purging;
+            queue.barrier.is_purging = true;
+            queue.barrier.purged = 0;
             parts.schedule.wake(id);
         }
         (PurgeStep::Respond { ticket, messages }, _) => env.respond_admin(ticket, Ok(json!({ "messages": messages }))),
         (PurgeStep::Finish(ms), Some(queue)) if queue.definition.pending_purge_ms == Some(ms) => {
-            (queue.definition.pending_purge_ms, queue.definition.pending_purge) = (None, None);
+            queue.definition.pending_purge_ms = None;
+            queue.definition.pending_purge = None;
             queue.record(&mut parts.store, env);
         }
         _ => (),

@@ -207,7 +207,8 @@ impl Queue {
     }
 
     fn is_too_long_with(&self, unread: u64) -> bool {
-        let (settings, bytes) = (&self.settings, self.stored_bytes());
+        let settings = &self.settings;
+        let bytes = self.stored_bytes();
         settings.overflow == Overflow::DropHead
             && settings.is_exceeded_by(self.window.ready_count() as u64 + unread, bytes)
     }
@@ -249,13 +250,15 @@ impl Queue {
             self.barrier.purged += u64::from(self.barrier.is_purging);
             return env.ack(reader, id);
         }
-        let (message, settings) = (mapping::decode(message), &self.settings);
+        let message = mapping::decode(message);
+        let settings = &self.settings;
         if message.origin.is_some()
             && self.definition.subscription.as_ref().is_some_and(|own| own.no_local == message.origin)
         {
             return env.ack(reader, id);
         }
-        let (size, rank) = (message.size(), settings.rank(message.priority));
+        let size = message.size();
+        let rank = settings.rank(message.priority);
         self.definition.has_priorities |= rank > 0 && settings.has_two_priorities();
         let stored_count =
             settings.effective_delivery_limit().map(|_| cache.delivery_counts.get(id, publish_time_ms, env));
@@ -288,7 +291,9 @@ impl Queue {
 
     /// Takes note of each message that the queue reads, and returns whether a purge has removed it.
     fn track_purge(&mut self, reader: ConsumerId, received: &Received, env: &mut dyn Env) -> bool {
-        let (purge, id, partition) = (&mut self.purge, received.id, received.id.partition as usize);
+        let purge = &mut self.purge;
+        let id = received.id;
+        let partition = received.id.partition as usize;
         purge.read.resize(purge.read.len().max(partition + 1), Position::EARLIEST);
         purge.read[partition] = purge.read[partition].max(id.position);
         let pending = self.definition.pending_purge.as_ref().filter(|range| range.end.covers(id));
@@ -302,7 +307,8 @@ impl Queue {
 
     /// Whether the message was stored and not due at the last purge, which therefore could not read it.
     fn was_scheduled(&self, reader: ConsumerId, received: &Received, env: &mut dyn Env) -> bool {
-        let (purged_at_ms, end) = (self.definition.purged_at_ms, self.definition.purged_through.as_ref());
+        let purged_at_ms = self.definition.purged_at_ms;
+        let end = self.definition.purged_through.as_ref();
         if received.message.deliver_at_ms <= Some(purged_at_ms) {
             return false;
         }
@@ -314,7 +320,8 @@ impl Queue {
 
     /// Pauses or resumes reading.
     pub(crate) fn regulate(&mut self, cache: &mut Cache, env: &mut dyn Env) {
-        let (ready, dead) = (self.window.ready_count(), self.window.dead_count());
+        let ready = self.window.ready_count();
+        let dead = self.window.dead_count();
         cache.window_entries = cache.window_entries + ready + dead - self.counted_entries;
         self.counted_entries = ready + dead;
         // A paused queue resumes at half its read-ahead.
@@ -457,8 +464,8 @@ impl Queues {
         let was_consumed = definition.was_consumed && !base::seeded::is_active("AmqpRestartClearsRedelivered");
         let inherited = was_consumed.then(Inherited::default);
         let mut queue = Box::new(Queue { id, definition, inherited, used_at: now, ..Queue::default() });
-        (queue.settings, queue.backlog.inherited_bytes) =
-            (queue.definition.settings.clone(), queue.definition.stream_bytes);
+        queue.settings = queue.definition.settings.clone();
+        queue.backlog.inherited_bytes = queue.definition.stream_bytes;
         queue.window.turn = queue.settings.has_two_priorities().then_some(0);
         queue.rule = filter::parse(queue.selector()).ok().flatten();
         self.selector_bytes += queue.selector().map_or(0, str::len);

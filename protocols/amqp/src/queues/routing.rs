@@ -79,7 +79,8 @@ pub(crate) fn route<'a>(exchanges: &'a Exchanges, starts: &[&'a str], message: &
 
 impl<'a> Router<'a> {
     fn run(mut self, exchanges: &'a Exchanges) -> Option<Route<'a>> {
-        let (mut visited, has_delay) = (BTreeSet::new(), delay_ms(self.message).is_some());
+        let mut visited = BTreeSet::new();
+        let has_delay = delay_ms(self.message).is_some();
         while let Some(name) = self.next_exchanges.pop() {
             let found = exchanges.by_name.get_key_value(&*exchanges.resolve(name));
             let Some((name, exchange)) = found.filter(|(name, _)| visited.insert(*name)) else { continue };

@@ -56,8 +56,10 @@ impl StreamReaders {
     /// Returns the consumer, if it had no message to deliver.
     pub(crate) fn push(&mut self, scan: ConsumerId, received: Received, env: &mut dyn Env) -> Option<ConsumerHandle> {
         let handle = *self.by_scan.get(&scan)?;
-        let (reader, size) = (self.by_consumer.get_mut(&handle)?, received.message.size());
-        (reader.bytes, self.bytes) = (reader.bytes + size, self.bytes + size);
+        let reader = self.by_consumer.get_mut(&handle)?;
+        let size = received.message.size();
+        reader.bytes = reader.bytes + size;
+        self.bytes = self.bytes + size;
         reader.messages.push_back(received);
         reader.regulate(env);
         (reader.messages.len() == 1).then_some(handle)
@@ -68,7 +70,8 @@ impl StreamReaders {
         let received = reader.messages.pop_front()?;
         base::release_if_empty(&mut reader.messages);
         let size = received.message.size();
-        (reader.bytes, self.bytes) = (reader.bytes - size, self.bytes - size);
+        reader.bytes = reader.bytes - size;
+        self.bytes = self.bytes - size;
         reader.regulate(env);
         Some((reader.scan, received))
     }

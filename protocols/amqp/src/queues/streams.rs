@@ -118,8 +118,8 @@ pub(crate) fn offer(parts: &mut Parts, id: QueueId, env: &mut dyn Env) -> Option
     env.charge_delivery(channel.client, entry.body_bytes, true);
     queue.unsettled += u64::from(!is_settled);
     let kept = Unsettled { queue: id, consumer: Some(consumer), entry, deadline: queue.ack_deadline(env) };
-    let (tag, message) =
-        (parts.channels.deliver(channel, Some(consumer), (!is_settled).then_some(kept))?, Arc::new(message));
+    let tag = parts.channels.deliver(channel, Some(consumer), (!is_settled).then_some(kept))?;
+    let message = Arc::new(message);
     let delivery = Delivery {
         tag,
         message,
@@ -135,11 +135,13 @@ pub(crate) fn offer(parts: &mut Parts, id: QueueId, env: &mut dyn Env) -> Option
 
 /// Records the size of a stream soon after it has changed. Returns when to call again.
 pub(crate) fn checkpoint(queue: &mut Queue, store: &mut Store, env: &mut dyn Env) -> Option<Mono> {
-    let (bytes, now) = (queue.stored_bytes(), env.now().mono);
+    let bytes = queue.stored_bytes();
+    let now = env.now().mono;
     if bytes == queue.definition.stream_bytes || queue.barrier.is_purging || queue.purge.is_resuming {
         queue.checkpoint_at = None;
     } else if *queue.checkpoint_at.get_or_insert(now + CHECKPOINT_DELAY) <= now {
-        (queue.definition.stream_bytes, queue.checkpoint_at) = (bytes, None);
+        queue.definition.stream_bytes = bytes;
+        queue.checkpoint_at = None;
         queue.record(store, env);
     }
     queue.checkpoint_at

@@ -18,7 +18,8 @@ impl Meter {
         let period = now_ms / PERIOD_MS;
         if period != self.period {
             self.previous = if period == self.period + 1 { self.current } else { 0 };
-            (self.period, self.current) = (period, 0);
+            self.period = period;
+            self.current = 0;
         }
         self.total += count;
         self.current += count;

@@ -37,7 +37,8 @@ impl Trie {
     }
 
     pub(crate) fn remove(&mut self, pattern: &str) {
-        let (mut id, mut path) = (ROOT, Vec::new());
+        let mut id = ROOT;
+        let mut path = Vec::new();
         for word in words(pattern) {
             let Some(child) = self.child(id, word) else { return };
             path.push((std::mem::replace(&mut id, child), word));
@@ -60,7 +61,8 @@ impl Trie {
 
     /// The patterns that match, or `None` if the steps run out.
     pub(crate) fn matches(&self, key: &str, steps: &mut usize) -> Option<impl Iterator<Item = &str> + use<'_>> {
-        let (mut current, mut next) = (vec![ROOT], Vec::new());
+        let mut current = vec![ROOT];
+        let mut next = Vec::new();
         self.skip_wildcards(&mut current);
         for word in words(key) {
             *steps = steps.checked_sub(1 + current.len())?;

@@ -31,7 +31,8 @@ impl Unforwarded {
     /// Warns if their ids have changed.
     pub(crate) fn awaited(&self, env: &mut dyn Env) -> Awaited {
         if self.state_id.is_some_and(|id| Some(id) != env.metadata().state_id) {
-            let (name, count) = (&self.queue.name, self.letters.len());
+            let name = &self.queue.name;
+            let count = self.letters.len();
             let cause = "it cannot identify them in another region or after a restore";
             env.warn(format!("the deleted queue '{name}' drops up to {count} dead letters: {cause}"));
         }

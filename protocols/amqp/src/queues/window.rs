@@ -80,7 +80,8 @@ impl Entry {
 
     /// The start and length of the TTL that ends first.
     pub(crate) fn earliest_ttl(&self, queue_ttl_ms: Option<u64>) -> (u64, u64) {
-        let (own, of_queue) = ((self.publish_time_ms, self.ttl_ms), (self.due_ms, queue_ttl_ms.unwrap_or(u64::MAX)));
+        let own = (self.publish_time_ms, self.ttl_ms);
+        let of_queue = (self.due_ms, queue_ttl_ms.unwrap_or(u64::MAX));
         std::cmp::min_by_key(own, of_queue, |(start_ms, ms)| start_ms.saturating_add(*ms))
     }
 }

@@ -74,7 +74,8 @@ impl Declarations {
         host: &mut VirtualHost,
         env: &mut dyn Env,
     ) -> AdminResponse {
-        let (if_unused, if_empty) = (flag(admin, "ifUnused")?, flag(admin, "ifEmpty")?);
+        let if_unused = flag(admin, "ifUnused")?;
+        let if_empty = flag(admin, "ifEmpty")?;
         let request = match (path, admin.is_delete) {
             (["queues", name], true) => Request::DeleteQueue { name: (*name).to_owned(), if_unused, if_empty },
             (["exchanges", name], true) => Request::DeleteExchange { name: (*name).to_owned(), if_unused },

@@ -104,14 +104,17 @@ fn check_file(file: &Value) -> Vec<String> {
 
 /// The error has a line for each cause.
 pub(crate) fn plan(file: &Value, host: &VirtualHost, namespace: &NamespaceName) -> Result<Plan, (u16, String)> {
-    let (mut plan, mut check, mut causes) = (Plan::default(), host.import_check(), check_file(file));
+    let mut plan = Plan::default();
+    let mut check = host.import_check();
+    let mut causes = check_file(file);
     for list in LISTS {
         for own in file[list].as_array().into_iter().flatten() {
             if is_server_named(list, own) {
                 check.warnings.push(format!("{} is left out, because the queue is server-named", label(list, own)));
                 continue;
             }
-            let (name, body) = (own["name"].as_str().unwrap_or_default(), declaration_of(list, own));
+            let name = own["name"].as_str().unwrap_or_default();
+            let body = declaration_of(list, own);
             let mut declare = |path: &[&str]| -> Result<(), String> {
                 let request = request(path, &body).map_err(|(_, reason)| reason)?;
                 let undo = check.declaration(&request).map_err(|error| error.text)?;
@@ -136,7 +139,8 @@ pub(crate) fn plan(file: &Value, host: &VirtualHost, namespace: &NamespaceName) 
     if !causes.is_empty() {
         return Err((400, causes.join("\n")));
     }
-    (plan.topics, plan.memory_bytes) = (check.topics(namespace), check.memory_bytes());
+    plan.topics = check.topics(namespace);
+    plan.memory_bytes = check.memory_bytes();
     check.warnings.truncate(LINES_MAX);
     for list in ["users", "permissions", "topic_permissions"].into_iter().filter(|list| file[*list][0].is_object()) {
         check.warnings.push(format!("'{list}' is left out, because only /api/definitions imports it"));

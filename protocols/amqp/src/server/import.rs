@@ -48,8 +48,10 @@ impl Imports {
             let other = || (503, "another import into this virtual host is running; retry".to_owned());
             return (running.file == file).then(|| json!({ "pending": running.id })).ok_or_else(other);
         }
-        let (plan, id) = (plan(body, host, env.namespace())?, env.random().to_string());
-        let (channel, response) = (open_admin_channel(CLIENT, host), json!({ "pending": id }));
+        let plan = plan(body, host, env.namespace())?;
+        let id = env.random().to_string();
+        let channel = open_admin_channel(CLIENT, host);
+        let response = json!({ "pending": id });
         self.running = Some(Import { id, file, channel, plan, sent: 0, outstanding: 0, error: None });
         self.proceed(host, env);
         Ok(response)

@@ -132,14 +132,16 @@ impl Messages {
             Some("base64") => true,
             Some(_) => return Err(invalid("encoding", "auto or base64")),
         };
-        let (count, truncate) = (number("count", 1)?, number("truncate", usize::MAX)?);
+        let count = number("count", 1)?;
+        let truncate = number("truncate", usize::MAX)?;
         if count == 0 {
             return Ok(json!([]));
         }
         let channel = self.open(request, Action::Consume, host, env)?;
         let request = Request::Get { queue: queue.to_owned(), is_auto_ack: false };
         host.request(channel, 0, request.clone(), env);
-        let (ticket, deadline) = (env.defer_admin(), env.now().mono + GET_TIME);
+        let ticket = env.defer_admin();
+        let deadline = env.now().mono + GET_TIME;
         let get = Get {
             ticket,
             request,

@@ -170,7 +170,8 @@ impl Channel {
                 self.confirms.complete(number, token, result, self.transaction.is_some(), cx)?
             }
             Notice::Reply { result, .. } => {
-                let (reply, response) = (result?, self.awaited.take().unwrap_or(Response::None));
+                let reply = result?;
+                let response = self.awaited.take().unwrap_or(Response::None);
                 match (&reply, &response) {
                     (Reply::Queue { name, .. }, _) => self.last_queue.clone_from(name),
                     (Reply::Consuming(handle), Response::Consuming { tag, .. }) => self.consumers.insert(tag, *handle),

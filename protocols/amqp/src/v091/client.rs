@@ -71,7 +71,9 @@ impl Command<'_> {
             }
             Self::Prefetch(prefetch_count) => method!(Basic, basic::Qos { prefetch_count, global: false }),
             Self::Consume { queue, tag, start } => {
-                let (queue, consumer_tag, mut arguments) = (short(queue), short(tag), FieldTable::default());
+                let queue = short(queue);
+                let consumer_tag = short(tag);
+                let mut arguments = FieldTable::default();
                 if let Some(start) = start {
                     let value = match start {
                         StreamStart::LastChunk => AMQPValue::LongString("last".into()),
@@ -91,12 +93,14 @@ impl Command<'_> {
 }
 
 fn login(user: &str, password: &str) -> AMQPClass {
-    let (mut client_properties, mut capabilities) = (FieldTable::default(), FieldTable::default());
+    let mut client_properties = FieldTable::default();
+    let mut capabilities = FieldTable::default();
     capabilities.insert(short("authentication_failure_close"), AMQPValue::Boolean(true));
     client_properties.insert(short("capabilities"), AMQPValue::FieldTable(capabilities));
     client_properties.insert(short("connection_name"), AMQPValue::LongString("meridian-migrate".into()));
-    let (mechanism, locale, response) =
-        (short("PLAIN"), short("en_US"), format!("\0{user}\0{password}").as_str().into());
+    let mechanism = short("PLAIN");
+    let locale = short("en_US");
+    let response = format!("\0{user}\0{password}").as_str().into();
     method!(Connection, connection::StartOk { client_properties, mechanism, response, locale })
 }
 
@@ -142,7 +146,8 @@ impl Decoder {
     /// `None` if it needs more input.
     pub fn event(&mut self) -> std::result::Result<Option<Event>, String> {
         while let Some(frame) = Frame::parse(&self.input, HEADER_BYTES_MAX).map_err(|error| error.text)? {
-            let (size, event) = (frame.size(), on_frame(&mut self.partial, frame).map_err(|error| error.text)?);
+            let size = frame.size();
+            let event = on_frame(&mut self.partial, frame).map_err(|error| error.text)?;
             self.input.advance(size);
             if event.is_some() {
                 return Ok(event);
@@ -163,7 +168,8 @@ fn on_frame(partial: &mut Option<Box<Partial>>, frame: Frame<'_>) -> Result<Opti
             if frame.method_id() == BASIC_DELIVER {
                 reader.short_bytes()?;
             }
-            let (tag, _is_redelivered) = (u64::from_be_bytes(reader.array()?), reader.byte()?);
+            let tag = u64::from_be_bytes(reader.array()?);
+            let _is_redelivered = reader.byte()?;
             let message = reader.short_text().and_then(|exchange| {
                 Ok(Message {
                     exchange,

@@ -119,7 +119,8 @@ impl Connection {
     }
 
     pub(crate) fn on_deadline(&mut self, cx: &mut Context<'_>) {
-        let (now, interval) = (cx.env.now().mono, heartbeat(cx));
+        let now = cx.env.now().mono;
+        let interval = heartbeat(cx);
         if self.state == State::Draining || cx.env.has_unread_input(cx.peer.id) {
             self.last_input = now;
         }
@@ -181,7 +182,8 @@ impl Connection {
             _ => cx.env.close(cx.peer.id, error),
         }
         cx.host.detach(cx.peer.id, cx.env);
-        (self.deadline, self.stall_deadline) = (None, None);
+        self.deadline = None;
+        self.stall_deadline = None;
     }
 
     fn flush_confirms(&mut self, cx: &mut Context<'_>) {
@@ -260,7 +262,8 @@ impl Connection {
     }
 
     fn on_channel_frame(&mut self, frame: Frame<'_>, cx: &mut Context<'_>) -> Result {
-        let (number, limit) = (frame.channel, cx.peer.hello.channel_max);
+        let number = frame.channel;
+        let limit = cx.peer.hello.channel_max;
         match frame.method_id() {
             frame::CHANNEL_CLOSE_OK => _ = self.failed.remove(&number),
             frame::BASIC_GET if self.is_detached => (),

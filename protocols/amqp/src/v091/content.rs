@@ -25,7 +25,9 @@ impl Assembly {
     /// Takes the arguments of `basic.publish`.
     pub(crate) fn start(mut reader: Reader<'_>) -> Result<Self> {
         reader.take(2)?;
-        let (exchange, key, flags) = (reader.short_text()?, reader.short_text()?, reader.byte()?);
+        let exchange = reader.short_text()?;
+        let key = reader.short_text()?;
+        let flags = reader.byte()?;
         if flags & 2 != 0 {
             return Err(Code::NOT_IMPLEMENTED.because("immediate=true; use an expiration of 0 instead"));
         }
@@ -47,7 +49,8 @@ impl Assembly {
         if !reader.take(4)?.starts_with(&BASIC.to_be_bytes()) {
             return Err(Code::UNEXPECTED_FRAME.because("expected a content header of the class basic"));
         }
-        let (size, limit) = (u64::from_be_bytes(reader.array()?), cx.env.message_bytes_max());
+        let size = u64::from_be_bytes(reader.array()?);
+        let limit = cx.env.message_bytes_max();
         if size > limit as u64 {
             let reason = format!("message size {size} is larger than configured max size {limit} (max_message_size)");
             return Err(Code::PRECONDITION_FAILED.because(reason));
@@ -63,7 +66,8 @@ impl Assembly {
             let reason = format!("user_id property set to '{claimed}' but authenticated user was '{user}'");
             return Err(Code::PRECONDITION_FAILED.because(reason));
         }
-        (self.body_size, self.header_bytes) = (Some(size as usize), message.size());
+        self.body_size = Some(size as usize);
+        self.header_bytes = message.size();
         Ok(())
     }
 

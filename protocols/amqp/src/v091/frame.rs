@@ -141,7 +141,8 @@ pub(crate) fn put_method(out: &mut Vec<u8>, channel: u16, method: &AMQPClass) {
 
 /// Closes a channel, or on channel 0 the connection.
 pub(crate) fn put_close(out: &mut Vec<u8>, channel: u16, exception: &Exception) {
-    let (reply_code, reply_text) = (exception.code.0, short(&exception.text));
+    let reply_code = exception.code.0;
+    let reply_text = short(&exception.text);
     let (class_id, method_id) = exception.method.unwrap_or_default();
     let close = match channel {
         0 => method!(Connection, connection::Close { reply_code, reply_text, class_id, method_id }),

@@ -53,7 +53,8 @@ impl Hello {
 
     fn identify(&mut self, login: &Login, properties: &Table) {
         let text = |name| shorten(field(properties, name).and_then(Value::as_str).unwrap_or("")).to_owned();
-        (self.name, self.product) = (text("connection_name"), text("product"));
+        self.name = text("connection_name");
+        self.product = text("product");
         if let Some(Value::Table(capabilities)) = field(properties, "capabilities") {
             self.accepts_cancel = field(capabilities, "consumer_cancel_notify") == Some(&Value::Bool(true));
         }
@@ -140,7 +141,9 @@ impl Negotiation {
                 return Ok(Some(Step::Close("the protocol header is not that of AMQP 0-9-1 or 1.0".to_owned())));
             }
             Stage::Authentication => {
-                let (channel_max, frame_max, heartbeat) = (CHANNELS_MAX, FRAME_BYTES_MAX as u32, HEARTBEAT_SECONDS);
+                let channel_max = CHANNELS_MAX;
+                let frame_max = FRAME_BYTES_MAX as u32;
+                let heartbeat = HEARTBEAT_SECONDS;
                 frame::put_method(
                     output,
                     0,
@@ -190,7 +193,8 @@ impl Negotiation {
 }
 
 fn start() -> AMQPClass {
-    let (mut server_properties, mut capabilities) = (FieldTable::default(), FieldTable::default());
+    let mut server_properties = FieldTable::default();
+    let mut capabilities = FieldTable::default();
     for name in CAPABILITIES {
         capabilities.insert(short(name), AMQPValue::Boolean(true));
     }
@@ -204,7 +208,8 @@ fn start() -> AMQPClass {
     ] {
         server_properties.insert(short(name), AMQPValue::LongString(text.into()));
     }
-    let (mechanisms, locales) = (MECHANISMS.into(), "en_US".into());
+    let mechanisms = MECHANISMS.into();
+    let locales = "en_US".into();
     method!(
         Connection,
         connection::Start { version_major: 0, version_minor: 9, server_properties, mechanisms, locales }

@@ -126,7 +126,8 @@ fn encode_within(out: &mut Vec<u8>, message: &Message, headers_bytes_max: usize)
 }
 
 fn put_headers<'a>(out: &mut Vec<u8>, headers: impl Iterator<Item = (&'a str, &'a Value)>, bytes_max: usize) {
-    let (start, mut omitted) = (out.len(), 0);
+    let start = out.len();
+    let mut omitted = 0;
     for (name, value) in headers {
         let before = out.len();
         put_field(out, name, value);

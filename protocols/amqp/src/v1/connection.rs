@@ -40,7 +40,9 @@ pub(crate) struct Connection {
 
 impl Connection {
     pub(crate) fn new(client: ClientId, info: &ClientInfo, open: &Open<'_>, budget: Budget, now: Mono) -> Self {
-        let (container, role, frame_bytes_max) = (open.container.to_owned(), info.role.clone(), open.frame_bytes_max);
+        let container = open.container.to_owned();
+        let role = info.role.clone();
+        let frame_bytes_max = open.frame_bytes_max;
         let keep_alive = open.idle_timeout.map(|timeout| IDLE_TIMEOUT.min(timeout / 2));
         Self {
             peer: Peer {
@@ -109,7 +111,8 @@ impl Connection {
     }
 
     fn step(&mut self, vhost: &mut VirtualHost, env: &mut dyn Env) -> Result {
-        let (context, transactions) = (&mut Context { peer: &mut self.peer, vhost, env }, &mut self.transactions);
+        let context = &mut Context { peer: &mut self.peer, vhost, env };
+        let transactions = &mut self.transactions;
         if transactions.has_work() {
             if let Some(done) = transactions.step(context)
                 && let Some(session) = self.sessions.get_mut(&locate(done.coordinator).0)
@@ -124,7 +127,8 @@ impl Connection {
             return session.on_disposition(&rest, transactions, context);
         }
         let Some(frame) = Frame::read(&mut self.input, Layer::Amqp)? else { return Ok(()) };
-        let ((fields, payload), number) = (frame.parse()?, frame.channel);
+        let (fields, payload) = frame.parse()?;
+        let number = frame.channel;
         match (fields.descriptor, self.sessions.entry(number)) {
             (CLOSE, _) => {
                 self.sessions.values_mut().for_each(|session| session.release_links(transactions, context));
@@ -173,7 +177,8 @@ impl Connection {
     }
 
     pub(crate) fn on_timer(&mut self, env: &mut dyn Env) {
-        let (now, client) = (env.now().mono, self.peer.client);
+        let now = env.now().mono;
+        let client = self.peer.client;
         if self.is_paused || self.is_disconnected || env.has_unread_input(client) {
             self.last_input = now;
         }
@@ -192,7 +197,9 @@ impl Connection {
         env.write(self.peer.client, &frame);
         let logged = error.filter(|error| error.condition != condition::CONNECTION_FORCED);
         env.close(self.peer.client, logged.map(|error| error.description.as_str()));
-        (self.input, self.is_disconnected, self.peer.awaited) = (BytesMut::new(), true, None);
+        self.input = BytesMut::new();
+        self.is_disconnected = true;
+        self.peer.awaited = None;
     }
 
     pub(crate) fn describe(&self) -> Value {

@@ -156,7 +156,8 @@ fn read_open(fields: &Fields<'_>) -> Result<Step> {
         open.hostname.and_then(|name| name.strip_prefix("vhost:")).and_then(crate::vhost_names::namespace_of);
     // The client's properties are left out: they may be large or secret.
     let capabilities = open.is_sole.then_some(Symbols(&[SOLE_CONNECTION]));
-    let (frame_bytes_max, idle_timeout) = (fields.optional::<u32>(2)?, fields.optional::<u32>(4)?);
+    let frame_bytes_max = fields.optional::<u32>(2)?;
+    let idle_timeout = fields.optional::<u32>(4)?;
     let mut hello = vec![HELLO_TAG];
     Composite(OPEN, &[&open.container, NULL, &frame_bytes_max, NULL, &idle_timeout, NULL, NULL, NULL, &capabilities])
         .encode(&mut hello);
@@ -176,7 +177,8 @@ pub(crate) fn write_refusal(output: &mut Vec<u8>, error: &dyn Encode) {
 fn write_open_with(output: &mut Vec<u8>, properties: &Map) {
     let offered = Symbols(&[SOLE_CONNECTION, "ANONYMOUS-RELAY", "DELAYED_DELIVERY", "SHARED-SUBS"]);
     // The specification recommends announcing half of the real time-out.
-    let (frame_bytes, idle_ms) = (FRAME_BYTES_MAX as u32, IDLE_TIMEOUT.as_millis() as u32 / 2);
+    let frame_bytes = FRAME_BYTES_MAX as u32;
+    let idle_ms = IDLE_TIMEOUT.as_millis() as u32 / 2;
     let fields: &[&dyn Encode] =
         &[&"meridian", NULL, &frame_bytes, &CHANNEL_MAX, &idle_ms, NULL, NULL, &offered, NULL, properties];
     write_frame(output, Layer::Amqp, 0, &Composite(OPEN, fields), &[]);

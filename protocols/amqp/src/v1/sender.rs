@@ -105,8 +105,10 @@ impl Sender {
     }
 
     pub(crate) fn deliver(&mut self, delivery: &Delivery, window: &mut Window, context: &mut Context<'_>) -> Result {
-        let (bytes, was_blocked) = (message::encode(delivery, context.env.now().wall_ms), !self.unsent.is_empty());
-        let (size, limit) = (bytes.len(), self.message_bytes_max);
+        let bytes = message::encode(delivery, context.env.now().wall_ms);
+        let was_blocked = !self.unsent.is_empty();
+        let size = bytes.len();
+        let limit = self.message_bytes_max;
         let Delivery { tag, is_settled, .. } = *delivery;
         self.unsent.push_back(Outgoing { tag, is_settled, id: None, bytes, sent: 0, memory: None });
         if size as u64 > limit {
@@ -146,7 +148,8 @@ impl Sender {
                 window.unsettled.insert(id, self.handle);
             }
             let end = outgoing.bytes.len().min(outgoing.sent + context.peer.frame_bytes_max - TRANSFER_OVERHEAD);
-            let (payload, has_more) = (&outgoing.bytes[outgoing.sent..end], end < outgoing.bytes.len());
+            let payload = &outgoing.bytes[outgoing.sent..end];
+            let has_more = end < outgoing.bytes.len();
             let tag = Binary(&outgoing.tag.to_be_bytes());
             window.send_transfer(&[&self.handle, &id, &tag, &0u32, &outgoing.is_settled, &has_more], payload, context);
             outgoing.sent = end;

@@ -144,7 +144,8 @@ impl Setup {
             let offered = Symbols(&["amqp:local-transactions", "amqp:multi-txns-per-ssn", "amqp:multi-ssns-per-txn"]);
             return answer(&attach, &Composite(COORDINATOR, &[&offered]), session, context);
         }
-        let (address, expiry) = (self.temporary.as_deref().or(terminus.address), terminus.expiry_policy.map(Symbol));
+        let address = self.temporary.as_deref().or(terminus.address);
+        let expiry = terminus.expiry_policy.map(Symbol);
         let capabilities = Symbols(&terminus.capabilities);
         let mut fields: Vec<&dyn Encode> =
             vec![&address, &terminus.durability, &expiry, NULL, &terminus.is_dynamic, NULL];
@@ -169,7 +170,8 @@ impl Setup {
             attach.send_mode = Some(SETTLED);
         }
         let mode = Symbol(if terminus.is_copy || self.is_subscription { "copy" } else { "move" });
-        let (filters, default_outcome) = (filters.non_empty(), terminus.default_outcome.unwrap_or_default());
+        let filters = filters.non_empty();
+        let default_outcome = terminus.default_outcome.unwrap_or_default();
         let outcomes =
             Symbols(&["amqp:accepted:list", "amqp:rejected:list", "amqp:released:list", "amqp:modified:list"]);
         fields.extend_from_slice(&[&mode, &filters, &default_outcome, &outcomes, &capabilities]);
@@ -179,7 +181,8 @@ impl Setup {
 
 /// A null `terminus` announces a detach with an error.
 pub(crate) fn answer(attach: &Attach<'_>, terminus: &dyn Encode, session: u16, context: &mut Context<'_>) {
-    let (role, bytes_max) = (!attach.role, message_bytes_max(context) as u64);
+    let role = !attach.role;
+    let bytes_max = message_bytes_max(context) as u64;
     // To settle second, the server would have to recognize a message that is sent again.
     let receive_mode = if role == RECEIVER { Some(SETTLE_FIRST) } else { attach.receive_mode };
     let start: [&dyn Encode; 5] = [&attach.name, &attach.handle, &role, &attach.send_mode, &receive_mode];
@@ -217,8 +220,8 @@ fn split_link_name(link: &str) -> (&str, &str) {
 }
 
 fn subscription(topic: &str, link: &str, source: &Terminus<'_>, container: &str) -> SubscriptionSpec {
-    let (is_durable, is_shared) =
-        (source.durability > 0 || source.expiry_policy == Some("never"), source.has("shared"));
+    let is_durable = source.durability > 0 || source.expiry_policy == Some("never");
+    let is_shared = source.has("shared");
     let name = match (is_shared, is_durable) {
         (true, _) => {
             subscription_name((!source.has("global")).then_some(container), split_link_name(link).0, is_durable)
@@ -232,7 +235,8 @@ fn subscription(topic: &str, link: &str, source: &Terminus<'_>, container: &str)
 
 /// JMS unsubscribes by attaching without a source, and closing the link.
 fn find_subscription(link: &str, context: &Context<'_>) -> Result<SubscriptionSpec> {
-    let (container, (name, suffix)) = (Some(context.peer.container.as_str()), split_link_name(link));
+    let container = Some(context.peer.container.as_str());
+    let (name, suffix) = split_link_name(link);
     let find = |container, name| context.vhost.subscription(&subscription_name(container, name, true));
     let found = find(container, link).or_else(|| find(container.filter(|_| !suffix.starts_with("global")), name));
     found.cloned().ok_or_else(|| {

@@ -187,7 +187,8 @@ impl Transactions {
     pub(crate) fn step(&mut self, context: &mut Context<'_>) -> Option<Discharged> {
         let id = self.ready.pop_first()?;
         let Commit { transaction, check, awaited, may_have_effect, .. } = self.commits.get_mut(&id)?;
-        let (client, is_failed) = (context.peer.client, transaction.failure.is_some());
+        let client = context.peer.client;
+        let is_failed = transaction.failure.is_some();
         let channel = *self.commit_channel.get_or_insert_with(|| context.vhost.open_channel(client, COMMIT_LABEL));
         if let Some((to, message)) = transaction.publishes.get(check.passed).filter(|_| !is_failed) {
             let checked = context.vhost.check_commit(channel, to.target(), message, check, context.env);

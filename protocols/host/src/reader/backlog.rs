@@ -48,7 +48,9 @@ impl Backlog {
 
     pub(super) fn record_entry(&mut self, is_new: bool, now: Mono) {
         self.unread = self.unread.map(|unread| unread.saturating_sub(is_new.into()));
-        (self.progress_at, self.check_at, self.is_blocked) = (now, now + STALL_TIME, false);
+        self.progress_at = now;
+        self.check_at = now + STALL_TIME;
+        self.is_blocked = false;
     }
 
     /// Whether no more of the counted entries are to be expected soon.
@@ -103,7 +105,8 @@ impl Backlog {
                 status.is_ok_and(|status| status["rateUsedUp"] == true || status["rates"][0].is_object());
         }
         let Some(stats) = self.stats.as_mut().and_then(|call| call.handle_reply(id, reply, cx)) else { return };
-        (self.stats, self.is_wanted) = (None, true);
+        self.stats = None;
+        self.is_wanted = true;
         let stats = stats.ok().filter(|_| spec.mode == Mode::Queue).unwrap_or_default();
         let own = &stats["subscriptions"][&spec.subscription];
         self.excluded = own["msgDelayed"].as_u64().unwrap_or(0);
@@ -134,8 +137,8 @@ mod tests {
             (r#"{"rateUsedUp": false, "rates": [{}]}"#, Some(Blocker::DispatchRate)),
             (r#"{"rateUsedUp": false, "rates": []}"#, None),
         ] {
-            let (namespace, (region, replication, metadata)) =
-                (NamespaceName::parse("a/b").unwrap(), Default::default());
+            let namespace = NamespaceName::parse("a/b").unwrap();
+            let (region, replication, metadata) = Default::default();
             let config = HostConfig {
                 kind: Kind::Amqp,
                 namespace,
@@ -147,7 +150,8 @@ mod tests {
                 seed: 1,
             };
             let cx = &mut Context::new(Now { mono: Mono(0), wall_ms: 0 }, config);
-            let (topic, subscription) = ("q".to_owned(), "amqp".to_owned());
+            let topic = "q".to_owned();
+            let subscription = "amqp".to_owned();
             let spec =
                 ConsumerSpec { topic, subscription, mode: Mode::Queue, start: Start::Earliest, create_topic: false };
             let mut backlog =

@@ -73,8 +73,11 @@ impl Consumer {
         let was_lost = self.handle.take_lost(cx);
         if was_lost {
             self.newest_before_reconnect = self.newest_received;
-            (self.flow.permits, self.request, self.request_at) = (0, None, Mono(0));
-            (self.reading_since, self.reloads.acknowledged) = (None, None);
+            self.flow.permits = 0;
+            self.request = None;
+            self.request_at = Mono(0);
+            self.reading_since = None;
+            self.reloads.acknowledged = None;
         }
         was_lost
     }
@@ -82,7 +85,8 @@ impl Consumer {
     /// Forgets a count in flight, which may predate the messages in question.
     pub(super) fn start_count(&mut self, now: Mono) {
         if self.has_counted_last {
-            (self.request, self.request_at) = (None, Mono(0));
+            self.request = None;
+            self.request_at = Mono(0);
         }
         self.backlog = Backlog::start(now);
     }
@@ -147,7 +151,8 @@ impl Consumer {
         if self.request.is_some() || !(has_acks || self.backlog.is_wanted) || !cx.is_due(self.request_at) {
             return;
         }
-        let (request_id, consumer_id) = (self.handle.ids.next(), self.handle.id);
+        let request_id = self.handle.ids.next();
+        let consumer_id = self.handle.id;
         self.has_counted_last = self.backlog.is_wanted && !(has_acks && self.has_counted_last);
         let request = if self.has_counted_last {
             // An operator or a TTL may have removed held entries. The service learns of them as of failed reloads.
@@ -160,7 +165,8 @@ impl Consumer {
             let acked = AckedIds::Individual(self.held.next_acks());
             ClientRequest::Ack(AckRequest { consumer_id, request_id: Some(request_id), acked, txn: None })
         };
-        (self.request, self.request_at) = (Some(request_id), cx.wake_after(REQUEST_TIMEOUT));
+        self.request = Some(request_id);
+        self.request_at = cx.wake_after(REQUEST_TIMEOUT);
         cx.request(self.handle.session, request);
     }
 
@@ -190,7 +196,10 @@ impl Consumer {
         };
         self.request = None;
         match outcome {
-            Ok(()) => (self.request_at, self.failures) = (Mono(0), 0),
+            Ok(()) => {
+                self.request_at = Mono(0);
+                self.failures = 0;
+            }
             Err(_) => self.request_at = cx.now.mono + RETRY.record_failure(&mut self.failures),
         }
     }
@@ -217,8 +226,8 @@ impl Consumer {
                 self.held.insert_chunk(position)
             };
         };
-        let (publish_time_ms, is_own) =
-            (unpack::publish_time_ms(&metadata, head), metadata.producer_name == cx.producer_name);
+        let publish_time_ms = unpack::publish_time_ms(&metadata, head);
+        let is_own = metadata.producer_name == cx.producer_name;
         // A delayed message follows later ones even at its first delivery.
         let is_rewound = Some(position) <= self.newest_before_reconnect && metadata.deliver_at_time.is_none();
         let is_from_service = cx.is_service_producer(&metadata.producer_name);

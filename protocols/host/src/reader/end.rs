@@ -20,7 +20,8 @@ pub(super) struct End {
 
 impl End {
     pub(super) fn refresh(&mut self, handle: &mut Handle) {
-        (self.request, self.request_at) = (Some(handle.ids.next()), Mono(0));
+        self.request = Some(handle.ids.next());
+        self.request_at = Mono(0);
     }
 
     pub(super) fn is_fresh(&self) -> bool {

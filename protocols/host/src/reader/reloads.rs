@@ -42,7 +42,9 @@ impl Reloads {
 
     /// Records the redelivery of an entry, and returns whether it is needed.
     pub(super) fn take(&mut self, position: Position) -> bool {
-        (self.retry_at, self.retries, self.is_overtaken) = (None, 0, false);
+        self.retry_at = None;
+        self.retries = 0;
+        self.is_overtaken = false;
         self.expected.remove(&position)
     }
 
@@ -62,9 +64,11 @@ impl Reloads {
             return Vec::new();
         }
         if cx.is_due(*self.retry_at.get_or_insert(cx.now.mono + RETRY_INTERVAL)) {
-            (self.retry_at, self.retries) = (Some(cx.wake_after(RETRY_INTERVAL)), self.retries + 1);
+            self.retry_at = Some(cx.wake_after(RETRY_INTERVAL));
+            self.retries = self.retries + 1;
             self.is_overtaken = false;
-            let (request_id, consumer_id) = (handle.ids.next(), handle.id);
+            let request_id = handle.ids.next();
+            let consumer_id = handle.id;
             cx.request(handle.session, ClientRequest::GetLastMessageId { request_id, consumer_id });
         }
         if !self.unsent.is_empty() {

@@ -42,7 +42,8 @@ impl Scan {
             ScanStart::Time(ms) => Some(StartAt::Time(ms)),
             ScanStart::Offset(_) => None,
         };
-        let (handle, (flow, chunks)) = (Handle::new(Role::Consumer, log, Ids::new(id.0, 0)), Default::default());
+        let handle = Handle::new(Role::Consumer, log, Ids::new(id.0, 0));
+        let (flow, chunks) = Default::default();
         Self {
             handle,
             is_reading: false,
@@ -60,7 +61,8 @@ impl Scan {
 
     pub(crate) fn poll(&mut self, cx: &mut Context) -> Result<(), Error> {
         if self.handle.take_lost(cx) {
-            (self.flow.permits, self.unacknowledged) = (0, None);
+            self.flow.permits = 0;
+            self.unacknowledged = None;
             self.handle.error.take().filter(|error| error.kind != ErrorKind::Unavailable).map_or(Ok(()), Err)?;
         }
         if !self.handle.is_open() {
@@ -68,7 +70,8 @@ impl Scan {
             return Ok(());
         }
         self.was_open = true;
-        let (session, consumer_id) = (self.handle.session, self.handle.id);
+        let session = self.handle.session;
+        let consumer_id = self.handle.id;
         if let Some(position) = self.unacknowledged.take() {
             let acked = AckedIds::Cumulative(AckedId { position, ack_set: Vec::new() });
             cx.request(session, ClientRequest::Ack(AckRequest { consumer_id, request_id: None, acked, txn: None }));
@@ -83,7 +86,8 @@ impl Scan {
     }
 
     fn connect(&mut self, cx: &mut Context) {
-        let (start, query) = (self.start, OffsetQuery::Offset(self.first_offset));
+        let start = self.start;
+        let query = OffsetQuery::Offset(self.first_offset);
         let is_resuming = self.first_offset > 0 && !self.was_open;
         let resumes_at = is_resuming.then(|| (RESUMES_AT.to_owned(), self.first_offset.to_string()));
         self.handle.connect(cx, |id, topic, cx| match start {
@@ -137,15 +141,16 @@ impl Scan {
         if position <= self.passed {
             return Ok(());
         }
-        (self.passed, self.start) = (position, Some(StartAt::After(position)));
+        self.passed = position;
+        self.start = Some(StartAt::After(position));
         let Some((payload, _)) = self.chunks.add(position, &metadata, payload, cx.now.mono) else { return Ok(()) };
-        let (publish_time_ms, is_own) =
-            (unpack::publish_time_ms(&metadata, Some(head)), metadata.producer_name == cx.producer_name);
-        let (stamp, is_replicated) =
-            (Stamp::new(&metadata.producer_name, metadata.sequence_id), entry.origin.is_some());
+        let publish_time_ms = unpack::publish_time_ms(&metadata, Some(head));
+        let is_own = metadata.producer_name == cx.producer_name;
+        let stamp = Stamp::new(&metadata.producer_name, metadata.sequence_id);
+        let is_replicated = entry.origin.is_some();
         for (index, message) in (0u32..).zip(unpack::messages(metadata, payload)) {
-            let (id, offset) =
-                (MessageId { partition: 0, position, index }, Some(head.first_index() + u64::from(index)));
+            let id = MessageId { partition: 0, position, index };
+            let offset = Some(head.first_index() + u64::from(index));
             let Some(message) = message.filter(|_| offset >= Some(self.first_offset)) else { continue };
             let received = Received {
                 id,

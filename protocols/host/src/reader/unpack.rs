@@ -75,7 +75,8 @@ impl Chunks {
         payload: Bytes,
         now: Mono,
     ) -> Option<(Bytes, Vec<Position>)> {
-        let (count, size) = (metadata.num_chunks_from_msg(), payload.len() + metadata.uuid().len() + 1024);
+        let count = metadata.num_chunks_from_msg();
+        let size = payload.len() + metadata.uuid().len() + 1024;
         let room =
             if self.0.incomplete().contains_key(metadata.uuid()) { 2 * CHUNK_BYTES_MAX } else { CHUNK_BYTES_MAX };
         if count <= 1

@@ -196,9 +196,12 @@ mod tests {
 
     #[test]
     fn late_records_of_an_earlier_primary_are_ignored() {
-        let (mut east, mut west) = (Writer::new(1, 1), Writer::new(2, 2));
-        let (first, late, new, newer) =
-            (east.snapshot_with("a"), east.snapshot_with("b"), west.snapshot_with("c"), west.put("d"));
+        let mut east = Writer::new(1, 1);
+        let mut west = Writer::new(2, 2);
+        let first = east.snapshot_with("a");
+        let late = east.snapshot_with("b");
+        let new = west.snapshot_with("c");
+        let newer = west.put("d");
         for cut in 0..=new.len() {
             assert_eq!(keys(&[&first, &new[..cut], &late, &new[cut..], &newer]), "cd");
         }
@@ -207,8 +210,10 @@ mod tests {
 
     #[test]
     fn a_history_that_began_empty_gets_the_late_one_of_the_lost_primary_once() {
-        let (mut east, mut west) = (Writer::new(1, 1), Writer::new(2, 2));
-        let (snapshot, change) = (east.snapshot_with("a"), east.put("b"));
+        let mut east = Writer::new(1, 1);
+        let mut west = Writer::new(2, 2);
+        let snapshot = east.snapshot_with("a");
+        let change = east.put("b");
         let (early, late) = snapshot.split_at(snapshot.len() - 1);
         west.1 = load(&[early]);
         let own = west.snapshot_with("c");
@@ -223,8 +228,10 @@ mod tests {
     #[test]
     fn a_torn_or_refused_write_ends_the_changes_of_its_host() {
         let mut old = Writer::new(1, 1);
-        let (first, torn, after, next) =
-            (old.snapshot_with("a"), old.put("b"), old.put("c"), Writer::new(2, 1).put("d"));
+        let first = old.snapshot_with("a");
+        let torn = old.put("b");
+        let after = old.put("c");
+        let next = Writer::new(2, 1).put("d");
         assert_eq!(keys(&[&first, &torn, &after, &next]), "abcd");
         for cut in 0..torn.len() {
             assert_eq!(keys(&[&first, &torn[..cut], &after, &next]), "ad", "Replay I1");

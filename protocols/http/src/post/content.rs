@@ -101,7 +101,8 @@ impl PostParams {
         let spec = ProducerSpec::of(query, Routing::RoundRobin)?;
         let content = Content::Plain(Bytes::new(), BTreeMap::new());
         let binary_key = query.binary_key.as_ref().map(|key| STANDARD.encode(key));
-        let (is_key_base64, key) = (binary_key.is_some(), binary_key.or_else(|| query.text("key").map(str::to_owned)));
+        let is_key_base64 = binary_key.is_some();
+        let key = binary_key.or_else(|| query.text("key").map(str::to_owned));
         Ok(Self { spec, key, is_key_base64, event_headers: event_headers.to_vec(), content })
     }
 

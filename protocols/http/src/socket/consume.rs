@@ -72,12 +72,14 @@ impl ConsumeSocket {
         let watch = PartitionWatch::new(now.mono, &target, topics);
         let may_grow = params.spec.is_by_pattern || watch.next_deadline().is_some();
         let consumers_max = if may_grow { u64::from(PARTITIONS_MAX) } else { topics.len() as u64 };
-        let (redeliveries, dead_letters) = (
-            RedeliveryTracker::default(),
-            params.dead_letter.clone().map(|params| DeadLetters::new(params, consumers_max)),
-        );
+        let redeliveries = RedeliveryTracker::default();
+        let dead_letters = params.dead_letter.clone().map(|params| DeadLetters::new(params, consumers_max));
         let list_at = params.spec.is_by_pattern.then(|| now.mono + LIST_EVERY);
-        let (pending, end_queries, unsubscribing, begun, error) = (0, 0, 0, topics.is_empty(), None);
+        let pending = 0;
+        let end_queries = 0;
+        let unsubscribing = 0;
+        let begun = topics.is_empty();
+        let error = None;
         Ok(Self {
             subscriber,
             params,

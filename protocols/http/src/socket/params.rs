@@ -116,7 +116,8 @@ impl SocketParams {
     pub(crate) fn reader(query: &Query, client: &str) -> Result<Self, WebError> {
         let start = start_of(query, "messageId")?.unwrap_or((StartAt::Latest, None));
         let spec = ConsumerSpec::reader(client, query.text("readerName"), start, queue_of(query)?);
-        let (mode, crypto_action) = (FlowMode::Push, CryptoFailureAction::Consume);
+        let mode = FlowMode::Push;
+        let crypto_action = CryptoFailureAction::Consume;
         Ok(Self {
             spec,
             mode,

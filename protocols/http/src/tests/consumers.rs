@@ -356,7 +356,8 @@ fn a_consumer_that_follows_its_topic_waits_while_the_subscription_is_busy() {
     let mut client = consumer("", 0);
     client.handle_event(ClientEvent::ConsumerClosed { consumer_id: 0 });
     reopen(&mut client);
-    let (code, text) = (ErrorCode::ConsumerBusy, String::new());
+    let code = ErrorCode::ConsumerBusy;
+    let text = String::new();
     client.handle_event(ClientEvent::ConsumerRejected { request_id: 0, consumer_id: 0, code, text });
     reopen(&mut client);
     assert_eq!(client.end, None);

@@ -62,7 +62,8 @@ fn a_message_that_was_refused_too_often_goes_to_the_dead_letter_topic_and_is_ack
 #[test]
 fn a_message_whose_copy_is_not_stored_comes_again_later() {
     let (mut client, copy) = with_dead_letter();
-    let (producer_id, sequence_id) = (copy.producer_id, copy.sequence_id);
+    let producer_id = copy.producer_id;
+    let sequence_id = copy.sequence_id;
     client.handle_event(ClientEvent::SendError {
         producer_id,
         sequence_id,

@@ -63,7 +63,8 @@ pub(super) fn entry(consumer_id: u64, number: i64, text: &str) -> OwnedDelivery 
 }
 
 pub(super) fn delivered(consumer_id: u64, number: i64, body: Bytes) -> OwnedDelivery {
-    let (position, ack_set) = (at(number), Vec::new());
+    let position = at(number);
+    let ack_set = Vec::new();
     OwnedDelivery { consumer_id, position, partition: -1, redeliveries: 0, ack_set, origin: None, body }
 }
 
@@ -87,8 +88,13 @@ impl Client {
         let mut fx = Effects::new();
         let session = Session::open(START, request, params, &mut fx);
         let body = Bytes::copy_from_slice(body.as_bytes());
-        let (requests, remote_urls, remote_requests) = (Vec::new(), Vec::new(), Vec::new());
-        let (now, consumed_bytes, begun, end) = (START, 0, false, None);
+        let requests = Vec::new();
+        let remote_urls = Vec::new();
+        let remote_requests = Vec::new();
+        let now = START;
+        let consumed_bytes = 0;
+        let begun = false;
+        let end = None;
         let mut client =
             Self { session, body, now, requests, remote_urls, remote_requests, consumed_bytes, begun, end };
         client.record(fx);
@@ -230,6 +236,7 @@ pub(super) fn ready(id: u64) -> ClientEvent {
 }
 
 pub(super) fn stored(request: &PublishRequest, entry: i64) -> ClientEvent {
-    let (producer_id, sequence_id) = (request.producer_id, request.sequence_id);
+    let producer_id = request.producer_id;
+    let sequence_id = request.sequence_id;
     ClientEvent::SendReceipt { producer_id, sequence_id, highest_sequence_id: None, position: Some(at(entry)) }
 }

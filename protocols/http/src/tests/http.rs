@@ -39,7 +39,8 @@ fn each_message_of_a_request_has_its_own_result() {
     let publishes = [client.published(), client.published(), client.published()];
     assert_eq!(PayloadView::parse(&publishes[1].body).unwrap().payload, r#"{"b":1}"#);
     client.handle_event(stored(&publishes[2], 9));
-    let (producer_id, sequence_id) = (publishes[0].producer_id, publishes[0].sequence_id);
+    let producer_id = publishes[0].producer_id;
+    let sequence_id = publishes[0].sequence_id;
     client.handle_event(ClientEvent::SendError {
         producer_id,
         sequence_id,
@@ -59,7 +60,8 @@ fn each_message_of_a_request_has_its_own_result() {
 fn the_error_of_a_single_message_becomes_the_http_status() {
     let mut client = post("text/plain", "", "hello");
     let publish = client.published();
-    let (producer_id, sequence_id) = (publish.producer_id, publish.sequence_id);
+    let producer_id = publish.producer_id;
+    let sequence_id = publish.sequence_id;
     client.handle_event(ClientEvent::SendError {
         producer_id,
         sequence_id,

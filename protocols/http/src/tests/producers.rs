@@ -90,7 +90,8 @@ fn an_invalid_message_gets_an_error_and_does_not_affect_others() {
     client.send(r#"{"payload":"","context":"c"}"#);
     let publish = client.published();
     let text = "the backlog is over its quota".to_owned();
-    let (producer_id, sequence_id) = (publish.producer_id, publish.sequence_id);
+    let producer_id = publish.producer_id;
+    let sequence_id = publish.sequence_id;
     client.handle_event(ClientEvent::SendError {
         producer_id,
         sequence_id,
@@ -121,7 +122,8 @@ fn keys_have_their_partition_and_other_messages_keep_their_order() {
 
 #[test]
 fn the_default_hash_follows_the_topic_and_a_named_one_does_not() {
-    let (java, murmur2) = (96_354 % 7, 479_470_107 % 7);
+    let java = 96_354 % 7;
+    let murmur2 = 479_470_107 % 7;
     for (is_kafka, query, expected) in [
         (false, "", java),
         (true, "", murmur2),

@@ -26,14 +26,16 @@ fn receive(relay: &mut Relay, command: BaseCommand, out: &mut Vec<Bytes>) -> Opt
 }
 
 fn connected() -> Relay {
-    let (mut relay, mut out) = (Relay::default(), Vec::new());
+    let mut relay = Relay::default();
+    let mut out = Vec::new();
     receive(&mut relay, commands::connected("x", 21, 1 << 20, FeatureFlags::default()), &mut out);
     relay
 }
 
 #[test]
 fn requests_are_held_until_the_relay_is_connected() {
-    let (mut relay, mut out) = (Relay::default(), Vec::new());
+    let mut relay = Relay::default();
+    let mut out = Vec::new();
     let credentials = Credentials { method: "token".to_owned(), data: "abc".into(), ..Credentials::default() };
     relay.encode_request(ClientRequest::Authenticate(Box::new(credentials)), &mut out);
     relay.encode_request(
@@ -47,7 +49,8 @@ fn requests_are_held_until_the_relay_is_connected() {
 
 #[test]
 fn remote_commands_become_the_same_events_as_local_ones() {
-    let (mut relay, mut out) = (connected(), Vec::new());
+    let mut relay = connected();
+    let mut out = Vec::new();
     let mut received = |command| receive(&mut relay, command, &mut out);
     assert_eq!(received(commands::success(3)), Some(ClientEvent::Success { request_id: 3 }));
     let refused = ClientEvent::Rejected { request_id: 3, code: ErrorCode::Unauthorized, text: "no".to_owned() };
@@ -65,7 +68,9 @@ fn remote_commands_become_the_same_events_as_local_ones() {
 
 #[test]
 fn a_message_arrives_as_it_was_sent() {
-    let (mut relay, mut out, sent) = (connected(), Vec::new(), entry(3, 9, "hello"));
+    let mut relay = connected();
+    let mut out = Vec::new();
+    let sent = entry(3, 9, "hello");
     let message = commands::message(3, commands::message_id_in(at(9), None), 0, Vec::new(), None, 1);
     encode_message(&message, &sent.body, &mut out);
     let mut buffer = BytesMut::new();
@@ -90,9 +95,11 @@ fn a_message_arrives_as_it_was_sent() {
 
 #[test]
 fn an_ack_without_a_consumer_uses_a_temporary_one() {
-    let (mut relay, mut out) = (connected(), Vec::new());
+    let mut relay = connected();
+    let mut out = Vec::new();
     let ids = vec![AckedId { position: at(1), ack_set: Vec::new() }];
-    let (topic, subscription) = ("t".to_owned(), "s".to_owned());
+    let topic = "t".to_owned();
+    let subscription = "s".to_owned();
     relay.encode_request(
         ClientRequest::AckSubscription(Box::new(AckSubscriptionRequest { request_id: 4, topic, subscription, ids })),
         &mut out,
@@ -110,7 +117,8 @@ fn an_ack_without_a_consumer_uses_a_temporary_one() {
 
 #[test]
 fn a_relay_is_not_done_until_all_requests_are_sent() {
-    let (mut relay, mut out) = (Relay::default(), Vec::new());
+    let mut relay = Relay::default();
+    let mut out = Vec::new();
     let ids = vec![AckedId { position: at(1), ack_set: Vec::new() }];
     let acked = AckedIds::Individual(ids.clone());
     relay.encode_request(
@@ -120,7 +128,8 @@ fn a_relay_is_not_done_until_all_requests_are_sent() {
     assert!(!relay.is_done(), "it waits for the other node to let the client in");
     receive(&mut relay, commands::connected("x", 21, 1 << 20, FeatureFlags::default()), &mut out);
     assert!(relay.is_done() && matches!(written_commands(&mut out)[..], [Command::Ack(_)]));
-    let (topic, subscription) = ("t".to_owned(), "s".to_owned());
+    let topic = "t".to_owned();
+    let subscription = "s".to_owned();
     relay.encode_request(
         ClientRequest::AckSubscription(Box::new(AckSubscriptionRequest { request_id: 4, topic, subscription, ids })),
         &mut out,
@@ -132,7 +141,8 @@ fn a_relay_is_not_done_until_all_requests_are_sent() {
 
 #[test]
 fn the_last_message_id_is_requested_and_returned() {
-    let (mut relay, mut out) = (connected(), Vec::new());
+    let mut relay = connected();
+    let mut out = Vec::new();
     relay.encode_request(ClientRequest::GetLastMessageId { request_id: 3, consumer_id: 5 }, &mut out);
     let written = written_commands(&mut out);
     assert!(matches!(&written[..], [Command::GetLastMessageId(get)] if (get.request_id, get.consumer_id) == (3, 5)));

@@ -55,7 +55,8 @@ pub(super) fn parse<'a>(pairs: impl Iterator<Item = (&'a str, Option<&'a str>)>)
 }
 
 pub(super) fn apply(scope: &Scope, group: &str, changes: Changes) -> Fallible<()> {
-    let (mut calls, mut added) = (Vec::new(), Map::new());
+    let mut calls = Vec::new();
+    let mut added = Map::new();
     for (name, value) in changes.0 {
         let key = config_property(group, name);
         match value {

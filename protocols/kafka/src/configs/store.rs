@@ -132,7 +132,8 @@ fn inherited_retention(scope: &Scope, changes: &Changes) -> Fallible<Option<Rete
 /// The `policies` and `properties` for the request that creates a topic.
 pub(crate) fn initial(scope: &Scope, changes: Changes) -> Fallible<Value> {
     inherited_retention(scope, &changes).map(|inherited| {
-        let (inherited, mut body) = (inherited?, json!({}));
+        let inherited = inherited?;
+        let mut body = json!({});
         for (_, target, value) in calls(changes, &Properties(Value::Null), inherited, inherited) {
             match &target[1..] {
                 "properties" => body["properties"] = value,
@@ -144,7 +145,8 @@ pub(crate) fn initial(scope: &Scope, changes: Changes) -> Fallible<Value> {
 }
 
 pub(crate) fn apply(scope: &Scope, topic: &TopicName, changes: Changes) -> Fallible<()> {
-    let (scope, topic) = (scope.clone(), topic.clone());
+    let scope = scope.clone();
+    let topic = topic.clone();
     let inherited = inherited_retention(&scope, &changes);
     let [properties, applied] =
         ["/properties", "/retention?applied=true"].map(|target| call(&scope, &topic, (Get, target, Value::Null)));

@@ -153,7 +153,8 @@ impl Reader {
     }
 
     pub(super) fn start(&mut self, now: Mono, share: u64, out: &mut Output) {
-        (self.opened_at, self.may_wait) = (now, share < UNKNOWN_MESSAGE_BYTES && self.is_behind());
+        self.may_wait = share < UNKNOWN_MESSAGE_BYTES && self.is_behind();
+        self.opened_at = now;
         self.read_ahead(share, out);
     }
 
@@ -200,7 +201,8 @@ impl Reader {
         if end <= self.delivered {
             return out.consumed_on(self.session, bytes);
         }
-        (self.delivered, self.bounds.end) = (end, self.bounds.end.max(end));
+        self.delivered = end;
+        self.bounds.end = self.bounds.end.max(end);
         self.buffered_bytes += bytes;
         self.buffer.push_back(Buffered { delivery, end, bytes });
     }
@@ -257,7 +259,9 @@ impl Reader {
         if self.is_out_of_range() {
             return Err(Error::new(Code::OffsetOutOfRange, ""));
         }
-        let (mut records, mut consumed, mut last) = (Parts::default(), 0, None);
+        let mut records = Parts::default();
+        let mut consumed = 0;
+        let mut last = None;
         records.tail.reserve(self.buffer.len().min(bytes_max / BATCH_HEADER_BYTES) * BATCH_HEADER_BYTES);
         while let Some(Buffered { delivery, end, bytes }) = self.buffer.front() {
             let before = records.len();
@@ -274,7 +278,9 @@ impl Reader {
                 Err(error) if before == 0 => return Err(Error::new(Code::CorruptMessage, error.to_string())),
                 Err(_) => break,
             }
-            (self.next, consumed, last) = (*end, consumed + bytes, Some(delivery.position));
+            self.next = *end;
+            consumed = consumed + bytes;
+            last = Some(delivery.position);
             self.buffer.pop_front(); // I1
         }
         if self.buffer.is_empty() && self.next < self.delivered {
@@ -320,8 +326,8 @@ impl Reader {
         let is_at_tail = !is_behind && self.permits > 0 && !self.has_data();
         let active = if is_at_tail && self.session != LOCAL { REMOTE_REFRESH } else { ACTIVE_REFRESH };
         self.refreshed_at.take_if(|at| now.since(*at) >= if is_active { active } else { IDLE_REFRESH })?;
-        let (consumer_id, may_have_gap) =
-            (self.id, is_behind && self.permits > 0 && self.buffer.is_empty() && self.reads_empty_batches);
+        let consumer_id = self.id;
+        let may_have_gap = is_behind && self.permits > 0 && self.buffer.is_empty() && self.reads_empty_batches;
         Some(scope::offsets(self.log.clone(), OffsetQuery::Bounds).and_then(move |offsets| {
             let last = match may_have_gap {
                 true => scope::call(move |request_id| ClientRequest::GetLastMessageId { request_id, consumer_id }),
@@ -343,9 +349,11 @@ impl Reader {
 
     pub(super) fn handle_refreshed(&mut self, now: Mono, refreshed: Option<Refreshed>, out: &mut Output) {
         self.acknowledge(out);
-        (self.refreshed_at, self.is_checking_start) = (Some(now), false);
+        self.refreshed_at = Some(now);
+        self.is_checking_start = false;
         let Some(Refreshed { offsets: Offsets { bounds, durable_end, epochs, .. }, last }) = refreshed else { return };
-        (self.epochs, self.durable_end) = (epochs, durable_end);
+        self.epochs = epochs;
+        self.durable_end = durable_end;
         self.bounds = LogBounds { start: bounds.start.max(self.bounds.start), end: bounds.end.max(self.bounds.end) };
         self.end_at_refresh = self.bounds.end;
         if last.is_some_and(|last| last <= self.position) {

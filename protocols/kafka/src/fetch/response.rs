@@ -145,7 +145,8 @@ mod tests {
         let large = Bytes::from(vec![7; 20_000]);
         for version in crate::apis::find(ApiKey::Fetch as i16).unwrap().versions.clone() {
             let header = Header { key: ApiKey::Fetch, version, correlation_id: 9 };
-            let (session_id, mut records) = (i32::from(version >= 7), Parts::default());
+            let session_id = i32::from(version >= 7);
+            let mut records = Parts::default();
             records.push("head".into());
             records.push(large.clone());
             let outcomes = [("a", Ok((LogBounds { start: 2, end: 5 }, records))), ("a", Err(6)), ("b", Err(6))];

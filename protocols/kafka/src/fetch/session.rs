@@ -66,7 +66,9 @@ impl FetchSession {
         for topic in &request.topics {
             let name: Arc<str> = topic.topic.as_str().into();
             for one in &topic.partitions {
-                let (topic, index, offset) = (Arc::clone(&name), one.partition, one.fetch_offset);
+                let topic = Arc::clone(&name);
+                let index = one.partition;
+                let offset = one.fetch_offset;
                 let bytes_max = usize::try_from(one.partition_max_bytes).unwrap_or(0);
                 let new = Wanted { topic, index, offset, bytes_max, reader: 0, reported: None };
                 let place = *places.entry(key(&new)).or_insert(self.wanted.len());
@@ -122,7 +124,8 @@ mod tests {
 
     #[test]
     fn a_session_cannot_grow_beyond_a_full_request() {
-        let (mut session, all) = (FetchSession::default(), Vec::from_iter((1..).zip(0..).take(ITEMS_MAX)));
+        let mut session = FetchSession::default();
+        let all = Vec::from_iter((1..).zip(0..).take(ITEMS_MAX));
         session.update(&request(0, 0, &all, &[]), 0).unwrap();
         assert_eq!(session.update(&request(1, 1, &[(0, 0)], &[]), 0), Err(Code::FetchSessionIdNotFound));
         assert!(session.wanted.is_empty());

@@ -25,8 +25,11 @@ impl Fetcher {
 
     /// Starts as many turns as fit (I1). Returns whether any partition takes turns.
     pub(super) fn start_turns(&mut self, now: Mono, out: &mut Output) -> bool {
-        let (share, mut room, mut queue) = (self.share(), READ_AHEAD_BYTES, BinaryHeap::new());
-        let (mut has_turns, mut sizes) = (false, BTreeMap::new());
+        let share = self.share();
+        let mut room = READ_AHEAD_BYTES;
+        let mut queue = BinaryHeap::new();
+        let mut has_turns = false;
+        let mut sizes = BTreeMap::new();
         for wanted in &self.session.wanted {
             let Some(Partition { state: State::Open(reader), .. }) = self.by_id.get_mut(&wanted.reader) else {
                 continue;
@@ -48,7 +51,9 @@ impl Fetcher {
             reader.bytes_per_message = reader.bytes_per_message.or_else(|| sizes.get(topic).copied());
             let bytes = reader.turn_bytes(share, bytes_max);
             let Some(rest) = room.checked_sub(bytes) else { break };
-            (room, reader.last_turn, reader.turn_until) = (rest, out.next_id(), now + TURN_TIME);
+            room = rest;
+            reader.last_turn = out.next_id();
+            reader.turn_until = now + TURN_TIME;
             reader.grant(bytes, out);
         }
         has_turns

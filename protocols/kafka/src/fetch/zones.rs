@@ -72,7 +72,8 @@ impl Fetcher {
         let Some(cluster) = self.cluster.clone() else { return self.unplaced.push(spec) };
         let Some(partition) = self.by_id.get(&spec.id) else { return };
         let zone = self.zone.as_deref().filter(|zone| cluster.has_zone(zone));
-        let (id, replica) = (spec.id, zone.and_then(|zone| cluster.read_replica(zone, partition.index)));
+        let id = spec.id;
+        let replica = zone.and_then(|zone| cluster.read_replica(zone, partition.index));
         spec.zone = zone.map(str::to_owned);
         let owner = match zone.is_some() && cluster.own_zone() == zone {
             true => scope::lookup(spec.log.clone()).map(|found| Some(found.ok()?.relay_to?.node())),

@@ -124,7 +124,8 @@ fn refuse_all(session: &mut Session, mut effects: Vec<Effect>) -> Effect {
                     ClientRequest::Group(request) => request.request_id,
                     other => panic!("{other:?}"),
                 };
-                let (code, text) = (ErrorCode::Unauthorized, "no".to_owned());
+                let code = ErrorCode::Unauthorized;
+                let text = "no".to_owned();
                 effects.extend(event(session, ClientEvent::Rejected { request_id, code, text }));
             }
             Effect::Admin(id, _) => {
@@ -200,8 +201,8 @@ fn produce_as(partition: i32, sequence: Option<ProducerSequence>) -> Bytes {
 fn produce_value(partition: i32, sequence: Option<ProducerSequence>, value: &[u8]) -> Bytes {
     let mut batch = Builder::default();
     batch.push(&Record { offset_delta: 0, timestamp_ms: 1, key: None, value: Some(value), headers: Vec::new() });
-    let (batch, mut body) =
-        (batch.finish(sequence), vec![0xff, 0xff, 0, 1, 0, 0, 0, 0, 0, 0, 0, 1, 0, 1, b't', 0, 0, 0, 1]);
+    let batch = batch.finish(sequence);
+    let mut body = vec![0xff, 0xff, 0, 1, 0, 0, 0, 0, 0, 0, 0, 1, 0, 1, b't', 0, 0, 0, 1];
     body.put_i32(partition);
     body.put_u32(batch.len().try_into().unwrap());
     body.put_slice(&batch);
@@ -213,7 +214,8 @@ fn open_producer(session: &mut Session, effects: &[Effect]) -> u64 {
     let [Effect::Request(ClientRequest::GetPartitions { request_id, .. })] = effects else { panic!("{effects:?}") };
     let effects = event(session, ClientEvent::Partitions { is_kafka: false, request_id: *request_id, outcome: Ok(2) });
     let [Effect::Request(ClientRequest::CreateProducer(create))] = &effects[..] else { panic!("{effects:?}") };
-    let (request_id, name) = (create.request_id, String::new());
+    let request_id = create.request_id;
+    let name = String::new();
     let ready = ProducerReady { request_id, name, last_sequence_id: None, schema_version: None, topic_epoch: None };
     event(session, ClientEvent::ProducerReady(Box::new(ready)));
     create.producer_id
@@ -250,7 +252,8 @@ fn pipelined_requests_are_answered_in_order_also_when_a_producer_is_closed() {
 
 #[test]
 fn held_requests_start_when_the_window_is_full_or_at_their_deadline() {
-    let (mut session, request) = (active(), produce_value(0, None, &[0; 16_300]));
+    let mut session = active();
+    let request = produce_value(0, None, &[0; 16_300]);
     let effects = send(&mut session, &request);
     let producer_id = open_producer(&mut session, &effects);
     let confirm = |session: &mut Session, count, now| {

@@ -133,7 +133,8 @@ impl Consumer {
         out: &mut Output,
     ) {
         self.permits.take_if(|permits| *permits > 0);
-        let (consumer_id, position) = (self.id, delivery.position);
+        let consumer_id = self.id;
+        let position = delivery.position;
         let mut acknowledge_except = |ack_set| {
             let acked = AckedIds::Individual(vec![AckedId { position, ack_set }]);
             out.request(ClientRequest::Ack(AckRequest { consumer_id, request_id: None, acked, txn: None }));
@@ -162,13 +163,14 @@ impl Consumer {
     ) -> Result<(Bytes, Vec<AcquiredRecords>), Error> {
         // A redelivery may follow newer entries, and clients need ascending offsets.
         self.buffer.make_contiguous().sort_by_key(|(delivery, ..)| delivery.position);
-        let (mut records, mut acquired) = (BytesMut::new(), Vec::new());
+        let mut records = BytesMut::new();
+        let mut acquired = Vec::new();
         while !room.is_full()
             && let Some((delivery, bytes, _)) = self.buffer.pop_front()
         {
             out.effects.push(Effect::Consumed(bytes));
-            let (before, StoredDelivery { position, data, live, permits, redeliveries, .. }) =
-                (records.len(), *delivery);
+            let before = records.len();
+            let StoredDelivery { position, data, live, permits, redeliveries, .. } = *delivery;
             let (Ok(head), Ok(())) = (StoredHead::decode(&data.head), append_live(&data, &[], &mut records)) else {
                 self.redeliver(vec![position], out);
                 if before > 0 {

@@ -78,7 +78,8 @@ pub(super) struct Locks {
 impl Locks {
     /// Locks an entry, and returns the acquired offsets.
     pub(super) fn insert(&mut self, first: i64, lock: Lock) -> Vec<Range<i64>> {
-        let (mut ranges, mut end) = (Vec::new(), first);
+        let mut ranges = Vec::new();
+        let mut end = first;
         for run in lock.records.chunk_by(PartialEq::eq) {
             let start = end;
             end += (run.len() as u64).cast_signed();
@@ -107,7 +108,8 @@ impl Locks {
 
     /// The index and type of each record, by entry. Offsets ascend and must be held, so the work is bounded by the locks.
     fn check(&self, batches: &[AckBatch]) -> Result<BTreeMap<i64, Vec<(usize, i8)>>, Error> {
-        let (mut changes, mut previous) = (BTreeMap::<_, Vec<_>>::new(), -1);
+        let mut changes = BTreeMap::<_, Vec<_>>::new();
+        let mut previous = -1;
         for AckBatch { first, last, types } in batches {
             let has_types = || types.len() == 1 || types.len() as u64 == last.abs_diff(*first) + 1;
             if *first <= previous
@@ -139,7 +141,10 @@ impl Locks {
                 match kind {
                     RENEW => lock.expires_at = renewed_until,
                     RELEASE if !lock.is_last_delivery => lock.records[index] = Record::Released,
-                    _ => (lock.records[index], has_finished) = (Record::Finished, true), // I1
+                    _ => {
+                        lock.records[index] = Record::Finished;
+                        has_finished = true;
+                    } // I1
                 }
             }
             self.expiry.insert((lock.expires_at, first));

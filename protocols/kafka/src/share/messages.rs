@@ -92,12 +92,13 @@ fn decode<R: Decodable>(request: &Request, fixed: usize, added: usize) -> Result
 
 pub(super) fn respond(mut header: Header, results: Result<Results, Error>, lock_duration: Duration) -> Response {
     let version = std::mem::replace(&mut header.version, CODEC_VERSION);
-    let ((code, message), lock_ms) =
-        (errors::fields(&results), lock_duration.as_millis().try_into().unwrap_or(i32::MAX));
+    let (code, message) = errors::fields(&results);
+    let lock_ms = lock_duration.as_millis().try_into().unwrap_or(i32::MAX);
     let mut topics = BTreeMap::<_, Vec<_>>::new();
     for ((topic, index), mut data) in results.unwrap_or_default() {
         // Without a hint, the client finds a new leader through Metadata.
-        (data.current_leader.leader_id, data.current_leader.leader_epoch) = (-1, -1);
+        data.current_leader.leader_id = -1;
+        data.current_leader.leader_epoch = -1;
         topics.entry(topic).or_default().push(data.with_partition_index(index));
     }
     if header.key == ApiKey::ShareFetch {
@@ -118,7 +119,8 @@ pub(super) fn respond(mut header: Header, results: Result<Results, Error>, lock_
 fn acknowledged_topic((id, partitions): (Uuid, Vec<PartitionData>)) -> ShareAcknowledgeTopicResponse {
     let partitions = partitions.into_iter().map(|data| {
         let mut own = share_acknowledge_response::PartitionData::default().with_partition_index(data.partition_index);
-        (own.current_leader.leader_id, own.current_leader.leader_epoch) = (-1, -1);
+        own.current_leader.leader_id = -1;
+        own.current_leader.leader_epoch = -1;
         own.with_error_code(data.acknowledge_error_code).with_error_message(data.acknowledge_error_message)
     });
     ShareAcknowledgeTopicResponse::default().with_topic_id(id).with_partitions(partitions.collect())

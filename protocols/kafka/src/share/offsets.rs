@@ -124,7 +124,8 @@ fn start_offsets(
 }
 
 pub(crate) fn alter(scope: &Scope, request: AlterShareGroupOffsetsRequest) -> Task<AlterShareGroupOffsetsResponse> {
-    let (scope, AlterShareGroupOffsetsRequest { group_id, topics, .. }) = (scope.clone(), request);
+    let scope = scope.clone();
+    let AlterShareGroupOffsetsRequest { group_id, topics, .. } = request;
     let names = topics.iter().map(|one| one.topic_name.to_string()).filter(|name| scope.topic(name).is_ok()).collect();
     let altered = scope.share_group(&group_id, ShareOp::AddTopics(names)).and_then(move |_| {
         Task::all(topics.into_iter().map(|topic| alter_topic(scope.clone(), group_id.to_string(), topic))).map(Ok)
@@ -187,7 +188,8 @@ fn unsubscribe(scope: &Scope, group: &str, topic: &str) -> Fallible<Value> {
 }
 
 pub(crate) fn delete(scope: &Scope, request: DeleteShareGroupOffsetsRequest) -> Task<DeleteShareGroupOffsetsResponse> {
-    let (scope, DeleteShareGroupOffsetsRequest { group_id, topics, .. }) = (scope.clone(), request);
+    let scope = scope.clone();
+    let DeleteShareGroupOffsetsRequest { group_id, topics, .. } = request;
     let deleted = topics_if_empty(&scope, &group_id).and_then(move |known| {
         let topics = BTreeSet::from_iter(topics.into_iter().map(|one| one.topic_name)).into_iter().map(|name| {
             let deleted = match known.contains(name.as_str()) {
@@ -218,7 +220,8 @@ pub(crate) fn delete(scope: &Scope, request: DeleteShareGroupOffsetsRequest) -> 
 
 /// Deletes a group of any kind, and returns the error code. A share group goes after its subscriptions, so a failure can be retried.
 pub(crate) fn delete_group(scope: &Scope, group: &str) -> Task<i16> {
-    let (scope, group) = (scope.clone(), group.to_owned());
+    let scope = scope.clone();
+    let group = group.to_owned();
     scope.group(&group, GroupOp::Delete).then(move |outcome| {
         if outcome != Err(GroupError::NotFound) {
             return Task::Done(errors::group_code(&outcome));

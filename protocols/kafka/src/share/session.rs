@@ -120,7 +120,8 @@ impl ShareSession {
         scope: &Scope,
         out: &mut Output,
     ) -> Result<Option<Task<Response>>, String> {
-        let (header, decoded) = (request.header, ShareRequest::decode(request)?);
+        let header = request.header;
+        let decoded = ShareRequest::decode(request)?;
         if header.key == ApiKey::ShareAcknowledge && (self.epoch.is_none() || self.names != decoded.names) {
             return Ok(Some(forward(scope.clone(), request.clone(), decoded)));
         }
@@ -146,7 +147,8 @@ impl ShareSession {
 
     fn begin_forwarded(&mut self, now: Mono, scope: &Scope, out: &mut Output) -> Option<Waiting> {
         let ForwardedAck { request, refused, .. } = *self.forwarded.take()?;
-        let (header, mut request) = (request.header, ShareRequest::decode(&request).unwrap_or_default());
+        let header = request.header;
+        let mut request = ShareRequest::decode(&request).unwrap_or_default();
         for (key, error) in refused {
             request.partitions.remove(&key);
             self.start(Task::Done(Step::Acknowledged(key, Err(error), Vec::new())), out);
@@ -247,7 +249,8 @@ impl ShareSession {
                 };
                 for key in Vec::from_iter(self.fetched.iter().copied().filter(|key| !self.consumers.contains_key(key)))
                 {
-                    let (id, names) = (out.next_id(), self.names.clone());
+                    let id = out.next_id();
+                    let names = self.names.clone();
                     self.keys.insert(id, key);
                     let log = scope
                         .topic_by_id(key.0)
@@ -261,7 +264,10 @@ impl ShareSession {
                 let missing = self.fetched.iter().filter(|key| !self.consumers.contains_key(key));
                 missing.for_each(|key| waiting.fail_partition(now, *key, error.clone()));
             }
-            Step::Configured(Err(error)) => (waiting.results, waiting.room) = (Err(error), Room::default()),
+            Step::Configured(Err(error)) => {
+                waiting.results = Err(error);
+                waiting.room = Room::default();
+            }
             Step::Opened(id, key, Ok(consumer)) if self.owns(id) => _ = self.consumers.insert(key, consumer),
             Step::Opened(_, _, Ok(consumer)) => consumer.close(out),
             Step::Opened(id, key, Err(error)) => {
@@ -322,7 +328,8 @@ impl ShareSession {
             match (consumer.acquire(now, &mut waiting.room, self.rules, out), &mut waiting.results) {
                 (Ok((records, acquired)), Ok(results)) => {
                     let data = results.entry(*key).or_default();
-                    (data.records, data.acquired_records) = (Some(records), acquired);
+                    data.records = Some(records);
+                    data.acquired_records = acquired;
                 }
                 (Err(error), _) => waiting.fail_partition(now, *key, error),
                 (Ok(_), Err(_)) => (),
@@ -341,7 +348,8 @@ fn grant_permits(now: Mono, mut consumers: Vec<&mut Consumer>, waiting: &mut Wai
             // Even a fetch that may not wait leaves the subscription time to read.
             waiting.deadline = waiting.deadline.max(now + 2 * PROBE_TIME);
             if let Some(consumer) = consumers.iter_mut().find(|consumer| consumer.has_backlog) {
-                (consumer.has_backlog, waiting.granted) = (false, Granted::OneUntil(now + PROBE_TIME));
+                consumer.has_backlog = false;
+                waiting.granted = Granted::OneUntil(now + PROBE_TIME);
                 return consumer.set_permits(waiting.room.records, out);
             }
         }

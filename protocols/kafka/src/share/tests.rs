@@ -10,15 +10,20 @@ const ENTRY: Position = Position::EARLIEST;
 #[test]
 fn only_accepted_and_rejected_records_reach_the_cursor() {
     for seed in 0..20 {
-        let (mut rng, mut locks, mut cursor) = (Rng::new(seed), Locks::default(), vec![-1, 0x3f]);
-        let (mut unfinished, mut held) = (BTreeSet::from_iter(100..170), BTreeSet::new());
+        let mut rng = Rng::new(seed);
+        let mut locks = Locks::default();
+        let mut cursor = vec![-1, 0x3f];
+        let mut unfinished = BTreeSet::from_iter(100..170);
+        let mut held = BTreeSet::new();
         while !unfinished.is_empty() {
             if held.is_empty() {
                 held = locks.insert(100, Lock::new(ENTRY, 70, &cursor, false, Mono(1))).into_iter().flatten().collect();
                 assert_eq!(held, unfinished, "seed {seed}");
             }
             let [start, more, kind, timeout] = [74, 3, 5, 60].map(|bound| (rng.next_u64() % bound).cast_signed());
-            let (first, last, kind) = (98 + start, 98 + start + more, i8::try_from(kind).unwrap());
+            let first = 98 + start;
+            let last = 98 + start + more;
+            let kind = i8::try_from(kind).unwrap();
             let outcome = locks.acknowledge(&[AckBatch { first, last, types: vec![kind] }], Mono(1));
             assert_eq!(outcome.is_ok(), (first..=last).all(|offset| held.contains(&offset)), "seed {seed}");
             if let Ok(acknowledged) = outcome {

@@ -67,7 +67,8 @@ fn mutated_packets_cause_no_panic_and_leak_nothing() {
     let connects =
         [CONNECT_3.to_vec(), bytes(persistent("a")), bytes(with_will(persistent("b"), "a/w", 1)), bytes(clean("c"))];
     for seed in 0..40 {
-        let (mut broker, mut rng) = (Broker::new(), Rng::new(seed));
+        let mut broker = Broker::new();
+        let mut rng = Rng::new(seed);
         for _ in 0..80 {
             let mut input = rng.pick(&connects).unwrap().clone();
             (0..8).for_each(|_| input.extend(rng.pick(&packets).unwrap()));

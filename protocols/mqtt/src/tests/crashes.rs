@@ -129,7 +129,8 @@ fn inject_faults(host: &mut TestHost, devices: &mut [Device], shards: u8, rng: &
 
 /// The number of shards grows from the first to the second.
 fn run(seed: u64, [at_first, shards]: [u8; 2]) {
-    let (mut broker, mut rng) = (Broker { host: TestHost::new(crate::service, seed) }, Rng::new(seed).fork("devices"));
+    let mut broker = Broker { host: TestHost::new(crate::service, seed) };
+    let mut rng = Rng::new(seed).fork("devices");
     broker.host.set_shards(at_first);
     let roles = [
         ("a", "#", 1),

@@ -130,7 +130,8 @@ impl Broker {
     /// Takes and acknowledges the messages that have been sent.
     pub(super) fn read_once(&mut self, client: ClientId) -> Vec<v5::Publish> {
         self.host.settle();
-        let (mut messages, mut acks) = (Vec::new(), Vec::new());
+        let mut messages = Vec::new();
+        let mut acks = Vec::new();
         for packet in packets(&self.host.receive(client)) {
             let Packet::Publish(message) = packet else { panic!("{packet:?}") };
             acks.extend(message.qos_pid.pid().into_iter().flat_map(|id| bytes(v5::Puback::new_success(id))));

@@ -191,7 +191,8 @@ fn a_will_above_the_message_size_is_refused_at_connect() {
 fn a_slow_subscriber_slows_its_publisher_and_a_stalled_one_does_not() {
     for is_reading in [true, false] {
         let mut broker = Broker::new();
-        let (subscriber, publisher) = (broker.subscriber(clean("a"), "t"), broker.connect(clean("b")));
+        let subscriber = broker.subscriber(clean("a"), "t");
+        let publisher = broker.connect(clean("b"));
         let packet = bytes(message("t", &"x".repeat(256 << 10), 0));
         for _ in 0..60 {
             broker.host.send(publisher, &packet.repeat(4));

@@ -142,7 +142,8 @@ fn queued_and_retained_messages_expire() {
 #[test]
 fn a_qos_2_message_that_is_stored_twice_is_delivered_once() {
     let mut broker = Broker::new();
-    let (client, publisher) = (broker.subscriber(clean("a"), "t"), broker.connect(clean("b")));
+    let client = broker.subscriber(clean("a"), "t");
+    let publisher = broker.connect(clean("b"));
     for _ in 0..2 {
         broker.host.send(publisher, &bytes(message("t", "x", 2)));
         assert!(matches!(broker.next(publisher), Packet::Pubrec(_)));

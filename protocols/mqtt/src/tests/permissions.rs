@@ -16,7 +16,8 @@ fn grant(filter: &str) -> Arc<Permissions> {
 /// Returns the client and the code of its CONNACK.
 fn log_in(broker: &mut Broker, connect: v5::Connect, role: &str, filter: &str) -> (ClientId, u8) {
     let connect = v5::Connect { username: Some(role.into()), password: Some("secret".into()), ..connect };
-    let (mut handshake, mut input) = (crate::handshake(), BytesMut::from(&bytes(connect)[..]));
+    let mut handshake = crate::handshake();
+    let mut input = BytesMut::from(&bytes(connect)[..]);
     let login = Login::Password { user: role.into(), password: "secret".into() };
     assert!(matches!(handshake.advance(&mut input, &mut Vec::new()), Step::Authenticate(got) if got == login));
     let Step::Attach { hello, .. } = handshake.advance(&mut input, &mut Vec::new()) else { panic!("not attached") };
@@ -28,7 +29,8 @@ fn log_in(broker: &mut Broker, connect: v5::Connect, role: &str, filter: &str) -
 
 #[test]
 fn a_rule_confines_publishes_subscriptions_and_wills() {
-    let (mut broker, rule) = (Broker::new(), "${role}/dev-${clientid}/#");
+    let mut broker = Broker::new();
+    let rule = "${role}/dev-${clientid}/#";
     let (client, _) = log_in(&mut broker, clean("1"), "r", rule);
     assert_eq!(["r/dev-1/x", "r/dev-2/x"].map(|topic| broker.request(client, message(topic, "", 1))), [0, 0x87]);
     let filters = ["r/dev-1/+", "$share/g/r/dev-1/#", "r/+/x", "$share/g/#"];
@@ -74,7 +76,8 @@ fn a_revocation_applies_to_the_will_and_to_existing_and_stored_subscriptions() {
 #[test]
 fn expired_credentials_end_with_a_disconnect_and_the_will() {
     let mut broker = Broker::new();
-    let (reader, device) = (broker.subscriber(clean("reader"), "t"), broker.connect(with_will(clean("a"), "t", 0)));
+    let reader = broker.subscriber(clean("reader"), "t");
+    let device = broker.connect(with_will(clean("a"), "t", 0));
     broker.host.env.events.push_back(Event::CredentialsExpired(device, "expired".to_owned()));
     assert_eq!(broker.code(device), 0x87);
     assert_eq!(broker.payloads(reader), ["a"]);

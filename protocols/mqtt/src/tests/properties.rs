@@ -119,7 +119,8 @@ fn session_expiry(broker: &mut Broker, interrupt: Interruption) {
 
 fn session_expiry_of_disconnect(broker: &mut Broker, interrupt: Interruption) {
     for (seconds, is_kept) in [(0, false), (10, false), (7200, true)] {
-        let (client, mut packet) = (broker.connect(persistent("a")), v5::Disconnect::new_normal());
+        let client = broker.connect(persistent("a"));
+        let mut packet = v5::Disconnect::new_normal();
         packet.properties.session_expiry_interval = Some(seconds);
         broker.host.send(client, &bytes(packet));
         broker.host.settle();
@@ -194,7 +195,8 @@ fn topic_aliases(broker: &mut Broker, interrupt: Interruption) {
 fn problem_information(broker: &mut Broker, interrupt: Interruption) {
     for wanted in [None, Some(false), Some(true)] {
         let connect = connect_with(|properties| {
-            (properties.request_problem_info, properties.request_response_info) = (wanted, wanted);
+            properties.request_problem_info = wanted;
+            properties.request_response_info = wanted;
             properties.user_properties = user(&[("a", "1")]);
         });
         let (client, connack) = connack(broker, connect);
@@ -354,7 +356,8 @@ fn retain_handling(broker: &mut Broker, interrupt: Interruption) {
 
 /// One copy has the identifiers of all 32 filters that match, but not that of a replaced subscription.
 fn subscription_identifiers(broker: &mut Broker, interrupt: Interruption) {
-    let (client, ids) = (broker.connect(persistent("a")), (1..=32).map(|number| (1 << 28) - number));
+    let client = broker.connect(persistent("a"));
+    let ids = (1..=32).map(|number| (1 << 28) - number);
     for id in [64].into_iter().chain(ids.clone()) {
         let filter = (0..5).map(|bit| if id >> bit & 1 == 0 { "t" } else { "+" }).collect::<Vec<_>>().join("/");
         let mut packet = subscription(&filter, 1);

@@ -52,7 +52,8 @@ fn regions_agree_on_the_newest_retained_message() {
         broker.publish(retained("t", "local"));
         broker.produce("t", remote, &[("meridian.mqtt.retain", "true")]);
         let stored = broker.log().log.values_mut().last().unwrap();
-        (stored.is_replicated, stored.publish_time_ms) = (true, stored.publish_time_ms.saturating_add_signed(later_ms));
+        stored.is_replicated = true;
+        stored.publish_time_ms = stored.publish_time_ms.saturating_add_signed(later_ms);
         let client = broker.subscriber(clean("a"), "t");
         assert_eq!(broker.payloads(client), [expected]);
     }
@@ -97,7 +98,8 @@ fn a_late_older_message_does_not_undo_a_deletion() {
         broker.host.crash();
         broker.produce("t", "remote", &[("meridian.mqtt.retain", "true")]);
         let stored = broker.log().log.values_mut().last().unwrap();
-        (stored.is_replicated, stored.publish_time_ms) = (true, deleted_at_ms.saturating_add_signed(later_ms));
+        stored.is_replicated = true;
+        stored.publish_time_ms = deleted_at_ms.saturating_add_signed(later_ms);
         let client = broker.subscriber(clean("a"), "t");
         assert_eq!(broker.payloads(client).len(), expected);
         assert_eq!(broker.rows().matches('d').count(), 1 - expected);

@@ -12,7 +12,9 @@ use std::collections::BTreeSet;
 
 /// An empty payload deletes.
 fn set(store: &mut Retained, name: &str, payload: &'static str, env: &mut MemoryEnv) {
-    let (topic, properties, payload) = (name.to_owned(), Default::default(), payload.into());
+    let topic = name.to_owned();
+    let properties = Default::default();
+    let payload = payload.into();
     store.set(
         0,
         &Publication { expires_at_ms: None, qos: 1, retain: true, topic, properties, payload },
@@ -23,7 +25,9 @@ fn set(store: &mut Retained, name: &str, payload: &'static str, env: &mut Memory
 
 /// The names that match, and the steps of the search.
 fn search(store: &Retained, filter: &str, env: &MemoryEnv) -> (Vec<String>, usize) {
-    let (mut cursor, mut names, mut steps) = (store.cursor(1), Vec::new(), 0);
+    let mut cursor = store.cursor(1);
+    let mut names = Vec::new();
+    let mut steps = 0;
     while !cursor.is_done {
         let mut budget = Budget::slice();
         names.extend(store.next(filter, None, &mut cursor, &mut budget, env).map(|(_, found)| found.topic));
@@ -48,7 +52,8 @@ fn a_search_takes_the_same_steps_with_500_and_5_000_devices() {
         ("other/+/config", 0),
     ];
     let steps = [500, 5000].map(|devices| {
-        let (mut store, mut env) = (Retained::default(), Broker::new().host.env);
+        let mut store = Retained::default();
+        let mut env = Broker::new().host.env;
         for number in 0..devices {
             set(&mut store, &format!("site{}/device{number}/config", number % 10), "x", &mut env);
             set(&mut store, &format!("$site/{number}"), "x", &mut env);
@@ -76,10 +81,13 @@ fn random_path(levels: &[&str], rng: &mut Rng) -> String {
 #[test]
 fn a_search_finds_exactly_the_names_that_its_filter_covers() {
     for seed in 0..20 {
-        let (mut store, mut env, mut rng) = (Retained::default(), Broker::new().host.env, Rng::new(seed));
+        let mut store = Retained::default();
+        let mut env = Broker::new().host.env;
+        let mut rng = Rng::new(seed);
         let mut names = BTreeSet::new();
         for _ in 0..400 {
-            let (name, deletes) = (random_path(&["a", "a!", "b", "", "$a", "%"], &mut rng), rng.one_in(3));
+            let name = random_path(&["a", "a!", "b", "", "$a", "%"], &mut rng);
+            let deletes = rng.one_in(3);
             if topic::is_name(&name) {
                 set(&mut store, &name, if deletes { "" } else { "x" }, &mut env);
                 _ = if deletes { names.remove(&name) } else { names.insert(name) };

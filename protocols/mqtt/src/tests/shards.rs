@@ -115,7 +115,8 @@ fn a_member_that_stays_connected_misses_nothing_while_the_lender_is_down() {
 #[test]
 fn a_refused_frame_delays_a_large_loan() {
     let mut broker = sharded();
-    let (member, job) = (broker.subscriber(clean("b"), GROUP), "x".repeat(1 << 20));
+    let member = broker.subscriber(clean("b"), GROUP);
+    let job = "x".repeat(1 << 20);
     for refusal in [Some(ErrorKind::Unavailable), None] {
         broker.host.select(0).env.topics.by_name.get_mut(MQTT_PEERS_TOPIC).unwrap().refusal = refusal;
         publish_jobs(&mut broker, &[&job]);
@@ -140,7 +141,8 @@ fn the_last_member_keeps_its_messages_in_flight_when_it_unsubscribes() {
 #[test]
 fn a_slow_subscriber_slows_the_publishers_of_other_shards() {
     let mut broker = sharded();
-    let (subscriber, large) = (broker.subscriber(clean("a"), "t"), bytes::Bytes::from(vec![0; 1 << 20]));
+    let subscriber = broker.subscriber(clean("a"), "t");
+    let large = bytes::Bytes::from(vec![0; 1 << 20]);
     for count in [80, 1] {
         (0..count).for_each(|_| broker.produce("t", large.clone(), &[]));
         broker.read_once(subscriber);
@@ -159,7 +161,9 @@ fn raised_with_session(client_id: &str) -> Broker {
     broker.elapse(5);
     broker.host.set_shards(2);
     let env = &mut broker.host.select(1).env;
-    (env.has_primary, env.is_replicated, env.is_standby_behind) = (true, true, true);
+    env.has_primary = true;
+    env.is_replicated = true;
+    env.is_standby_behind = true;
     broker
 }
 

@@ -37,9 +37,12 @@ fn split_rows(mut rows: &[u8]) -> impl Iterator<Item = &[u8]> {
 
 impl Cursor {
     pub(super) fn new(rows: Bytes, is_held: bool) -> Self {
-        let (mut offsets, mut end, mut count) = (vec![0], 0, 0_usize);
+        let mut offsets = vec![0];
+        let mut end = 0;
+        let mut count = 0_usize;
         for row in split_rows(&rows) {
-            (end, count) = (end + row.len(), count + 1);
+            end = end + row.len();
+            count = count + 1;
             if count.is_multiple_of(ROWS_PER_OFFSET) {
                 offsets.push(end);
             }
@@ -49,25 +52,29 @@ impl Cursor {
 
     /// Moves the cursor, and returns the indexes of the rows that `FETCH` sends.
     pub(super) fn seek(&mut self, direction: Direction) -> Range<usize> {
-        let (from, end) = (self.position, self.count as i64 + 1);
+        let from = self.position;
+        let end = self.count as i64 + 1;
         let to = match direction {
             Direction::Absolute(row) if row < 0 => end + row,
             Direction::Absolute(row) => row,
             Direction::Relative(count) | Direction::Forward(count) => from.saturating_add(count),
         };
-        (self.position, self.is_used) = (to.clamp(0, end), true);
+        self.position = to.clamp(0, end);
+        self.is_used = true;
         let (first, last) = match direction {
             Direction::Forward(1..) => (from + 1, to),
             Direction::Forward(..=-1) => (to, from - 1),
             _ => (to, to),
         };
-        let (first, last) = (first.max(1), last.min(end - 1));
+        let first = first.max(1);
+        let last = last.min(end - 1);
         if first > last { 0..0 } else { first as usize - 1..last as usize }
     }
 
     /// Moves the cursor, and returns the rows and their number.
     pub(super) fn fetch(&mut self, direction: Direction) -> Result<(Bytes, u32), Error> {
-        let (from, range) = (self.position, self.seek(direction));
+        let from = self.position;
+        let range = self.seek(direction);
         let mut rows = self.rows.slice(self.offset(range.start)..self.offset(range.end));
         if self.sent_bytes + rows.len() > PASSES_MAX * self.rows.len() + SPARE_BYTES {
             self.position = from;

@@ -63,11 +63,13 @@ impl ResultSet {
 
     /// The next rows and their number. A limit of 0 is none.
     pub(super) fn take_rows(&mut self, limit: u32) -> (Bytes, u32) {
-        let (mut end, mut count) = (0, 0);
+        let mut end = 0;
+        let mut count = 0;
         while let Ok(Some(size)) = message_size(&self.rows[end..], usize::MAX)
             && (limit == 0 || count < limit)
         {
-            (end, count) = (end + size, count + 1);
+            end = end + size;
+            count = count + 1;
         }
         (self.rows.split_to(end), count)
     }
@@ -91,7 +93,9 @@ impl<T> Named<T> {
     pub(super) fn insert(&mut self, name: &str, object: T, bytes: usize) -> Result<(), Error> {
         self.remove(name);
         if self.objects.len() >= self.count_max || self.bytes + bytes > BYTES_MAX {
-            let (count, kind, mib) = (self.count_max, self.kind, BYTES_MAX >> 20);
+            let count = self.count_max;
+            let kind = self.kind;
+            let mib = BYTES_MAX >> 20;
             let reason = format!("a session has at most {count} {kind}s, of {mib} MiB together; close some");
             return Err(Error::new(sql_state::LIMIT_EXCEEDED, reason));
         }
@@ -123,6 +127,7 @@ impl<T> Named<T> {
     }
 
     pub(super) fn clear(&mut self) {
-        (self.objects, self.bytes) = (BTreeMap::new(), 0);
+        self.objects = BTreeMap::new();
+        self.bytes = 0;
     }
 }

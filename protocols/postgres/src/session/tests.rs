@@ -19,7 +19,9 @@ fn respond(request: &Request) -> Result<Bytes, Error> {
 fn exchange(messages: &[&[u8]]) -> Result<(String, usize), Error> {
     let mut session = Session::new(Startup::parse(0, b"\0")?, 1)?;
     session.out.clear();
-    let (mut input, mut tags, mut calls) = (Vec::new(), String::new(), 0);
+    let mut input = Vec::new();
+    let mut tags = String::new();
+    let mut calls = 0;
     messages.iter().for_each(|sent| message(&mut input, sent[0], &sent[1..]));
     let mut input = BytesMut::from(&input[..]);
     loop {

@@ -83,7 +83,8 @@ pub(crate) fn owned_namespaces(context: &Context<'_>, call: Call) -> Next {
     {
         return Ok(Step::Reply(there));
     }
-    let (core, (node, name)) = (context.core, find_by_name(context, call.param("broker"))?);
+    let core = context.core;
+    let (node, name) = find_by_name(context, call.param("broker"))?;
     let state = |namespace: &NamespaceName, is_active: bool| {
         let pool = core.isolation.policy_of(namespace);
         let broker_assignment = match pool.and_then(|(_, pool)| pool.role(&name)) {

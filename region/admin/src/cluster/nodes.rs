@@ -27,7 +27,8 @@ const REVISION_TIME_MAX: Duration = Duration::from_secs(2);
 
 /// The region's nodes with their state and roles.
 pub(crate) fn status(context: &Context<'_>, call: Call) -> Next {
-    let (core, listener) = (context.core, call.listener.as_deref());
+    let core = context.core;
+    let listener = call.listener.as_deref();
     let Some(view) = core.cluster.view() else {
         let bundles =
             context.directory().namespaces().map(|(_, record)| record.policies.bundles.ranges().count()).sum();
@@ -102,7 +103,8 @@ fn shards(core: &BrokerContext, node: NodeId, record: &NodeRecord) -> Vec<Value>
 
 /// The metadata's Raft group, with the revision that each member has applied; null if it does not respond.
 pub(crate) fn quorum(context: &Context<'_>, _call: Call) -> Next {
-    let (mut members, own) = (context.core.members.clone(), context.core.options.node.node());
+    let mut members = context.core.members.clone();
+    let own = context.core.options.node.node();
     // A single node has no list of members.
     members.voters.extend(context.core.leader);
     let peers: Vec<_> = members.voters.union(&members.learners).copied().filter(|node| *node != own).collect();
@@ -150,7 +152,8 @@ pub(crate) fn remove(context: &Context<'_>, call: Call) -> Next {
 fn drain(node: NodeId) -> Next {
     edit_record(keys::node_key(node), move |context, found| {
         let record = found.and_then(NodeRecord::decode).ok_or_else(|| unknown(node))?;
-        let (core, directory) = (context.core, context.directory());
+        let core = context.core;
+        let directory = context.directory();
         let policies = directory.namespaces().filter_map(|(_, record)| record.policies.persistence.as_ref());
         let default = directory.defaults().persistence.bookkeeper_ensemble.max(1);
         let wanted = policies.map(|policy| policy.bookkeeper_ensemble).fold(default, u32::max);

@@ -81,7 +81,8 @@ pub(crate) fn audit_object(call: &Call) -> Option<String> {
         return None;
     }
     let body: RevokeRequest = call.optional("revocation").ok()?.unwrap_or_default();
-    let (id, subject) = (body.id.as_ref(), body.subject.as_ref());
+    let id = body.id.as_ref();
+    let subject = body.subject.as_ref();
     let from_query = |name: &str| call.query.get(name);
     Some(match tokens(id.or_else(|| from_query("id")), subject.or_else(|| from_query("subject"))).ok()? {
         RevocationTarget::Id(id) => format!("token {id}"),

@@ -47,7 +47,8 @@ pub(crate) fn runtime_values(context: &Context<'_>, _call: Call) -> Next {
 }
 
 fn effective(context: &Context<'_>) -> BTreeMap<&'static str, String> {
-    let (options, defaults) = (&context.core.options, context.directory().defaults());
+    let options = &context.core.options;
+    let defaults = context.directory().defaults();
     let classes = context::offload_rules::check_object_class(context.core).map_or("disk", |()| "disk,object");
     let others = [
         ("clusterName", options.region_name.to_string()),
@@ -92,7 +93,8 @@ pub(crate) fn set_dynamic(context: &Context<'_>, call: Call) -> Next {
         });
     checked
         .map_err(|rule| ApiError::bad_value(format!("Invalid dynamic-config value for {}: {rule}", setting.name)))?;
-    let (key, value) = (keys::dynamic_config_key(setting.name), bytes::Bytes::from(value.to_owned()));
+    let key = keys::dynamic_config_key(setting.name);
+    let value = bytes::Bytes::from(value.to_owned());
     edit_record(key.clone(), move |_, _| {
         let writes = vec![Write::Put { key: key.clone(), value: value.clone() }];
         // The Java client hangs on an empty response declared as plain text.

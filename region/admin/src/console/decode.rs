@@ -69,11 +69,13 @@ impl Entry {
 }
 
 pub(super) fn decode_entry(found: &LocatedEntry, payloads: Payloads) -> Entry {
-    let (offset, is_kafka) = (found.head.first_index(), found.head.format == EntryFormat::Kafka);
+    let offset = found.head.first_index();
+    let is_kafka = found.head.format == EntryFormat::Kafka;
     let mut entry = Entry { id: found.position.to_string(), offset, is_kafka, ..Entry::default() };
     let decoded = PayloadView::parse(&found.body).map_err(|error| error.to_string()).and_then(|view| {
         let metadata = &view.metadata;
-        (entry.publish_time, entry.producer) = (metadata.publish_time, metadata.producer_name.clone());
+        entry.publish_time = metadata.publish_time;
+        entry.producer = metadata.producer_name.clone();
         let version = metadata.schema_version.as_deref().and_then(|bytes| bytes.try_into().ok());
         entry.schema_version = version.map(u64::from_be_bytes);
         messages_of(&view, payloads)
@@ -93,7 +95,8 @@ fn messages_of(view: &PayloadView, payloads: Payloads) -> Result<Vec<Message>, S
         return Err("its producer has encrypted it".to_owned());
     }
     if metadata.num_chunks_from_msg() > 1 {
-        let (chunk, chunks) = (i64::from(metadata.chunk_id()) + 1, metadata.num_chunks_from_msg());
+        let chunk = i64::from(metadata.chunk_id()) + 1;
+        let chunks = metadata.num_chunks_from_msg();
         return Err(format!("it is chunk {chunk} of {chunks} of a large message"));
     }
     let plain = decompress(metadata.compression(), &view.payload, metadata.uncompressed_size())?;

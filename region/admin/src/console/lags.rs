@@ -17,12 +17,15 @@ const TOPICS: usize = 10;
 const NAMESPACES: usize = 50;
 
 pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
-    let (scope, search, directory) = (Scope::of(context, &call)?, Search::of(&call), context.directory());
+    let scope = Scope::of(context, &call)?;
+    let search = Search::of(&call);
+    let directory = context.directory();
     let (regions, unreplicated) = connections(context, |namespace| scope.covers(namespace));
     let mut replicated = directory.namespaces().filter(|(name, record)| {
         record.policies.replication_clusters.len() > 1 && scope.covers(name) && search.matches(name, "")
     });
-    let (region, is_operator) = (context.core.region_inventory(context.now), is_operator(context, &call));
+    let region = context.core.region_inventory(context.now);
+    let is_operator = is_operator(context, &call);
     let shown = replicated.by_ref().take(NAMESPACES).map(|(name, record)| {
         let mut obstacles: BTreeMap<_, _> = readiness::announced(context, &region, name).into_iter().collect();
         obstacles.values_mut().for_each(|all| all.retain(|one| readiness::is_visible(one.kind, is_operator)));
@@ -31,11 +34,13 @@ pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
         json!({ "name": name, "regions": regions, "home": directory.primary(name), "obstacles": obstacles, "isFenced": is_fenced })
     });
     let namespaces: Vec<Value> = shown.collect();
-    let (has_more, own) = (replicated.next().is_some(), directory.cluster_name().clone());
+    let has_more = replicated.next().is_some();
+    let own = directory.cluster_name().clone();
     snapshot::with(context, move |context, handle| {
         let now_ms = context.now.wall_ms;
         Step::report(move |_| {
-            let (snapshot, mut surveyor) = (handle.snapshot(), StatusBuilder::new(now_ms, TOPICS));
+            let snapshot = handle.snapshot();
+            let mut surveyor = StatusBuilder::new(now_ms, TOPICS);
             regions.iter().for_each(|(region, connection)| surveyor.add_region(region, connection.clone()));
             let topics = snapshot.links.iter().flatten().filter(|(topic, _)| scope.covers(topic.namespace()));
             topics.for_each(|(topic, links)| surveyor.add_topic(topic, links.clone())); // console I2

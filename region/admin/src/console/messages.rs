@@ -38,7 +38,8 @@ pub(crate) fn of_topic(context: &Context<'_>, call: Call) -> Next {
 
 /// The backlog after its first `skip` entries, oldest first.
 pub(crate) fn of_subscription(context: &Context<'_>, call: Call) -> Next {
-    let (topic, name) = (call.topic()?, call.subscription()?);
+    let topic = call.topic()?;
+    let name = call.subscription()?;
     let skip = call.query_param("skip").map_or(Ok(0), str::parse::<u64>);
     let skip = skip.map_err(|_| ApiError::bad_value("skip is a number of entries"))?;
     read(context, &call, move |shape, count| {
@@ -80,13 +81,15 @@ fn read(
     call: &Call,
     plan: impl FnOnce(&LogLayout, usize) -> Result<VecDeque<TopicOp>, ApiError> + Send + 'static,
 ) -> Next {
-    let (topic, limit) = (single(context, call)?, call.limit(ENTRIES, ENTRIES_MAX)?);
+    let topic = single(context, call)?;
+    let limit = call.limit(ENTRIES, ENTRIES_MAX)?;
     require_persistent(&topic)?;
     let payloads = if call.flag("whole") { Payloads::Whole } else { Payloads::Truncated };
     Step::command(command(topic.clone(), TopicOp::Log(LogOp::Shape)), move |_, reply| {
         let AdminReply::Shape(shape) = reply else { return Err(unexpected()) };
         // The extra entry is never read; it only signals that there are more.
-        let (remaining, is_compacted) = (plan(&shape, limit + 1)?, shape.compacted.is_some());
+        let remaining = plan(&shape, limit + 1)?;
+        let is_compacted = shape.compacted.is_some();
         PageReader { topic, remaining, limit, payloads, is_compacted, read: Vec::new() }.advance()
     })
 }
@@ -124,12 +127,16 @@ impl PageReader {
 
     fn respond(self) -> Next {
         Step::report(move |_| {
-            let (mut entries, mut bytes, mut covered, mut last) = (Vec::new(), 0, 0, None);
+            let mut entries = Vec::new();
+            let mut bytes = 0;
+            let mut covered = 0;
+            let mut last = None;
             for (position, found) in &self.read {
                 if bytes >= BYTES_MAX {
                     break;
                 }
-                (covered, last) = (covered + 1, position.or(last));
+                covered = covered + 1;
+                last = position.or(last);
                 if let Some(found) = found {
                     let entry = decode::decode_entry(found, self.payloads);
                     bytes += entry.bytes();

@@ -39,7 +39,8 @@ struct Walk {
 }
 
 pub(crate) fn page(context: &Context<'_>, call: Call) -> Next {
-    let (scope, directory) = (Scope::of(context, &call)?, context.directory());
+    let scope = Scope::of(context, &call)?;
+    let directory = context.directory();
     let after = call.query_param("after").filter(|text| !text.is_empty()).map(TopicName::parse).transpose()?;
     let cursor = match (after.filter(|after| scope.covers(after.namespace())), &scope) {
         (Some(after), _) => {
@@ -51,7 +52,8 @@ pub(crate) fn page(context: &Context<'_>, call: Call) -> Next {
         }
         (None, Scope::Namespace(namespace)) => Some(ListCursor::first_of(namespace)),
     };
-    let (search, limit) = (Search::of(&call), call.limit(PAGE, PAGE_MAX)?);
+    let search = Search::of(&call);
+    let limit = call.limit(PAGE, PAGE_MAX)?;
     let counts = call.flag("count").then(BTreeMap::new);
     Walk { scope, search, limit, cursor, found: Vec::new(), counts }.advance(context)
 }

@@ -11,10 +11,12 @@ use tenancy::{Object, Operation, authorize};
 
 /// A super user sees everything; other callers get the tenants and namespaces that they may access.
 pub(crate) fn caller(context: &Context<'_>, call: Call) -> Next {
-    let (core, directory) = (context.core, context.directory());
+    let core = context.core;
+    let directory = context.directory();
     let caller = call.identity.as_ref().map(|identity| identity.caller());
     let may = |operation, object| authorize(directory, caller, &core.authorization, operation, object).is_ok();
-    let (role, is_operator) = (caller.map_or("", |caller| caller.role()), may(Operation::ReadBroker, Object::Broker));
+    let role = caller.map_or("", |caller| caller.role());
+    let is_operator = may(Operation::ReadBroker, Object::Broker);
     let roles = || caller.into_iter().flat_map(|caller| caller.roles());
     // Check the role first, because `authorize` formats a message for each denial.
     let tenants = directory.tenants().filter(|(name, info)| {
@@ -65,7 +67,8 @@ pub(crate) fn health(_context: &Context<'_>, _call: Call) -> Next {
     commands::broker_stats(|context, stats| {
         let disks = context.core.disks.clone();
         Step::report(move |measure| {
-            let (usage, audit) = (measure(), stats.audit);
+            let usage = measure();
+            let audit = stats.audit;
             to_vec(&object!({
                 "version": env!("CARGO_PKG_VERSION"),
                 "connections": stats.connections,

@@ -143,7 +143,8 @@ impl Collector {
         let loaded: usize = rows.iter().map(Vec::len).sum();
         let age = AGE_PER_TOPIC.saturating_mul(u32::try_from(loaded).unwrap_or(u32::MAX));
         let fresh_until = context.now.mono + age.clamp(AGE_MIN, AGE_MAX); // I1
-        let (survey, surveyed_by) = (Arc::new(OnceLock::new()), context.now.mono + SURVEY_TIME_MAX);
+        let survey = Arc::new(OnceLock::new());
+        let surveyed_by = context.now.mono + SURVEY_TIME_MAX;
         let shared = Arc::clone(&survey);
         let group = move || grouped(rows, shared.get_or_init(GroupMetrics::default));
         let namespaces = LazyLock::new(Box::new(group) as Box<_>); // I2

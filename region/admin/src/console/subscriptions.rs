@@ -37,7 +37,8 @@ struct Row<'a> {
 }
 
 pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
-    let (topics, names) = (call.query_values("topic"), call.query_values("subscription"));
+    let topics = call.query_values("topic");
+    let names = call.query_values("subscription");
     if topics.len() != names.len() {
         return Err(ApiError::bad_value("each topic parameter needs one subscription parameter"));
     }
@@ -45,7 +46,8 @@ pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
     for (topic, name) in topics.iter().zip(names) {
         named.entry(TopicName::parse(topic)?).or_default().insert(name);
     }
-    let (scope, search) = (Scope::of(context, &call)?, Search::of(&call));
+    let scope = Scope::of(context, &call)?;
+    let search = Search::of(&call);
     let query = Query { scope, search, limit: call.limit(PAGE, ROWS_MAX)?, named };
     snapshot::with(context, move |context, handle| {
         let hidden = handle.hidden(context, &call);
@@ -80,8 +82,10 @@ impl Query {
 impl<'a> Row<'a> {
     /// Largest backlog first. The browser breaks ties in the same way, so that its pages do not overlap.
     fn order(&self) -> (Reverse<u64>, [&'a str; 6]) {
-        let (topic, namespace) = (self.topic, self.topic.namespace());
-        let (tenant, domain) = (namespace.tenant().as_str(), topic.domain().as_str());
+        let topic = self.topic;
+        let namespace = self.topic.namespace();
+        let tenant = namespace.tenant().as_str();
+        let domain = topic.domain().as_str();
         (Reverse(self.sum.backlog), [tenant, namespace.local(), topic.local(), self.name, domain, self.kind.name()])
     }
 }

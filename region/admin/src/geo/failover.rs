@@ -68,11 +68,13 @@ pub(crate) fn probe(context: &Context<'_>, call: Call) -> Next {
 
 /// This voter's connections to the others, and the leases that this node lacks.
 pub(crate) fn voters(context: &Context<'_>, _call: Call) -> Next {
-    let (core, own) = (context.core, &context.core.options.region_name);
+    let core = context.core;
+    let own = &context.core.options.region_name;
     let others =
         core.directory.clusters().filter(|(name, data)| *name != own && data.witness != core.options.is_witness);
     let connections: BTreeMap<_, _> = others.map(|(name, _)| (name, core.connection(name))).collect();
-    let (is_witness, is_supported) = (core.options.is_witness, core.is_format_12_enabled());
+    let is_witness = core.options.is_witness;
+    let is_supported = core.is_format_12_enabled();
     Ok(Step::Reply(json(&json!({
         "name": own,
         "isWitness": is_witness,
@@ -113,7 +115,8 @@ fn decide(
     record: &PrimaryRecord,
     body: ChangeBody,
 ) -> Result<PrimaryRecord, PrimaryError> {
-    let (current, now_ms) = (record.auto_failover.as_deref(), context.now.wall_ms);
+    let current = record.auto_failover.as_deref();
+    let now_ms = context.now.wall_ms;
     let regions =
         context.directory().namespace(namespace).map(|own| own.replication_clusters.clone()).unwrap_or_default();
     let voters = voters_of(context, regions);

@@ -96,7 +96,8 @@ pub(crate) fn of_new_namespace(
     counts.retain(|region, _| regions.contains(*region));
     let home = counts.into_iter().max_by_key(|(region, count)| (*count, *region == primary));
     let home = home.map_or_else(|| directory.cluster_name(), |(region, _)| region);
-    let (writer, changed_ms) = (Some(directory.cluster_name().clone()), Some(context.now.wall_ms));
+    let writer = Some(directory.cluster_name().clone());
+    let changed_ms = Some(context.now.wall_ms);
     let record = PrimaryRecord {
         step: 1,
         home: Some(home.clone()),

@@ -64,8 +64,8 @@ fn add(sum: &mut DrainStatus, topic: &TopicName, to: Option<&RegionName>, one: T
 
 /// No policy replicates the topic of a service without a primary region, so the usual remedy does not apply.
 fn separate_state(topic: &TopicName, context: &Context<'_>) -> String {
-    let (region, states) =
-        (context.directory().cluster_name(), context.core.state_topics(service::Kind::Mqtt, topic.namespace()));
+    let region = context.directory().cluster_name();
+    let states = context.core.state_topics(service::Kind::Mqtt, topic.namespace());
     let others: Vec<_> =
         states.iter().filter(|other| states.contains(topic) && *other != topic).map(TopicName::local).collect();
     let others = if others.is_empty() {
@@ -118,7 +118,8 @@ pub(crate) fn last_received(context: &Context<'_>, call: Call) -> Next {
         for (topic, reply) in replies {
             let AdminReply::Heard(list) = reply else { return Err(unexpected()) };
             for one in list {
-                let (topic, up_to) = (topic.to_string(), one.up_to.to_string());
+                let topic = topic.to_string();
+                let up_to = one.up_to.to_string();
                 let Some(heard) = all.get_mut(&one.from) else { continue };
                 heard.last_heard_ms = heard.last_heard_ms.max(one.stored_ms);
                 heard.topics.push(ReceivedTopic { topic, up_to: Some(up_to), stored_ms: one.stored_ms });

@@ -53,7 +53,8 @@ pub(crate) fn collect(
     then: impl FnOnce(&Context<'_>, GroupMetrics) -> Next + Send + 'static,
 ) -> Next {
     let mut sources = Sources { logs: backlogs.0.into_items(), is_local: true, ..Sources::new(STEP_TIME_MAX) };
-    let (directory, mut coordinators) = (context.directory(), Vec::new());
+    let directory = context.directory();
+    let mut coordinators = Vec::new();
     for (namespace, _) in directory.namespaces().filter(|(name, _)| tenant.is_none_or(|own| name.tenant() == own)) {
         coordinators.extend(coordinator_topic(namespace).filter(|topic| directory.has_topic(topic)));
         for kind in Kind::ALL {

@@ -53,7 +53,8 @@ pub(super) fn belongs_to_service(directory: &Directory, log: &TopicName, name: &
 
 /// groups I1
 pub(super) fn may_see(context: &Context<'_>, call: &Call, kind: GroupKind, topic: &TopicName, name: &str) -> bool {
-    let (core, caller) = (context.core, call.identity.as_ref().map(Identity::caller));
+    let core = context.core;
+    let caller = call.identity.as_ref().map(Identity::caller);
     match kind {
         GroupKind::Subscription | GroupKind::Queue => {
             is_operator(context, call)

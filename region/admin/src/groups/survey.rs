@@ -75,7 +75,8 @@ pub(super) fn run(
     sources: Sources,
     then: impl FnOnce(&Context<'_>, GroupMetrics) -> Next + Send + 'static,
 ) -> Next {
-    let (commands, (found, pages, of_services)) = (sources.list_commands(), Default::default());
+    let commands = sources.list_commands();
+    let (found, pages, of_services) = Default::default();
     Survey { sources, found, pages, of_services, then: Box::new(then) }.step(context, commands, Survey::on_lists)
 }
 
@@ -101,7 +102,8 @@ impl Survey {
     }
 
     fn on_lists(mut self, context: &Context<'_>, replies: Vec<AdminReply>) -> Next {
-        let (mut replies, mut assignments) = (replies.into_iter(), Vec::new());
+        let mut replies = replies.into_iter();
+        let mut assignments = Vec::new();
         for ((topic, _), reply) in std::mem::take(&mut self.sources.coordinators).into_iter().zip(&mut replies) {
             self.found.kafka.get_or_insert_default();
             match reply {
@@ -181,7 +183,8 @@ impl Survey {
     }
 
     fn on_translations(mut self, context: &Context<'_>, replies: Vec<AdminReply>) -> Next {
-        let (mut replies, mut join) = (replies.into_iter(), lag::Survey::default());
+        let mut replies = replies.into_iter();
+        let mut join = lag::Survey::default();
         for (namespace, mut page) in std::mem::take(&mut self.pages) {
             if let Err(error) = translate::apply(&mut page, &mut replies) {
                 self.fail_kafka(&namespace, &error.reason);
@@ -205,7 +208,8 @@ impl Survey {
 
     fn read_oldest(self, context: &Context<'_>, groups: Vec<(NamespaceName, GroupReport)>) -> Next {
         let is_selective = self.sources.name.is_some() || self.sources.topic.is_some();
-        let (mut offsets, mut queues) = (Largest::new(READS_MAX), Largest::new(READS_MAX));
+        let mut offsets = Largest::new(READS_MAX);
+        let mut queues = Largest::new(READS_MAX);
         for (namespace, group) in &groups {
             for rows in group.partitions.chunk_by(|one, next| one.topic == next.topic) {
                 let mut behind = Vec::from_iter(rows.iter().filter(|row| row.lag > Some(0)));
@@ -229,7 +233,8 @@ impl Survey {
         let stats = logs.iter().map(|log| command(log.clone(), TopicOp::DatedStats(BacklogAgeScope::Lag)));
         let commands = stats.chain(locate).collect();
         self.step(context, commands, move |mut survey, context, replies| {
-            let (mut replies, mut reads) = (replies.into_iter(), Reads::default());
+            let mut replies = replies.into_iter();
+            let mut reads = Reads::default();
             for (log, reply) in logs.into_iter().zip(&mut replies) {
                 let subscriptions = survey.subscriptions_of(&log, reply);
                 reads.subscriptions.insert(log, subscriptions);
@@ -254,7 +259,8 @@ impl Survey {
     }
 
     fn finish(mut self, context: &Context<'_>, groups: Vec<(NamespaceName, GroupReport)>, mut reads: Reads) -> Next {
-        let (now_ms, mut sums) = (context.now.wall_ms, GroupSums::new(self.sources.name.is_some()));
+        let now_ms = context.now.wall_ms;
+        let mut sums = GroupSums::new(self.sources.name.is_some());
         for (namespace, group) in &groups {
             self.add_kafka(context, namespace, group, &reads, &mut sums);
         }
@@ -290,8 +296,8 @@ impl Survey {
         for rows in group.partitions.chunk_by(|one, next| one.topic == next.topic).filter(|_| !is_share(group)) {
             let Ok(topic) = TopicName::new(Domain::Persistent, namespace.clone(), &rows[0].topic) else { continue };
             let read = |row| reads.accepted_ms.get(&place_of(context, namespace, row)?);
-            let (has_commit, has_read) =
-                (rows.iter().any(|row| row.offset.is_some()), rows.iter().any(|row| read(row).is_some()));
+            let has_commit = rows.iter().any(|row| row.offset.is_some());
+            let has_read = rows.iter().any(|row| read(row).is_some());
             for row in rows.iter().filter(|row| row.offset.is_some() || !has_commit) {
                 if let Some(error) = &row.error {
                     self.fail(format!("partition {} of {topic} is unavailable: {error}", row.partition));
@@ -301,7 +307,8 @@ impl Survey {
                     // The partitions that were read stand for it.
                     None => has_read.then_some(0),
                 };
-                let (partition, consumers) = (row.partition.try_into().ok(), group.member_count as u64);
+                let partition = row.partition.try_into().ok();
+                let consumers = group.member_count as u64;
                 let part = Part {
                     partition,
                     state: group.state.clone(),
@@ -326,7 +333,9 @@ impl Survey {
             .iter()
             .filter(|(_, group)| is_share(group))
             .flat_map(|(_, group)| group.partitions.iter().map(|row| (row.topic.as_str(), group.name.as_str())));
-        let (shares, directory, mut unavailable) = (BTreeSet::from_iter(shares), context.directory(), BTreeSet::new());
+        let shares = BTreeSet::from_iter(shares);
+        let directory = context.directory();
+        let mut unavailable = BTreeSet::new();
         for (log, subscriptions) in logs {
             let partition = log.partition().filter(|_| directory.partitions(&log.partitioned()).is_some());
             let topic = if partition.is_some() { log.partitioned() } else { log.clone() };

@@ -52,7 +52,9 @@ pub(crate) fn text_of(body: &[u8]) -> Option<Cow<'_, str>> {
 /// Parses a client's JSON. `serde_json` bounds the depth; this bounds the objects and arrays, which take up to 400 bytes each as
 /// values, and two as text.
 pub(crate) fn parse_json(text: &str) -> Result<Value, Error> {
-    let (mut containers, mut in_string, mut is_escaped) = (0, false, false);
+    let mut containers = 0;
+    let mut in_string = false;
+    let mut is_escaped = false;
     for byte in text.bytes() {
         containers += usize::from(!in_string && matches!(byte, b'{' | b'['));
         in_string ^= byte == b'"' && !is_escaped;

@@ -219,7 +219,8 @@ pub(crate) fn redirect(core: &BrokerContext, node: NodeId, scheme: Scheme, targe
     let url = scheme.url_of(record).filter(|url| !url.is_empty())?;
     let location = format!("{}{target}", url.trim_end_matches('/'));
     let mut response = no_content();
-    (response.status, response.headers) = (307, vec![("Location".to_owned(), location)]);
+    response.status = 307;
+    response.headers = vec![("Location".to_owned(), location)];
     Some(response)
 }
 

@@ -211,7 +211,8 @@ pub(crate) fn require_lease(context: &Context<'_>, namespace: &NamespaceName) ->
 
 /// A namespace must keep every region that is its primary or may become it: without that region, its primary record is ignored.
 fn require_removable(context: &Context<'_>, namespace: &NamespaceName, region: &RegionName) -> Result<(), ApiError> {
-    let (core, record) = (context.core, context.core.primary_record(namespace));
+    let core = context.core;
+    let record = context.core.primary_record(namespace);
     let auto = record.and_then(PrimaryRecord::running_failover).filter(|auto| auto.needs_lease());
     let is_barred = core.is_barred(namespace, region) && !core.is_fenced(namespace);
     if is_barred || auto.is_none_or(|auto| !auto.settings.voters.contains(region)) {

@@ -29,7 +29,8 @@ pub(crate) struct Warnings(Arc<Mutex<Vec<Warning>>>);
 
 impl Warnings {
     pub(crate) fn add(&self, kind: &'static str, text: impl AsRef<str>) {
-        let (warning, mut list) = (Warning { kind, text: printable(text.as_ref()) }, self.list());
+        let warning = Warning { kind, text: printable(text.as_ref()) };
+        let mut list = self.list();
         if list.len() < WARNINGS_MAX && !list.contains(&warning) {
             list.push(warning); // I2
         }

@@ -48,7 +48,8 @@ pub(super) fn partitions(
     all.extend(shared.take(SHARED_MAX).map(|key| (key, PartitionReport::default())));
     for one in &group.offsets {
         let row = all.entry((&one.topic, one.partition)).or_default();
-        (row.offset, row.committed_at) = (Some(one.offset), Some(one.committed_at));
+        row.offset = Some(one.offset);
+        row.committed_at = Some(one.committed_at);
         row.metadata.clone_from(&one.metadata);
     }
     for member in group.members.iter().filter(|_| group.shared_topics.is_none()) {
@@ -136,7 +137,8 @@ fn apply(row: &mut PartitionReport, group: &str, reply: &AdminReply) {
     match reply {
         // Without a time, the owner reports where a gap at the end of the log starts.
         AdminReply::Kafka(KafkaReply::Offsets { start, end, at_time: gap }) => {
-            (row.start_offset, row.end_offset) = (Some(*start), Some(*end));
+            row.start_offset = Some(*start);
+            row.end_offset = Some(*end);
             let committed = row.offset.and_then(|offset| u64::try_from(offset).ok());
             row.lag = committed.map(|offset| gap.unwrap_or(*end).saturating_sub(offset.max(*start)));
         }

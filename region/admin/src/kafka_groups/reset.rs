@@ -38,7 +38,8 @@ pub(crate) fn reset(context: &Context<'_>, call: Call) -> Next {
         return Err(ApiError::new(412, "a node of this region does not know Kafka's groups; upgrade every node"));
     }
     with_group(context, call, move |context, call, group| {
-        let (namespace, name) = (call.namespace()?, call.param("group").to_owned());
+        let namespace = call.namespace()?;
+        let name = call.param("group").to_owned();
         let current = current_offsets(&call, &reset, group)?;
         let mut offsets = reset.select(&current, |topic| partition_count(context, &namespace, topic))?;
         let ask = |GroupOffset { topic, partition, .. }: &GroupOffset| {

@@ -47,7 +47,10 @@ pub(crate) fn apply(page: &mut GroupPage, replies: &mut impl Iterator<Item = Adm
     let mut outcome = Ok(());
     for (one, reply) in remote.zip(replies) {
         match reply {
-            AdminReply::Translated { offset, .. } => (one.offset, one.region) = (offset.cast_signed(), None),
+            AdminReply::Translated { offset, .. } => {
+                one.offset = offset.cast_signed();
+                one.region = None;
+            }
             other => outcome = outcome.and_then(|()| Err(failure_of(other))),
         }
     }

@@ -131,7 +131,8 @@ impl Distinct {
 impl SubscriptionSum {
     fn of(group: &GroupLag, partitions: u32) -> Self {
         let GroupLag { consumers, lag, lag_seconds, unacked, rate_out, .. } = *group;
-        let (loaded, backlog) = (partitions.max(1), lag.unwrap_or(0));
+        let loaded = partitions.max(1);
+        let backlog = lag.unwrap_or(0);
         Self { partitions, loaded, backlog, lag_seconds, unacked, rate_out, consumers, is_blocked: false }
     }
 
@@ -148,7 +149,8 @@ impl SubscriptionSum {
 
 impl Sum {
     fn of(topic: &TopicMetrics) -> Self {
-        let (traffic, counters) = (&topic.traffic, &topic.counters);
+        let traffic = &topic.traffic;
+        let counters = &topic.counters;
         Self {
             loaded: 1,
             rate_in: traffic.msg_rate_in,
@@ -235,7 +237,8 @@ pub(crate) fn grouped(rows: Batches<Row>, survey: &GroupMetrics) -> Groups {
         let group = groups.entry(name.namespace().clone()).or_default();
         for subscription in subscriptions.iter().filter(|subscription| !subscription.is_internal) {
             let key = (name.clone(), subscription.name.to_string(), GroupKind::Subscription);
-            let (total, lag) = (group.subscriptions.entry(key).or_default(), survey.lag_of(&log, subscription));
+            let total = group.subscriptions.entry(key).or_default();
+            let lag = survey.lag_of(&log, subscription);
             total.partitions = partitions;
             total.add(subscription, lag);
             sum.add_group(subscription.name.as_str(), lag.0, subscription.consumers.len() as u64);

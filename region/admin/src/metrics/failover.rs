@@ -51,7 +51,8 @@ impl Failovers {
                 .for_each(|((name, help), value)| families.add(name, help, &labels, number(*value)));
         }
         for (voter, is_up) in &self.voters {
-            let (help, labels) = ("1 while this voter is connected.", cluster.and("voter", voter.as_str()));
+            let help = "1 while this voter is connected.";
+            let labels = cluster.and("voter", voter.as_str());
             families.add("meridian_failover_voter_connected", help, &labels, number(u64::from(*is_up)));
         }
     }

@@ -123,7 +123,10 @@ impl GroupSums {
         let subscriptions = self.groups.values_mut().filter(|group| {
             matches!(group.kind, GroupKind::Subscription | GroupKind::Share) && topics.contains(&group.topic)
         });
-        subscriptions.for_each(|group| (group.lag, group.lag_seconds) = (None, None));
+        for group in subscriptions {
+            group.lag = None;
+            group.lag_seconds = None;
+        }
     }
 
     pub(crate) fn into_groups(self) -> Vec<GroupLag> {
@@ -152,7 +155,8 @@ impl<T: Ord> Largest<T> {
 
     /// The largest item of each tenant, then the second largest, and so on.
     pub(crate) fn into_items(self) -> Vec<T> {
-        let (mut tenants, mut items) = (Vec::from_iter(self.by_tenant.into_values()), Vec::new());
+        let mut tenants = Vec::from_iter(self.by_tenant.into_values());
+        let mut items = Vec::new();
         while items.len() < self.count_max && !tenants.is_empty() {
             let mut round = Vec::from_iter(tenants.iter_mut().filter_map(BTreeSet::pop_first));
             round.sort_unstable();
@@ -185,13 +189,15 @@ impl GroupMetrics {
         let mut sums = GroupSums::new(false);
         for topic in batches.iter().flatten().filter(|topic| topic.name.is_persistent() && !topic.name.is_system()) {
             for sub in topic.subscriptions.iter().filter(|sub| !sub.is_internal) {
-                let ((lag, lag_seconds), consumers) = (self.lag_of(&topic.name, sub), sub.consumers.len() as u64);
+                let (lag, lag_seconds) = self.lag_of(&topic.name, sub);
+                let consumers = sub.consumers.len() as u64;
                 let part = Part { consumers, lag: Some(lag), lag_seconds, ..Part::default() };
                 sums.add(&topic.name.partitioned(), sub.name.as_str(), GroupKind::Subscription, part);
             }
         }
         let subscriptions = sums.into_groups();
-        let (all, mut largest) = (Vec::from_iter(self.groups.iter().chain(&subscriptions)), Largest::new(groups_max));
+        let all = Vec::from_iter(self.groups.iter().chain(&subscriptions));
+        let mut largest = Largest::new(groups_max);
         for (index, group) in all.iter().enumerate() {
             largest.insert(group.topic.tenant(), group.lag.unwrap_or(0), index);
         }

@@ -109,7 +109,8 @@ impl Sample {
     /// The means over both periods. A topic that was loaded in only one of them is left out (I2).
     fn merged(&self, next: &Self) -> Self {
         let share = self.until.since(self.from).div_duration_f32(next.until.since(self.from));
-        let (mut values, mut truncated) = (Vec::new(), &self.truncated | &next.truncated);
+        let mut values = Vec::new();
+        let mut truncated = &self.truncated | &next.truncated;
         for series in self.values.iter().chain(&next.values).map(|(series, _)| *series).collect::<BTreeSet<_>>() {
             match self.get(series).zip(next.get(series)) {
                 Some((a, b)) if series.level < Level::Topic || a.loaded.min(b.loaded) > 0 => {
@@ -128,13 +129,16 @@ impl Sample {
         let is_shown =
             |(series, values): &(Series, Values)| series.level >= Level::Topic || values.measures != [0.0; 5];
         let mut all: Vec<_> = sums.iter().map(|(series, values)| (*series, *values)).filter(is_shown).collect();
-        let (mut values, mut truncated) = (Vec::new(), BTreeSet::new());
+        let mut values = Vec::new();
+        let mut truncated = BTreeSet::new();
         for of_level in all.chunk_by_mut(|a, b| a.0.level == b.0.level) {
-            let (level, mut ranked) = (of_level[0].0.level, Vec::new());
+            let level = of_level[0].0.level;
+            let mut ranked = Vec::new();
             for of_tenant in of_level.chunk_by_mut(|a, b| a.0.tenant == b.0.tenant) {
                 let weight = |Values { measures: [rate_in, rate_out, .., backlog], .. }| (rate_in + rate_out, backlog);
                 of_tenant.sort_by(|a, b| {
-                    let (a, b) = (weight(a.1), weight(b.1));
+                    let a = weight(a.1);
+                    let b = weight(b.1);
                     b.0.total_cmp(&a.0).then(b.1.total_cmp(&a.1))
                 });
                 ranked.extend(of_tenant.iter().copied().enumerate());
@@ -157,7 +161,8 @@ impl History {
     }
 
     pub(crate) fn with(&self, collection: &Collection) -> Self {
-        let (until, mut samples) = (collection.started, self.samples.clone());
+        let until = collection.started;
+        let mut samples = self.samples.clone();
         // A node that was suspended has not measured that time (I2).
         if let Some((from, _)) = self.last.filter(|(from, interval)| until.since(*from) <= 3 * *interval) {
             samples.push(Arc::new(Sample::of(from, until, &self.sums(collection, until.since(from)))));

@@ -26,7 +26,8 @@ pub(super) fn add(families: &mut Families, cluster: &Labels, snapshot: &MetricsS
 /// Interpolates within the bucket; the overflow bucket yields its lower bound. NaN without samples, as Prometheus expects.
 fn quantile_ms(counts: &[u64; 10], quantile: f64) -> f64 {
     let rank = number(counts.iter().sum()) * quantile;
-    let (mut below, mut lower) = (0.0, 0.0);
+    let mut below = 0.0;
+    let mut lower = 0.0;
     for (bucket, count) in counts.iter().enumerate() {
         let Some(bound) = LATENCY_BOUNDS_US.get(bucket) else { break };
         let upper = number(*bound) / 1000.0;

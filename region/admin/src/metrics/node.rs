@@ -133,7 +133,8 @@ const BALANCE: &[Column<BalanceCounts>] = &[
 ];
 
 pub(super) fn add(families: &mut Families, cluster: &Labels, snapshot: &MetricsSnapshot, usage: &ProcessUsage) {
-    let (broker, version) = (&snapshot.broker, cluster.and("version", &snapshot.options.server_version));
+    let broker = &snapshot.broker;
+    let version = cluster.and("version", &snapshot.options.server_version);
     families.add("pulsar_version_info", "The version, in a label.", &version, 1.0);
     let help = "There is no JVM: dashboards make their list of brokers from this name.";
     families.add("jvm_info", help, &cluster.and("runtime", "none"), 1.0);
@@ -178,7 +179,8 @@ fn add_readiness(families: &mut Families, cluster: &Labels, snapshot: &MetricsSn
         let help = "1 while this node knows of no obstacle to a switchover.";
         families.add("meridian_standby_ready", help, &labels, number(u64::from(counts.is_empty())));
         for (kind, count) in counts {
-            let (help, labels) = ("Obstacles to a switchover.", labels.and("kind", kind.name()));
+            let help = "Obstacles to a switchover.";
+            let labels = labels.and("kind", kind.name());
             families.add("meridian_standby_obstacles", help, &labels, number(*count));
         }
     }

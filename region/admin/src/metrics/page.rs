@@ -92,7 +92,8 @@ pub(super) fn add_namespaces(
     options: MetricsOptions,
 ) {
     let all = || batches.iter().flatten();
-    let (namespaces, mut tables) = (grouped(all().map(|topic| (topic.name.namespace(), topic))), Tables::new());
+    let namespaces = grouped(all().map(|topic| (topic.name.namespace(), topic)));
+    let mut tables = Tables::new();
     let tenants = grouped(all().flat_map(|topic| {
         topic.replication.iter().map(|(region, link)| ((topic.name.tenant().as_str(), region.as_str()), link))
     }));
@@ -130,9 +131,11 @@ fn choose_folded<'a>(
     if !options.topic_level {
         return namespaces.keys().copied().collect();
     }
-    let (mut total, mut savings) = (others, Vec::new());
+    let mut total = others;
+    let mut savings = Vec::new();
     for (namespace, topics) in namespaces {
-        let (regions, each) = (links_of(topics).len(), topics.iter().copied().map(series_of_topic).sum::<usize>());
+        let regions = links_of(topics).len();
+        let each = topics.iter().copied().map(series_of_topic).sum::<usize>();
         total += 1 + regions * LAG.len() + each;
         savings.push((Reverse(each.saturating_sub(series_of_folded(topics, regions))), *namespace));
     }
@@ -250,7 +253,8 @@ impl Tables {
     }
 
     fn add_folded(&mut self, labels: &Labels, topics: &[&TopicMetrics]) {
-        let (counters, links) = (counters_of(topics), links_of(topics));
+        let counters = counters_of(topics);
+        let links = links_of(topics);
         self.add_common(labels, topics, &counters);
         let subs = || topics.iter().flat_map(|topic| &topic.subscriptions);
         self.subscriptions.add(labels, subs());

@@ -38,7 +38,8 @@ impl NodeMetrics {
     }
 
     fn families(&self, topic_level: bool) -> Families {
-        let (mut families, cluster) = (Families::default(), Labels::default().and("cluster", self.region.as_str()));
+        let mut families = Families::default();
+        let cluster = Labels::default().and("cluster", self.region.as_str());
         add_namespaces(&mut families, &cluster, &self.batches, MetricsOptions { topic_level, series_max: SERIES_MAX });
         self.groups.add(&mut families, &cluster, &self.batches, FEW_GROUPS_MAX);
         if let Some(throttling) = &self.throttling {
@@ -66,11 +67,14 @@ pub(crate) fn merge(
     usage: &TenantsUsage,
     parts: &BTreeMap<NodeId, Result<String, String>>,
 ) -> String {
-    let (mut of_region, cluster) = (Families::default(), Labels::default().and("cluster", region.as_str()));
+    let mut of_region = Families::default();
+    let cluster = Labels::default().and("cluster", region.as_str());
     usage.add(&mut of_region, &cluster);
-    let (mut page, mut families) = (String::new(), BTreeMap::<&str, String>::new());
+    let mut page = String::new();
+    let mut families = BTreeMap::<&str, String>::new();
     for (node, part) in parts {
-        let (node, help) = (node.0.to_string(), "0 if the series of this node are missing from the page.");
+        let node = node.0.to_string();
+        let help = "0 if the series of this node are missing from the page.";
         of_region.add("meridian_tenant_node_up", help, &cluster.and("node", &node), number(part.is_ok().into()));
         page.extend(part.as_ref().err().map(|reason| format!("# Node {node} is missing: {reason}\n")));
         let mut comments = ["", ""];

@@ -32,7 +32,8 @@ fn topic(name: &str) -> TopicMetrics {
     let sub = SubscriptionMetrics::new(SubscriptionName::parse("s\"1\\").unwrap(), Default::default());
     topic.subscriptions.push(SubscriptionMetrics { consumers: vec![("c".into(), 1.0)], ..sub });
     topic.replication.push(("west".into(), ReplicatorStats { replication_delay_in_seconds: 7, ..Default::default() }));
-    (topic.counters.messages_in, topic.counters.drops) = (1, [0, 4, 0, 0, 2]);
+    topic.counters.messages_in = 1;
+    topic.counters.drops = [0, 4, 0, 0, 2];
     topic.namespace_counters.messages_in = 100;
     topic
 }
@@ -140,7 +141,8 @@ fn over_the_limit_the_largest_namespaces_are_folded_and_no_more_than_it_takes() 
 #[test]
 fn families_are_contiguous_with_one_type_and_no_duplicate_series() {
     let page = page();
-    let (mut kinds, mut series) = (BTreeSet::new(), BTreeSet::new());
+    let mut kinds = BTreeSet::new();
+    let mut series = BTreeSet::new();
     let mut family = "";
     for line in page.lines().filter(|line| !line.starts_with("# HELP ")) {
         if let Some(rest) = line.strip_prefix("# TYPE ") {

@@ -92,7 +92,8 @@ pub(crate) fn availability(_context: &Context<'_>, _call: Call) -> Next {
 
 /// Pairs of dimensions and metrics.
 fn of_node(snapshot: &MetricsSnapshot, usage: &ProcessUsage) -> [(Value, Value); 3] {
-    let (broker, cluster) = (&snapshot.broker, snapshot.options.region_name.as_str());
+    let broker = &snapshot.broker;
+    let cluster = snapshot.options.region_name.as_str();
     let about = |metric: &str| json!({ "broker": snapshot.host(), "cluster": cluster, "metric": metric });
     let cache = json!({
         "brk_ml_count": snapshot.topics().filter(|topic| topic.name.is_persistent()).count(),

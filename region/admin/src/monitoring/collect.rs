@@ -16,8 +16,10 @@ use parity::StateKind;
 pub(crate) fn of_node(then: impl FnOnce(&Context<'_>, MetricsSnapshot) -> Next + Send + 'static) -> Next {
     commands::broker_stats(move |context, broker| {
         let core = context.core;
-        let (tenants, members) = (TenantsUsage::of(core), Members::of(core.cluster.view()));
-        let (options, disks) = (core.options.clone(), core.disks.clone());
+        let tenants = TenantsUsage::of(core);
+        let members = Members::of(core.cluster.view());
+        let options = core.options.clone();
+        let disks = core.disks.clone();
         then(
             context,
             MetricsSnapshot {

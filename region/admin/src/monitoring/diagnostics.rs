@@ -71,7 +71,9 @@ fn throttles_dispatch(throttle: &ThrottleInfo, topic: &TopicName) -> bool {
 
 /// The roles whose grants let them consume a subscription, and why `role` is denied, if it is.
 pub(crate) fn consumers(context: &Context<'_>, call: Call) -> Next {
-    let (topic, subscription, core) = (call.topic()?, call.subscription()?, context.core);
+    let topic = call.topic()?;
+    let subscription = call.subscription()?;
+    let core = context.core;
     let grants = &policies(context, topic.namespace())?.grants;
     let requester = call.identity.as_ref().map(|identity| identity.caller());
     // Only super users may learn which other roles are super users.
@@ -81,8 +83,8 @@ pub(crate) fn consumers(context: &Context<'_>, call: Call) -> Next {
         if is_enforced && !core.authorization.is_super_user(requester) { &without } else { &core.authorization };
     let denial = |role: &str| {
         let principal = Principal::new(role, AuthMethod::Anonymous);
-        let (caller, on) =
-            (Caller { principal: &principal, original: None }, Object::Subscription(&topic, &subscription));
+        let caller = Caller { principal: &principal, original: None };
+        let on = Object::Subscription(&topic, &subscription);
         authorize(&core.directory, Some(caller), rules, Operation::Consume, on).err().map(|denied| denied.to_string())
     };
     let of_topic = grants.topic_grants(&topic);
@@ -118,7 +120,8 @@ pub(crate) fn message(context: &Context<'_>, call: Call) -> Next {
 }
 
 fn replicas(context: &Context<'_>, record: &LedgerMetadata, position: Position) -> Value {
-    let (replication, view) = (record.replication, context.core.cluster.view());
+    let replication = record.replication;
+    let view = context.core.cluster.view();
     let ensemble = &record.fragment_of(position.entry).bookies;
     let nodes = (0..replication.write_quorum())
         .filter_map(|replica| ensemble.get(replication.slot(position.entry, replica) as usize));

@@ -97,7 +97,8 @@ impl OtherTenants {
 }
 
 pub(super) fn merge(parts: &BTreeMap<NodeId, Result<String, String>>, limit: usize, others: &OtherTenants) -> Value {
-    let (mut all, mut gaps) = (BTreeSet::new(), Vec::new());
+    let mut all = BTreeSet::new();
+    let mut gaps = Vec::new();
     for (node, part) in parts {
         match part {
             Ok(text) => all.extend(records(text).map(|(sequence, event)| (sequence, node.0, event))),
@@ -133,9 +134,11 @@ mod tests {
     /// A page from two nodes, whose files all have these lines.
     fn page(lines: &str, before: Option<(u64, u64)>) -> Value {
         let tenant = TenantId { name: TenantName::parse("acme").unwrap(), created_ms: None };
-        let (data, query) = (Stored(lines.to_owned()), AuditQuery { kind: None, before, limit: 3 });
+        let data = Stored(lines.to_owned());
+        let query = AuditQuery { kind: None, before, limit: 3 };
         let parts = [NodeId(1), NodeId(2)].map(|node| (node, select(&data, &tenant, query, node)));
-        let (own_admins, all_admins) = (["ops".to_owned()].into(), vec!["ops".to_owned(), "globex-admin".to_owned()]);
+        let own_admins = ["ops".to_owned()].into();
+        let all_admins = vec!["ops".to_owned(), "globex-admin".to_owned()];
         merge(&parts.into(), query.limit, &OtherTenants { own: tenant.name, own_admins, all_admins })
     }
 

@@ -30,7 +30,8 @@ type Part = Result<String, String>;
 
 pub(crate) fn metrics(context: &Context<'_>, call: Call) -> Next {
     let name = call.tenant()?;
-    let (usage, region) = (TenantsUsage::of_tenant(context.core, &name), context.core.options.region_name.clone());
+    let usage = TenantsUsage::of_tenant(context.core, &name);
+    let region = context.core.options.region_name.clone();
     let relayed = crate::workers::metrics_request(context, &call)?;
     gather(context, name, View::Metrics, move |parts| {
         let page = tenant::merge(&region, &usage, &parts);
@@ -43,7 +44,8 @@ pub(crate) fn metrics(context: &Context<'_>, call: Call) -> Next {
 }
 
 pub(crate) fn audit(context: &Context<'_>, call: Call) -> Next {
-    let (name, query) = (call.tenant()?, tenant_audit::query_of(&call)?);
+    let name = call.tenant()?;
+    let query = tenant_audit::query_of(&call)?;
     let others = tenant_audit::OtherTenants::of(context.directory(), &name);
     gather(context, name, View::Audit(query), move |parts| json(&tenant_audit::merge(&parts, query.limit, &others)))
 }
@@ -54,10 +56,12 @@ fn gather(
     view: View,
     merge: impl FnOnce(BTreeMap<NodeId, Part>) -> HttpResponse + Send + 'static,
 ) -> Next {
-    let (core, me) = (context.core, context.core.options.node.node());
+    let core = context.core;
+    let me = context.core.options.node.node();
     let tenant = TenantId { created_ms: context.directory().tenant(&name).ok_or_else(no_tenant)?.created_ms, name };
     let request = ViewRequest { revision: core.known_revision(), tenant, view };
-    let (mut parts, mut peers) = (BTreeMap::new(), Vec::new());
+    let mut parts = BTreeMap::new();
+    let mut peers = Vec::new();
     if let Some(members) = core.cluster.view() {
         parts.extend(members.expected_nodes().map(|(node, ..)| (node, Err("it is down".to_owned()))));
         peers.extend(members.live_nodes().filter(|node| *node != me));
@@ -105,7 +109,9 @@ fn own_part(context: &Context<'_>, ViewRequest { tenant, view, .. }: ViewRequest
         let node = options.node.node();
         return Step::read(move |data| tenant_audit::select(data, &tenant, query, node), then);
     }
-    let (region, options, name) = (options.region_name.clone(), options.metrics, tenant.name.clone());
+    let region = options.region_name.clone();
+    let options = options.metrics;
+    let name = tenant.name.clone();
     commands::throttling(name.clone(), move |_, throttling| {
         let (groups, batches, backlogs) = Default::default();
         add_topics(NodeMetrics { region, options, tenant: name, groups, throttling, batches }, backlogs, None, then)

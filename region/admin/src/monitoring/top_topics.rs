@@ -43,7 +43,8 @@ fn rank(call: &Call, tenant: Option<TenantName>) -> Next {
     collect::gather(Ranking { tenant, by, rows, found: TopTopics::default() }, None, add, move |context, ranking| {
         let core = context.core;
         let other_nodes = context.other_node_urls(scheme);
-        let (region, node) = (core.options.region_name.to_string(), core.options.node.0);
+        let region = core.options.region_name.to_string();
+        let node = core.options.node.0;
         Ok(Step::Reply(json(&TopTopics { region, node, other_nodes, ..ranking.found })))
     })
 }

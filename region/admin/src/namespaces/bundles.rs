@@ -41,7 +41,8 @@ pub(crate) fn require(context: &Context<'_>, namespace: &NamespaceName, range: B
 
 /// The hashes of the bundle's topics, or of those that the query names; a partitioned topic stands for its partitions.
 pub(crate) fn hash_positions(context: &Context<'_>, call: Call) -> Next {
-    let (namespace, range) = (call.namespace()?, range(call.param("bundle"))?);
+    let namespace = call.namespace()?;
+    let range = range(call.param("bundle"))?;
     require(context, &namespace, range)?;
     // The Java client form-encodes each name a second time.
     let name = |text: String| match text.contains('/') {
@@ -128,7 +129,9 @@ fn unload_bundle(context: &Context<'_>, call: &Call, bundle: BundleId) -> Next {
 
 /// As in Pulsar, this only releases ownership: the boundaries stay, and with `force` so do the topics.
 pub(crate) fn delete(context: &Context<'_>, call: &Call, range: BundleRange) -> Next {
-    let (namespace, force, scheme) = (call.namespace()?, call.flag("force"), call.scheme);
+    let namespace = call.namespace()?;
+    let force = call.flag("force");
+    let scheme = call.scheme;
     require(context, &namespace, range)?;
     let path = format!("/admin/v2/namespaces/{namespace}/{range}?force={force}");
     if force {

@@ -57,7 +57,8 @@ pub(crate) fn clear_namespace(_context: &Context<'_>, call: Call) -> Next {
 }
 
 pub(crate) fn set_one_of_namespace(_context: &Context<'_>, call: Call) -> Next {
-    let (key, value) = (call.param("key").to_owned(), call.param("value").to_owned());
+    let key = call.param("key").to_owned();
+    let value = call.param("value").to_owned();
     change_namespace(&call, move |own| {
         own.insert(key.clone(), value.clone());
     })

@@ -66,14 +66,16 @@ pub(crate) fn audit_text(call: &Call) -> String {
 }
 
 pub(crate) fn list(context: &Context<'_>, call: Call) -> Next {
-    let (namespace, limit) = (call.known_namespace(context)?, call.limit(PAGE_MAX, PAGE_MAX)?);
+    let namespace = call.known_namespace(context)?;
+    let limit = call.limit(PAGE_MAX, PAGE_MAX)?;
     let filter: AclFilter = read(object!(call.query), "filter of ACLs")?;
     let after = match call.query_param("after").map(Key::parse) {
         None => None,
         Some(Some(Key::Acl(_, acl))) => Some(acl),
         Some(_) => return Err(ApiError::bad_value("after is invalid: pass the `next` of the previous page")),
     };
-    let (mut page, mut next) = (Vec::new(), None);
+    let mut page = Vec::new();
+    let mut next = None;
     for (index, (acl, record)) in
         context.directory().acls().after(&namespace, filter.role.as_deref(), after).enumerate()
     {
@@ -89,7 +91,8 @@ pub(crate) fn list(context: &Context<'_>, call: Call) -> Next {
 
 /// All changes take effect together. With `restore=true`, an ACL that allows and was deleted here stays deleted.
 pub(crate) fn change(context: &Context<'_>, call: Call) -> Next {
-    let (namespace, mut changes) = (call.known_namespace(context)?, Changes::read(&call)?);
+    let namespace = call.known_namespace(context)?;
+    let mut changes = Changes::read(&call)?;
     if !context.core.knows_acls() {
         return Err(ApiError::bad_value(
             "a node of this region has an older version, which ignores ACLs: upgrade every node",
@@ -145,15 +148,20 @@ fn reason_without_effect(context: &Context<'_>, namespace: &NamespaceName, acl: 
 
 /// Counts the new ACLs against the quota from now on, so that concurrent requests cannot exceed it.
 fn reserve(context: &Context<'_>, namespace: &NamespaceName, changes: &Changes) -> Result<(), ApiError> {
-    let (directory, tenant, now) = (context.directory(), namespace.tenant(), context.now.mono);
-    let (acls, pending, max) = (directory.acls(), &context.core.new_acls, directory.acls_max(tenant));
+    let directory = context.directory();
+    let tenant = namespace.tenant();
+    let now = context.now.mono;
+    let acls = directory.acls();
+    let pending = &context.core.new_acls;
+    let max = directory.acls_max(tenant);
     if acls.tombstones(tenant).len() > 2 * directory.acl_tombstones_max(tenant) {
         return Err(ApiError::new(
             429,
             format!("tenant {tenant} deletes ACLs faster than they are cleared: try again later"),
         ));
     }
-    let (mut new, mut of_role) = (Vec::new(), BTreeMap::new());
+    let mut new = Vec::new();
+    let mut of_role = BTreeMap::new();
     for acl in changes.create.iter().filter(|acl| !exists(context, namespace, acl)) {
         let count = of_role.entry(&acl.role).or_insert_with(|| acls.count_of_role(namespace, &acl.role));
         *count += 1;
@@ -179,9 +187,11 @@ fn reserve(context: &Context<'_>, namespace: &NamespaceName, changes: &Changes) 
 /// Also writes what seems unchanged, because this node or region may not have seen the last change yet.
 fn commit(context: &Context<'_>, namespace: NamespaceName, changes: Changes, tries: u32) -> Next {
     require_namespace(context, &namespace)?;
-    let (mut compare, mut writes) = (Vec::new(), Vec::new());
+    let mut compare = Vec::new();
+    let mut writes = Vec::new();
     for (acl, is_deleted) in changes.iter() {
-        let (key, before) = (keys::acl_key(&namespace, acl), context.directory().acls().get(&namespace, acl));
+        let key = keys::acl_key(&namespace, acl);
+        let before = context.directory().acls().get(&namespace, acl);
         let changed_at = context.now.wall_ms.max(before.map_or(0, |record| record.changed_at.saturating_add(1)));
         compare.push(Compare::unchanged(key.clone(), context.core.version_of(&key)));
         writes.push(put_json(key, &AclRecord { changed_at, is_deleted })?);

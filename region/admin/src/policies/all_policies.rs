@@ -17,7 +17,8 @@ const DELAYED: [(&str, &str); 3] = [
 
 pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
     let (policies, above) = requested(context, &call)?;
-    let (own, mut all) = (fields(&policies)?, Map::new());
+    let own = fields(&policies)?;
+    let mut all = Map::new();
     let mut enter = |name: &str, value: Value, source: Source| {
         all.insert(name.to_owned(), if above.is_some() { json!({ "value": value, "source": source }) } else { value });
     };

@@ -33,7 +33,8 @@ pub(crate) struct Inherited<'a> {
 
 impl<'a> Inherited<'a> {
     pub(crate) fn of(context: &'a Context<'_>, namespace: &NamespaceName) -> Result<Self, ApiError> {
-        let (directory, policies) = (context.directory(), policies(context, namespace)?);
+        let directory = context.directory();
+        let policies = policies(context, namespace)?;
         let effective = directory.effective_of_namespace(namespace).ok_or_else(|| no_namespace(context, namespace))?;
         let default_retention = directory.defaults().retention;
         Ok(Self { directory, policies, fields: fields(policies)?, effective, default_retention })
@@ -79,7 +80,8 @@ impl<'a> Inherited<'a> {
     }
 
     fn of_namespace(&self, path: &str) -> Option<Value> {
-        let (policies, cluster) = (self.policies, self.directory.cluster_name().as_str());
+        let policies = self.policies;
+        let cluster = self.directory.cluster_name().as_str();
         let own = TABLE.iter().find(|row| row.path == path).and_then(|row| row.value(&self.fields, cluster)).cloned();
         match path {
             "replication" => Some(json!(policies.replication_clusters)),

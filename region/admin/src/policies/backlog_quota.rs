@@ -42,7 +42,8 @@ pub(crate) fn of_topic(context: &Context<'_>, call: Call) -> Next {
 }
 
 pub(crate) fn set_of_topic(context: &Context<'_>, call: Call) -> Next {
-    let (quota, scope) = (requested_quota(&call)?, Scope::of(&call)?);
+    let quota = requested_quota(&call)?;
+    let scope = Scope::of(&call)?;
     topic_policies::edit(context, &call, move |_, record| {
         scope.parts(record).into_iter().for_each(|part| part.backlog_quotas.extend(&quota));
         check_quota("topic", scope.applied(record).retention, &quota)
@@ -50,7 +51,8 @@ pub(crate) fn set_of_topic(context: &Context<'_>, call: Call) -> Next {
 }
 
 pub(crate) fn remove_of_topic(context: &Context<'_>, call: Call) -> Next {
-    let (kind, scope) = (kind(&call)?, Scope::of(&call)?.for_removal());
+    let kind = kind(&call)?;
+    let scope = Scope::of(&call)?.for_removal();
     topic_policies::edit(context, &call, move |_, record| {
         for part in scope.parts(record) {
             part.backlog_quotas.remove(&kind);
@@ -70,7 +72,8 @@ fn kind(call: &Call) -> Result<BacklogQuotaType, ApiError> {
 
 /// The one quota that a request sets.
 fn requested_quota(call: &Call) -> Result<BacklogQuotas, ApiError> {
-    let (kind, quota) = (kind(call)?, call.required("BacklogQuota")?);
+    let kind = kind(call)?;
+    let quota = call.required("BacklogQuota")?;
     warn_of_negatives(call, "backlogQuota", &call.json()?);
     warn_of_wrong_kind(call, kind, &quota);
     Ok([(kind, quota)].into())

@@ -24,7 +24,8 @@ pub(crate) fn list(context: &Context<'_>, call: Call) -> Next {
 }
 
 pub(crate) fn grant(_context: &Context<'_>, call: Call) -> Next {
-    let (role, filter) = (role(&call)?, call.param("filter").to_owned());
+    let role = role(&call)?;
+    let filter = call.param("filter").to_owned();
     let actions: BTreeSet<Action> = call.required("list of actions")?;
     if actions.is_empty() {
         return Err(ApiError::bad_value(
@@ -39,7 +40,9 @@ pub(crate) fn grant(_context: &Context<'_>, call: Call) -> Next {
 
 /// Fails if there is no such rule, so that a mistyped filter does not look revoked.
 pub(crate) fn revoke(_context: &Context<'_>, call: Call) -> Next {
-    let (namespace, role, filter) = (call.namespace()?, role(&call)?, call.params.get("filter").cloned());
+    let namespace = call.namespace()?;
+    let role = role(&call)?;
+    let filter = call.params.get("filter").cloned();
     edit_namespace(namespace.clone(), no_content(), move |_, record| {
         if record.policies.mqtt_permissions.revoke(&role, filter.as_deref()) {
             return Ok(());

@@ -34,7 +34,8 @@ pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
 }
 
 pub(crate) fn set(context: &Context<'_>, call: Call) -> Next {
-    let (namespace, wanted) = (call.namespace()?, call.required::<i64>("number of shards")?);
+    let namespace = call.namespace()?;
+    let wanted = call.required::<i64>("number of shards")?;
     let count =
         u8::try_from(wanted).ok().filter(|count| Shard::is_valid_count(*count)).ok_or_else(|| invalid(wanted))?;
     let directory = context.directory();

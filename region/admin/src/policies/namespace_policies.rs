@@ -88,7 +88,8 @@ fn find(call: &Call) -> Result<&'static Policy, ApiError> {
 }
 
 pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
-    let (namespace, policy) = (call.namespace()?, find(&call)?);
+    let namespace = call.namespace()?;
+    let policy = find(&call)?;
     // Pulsar always returns a value for `isAllowAutoUpdateSchema`.
     let value = if call.flag("applied") || policy.path == "isAllowAutoUpdateSchema" {
         Inherited::of(context, &namespace)?.value(policy.path).map(|(value, _)| value)
@@ -129,7 +130,8 @@ pub(crate) fn remove(context: &Context<'_>, call: &Call) -> Next {
 }
 
 fn change(context: &Context<'_>, call: &Call, values: Vec<(&'static Policy, Option<Value>)>) -> Next {
-    let (is_operator, warnings) = (crate::handler::access::is_operator(context, call), call.warnings.clone());
+    let is_operator = crate::handler::access::is_operator(context, call);
+    let warnings = call.warnings.clone();
     edit_namespace(call.namespace()?, no_content(), move |context, record| {
         let group = record.policies.resource_group_name.clone();
         for (policy, value) in &values {

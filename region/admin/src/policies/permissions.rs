@@ -61,7 +61,8 @@ pub(crate) fn revoke_namespace(_context: &Context<'_>, call: Call) -> Next {
 }
 
 pub(crate) fn grant_topic(_context: &Context<'_>, call: Call) -> Next {
-    let (role, topic) = (role(&call)?, call.topic()?);
+    let role = role(&call)?;
+    let topic = call.topic()?;
     let actions: BTreeSet<Action> = call.required("list of actions")?;
     update_namespace(call.namespace()?, move |record| {
         record.policies.grants.grant_topic(&topic, &role, actions.clone());
@@ -69,7 +70,8 @@ pub(crate) fn grant_topic(_context: &Context<'_>, call: Call) -> Next {
 }
 
 pub(crate) fn revoke_topic(_context: &Context<'_>, call: Call) -> Next {
-    let (role, topic) = (role(&call)?, call.topic()?);
+    let role = role(&call)?;
+    let topic = call.topic()?;
     edit_namespace(call.namespace()?, no_content(), move |_, record| {
         if record.policies.grants.revoke_topic(&topic, &role) {
             return Ok(());
@@ -89,7 +91,8 @@ pub(crate) fn grant_subscription(_context: &Context<'_>, call: Call) -> Next {
 }
 
 pub(crate) fn revoke_subscription(_context: &Context<'_>, call: Call) -> Next {
-    let (role, subscription) = (role(&call)?, call.subscription()?);
+    let role = role(&call)?;
+    let subscription = call.subscription()?;
     update_namespace(call.namespace()?, move |record| {
         record.policies.grants.revoke_subscription(&subscription, &role);
     })

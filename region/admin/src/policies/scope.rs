@@ -67,7 +67,8 @@ impl Scope {
             .retain(|name, _| !global.dispatch_rate_of_subscription.contains_key(name));
         global.backlog_quotas.clear();
         global.dispatch_rate_of_subscription.clear();
-        let (mut followed, global) = (fields(&followed)?, fields(&global)?);
+        let mut followed = fields(&followed)?;
+        let global = fields(&global)?;
         followed.retain(|key, _| !global.contains_key(key));
         let policies = read(Value::Object(followed), "policies")?;
         Ok(self.applied(&TopicPolicyRecord { policies, local: record.local.clone(), ..TopicPolicyRecord::default() }))

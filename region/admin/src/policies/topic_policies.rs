@@ -101,7 +101,9 @@ pub(crate) fn requested<'a>(
     context: &'a Context<'_>,
     call: &Call,
 ) -> Result<(TopicPolicies, Option<Inherited<'a>>), ApiError> {
-    let (topic, scope, nothing) = (existing(context, call.topic()?)?, Scope::of(call)?, TopicPolicyRecord::default());
+    let topic = existing(context, call.topic()?)?;
+    let scope = Scope::of(call)?;
+    let nothing = TopicPolicyRecord::default();
     let record = context.directory().topic_policies(&topic).unwrap_or(&nothing);
     if call.flag("applied") {
         let mut own = scope.applied(record);
@@ -120,7 +122,8 @@ pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
 }
 
 fn show(context: &Context<'_>, call: &Call) -> Next {
-    let (row, (own, inherited)) = (find(call)?, requested(context, call)?);
+    let row = find(call)?;
+    let (own, inherited) = requested(context, call)?;
     let own = fields(&own)?;
     let value = match inherited {
         Some(inherited) => row.applied(&own, &inherited).map(|(value, _)| value),
@@ -151,7 +154,8 @@ pub(crate) fn edit(
     call: &Call,
     change: impl Fn(&Context<'_>, &mut TopicPolicyRecord) -> Result<(), ApiError> + Send + Sync + 'static,
 ) -> Next {
-    let (topic, is_operator) = (call.topic()?, crate::handler::access::is_operator(context, call));
+    let topic = call.topic()?;
+    let is_operator = crate::handler::access::is_operator(context, call);
     let change = move |context: &Context<'_>, record: &mut TopicPolicyRecord| {
         let before = resource_groups_of(record);
         change(context, record)?;
@@ -213,14 +217,16 @@ pub(crate) fn remove_all(context: &Context<'_>, call: Call) -> Next {
         return Ok(Step::Reply(no_content()));
     }
     edit(context, &call, |_, record| {
-        (record.local, record.pinned) = (None, None);
+        record.local = None;
+        record.pinned = None;
         Scope::Global.parts(record).into_iter().for_each(|part| *part = TopicPolicies::default());
         Ok(())
     })
 }
 
 fn change(context: &Context<'_>, call: &Call, policy: &'static Policy, value: Option<Value>) -> Next {
-    let (topic, scope) = (call.topic()?, Scope::of(call)?);
+    let topic = call.topic()?;
+    let scope = Scope::of(call)?;
     let scope = if value.is_some() { scope } else { scope.for_removal() };
     let configs = ChangedConfigs::of(&call.query);
     edit(context, call, move |context, record| {
@@ -246,7 +252,8 @@ fn change(context: &Context<'_>, call: &Call, policy: &'static Policy, value: Op
 pub(crate) fn initial(context: &Context<'_>, call: &Call, topic: &TopicName) -> Result<Option<Write>, ApiError> {
     const ALLOWED: [&str; 4] = ["retention", "compactionThreshold", "maxMessageSize", "storageClass"];
     let before = context.directory().topic_policies(topic).cloned().unwrap_or_default();
-    let (body, mut record) = (call.value(), None);
+    let body = call.value();
+    let mut record = None;
     for TopicPolicy { policy, .. } in TABLE.iter().filter(|own| ALLOWED.contains(&own.policy.path)) {
         let Some(value) = body["policies"].get(policy.path) else { continue };
         let value = policy.validated::<TopicPolicies>(context, call, value.clone())?;
@@ -294,7 +301,8 @@ pub(crate) fn subscription_rate(context: &Context<'_>, call: Call) -> Next {
 }
 
 pub(crate) fn set_subscription_rate(context: &Context<'_>, call: Call) -> Next {
-    let (subscription, scope) = (call.subscription()?.to_string(), Scope::of(&call)?);
+    let subscription = call.subscription()?.to_string();
+    let scope = Scope::of(&call)?;
     let rate: DispatchRate = call.required("DispatchRate")?;
     warn_of_negatives(&call, "dispatchRate", &serde_json::json!(rate));
     edit(context, &call, move |_, record| {
@@ -306,7 +314,8 @@ pub(crate) fn set_subscription_rate(context: &Context<'_>, call: Call) -> Next {
 }
 
 pub(crate) fn remove_subscription_rate(context: &Context<'_>, call: Call) -> Next {
-    let (subscription, scope) = (call.subscription()?.to_string(), Scope::of(&call)?.for_removal());
+    let subscription = call.subscription()?.to_string();
+    let scope = Scope::of(&call)?.for_removal();
     edit(context, &call, move |_, record| {
         for part in scope.parts(record) {
             part.dispatch_rate_of_subscription.remove(&subscription);

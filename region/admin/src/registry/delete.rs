@@ -12,7 +12,8 @@ const ALREADY_DELETED: &str = "was soft deleted: set permanent=true to delete it
 const NOT_DELETED: &str = "must be soft deleted before it is deleted permanently";
 
 pub(crate) fn subject(registry: &mut Registry, request: &Request) -> Result<Value, Error> {
-    let (subject, permanent) = (&request.subject, request.flag("permanent"));
+    let subject = &request.subject;
+    let permanent = request.flag("permanent");
     registry.require_subject(subject, true)?;
     let versions = match (permanent, registry.latest(subject).is_none()) {
         (false, true) => return Err(Code::SubjectSoftDeleted.with(format!("Subject '{subject}' {ALREADY_DELETED}"))),
@@ -25,9 +26,12 @@ pub(crate) fn subject(registry: &mut Registry, request: &Request) -> Result<Valu
 }
 
 pub(crate) fn version(registry: &mut Registry, request: &Request) -> Result<Value, Error> {
-    let (subject, permanent, number) = (&request.subject, request.flag("permanent"), request.version()?);
+    let subject = &request.subject;
+    let permanent = request.flag("permanent");
+    let number = request.version()?;
     let version = registry.version(subject, number, permanent || number.is_some())?;
-    let (number, id) = (version.number, version.id);
+    let number = version.number;
+    let id = version.id;
     let (code, rule) = match (permanent, version.deleted) {
         (false, true) => (Code::VersionSoftDeleted, ALREADY_DELETED),
         (true, false) => (Code::VersionNotSoftDeleted, NOT_DELETED),
@@ -41,7 +45,8 @@ fn delete(registry: &mut Registry, subject: &str, ids: BTreeSet<u32>, permanent:
     // A soft-deleted schema is still read by id, and needs its references for that.
     let referrers = registry.referrers(subject, &ids, permanent);
     if let Some(other) = referrers.iter().find(|other| other.subject != subject || !ids.contains(&other.id)) {
-        let (other, number) = (&other.subject, other.number);
+        let number = other.number;
+        let other = &other.subject;
         return Err(Code::ReferenceExists
             .with(format!("version {number} of subject '{other}' refers to '{subject}': delete it first")));
     }

@@ -25,7 +25,8 @@ pub(crate) fn show(registry: &Registry, request: &Request, version: &Version) ->
         shown["references"] = definition.references.iter().map(show).collect();
     }
     definition.contract.iter().for_each(|(key, value)| shown[key] = serde_json::from_str(value).unwrap_or_default());
-    let (text, wanted) = (definition.text(), request.param("format"));
+    let text = definition.text();
+    let wanted = request.param("format");
     let must_convert = match definition.format {
         Format::Avro => wanted == "resolved",
         Format::Json => false,

@@ -87,7 +87,8 @@ impl Submission {
             .into_iter()
             .filter_map(|(key, value)| Some((key.to_owned(), sorted_text(json!(value.as_ref()?)))))
             .collect();
-        let (references, text) = (self.resolve_references(registry)?, given.to_owned().into());
+        let references = self.resolve_references(registry)?;
+        let text = given.to_owned().into();
         let mut definition =
             Definition { format, references, contract, guid: String::new(), normalized: String::new(), text };
         check_size(&definition)?;
@@ -164,14 +165,16 @@ pub(crate) fn lookup(registry: &Registry, request: &Request) -> Result<Value, Er
 
 pub(crate) fn register(registry: &mut Registry, request: &Request) -> Result<Value, Error> {
     request.check_subject()?;
-    let (subject, mut given, normalize) =
-        (&request.subject, request.json::<Submission>()?, normalizes(registry, request));
+    let subject = &request.subject;
+    let mut given = request.json::<Submission>()?;
+    let normalize = normalizes(registry, request);
     let (mut definition, parsed) = given.define(registry, normalize)?;
     let [id, number] = [given.id, given.version].map(|given| given.filter(|given| *given > 0).map(i32::unsigned_abs));
     let find = |definition: &Definition| {
         find_same(registry, request, definition, false).filter(|known| id.is_none_or(|id| id == known.id))
     };
-    let (mut known, inherits_metadata) = (find(&definition), given.metadata.is_none());
+    let mut known = find(&definition);
+    let inherits_metadata = given.metadata.is_none();
     // An import has an id, and is stored as it is.
     if known.is_none()
         && id.is_none()
@@ -190,7 +193,8 @@ pub(crate) fn register(registry: &mut Registry, request: &Request) -> Result<Val
     let refuse = |rule: &str| Err(Code::NotPermitted.with(format!("Subject {subject} {rule}")));
     match (settings::writable_mode(registry, subject)? == "IMPORT", id) {
         (true, Some(id)) => {
-            (new.id, new.number) = (id, number.unwrap_or(new.number));
+            new.id = id;
+            new.number = number.unwrap_or(new.number);
             registry.check_id(&new)?;
             if registry.version(subject, Some(new.number), true).is_ok() {
                 return refuse(&format!("already has version {}", new.number));
@@ -235,7 +239,8 @@ fn check(registry: &Registry, subject: &str, new: &Parsed, only: Option<&Version
     let mut budget = Budget::new(CHECK_WORK_MAX);
     let all = only.is_none().then(|| registry.versions(subject, false).rev());
     for version in only.into_iter().chain(all.into_iter().flatten()).take(count) {
-        let (old, number) = (registry.parse(&version.definition).map_err(|error| error.message)?, version.number);
+        let old = registry.parse(&version.definition).map_err(|error| error.message)?;
+        let number = version.number;
         let mut result = Ok(());
         if !level.starts_with("FORWARD") {
             result =

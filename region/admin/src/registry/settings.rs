@@ -95,7 +95,8 @@ pub(crate) fn set_config(registry: &mut Registry, request: &Request) -> Result<V
 
 pub(crate) fn set_mode(registry: &mut Registry, request: &Request) -> Result<Value, Error> {
     request.check_subject()?;
-    let (subject, mode) = (&request.subject, one_of(&MODES, &request.json::<Value>()?[MODE], Code::InvalidMode)?);
+    let subject = &request.subject;
+    let mode = one_of(&MODES, &request.json::<Value>()?[MODE], Code::InvalidMode)?;
     let starts_import = mode == "IMPORT" && effective(registry, Setting::Mode, subject)[MODE] != mode;
     let existing = if subject.is_empty() { registry.all(false).next() } else { registry.latest(subject) };
     if starts_import && !request.flag("force") && existing.is_some() {

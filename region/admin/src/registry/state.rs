@@ -211,7 +211,9 @@ impl Registry {
     /// Parses a schema with all that it refers to.
     pub(crate) fn parse(&self, definition: &Definition) -> Result<Parsed, Error> {
         let mut pending: Vec<&Reference> = definition.references.iter().collect();
-        let (mut imports, mut bytes, mut next) = (Vec::<Source<'_>>::new(), 0, 0);
+        let mut imports = Vec::<Source<'_>>::new();
+        let mut bytes = 0;
+        let mut next = 0;
         while let Some(Reference { name, subject, id }) = pending.get(next).copied() {
             next += 1;
             if imports.iter().any(|import| import.name == name) {

@@ -78,7 +78,8 @@ impl Subjects {
 
     /// The versions of one subject with a key, newest first.
     pub(crate) fn newest_with<'a>(&'a self, subject: &str, key: Key<'_>) -> impl Iterator<Item = &'a Version> {
-        let (hash, subject) = (key.hashed(), Arc::<str>::from(subject));
+        let hash = key.hashed();
+        let subject = Arc::<str>::from(subject);
         let entries = self.index.range((hash, (subject.clone(), 0))..=(hash, (subject, u32::MAX)));
         entries.rev().filter_map(move |(_, place)| self.resolve(key, place))
     }

@@ -39,7 +39,8 @@ impl Region {
     fn call(&mut self, endpoint: Endpoint, target: &str, body: &Value) -> Result<Value, u16> {
         let (path, flag) = target.split_once('?').unwrap_or((target, ""));
         let (subject, version) = path.split_once('/').unwrap_or((path, ""));
-        let (query, body) = ([(flag.into(), "true".into())].into(), body.to_string().into());
+        let query = [(flag.into(), "true".into())].into();
+        let body = body.to_string().into();
         let request = Request {
             endpoint,
             subject: subject.into(),
@@ -68,7 +69,8 @@ fn record(fields: &Value) -> Value {
 }
 
 fn random_request(rng: &mut Rng) -> (Endpoint, String, Value) {
-    let (subject, flag) = (rng.below(2), if rng.one_in(2) { "?permanent" } else { "" });
+    let subject = rng.below(2);
+    let flag = if rng.one_in(2) { "?permanent" } else { "" };
     match rng.below(8) {
         0 => (Endpoint::DeleteSubject, format!("{subject}{flag}"), Value::Null),
         1 | 2 => (Endpoint::DeleteVersion, format!("{subject}/{}{flag}", rng.below(6)), Value::Null),
@@ -84,7 +86,9 @@ fn random_request(rng: &mut Rng) -> (Endpoint, String, Value) {
 #[test]
 fn erasing_obsolete_records_and_restoring_change_no_response() {
     for seed in 0..40 {
-        let (mut rng, mut whole, mut erased) = (Rng::new(seed), Region::default(), Region::default());
+        let mut rng = Rng::new(seed);
+        let mut whole = Region::default();
+        let mut erased = Region::default();
         for _ in 0..80 {
             let (endpoint, target, body) = random_request(&mut rng);
             erased.erases = rng.below(3) as usize;
@@ -101,10 +105,12 @@ fn erasing_obsolete_records_and_restoring_change_no_response() {
 #[test]
 fn an_id_has_one_meaning_whatever_records_a_region_has_received() {
     for seed in 0..40 {
-        let (mut rng, mut meanings) = (Rng::new(seed), BTreeMap::new());
+        let mut rng = Rng::new(seed);
+        let mut meanings = BTreeMap::new();
         let mut regions = [1, 2].map(|number| Region { number, ..Region::default() });
         for _ in 0..60 {
-            let ((endpoint, target, body), own) = (random_request(&mut rng), rng.below(2) as usize);
+            let (endpoint, target, body) = random_request(&mut rng);
+            let own = rng.below(2) as usize;
             let received: Vec<_> = regions[1 - own].records.clone().into_iter().filter(|_| rng.one_in(5)).collect();
             regions[own].records.extend(received);
             if let (Ok(response), Endpoint::Register) = (regions[own].call(endpoint, &target, &body), endpoint) {
@@ -124,9 +130,11 @@ fn an_id_has_one_meaning_whatever_records_a_region_has_received() {
 #[test]
 fn a_request_whose_records_were_not_stored_leaves_no_trace() {
     for seed in 0..40 {
-        let (mut rng, mut region) = (Rng::new(seed), Region { erases: 2, ..Region::default() });
+        let mut rng = Rng::new(seed);
+        let mut region = Region { erases: 2, ..Region::default() };
         for _ in 0..60 {
-            let ((endpoint, target, body), records) = (random_request(&mut rng), region.records.clone());
+            let (endpoint, target, body) = random_request(&mut rng);
+            let records = region.records.clone();
             let before = region.export();
             region.call(endpoint, &target, &body).ok();
             if rng.one_in(3) {
@@ -140,7 +148,8 @@ fn a_request_whose_records_were_not_stored_leaves_no_trace() {
 #[test]
 fn ids_are_stable_and_avoid_imported_ones() {
     const STRING_ID: u32 = 850_935_159;
-    let (mut region, string) = (Region::default(), json!({ "schema": r#"{"type": "string"}"# }));
+    let mut region = Region::default();
+    let string = json!({ "schema": r#"{"type": "string"}"# });
     assert_eq!(Region::default().call(Endpoint::Register, "s", &string).unwrap()["id"], STRING_ID);
     let imported = |schema| json!({ "schema": schema, "id": STRING_ID });
     assert_eq!(region.call(Endpoint::Register, "i", &imported("\"int\"")), Err(42205));
@@ -175,7 +184,8 @@ fn only_normalization_ignores_the_order_of_properties() {
 
 #[test]
 fn metadata_is_returned_and_not_needed_for_a_lookup() {
-    let (mut region, metadata) = (Region::default(), json!({ "properties": { "owner": "ann" } }));
+    let mut region = Region::default();
+    let metadata = json!({ "properties": { "owner": "ann" } });
     region.call(Endpoint::Register, "s", &json!({ "schema": "\"int\"", "metadata": metadata })).unwrap();
     assert_eq!(region.call(Endpoint::Lookup, "s", &json!({ "schema": "\"int\"" })).unwrap()["metadata"], metadata);
 }
@@ -204,7 +214,8 @@ fn a_version_inherits_the_metadata_and_the_rules_that_it_omits() {
 
 /// What a successful request about `t-value` does to a topic with this schema from a Pulsar client.
 fn topic_change(existing: &Value, endpoint: Endpoint, schema: &Value) -> Option<Schema> {
-    let (schema_data, kind) = (Bytes::from(existing.to_string()), wire::pulsar::schema::Type::Avro);
+    let schema_data = Bytes::from(existing.to_string());
+    let kind = wire::pulsar::schema::Type::Avro;
     let topic = TopicSchemas {
         adoptable: vec![("0@0".to_owned(), schema_data.clone())],
         strategy: tenancy::SchemaCompatibility::Backward,

@@ -49,7 +49,8 @@ impl TopicSchemas {
             other => (LEVEL, LEVELS.into_iter().find(|level| json!(other) == *level).unwrap_or("FULL")),
         }]);
         let before = adopted_keys(registry, subject);
-        let (mut sources, was_empty) = (Vec::<&str>::new(), registry.latest(subject).is_none());
+        let mut sources = Vec::<&str>::new();
+        let was_empty = registry.latest(subject).is_none();
         for (key, text) in &self.adoptable {
             let is_new = !before.split(' ').any(|source| source == key);
             if is_new && registry.appended.iter().map(Bytes::len).sum::<usize>() > ADOPTED_BYTES_MAX {
@@ -94,8 +95,8 @@ impl TopicSchemas {
         };
         let (kind, data) = registry.parse(&version.definition).ok()?.for_pulsar();
         let properties = vec![KeyValue { key: ID_PROPERTY.to_owned(), value: version.id.to_string() }];
-        let (name, fits) =
-            (subject.strip_suffix("-value")?.to_owned(), json!(data).to_string().len() <= SCHEMA_BYTES_MAX);
+        let name = subject.strip_suffix("-value")?.to_owned();
+        let fits = json!(data).to_string().len() <= SCHEMA_BYTES_MAX;
         let schema = Schema { name, schema_data: data.into(), r#type: kind as i32, properties };
         (fits && schemas::validate(&schema).is_ok()).then_some(schema)
     }

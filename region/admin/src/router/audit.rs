@@ -85,7 +85,8 @@ pub(crate) fn change(
 
 /// Marks the event as denied by authorization.
 pub(crate) fn denied(event: Box<AuditEvent>, error: &ApiError) -> Box<AuditEvent> {
-    let (code, reason) = (error.status.to_string(), error.reason.clone());
+    let code = error.status.to_string();
+    let reason = error.reason.clone();
     Box::new(AuditEvent { kind: AuditKind::Right, result: AuditResult::Refused, code, reason, ..*event })
 }
 

@@ -85,10 +85,14 @@ pub(crate) fn dispatch(
     };
     crate::geo::failover::require_region(context, route.pattern)?;
     let ambiguity = AmbiguousName::of(&request, route.pattern, &path, &params);
-    let (scheme, query) = (request.scheme, query(&request.query));
-    let (host, listener, pattern) = (request.host, request.listener, route.pattern);
+    let scheme = request.scheme;
+    let query = query(&request.query);
+    let host = request.host;
+    let listener = request.listener;
+    let pattern = route.pattern;
     let is_strict = context.directory().defaults().fail_on_unknown_properties;
-    let (query_text, body) = (request.query, request.body);
+    let query_text = request.query;
+    let body = request.body;
     let mut call =
         Call { identity, scheme, host, listener, pattern, params, query, query_text, body, is_strict, warnings };
     // A caller without permission on the name with the plus must not learn whether it exists.
@@ -135,8 +139,8 @@ fn audit_relayed_denial(
     audit_event: &mut Option<Box<AuditEvent>>,
 ) -> Result<(), ApiError> {
     let Some((caller, denied)) = crate::workers::readable::denial(context, call) else { return Ok(()) };
-    let (error, action) =
-        (ApiError::new(403, denied.to_string()), (Operation::ReadMessages, denied.object().to_owned()));
+    let error = ApiError::new(403, denied.to_string());
+    let action = (Operation::ReadMessages, denied.object().to_owned());
     let event = audit::change(of_worker.peer.clone(), &caller, of_worker.request.clone(), action);
     *audit_event = Some(audit::denied(event, &error));
     Err(error)
@@ -181,8 +185,10 @@ fn charge_tenant(
 
 /// The only place that authenticates admin requests.
 fn authenticate(context: &Context<'_>, request: &HttpRequest, keys: KeyFetch) -> Result<Identity, AuthnFailure> {
-    let (core, now_ms) = (context.core, context.now.wall_ms);
-    let (authorization, certificate) = (request.authorization.as_deref(), request.tls_common_name.as_deref());
+    let core = context.core;
+    let now_ms = context.now.wall_ms;
+    let authorization = request.authorization.as_deref();
+    let certificate = request.tls_common_name.as_deref();
     let principal = auth::http_credentials(authorization, certificate.is_some())
         .and_then(|(method, data)| core.authenticate(method, &data, certificate, &request.peer, now_ms));
     let principal = principal.map_err(|error| match (error.class(), error) {

@@ -66,7 +66,8 @@ impl AmbiguousName {
     /// Determines which decoding the client means.
     pub(crate) fn resolve(self, context: &Context<'_>, mut call: Call) -> Next {
         if self.name == "topic" {
-            let (space, plus) = (call.topic()?, self.as_plus(&mut call, Call::topic)?);
+            let space = call.topic()?;
+            let plus = self.as_plus(&mut call, Call::topic)?;
             let is_present = |topic: &TopicName| exists(context, topic) || context.core.schemas.latest(topic).is_some();
             return Ok(self.redispatch(if is_present(&plus) && !is_present(&space) {
                 plus.local()
@@ -74,8 +75,8 @@ impl AmbiguousName {
                 space.local()
             }));
         }
-        let (space, plus) =
-            (call.subscription()?.to_string(), self.as_plus(&mut call, Call::subscription)?.to_string());
+        let space = call.subscription()?.to_string();
+        let plus = self.as_plus(&mut call, Call::subscription)?.to_string();
         let used = parts(context, &call)?.into_iter().filter(|topic| context.directory().has_topic(topic));
         query_each(used.collect(), &TopicOp::Subscriptions, move |_, replies| {
             let has =

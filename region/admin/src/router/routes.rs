@@ -62,12 +62,14 @@ fn matches_segment(word: &str, segment: &str) -> bool {
 
 /// For an unmatched path: the length of its longest known prefix, and the segments that may follow.
 pub(crate) fn nearest(path: &[String]) -> (usize, BTreeSet<&'static str>) {
-    let (mut known, mut next) = (0, BTreeSet::new());
+    let mut known = 0;
+    let mut next = BTreeSet::new();
     for route in all() {
         let fitting =
             route.pattern.split('/').zip(path).take_while(|(word, segment)| matches_segment(word, segment)).count();
         if fitting > known {
-            (known, next) = (fitting, BTreeSet::new());
+            known = fitting;
+            next = BTreeSet::new();
         }
         if fitting == known {
             next.extend(route.pattern.split('/').nth(known));

@@ -48,7 +48,8 @@ impl Store {
     /// With the records after the number `after`.
     pub(super) fn snapshot(&self, core: &BrokerContext, after: Option<u64>) -> (Snapshot, Position) {
         let all = self.records(core);
-        let (count, digest) = (all.len(), core.schemas.registry_digest(self.log.namespace()));
+        let count = all.len();
+        let digest = core.schemas.registry_digest(self.log.namespace());
         let records = all
             .range(after.map_or(0, |last| last.saturating_add(1))..)
             .map(|(&number, stored)| StoredRecord {
@@ -86,7 +87,8 @@ impl Store {
         outcome: &Outcome,
         erased: &[&StoredSchema],
     ) -> Result<(), ApiError> {
-        let (records, size) = (self.records(core), |stored: &StoredSchema| stored.schema.schema_data.len());
+        let records = self.records(core);
+        let size = |stored: &StoredSchema| stored.schema.schema_data.len();
         let added: usize = outcome.records.iter().map(Bytes::len).sum();
         let freed: usize = erased.iter().copied().map(size).sum();
         let is_over =
@@ -101,8 +103,8 @@ impl Store {
             );
             return Err(ApiError::new(422, reason));
         }
-        let (tenant, added) =
-            (self.log.tenant(), added + outcome.topic_schema.as_ref().map_or(0, |schema| schema.schema_data.len()));
+        let tenant = self.log.tenant();
+        let added = added + outcome.topic_schema.as_ref().map_or(0, |schema| schema.schema_data.len());
         let used =
             core.usage.of(tenant).map_or(0, |usage| usage.stored_bytes()) + core.schemas.usage_of_tenant(tenant).bytes;
         let limit = core.directory.tenant(tenant).and_then(|info| info.max_stored_bytes);

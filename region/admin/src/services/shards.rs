@@ -45,7 +45,8 @@ fn response_of(state: &TopicName, reply: AdminReply) -> Result<Value, ApiError> 
     match reply {
         AdminReply::Service(response) => response.map_err(|(status, reason)| ApiError::new(status, reason)),
         AdminReply::Failed(failure) if failure.kind == FailureKind::NotFound => {
-            let (index, namespace) = (ServiceTopic::shard_index(state), state.namespace());
+            let index = ServiceTopic::shard_index(state);
+            let namespace = state.namespace();
             Err(ApiError::new(503, format!("MQTT shard {index} of {namespace} has not started yet; try again")))
         }
         AdminReply::Failed(failure) => Err(failure.into()),
@@ -54,7 +55,9 @@ fn response_of(state: &TopicName, reply: AdminReply) -> Result<Value, ApiError> 
 }
 
 fn summary(context: &Context<'_>, states: &[TopicName], responses: Vec<Result<Value, ApiError>>) -> Value {
-    let (mut total, mut shards, mut explanation) = (json!({}), Vec::new(), Vec::new());
+    let mut total = json!({});
+    let mut shards = Vec::new();
+    let mut explanation = Vec::new();
     for (index, (state, response)) in states.iter().zip(responses).enumerate() {
         let node = match context.core.owner_of(state) {
             Owner::Local { .. } => Some(context.core.options.node.node()),
@@ -98,7 +101,8 @@ fn sorted_items(pages: &[Value]) -> Vec<&Value> {
 }
 
 fn sessions(pages: &[Value], limit: usize) -> Value {
-    let (mut items, mut next) = (sorted_items(pages), lowest_next(pages));
+    let mut items = sorted_items(pages);
+    let mut next = lowest_next(pages);
     items.retain(|item| next.is_none() || item["clientId"].as_str() <= next);
     if items.len() > limit {
         items.truncate(limit);

@@ -15,7 +15,8 @@ impl AdminApi {
     /// Call every [`crate::SAMPLE_INTERVAL`]. Starts a sample if one is due.
     pub fn sample_traffic(&mut self, now: Now, core: &BrokerContext, fx: &mut Effects<AdminEffect>) {
         if self.history.is_due(now.mono) && self.tasks.values().all(|task| task.http != SAMPLER) {
-            let (context, number) = (Context { now, core }, self.next_number());
+            let context = Context { now, core };
+            let number = self.next_number();
             let next = crate::console::history::sample(&context, Arc::clone(&self.history));
             self.advance(&context, number, SAMPLER, next, fx);
         }

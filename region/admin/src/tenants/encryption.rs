@@ -62,11 +62,14 @@ pub(crate) fn export(context: &Context<'_>, call: Call) -> Next {
 
 /// Gives an exported key to a tenant that has never had one, so that it neither replaces a key nor undoes `delete`.
 pub(crate) fn import(_context: &Context<'_>, call: Call) -> Next {
-    let (tenant, given): (_, KeyRecord) = (call.tenant()?, call.required("exported key")?);
-    let (key, shown) = (keys::tenant_keys_key(&tenant), tenant.clone());
+    let tenant = call.tenant()?;
+    let given: KeyRecord = call.required("exported key")?;
+    let key = keys::tenant_keys_key(&tenant);
+    let shown = tenant.clone();
     let edit = move |context: &Context<'_>, found: Option<&[u8]>| {
         context.directory().tenant(&tenant).ok_or_else(no_tenant)?;
-        let (core, key) = (context.core, keys::tenant_keys_key(&tenant));
+        let core = context.core;
+        let key = keys::tenant_keys_key(&tenant);
         let not_its_key = || ApiError::bad_value(format!("the body is not an exported key of tenant {tenant}"));
         given.master().ok_or_else(not_its_key)?;
         let imported = core.keyring.import(&tenant, &given, core.cluster.view());
@@ -123,10 +126,12 @@ fn show(context: &Context<'_>, tenant: &TenantName) -> Next {
 }
 
 fn change(tenant: TenantName, action: KeyAction) -> Next {
-    let (key, shown) = (keys::tenant_keys_key(&tenant), tenant.clone());
+    let key = keys::tenant_keys_key(&tenant);
+    let shown = tenant.clone();
     let edit = move |context: &Context<'_>, found: Option<&[u8]>| {
         context.directory().tenant(&tenant).ok_or_else(no_tenant)?;
-        let (core, key) = (context.core, keys::tenant_keys_key(&tenant));
+        let core = context.core;
+        let key = keys::tenant_keys_key(&tenant);
         let record: KeyRecord = decode_or_default(found, &key)?;
         let mut compare = vec![(Compare::Exists { key: keys::tenant_key(&tenant) }, no_tenant())];
         let writes = match (action, record.versions().is_empty()) {
@@ -153,7 +158,8 @@ pub(crate) fn master_keys(context: &Context<'_>, _call: Call) -> Next {
 
 fn show_masters(context: &Context<'_>) -> Next {
     let core = context.core;
-    let (keyring, own) = (&core.keyring, core.keyring.master_ids());
+    let keyring = &core.keyring;
+    let own = core.keyring.master_ids();
     let mut wrapped: BTreeMap<&MasterId, u64> = BTreeMap::new();
     for master in keyring.tenants(None).filter_map(|(_, key)| key.record.master()) {
         *wrapped.entry(master).or_default() += 1;
@@ -177,7 +183,9 @@ pub(crate) fn rewrap(context: &Context<'_>, _call: Call) -> Next {
 fn rewrap_after(context: &Context<'_>, after: Option<&TenantName>, mut failure: Option<String>) -> Next {
     let core = context.core;
     let keyring = &core.keyring;
-    let (mut compare, mut writes, mut last) = (vec![keyring.master_unchanged()], Vec::<Write>::new(), None);
+    let mut compare = vec![keyring.master_unchanged()];
+    let mut writes = Vec::<Write>::new();
+    let mut last = None;
     let others = keyring
         .tenants(after)
         .filter(|(_, key)| key.record.master().is_some_and(|own| Some(own) != keyring.region_master()));

@@ -26,7 +26,8 @@ struct MirrorBody {
 
 /// Creates the tenant if it is missing, and shares its quotas and the token revocations with the regions.
 pub(crate) fn mirror_tenant(_context: &Context<'_>, call: Call) -> Next {
-    let (name, body): (_, MirrorBody) = (call.tenant()?, call.required("tenant mirror ({\"regions\":[…]})")?);
+    let name = call.tenant()?;
+    let body: MirrorBody = call.required("tenant mirror ({\"regions\":[…]})")?;
     let key = keys::tenant_key(&name);
     edit_record(key.clone(), move |context, found| {
         let own = context.directory().cluster_name();

@@ -48,9 +48,14 @@ fn excess(owner: &str, limit: &str, max: Option<u32>, used: usize, more: usize) 
 
 /// The error has a line for each limit.
 pub(crate) fn check(context: &Context<'_>, tenant: &TenantName, needs: Needs) -> Result<(), ApiError> {
-    let (directory, if_set) = (context.directory(), |max: u32| (max > 0).then_some(max));
-    let (info, defaults) = (directory.tenant(tenant).ok_or_else(no_tenant)?, directory.defaults());
-    let (mut causes, mut namespaces, mut topics, mut durable_bytes) = (Vec::new(), 0, 0, 0);
+    let directory = context.directory();
+    let if_set = |max: u32| (max > 0).then_some(max);
+    let info = directory.tenant(tenant).ok_or_else(no_tenant)?;
+    let defaults = directory.defaults();
+    let mut causes = Vec::new();
+    let mut namespaces = 0;
+    let mut topics = 0;
+    let mut durable_bytes = 0;
     for (local, own) in needs.namespaces {
         let name = NamespaceName::new(tenant.as_str(), &local)?;
         let max = match directory.effective_of_namespace(&name) {
@@ -61,7 +66,8 @@ pub(crate) fn check(context: &Context<'_>, tenant: &TenantName, needs: Needs) ->
         for topic in own.topics.iter().take_while(|_| max.or(info.max_topics).is_some()) {
             more += usize::from(directory.counted_as(&TopicName::new(Domain::Persistent, name.clone(), topic)?) == 0);
         }
-        let (owner, found) = (format!("namespace {name}"), directory.namespace(&name));
+        let owner = format!("namespace {name}");
+        let found = directory.namespace(&name);
         causes.extend(excess(&owner, "maxTopicsPerNamespace", max, directory.counted_topics(&name), more));
         let mut all = found.map(|policies| policies.properties.clone()).unwrap_or_default();
         all.extend(own.properties);

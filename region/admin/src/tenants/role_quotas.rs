@@ -18,13 +18,15 @@ pub(crate) fn get(_context: &Context<'_>, call: Call) -> Next {
 }
 
 pub(crate) fn change(_context: &Context<'_>, call: Call) -> Next {
-    let (key, is_dry_run) = (keys::tenant_key(&call.tenant()?), call.flag("dryRun"));
+    let key = keys::tenant_key(&call.tenant()?);
+    let is_dry_run = call.flag("dryRun");
     let patch: RoleQuotasPatch = call::read(call.json()?, r#"change of quotas ({"ROLE":{"publishBytes":1000}})"#)?;
     edit_record(key.clone(), move |context, found| {
         let old: TenantInfo = decode(found.ok_or_else(no_tenant)?, &key)?;
         let quotas = old.role_quotas.clone().unwrap_or_default().patched(&patch);
         quotas.check()?;
-        let (role_quotas, mut writes) = ((!quotas.is_empty()).then_some(quotas), Vec::new());
+        let role_quotas = (!quotas.is_empty()).then_some(quotas);
+        let mut writes = Vec::new();
         if !is_dry_run && role_quotas != old.role_quotas {
             let record = TenantInfo { role_quotas, ..old.clone() }.versioned(
                 &old,

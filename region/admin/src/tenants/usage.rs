@@ -124,8 +124,10 @@ fn shown(context: &Context<'_>, tenant: &TenantName, namespaces: &Namespaces) ->
         usage.fields().for_each(|(name, value)| object[name] = value.into());
         object
     };
-    let (directory, schemas) = (context.directory(), &context.core.schemas);
-    let (mut sum, mut rows) = (Totals::default(), Vec::new());
+    let directory = context.directory();
+    let schemas = &context.core.schemas;
+    let mut sum = Totals::default();
+    let mut rows = Vec::new();
     for (namespace, usage) in namespaces {
         sum += *usage;
         let deleted = directory.namespace(namespace).is_none();
@@ -133,7 +135,8 @@ fn shown(context: &Context<'_>, tenant: &TenantName, namespaces: &Namespaces) ->
         row["schemaBytes"] = schemas.usage_of_namespace(namespace).bytes.into();
         rows.push(row);
     }
-    let (region, deleted) = (directory.cluster_name(), directory.tenant(tenant).is_none());
+    let region = directory.cluster_name();
+    let deleted = directory.tenant(tenant).is_none();
     let mut all =
         with_counters(json!({ "tenant": tenant, "region": region, "deleted": deleted, "namespaces": rows }), &sum);
     all["schemaBytes"] = schemas.usage_of_tenant(tenant).bytes.into();

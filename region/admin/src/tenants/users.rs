@@ -36,7 +36,8 @@ fn creator(call: &Call) -> &str {
 }
 
 fn no_user(user: &UserName) -> ApiError {
-    let (tenant, name) = (user.tenant(), user.name());
+    let tenant = user.tenant();
+    let name = user.name();
     ApiError::new(404, format!("tenant {tenant} has no user {name}: see `meridian user list --tenant {tenant}`"))
 }
 
@@ -75,11 +76,14 @@ fn describe(tenant: &TenantName, name: &str, record: &UserRecord, now_ms: u64) -
 
 /// A backup has no revocations, so it gets the revoked secrets as ended ones.
 fn for_backup(context: &Context<'_>, tenant: &TenantName, name: &str, mut record: UserRecord) -> Value {
-    let (revocations, now_ms) = (context.directory().revocations(), context.now.wall_ms);
-    let (user, mut is_revoked) = (UserName::new(tenant.clone(), name), false);
+    let revocations = context.directory().revocations();
+    let now_ms = context.now.wall_ms;
+    let user = UserName::new(tenant.clone(), name);
+    let mut is_revoked = false;
     for secret in record.secrets.iter_mut().filter(|secret| secret.is_valid(now_ms)) {
         if user.as_ref().is_ok_and(|user| revocations.check(&secret.principal(user), now_ms).is_err()) {
-            (secret.expires_at, is_revoked) = (Some(0), true);
+            secret.expires_at = Some(0);
+            is_revoked = true;
         }
     }
     object!({ "name": name, "record": record, "hasRevokedSecret": is_revoked })
@@ -87,7 +91,9 @@ fn for_backup(context: &Context<'_>, tenant: &TenantName, name: &str, mut record
 
 /// With `records=true`, in the form that [`restore`] takes.
 pub(crate) fn list(context: &Context<'_>, call: Call) -> Next {
-    let (tenant, limit, now_ms) = (call.known_tenant(context)?, call.limit(PAGE_MAX, PAGE_MAX)?, context.now.wall_ms);
+    let tenant = call.known_tenant(context)?;
+    let limit = call.limit(PAGE_MAX, PAGE_MAX)?;
+    let now_ms = context.now.wall_ms;
     let users = context.directory().users();
     let mut later = users.after(&tenant, call.query_param("after").unwrap_or_default()).filter(|(_, one)| one.exists());
     let wants_records = call.flag("records");
@@ -105,7 +111,8 @@ pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
 
 /// Counts the `new` users against the quota from now on, so that concurrent requests cannot exceed it.
 fn reserve(context: &Context<'_>, tenant: &TenantName, new: Vec<UserName>) -> Result<(), ApiError> {
-    let (users, now) = (context.directory().users(), context.now.mono);
+    let users = context.directory().users();
+    let now = context.now.mono;
     let max = context.directory().tenant(tenant).ok_or_else(no_tenant)?.max_users.unwrap_or(USERS_DEFAULT_MAX);
     let pending = &context.core.require_users().map_err(ApiError::bad_value)?.pending;
     let more = new.iter().filter(|user| pending.amount(now, tenant, user) == 0).count();
@@ -120,7 +127,8 @@ fn reserve(context: &Context<'_>, tenant: &TenantName, new: Vec<UserName>) -> Re
 }
 
 pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
-    let (user, request) = (user_of(context, &call)?, call.optional("user")?.unwrap_or_default());
+    let user = user_of(context, &call)?;
+    let request = call.optional("user")?.unwrap_or_default();
     if context.core.authorization == Authorization::Off {
         let text = "this server enforces no permissions: set authentication_enabled and authorization_enabled";
         call.warnings.add("user without authorization", text);
@@ -139,8 +147,8 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
 }
 
 pub(crate) fn rotate(context: &Context<'_>, call: Call) -> Next {
-    let (user, request): (_, SecretRequest) =
-        (user_of(context, &call)?, call.optional("rotation")?.unwrap_or_default());
+    let user = user_of(context, &call)?;
+    let request: SecretRequest = call.optional("rotation")?.unwrap_or_default();
     let created_at = existing(context, &user)?.created_at;
     let overlap_ms = 1000 * u64::from(request.overlap_seconds.unwrap_or(OVERLAP_DEFAULT_S));
     add_secret(context, user.clone(), request, move |_, found, secret| {
@@ -191,7 +199,8 @@ fn add_secret(
 
 /// Sets or removes a verifier for each mechanism in the body. As in Kafka, the first creates the user, and the last deletes it.
 pub(crate) fn set_scram(context: &Context<'_>, call: Call) -> Next {
-    let (user, creator) = (user_of(context, &call)?, creator(&call).to_owned());
+    let user = user_of(context, &call)?;
+    let creator = creator(&call).to_owned();
     let changes: BTreeMap<String, Option<String>> =
         crate::handler::call::read(call.json()?, "map of mechanisms to verifiers")?;
     if changes.is_empty() {
@@ -203,7 +212,8 @@ pub(crate) fn set_scram(context: &Context<'_>, call: Call) -> Next {
         ));
     }
     edit_record(keys::user_key(&user), move |context, found| {
-        let (found, now_ms) = (read(found), context.now.wall_ms);
+        let found = read(found);
+        let now_ms = context.now.wall_ms;
         let newest = found.as_ref().and_then(|record| record.secrets.first());
         let serial = now_ms.max(newest.map_or(0, |secret| secret.created_at + 1));
         let hashes = SecretHashes::with_scram(newest.map(|secret| &secret.hashes), &changes, serial);
@@ -243,7 +253,8 @@ struct PasswordRequest {
 
 /// Creates or changes a user. A new password ends its other secrets, an empty one ends all, and without one they stay.
 pub(crate) fn set_password(context: &Context<'_>, call: Call) -> Next {
-    let (user, creator) = (user_of(context, &call)?, creator(&call).to_owned());
+    let user = user_of(context, &call)?;
+    let creator = creator(&call).to_owned();
     let PasswordRequest { password, password_hash, hashing_algorithm, tags } = call.required("password")?;
     let is_given = password.is_some() || password_hash.is_some();
     let password = match (password.as_deref().unwrap_or_default(), password_hash.as_deref().unwrap_or_default()) {
@@ -315,7 +326,8 @@ pub(crate) fn restore(context: &Context<'_>, call: Call) -> Next {
         return Err(ApiError::bad_value(format!("a request restores at most {PAGE_MAX} users: send several")));
     }
     let mut compare = vec![Compare::Exists { key: keys::tenant_key(&tenant) }];
-    let (mut missing, mut writes) = (Vec::new(), Vec::new());
+    let mut missing = Vec::new();
+    let mut writes = Vec::new();
     let is_operator = is_operator(context, &call);
     for (name, mut record) in records {
         let user = UserName::new(tenant.clone(), &name).map_err(ApiError::bad_value)?;

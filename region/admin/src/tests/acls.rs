@@ -45,7 +45,8 @@ fn an_acl_that_would_not_do_what_it_says_is_refused_with_its_whole_request() {
         ("host", "10.0.0.1", "unknown field"),
     ] {
         let mut denial = acl("read", "t");
-        (denial["effect"], denial[key]) = (json!("deny"), json!(value));
+        denial["effect"] = json!("deny");
+        denial[key] = json!(value);
         let (_, text) = fixture.rejected(Post, ACLS, &body("create", &[acl("all", "t"), denial]));
         assert!(text.contains(reason), "{text}");
     }
@@ -68,7 +69,8 @@ fn concurrent_creations_stay_within_the_quota() {
 
 #[test]
 fn a_restore_returns_no_deleted_permission_and_a_recreated_namespace_has_no_acls() {
-    let (mut fixture, both) = (Fixture::seeded(), [acl("read", "a"), acl("read", "b")]);
+    let mut fixture = Fixture::seeded();
+    let both = [acl("read", "a"), acl("read", "b")];
     fixture.ok(Post, ACLS, &body("delete", &both[..1]));
     assert_eq!(fixture.ok(Post, &format!("{ACLS}?restore=true"), &body("create", &both)).json()["created"], 1);
     let denial = [json!({ "role": "app", "resource": "group", "name": "g", "operation": "all", "effect": "deny" })];

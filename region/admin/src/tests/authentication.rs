@@ -117,7 +117,8 @@ fn wrong_passwords_are_throttled_without_affecting_known_users() {
         let id = fixture.send(HttpRequest { authorization: Some(format!("Basic {credentials}")), ..with_token() });
         fixture.response_to(id).unwrap()
     };
-    let (right, wrong) = ("c3VwZXI6YQ==", "c3VwZXI6Yg==");
+    let right = "c3VwZXI6YQ==";
+    let wrong = "c3VwZXI6Yg==";
     assert_eq!(ask(right).status, 200);
     assert_eq!(ask(wrong).status, 401);
     let last = (0..100).map(|_| ask(wrong)).last().unwrap();

@@ -26,7 +26,8 @@ fn a_page_merges_the_partitions_and_its_token_reaches_each() {
 
 #[test]
 fn a_change_goes_to_the_partition_in_the_id_and_is_audited_with_it() {
-    let (mut fixture, path) = (remote_topics(), format!("{DELAYED}/7:3:1"));
+    let mut fixture = remote_topics();
+    let path = format!("{DELAYED}/7:3:1");
     for (method, body, expected) in [
         (Delete, "", DelayedOp::Cancel { id: ID }),
         (Put, r#"{"deliverAt":9}"#, DelayedOp::Reschedule { id: ID, due_ms: 9 }),
@@ -42,11 +43,13 @@ fn a_change_goes_to_the_partition_in_the_id_and_is_audited_with_it() {
 
 #[test]
 fn requests_for_a_topic_that_was_just_created_wait_until_this_node_sees_it() {
-    let (mut fixture, topic) = (remote_topics(), TopicName::parse("persistent://acme/orders/new").unwrap());
+    let mut fixture = remote_topics();
+    let topic = TopicName::parse("persistent://acme/orders/new").unwrap();
     let writes = vec![meta_api::Write::Put { key: tenancy::keys::topic_key(&topic), value: "{}".into() }];
     let (_, events) = fixture.meta.apply(&meta_api::MetaRequest::Txn { compare: Vec::new(), writes });
     let list = "/admin/v2/persistent/acme/orders/new/delayedMessages";
-    let (message, lookup) = (format!("{list}/7:3"), "/topics/persistent/acme/orders/new/keys/k");
+    let message = format!("{list}/7:3");
+    let lookup = "/topics/persistent/acme/orders/new/keys/k";
     for (method, path, body) in
         [(Get, list, ""), (Delete, &message, ""), (Put, &message, r#"{"deliverAt":9}"#), (Get, lookup, "")]
     {

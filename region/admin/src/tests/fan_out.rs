@@ -40,7 +40,8 @@ fn recipients(messages: &[PeerMessage]) -> Vec<u64> {
 fn any_node_handles_all_partitions_regardless_of_owner() {
     for node in NODES {
         let mut cluster = spread(8, node);
-        let (sub, one) = (format!("{TP}/subscription/s"), partition(5));
+        let sub = format!("{TP}/subscription/s");
+        let one = partition(5);
         cluster.ok(node, Put, &sub, "");
         assert_eq!(cluster.exec(node, Put, &sub, "").status, 409, "it exists everywhere");
         assert_eq!(cluster.ok(node, Get, &format!("{TP}/subscriptions"), "").json(), json!(["s"]));
@@ -264,7 +265,8 @@ fn falls_back_to_plain_stats_for_an_older_node() {
 #[test]
 fn a_subscription_that_a_partition_may_lack_is_not_reported_as_existing() {
     for silent in [NodeId(2), NodeId(3)] {
-        let (mut cluster, path) = (spread(8, 7), format!("{TP}/subscription/s"));
+        let mut cluster = spread(8, 7);
+        let path = format!("{TP}/subscription/s");
         cluster.ok(1, Put, &path, "");
         let id = cluster.start(1, Put, &path, "");
         cluster.messages.retain(|message| message.to != silent);

@@ -170,8 +170,10 @@ impl Fixture {
     }
 
     fn with_core(options: BrokerOptions, set: impl FnOnce(&mut BrokerContext)) -> Self {
-        let (tls, anonymous_role) = (TlsAuth::Enabled, None);
-        let (issuer, audience) = ("https://id.example.com".to_owned(), "meridian".to_owned());
+        let tls = TlsAuth::Enabled;
+        let anonymous_role = None;
+        let issuer = "https://id.example.com".to_owned();
+        let audience = "meridian".to_owned();
         let issuers = OpenIdConfig::new(BTreeSet::from([issuer]), BTreeSet::from([audience]));
         let open_id = Some(OpenIdVerifier::new(issuers).unwrap());
         // The password is "a".

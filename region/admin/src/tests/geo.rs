@@ -150,7 +150,8 @@ fn policies_list_the_topics_that_differ_from_their_namespace() {
 #[test]
 fn a_plain_topic_with_a_partitioned_name_blocks_switchover_until_deleted() {
     let mut bed = fixture();
-    let (path, drain) = ("/admin/v2/persistent/acme/orders/t", "/admin/v2/meridian/geo/drain/acme/orders");
+    let path = "/admin/v2/persistent/acme/orders/t";
+    let drain = "/admin/v2/meridian/geo/drain/acme/orders";
     bed.ok(Post, &format!("{path}/maxProducers"), "5");
     let topic = base::TopicName::parse("acme/orders/t").unwrap();
     bed.put(tenancy::keys::partitioned_key(&topic), r#"{"partitions":2}"#.into());

@@ -57,7 +57,8 @@ fn a_key_reaches_the_topic_byte_for_byte() {
 
 #[test]
 fn a_missing_key_differs_from_a_missing_topic() {
-    let (mut fixture, path) = (remote_topics(), format!("{ORDERS}/t/keys/k"));
+    let mut fixture = remote_topics();
+    let path = format!("{ORDERS}/t/keys/k");
     for (reply, state) in [(AdminReply::Key(None), "unknown"), (value(1, None), "deleted")] {
         let missing = get(&mut fixture, &path, |_, _| reply.clone());
         assert_eq!((missing.status, header(&missing, "X-Meridian-Key")), (404, Some(state)));
@@ -137,7 +138,8 @@ fn offset_translations_do_not_count_against_the_admin_rate() {
 
 #[test]
 fn the_console_gets_json() {
-    let (mut fixture, path) = (remote_topics(), "/admin/v2/meridian/console/key/persistent/acme/orders/t?key=k");
+    let mut fixture = remote_topics();
+    let path = "/admin/v2/meridian/console/key/persistent/acme/orders/t?key=k";
     assert_eq!(get(&mut fixture, path, |_, _| value(1, Some("v"))).json()["message"]["payload"], "dg==");
     assert_eq!(get(&mut fixture, path, |_, _| value(1, None)).json(), json!({ "isDeleted": true }));
 }

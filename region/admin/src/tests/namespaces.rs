@@ -28,7 +28,8 @@ fn namespaces_are_created_listed_read_and_deleted() {
 
 #[test]
 fn a_new_namespace_inherits_no_schema_of_an_unfinished_deletion() {
-    let (mut fixture, schema) = (Fixture::seeded(), "/admin/v2/schemas/acme/orders/paid/schema");
+    let mut fixture = Fixture::seeded();
+    let schema = "/admin/v2/schemas/acme/orders/paid/schema";
     fixture.ok(Post, schema, r#"{"type":"STRING","schema":"","properties":{}}"#);
     assert_eq!(fixture.rejected(Put, NS, "").0, 409);
     fixture.get(schema);
@@ -278,7 +279,8 @@ fn namespace_operations_reach_all_topics() {
 #[test]
 fn geo_durability_cannot_exceed_the_replicated_regions() {
     let mut fixture = Fixture::seeded();
-    let (path, topic) = (format!("{NS}/geoDurability"), "/admin/v2/persistent/acme/orders/t");
+    let path = format!("{NS}/geoDurability");
+    let topic = "/admin/v2/persistent/acme/orders/t";
     let sync = |regions: i64| json!({"mode": "sync", "regions": regions}).to_string();
     let (status, reason) = fixture.rejected(Post, &path, &sync(1));
     assert!(status == 412 && reason.contains("replicated to 0"), "{status} {reason}");

@@ -54,7 +54,8 @@ fn a_policy_warns_only_of_what_has_no_effect() {
 
 #[test]
 fn applied_offload_policies_are_merged_field_by_field() {
-    let (mut fixture, topic) = (Fixture::with(with_store()).seed(), "/admin/v2/persistent/acme/orders/t");
+    let mut fixture = Fixture::with(with_store()).seed();
+    let topic = "/admin/v2/persistent/acme/orders/t";
     fixture.ok(Put, topic, "");
     fixture.ok(Put, &format!("{NS}/offloadThreshold"), "5");
     fixture.ok(Put, &format!("{NS}/offloadDeletionLagMs"), "6");
@@ -82,7 +83,8 @@ fn nothing_is_offloaded_until_every_node_knows_format_7() {
 #[test]
 fn a_request_needs_a_message_id_and_one_partition() {
     let mut fixture = Fixture::with(with_store()).seed();
-    let (route, id) = (format!("{TOPIC}/offload"), r#"{"ledgerId":5,"entryId":0,"partitionIndex":-1}"#);
+    let route = format!("{TOPIC}/offload");
+    let id = r#"{"ledgerId":5,"entryId":0,"partitionIndex":-1}"#;
     fixture.ok(Put, TOPIC, "");
     assert_eq!(fixture.rejected(Put, &route, "").0, 400);
     assert_eq!(fixture.get(&route)["status"], "NOT_RUN");
@@ -95,7 +97,8 @@ fn a_request_needs_a_message_id_and_one_partition() {
 
 #[test]
 fn the_class_object_needs_a_store_and_format_18_on_every_node() {
-    let (route, object) = (format!("{NS}/storageClass"), r#""object""#);
+    let route = format!("{NS}/storageClass");
+    let object = r#""object""#;
     let mut fixture = Fixture::seeded();
     assert!(fixture.rejected(Post, &route, object).1.contains("region east has none"));
     assert_eq!(fixture.rejected(Put, &format!("{NS}2"), r#"{"storageClass":"object"}"#).0, 412);

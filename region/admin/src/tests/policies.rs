@@ -26,7 +26,8 @@ fn effective(fixture: &Fixture) -> EffectivePolicies {
 #[test]
 fn the_most_specific_level_wins_in_both_api_and_broker() {
     let mut bed = fixture();
-    let (own, above) = (format!("{TP}/subscriptionExpirationTime"), format!("{NS}/subscriptionExpirationTime"));
+    let own = format!("{TP}/subscriptionExpirationTime");
+    let above = format!("{NS}/subscriptionExpirationTime");
     let global = format!("{own}?isGlobal=true");
     for (method, path, body, minutes, source) in [
         (Post, &above, "1", 1, "NAMESPACE"),
@@ -47,7 +48,8 @@ fn the_most_specific_level_wins_in_both_api_and_broker() {
 
 #[test]
 fn all_policies_are_read_per_scope_and_deleted_together() {
-    let (mut bed, all) = (fixture(), format!("{TP}/policies"));
+    let mut bed = fixture();
+    let all = format!("{TP}/policies");
     let before = effective(&bed);
     bed.ok(Post, &format!("{TP}/maxProducers?isGlobal=true"), "7");
     bed.ok(Post, &format!("{TP}/backlogQuota?isGlobal=true"), r#"{"limitSize":9}"#);

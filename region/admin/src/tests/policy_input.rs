@@ -202,7 +202,8 @@ fn an_admin_role_with_surrounding_whitespace_is_stored_with_a_warning() {
 
 #[test]
 fn a_malformed_number_in_offload_policies_is_dropped_with_a_warning() {
-    let (mut fixture, path) = (Fixture::seeded(), format!("{NS}/offloadPolicies"));
+    let mut fixture = Fixture::seeded();
+    let path = format!("{NS}/offloadPolicies");
     let body = r#"{"managedLedgerOffloadThresholdInBytes":"lots","managedLedgerOffloadMaxThreads":2}"#;
     assert!(fixture.ok(Post, &path, body).warnings().iter().any(|text| text.contains("ThresholdInBytes")));
     assert_eq!(fixture.ok(Get, &path, "").json(), json!({ "managedLedgerOffloadMaxThreads": 2 }));
@@ -210,7 +211,8 @@ fn a_malformed_number_in_offload_policies_is_dropped_with_a_warning() {
 
 #[test]
 fn creating_a_topic_beside_leftover_partitions_of_its_name_warns() {
-    let (mut fixture, path) = (Fixture::seeded(), "/admin/v2/persistent/acme/orders/left");
+    let mut fixture = Fixture::seeded();
+    let path = "/admin/v2/persistent/acme/orders/left";
     assert!(fixture.ok(Put, &format!("{path}-partition-0"), "").warnings().is_empty());
     assert!(fixture.ok(Put, path, "").warnings()[0].contains("left-partition-0 is a separate topic"));
 }
@@ -277,7 +279,8 @@ fn the_go_client_creates_a_namespace_with_many_bundles() {
         "auth_policies": {"namespace_auth": null, "destination_auth": null, "subscription_auth_roles": null}
     });
     fixture.ok(Put, NEW, &body.to_string());
-    let (mut made, mut plain) = (fixture.get(NEW), fixture.get("/admin/v2/namespaces/globex/events"));
+    let mut made = fixture.get(NEW);
+    let mut plain = fixture.get("/admin/v2/namespaces/globex/events");
     assert_eq!(made["bundles"].take()["numBundles"], 1024);
     plain["bundles"].take();
     plain["offload_threshold"] = json!(0);
@@ -293,7 +296,8 @@ fn letter_case_and_byte_order_marks_change_nothing() {
         "autoTopicCreationOverride":{"allowAutoTopicCreation":"true","topicType":"non-partitioned"},
         "schema_auto_update_compatibility_strategy":"Full", "geoDurability":{"mode":"async"}}"#;
     fixture.ok(Put, NEW, body);
-    let (wanted, marked) = (fixture.get(NEW), format!("\u{feff}{body}\r\n"));
+    let wanted = fixture.get(NEW);
+    let marked = format!("\u{feff}{body}\r\n");
     assert_eq!(wanted["properties"], json!({"KEY": "V"}));
     let wide: Vec<u8> = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
     for body in [body.to_uppercase().into(), marked.into(), wide.into(), wanted.to_string().into()] {

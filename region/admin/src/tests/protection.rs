@@ -165,7 +165,8 @@ fn a_later_namespace_that_cannot_get_the_automatic_failover_of_its_tenant_is_ref
 
 #[test]
 fn a_later_namespace_needs_a_lease_and_keeps_its_regions_until_it_is_paused() {
-    let (mut fixture, later) = (with_auto_failover(), "/admin/v2/namespaces/acme/later");
+    let mut fixture = with_auto_failover();
+    let later = "/admin/v2/namespaces/acme/later";
     fixture.ok(Post, MIRROR, r#"{"regions":["east","west"],"primary":"east"}"#);
     fixture.ok(Put, later, "");
     fixture.ok(Put, "/admin/v2/persistent/acme/later/t", "");

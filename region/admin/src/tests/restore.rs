@@ -102,7 +102,8 @@ fn a_long_history_is_attached_in_parts_to_a_loaded_topic_and_only_once() {
     fixture.ok(Put, TOPIC, "");
     fixture.ok(Put, &format!("{TOPIC}/subscription/s"), "");
     for numbers in [0..200, 200..400, 350..550] {
-        let (new, body) = (if numbers.start == 350 { 150 } else { 200 }, history(&mut fixture, 1, numbers));
+        let new = if numbers.start == 350 { 150 } else { 200 };
+        let body = history(&mut fixture, 1, numbers);
         assert_eq!(attached(&mut fixture, &body), (new, true));
         assert_eq!(attached(&mut fixture, &body).0, 0);
     }
@@ -165,7 +166,8 @@ fn a_retention_that_would_trim_the_history_is_reported_and_refused() {
         let mut fixture = region();
         retention(&mut fixture, minutes, megabytes);
         let mut body = history(&mut fixture, 1, 0..1);
-        (body["dryRun"], body["totalBytes"]) = (json!(true), json!(5 << 20));
+        body["dryRun"] = json!(true);
+        body["totalBytes"] = json!(5 << 20);
         assert_eq!(attach(&mut fixture, &body).json()["wouldTrim"], would_trim);
         assert_eq!(fixture.exec(Get, &format!("{TOPIC}/stats"), "").status, 404, "a dry run creates nothing");
         body["dryRun"] = json!(false);

@@ -9,7 +9,8 @@ const PATH: &str = "/admin/v2/meridian/revoked-tokens";
 #[test]
 fn tokens_are_revoked_listed_and_restored() {
     let mut fixture = Fixture::seeded();
-    let (now, until) = (fixture.now.wall_ms, fixture.now.wall_ms + 60_000);
+    let now = fixture.now.wall_ms;
+    let until = fixture.now.wall_ms + 60_000;
     assert_eq!(fixture.get(PATH), json!([]));
     fixture.ok(Put, PATH, r#"{"id":"t/1","reason":"lost laptop"}"#);
     fixture.ok(Put, PATH, &format!(r#"{{"subject":"alice","issuedBefore":{now},"until":{until}}}"#));

@@ -21,7 +21,8 @@ fn body(number: usize) -> String {
 
 /// The work of registering, reading and deleting schemas, each given by its subject and its number.
 fn work(count: usize, place: fn(usize) -> (usize, usize)) -> u64 {
-    let (mut fixture, mut versions) = (Fixture::seeded(), Vec::new());
+    let mut fixture = Fixture::seeded();
+    let mut versions = Vec::new();
     for (subject, number) in (0..count).map(place) {
         let path = format!("{ROOT}/subjects/t{subject}-value");
         let registered = fixture.ok(Post, &format!("{path}/versions"), &body(number)).json();

@@ -27,7 +27,8 @@ fn an_unused_protocol_has_empty_results_and_is_not_started() {
 
 #[test]
 fn a_request_goes_to_the_host_and_is_audited_with_its_outcome() {
-    let (mut fixture, state) = (remote_topics(), TopicName::parse("acme/orders/__transaction_mqtt").unwrap());
+    let mut fixture = remote_topics();
+    let state = TopicName::parse("acme/orders/__transaction_mqtt").unwrap();
     fixture.put(keys::topic_key(&state), "{}".into());
     let http = fixture.start(Delete, &format!("{MQTT}/sessions/a%2Fb+%2525"), "");
     let Some(AdminEffect::PeerRequest { to, id, content }) = fixture.out.pop() else { panic!("it was not forwarded") };
@@ -41,7 +42,8 @@ fn a_request_goes_to_the_host_and_is_audited_with_its_outcome() {
 
 #[test]
 fn a_state_topic_keeps_its_subscription_and_goes_with_its_namespace() {
-    let (mut fixture, state) = (Fixture::seeded(), "/admin/v2/persistent/acme/orders/__transaction_amqp");
+    let mut fixture = Fixture::seeded();
+    let state = "/admin/v2/persistent/acme/orders/__transaction_amqp";
     fixture.ok(Put, state, "");
     fixture.ok(Put, &format!("{state}/subscription/state"), "");
     fixture.ok(Post, &format!("{NAMESPACE}/unsubscribe/state"), "");
@@ -51,7 +53,8 @@ fn a_state_topic_keeps_its_subscription_and_goes_with_its_namespace() {
 
 #[test]
 fn permissions_are_validated_granted_and_revoked() {
-    let (mut fixture, all) = (Fixture::seeded(), format!("{MQTT}/permissions"));
+    let mut fixture = Fixture::seeded();
+    let all = format!("{MQTT}/permissions");
     for rule in ["app/a%2F+%2F%23", "app/b", "*/c"] {
         fixture.ok(Post, &format!("{all}/{rule}"), r#"["consume"]"#);
     }
@@ -69,7 +72,8 @@ fn permissions_are_validated_granted_and_revoked() {
 
 #[test]
 fn the_number_of_shards_is_a_power_of_two_and_only_grows_once_there_is_a_state() {
-    let (mut fixture, path) = (Fixture::seeded(), format!("{MQTT}/shards"));
+    let mut fixture = Fixture::seeded();
+    let path = format!("{MQTT}/shards");
     let statuses = ["0", "3", "32", "260", "8", "4"].map(|count| fixture.exec(Post, &path, count).status);
     assert_eq!(statuses, [412, 412, 412, 412, 204, 204]);
     assert_eq!(fixture.rejected(Put, "/admin/v2/namespaces/acme/new", r#"{"mqttShards":3}"#).0, 412);

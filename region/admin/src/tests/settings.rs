@@ -85,7 +85,8 @@ fn a_region_that_creates_partitioned_topics_gives_them_one_partition_unless_it_s
 fn a_tenant_has_namespaces_in_its_allowed_clusters_only() {
     let mut fixture = Fixture::seeded();
     fixture.ok(Put, "/admin/v2/clusters/far", r#"{"serviceUrl":"http://far.example:8080"}"#);
-    let (path, clusters) = ("/admin/v2/namespaces/acme/orders/replication", r#"["east","far"]"#);
+    let path = "/admin/v2/namespaces/acme/orders/replication";
+    let clusters = r#"["east","far"]"#;
     assert_rejected(fixture.rejected(Post, path, clusters), 403, "far");
     fixture.ok(Post, "/admin/v2/tenants/acme", &format!(r#"{{"allowedClusters":{clusters}}}"#));
     fixture.ok(Post, path, clusters);
@@ -113,7 +114,8 @@ fn a_resource_group_keeps_the_rates_that_a_change_does_not_name() {
 
 #[test]
 fn a_resource_group_in_use_is_not_deleted() {
-    let (mut fixture, attached) = (Fixture::seeded(), "/admin/v2/namespaces/acme/orders/resourcegroup");
+    let mut fixture = Fixture::seeded();
+    let attached = "/admin/v2/namespaces/acme/orders/resourcegroup";
     assert_rejected(fixture.rejected(Post, &format!("{attached}/gold"), ""), 412, "ResourceGroup does not exist");
     assert_rejected(
         fixture.rejected(Put, "/admin/v2/namespaces/acme/new", r#"{"resource_group_name":"gold"}"#),
@@ -130,7 +132,8 @@ fn a_resource_group_in_use_is_not_deleted() {
 
 #[test]
 fn a_tenant_admin_can_neither_join_nor_leave_a_resource_group() {
-    let (mut fixture, namespace) = (Fixture::seeded(), "/admin/v2/namespaces/acme/orders/resourcegroup");
+    let mut fixture = Fixture::seeded();
+    let namespace = "/admin/v2/namespaces/acme/orders/resourcegroup";
     let topic = "/admin/v2/persistent/acme/orders/t";
     fixture.ok(Put, GROUP, "{}");
     fixture.ok(Put, "/admin/v2/resourcegroups/silver", "{}");

@@ -71,7 +71,8 @@ fn a_cursor_has_its_ledger_switch_time_also_after_its_topic_is_loaded_again() {
 #[test]
 fn a_partitioned_topic_has_its_creation_time_before_and_after_its_first_use() {
     let mut fixture = Fixture::seeded();
-    let (created_ms, stats) = (fixture.now.wall_ms, format!("{TP}/partitioned-stats"));
+    let created_ms = fixture.now.wall_ms;
+    let stats = format!("{TP}/partitioned-stats");
     fixture.ok(Put, &format!("{TP}/partitions"), "2");
     assert_eq!(fixture.get(&stats)["topicCreationTimeStamp"], created_ms);
     fixture.advance(std::time::Duration::from_secs(1));

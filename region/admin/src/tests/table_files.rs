@@ -27,7 +27,8 @@ fn usage(fixture: &mut Fixture) -> [Value; 2] {
 }
 
 fn listed(fixture: &mut Fixture, query: &str) -> Vec<Value> {
-    let (mut tables, mut after) = (Vec::new(), Some(String::new()));
+    let mut tables = Vec::new();
+    let mut after = Some(String::new());
     while let Some(key) = after {
         let page = fixture.get(&format!("{FILES}?{query}&after={key}"));
         tables.extend(page["records"].as_array().unwrap().iter().map(|record| record["table"].clone()));

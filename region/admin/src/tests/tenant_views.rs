@@ -13,7 +13,8 @@ fn count(page: &str, start: &str) -> usize {
 
 #[test]
 fn a_large_tenant_is_folded_and_sees_no_other() {
-    let (mut fixture, mut created) = (Fixture::seeded(), 0);
+    let mut fixture = Fixture::seeded();
+    let mut created = 0;
     fixture.ok(Put, "/admin/v2/persistent/globex/events/t", "");
     // One page, several pages, and more topics than are found by name.
     for (topics, series) in [(2, 2), (700, 1), (2_001, 1)] {

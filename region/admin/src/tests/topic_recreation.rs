@@ -56,7 +56,8 @@ fn schemas_after_deletion(domain: &str, is_partitioned: bool, versions: u64, mea
     let mut fixture = Fixture::seeded();
     fixture.ok(Put, &path, if is_partitioned { "2" } else { "" });
     fixture.ok(Post, "/admin/v2/schemas/acme/orders/t/schema", r#"{"type":"STRING","schema":""}"#);
-    let (record, schema) = (stored(&mut fixture, &record_key).unwrap(), stored(&mut fixture, &version_key(0)).unwrap());
+    let record = stored(&mut fixture, &record_key).unwrap();
+    let schema = stored(&mut fixture, &version_key(0)).unwrap();
     (1..versions).for_each(|version| fixture.put(version_key(version), schema.clone()));
 
     fixture.order = Order::EventsHeld;

@@ -96,7 +96,8 @@ fn the_limit_of_subscriptions_holds_for_operators_too() {
 #[test]
 fn a_name_with_a_plus_is_reached_while_none_with_a_space_exists() {
     let mut fixture = Fixture::seeded();
-    let (ambiguous, list) = (format!("{ORDERS}/a+b/subscription/c%2Bd"), format!("{ORDERS}/a+b/subscriptions"));
+    let ambiguous = format!("{ORDERS}/a+b/subscription/c%2Bd");
+    let list = format!("{ORDERS}/a+b/subscriptions");
     for name in ["c%252Bd", "c%2520d"] {
         fixture.ok(Put, &format!("{ORDERS}/a%2Bb/subscription/{name}"), "");
     }

@@ -311,7 +311,8 @@ fn properties_of_topics_are_kept() {
 
 #[test]
 fn every_change_of_a_kafka_config_raises_its_version() {
-    let (mut fixture, topic) = (Fixture::seeded(), "/admin/v2/persistent/acme/orders/p");
+    let mut fixture = Fixture::seeded();
+    let topic = "/admin/v2/persistent/acme/orders/p";
     fixture.ok(Put, &format!("{topic}/partitions"), r#"{"partitions":1,"properties":{"meridian.kafka":"true"}}"#);
     let mut last = 0;
     for (method, query, body, is_raised) in [
@@ -335,7 +336,8 @@ fn concurrent_changes_of_kafkas_two_retention_configs_both_apply() {
 }
 
 fn change_both_retention_configs(creation_path: &str, creation_body: &str) {
-    let (mut fixture, topic) = (Fixture::seeded(), "/admin/v2/persistent/acme/orders/p");
+    let mut fixture = Fixture::seeded();
+    let topic = "/admin/v2/persistent/acme/orders/p";
     fixture.ok(Put, &format!("{topic}{creation_path}"), creation_body);
     let retention = |minutes, size| json!({ "retentionTimeInMinutes": minutes, "retentionSizeInMB": size });
     // Both clients have read a retention of five minutes without a size.
@@ -353,7 +355,8 @@ fn change_both_retention_configs(creation_path: &str, creation_body: &str) {
 
 #[test]
 fn deleting_one_retention_config_keeps_a_concurrent_change_of_the_other() {
-    let (mut fixture, topic) = (Fixture::seeded(), "/admin/v2/persistent/acme/orders/p");
+    let mut fixture = Fixture::seeded();
+    let topic = "/admin/v2/persistent/acme/orders/p";
     fixture.ok(Put, &format!("{topic}/partitions"), "1");
     let retention = |minutes, size| json!({ "retentionTimeInMinutes": minutes, "retentionSizeInMB": size });
     fixture.ok(Post, "/admin/v2/namespaces/acme/orders/retention", &retention(5, 20).to_string());

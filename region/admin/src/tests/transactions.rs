@@ -22,7 +22,8 @@ fn at(entry: i64) -> Position {
 
 /// Coordinator 1 has one transaction. It publishes to `t` and to a partition that is down, and acknowledges on `t`.
 fn owner(topic: &str, op: TopicOp) -> AdminReply {
-    let (name, subscription) = (|text| TopicName::parse(text).unwrap(), SubscriptionName::parse("s").unwrap());
+    let name = |text| TopicName::parse(text).unwrap();
+    let subscription = SubscriptionName::parse("s").unwrap();
     let is_ours = topic.ends_with("-partition-1");
     match op {
         TopicOp::Coordinator(CoordinatorOp::Stats) => {
@@ -91,7 +92,8 @@ fn coordinators_are_shown_by_id() {
 
 #[test]
 fn any_role_finds_the_coordinators_over_http_before_their_first_use() {
-    let (mut fixture, path) = (remote_topics(), COORDINATOR_TOPIC.replace("://", "/"));
+    let mut fixture = remote_topics();
+    let path = COORDINATOR_TOPIC.replace("://", "/");
     fixture.ok(Post, "/admin/v2/namespaces/pulsar/system/autoTopicCreation", r#"{"allowAutoTopicCreation":false}"#);
     fixture.set_role(Some("stranger"));
     assert_eq!(fixture.get(&format!("/admin/v2/{path}/partitions"))["partitions"], COORDINATORS);
@@ -118,7 +120,8 @@ fn topics_and_subscriptions_show_their_part() {
 
 #[test]
 fn an_abort_reaches_its_coordinator_and_is_audited() {
-    let (mut fixture, path) = (remote_topics(), format!("{API}/abortTransaction/1/17"));
+    let mut fixture = remote_topics();
+    let path = format!("{API}/abortTransaction/1/17");
     let done = exec(&mut fixture, (Post, &path, ""), |topic, op| {
         assert_eq!(
             (topic, op),

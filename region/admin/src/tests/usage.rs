@@ -53,7 +53,8 @@ fn records_are_summed_across_pages() {
 
 #[test]
 fn a_deleted_tenant_can_be_billed_until_another_takes_its_name() {
-    let (mut bed, tenant) = (fixture(), r#"{"allowedClusters":["east"]}"#);
+    let mut bed = fixture();
+    let tenant = r#"{"allowedClusters":["east"]}"#;
     bed.ok(Put, "/admin/v2/tenants/brief", tenant);
     bed.put("/usage/brief/x/1".to_owned(), r#"{"msgIn":8}"#.into());
     assert_eq!(bed.rejected(Put, "/admin/v2/tenants/brief", tenant).0, 409);

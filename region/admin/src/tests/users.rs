@@ -67,12 +67,14 @@ fn a_user_has_no_permission_outside_its_tenant_whatever_names_its_role() {
     let secret = secret(&mut fixture, APP, "");
     fixture.ok(Post, "/admin/v2/tenants/globex", r#"{"adminRoles":["acme.app"],"allowedClusters":["east"]}"#);
     fixture.ok(Post, "/admin/v2/namespaces/globex/events/permissions/acme.app", r#"["produce","consume","functions"]"#);
-    let (core, now_ms) = (fixture.broker.core(), fixture.now.wall_ms);
+    let core = fixture.broker.core();
+    let now_ms = fixture.now.wall_ms;
     let user = core.authenticate("token", secret.as_bytes(), None, "", now_ms).unwrap();
     let roles = std::collections::BTreeSet::from([user.role.clone()]);
-    let (caller, rules) = (Some((&user).into()), Authorization::Enforced { super_users: roles.clone() });
-    let (topic, name) =
-        (base::TopicName::parse("persistent://globex/events/t").unwrap(), base::SubscriptionName::parse("s").unwrap());
+    let caller = Some((&user).into());
+    let rules = Authorization::Enforced { super_users: roles.clone() };
+    let topic = base::TopicName::parse("persistent://globex/events/t").unwrap();
+    let name = base::SubscriptionName::parse("s").unwrap();
     let objects = [
         Object::Broker,
         Object::Cluster(core.directory.cluster_name()),
@@ -86,8 +88,8 @@ fn a_user_has_no_permission_outside_its_tenant_whatever_names_its_role() {
     };
     assert_eq!(Vec::from_iter(Operation::ALL.iter().filter(is_allowed)), [&Operation::ListClusters]);
     assert_eq!(tenancy::service_permissions(&core.directory, caller, &rules, topic.namespace()), Default::default());
-    let (proxies, boss) =
-        (ProxyRules { roles, authenticate_original: false }, auth::Principal::new("boss", auth::AuthMethod::Anonymous));
+    let proxies = ProxyRules { roles, authenticate_original: false };
+    let boss = auth::Principal::new("boss", auth::AuthMethod::Anonymous);
     let as_proxy = tenancy::Caller { principal: &user, original: Some(&boss) };
     assert!(tenancy::admit(&core.directory, &rules, &proxies, as_proxy, Interface::Binary, now_ms).is_err());
 }
@@ -127,7 +129,8 @@ fn concurrent_creations_stay_within_the_quota() {
 
 #[test]
 fn a_restore_adds_missing_users_and_brings_no_deleted_one_back() {
-    let (mut source, mut target) = (Fixture::seeded(), Fixture::seeded());
+    let mut source = Fixture::seeded();
+    let mut target = Fixture::seeded();
     let secret = secret(&mut source, APP, "");
     let body = json!({ "app": source.get(&format!("{USERS}?records=true"))["users"][0]["record"] }).to_string();
     source.ok(Delete, APP, "");

@@ -108,7 +108,8 @@ fn other_metadata_changes_neither_end_nor_extend_the_wait_for_creations() {
 #[test]
 fn a_request_whose_reply_is_lost_gets_503() {
     let mut fixture = Fixture::seeded();
-    let (request, mut lost) = (fixture.request(Post, TTL, "60"), base::Effects::new());
+    let request = fixture.request(Post, TTL, "60");
+    let mut lost = base::Effects::new();
     fixture.api.handle_http(fixture.now, HttpId(9_000), request, fixture.broker.core(), &mut lost);
     fixture.advance(Duration::from_secs(29));
     assert_eq!(fixture.response_to(HttpId(9_000)), None);

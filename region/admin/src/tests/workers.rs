@@ -22,7 +22,8 @@ fn status_with(fixture: &mut Fixture, token: &str, method: Method, path: &str) -
 
 #[test]
 fn a_relayed_request_needs_its_grant_and_carries_the_callers_scope() {
-    let (mut fixture, function) = (Fixture::seeded(), "/admin/v3/functions/acme/orders/f");
+    let mut fixture = Fixture::seeded();
+    let function = "/admin/v3/functions/acme/orders/f";
     fixture.ok(Post, "/admin/v2/namespaces/acme/orders/permissions/dev", r#"["functions"]"#);
     assert_eq!(fixture.rejected(Get, "/admin/v3/functions/acme/missing", "").0, 404);
     assert_eq!(fixture.rejected(Get, "/admin/v2/worker/peers/a%2Fb/status", "").0, 400);
@@ -56,7 +57,8 @@ fn the_view_has_the_namespaces_with_a_complete_catalog() {
 
 #[test]
 fn function_topics_ignore_message_policies_and_go_with_their_namespace() {
-    let (mut fixture, namespace) = (Fixture::seeded(), "/admin/v2/namespaces/acme/own");
+    let mut fixture = Fixture::seeded();
+    let namespace = "/admin/v2/namespaces/acme/own";
     fixture.ok(
         Put,
         namespace,
@@ -146,7 +148,8 @@ fn a_topic_is_readable_with_any_role_of_a_token_and_only_if_a_proxy_may_read_it_
 
 #[test]
 fn readable_topics_are_listed_in_pages_and_without_their_partitions() {
-    let (mut fixture, caller) = (Fixture::seeded(), json!([["analyst", [], null], null]));
+    let mut fixture = Fixture::seeded();
+    let caller = json!([["analyst", [], null], null]);
     fixture.ok(Put, "/admin/v2/persistent/acme/orders/many/partitions", "120");
     fixture.ok(Put, "/admin/v2/persistent/acme/orders/t", "");
     for topic in ["many", "t"] {

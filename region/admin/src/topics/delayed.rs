@@ -141,7 +141,9 @@ mod tests {
                 messages
             };
             let parts = [0, 2, 1].map(&mut of_partition);
-            let (limit, mut after, mut listed) = (1 + seed as usize % 7, None, Vec::new());
+            let limit = 1 + seed as usize % 7;
+            let mut after = None;
+            let mut listed = Vec::new();
             loop {
                 let mut page = |all: &Vec<DelayedMessage>| {
                     let left: Vec<_> = all.iter().copied().filter(|one| Some(*one) > after).collect();

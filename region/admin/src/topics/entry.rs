@@ -44,7 +44,8 @@ pub(crate) fn peek(context: &Context<'_>, call: Call) -> Next {
     if nth == 0 {
         return Err(ApiError::bad_value("message positions count from 1"));
     }
-    let (topic, name) = (single(context, &call)?, call.subscription()?);
+    let topic = single(context, &call)?;
+    let name = call.subscription()?;
     let op = TopicOp::Peek { name: name.clone(), nth };
     Step::commands(vec![command(topic.clone(), op.clone())], move |context, mut replies| match replies.pop() {
         Some(AdminReply::Entry(found)) => Ok(Step::Reply(render(context, &found)?)),
@@ -92,14 +93,16 @@ fn render(context: &Context<'_>, found: &LocatedEntry) -> Result<HttpResponse, A
         let region = context.directory().clusters().find(|(_, data)| data.number == Some(origin.region));
         view.metadata.replicated_from = region.map(|(name, _)| name.to_string());
     }
-    let (metadata, position) = (&view.metadata, found.position);
+    let metadata = &view.metadata;
+    let position = found.position;
     let mut headers = Headers::default();
     headers.of_entry(found, metadata);
     headers.of_message(metadata);
     headers.of_encoding(metadata);
     // Producers compress first, so neither ciphertext nor a single chunk can be decompressed.
     let is_opaque = !metadata.encryption_keys.is_empty() || metadata.num_chunks_from_msg() > 1;
-    let (kind, size) = (metadata.compression(), metadata.uncompressed_size());
+    let kind = metadata.compression();
+    let size = metadata.uncompressed_size();
     let body = match is_opaque || kind == CompressionType::None {
         true => view.payload.into(),
         false => HttpBody::Compressed(Box::new(CompressedPayload { position, kind, size, bytes: view.payload })),

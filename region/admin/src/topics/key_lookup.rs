@@ -55,7 +55,8 @@ pub(crate) fn find(
     call: Call,
     then: impl FnOnce(&TopicName, &[u8], Option<Box<KeyValue>>) -> Next + Send + 'static,
 ) -> Next {
-    let (topic, key) = (call.topic()?, key_of(&call)?);
+    let topic = call.topic()?;
+    let key = key_of(&call)?;
     require_persistent(&topic)?;
     when_visible(context, topic.clone(), move |context| find_in_parts(context, call, topic, key, then))
 }
@@ -95,7 +96,8 @@ fn find_in_parts(
 
 /// The topic's owner does not know the caller, so this node charges its quota, if it has one.
 fn role_charge(context: &Context<'_>, call: &Call, found: Option<&KeyValue>) -> Option<AdminCommand> {
-    let (tenant, role) = (call.tenant().ok()?, call.identity.as_ref()?.caller().role());
+    let tenant = call.tenant().ok()?;
+    let role = call.identity.as_ref()?.caller().role();
     let role = if context.core.authenticator.is_enabled() { role } else { "" };
     context.directory().tenant(&tenant)?.role_quotas.as_ref()?.rates(role)?;
     Some(AdminCommand::ChargeRole { tenant, role: role.into(), bytes: found?.payload.as_ref()?.len() as u64 })
@@ -125,7 +127,8 @@ fn latest(replies: Vec<AdminReply>) -> Result<Option<(usize, Box<KeyValue>)>, Ap
 fn redirect_to_owner(context: &Context<'_>, call: &Call, topic: &TopicName, key: &[u8]) -> Option<HttpResponse> {
     let lookup = command(topic.clone(), TopicOp::GetKey { key: Vec::new() });
     let Destination::Node(node) = forwarding::destination(context.core, &lookup) else { return None };
-    let (local, key) = (tenancy::keys::encode(topic.local()), percent_encode(key, NON_ALPHANUMERIC));
+    let local = tenancy::keys::encode(topic.local());
+    let key = percent_encode(key, NON_ALPHANUMERIC);
     let target = format!("/topics/persistent/{}/{local}/keys?key={key}", topic.namespace());
     forwarding::redirect(context.core, node, call.scheme, &target).filter(|_| call.is_data_request())
 }

@@ -114,7 +114,8 @@ impl Listing {
 
     /// Takes the next names from a source and requeues its remainder. Returns the number taken.
     fn gather(&mut self, source: Source, context: &Context<'_>) -> usize {
-        let (directory, rules) = (context.directory(), &context.core.authorization);
+        let directory = context.directory();
+        let rules = &context.core.authorization;
         let partitioned = |domain, after: Option<TopicName>| {
             directory.partitioned_of(&self.namespace, domain, after.as_ref().map(TopicName::local), STEP_NAMES)
         };

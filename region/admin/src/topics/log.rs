@@ -32,8 +32,8 @@ pub(crate) fn trim(context: &Context<'_>, call: Call) -> Next {
 }
 
 pub(crate) fn raise_sequence_ids(context: &Context<'_>, call: Call) -> Next {
-    let (topic, ids): (_, BTreeMap<String, u64>) =
-        (single(context, &call)?, call.required("sequence ids by producer")?);
+    let topic = single(context, &call)?;
+    let ids: BTreeMap<String, u64> = call.required("sequence ids by producer")?;
     if ids.len() > SEQUENCE_IDS_MAX {
         return Err(ApiError::bad_value(format!(
             "a request has at most {SEQUENCE_IDS_MAX} producer names: send several"
@@ -102,7 +102,8 @@ fn whole_info(shape: &LogLayout) -> Value {
     let mut info = outline(shape);
     info["trimmedPosition"] = shape.trimmed.map(position).into();
     if let Some(log) = shape.compacted {
-        let (horizon, last) = (position(log.horizon), log.last_entry.map(position));
+        let horizon = position(log.horizon);
+        let last = log.last_entry.map(position);
         info["compactedLog"] = object!({ "horizon": horizon, "lastEntry": last, "entries": log.entries });
     }
     if let Some(stable) = shape.stable {
@@ -212,7 +213,9 @@ pub(crate) fn backlog_size(context: &Context<'_>, call: Call) -> Next {
 }
 
 pub(crate) fn analyze(context: &Context<'_>, call: Call) -> Next {
-    let (topic, name, body) = (single(context, &call)?, call.subscription()?, call.value());
+    let topic = single(context, &call)?;
+    let name = call.subscription()?;
+    let body = call.value();
     let is_omitted = body.is_null() || body.as_object().is_some_and(Map::is_empty);
     let from = if is_omitted { StartAt::Earliest } else { start_at(&body)? };
     BacklogScan { topic, name, so_far: BacklogAnalysis::default(), until: context.now.mono + ANALYSIS_TIME_MAX }

@@ -65,7 +65,9 @@ fn no_url(topic: &TopicName, region: &RegionName) -> ApiError {
 
 /// Redirects the lookup to another region.
 fn redirect_to_region(url: &str, topic: &TopicName, listener: Option<&String>) -> HttpResponse {
-    let (domain, namespace, local) = (topic.domain().as_str(), topic.namespace(), keys::encode(topic.local()));
+    let domain = topic.domain().as_str();
+    let namespace = topic.namespace();
+    let local = keys::encode(topic.local());
     let query = listener.map(|name| format!("?{LISTENER_PARAMETER}={}", keys::encode(name))).unwrap_or_default();
     let location = format!("{}/lookup/v2/topic/{domain}/{namespace}/{local}{query}", url.trim_end_matches('/'));
     HttpResponse { status: 307, headers: vec![("Location".to_owned(), location)], ..text("") }

@@ -102,7 +102,8 @@ fn decode_log(restore: &Restore, stored: &Versioned) -> Result<ManagedRecord, Ap
 fn probe(mut restore: Restore, mut samples: Vec<usize>) -> Next {
     let Some(index) = samples.pop() else { return choose_ids(restore, None) };
     let Ledger { description, location } = &restore.ledgers[index];
-    let (location, from) = (Arc::new(location.clone()), description.entries - 1);
+    let location = Arc::new(location.clone());
+    let from = description.entries - 1;
     let read = ReadRequest { location, from, entries_max: 1, bytes_max: 1, is_sparse: true, next: None };
     let then = move |context: &Context<'_>, result| {
         let end = restore.check_sample(context, &restore.ledgers[index].description, result)?;
@@ -181,7 +182,8 @@ fn read_records(restore: Restore, ids: Vec<LedgerId>, tries: u32) -> Next {
 }
 
 fn commit(restore: Restore, ids: Vec<LedgerId>, topic: &Versioned, log: (ManagedRecord, u64), tries: u32) -> Next {
-    let (topic_key, log_key) = (keys::topic_key(&restore.topic), keys::managed_ledger_key(&restore.topic));
+    let topic_key = keys::topic_key(&restore.topic);
+    let log_key = keys::managed_ledger_key(&restore.topic);
     let (log, log_version) = log;
     restore.check_log(&log)?;
     let mut record: serde_json::Map<String, Value> = decode(&topic.value, &topic_key)?;
@@ -234,6 +236,7 @@ fn unload(restore: Restore, keeps_ids: bool) -> Next {
 }
 
 fn reply(context: &Context<'_>, restore: &Restore, keeps_ids: bool) -> Next {
-    let (ledgers, would_trim) = (restore.ledgers.len(), restore.would_trim(context));
+    let ledgers = restore.ledgers.len();
+    let would_trim = restore.would_trim(context);
     Ok(Step::Reply(json(&object!({ "ledgers": ledgers, "keepsIds": keeps_ids, "wouldTrim": would_trim }))))
 }

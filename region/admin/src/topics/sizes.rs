@@ -46,7 +46,8 @@ impl Scan {
             let MetaResponse::Range { mut items, more } = response else {
                 return Err(meta_error(&self.prefix, response));
             };
-            let (directory, rules) = (context.directory(), &context.core.authorization);
+            let directory = context.directory();
+            let rules = &context.core.authorization;
             for (key, record) in &items {
                 let Some(Key::ManagedLedger(log)) = key.strip_suffix(USAGE_MARK).and_then(Key::parse) else { continue };
                 let may_see = |viewer: &OwnedCaller| {

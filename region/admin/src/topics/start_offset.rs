@@ -20,7 +20,9 @@ pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
 
 /// An offset outside the log means its nearer end.
 pub(crate) fn set(context: &Context<'_>, call: Call) -> Next {
-    let (topic, name, offset) = (single(context, &call)?, call.subscription()?, call.number("offset")?);
+    let topic = single(context, &call)?;
+    let name = call.subscription()?;
+    let offset = call.number("offset")?;
     let find = command(topic.clone(), TopicOp::Log(LogOp::FindOffset(offset)));
     Step::command(find, move |_, reply| {
         let AdminReply::MessageId(id) = reply else { return Err(unexpected()) };

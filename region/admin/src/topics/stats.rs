@@ -31,7 +31,8 @@ pub(crate) fn stats(context: &Context<'_>, call: Call) -> Next {
 }
 
 pub(crate) fn partitioned_stats(context: &Context<'_>, call: Call) -> Next {
-    let (options, (names, metadata)) = (StatsOptions::of(&call), partitions(context, &call)?);
+    let options = StatsOptions::of(&call);
+    let (names, metadata) = partitions(context, &call)?;
     let created_ms = context.directory().partitioned(&call.topic()?).and_then(|record| record.created_ms);
     query_stats(names.clone(), options.dated, move |replies| {
         let parts =

@@ -100,7 +100,8 @@ pub(crate) fn copy_to_partitions(
         topics.iter().flat_map(|topic| ops.iter().map(|op| command(topic.clone(), op.clone()))).collect()
     };
     let creations = on_all(&|one| {
-        let (name, properties) = (one.name.clone(), one.properties.clone());
+        let name = one.name.clone();
+        let properties = one.properties.clone();
         Some(TopicOp::CreateSubscription { name, start: StartAt::Earliest, properties })
     });
     let marks = on_all(&|one| one.replicated.then(|| TopicOp::SetReplicated { name: one.name.clone(), on: true }));
@@ -145,7 +146,8 @@ pub(crate) fn expire(context: &Context<'_>, call: Call) -> Next {
 }
 
 pub(crate) fn expire_to_id(context: &Context<'_>, call: Call) -> Next {
-    let (topic, body) = (single(context, &call)?, call.value());
+    let topic = single(context, &call)?;
+    let body = call.value();
     let partition = body.get("partitionIndex").and_then(integer).filter(|index| *index >= 0);
     if let Some(index) = partition.filter(|index| topic.partition().map(i64::from) != Some(*index)) {
         return Err(ApiError::bad_value(format!(
@@ -170,7 +172,8 @@ pub(crate) fn reset_to_time(context: &Context<'_>, call: Call) -> Next {
 }
 
 pub(crate) fn reset_to_id(context: &Context<'_>, call: Call) -> Next {
-    let (body, name) = (call.value(), call.subscription()?);
+    let body = call.value();
+    let name = call.subscription()?;
     let to = crate::topics::message_id::required_start(&body)?;
     let topic = single(context, &call)?;
     let op = match within_batch(&body, to) {
@@ -182,7 +185,8 @@ pub(crate) fn reset_to_id(context: &Context<'_>, call: Call) -> Next {
 
 /// The properties that clients gave the subscription; partitions have the same.
 pub(crate) fn properties(context: &Context<'_>, call: Call) -> Next {
-    let (parts, name) = (parts(context, &call)?, call.subscription()?);
+    let parts = parts(context, &call)?;
+    let name = call.subscription()?;
     let topic = call.topic()?;
     let commands = parts.into_iter().take(1).map(|topic| command(topic, TopicOp::Stats)).collect();
     Step::commands(commands, move |_, replies| match replies.into_iter().next() {
@@ -208,7 +212,8 @@ pub(crate) fn set_replicated(context: &Context<'_>, call: Call) -> Next {
 
 /// Topic or partition → whether the subscription is replicated.
 pub(crate) fn is_replicated(context: &Context<'_>, call: Call) -> Next {
-    let (parts, name) = (parts(context, &call)?, call.subscription()?);
+    let parts = parts(context, &call)?;
+    let name = call.subscription()?;
     Step::commands(for_each(&parts, &TopicOp::Stats), move |_, replies| {
         let mut all = BTreeMap::new();
         for (topic, reply) in parts.iter().zip(replies) {

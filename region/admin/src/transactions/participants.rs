@@ -61,7 +61,8 @@ fn of_subscription(
     show: impl FnOnce(SubscriptionState<'_>) -> Value + Send + 'static,
 ) -> Next {
     existing(context, call)?;
-    let (topic, name) = (single(context, call)?, call.subscription()?);
+    let topic = single(context, call)?;
+    let name = call.subscription()?;
     let commands = [TopicOp::Transactions, TopicOp::Log(LogOp::Shape)].map(|op| command(topic.clone(), op));
     Step::commands(commands.into(), move |_, replies| match &replies[..] {
         [AdminReply::Participant(stats), AdminReply::Shape(log)] => {

@@ -92,7 +92,8 @@ impl Owner {
 
 impl Deployment {
     pub(super) fn check(&self, context: &Context<'_>) -> Result<(), Denial> {
-        let (core, owner) = (context.core, self.owner.principal());
+        let core = context.core;
+        let owner = self.owner.principal();
         if !core.authenticator.is_enabled() {
             return Ok(());
         }

@@ -122,7 +122,8 @@ struct Listing {
 
 impl Listing {
     fn advance(mut self, context: &Context<'_>) -> Next {
-        let (limit, mut checks) = (self.query.limit.unwrap_or(PAGE_MAX).clamp(1, PAGE_MAX), 0);
+        let limit = self.query.limit.unwrap_or(PAGE_MAX).clamp(1, PAGE_MAX);
+        let mut checks = 0;
         while checks < BATCH_CHECKS {
             let Some(namespace) = self.namespace.take().filter(|_| self.topics.len() <= limit) else {
                 return self.respond(limit);
@@ -139,7 +140,8 @@ impl Listing {
 
     /// Returns the number of names read. `query.after` stays set if the namespace has more.
     fn step(&mut self, context: &Context<'_>, namespace: &NamespaceName) -> usize {
-        let (directory, after) = (context.directory(), self.query.after.take());
+        let directory = context.directory();
+        let after = self.query.after.take();
         // Any grant on any topic allows reading the registry, so the topics of other teams are not scanned.
         let has_grant = || decide(context, &self.caller, Operation::ReadRegistry, Object::Namespace(namespace)).is_ok();
         if self.query.tenant.as_ref().is_some_and(|tenant| tenant != namespace.tenant()) || !has_grant() {
@@ -151,7 +153,8 @@ impl Listing {
         names.extend(single.into_iter().map(|name| (name, 0)));
         names.sort_by(|a, b| a.0.local().cmp(b.0.local()));
         names.truncate(STEP_NAMES);
-        let (count, last) = (names.len(), names.get(STEP_NAMES - 1).map(|(name, _)| name.clone()));
+        let count = names.len();
+        let last = names.get(STEP_NAMES - 1).map(|(name, _)| name.clone());
         names.retain(|(name, _)| {
             !name.is_system() && !is_partition(context, name) && may_read(context, &self.caller, name).is_ok()
         });

@@ -148,7 +148,8 @@ pub(crate) fn mark_deleted(namespace: NamespaceName, conflicts: u32, then: Then)
         get_record(key.clone(), move |context, found| {
             let Some(Versioned { value, version }) = found else { return then(context) };
             let regions = decode::<PolicyRecord>(&value, &key)?.policies.replication_clusters;
-            let (deletion, mut change) = (Deletion { time_ms: context.now.wall_ms, regions }, Change::default());
+            let deletion = Deletion { time_ms: context.now.wall_ms, regions };
+            let mut change = Change::default();
             let topics = [keys::topics_prefix(&namespace), keys::partitioned_prefix(&namespace)];
             change.compare.extend(topics.map(|prefix| Compare::NoneWithPrefix { prefix }));
             change.compare.push(Compare::Version { key, version });
@@ -174,7 +175,8 @@ pub(crate) fn leftover_warning(
     name: String,
     namespaces: &[NamespaceName],
 ) -> impl FnOnce(&Context<'_>) + Send + use<> {
-    let (directory, warnings) = (context.directory(), call.warnings.clone());
+    let directory = context.directory();
+    let warnings = call.warnings.clone();
     let is_old = |one: &NamespaceName| directory.namespace_record(one).is_some_and(|record| record.created_after == 0);
     let may_have_unregistered = namespaces.iter().any(|one| directory.has_worker_catalog(one) && is_old(one));
     move |context| {
@@ -212,8 +214,8 @@ struct Change {
 impl Change {
     /// I1. `then` gets false after a conflict.
     fn commit(self, namespace: &NamespaceName, then: impl FnOnce(&Context<'_>, bool) -> Next + Send + 'static) -> Next {
-        let (Self { mut compare, mut writes, added_bytes, removed_bytes }, key) =
-            (self, keys::usage_key(namespace, api::usage::TABLES_NODE));
+        let Self { mut compare, mut writes, added_bytes, removed_bytes } = self;
+        let key = keys::usage_key(namespace, api::usage::TABLES_NODE);
         get_record(key.clone(), move |_, found| {
             if added_bytes != removed_bytes {
                 let usage = found.as_ref().and_then(|found| api::usage::Usage::decode(&found.value));

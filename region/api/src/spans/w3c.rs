@@ -53,7 +53,10 @@ fn sampled(text: &str) -> Option<(u128, u64)> {
             parts.next().filter(|part| part.len() == digits && part.bytes().all(|byte| byte.is_ascii_hexdigit()))?;
         u128::from_str_radix(part, 16).ok()
     };
-    let (version, trace, parent, flags) = (hex(2)?, hex(32)?, u64::try_from(hex(16)?).ok()?, hex(2)?);
+    let version = hex(2)?;
+    let trace = hex(32)?;
+    let parent = u64::try_from(hex(16)?).ok()?;
+    let flags = hex(2)?;
     let is_whole = version != 0xff && (version > 0 || parts.next().is_none());
     (is_whole && trace != 0 && parent != 0 && flags & 1 == 1).then_some((trace, parent))
 }

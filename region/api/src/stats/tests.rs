@@ -55,7 +55,8 @@ fn producer_subscription_and_consumer_stats_have_every_key_that_tools_read() {
          filterProcessedMsgCount, filterAcceptedMsgCount, filterRejectedMsgCount, filterRescheduledMsgCount, durable, \
          replicated",
     );
-    let (key_hash_ranges, key_hash_range_arrays) = (Some(vec!["[0, 65535]".into()]), Some(vec![(0, 65535)]));
+    let key_hash_ranges = Some(vec!["[0, 65535]".into()]);
+    let key_hash_range_arrays = Some(vec![(0, 65535)]);
     let consumer = ConsumerStats { key_hash_ranges, key_hash_range_arrays, ..ConsumerStats::default() };
     has_keys(
         &consumer,
@@ -130,12 +131,14 @@ fn partitions_are_connected_when_all_are_and_a_nameless_producer_is_known_by_its
         stats.storage.backlog_quota_limit_size = -1;
         stats.replication.insert("west".into(), super::ReplicatorStats { connected, ..Default::default() });
         for (name, address) in producers {
-            let (producer_name, address) = (name.to_string(), address.to_string());
+            let producer_name = name.to_string();
+            let address = address.to_string();
             stats.publishers.push(PublisherStats { producer_name, address, msg_rate_in: 1.0, ..Default::default() });
         }
         stats
     };
-    let (first, second) = (part(true, &[("p", "a"), ("0", "a")]), part(false, &[("1", "a"), ("p", "a"), ("q", "b")]));
+    let first = part(true, &[("p", "a"), ("0", "a")]);
+    let second = part(false, &[("1", "a"), ("p", "a"), ("q", "b")]);
     let sum = TopicStats::sum([&first, &second]);
     let rates: Vec<_> = sum.publishers.iter().map(|one| (one.producer_name.as_str(), one.msg_rate_in)).collect();
     assert_eq!(rates, [("p", 2.0), ("0", 2.0), ("q", 1.0)]);

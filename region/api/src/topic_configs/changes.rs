@@ -53,7 +53,8 @@ impl ChangedConfigs {
             after.insert(KAFKA_POLICY_CONFIGS.to_owned(), list);
         }
         // Regions keep the configs with the highest version, so it follows the clock. A restore brings a version of its own.
-        let (old, new) = (version(before), version(after));
+        let old = version(before);
+        let new = version(after);
         let is_config = |(name, _): &(&String, &String)| name.starts_with(KAFKA_CONFIG_PREFIX);
         let is_edited = [KAFKA_CONFIG_VERSION, KAFKA_TOPIC].iter().any(|name| before.contains_key(*name))
             && before.iter().filter(is_config).ne(after.iter().filter(is_config));

@@ -32,7 +32,8 @@ impl Broker {
     }
 
     pub(super) fn handle_meta_events(&mut self, now: Now, events: Vec<MetaEvent>) {
-        let (mut namespaces, mut split) = (BTreeSet::new(), BTreeSet::new());
+        let mut namespaces = BTreeSet::new();
+        let mut split = BTreeSet::new();
         let mut revoked = RevocationScope::default();
         self.bundles.begin_batch();
         self.topics.sweep.ensure_started(now.mono);
@@ -43,7 +44,9 @@ impl Broker {
             if self.handle_non_directory_record(now, &event) {
                 continue;
             }
-            let (key, revision, value) = (event.key.as_str(), event.revision, event.value.as_deref());
+            let key = event.key.as_str();
+            let revision = event.revision;
+            let value = event.value.as_deref();
             if self.router(now).with_bundles(|bundles, env| bundles.handle_record(key, revision, value, env)) {
                 self.bundles.confirmations.handle_change(&event, &self.core);
                 self.maintenance.loader.handle_owners_changed(now.mono);
@@ -52,7 +55,8 @@ impl Broker {
                 continue;
             }
             let clusters = clusters_at(&event.key, &self.core);
-            let (gone, permissions) = (event.value.is_none(), Permissions::at(&event.key, &self.core, &self.sessions));
+            let gone = event.value.is_none();
+            let permissions = Permissions::at(&event.key, &self.core, &self.sessions);
             let generation = self.core.directory.generation();
             let change = self.core.directory.apply(&event.key, event.value.as_deref());
             revoked.record(&event.key, &permissions, &self.core, &self.sessions);

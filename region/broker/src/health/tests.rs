@@ -34,7 +34,8 @@ fn i2_storage_failures_are_reported_and_recover() {
     let mut fixture = TestBroker::new(options(), |_| ());
     fixture.meta_unavailable = true;
     assert!(check(&mut fixture)[0].contains("metadata"));
-    (fixture.meta_unavailable, fixture.hold_storage) = (false, true);
+    fixture.meta_unavailable = false;
+    fixture.hold_storage = true;
     assert!(check(&mut fixture).is_empty());
     fixture.advance(PROBE_TIME_MAX);
     assert!(results(fixture.replies())[0].contains("within 10 s"));

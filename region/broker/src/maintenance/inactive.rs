@@ -43,9 +43,11 @@ impl InactiveCleanup {
 
     /// Handles the next topic that is due; returns false when the step is over. Topics must settle between two calls.
     pub(crate) fn expire_next(&mut self, router: &mut TopicRouter<'_>) -> bool {
-        let (now, idle) = (router.now.mono, &mut router.topics.idle);
+        let now = router.now.mono;
+        let idle = &mut router.topics.idle;
         if self.next_deadline(idle).is_some_and(|due| due <= now) {
-            (self.paused_until, self.budget) = (now + STEP_INTERVAL, DELETIONS_PER_STEP);
+            self.paused_until = now + STEP_INTERVAL;
+            self.budget = DELETIONS_PER_STEP;
         }
         let due = if self.budget > 0 { idle.pop_due(now) } else { None };
         let Some(slot) = due else {

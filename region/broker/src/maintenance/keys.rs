@@ -49,7 +49,8 @@ impl KeyMaintenance {
             self.creating.values_mut().for_each(|(retry_at, _)| *retry_at = now.mono);
             return None;
         };
-        let (offered, key) = (self.creating.remove(&tenant), keyring.tenants.get(&tenant));
+        let offered = self.creating.remove(&tenant);
+        let key = keyring.tenants.get(&tenant);
         if offered.is_some_and(|(_, offered)| key.is_some_and(|key| key.record == offered)) {
             out.effect(BrokerEffect::Audit(Box::new(key_created_event(&tenant))));
         }
@@ -81,7 +82,8 @@ impl KeyMaintenance {
 
     /// Returns whether the view still lacks this node's announcement.
     fn announce_masters(&mut self, now: Now, core: &BrokerContext, out: &mut Outbox) -> bool {
-        let (options, keyring) = (&core.options, &core.keyring);
+        let options = &core.options;
+        let keyring = &core.keyring;
         let stored = keyring.nodes.get(&options.node);
         let announced = stored.and_then(|(_, announced)| announced.as_ref());
         if !options.shared || announced.is_some_and(|announced| announced.incarnation >= options.incarnation) {
@@ -99,7 +101,8 @@ impl KeyMaintenance {
 
     /// Returns whether any tenant still lacks its key.
     fn create_keys(&mut self, now: Now, core: &BrokerContext, out: &mut Outbox) -> bool {
-        let (keyring, directory) = (&core.keyring, &core.directory);
+        let keyring = &core.keyring;
+        let directory = &core.directory;
         if keyring.scope != EncryptionScope::All {
             return false;
         }

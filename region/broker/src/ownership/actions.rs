@@ -104,7 +104,8 @@ mod tests {
         value: &Bytes,
     ) -> Vec<OwnershipAction> {
         let now = Now { mono: Mono(1), wall_ms: 1 };
-        let (mut out, loaded) = (Outbox::new(), BTreeMap::new());
+        let mut out = Outbox::new();
+        let loaded = BTreeMap::new();
         let mut env = BundleEnv { now, core, out: &mut out, loaded: &loaded, actions: Vec::new() };
         assert!(bundles.handle_record(key, version, Some(value), &mut env));
         env.actions

@@ -101,7 +101,8 @@ impl LoadSample {
 impl Bundles {
     /// Splits the largest bundle that has stayed over a limit.
     pub(crate) fn split_largest(&mut self, LoadSample(loads): &LoadSample, env: &mut BundleEnv<'_>) {
-        let (over, limits) = (&mut self.watch.over, &env.core.directory.defaults().balancing);
+        let over = &mut self.watch.over;
+        let limits = &env.core.directory.defaults().balancing;
         let shared = env.core.cluster.view().is_some_and(|view| !view.is_isolated());
         if !limits.enabled || !limits.split || !shared || env.core.is_bookie_full() {
             return over.clear(); // I2

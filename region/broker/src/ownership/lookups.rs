@@ -237,8 +237,8 @@ impl Bundles {
         let error = self.apply_written(request, response, env);
         let waiters = self.lookups.assigning.remove(bundle).unwrap_or_default();
         self.lookups.waiting -= waiters.len();
-        let (until, shown) =
-            (env.now.mono + TAKEOVER_MAX, env.core.version_of(&keys::namespace_key(&bundle.0)) != namespace);
+        let until = env.now.mono + TAKEOVER_MAX;
+        let shown = env.core.version_of(&keys::namespace_key(&bundle.0)) != namespace;
         for lookup in waiters {
             let bundle = current_bundle(&lookup, bundle, env.core);
             match &error {
@@ -278,7 +278,8 @@ impl Bundles {
             }
         };
         let outcome = outcome.map(|owner| reachable_by(conn, owner, &bundle.0, env));
-        let (core, library) = (&*env.core, env.out.library(conn));
+        let core = &*env.core;
+        let library = env.out.library(conn);
         let listener =
             outcome.as_ref().ok().and_then(|owner| core.proxied_listener(owner.relay_to?.node(), &bundle.0, library));
         env.out.emit_proxied(conn, ClientEvent::Lookup { request_id, outcome }, listener);

@@ -144,7 +144,8 @@ impl Bundles {
             .map_err(|error| (FailureKind::Internal, format!("the namespace's record cannot be written: {error}")))?;
         let owners = match env.core.cluster.view() {
             Some(view) => {
-                let (parts, open) = (bundle.1.parts(&split.at), env.loaded_hashes(bundle));
+                let parts = bundle.1.parts(&split.at);
+                let open = env.loaded_hashes(bundle);
                 // I9. Without an open topic, the first part stays.
                 let stays = |part: &BundleRange| match open.is_empty() {
                     true => parts.first() == Some(part),

@@ -398,7 +398,8 @@ fn i7_i8_topics_close_before_a_split_and_reopen_under_the_new_bundle() {
     fixture.assign_to(1);
     fixture.admin(create());
     assert_eq!(fixture.broker.stats(NOW).topics, 1);
-    let (whole, guard) = (fixture.broker.core().bundle_of(&topic()).unwrap(), fixture.broker.core().guard_of(&topic()));
+    let whole = fixture.broker.core().bundle_of(&topic()).unwrap();
+    let guard = fixture.broker.core().guard_of(&topic());
     assert!(matches!(split(&mut fixture)[..], [AdminReply::Done]), "I8");
     assert_eq!(fixture.broker.stats(NOW).topics, 0, "I7");
     let part = fixture.broker.core().bundle_of(&topic()).unwrap();

@@ -108,7 +108,9 @@ impl SchemaCheck {
     }
 
     fn begin(&mut self, effect: Pass) {
-        (self.pass, self.last, self.found) = (effect, None, None);
+        self.pass = effect;
+        self.last = None;
+        self.found = None;
     }
 
     fn find_identical(

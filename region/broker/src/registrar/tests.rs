@@ -79,7 +79,8 @@ fn i2_the_loser_of_a_race_takes_the_winners_version_or_the_next() {
     assert_eq!(registered.outcome, Ok(SchemaVerdict::Registered(0)), "I2");
 
     let mut fixture = Fixture::new();
-    let (id, mut out) = (submit(&mut fixture, json("a")).unwrap(), Outbox::new());
+    let id = submit(&mut fixture, json("a")).unwrap();
+    let mut out = Outbox::new();
     assert!(fixture.registrar.handle_meta(NOW, id, taken_by(&json("b")), &mut fixture.core, &mut out).is_none());
     let again = sent_request(&mut out);
     let committed = MetaResponse::Committed { revision: 10 };
@@ -129,7 +130,8 @@ fn commit(fixture: &mut Fixture, id: RequestId, out: &mut Outbox) -> Registered 
 
 #[test]
 fn a_schema_that_java_cannot_parse_is_registered_with_one_warning() {
-    let (mut fixture, mut out) = (Fixture::new(), Outbox::new());
+    let mut fixture = Fixture::new();
+    let mut out = Outbox::new();
     let id = submit(&mut fixture, json("b-c")).unwrap();
     let registered = commit(&mut fixture, id, &mut out);
     assert_eq!(registered.outcome, Ok(SchemaVerdict::Registered(0)));
@@ -166,8 +168,8 @@ fn a_consumer_with_a_stored_version_is_not_refused_for_a_default_that_does_not_f
     put(&mut fixture, 0, &json("a"));
     put(&mut fixture, 1, &with_bad_default("b"));
     let read = |schema: &Schema| {
-        let (versions, strategy) =
-            (fixture.core.schemas.versions(&topic()).unwrap(), SchemaCompatibility::FullTransitive);
+        let versions = fixture.core.schemas.versions(&topic()).unwrap();
+        let strategy = SchemaCompatibility::FullTransitive;
         SchemaCheck::new(true).advance(schema, versions, strategy, &mut Budget::new(STEP_WORK))
     };
     assert_eq!(
@@ -180,7 +182,8 @@ fn a_consumer_with_a_stored_version_is_not_refused_for_a_default_that_does_not_f
 
 #[test]
 fn after_a_deletion_any_schema_is_taken_and_old_versions_are_still_read() {
-    let (mut fixture, topic) = (Fixture::new(), topic());
+    let mut fixture = Fixture::new();
+    let topic = topic();
     put(&mut fixture, 0, &json("a"));
     put(&mut fixture, 1, &schema::deletion());
     let registry = &fixture.core.schemas;
@@ -206,7 +209,8 @@ fn large(name: &str) -> Schema {
 
 /// Runs the waiting checks; returns the outcomes in their order, and the number of steps.
 fn drain(fixture: &mut Fixture) -> (Vec<Result<SchemaVerdict, BrokerError>>, usize) {
-    let (mut outcomes, mut steps) = (Vec::new(), 0);
+    let mut outcomes = Vec::new();
+    let mut steps = 0;
     while fixture.registrar.next_deadline().is_some() {
         outcomes.extend(
             fixture.registrar.on_deadline(NOW, &fixture.core, &mut Outbox::new()).into_iter().map(|one| one.outcome),
@@ -241,7 +245,8 @@ fn a_transitive_check_is_sliced_and_reaches_the_oldest_version() {
     let mut fixture = Fixture::new();
     put(&mut fixture, 0, &Schema { r#type: Type::String as i32, ..Schema::default() });
     (1..=20).for_each(|version| put(&mut fixture, version, &large(&format!("f{version}"))));
-    let (mut check, versions) = (SchemaCheck::new(true), fixture.core.schemas.versions(&topic()).unwrap());
+    let mut check = SchemaCheck::new(true);
+    let versions = fixture.core.schemas.versions(&topic()).unwrap();
     let mut advance =
         || check.advance(&json("g"), versions, SchemaCompatibility::FullTransitive, &mut Budget::new(STEP_WORK));
     assert!((0..20).all(|_| advance().is_pending()));

@@ -87,7 +87,9 @@ fn partitioning_conflict<'a>(
     from: &'a RegionName,
     core: &'a BrokerContext,
 ) -> Option<Divergence<'a>> {
-    let (directory, own, name) = (&core.directory, &core.options.region_name, topic.partitioned());
+    let directory = &core.directory;
+    let own = &core.options.region_name;
+    let name = topic.partitioned();
     match (topic.partition(), directory.partitions(&name)) {
         (None, Some(_)) => Some(Divergence::Partitioning { partitioned: own, plain: from }),
         (Some(_), None) if directory.has_topic(&name) && !directory.has_topic(topic) => {

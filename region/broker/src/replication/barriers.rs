@@ -115,7 +115,8 @@ impl Scope {
     }
 
     fn owners(&self, core: &BrokerContext) -> Owners {
-        let (mut epochs, mut shards) = (Vec::new(), BTreeSet::from([core.options.node]));
+        let mut epochs = Vec::new();
+        let mut shards = BTreeSet::from([core.options.node]);
         let namespaces = self.namespaces(core);
         for namespace in &namespaces {
             let Some((view, policies)) = core.cluster.view().zip(core.directory.namespace(namespace)) else { continue };
@@ -211,10 +212,13 @@ impl Barriers {
 
     /// Begins a round for a standby of an automatic failover, or keeps the running one from expiring.
     pub(crate) fn request_catch_up(&mut self, namespace: &NamespaceName, region: &RegionName, now: Mono) {
-        let (tenant, namespace, region) = (namespace.tenant().clone(), Some(namespace.clone()), region.clone());
+        let tenant = namespace.tenant().clone();
+        let namespace = Some(namespace.clone());
+        let region = region.clone();
         let queue =
             self.queues.entry(Scope { tenant, namespace, before: Stage::Rest, region, is_catch_up: true }).or_default();
-        (queue.is_requested, queue.expires_at) = (queue.running.is_none(), now + UNREQUESTED_MAX);
+        queue.is_requested = queue.running.is_none();
+        queue.expires_at = now + UNREQUESTED_MAX;
         self.due = earliest(self.due, Some(queue.deadline().max(now)));
     }
 
@@ -248,7 +252,9 @@ impl Barriers {
 
     /// Begins the next round, or repeats the requests of the running one. A change of owners begins it again (I1).
     fn send_requests(&mut self, scope: Scope, router: &mut TopicRouter<'_>) {
-        let (now, from, owners) = (router.now, router.core.options.node, scope.owners(router.core));
+        let now = router.now;
+        let from = router.core.options.node;
+        let owners = scope.owners(router.core);
         let Some(queue) = self.queues.get_mut(&scope) else { return };
         let pause = INTERVAL_PER_BUNDLE * owners.bundles;
         if let Some(stale) = queue.running.take_if(|round| round.request.owners != owners.digest) {
@@ -257,7 +263,8 @@ impl Barriers {
         let round = queue.running.get_or_insert_with(|| {
             // A response to an earlier process of this node must not match.
             self.last_round = (self.last_round + 1).max(now.wall_ms << 10);
-            (queue.next_at, queue.is_requested) = (now.mono + ROUND_INTERVAL.max(pause), false);
+            queue.next_at = now.mono + ROUND_INTERVAL.max(pause);
+            queue.is_requested = false;
             Round {
                 began: now,
                 revision: scope.revision(router.core),
@@ -303,7 +310,8 @@ impl Barriers {
         let passed = queue.running.take_if(|round| round.awaited.is_empty())?;
         self.due = earliest(self.due, Some(queue.deadline().max(router.now.mono)));
         if let Some((revision, namespace)) = passed.revision.zip(passed.request.scope.namespace) {
-            let (began, region) = (passed.began, passed.request.scope.region);
+            let began = passed.began;
+            let region = passed.request.scope.region;
             self.catch_ups.push(CatchUp {
                 namespace,
                 region,

@@ -96,7 +96,8 @@ impl Inventories {
     }
 
     fn next_page<'a>(&mut self, now: Now, core: &'a BrokerContext) -> Vec<(&'a NamespaceName, Reason)> {
-        let (after, mut page) = (self.after.take(), Vec::new());
+        let after = self.after.take();
+        let mut page = Vec::new();
         if after.is_none() {
             self.selection.begin_round(now, core);
         }
@@ -131,11 +132,12 @@ impl Inventories {
         if namespaces.is_empty() || region.name != *from {
             return Vec::new();
         }
-        let (mut resend, own) = (Vec::new(), core.is_gateway.then(|| core.region_inventory(now)));
+        let mut resend = Vec::new();
+        let own = core.is_gateway.then(|| core.region_inventory(now));
         for theirs in &namespaces {
             let Some((own, namespace)) = own.clone().zip(core.namespace_inventory(&theirs.name)) else { continue };
-            let (own, theirs) =
-                (Inventory { region: own, namespace }, Inventory { region: region.clone(), namespace: theirs.clone() });
+            let own = Inventory { region: own, namespace };
+            let theirs = Inventory { region: region.clone(), namespace: theirs.clone() };
             let name = &own.namespace.name;
             if core.own_failover(name).is_some() {
                 self.record_obstacle(now.mono, &own, &theirs);

@@ -84,7 +84,8 @@ impl NodeAnnouncer {
             owners: owners(core),
             received_at: now,
         };
-        let (writer, value) = (core.options.region, serde_json::to_vec(&announcement).ok().map(Bytes::from));
+        let writer = core.options.region;
+        let value = serde_json::to_vec(&announcement).ok().map(Bytes::from);
         for to in core.regions_up.iter().cloned() {
             out.send_record(to, KAFKA_NODES_KEY.to_owned(), 0, writer, value.clone());
         }

@@ -26,7 +26,8 @@ impl Topics {
         let limit = self.pacer.weight(now.mono, after, self.by_name.len()) * LAGS_PER_WEIGHT;
         let from = after.map_or(Bound::Unbounded, Bound::Excluded);
         let mut rest = self.by_slot.range((from, Bound::Unbounded));
-        let (mut list, mut last) = (Vec::new(), None);
+        let mut list = Vec::new();
+        let mut last = None;
         for (slot, topic) in rest.by_ref().take(limit) {
             last = Some(*slot);
             let links = topic.link_statuses(now, core);
@@ -54,7 +55,8 @@ pub(crate) fn page(
         regions.len() > 1 && regions.contains(&core.options.region_name)
     };
     let mut next = from.or_else(|| scope.first_namespace(directory).map(start));
-    let (mut list, mut budget) = (Vec::new(), PAGE_SIZE);
+    let mut list = Vec::new();
+    let mut budget = PAGE_SIZE;
     while budget > 0
         && let Some(SurveyCursor { namespace, after }) = next.take()
     {

@@ -43,7 +43,8 @@ impl PrimaryState {
             return;
         }
         router.load_non_persistent();
-        let (now, core) = (router.now, &mut *router.core);
+        let now = router.now;
+        let core = &mut *router.core;
         let all: Vec<NamespaceName> = core.directory.primaries(None).map(|(namespace, _)| namespace.clone()).collect();
         for namespace in all {
             if is_primary_of(&namespace, core) && has_remote_regions(&namespace, core) {

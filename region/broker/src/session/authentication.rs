@@ -122,8 +122,8 @@ impl Authentication {
             Ok(identity) => AuthOutcome::Authenticated(identity),
             Err(AuthError::KeysNeeded { issuer }) => AuthOutcome::KeysWanted { issuer },
             Err(error) => {
-                let (caller, text) =
-                    (claimed_caller(credentials, certificate), auth_error_message(&error, credentials, certificate));
+                let caller = claimed_caller(credentials, certificate);
+                let text = auth_error_message(&error, credentials, certificate);
                 env.reject_auth(conn, caller, auth_error_code(&error), &text);
                 AuthOutcome::Rejected
             }

@@ -30,7 +30,8 @@ impl SessionEnv<'_> {
 
     /// Ignores a suspension, and writes no audit event.
     pub(crate) fn is_permitted(&self, conn: ConnId, operation: Operation, object: Object<'_>) -> bool {
-        let (core, caller) = (&self.router.core, self.sessions.get(&conn).and_then(Session::caller));
+        let core = &self.router.core;
+        let caller = self.sessions.get(&conn).and_then(Session::caller);
         tenancy::is_permitted(&core.directory, caller, &core.authorization, operation, object)
     }
 
@@ -60,7 +61,8 @@ impl SessionEnv<'_> {
     /// Writes a denied operation to the audit log.
     pub(crate) fn audit_denied(&mut self, conn: ConnId, operation: Operation, denied: &Denied) {
         if let Some(session) = self.sessions.get(&conn) {
-            let (caller, target) = (session.audit_caller(), (operation.audit_name(), denied.object()));
+            let caller = session.audit_caller();
+            let target = (operation.audit_name(), denied.object());
             let event = AuditEvent::denied(&session.info.peer, caller, target, DENIED, &denied.to_string());
             self.router.out.effect(BrokerEffect::Audit(Box::new(event)));
         }

@@ -76,7 +76,8 @@ impl Clients {
         env.router.ingress.open(conn);
         let options = &env.router.core.options;
         let open = env.sessions.polled().len() + env.sessions.tunnels.len();
-        let (max, over) = (options.connections_max, open as u64 >= options.connections_max);
+        let max = options.connections_max;
+        let over = open as u64 >= options.connections_max;
         env.sessions.insert(env.now, conn, Session::new(env.now, info, options));
         let limited = if env.router.ingress.is_memory_overrun {
             env.sessions.polled().len()

@@ -61,10 +61,8 @@ pub(crate) fn is_final(code: ErrorCode) -> bool {
 impl SessionEnv<'_> {
     /// Sends a limit error, delayed if the tenant is getting too many.
     pub(crate) fn reject_paced(&mut self, conn: ConnId, event: ClientEvent) {
-        let (class, is_shared) = (
-            self.router.limits.classes.share(self.sessions.class_of(conn)).class,
-            self.router.limits.classes.is_shared(self.now.mono, &self.router.core.directory),
-        );
+        let class = self.router.limits.classes.share(self.sessions.class_of(conn)).class;
+        let is_shared = self.router.limits.classes.is_shared(self.now.mono, &self.router.core.directory);
         let is_paced = is_shared && !self.sessions.is_host(conn);
         let errors = &mut self.sessions.delayed_errors;
         let wait = if is_paced { errors.take_wait(self.now.mono, class) } else { Duration::ZERO };

@@ -101,7 +101,8 @@ impl Handles {
 
     /// Removes a connection's producers and consumers from their topics, over several steps if they are many.
     pub(crate) fn close_all_of(&mut self, conn: ConnId, env: &mut SessionEnv<'_>) {
-        let (producers, consumers) = (self.producers.take_all_of(conn), self.consumers.take_all_of(conn));
+        let producers = self.producers.take_all_of(conn);
+        let consumers = self.consumers.take_all_of(conn);
         producers.values().for_each(|handle| env.sessions.usage.release(handle.topic.tenant(), Resource::Producers));
         consumers.values().for_each(|handle| handle.release(&mut env.sessions.usage));
         self.teardown.push(env.now.mono, conn, producers, consumers);

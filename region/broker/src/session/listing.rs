@@ -165,7 +165,8 @@ impl Listings {
 
     pub(crate) fn list_namespace(&mut self, conn: ConnId, request: ListNamespaceRequest, env: &mut SessionEnv<'_>) {
         let bytes = request.pattern.iter().chain(&request.known_hash).map(String::len).sum();
-        let (request_id, namespace) = (request.request_id, parse_namespace(&request.namespace));
+        let request_id = request.request_id;
+        let namespace = parse_namespace(&request.namespace);
         let job = namespace.map(|namespace| ListingJob { conn, namespace, kind: JobKind::List(request, None) });
         if let Err(error) = job.and_then(|job| self.queue_listing(job, bytes, env)) {
             env.router.out.reject(conn, request_id, error);
@@ -180,7 +181,8 @@ impl Listings {
         env: &mut SessionEnv<'_>,
     ) -> Result<(), BrokerError> {
         // Watchers share their lists, so these are not filtered. A client that is refused one polls instead.
-        let (object, is_watch) = (Object::Namespace(&job.namespace), matches!(job.kind, JobKind::Watch { .. }));
+        let object = Object::Namespace(&job.namespace);
+        let is_watch = matches!(job.kind, JobKind::Watch { .. });
         let is_filtered = !is_watch && env.is_permitted(job.conn, Operation::ListVisibleTopics, object);
         env.authorize(
             job.conn,
@@ -248,7 +250,8 @@ impl Listings {
             return Ok(None);
         }
         env.router.out.work.add(found.names.len() as u64);
-        let (request_id, is_filtered) = (request.request_id, found.pattern.is_some());
+        let request_id = request.request_id;
+        let is_filtered = found.pattern.is_some();
         let list = TopicList::new(std::mem::take(&mut found.names).into_iter().collect());
         let hash = list.hash().to_owned();
         if found.bytes <= bytes_max && request.known_hash.as_deref() == Some(list.hash()) {

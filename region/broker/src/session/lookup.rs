@@ -47,7 +47,8 @@ struct PartitionsQuery {
 impl PartitionsQuery {
     /// Whether another node may just have created the topic. Pulsar's clients do not ask again, and no client does after a count of 0.
     fn needs_read(&self, env: &SessionEnv<'_>) -> bool {
-        let (core, topic) = (&env.router.core, &self.topic);
+        let core = &env.router.core;
+        let topic = &self.topic;
         (self.create || env.router.out.wire_protocol(self.conn).is_some())
             && core.cluster.view().is_some_and(|view| !view.is_isolated())
             && topic.partition().is_none()
@@ -166,7 +167,8 @@ impl Lookups {
             Err(error) => return env.router.out.emit(conn, partitions_error(request_id, error)),
         };
         if query.needs_read(env) {
-            let (tenant, key) = (query.topic.tenant().clone(), keys::partitioned_key(&query.topic));
+            let tenant = query.topic.tenant().clone();
+            let key = keys::partitioned_key(&query.topic);
             let read = Pending::Read(query.clone());
             if self.pending.send_for(Some(tenant), MetaRequest::Get { key }, read, env.router.out).is_ok() {
                 return;

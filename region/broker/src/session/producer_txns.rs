@@ -70,7 +70,8 @@ fn pass_on(
     let revision = Some(env.router.core.revision());
     let call =
         ProducerCall { reply_to, namespace, revision, transactional_id, role: env.txn_role(conn), is_privileged, op };
-    let (txn, signal) = (TxnId { coordinator, sequence: 0 }, Signal::Request(Box::new(call)));
+    let txn = TxnId { coordinator, sequence: 0 };
+    let signal = Signal::Request(Box::new(call));
     let message = Box::new(TxnMessage { txn, topic: topic.clone(), signal });
     if is_forwarded {
         env.router.out.notify(TopicEvent::Txn(message));
@@ -114,7 +115,8 @@ fn authorize(
 }
 
 fn check_available(groups: &TopicName, op: &ProducerOp<Addition>, env: &SessionEnv<'_>) -> Result<(), BrokerError> {
-    let (core, namespace) = (&env.router.core, groups.namespace());
+    let core = &env.router.core;
+    let namespace = groups.namespace();
     if !core.directory.defaults().transactions {
         return Err((ErrorCode::Unauthorized, "transactions are off: set transactionCoordinatorEnabled".to_owned()));
     }

@@ -218,7 +218,8 @@ impl Services {
         namespace: &NamespaceName,
         env: &SessionEnv<'_>,
     ) -> Arc<Permissions> {
-        let (core, caller) = (&*env.router.core, env.sessions.get(&conn).and_then(Session::caller));
+        let core = &*env.router.core;
+        let caller = env.sessions.get(&conn).and_then(Session::caller);
         let permissions = tenancy::service_permissions(&core.directory, caller, &core.authorization, namespace);
         let permissions = if kind == Kind::Mqtt { permissions } else { permissions.without_filters() };
         if *self.recent != permissions {
@@ -312,7 +313,8 @@ fn deny(conn: ConnId, namespace: &NamespaceName, env: &mut SessionEnv<'_>) -> (R
     };
     if let Some(session) = env.sessions.get(&conn) {
         let object = Object::Namespace(namespace).to_string();
-        let (caller, target) = (session.audit_caller(), ("Connect".to_owned(), object.as_str()));
+        let caller = session.audit_caller();
+        let target = ("Connect".to_owned(), object.as_str());
         let event = AuditEvent::denied(&session.info.peer, caller, target, "AuthorizationError", &reason);
         env.router.out.effect(BrokerEffect::Audit(Box::new(event)));
     }

@@ -65,7 +65,8 @@ fn topic() -> TopicName {
 }
 
 fn ack_up_to(broker: &mut TestBroker, entry: u64) {
-    let (message_id, ack_type) = (vec![broker.id(entry)], AckType::Cumulative as i32);
+    let message_id = vec![broker.id(entry)];
+    let ack_type = AckType::Cumulative as i32;
     broker.send_command(2, CommandAck { consumer_id: 1, ack_type, message_id, ..CommandAck::default() });
 }
 
@@ -207,7 +208,8 @@ fn a_batch_is_out_when_all_of_it_is_acknowledged() {
 #[test]
 fn skipped_and_filtered_entries_do_not_count_as_out_but_reader_traffic_does() {
     let mut broker = fixture();
-    let (name, rule) = (SubscriptionName::parse("s").unwrap(), selector::RULE_PROPERTY.to_owned());
+    let name = SubscriptionName::parse("s").unwrap();
+    let rule = selector::RULE_PROPERTY.to_owned();
     publish(&mut broker, 0..2);
     broker.topic_op(TopicOp::SkipAll { name: name.clone() });
     let properties = BTreeMap::from([(rule, "colour = 'red'".to_owned())]);

@@ -156,7 +156,8 @@ fn a_reset_disconnects_and_goes_back_or_forth() {
     broker.flow(2, 100);
     broker.ack(2, &[0, 1, 2, 3], None);
     broker.take_commands(2);
-    let (ago, third) = (broker.now.wall_ms - 1_500, position(&broker.id(2)));
+    let ago = broker.now.wall_ms - 1_500;
+    let third = position(&broker.id(2));
     for (to, first) in [
         (StartAt::Earliest, Some("message 1 at 0 a")),
         (StartAt::Position(third), Some("message 1 at 2 c")),

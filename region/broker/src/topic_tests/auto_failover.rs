@@ -44,8 +44,8 @@ impl Voters {
         let names: Vec<_> = names.map(|name| RegionName::parse(name).unwrap()).collect();
         let number = |index: usize| RegionId(u8::try_from(index).unwrap() + 1);
         let settings = FailoverSettings { timeout_ms: 5_000, max_loss_s, voters: names.iter().cloned().collect() };
-        let (home, auto_failover) =
-            (Some(names[EAST].clone()), Some(Box::new(AutoFailover::start(None, settings, 1).unwrap())));
+        let home = Some(names[EAST].clone());
+        let auto_failover = Some(Box::new(AutoFailover::start(None, settings, 1).unwrap()));
         let record =
             PrimaryRecord { step: 1, writer: home.clone(), home, protected: true, auto_failover, ..Default::default() };
         let broker = |index: usize| {
@@ -293,7 +293,8 @@ fn a_standby_that_lacks_only_a_transaction_is_barred() {
 fn sync_confirms_a_commit_behind_an_open_transaction_only_when_no_standby_without_it_may_be_elected() {
     for ends_earlier in [true, false] {
         let mut voters = Voters::new(2, None, GeoDurability::Sync { regions: 1 });
-        let (earlier, later) = (begin_transaction(&mut voters), Txn::begin(&mut voters.brokers[EAST]));
+        let earlier = begin_transaction(&mut voters);
+        let later = Txn::begin(&mut voters.brokers[EAST]);
         later.publish(&mut voters.brokers[EAST], 1, 1, "y");
         voters.run(10 * STEP);
         assert!(!later.try_end(&mut voters.brokers[EAST], TxnAction::Commit));
@@ -358,7 +359,8 @@ fn the_size_of_renewals_does_not_grow_with_the_namespaces() {
         voters.run(TIMEOUT);
         voters.lease_bytes
     };
-    let (of_one, record) = (bytes_per_timeout(&mut voters), voters.record(EAST).clone());
+    let of_one = bytes_per_timeout(&mut voters);
+    let record = voters.record(EAST).clone();
     let policies = voters.brokers[EAST].broker.core().directory.namespace_record(&namespace()).unwrap().clone();
     let names: Vec<_> =
         (0..100).map(|number| base::NamespaceName::new("acme", &format!("n{number}")).unwrap()).collect();

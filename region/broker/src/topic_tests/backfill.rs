@@ -157,7 +157,8 @@ fn after_a_move() -> TestBroker {
 }
 
 fn move_to_east(mut broker: TestBroker, protected: bool) -> TestBroker {
-    let (home, writer) = (Some(region("east")), Some(region("east")));
+    let home = Some(region("east"));
+    let writer = Some(region("east"));
     let record = tenancy::PrimaryRecord { step: 1, home, writer, protected, ..Default::default() };
     broker.put(keys::primary_key(topic().namespace()), &record);
     receive(&mut broker, "west", RegionFrame::Open { link: OF_WEST, topic: topic(), generation: 0 });

@@ -90,7 +90,8 @@ fn consumer() -> CommandSubscribe {
 }
 
 fn reader(name: &str, start: Option<Position>) -> CommandSubscribe {
-    let (subscription, start_message_id) = (name.to_owned(), start.map(message_id));
+    let subscription = name.to_owned();
+    let start_message_id = start.map(message_id);
     CommandSubscribe { subscription, durable: Some(false), start_message_id, ..consumer() }
 }
 
@@ -121,7 +122,8 @@ fn read(broker: &mut TestBroker, conn: u64, command: CommandSubscribe) -> Vec<Po
 
 fn ack(broker: &mut TestBroker, conn: u64, kind: AckType, at: Position, left: &[i64]) {
     let message_id = vec![MessageIdData { ack_set: left.to_vec(), ..message_id(at) }];
-    let (ack_type, request_id) = (kind as i32, Some(99));
+    let ack_type = kind as i32;
+    let request_id = Some(99);
     broker.send_command(conn, CommandAck { consumer_id: 1, ack_type, message_id, request_id, ..Default::default() });
 }
 
@@ -255,7 +257,8 @@ fn a_topic_of_tombstones_has_no_last_message_and_no_backlog() {
 fn a_reader_that_lags_behind_a_run_still_gets_the_tombstones_in_the_log() {
     let mut broker = fixture();
     join(&mut broker, 9, CommandSubscribe { read_compacted: None, ..consumer() }, 1);
-    let (value, tombstone) = (put(&mut broker, "a", 1), put(&mut broker, "a", 0));
+    let value = put(&mut broker, "a", 1);
+    let tombstone = put(&mut broker, "a", 0);
     join(&mut broker, 2, reader("table", None), 1);
     compact(&mut broker);
     broker.flow(2, 10);
@@ -270,7 +273,8 @@ fn a_connected_reader_keeps_the_ledgers_until_it_has_their_tombstones() {
         compact_and_free(&mut broker);
         join(&mut broker, 2, reader("table", None), permits);
         let mut got = received(&mut broker, 2);
-        let (large, tombstone) = (put(&mut broker, "d", 300_000), put(&mut broker, "a", 0));
+        let large = put(&mut broker, "d", 300_000);
+        let tombstone = put(&mut broker, "a", 0);
         compact(&mut broker);
         broker.advance(120 * SECOND);
         assert_eq!(last_message(&mut broker, 2), Some((tombstone, -1)));
@@ -363,7 +367,9 @@ fn a_replicated_subscription_loses_no_value_in_a_failover() {
 #[test]
 fn random_histories_match_a_table() {
     for seed in 0..12 {
-        let (mut broker, mut rng, mut latest) = (fixture(), Rng::new(seed), BTreeMap::new());
+        let mut broker = fixture();
+        let mut rng = Rng::new(seed);
+        let mut latest = BTreeMap::new();
         let mut write = |broker: &mut TestBroker, rng: &mut Rng| {
             let key = format!("k{}", rng.range(0, 25));
             latest.insert(key.clone(), put(broker, &key, 12_000));
@@ -371,7 +377,8 @@ fn random_histories_match_a_table() {
         (0..40).for_each(|_| write(&mut broker, &mut rng));
         compact_and_free(&mut broker);
         join(&mut broker, 2, consumer(), 1);
-        let (mut held, mut acked) = (Vec::new(), Vec::new());
+        let mut held = Vec::new();
+        let mut acked = Vec::new();
         for _ in 0..80 {
             match rng.range(0, 20) {
                 0 => compact(&mut broker),

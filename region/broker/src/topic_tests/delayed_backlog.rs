@@ -39,7 +39,8 @@ fn with_quota(kind: BacklogQuotaType, limit: u64, policy: BacklogPolicy) -> Test
 }
 
 fn publish_delayed(broker: &mut TestBroker, sequence: u64, delay_s: u64) {
-    let (publish_time, at) = (broker.now.wall_ms, broker.now.wall_ms + delay_s * 1000);
+    let publish_time = broker.now.wall_ms;
+    let at = broker.now.wall_ms + delay_s * 1000;
     let metadata = MessageMetadata { publish_time, deliver_at_time: Some(at.cast_signed()), ..Default::default() };
     broker.send(1, sequence, metadata, &[b'x'; 100]);
 }

@@ -165,7 +165,8 @@ fn a_relative_rate_comes_on_top_of_what_is_published() {
                 if of_topic { &mut policies.topic_dispatch_rate } else { &mut policies.subscription_dispatch_rate };
             rates.insert("east".to_owned(), rate);
         });
-        let (mut sequence, mut got) = (0, 0);
+        let mut sequence = 0;
+        let mut got = 0;
         for second in 0..60 {
             for _ in 0..10 {
                 broker.publish(1, sequence, "x");

@@ -67,7 +67,8 @@ fn delivered_after_restart(broker: &mut TestBroker) -> Vec<String> {
 
 #[test]
 fn a_pulsar_consumer_gets_a_plain_entry_as_if_it_were_published_in_its_own_format() {
-    let (mut plain, mut pulsar) = (subscribed(5), subscribed(5));
+    let mut plain = subscribed(5);
+    let mut pulsar = subscribed(5);
     assert_eq!(publish(&mut plain, 2, EntryFormat::Plain, body(0, "hello")), Ok(()));
     pulsar.connect(2);
     pulsar.produce(2, named(1, "p"));
@@ -88,11 +89,13 @@ fn a_format_that_is_not_enabled_and_a_damaged_body_are_rejected() {
 
 #[test]
 fn a_region_neither_announces_nor_stores_a_format_that_is_not_enabled() {
-    let (mut broker, link) = (fixture(), 5 << 24 | 1);
+    let mut broker = fixture();
+    let link = 5 << 24 | 1;
     to_west(&mut broker);
     from_west(&mut broker, RegionFrame::Open { link, topic: TopicName::parse(TOPIC).unwrap(), generation: 0 });
     let data = EntryData::new(vec![1, EntryFormat::Plain.number()].into(), body(0, "x"));
-    let (previous, position) = (Position::EARLIEST, Position::new(LedgerId(9), 0));
+    let previous = Position::EARLIEST;
+    let position = Position::new(LedgerId(9), 0);
     from_west(&mut broker, RegionFrame::Entry { link, previous, position, data });
     let frames: Vec<_> = to_west(&mut broker).into_iter().filter(|frame| frame.link() == Some(link)).collect();
     let [RegionFrame::Opened { .. }, announcement] = &frames[..] else { panic!("{frames:?}") };
@@ -130,7 +133,8 @@ fn a_backup_reads_the_stored_format_and_a_restore_writes_it() {
         broker.flow(8, 10);
         std::mem::take(&mut broker.delivered)
     };
-    let (mut original, mut restored) = (subscribed(5), subscribed(5));
+    let mut original = subscribed(5);
+    let mut restored = subscribed(5);
     assert_eq!(publish(&mut original, 2, EntryFormat::Plain, body(0, "hello")), Ok(()));
     let backup = back_up(&mut original);
     assert_eq!(backup, [entry::tagged::tag(EntryFormat::Plain, 1, &body(0, "hello"))]);

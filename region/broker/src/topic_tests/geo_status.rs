@@ -52,7 +52,8 @@ fn stats_have_the_fields_that_explain_a_stalled_replicator() {
     let mut broker = fixture();
     let link = open(&mut broker);
     broker.publish(1, 0, "a");
-    let (position, broker_ms) = (last(&mut broker), broker.now.wall_ms);
+    let position = last(&mut broker);
+    let broker_ms = broker.now.wall_ms;
     from_west(&mut broker, RegionFrame::Ack { link, position, credit_bytes: 1 << 20 });
     let replies = broker.topic_op(TopicOp::Stats);
     let [AdminReply::Stats(stats)] = &replies[..] else { panic!("{replies:?}") };

@@ -69,7 +69,8 @@ fn an_acknowledgement_of_an_open_transaction_keeps_its_ledger() {
     publish(&mut broker, 0..31);
     let mut ids = received(&mut broker);
     broker.advance(LATER);
-    let (txn, pending) = (Txn::begin(&mut broker), ids.remove(10));
+    let txn = Txn::begin(&mut broker);
+    let pending = ids.remove(10);
     txn.ack_id(&mut broker, 2, wire::pulsar::command_ack::AckType::Individual, pending.clone());
     ack(&mut broker, ids[1..].to_vec(), None);
     broker.advance(Duration::from_secs(10));

@@ -64,7 +64,8 @@ fn gaps_at_both_ends_survive_a_restart_and_an_ordinary_producer_adds_none() {
 
 #[test]
 fn the_permission_to_produce_does_not_allow_choosing_offsets() {
-    let (mut broker, mut grants) = (TestBroker::with_auth(), auth::Grants::default());
+    let mut broker = TestBroker::with_auth();
+    let mut grants = auth::Grants::default();
     grants.grant_namespace("writer", [auth::Action::Produce].into());
     broker.set_grants(grants);
     let data = token_of(&claims("writer"));

@@ -114,7 +114,8 @@ fn a_region_that_a_namespace_does_not_replicate_with_is_refused_for_now() {
     from_west(&mut broker, open("persistent://acme/other/t"));
     let missing = responses(&mut broker);
     assert!(missing[0].starts_with("refused, retry true: namespace acme/other does not exist"), "{missing:?}");
-    let (west, unknown) = (keys::cluster_key(&super::regions::west()), ClusterData::default());
+    let west = keys::cluster_key(&super::regions::west());
+    let unknown = ClusterData::default();
     broker.put(west, &unknown);
     from_west(&mut broker, open(TOPIC));
     let unregistered = responses(&mut broker);

@@ -379,7 +379,8 @@ fn a_share_group_cannot_start_before_values_that_it_would_miss() {
     partition.wait(duration("1h"));
     assert_eq!(partition.join_share_group("late", StartAt::Earliest), Err(ErrorCode::NotAllowed));
     assert_eq!(partition.join_share_group("late", StartAt::Time(1)), Err(ErrorCode::NotAllowed));
-    let (now_ms, mut refused) = (partition.broker.now.wall_ms, Vec::new());
+    let now_ms = partition.broker.now.wall_ms;
+    let mut refused = Vec::new();
     for later in ["b=1", "c=1"] {
         for offset in [0, 1] {
             let replies = partition.broker.topic_op(TopicOp::Log(LogOp::FindOffset(offset)));

@@ -204,7 +204,8 @@ fn sequences_survive_a_crash_before_the_first_checkpoint_if_other_messages_follo
 fn other_messages_wait_until_the_first_checkpoint_is_durable() {
     let mut broker = fixture(false);
     send(&mut broker, [batch(None, b"opens the ledger")]);
-    (broker.hold_meta, broker.hold_storage) = (true, true);
+    broker.hold_meta = true;
+    broker.hold_storage = true;
     assert_eq!(send(&mut broker, [numbered(7, 0, 0), batch(None, b"v")]), []);
     broker.release_storage();
     broker.advance(Duration::from_millis(100));

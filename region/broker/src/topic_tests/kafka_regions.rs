@@ -59,8 +59,8 @@ fn heartbeat(broker: &mut TestBroker, epoch: i32) -> Result<GroupReply, GroupErr
 }
 
 fn call_group(broker: &mut TestBroker, op: GroupOp) -> Result<GroupReply, GroupError> {
-    let (conn, info) =
-        (ConnId(9), ConnInfo { peer: "10.0.0.9:1".to_owned(), tls_common_name: None, tls: false, listener: None });
+    let conn = ConnId(9);
+    let info = ConnInfo { peer: "10.0.0.9:1".to_owned(), tls_common_name: None, tls: false, listener: None };
     broker.handle(BrokerInput::Client(ClientInput::ApiClientOpened { conn, info }));
     let group =
         GroupRequest { request_id: 1, namespace: namespace(), group: "g".to_owned(), op, isolation: Isolation::None };

@@ -74,7 +74,8 @@ fn a_cumulative_acknowledgement_covers_earlier_ledgers() {
     for acked in 0..MESSAGES {
         let mut broker = fixture(SubType::Exclusive);
         let got = read(&mut broker);
-        let (ack_type, message_id) = (AckType::Cumulative as i32, vec![got[acked as usize].0.clone()]);
+        let ack_type = AckType::Cumulative as i32;
+        let message_id = vec![got[acked as usize].0.clone()];
         broker.send_command(
             2,
             CommandAck { consumer_id: 1, ack_type, message_id, request_id: Some(9), ..CommandAck::default() },

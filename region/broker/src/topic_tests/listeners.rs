@@ -25,7 +25,8 @@ fn connect(broker: &mut TestBroker, conn: u64, listener: &str, tls: bool) {
 }
 
 fn look_up(broker: &mut TestBroker, conn: u64, listener: Option<&str>) -> String {
-    let (topic, advertised_listener_name) = (TOPIC.to_owned(), listener.map(str::to_owned));
+    let topic = TOPIC.to_owned();
+    let advertised_listener_name = listener.map(str::to_owned);
     broker.send_command(
         conn,
         CommandLookupTopic { topic, request_id: 7, advertised_listener_name, ..Default::default() },
@@ -54,7 +55,8 @@ fn a_lookup_gets_the_listener_that_it_names_or_else_that_of_its_port() {
 fn a_client_of_a_listener_is_sent_to_the_same_listener_of_the_primary_while_that_has_one() {
     let mut regions = Regions::with_options(&with_listener());
     regions.drops = |frame| matches!(frame, RegionFrame::Policy { key, .. } if key == "listeners");
-    let (number, broker_service_url) = (Some(RegionId(1)), Some("pulsar://east:6650".to_owned()));
+    let number = Some(RegionId(1));
+    let broker_service_url = Some("pulsar://east:6650".to_owned());
     let registered = ClusterData { number, broker_service_url, ..ClusterData::default() };
     regions.brokers[WEST].put(keys::cluster_key(&region(EAST)), &registered);
     set_primary(&mut regions, EAST, EAST);

@@ -13,7 +13,8 @@ use wire::pulsar::{CommandProducer, CommandSend, MessageMetadata};
 /// Each of these topics gets a durable subscription, a producer of connection 1, and a message.
 fn fill(broker: &mut TestBroker, numbers: Range<usize>) {
     for number in numbers {
-        let (topic, producer_id) = (format!("{TOPIC}-{number}"), number as u64 + 1);
+        let topic = format!("{TOPIC}-{number}");
+        let producer_id = number as u64 + 1;
         let initial_subscription_name = Some("s".to_owned());
         broker.produce(
             1,
@@ -35,7 +36,8 @@ fn bytes_held(topics: usize) -> usize {
     fixture.hold_meta = true;
     // They have the same names in every run, because names decide how full the nodes of a map are.
     for number in 0..UNSHRUNK_MAX {
-        let (topic, producer_id) = (format!("{TOPIC}-opening-{number}"), (topics + number) as u64 + 1);
+        let topic = format!("{TOPIC}-opening-{number}");
+        let producer_id = (topics + number) as u64 + 1;
         fixture.produce(1, CommandProducer { topic, producer_id, ..CommandProducer::default() });
     }
     let broker = fixture.broker;
@@ -64,7 +66,8 @@ fn deadlines_that_fall_together_leave_room_for_other_inputs() {
 
 #[test]
 fn at_shutdown_logs_close_a_few_at_a_time_and_none_reopens() {
-    let (mut broker, topics) = (TestBroker::new(options(), |_| ()), CONCURRENT_CLOSES_MAX + 10);
+    let mut broker = TestBroker::new(options(), |_| ());
+    let topics = CONCURRENT_CLOSES_MAX + 10;
     broker.connect(1);
     fill(&mut broker, 0..topics);
     broker.hold_meta = true;

@@ -40,14 +40,16 @@ impl Client {
 
     /// A reader that starts after `start`, and discards ids up to it as the Go client does.
     fn reader(start: Position) -> Self {
-        let (subscription, start_message_id) = ("reader".to_owned(), Some(message_id(start)));
+        let subscription = "reader".to_owned();
+        let start_message_id = Some(message_id(start));
         let subscribe = CommandSubscribe { subscription, durable: Some(false), start_message_id, ..Default::default() };
         Self { discards_up_to: start, ..Self::new(200, subscribe) }
     }
 
     fn connect(&mut self, regions: &mut Regions, at: usize) {
         regions.brokers[self.region].close(self.conn);
-        (self.region, self.conn) = (at, self.conn + 1);
+        self.region = at;
+        self.conn = self.conn + 1;
         regions.brokers[at].connect(self.conn);
         regions.brokers[at].subscribe(self.conn, self.subscribe.clone());
         regions.brokers[at].flow(self.conn, 1_000);
@@ -138,7 +140,8 @@ fn moved_to_east(regions: &mut Regions) -> Client {
 #[test]
 fn a_cumulative_consumer_gets_the_backlog_and_new_messages_after_every_move() {
     for kind in [SubType::Exclusive, SubType::Failover] {
-        let (mut regions, mut client) = (Regions::new(), Client::consumer(kind, true));
+        let mut regions = Regions::new();
+        let mut client = Client::consumer(kind, true);
         client.connect(&mut regions, EAST);
         regions.publish(EAST, &["backlog"]);
         assert_eq!(client.receive(&mut regions), ["backlog"]);
@@ -169,9 +172,11 @@ fn ids_keep_growing_when_the_topic_is_deleted_everywhere_and_created_again() {
 
 #[test]
 fn ids_equal_receipts_until_a_cumulative_consumer_moves_to_a_lower_region() {
-    let (mut regions, mut client) = (Regions::new(), Client::consumer(SubType::Exclusive, true));
+    let mut regions = Regions::new();
+    let mut client = Client::consumer(SubType::Exclusive, true);
     let mut shared = Client::consumer(SubType::Shared, true);
-    (shared.conn, shared.subscribe.subscription) = (300, "shared".to_owned());
+    shared.conn = 300;
+    shared.subscribe.subscription = "shared".to_owned();
     for (at, is_plain) in [(EAST, true), (WEST, true), (EAST, false)] {
         client.connect(&mut regions, at);
         shared.connect(&mut regions, at);
@@ -184,7 +189,8 @@ fn ids_equal_receipts_until_a_cumulative_consumer_moves_to_a_lower_region() {
 
 #[test]
 fn the_generation_is_stored_before_it_is_used_and_survives_a_restart() {
-    let (mut regions, mut client) = (Regions::new(), Client::consumer(SubType::Exclusive, true));
+    let mut regions = Regions::new();
+    let mut client = Client::consumer(SubType::Exclusive, true);
     client.connect(&mut regions, WEST);
     regions.publish(WEST, &["a", "b", "c"]);
     client.process(&mut regions, 2);
@@ -203,7 +209,8 @@ fn the_generation_is_stored_before_it_is_used_and_survives_a_restart() {
 
 #[test]
 fn a_failover_passes_ids_that_were_never_announced_and_late_messages_follow() {
-    let (mut regions, mut client) = (Regions::new(), Client::consumer(SubType::Exclusive, true));
+    let mut regions = Regions::new();
+    let mut client = Client::consumer(SubType::Exclusive, true);
     regions.publish(WEST, &["a"]);
     regions.cut();
     client.connect(&mut regions, WEST);
@@ -224,7 +231,8 @@ fn a_failover_passes_ids_that_were_never_announced_and_late_messages_follow() {
 
 #[test]
 fn a_consumer_that_outran_the_claim_is_reconnected_and_loses_nothing() {
-    let (mut regions, mut client) = (Regions::new(), Client::consumer(SubType::Exclusive, true));
+    let mut regions = Regions::new();
+    let mut client = Client::consumer(SubType::Exclusive, true);
     client.connect(&mut regions, EAST);
     regions.publish(EAST, &["a"]);
     regions.cut();
@@ -253,7 +261,8 @@ fn consumers_in_both_regions_at_once_do_not_disconnect_each_other() {
 
 #[test]
 fn a_subscription_that_is_replicated_while_its_consumer_runs_claims_its_ids() {
-    let (mut regions, mut client) = (Regions::new(), Client::consumer(SubType::Exclusive, false));
+    let mut regions = Regions::new();
+    let mut client = Client::consumer(SubType::Exclusive, false);
     client.connect(&mut regions, WEST);
     let op = TopicOp::SetReplicated { name: SubscriptionName::parse("s").unwrap(), on: true };
     assert!(matches!(regions.brokers[WEST].topic_op(op)[..], [AdminReply::Done]));

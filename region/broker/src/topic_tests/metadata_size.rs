@@ -50,7 +50,8 @@ fn peak_bytes_of_a_slow_topic(restart_every_days: u64) -> u64 {
     let mut broker = TestBroker::with_defaults(options(), defaults, |policies| policies.retention = retention);
     let three_bookies = |broker: &mut TestBroker| broker.broker.core.bookies = [1, 2, 3].map(NodeId).to_vec();
     three_bookies(&mut broker);
-    let (before, mut peak) = (broker.meta.bytes(), 0);
+    let before = broker.meta.bytes();
+    let mut peak = 0;
     let mut broker = subscribed(broker);
     for message in 1..=400 * 4 {
         broker.publish(1, message, &"x".repeat(1_000));
@@ -134,7 +135,8 @@ fn a_full_store_refuses_publishing_with_its_reason_until_the_backlog_is_consumed
 #[test]
 fn a_full_store_refuses_a_new_topic_with_its_reason() {
     let mut broker = TestBroker::new(options(), |_| ());
-    (broker.admission.growth_prefixes, broker.admission.growth_bytes_max) = (&tenancy::keys::GROWTH_PREFIXES, 0);
+    broker.admission.growth_prefixes = &tenancy::keys::GROWTH_PREFIXES;
+    broker.admission.growth_bytes_max = 0;
     broker.connect(1);
     broker.produce(1, named(1, "p"));
     assert_eq!(

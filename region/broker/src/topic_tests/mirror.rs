@@ -384,10 +384,8 @@ fn of_many_namespaces_a_round_announces_the_changed_ones_and_a_part_of_the_other
     static ANNOUNCED: AtomicUsize = AtomicUsize::new(0);
     let mut regions = with_primary(false);
     let policies = core(&regions, EAST).directory.namespace(&namespace()).unwrap().clone();
-    let (primary, record) = (
-        core(&regions, EAST).directory.primary(&namespace()).unwrap().clone(),
-        tenancy::PolicyRecord { policies, ..Default::default() },
-    );
+    let primary = core(&regions, EAST).directory.primary(&namespace()).unwrap().clone();
+    let record = tenancy::PolicyRecord { policies, ..Default::default() };
     for name in (1..500).map(|number| base::NamespaceName::new("acme", &format!("n{number}")).unwrap()) {
         for broker in &mut regions.brokers {
             broker.put(keys::namespace_key(&name), &record);
@@ -414,7 +412,8 @@ fn of_many_namespaces_a_round_announces_the_changed_ones_and_a_part_of_the_other
 
 #[test]
 fn a_mirrored_tenant_shares_its_quotas_and_revocations() {
-    let (mut regions, both) = (with_primary(true), [region(EAST), region(WEST)]);
+    let mut regions = with_primary(true);
+    let both = [region(EAST), region(WEST)];
     let tenant = |regions: &Regions, at| core(regions, at).directory.tenant(namespace().tenant()).cloned().unwrap();
     let tokens = RevocationTarget::Subject("app".to_owned());
     let is_revoked = |regions: &Regions, at| {

@@ -25,7 +25,9 @@ fn producer(request_id: u64, name: &str) -> CommandProducer {
 }
 
 fn consumer(request_id: u64, subscription: &str, kind: SubType) -> CommandSubscribe {
-    let (topic, subscription, sub_type) = (TOPIC.to_owned(), subscription.to_owned(), kind as i32);
+    let topic = TOPIC.to_owned();
+    let subscription = subscription.to_owned();
+    let sub_type = kind as i32;
     CommandSubscribe { topic, subscription, request_id, sub_type, ..CommandSubscribe::default() }
 }
 

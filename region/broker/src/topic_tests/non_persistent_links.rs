@@ -28,7 +28,8 @@ fn fixture() -> TestBroker {
     event(&mut broker, RegionEvent::Up { region: region("west") });
     (1..=2).for_each(|conn| broker.connect(conn));
     broker.produce(1, CommandProducer { topic: TOPIC.to_owned(), ..named(1, "p") });
-    let (topic, subscription) = (TOPIC.to_owned(), "s".to_owned());
+    let topic = TOPIC.to_owned();
+    let subscription = "s".to_owned();
     broker.subscribe(2, CommandSubscribe { topic, subscription, request_id: 2, ..CommandSubscribe::default() });
     broker.flow(2, 100);
     (1..=2).for_each(|conn| drop(broker.take_commands(conn)));

@@ -88,7 +88,8 @@ fn put(broker: &mut TestBroker, keys: &str) {
     for key in keys.chars() {
         batch.push(SingleMessageMetadata { partition_key: Some(key.to_string()), ..Default::default() }, b"v");
     }
-    let (num_messages_in_batch, publish_time) = (Some(batch.messages().cast_signed()), broker.now.wall_ms);
+    let num_messages_in_batch = Some(batch.messages().cast_signed());
+    let publish_time = broker.now.wall_ms;
     broker.send(1, 0, MessageMetadata { num_messages_in_batch, publish_time, ..Default::default() }, &batch.finish());
 }
 
@@ -164,7 +165,8 @@ fn the_bounds_follow_publishes_truncation_and_restarts() {
 
 #[test]
 fn every_offset_and_time_leads_to_its_entry() {
-    let (mut broker, mut entries) = (fixture(|_| ()), Vec::new());
+    let mut broker = fixture(|_| ());
+    let mut entries = Vec::new();
     for keys in ["abc", "d", "efghi", "jk", "l", "mnop"] {
         entries.push(TimedOffset { offset: bounds(&mut broker).1, time_ms: broker.now.wall_ms });
         put(&mut broker, keys);
@@ -296,7 +298,8 @@ fn a_kafka_topic_retains_seven_days_and_is_not_deleted_for_inactivity() {
 
 #[test]
 fn partitions_inherit_the_default_retention_and_a_policy_overrides_it() {
-    let (mut broker, name) = (TestBroker::new(options(), |_| ()), TopicName::parse(TOPIC).unwrap());
+    let mut broker = TestBroker::new(options(), |_| ());
+    let name = TopicName::parse(TOPIC).unwrap();
     let retention = |broker: &TestBroker| {
         broker.broker.core.directory.effective(&name.with_partition(1)).unwrap().storage.retention
     };

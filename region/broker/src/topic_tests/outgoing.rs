@@ -136,7 +136,8 @@ fn a_backlog_under_a_byte_rate_is_sent_in_small_steps_at_that_rate() {
         replicate(policies);
         policies.namespace_replication_rate = Some(rate);
     });
-    let (link, mut total) = (open(&mut broker, None), 0);
+    let link = open(&mut broker, None);
+    let mut total = 0;
     for _ in 0..50 {
         let sent = entries(&mut broker);
         assert!(sent.len() <= 2, "{} entries in one millisecond", sent.len());

@@ -47,14 +47,18 @@ impl Log {
         for _ in 0..batches {
             let mut batch = Builder::default();
             for offset_delta in 0..2 {
-                let (offset, time_ms) = (self.next_offset, time_of(self.next_offset));
-                let (key, timestamp_ms) = ((offset % KEYS).to_string(), time_ms.cast_signed());
-                let (key, value) = (Some(key.as_bytes()), Some(&value[..]));
+                let offset = self.next_offset;
+                let time_ms = time_of(self.next_offset);
+                let key = (offset % KEYS).to_string();
+                let timestamp_ms = time_ms.cast_signed();
+                let key = Some(key.as_bytes());
+                let value = Some(&value[..]);
                 batch.push(&Record { offset_delta, timestamp_ms, key, value, headers: Vec::new() });
                 self.records.push(TimedOffset { offset, time_ms });
                 self.next_offset += 1;
             }
-            let (format, body) = (EntryFormat::Kafka, batch.finish(None));
+            let format = EntryFormat::Kafka;
+            let body = batch.finish(None);
             let publish =
                 PublishRequest { producer_id: 0, sequence_id: 0, highest_sequence_id: None, format, body, txn: None };
             request(&mut self.broker, ClientRequest::Publish(publish));
@@ -106,7 +110,8 @@ fn every_order_of_timestamps_is_searched_exactly_also_after_restarts_deletions_a
 
 #[test]
 fn a_pulsar_message_counts_at_its_event_time_or_else_its_publish_time() {
-    let (mut log, publish_time) = (Log::new(), 3_000);
+    let mut log = Log::new();
+    let publish_time = 3_000;
     log.broker.connect(1);
     log.broker.produce(1, named(1, "p"));
     let single = |event_time| MessageMetadata { event_time, publish_time, ..Default::default() };

@@ -19,10 +19,12 @@ const STATE: &str = "persistent://acme/orders/__transaction_functions_state_0123
 /// East's consumer on connection 2 has received three messages, and its producer on connection 3 writes to `output`.
 fn pipeline(protected: bool, output: &str) -> Regions {
     let mut regions = with_primary(protected);
-    let (reports, mut record) = (NamespaceName::parse("acme/reports").unwrap(), PolicyRecord::default());
+    let reports = NamespaceName::parse("acme/reports").unwrap();
+    let mut record = PolicyRecord::default();
     record.policies.replication_clusters = [region(EAST), region(WEST)].into();
     regions.brokers.iter_mut().for_each(|broker| broker.put(keys::namespace_key(&reports), &record));
-    let (home, writer) = (Some(region(EAST)), Some(region(EAST)));
+    let home = Some(region(EAST));
+    let writer = Some(region(EAST));
     let primary = PrimaryRecord { step: 1, home, writer, protected, ..Default::default() };
     regions.brokers[EAST].put(keys::primary_key(&reports), &primary);
     regions.publish(EAST, &["a", "b", "c"]);

@@ -200,7 +200,8 @@ fn a_cumulative_acknowledgement_counts_in_the_other_region_and_after_a_restart()
     let mut regions = Regions::new();
     regions.consume(EAST, 2, SubType::Exclusive, true);
     regions.publish(EAST, &["a0", "a1", "a2"]);
-    let (ack_type, message_id) = (command_ack::AckType::Cumulative as i32, vec![regions.brokers[EAST].id(1)]);
+    let ack_type = command_ack::AckType::Cumulative as i32;
+    let message_id = vec![regions.brokers[EAST].id(1)];
     regions.brokers[EAST].send_command(2, CommandAck { consumer_id: 1, ack_type, message_id, ..CommandAck::default() });
     regions.settle();
     assert_eq!(regions.backlog(WEST), 1);
@@ -425,7 +426,8 @@ fn a_subscription_that_begins_at_the_end_takes_nothing_from_one_that_began_befor
     regions.connect();
     regions.publish(EAST, &["a0"]);
     regions.cut();
-    let (name, start) = (SubscriptionName::parse("late").unwrap(), StartAt::Latest);
+    let name = SubscriptionName::parse("late").unwrap();
+    let start = StartAt::Latest;
     for (at, start) in [(EAST, start), (WEST, StartAt::Earliest)] {
         let create = TopicOp::CreateSubscription { name: name.clone(), start, properties: Default::default() };
         assert!(matches!(regions.brokers[at].topic_op(create)[..], [AdminReply::Done]));
@@ -455,7 +457,8 @@ fn an_id_that_a_client_got_in_one_region_names_the_same_message_in_the_other() {
     (0..4).for_each(|_| regions.settle());
     regions.cut();
     regions.consume(WEST, 2, SubType::Shared, false);
-    let (ack_type, message_id) = (command_ack::AckType::Individual as i32, vec![ids[3].clone()]);
+    let ack_type = command_ack::AckType::Individual as i32;
+    let message_id = vec![ids[3].clone()];
     let ack = CommandAck { consumer_id: 1, ack_type, message_id, request_id: Some(5), ..CommandAck::default() };
     regions.brokers[WEST].send_command(2, ack);
     assert_eq!((regions.brokers[WEST].lines(2), regions.backlog(WEST)), (vec!["acked 1 5".to_owned()], 4));

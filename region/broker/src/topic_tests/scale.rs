@@ -26,7 +26,8 @@ fn start(topic: &str, set: impl FnOnce(&mut Policies)) -> TestBroker {
 }
 
 fn join(broker: &mut TestBroker, (conn, consumer_id): (u64, u64), topic: &str, subscription: &str, kind: SubType) {
-    let (topic, subscription) = (topic.to_owned(), subscription.to_owned());
+    let topic = topic.to_owned();
+    let subscription = subscription.to_owned();
     broker.subscribe(conn, CommandSubscribe { topic, subscription, consumer_id, ..earliest(0, kind) });
 }
 
@@ -82,7 +83,8 @@ fn idle_subscriptions_add_no_work_to_a_message() {
 
 #[test]
 fn a_wide_fan_out_takes_several_steps_and_misses_no_subscription() {
-    let (mut broker, count) = (start(TOPIC, |_| ()), STEP_UNITS_MAX / SUBSCRIPTION_UNITS);
+    let mut broker = start(TOPIC, |_| ());
+    let count = STEP_UNITS_MAX / SUBSCRIPTION_UNITS;
     fan_out(&mut broker, TOPIC, 1..=count);
     broker.publish(PRODUCER, 0, "first");
     assert!((1..count).contains(&(broker.delivered.len() as u64)), "{} in one step", broker.delivered.len());
@@ -93,7 +95,8 @@ fn a_wide_fan_out_takes_several_steps_and_misses_no_subscription() {
 
 #[test]
 fn held_messages_of_a_wide_non_persistent_topic_go_out_in_several_steps() {
-    let (mut broker, count) = (start(NON_PERSISTENT, |_| ()), 100);
+    let mut broker = start(NON_PERSISTENT, |_| ());
+    let count = 100;
     fan_out(&mut broker, NON_PERSISTENT, 1..=count);
     broker.publish_together(PRODUCER, 0..count);
     assert!((1..STEP_UNITS_MAX).contains(&(broker.delivered.len() as u64)), "{} in one step", broker.delivered.len());
@@ -119,7 +122,8 @@ fn consumers_of_every_type_join_and_leave_with_linear_work() {
                     broker.advance(Duration::ZERO);
                 })
             };
-            let (few, many) = (cost(120), cost(360));
+            let few = cost(120);
+            let many = cost(360);
             assert!(many <= 4 * few, "{kind:?} on {name}: {few} and {many} visits");
         }
     }
@@ -127,7 +131,8 @@ fn consumers_of_every_type_join_and_leave_with_linear_work() {
 
 #[test]
 fn a_connection_with_many_consumers_is_torn_down_in_steps_and_their_messages_go_to_the_survivor() {
-    let (mut broker, at_once) = (start(TOPIC, |_| ()), STEP_UNITS_MAX / HANDLE_UNITS);
+    let mut broker = start(TOPIC, |_| ());
+    let at_once = STEP_UNITS_MAX / HANDLE_UNITS;
     for consumer_id in 1..=3 * at_once {
         join(&mut broker, (CROWD, consumer_id), TOPIC, "s", SubType::KeyShared);
         broker.send_command(CROWD, CommandFlow { consumer_id, message_permits: 1 });
@@ -144,7 +149,8 @@ fn a_connection_with_many_consumers_is_torn_down_in_steps_and_their_messages_go_
 
 #[test]
 fn an_exclusive_consumer_reconnects_while_its_old_connection_is_still_being_torn_down() {
-    let (mut broker, count) = (start(TOPIC, |_| ()), 3 * STEP_UNITS_MAX / HANDLE_UNITS);
+    let mut broker = start(TOPIC, |_| ());
+    let count = 3 * STEP_UNITS_MAX / HANDLE_UNITS;
     fan_out(&mut broker, TOPIC, 1..=count);
     broker.close(CROWD);
     let subscription = format!("s{count}");
@@ -165,7 +171,8 @@ fn consumers_without_permits_add_no_work_to_a_message() {
             publish_keys(&mut broker, 1..=300);
             visits(|| publish_keys(&mut broker, 301..=400))
         };
-        let (few, many) = (cost(10), cost(200));
+        let few = cost(10);
+        let many = cost(200);
         assert!(many <= 2 * few, "{kind:?} on {name}: {few} and {many} visits");
     }
 }
@@ -197,7 +204,8 @@ fn the_time_to_live_moves_a_bounded_number_of_subscriptions_per_check_and_all_in
     let mut behind: Vec<usize> = Vec::new();
     for _ in 0..40 {
         let path = &topic(&broker).path;
-        let (subs, ledger) = (&path.subs, path.log.ledger());
+        let subs = &path.subs;
+        let ledger = path.log.ledger();
         behind.push(subs.by_id.values().filter(|sub| sub.backlog(ledger) > 0).count());
         broker.advance(Duration::from_millis(100));
     }
@@ -207,7 +215,8 @@ fn the_time_to_live_moves_a_bounded_number_of_subscriptions_per_check_and_all_in
 
 #[test]
 fn stats_of_many_subscriptions_take_several_steps_and_are_complete_or_refused() {
-    let (mut broker, count) = (start(TOPIC, |_| ()), 2_500);
+    let mut broker = start(TOPIC, |_| ());
+    let count = 2_500;
     add_idle_subscriptions(&mut broker, count as u64);
     assert!(broker.topic_op(TopicOp::Stats).is_empty() && broker.topic_op(TopicOp::InternalStats).is_empty());
     broker.advance(Duration::ZERO);
@@ -236,7 +245,8 @@ fn join_together(broker: &mut TestBroker, count: u64) {
 
 #[test]
 fn consumers_that_waited_for_their_subscription_or_topic_join_in_several_steps_and_in_order() {
-    let (mut broker, count) = (start(TOPIC, |_| ()), 3 * JOINS_PER_STEP);
+    let mut broker = start(TOPIC, |_| ());
+    let count = 3 * JOINS_PER_STEP;
     let expected: Vec<String> = (1..=count).map(|id| format!("success {id}")).collect();
     for waits_for in ["the cursor", "the topic"] {
         join_together(&mut broker, count);
@@ -251,7 +261,8 @@ fn consumers_that_waited_for_their_subscription_or_topic_join_in_several_steps_a
 
 #[test]
 fn a_consumer_that_waits_for_a_later_step_can_close_and_is_refused_by_an_unload() {
-    let (mut broker, count) = (start(TOPIC, |_| ()), 2 * JOINS_PER_STEP);
+    let mut broker = start(TOPIC, |_| ());
+    let count = 2 * JOINS_PER_STEP;
     join_together(&mut broker, count);
     let joined = count_received(&mut broker, CROWD, "success");
     broker.send_command(
@@ -273,17 +284,20 @@ fn consumers_join_a_terminated_topic_with_linear_work_and_one_notice_each() {
         assert_eq!(count_received(&mut broker, CROWD, "end"), count);
         cost
     };
-    let (few, many) = (cost(50), cost(150));
+    let few = cost(50);
+    let many = cost(150);
     assert!(many <= 4 * few, "{few} and {many} visits");
 }
 
 #[test]
 fn expiring_all_subscriptions_takes_several_steps_and_is_complete_or_refused() {
-    let (mut broker, count) = (start(TOPIC, |_| ()), SUBSCRIPTIONS_PER_STEP);
+    let mut broker = start(TOPIC, |_| ());
+    let count = SUBSCRIPTIONS_PER_STEP;
     add_idle_subscriptions(&mut broker, count as u64);
     let behind = |broker: &TestBroker| {
         let path = &topic(broker).path;
-        let (subs, ledger) = (&path.subs, path.log.ledger());
+        let subs = &path.subs;
+        let ledger = path.log.ledger();
         subs.by_id.values().filter(|sub| sub.backlog(ledger) > 0).count()
     };
     let begin = |broker: &mut TestBroker, number: u64| {
@@ -303,7 +317,8 @@ fn expiring_all_subscriptions_takes_several_steps_and_is_complete_or_refused() {
 
 #[test]
 fn many_subscriptions_are_freed_and_loaded_in_several_steps_and_follow_a_policy_set_meanwhile() {
-    let (mut broker, count) = (start(TOPIC, |_| ()), SUBSCRIPTIONS_PER_STEP + 10);
+    let mut broker = start(TOPIC, |_| ());
+    let count = SUBSCRIPTIONS_PER_STEP + 10;
     add_idle_subscriptions(&mut broker, count as u64);
     (0..3).for_each(|number| broker.publish(PRODUCER, number, "x"));
     broker.topic_op(TopicOp::Unload);

@@ -147,7 +147,9 @@ fn the_redirect_url_of_a_java_client_changes_over_time() {
         west.produce(3, named(9, "j"));
         west.lines(3).into_iter().find(|line| line.starts_with("moved")).unwrap()
     };
-    let (first, same, later) = (redirect(0), redirect(0), redirect(5));
+    let first = redirect(0);
+    let same = redirect(0);
+    let later = redirect(5);
     assert!(first.starts_with(&format!("moved producer 1 {TO_EAST}/")), "{first}");
     assert!(first == same && first != later, "{first} {same} {later}");
 }

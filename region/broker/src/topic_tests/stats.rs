@@ -162,7 +162,9 @@ fn a_message_in_chunks_counts_once_for_its_producer() {
     let mut broker = fixture();
     assert!(!stats(&mut broker, BacklogAgeScope::Slowest).traffic.msg_chunk_published);
     for chunk_id in [Some(0), Some(1)] {
-        let (uuid, num_chunks_from_msg, total_chunk_msg_size) = (Some("p-3".to_owned()), Some(2), Some(2));
+        let uuid = Some("p-3".to_owned());
+        let num_chunks_from_msg = Some(2);
+        let total_chunk_msg_size = Some(2);
         let chunk = MessageMetadata { uuid, chunk_id, num_chunks_from_msg, total_chunk_msg_size, ..Default::default() };
         broker.send(1, 3, chunk, b"x");
     }

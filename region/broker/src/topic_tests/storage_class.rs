@@ -22,8 +22,10 @@ const SECOND: Duration = Duration::from_secs(1);
 const OTHER: &str = "persistent://acme/orders/other";
 
 fn set_class(broker: &mut TestBroker, class: StorageClass) {
-    broker
-        .set_policies(|policies| (policies.storage_class, policies.deduplication_enabled) = (Some(class), Some(true)));
+    broker.set_policies(|policies| {
+        policies.storage_class = Some(class);
+        policies.deduplication_enabled = Some(true);
+    });
 }
 
 /// A producer of the class, whose journal does not respond.
@@ -221,7 +223,8 @@ fn an_mqtt_shard_counts_the_pending_messages_of_a_former_host_in_both_classes() 
         (1..=3).for_each(|conn| broker.connect(conn));
         broker.produce(1, CommandProducer { topic: MQTT.to_owned(), ..named(1, "p") });
         for (conn, name) in [(2, "mqtt"), (3, "other")] {
-            let (topic, subscription) = (MQTT.to_owned(), name.to_owned());
+            let topic = MQTT.to_owned();
+            let subscription = name.to_owned();
             broker.subscribe(conn, CommandSubscribe { topic, subscription, ..CommandSubscribe::default() });
         }
         broker.hold_storage = true;

@@ -28,7 +28,8 @@ fn fixture() -> TestBroker {
 }
 
 fn set_policies(broker: &mut TestBroker, mut policies: Value) {
-    (policies["offload_threshold"], policies["offload_deletion_lag_ms"]) = (json!(0), json!(0));
+    policies["offload_threshold"] = json!(0);
+    policies["offload_deletion_lag_ms"] = json!(0);
     set_namespace(broker, policies);
 }
 
@@ -58,11 +59,13 @@ enum Outage {
 impl Outage {
     fn begin(self, broker: &mut TestBroker) {
         assert!(counts(broker).1 >= 2, "ledgers were released: {:?}", counts(broker));
-        (broker.storage.objects.is_down, broker.is_store_hanging) = (true, matches!(self, Self::Hangs));
+        broker.storage.objects.is_down = true;
+        broker.is_store_hanging = matches!(self, Self::Hangs);
     }
 
     fn end(broker: &mut TestBroker) {
-        (broker.storage.objects.is_down, broker.is_store_hanging) = (false, false);
+        broker.storage.objects.is_down = false;
+        broker.is_store_hanging = false;
         for id in std::mem::take(&mut broker.hanging) {
             broker.handle(BrokerInput::Offload {
                 id,
@@ -131,7 +134,9 @@ fn a_topic_loads_and_serves_new_messages_whatever_state_it_derives_from_its_log(
 fn transactions_that_began_before_the_released_ledgers_are_recovered_and_ended() {
     let mut broker = fixture();
     consume(&mut broker, 2, SubType::Exclusive);
-    let (aborted, committed, idle) = (Txn::begin(&mut broker), Txn::begin(&mut broker), Txn::begin(&mut broker));
+    let aborted = Txn::begin(&mut broker);
+    let committed = Txn::begin(&mut broker);
+    let idle = Txn::begin(&mut broker);
     publish_history(&mut broker);
     let history = take_ids(&mut broker);
     ack(&mut broker, history);

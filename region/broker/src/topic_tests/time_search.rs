@@ -59,7 +59,8 @@ fn imported_messages_are_found_by_their_publish_times_and_their_ttl_starts_over(
     let metadata = vec![KeyValue { key: api::request::IMPORTER.to_owned(), value: "true".to_owned() }];
     broker.connect(2);
     broker.produce(2, CommandProducer { metadata, ..CommandProducer::default() });
-    let (now, start) = (broker.now.wall_ms, broker.now.wall_ms - 3_600_000);
+    let now = broker.now.wall_ms;
+    let start = broker.now.wall_ms - 3_600_000;
     // The third clock is slow, and the last one is ahead of the broker's.
     for (sequence, publish_time) in (0..).zip([start, start + 20_000, 0, start + 40_000, now + 3_600_000]) {
         broker.send(2, sequence, MessageMetadata { publish_time, ..MessageMetadata::default() }, b"x");

@@ -27,7 +27,8 @@ fn consumed(kind: SubType, set: impl FnOnce(&mut Policies)) -> TestBroker {
 fn a_pending_message_is_withheld_across_a_restart_until_its_transaction_aborts() {
     for kind in KINDS {
         let mut broker = consumed(kind, |_| ());
-        let (one, two) = (Txn::begin(&mut broker), Txn::begin(&mut broker));
+        let one = Txn::begin(&mut broker);
+        let two = Txn::begin(&mut broker);
         assert_eq!([one.ack(&mut broker, 2, 0), two.ack(&mut broker, 2, 1)], ["acked", "acked"]);
         assert_eq!(two.ack(&mut broker, 2, 0), "TransactionConflict");
         broker.send_command(2, CommandRedeliverUnacknowledgedMessages { consumer_id: 1, ..Default::default() });
@@ -75,7 +76,9 @@ fn a_transaction_may_exceed_the_unacked_limit_and_an_abort_counts_as_a_redeliver
 #[test]
 fn a_cumulative_acknowledgement_is_held_by_one_transaction_at_a_time() {
     let mut broker = consumed(SubType::Failover, |_| ());
-    let (one, two, id) = (Txn::begin(&mut broker), Txn::begin(&mut broker), broker.id(1));
+    let one = Txn::begin(&mut broker);
+    let two = Txn::begin(&mut broker);
+    let id = broker.id(1);
     let mut ack = |txn: Txn| txn.ack_id(&mut broker, 2, AckType::Cumulative, id.clone());
     assert_eq!([ack(one), ack(two)], ["acked", "TransactionConflict"]);
     restart(&mut broker);
@@ -112,7 +115,8 @@ fn transactions_share_a_batch_and_an_abort_redelivers_only_what_is_not_held() {
 fn a_commit_applies_after_a_reset_but_not_to_a_new_subscription_of_the_same_name() {
     let name = SubscriptionName::parse("s").unwrap();
     let mut broker = consumed(SubType::Shared, |_| ());
-    let (one, two) = (Txn::begin(&mut broker), Txn::begin(&mut broker));
+    let one = Txn::begin(&mut broker);
+    let two = Txn::begin(&mut broker);
     assert_eq!([one.ack(&mut broker, 2, 1), two.ack(&mut broker, 2, 2)], ["acked", "acked"]);
     admin(&mut broker, TopicOp::Reset { name: name.clone(), to: StartAt::Earliest });
     one.commit(&mut broker);
@@ -129,7 +133,8 @@ fn a_commit_applies_after_a_reset_but_not_to_a_new_subscription_of_the_same_name
 #[test]
 fn an_abort_redelivers_a_delayed_message_that_a_restart_released_again() {
     const COUNT: u64 = 1_500;
-    let (mut broker, second) = (fixture(|_| ()), std::time::Duration::from_secs(1));
+    let mut broker = fixture(|_| ());
+    let second = std::time::Duration::from_secs(1);
     consume(&mut broker, 2, SubType::Shared);
     broker.flow(2, 1_000);
     let deliver_at_time = i64::try_from(broker.now.wall_ms + 10_000).ok();
@@ -154,7 +159,8 @@ fn an_abort_redelivers_a_delayed_message_that_a_restart_released_again() {
 fn a_new_consumer_waits_for_the_outcome_of_a_pending_cumulative_acknowledgement() {
     for (commits, expected) in [(true, &["c"][..]), (false, &["a", "b", "c"])] {
         let mut broker = consumed(SubType::Exclusive, |_| ());
-        let (txn, id) = (Txn::begin(&mut broker), broker.id(1));
+        let txn = Txn::begin(&mut broker);
+        let id = broker.id(1);
         assert_eq!(txn.ack_id(&mut broker, 2, AckType::Cumulative, id), "acked");
         broker.close(2);
         assert_eq!(consume(&mut broker, 3, SubType::Exclusive), NOTHING);

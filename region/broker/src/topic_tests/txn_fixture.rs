@@ -102,7 +102,9 @@ impl Txn {
     pub(super) fn begin(broker: &mut TestBroker) -> Self {
         let txn_ttl_millis = Some(TIMEOUT.as_secs() * 1_000);
         let id = request(broker, CommandNewTxn { tc_id: Some(0), txn_ttl_millis, ..Default::default() });
-        let (txnid_most_bits, txnid_least_bits, request_id) = (Some(0), id, 1);
+        let txnid_most_bits = Some(0);
+        let txnid_least_bits = id;
+        let request_id = 1;
         let partitions = vec![TOPIC.to_owned()];
         let add = CommandAddPartitionToTxn { txnid_most_bits, txnid_least_bits, partitions, ..Default::default() };
         assert_eq!(request(broker, add), id);
@@ -123,9 +125,10 @@ impl Txn {
     }
 
     pub(super) fn publish_with(self, broker: &mut TestBroker, conn: u64, metadata: MessageMetadata, text: &str) {
-        let (sequence_id, metadata) =
-            (metadata.sequence_id, MessageMetadata { producer_name: "p".to_owned(), ..metadata });
-        let (txnid_most_bits, txnid_least_bits) = (Some(0), Some(self.0));
+        let sequence_id = metadata.sequence_id;
+        let metadata = MessageMetadata { producer_name: "p".to_owned(), ..metadata };
+        let txnid_most_bits = Some(0);
+        let txnid_least_bits = Some(self.0);
         let send = CommandSend { producer_id: 1, sequence_id, txnid_most_bits, txnid_least_bits, ..Default::default() };
         broker.frame(conn, send, Some(build_body(&metadata, text.as_bytes())));
     }
@@ -152,7 +155,9 @@ impl Txn {
 
     /// False if the response has not come yet.
     pub(super) fn try_end(self, broker: &mut TestBroker, action: TxnAction) -> bool {
-        let (txnid_most_bits, txnid_least_bits, txn_action) = (Some(0), Some(self.0), Some(action.into()));
+        let txnid_most_bits = Some(0);
+        let txnid_least_bits = Some(self.0);
+        let txn_action = Some(action.into());
         request(broker, CommandEndTxn { txnid_most_bits, txnid_least_bits, txn_action, ..Default::default() }).is_some()
     }
 

@@ -29,7 +29,8 @@ fn create_subscription(broker: &mut TestBroker) {
 
 /// Publishes `a`, then `x`, `b`, `y`, `z` with `x` and `z` in the first transaction and `y` in the second.
 fn interleave(broker: &mut TestBroker) -> (Txn, Txn) {
-    let (one, two) = (Txn::begin(broker), Txn::begin(broker));
+    let one = Txn::begin(broker);
+    let two = Txn::begin(broker);
     broker.publish(1, 0, "a");
     one.publish(broker, 1, 1, "x");
     broker.publish(1, 2, "b");

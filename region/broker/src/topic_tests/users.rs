@@ -47,7 +47,8 @@ fn a_connection_ends_with_the_overlap_of_its_secret_or_with_its_user() {
 #[test]
 fn users_reach_a_region_once_both_allow_each_other_and_a_deletion_wins_over_a_rotation() {
     for order in [[EAST, WEST], [WEST, EAST]] {
-        let (mut regions, record) = (Regions::new(), UserRecord::new(secret(1, 5).1, "boss", None));
+        let mut regions = Regions::new();
+        let record = UserRecord::new(secret(1, 5).1, "boss", None);
         (0..250).for_each(|number| regions.brokers[EAST].put(keys::user_key(&user(number)), &record));
         for (at, expected) in order.into_iter().zip([0, 250]) {
             allow_both(&mut regions.brokers[at]);
@@ -65,7 +66,8 @@ fn users_reach_a_region_once_both_allow_each_other_and_a_deletion_wins_over_a_ro
 
 #[test]
 fn a_user_that_arrived_for_an_absent_tenant_is_not_given_to_a_later_one() {
-    let (mut regions, key) = (Regions::new(), keys::user_key(&user(0)));
+    let mut regions = Regions::new();
+    let key = keys::user_key(&user(0));
     allow_both(&mut regions.brokers[EAST]);
     regions.brokers[EAST].put(key.clone(), &UserRecord::new(secret(1, 5).1, "boss", None));
     run(&mut regions, 1);

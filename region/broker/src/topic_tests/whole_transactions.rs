@@ -29,7 +29,8 @@ fn pipeline() -> Regions {
 /// A transaction that has acknowledged an input and published its result.
 fn process(regions: &mut Regions, input: u64, result: &str) -> Txn {
     let east = &mut regions.brokers[EAST];
-    let (txn, ids) = (Txn::begin(east), east.ids.clone());
+    let txn = Txn::begin(east);
+    let ids = east.ids.clone();
     txn.publish(east, 1, 100 + input, result);
     east.ids = ids;
     east.lines(2);
@@ -110,7 +111,8 @@ fn a_standby_shows_a_transaction_once_the_primary_reports_it_as_decided() {
         id.position.entry.0
     };
     let mut regions = pipeline();
-    let (first, second) = (process(&mut regions, 0, "A"), process(&mut regions, 1, "B"));
+    let first = process(&mut regions, 0, "A");
+    let second = process(&mut regions, 1, "B");
     first.commit(&mut regions.brokers[EAST]);
     run(&mut regions, 1);
     assert_eq!(last_visible(&mut regions), 1);
@@ -138,7 +140,9 @@ fn a_transaction_from_a_third_regions_backfill_follows_the_hidden_ones() {
         let mut regions = without_record();
         fail_over(&mut regions);
         assert_eq!(regions.consume(WEST, 2, SubType::Shared, true), ["a", "b"]);
-        let (west, north, link) = (&mut regions.brokers[WEST], RegionName::parse("north").unwrap(), 6 << 24 | 1);
+        let west = &mut regions.brokers[WEST];
+        let north = RegionName::parse("north").unwrap();
+        let link = 6 << 24 | 1;
         west.put(keys::cluster_key(&north), &ClusterData { number: Some(RegionId(3)), ..ClusterData::default() });
         west.set_policies(|policies| {
             policies.replication_clusters = [region(EAST), region(WEST), north.clone()].into()
@@ -147,13 +151,15 @@ fn a_transaction_from_a_third_regions_backfill_follows_the_hidden_ones() {
         regions.settle();
 
         let from_north = |frame| BrokerInput::Region(RegionEvent::Frame { from: north.clone(), frame });
-        let (west, topic) = (&mut regions.brokers[WEST], TopicName::parse(TOPIC).unwrap());
+        let west = &mut regions.brokers[WEST];
+        let topic = TopicName::parse(TOPIC).unwrap();
         west.handle(from_north(RegionFrame::OpenBackfill { link, topic, origin: RegionId(1), generation: 0 }));
         let watermark = west.sent.iter().find_map(|(_, frame)| match frame {
             RegionFrame::Opened { watermark, .. } => *watermark,
             _ => None,
         });
-        let (previous, mut head) = (watermark.unwrap(), BytesMut::new());
+        let previous = watermark.unwrap();
+        let mut head = BytesMut::new();
         StoredHead { format: EntryFormat::Pulsar, broker_timestamp_ms: 0, index: 3, messages: 1, origin: None }
             .encode_with(txn, None, &mut head);
         let data = EntryData::new(head.freeze(), build_body(&MessageMetadata::default(), b"C"));
@@ -172,7 +178,8 @@ fn other_regions_learn_that_a_hidden_entry_was_skipped_when_its_copy_replaces_it
     for is_chunk in [false, true] {
         let mut regions = pipeline();
         let east = &mut regions.brokers[EAST];
-        let (first, second) = (Txn::begin(east), Txn::begin(east));
+        let first = Txn::begin(east);
+        let second = Txn::begin(east);
         let chunk = MessageMetadata {
             uuid: Some("u".to_owned()),
             chunk_id: Some(0),

@@ -160,7 +160,8 @@ impl Inactivity {
     }
 
     fn observe_subscriptions(&mut self, topic: &Topic, changed: &[SubId], now: Mono) {
-        let (subs, used) = (&topic.path.subs, std::mem::take(&mut self.used));
+        let subs = &topic.path.subs;
+        let used = std::mem::take(&mut self.used);
         if topic.path.log.expiry().is_none() {
             self.subscriptions = None;
             return;

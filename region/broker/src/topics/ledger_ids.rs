@@ -65,7 +65,8 @@ impl LedgerIds {
     /// Drops the rest of the block, so that the next id is larger than every id that any node has handed out so far.
     pub(crate) fn discard_block(&mut self) {
         // The next block is small, so that frequent deletions do not use up the counter.
-        (self.next, self.block) = (self.end, FIRST_BLOCK);
+        self.next = self.end;
+        self.block = FIRST_BLOCK;
     }
 
     /// The reservation to send now, if one is needed.
@@ -85,14 +86,17 @@ impl LedgerIds {
             FirstBlock::Unread | FirstBlock::Writing { .. } => return Some(MetaRequest::Get { key: key.to_owned() }),
             FirstBlock::Read(found) => take_above(floor, FIRST_BLOCK, found.as_ref())?,
         };
-        (self.first_block, self.block) = (FirstBlock::Writing { first }, FIRST_BLOCK);
+        self.first_block = FirstBlock::Writing { first };
+        self.block = FIRST_BLOCK;
         Some(request)
     }
 
     fn take_block(&mut self, first: u64) {
         // Counter 0 stays unused: ledger 0 of region 0 is Position::EARLIEST.
-        (self.next, self.end) = (first.max(1), first + self.block);
-        (self.first_block, self.block) = (FirstBlock::Taken, BLOCK.min(4 * self.block));
+        self.next = first.max(1);
+        self.end = first + self.block;
+        self.first_block = FirstBlock::Taken;
+        self.block = BLOCK.min(4 * self.block);
     }
 
     /// Handles the reservation's response; returns the ids assigned to queued requests.

@@ -40,7 +40,8 @@ fn deletion(name: SubscriptionName) -> TopicOp {
 /// long as this one sends acknowledgements of it.
 pub(super) fn follow_primary(topic: &mut Topic, from: &RegionName, reply: &[u8], env: &mut TopicEnv<'_>) -> Option<()> {
     let ControlFrame::Declined { subscription, deleted } = ControlFrame::decode(reply).ok()? else { return None };
-    let (namespace, name) = (topic.path.log.name().namespace(), SubscriptionName::parse(&subscription).ok()?);
+    let namespace = topic.path.log.name().namespace();
+    let name = SubscriptionName::parse(&subscription).ok()?;
     // I3
     let is_queue = is_queue_subscription(&subscription) && env.core.directory.has_state_topic(Kind::Amqp, namespace);
     let is_mirrored = is_queue || topic.path.log.settings().policies.is_protected;
@@ -75,8 +76,8 @@ impl AbandonedSubscriptions {
     /// Called after a topic has settled, before the idle tracker takes its list of changes.
     pub(super) fn observe(&mut self, topic: &Topic, now: Mono) {
         for id in &topic.path.subs.index.changed {
-            let (key, unused) =
-                ((topic.path.log.slot(), *id), topic.path.subs.by_id.get(id).filter(|sub| !sub.is_active()));
+            let key = (topic.path.log.slot(), *id);
+            let unused = topic.path.subs.by_id.get(id).filter(|sub| !sub.is_active());
             if unused.is_some_and(|sub| is_temporary_subscription(topic.path.log.name().local(), sub.name().as_str())) {
                 self.since.entry(key).or_insert(now);
                 self.checks.set(key, Some(now + CHECK_INTERVAL));

@@ -25,7 +25,8 @@ pub(super) struct SlowLoads {
 impl SlowLoads {
     /// Called after a topic has settled.
     pub(super) fn observe(&mut self, topic: &mut Topic, env: &mut TopicEnv<'_>) {
-        let (now, slot) = (env.now.mono, topic.path.log.slot());
+        let now = env.now.mono;
+        let slot = topic.path.log.slot();
         if !topic.is_loading() {
             return self.timers.set(slot, None);
         }

@@ -120,7 +120,8 @@ impl Topics {
 type Page = (Vec<OwnerId>, Option<OwnerId>);
 
 fn page(mut rest: impl Iterator<Item = WeightedSlot>, weight_max: usize) -> Page {
-    let (mut slots, mut weight) = (Vec::new(), 0);
+    let mut slots = Vec::new();
+    let mut weight = 0;
     while weight < weight_max
         && let Some((slot, more)) = rest.next()
     {
@@ -138,7 +139,8 @@ fn merged(
     one: impl Iterator<Item = WeightedSlot>,
     other: impl Iterator<Item = WeightedSlot>,
 ) -> impl Iterator<Item = WeightedSlot> {
-    let (mut one, mut other) = (one.peekable(), other.peekable());
+    let mut one = one.peekable();
+    let mut other = other.peekable();
     std::iter::from_fn(move || match (one.peek(), other.peek()) {
         (Some((a, _)), Some((b, _))) if a < b => one.next(),
         (Some(_), None) => one.next(),

@@ -22,7 +22,9 @@ impl Topics {
     }
 
     fn collect_updates(&mut self, now: Now, core: &BrokerContext) -> Option<(u64, MetaRequest)> {
-        let (mut updates, mut namespaces, mut removed) = (Vec::new(), Vec::new(), BTreeSet::new());
+        let mut updates = Vec::new();
+        let mut namespaces = Vec::new();
+        let mut removed = BTreeSet::new();
         for item in self.accountant.take_items() {
             match item {
                 DirtyItem::Topic(slot) => match self.update_of(slot) {

@@ -124,7 +124,8 @@ impl<'a> UsageReports<'a> {
                 by_region.entry(region.clone()).or_default().push((format_name(name, resource), *used));
             }
         }
-        let (NodeId(version), writer) = (self.core.options.node, self.core.options.region);
+        let NodeId(version) = self.core.options.node;
+        let writer = self.core.options.region;
         for (to, uses) in by_region {
             for some in uses.chunks(QUOTAS_MAX) {
                 let value = serde_json::to_vec(some).ok().map(Into::into);

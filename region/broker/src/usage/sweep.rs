@@ -75,8 +75,10 @@ impl Sweeper {
             if pass.is_scanned {
                 return router.topics.sweep.finish(now, pass.has_found);
             }
-            (self.seq, pass.due) = (self.seq + 1, now + TIMEOUT);
-            let (prefix, after) = (keys::MANAGED_LEDGERS.to_owned(), pass.after.clone());
+            self.seq = self.seq + 1;
+            pass.due = now + TIMEOUT;
+            let prefix = keys::MANAGED_LEDGERS.to_owned();
+            let after = pass.after.clone();
             let request = MetaRequest::Range { prefix, after, limit: PAGE_RECORDS };
             router.out.send_usage_request(SWEEP_REQUEST | self.seq, request);
         }
@@ -98,7 +100,8 @@ impl Sweeper {
             if more && items.len() > 1 {
                 items.pop_if(|(key, _)| !key.ends_with(keys::USAGE_MARK)); // The next page returns it together with its mark.
             }
-            (pass.after, pass.is_scanned) = (items.last().map(|(key, _)| key.clone()), !more);
+            pass.after = items.last().map(|(key, _)| key.clone());
+            pass.is_scanned = !more;
             pass.due = now + STEP_INTERVAL;
             scan_page(items, pass, topics, core);
         }
@@ -134,7 +137,8 @@ fn scan_page(items: Vec<(String, Versioned)>, pass: &mut SweepPass, topics: &mut
 
 /// A topic whose encryption key is missing would be loaded by every sweep and never counted.
 fn is_locked(name: &TopicName, log: &ManagedRecord, core: &BrokerContext) -> bool {
-    let (keyring, tenant) = (&core.keyring, name.tenant());
+    let keyring = &core.keyring;
+    let tenant = name.tenant();
     let oldest = log.ledgers.iter().find_map(|ledger| Some(ledger.key?.version));
     let missing = oldest.filter(|version| !keyring.log_keys(tenant).is_some_and(|keys| keys.has(*version)));
     matches!(keyring.key_error(tenant, missing), Some((ErrorCode::NotAllowed, _)))

@@ -45,7 +45,8 @@ pub struct JournalWindow {
 
 impl Default for JournalWindow {
     fn default() -> Self {
-        let (shares, flights) = (Shares::always_limited(), BTreeMap::new());
+        let shares = Shares::always_limited();
+        let flights = BTreeMap::new();
         Self { shares, flights, bytes: 0, stalled_bytes: 0, abandoned_bytes: 0, check_at: None }
     }
 }

@@ -99,7 +99,8 @@ mod tests {
 
     #[test]
     fn indexes_that_use_all_they_may_stay_within_the_total() {
-        let (mut limits, mut used) = (KeyIndexLimits::default(), [0; 100]);
+        let mut limits = KeyIndexLimits::default();
+        let mut used = [0; 100];
         for _ in 0..3 {
             for (used, slot) in used.iter_mut().zip(0..) {
                 *used = limits.allowance(OwnerId(slot), *used);

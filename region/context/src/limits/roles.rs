@@ -109,7 +109,8 @@ impl RolePools {
     fn open(&mut self, now: Mono, tenant: &TenantName, role: &Arc<str>) -> Option<&mut RolePool> {
         let own = self.tenants.get_mut(tenant)?;
         if !own.pools.contains_key(role) {
-            let (totals, rates) = (own.quotas.rates(role)?, [(); 2].map(|()| SharedRate::new(now)));
+            let totals = own.quotas.rates(role)?;
+            let rates = [(); 2].map(|()| SharedRate::new(now));
             let mut pool = RolePool { rates, hosts_wait_until: [None; 2], turns: BTreeMap::new() };
             pool.reconfigure(now, totals);
             own.pools.insert(Arc::clone(role), pool);

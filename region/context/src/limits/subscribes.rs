@@ -45,7 +45,8 @@ impl SubscribeLimiter {
         let (end, count) = self.periods.entry(key).or_default();
         if *end <= now {
             self.by_end.remove(&(*end, key));
-            (*end, *count) = (now + Duration::from_secs(rate.period_s.into()), 0);
+            *end = now + Duration::from_secs(rate.period_s.into());
+            *count = 0;
             self.by_end.insert((*end, key));
         }
         if *count >= limit {

@@ -107,11 +107,13 @@ impl ThrottleHistory {
         reason: ThrottleReason,
         until: Mono,
     ) {
-        let (events, wait) = (self.0.entry(topic.tenant().clone()).or_default(), until.since(now.mono));
+        let events = self.0.entry(topic.tenant().clone()).or_default();
+        let wait = until.since(now.mono);
         events.retain(|event| !event.matches(reason, topic, role) || now.mono < event.until + EVENT_ENDS_AFTER);
         if let Some(event) = events.iter_mut().find(|event| event.matches(reason, topic, role)) {
             event.count += 1;
-            (event.until, event.longest) = (event.until.max(until), event.longest.max(wait));
+            event.until = event.until.max(until);
+            event.longest = event.longest.max(wait);
             return;
         }
         if events.len() >= THROTTLE_EVENTS_MAX {

@@ -33,7 +33,8 @@ impl<T> Pool<T> {
     /// Gives the free units, and then those of the busiest members, to the least busy ones. Returns whether any unit moved.
     fn balance(&mut self, loads: &mut [usize]) -> bool {
         let mut takers: BTreeSet<_> = self.shares.keys().map(|member| (loads[*member], *member)).collect();
-        let (mut givers, mut has_moved) = (takers.clone(), false);
+        let mut givers = takers.clone();
+        let mut has_moved = false;
         while let Some(&(least, taker)) = takers.first() {
             let unit = if let Some(unit) = self.free.pop() {
                 unit
@@ -81,7 +82,8 @@ fn uniform(demands: Vec<Demand>, owners: &Owners, targets: &mut [Assignment]) {
             .or_default()
             .extend(indexes(topic.count()).map(|index| (topic.id, index)));
     }
-    let (mut loads, mut pools) = (vec![0; targets.len()], Vec::new());
+    let mut loads = vec![0; targets.len()];
+    let mut pools = Vec::new();
     for ((_, members), partitions) in by_members {
         let mut pool =
             Pool::new(&members, partitions.into_iter().map(|one| (one, owners.get(&one).copied())), &mut loads);

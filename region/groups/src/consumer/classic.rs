@@ -49,7 +49,8 @@ fn translate(state: &MemberState, room: &mut usize, env: &Env<'_>) -> Option<(Co
 impl ConsumerGroup {
     /// Each member holds all that it may still read: its last assignment, and what it owned when it last joined.
     pub(crate) fn from_classic(members: &BTreeMap<String, MemberState>, epoch: i32, env: &Env<'_>) -> Option<Self> {
-        let (mut group, mut room) = (Self { epoch, ..Self::default() }, DECODED_MAX);
+        let mut group = Self { epoch, ..Self::default() };
+        let mut room = DECODED_MAX;
         for (id, state) in members {
             let (settings, owned) = translate(state, &mut room, env)?;
             let assigned = match state.assignment.is_empty() {
@@ -64,7 +65,8 @@ impl ConsumerGroup {
                 return None;
             }
             let classic = Some(Box::new(MemberState { assignment: Bytes::new(), waiting: None, ..state.clone() }));
-            let (bytes, target) = (settings_bytes(&settings), assigned.clone());
+            let bytes = settings_bytes(&settings);
+            let target = assigned.clone();
             let member =
                 Consumer { settings, bytes, epoch, assigned, revoking: owned, target, classic, ..Consumer::default() };
             group.instances.extend(state.instance_id.clone().map(|instance| (instance, id.clone())));
@@ -91,7 +93,8 @@ impl ConsumerGroup {
         }
         let names = self.topics.names_by_id();
         let members = self.members.iter().map(|(id, member)| {
-            let (assignment, expires) = (encode_assignment(&member.assigned, &names), member.expires);
+            let assignment = encode_assignment(&member.assigned, &names);
+            let expires = member.expires;
             Some((id.clone(), MemberState { assignment, expires, ..member.classic.as_deref()?.clone() }))
         });
         members.collect()
@@ -155,7 +158,8 @@ impl ConsumerGroup {
         self.unsaved.insert(Row::Member(member.id.clone()));
         let found = self.members.get_mut(&member.id).ok_or(GroupError::UnknownMember)?;
         let protocol = state.protocols.first().map(|(name, _)| name.clone()).unwrap_or_default();
-        (found.classic, found.rejoin_by) = (Some(Box::new(state)), Some(env.now + found.rebalance_timeout()));
+        found.rejoin_by = Some(env.now + found.rebalance_timeout());
+        found.classic = Some(Box::new(state));
         found.renew_session(env.now);
         // An eager member has already released what the first round revokes.
         while found.reconcile(self.epoch, Some(&owned), &mut self.held, env.now) {}

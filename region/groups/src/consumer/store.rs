@@ -51,7 +51,8 @@ pub(crate) fn take_unsaved(name: &str, group: &mut ConsumerGroup) -> Vec<(Vec<u8
 pub(crate) fn load(table: &Table, now: Mono) -> Option<BTreeMap<String, Box<ConsumerGroup>>> {
     let mut groups: BTreeMap<String, Box<ConsumerGroup>> = BTreeMap::new();
     for (key, mut value) in table.rows(PREFIX) {
-        let (key, input) = (&mut key.strip_prefix(PREFIX)?, &mut value);
+        let key = &mut key.strip_prefix(PREFIX)?;
+        let input = &mut value;
         let group = groups.entry(take_text(key)?).or_default();
         match (key.try_get_u8().ok()?, take_text(key)?) {
             (b'e', _) => group.epoch = input.try_get_i32().ok()?,

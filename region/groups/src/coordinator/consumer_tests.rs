@@ -49,7 +49,8 @@ impl Client {
 
     fn accept(&mut self, reply: GroupReply) -> HeartbeatReply {
         let GroupReply::ConsumerHeartbeat(reply) = reply else { panic!("{reply:?}") };
-        (self.0.epoch, self.0.owned) = (reply.epoch, Some(reply.assignment.clone().unwrap_or_default()));
+        self.0.epoch = reply.epoch;
+        self.0.owned = Some(reply.assignment.clone().unwrap_or_default());
         reply
     }
 
@@ -89,7 +90,8 @@ fn converge(fixture: &mut Fixture, clients: &mut [Client]) {
 
 #[test]
 fn a_partition_moves_only_after_its_release_also_over_a_crash() {
-    let (fixture, [mut a, mut b]) = (&mut Fixture::new(), ["a", "b"].map(|id| Client::new(id, &["t", "missing"])));
+    let fixture = &mut Fixture::new();
+    let [mut a, mut b] = ["a", "b"].map(|id| Client::new(id, &["t", "missing"]));
     assert_eq!(a.beat(fixture), Ok(4));
     let before = a.clone();
     assert_eq!((b.beat(fixture), a.beat(fixture)), (Ok(0), Ok(2)));
@@ -107,7 +109,8 @@ fn a_partition_moves_only_after_its_release_also_over_a_crash() {
 
 #[test]
 fn a_member_that_does_not_release_or_is_silent_is_removed() {
-    let (fixture, [mut a, mut b]) = (&mut Fixture::new(), ["a", "b"].map(|id| Client::new(id, &["t"])));
+    let fixture = &mut Fixture::new();
+    let [mut a, mut b] = ["a", "b"].map(|id| Client::new(id, &["t"]));
     assert_eq!((a.beat(fixture), b.beat(fixture)), (Ok(4), Ok(0)));
     for _ in 0..2 {
         fixture.call(a.op()).unwrap();
@@ -122,9 +125,11 @@ fn a_member_that_does_not_release_or_is_silent_is_removed() {
 
 #[test]
 fn a_static_member_gets_its_partitions_back() {
-    let (fixture, mut clients) = (&mut Fixture::new(), [Client::fixed("a", "x"), Client::fixed("b", "y")]);
+    let fixture = &mut Fixture::new();
+    let mut clients = [Client::fixed("a", "x"), Client::fixed("b", "y")];
     converge(fixture, &mut clients);
-    let (mut old, mut new) = (clients[0].clone(), Client::fixed("c", "x"));
+    let mut old = clients[0].clone();
+    let mut new = Client::fixed("c", "x");
     assert_eq!(new.beat(fixture), Err(GroupError::UnreleasedInstance));
     clients[0].leave(STATIC_LEAVE_EPOCH, fixture);
     fixture.restart();
@@ -137,7 +142,8 @@ fn a_static_member_gets_its_partitions_back() {
 
 #[test]
 fn with_a_primary_region_only_a_live_member_fences_another() {
-    let (fixture, [mut holder, mut foreign]) = (&mut Fixture::new(), ["a", "b"].map(|id| Client::fixed(id, "x")));
+    let fixture = &mut Fixture::new();
+    let [mut holder, mut foreign] = ["a", "b"].map(|id| Client::fixed(id, "x"));
     fixture.has_primary = true;
     assert_eq!((holder.beat(fixture), foreign.beat(fixture)), (Ok(4), Err(GroupError::NotCoordinator)));
     fixture.advance(HEARTBEAT_INTERVAL);
@@ -151,7 +157,8 @@ fn with_a_primary_region_only_a_live_member_fences_another() {
 
 #[test]
 fn an_empty_group_changes_its_protocol_and_keeps_its_offsets() {
-    let (fixture, mut a) = (&mut Fixture::new(), Client::new("a", &["t"]));
+    let fixture = &mut Fixture::new();
+    let mut a = Client::new("a", &["t"]);
     let classic = GroupOp::Join(join(&Member::default(), &["range"]));
     assert_eq!((a.beat(fixture), a.commit(fixture)), (Ok(4), Ok(())));
     assert_eq!(fixture.call(GroupOp::Delete), Err(GroupError::NotEmpty));
@@ -175,7 +182,8 @@ fn a_refused_member_leaves_nothing_behind() {
 
 #[test]
 fn a_regex_is_refreshed_once_in_each_interval_and_omits_forbidden_topics() {
-    let (fixture, mut a) = (&mut Fixture::new(), Client::new("a", &[]));
+    let fixture = &mut Fixture::new();
+    let mut a = Client::new("a", &[]);
     let found = |topics| RegexMatch { regex: ".*".to_owned(), topics: names(topics) };
     a.0.regex = Some(found(&["t", "secret"]));
     assert_eq!(a.beat(fixture), Ok(4));
@@ -195,7 +203,8 @@ fn a_regex_is_refreshed_once_in_each_interval_and_omits_forbidden_topics() {
 #[test]
 fn both_assignors_balance_and_move_partitions_only_to_a_new_member() {
     for (assignor, spread) in [(Assignor::Uniform, 1), (Assignor::Range, 2)] {
-        let (fixture, mut clients) = (&mut Fixture::new(), Vec::new());
+        let fixture = &mut Fixture::new();
+        let mut clients = Vec::new();
         fixture.topics.0 = 14;
         for id in ["m", "c", "x", "a", "p", "b"] {
             let before = clients.clone();
@@ -222,7 +231,8 @@ fn random_step(fixture: &mut Fixture, client: &mut Client, rng: &mut Rng) {
         5 => {
             client.0.epoch = if rng.one_in(2) { LEAVE_EPOCH } else { STATIC_LEAVE_EPOCH };
             fixture.send(client.op());
-            (client.0.epoch, client.0.owned) = (0, Some(Assignment::new()));
+            client.0.epoch = 0;
+            client.0.owned = Some(Assignment::new());
         }
         6 => fixture.is_stalled = rng.one_in(3),
         // The response is lost, or the client is slow to release.
@@ -240,7 +250,8 @@ fn random_step(fixture: &mut Fixture, client: &mut Client, rng: &mut Rng) {
 fn random_clients_never_share_a_partition_and_converge() {
     for seed in 0..100 {
         println!("seed {seed}");
-        let (fixture, mut rng) = (&mut Fixture::new(), Rng::new(seed));
+        let fixture = &mut Fixture::new();
+        let mut rng = Rng::new(seed);
         let mut clients =
             [Client::new("a", &["t"]), Client::new("b", &["t", "u"]), Client::fixed("c", "x"), Client::fixed("d", "y")];
         for _ in 0..300 {
@@ -261,7 +272,8 @@ fn random_clients_never_share_a_partition_and_converge() {
 
 #[test]
 fn a_member_keeps_its_session_while_the_log_is_backlogged() {
-    let (fixture, mut client) = (&mut Fixture::new(), Client::new("a", &["t"]));
+    let fixture = &mut Fixture::new();
+    let mut client = Client::new("a", &["t"]);
     assert_eq!(client.beat(fixture), Ok(4));
     fixture.coordinator.waiting_count += crate::limits::WAITING_MAX;
     assert_eq!(client.commit(fixture), Err(GroupError::Unavailable));
@@ -271,9 +283,11 @@ fn a_member_keeps_its_session_while_the_log_is_backlogged() {
 
 #[test]
 fn a_member_fetches_offsets_only_in_its_epoch() {
-    let (mut fixture, mut client) = (Fixture::new(), Client::new("a", &["t"]));
+    let mut fixture = Fixture::new();
+    let mut client = Client::new("a", &["t"]);
     client.beat(&mut fixture).unwrap();
-    let (own, epoch) = (client.0.member.clone(), client.0.epoch);
+    let own = client.0.member.clone();
+    let epoch = client.0.epoch;
     for (member, expected) in [
         (None, None),
         (Some((own.clone(), epoch)), None),

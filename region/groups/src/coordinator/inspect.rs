@@ -29,7 +29,8 @@ impl Coordinator {
         partition: &Partition,
         catalog: &dyn Catalog,
     ) -> (Vec<(Option<RegionId>, u64)>, usize) {
-        let (current, mut lowest) = (catalog.incarnation(partition), BTreeMap::new());
+        let current = catalog.incarnation(partition);
+        let mut lowest = BTreeMap::new();
         let committed = self.groups.keys().filter_map(|name| self.table.get(&rows::offset_key(name, partition)));
         let pending = pending_rows(&self.table).filter(|(key, _)| rows::partition_of(key).as_ref() == Some(partition));
         let rows = committed.chain(pending.map(|(_, value)| value)).filter_map(OffsetRow::decode);
@@ -86,7 +87,8 @@ fn select<'a>(sizes: impl Iterator<Item = (&'a String, usize)>, selection: &Sele
         Selection::After(name) => (name.as_str(), PAGE_BYTES, true),
         Selection::Within(bytes) => ("", *bytes, false),
     };
-    let (mut names, mut left_out) = (Vec::new(), 0);
+    let mut names = Vec::new();
+    let mut left_out = 0;
     for (name, bytes) in sizes.filter(|(name, _)| name.as_str() > after).collect::<BTreeMap<_, _>>() {
         let fits = GROUP_BYTES + bytes <= room;
         let is_shown = if is_paged { names.is_empty() || (fits && left_out == 0) } else { fits };
@@ -102,10 +104,12 @@ fn select<'a>(sizes: impl Iterator<Item = (&'a String, usize)>, selection: &Sele
 
 fn status(coordinator: &mut Coordinator, name: &str, catalog: &dyn Catalog) -> Option<GroupStatus> {
     if let Some(group) = coordinator.share.groups.get(name) {
-        let (member_count, shared_topics) = (group.members.len(), Some(group.topics.clone()));
+        let member_count = group.members.len();
+        let shared_topics = Some(group.topics.clone());
         return Some(GroupStatus { member_count, shared_topics, ..summary(crate::share::summary(name, group)) });
     }
-    let (group, table) = (&coordinator.groups.get(name)?.group, &mut coordinator.table);
+    let group = &coordinator.groups.get(name)?.group;
+    let table = &mut coordinator.table;
     let mut stored = Offsets { group: name, table, catalog, bytes: &mut 0, traffic: &mut 0 };
     let Ok(GroupReply::Offsets(found)) = stored.fetch(None) else { return None };
     let offset = |(partition, CommittedOffset { offset, metadata, region, .. }): (Partition, _)| {
@@ -118,7 +122,8 @@ fn status(coordinator: &mut Coordinator, name: &str, catalog: &dyn Catalog) -> O
 }
 
 fn summary(GroupDescription { name, state, kind, protocol_type, protocol, .. }: GroupDescription) -> GroupStatus {
-    let (kind, state) = (kind.name().to_owned(), state.name().to_owned());
+    let kind = kind.name().to_owned();
+    let state = state.name().to_owned();
     GroupStatus { name, kind, state, protocol_type, assignor: protocol, ..GroupStatus::default() }
 }
 
@@ -153,7 +158,9 @@ fn share_members(group: &ShareGroup) -> Vec<MemberStatus> {
             room = room.checked_sub(count as usize)?;
             Some((topic.clone(), (0..count.cast_signed()).collect::<BTreeSet<_>>()))
         });
-        let (member_id, client_id, client_host) = (id.clone(), member.client_id.clone(), member.client_host.clone());
+        let member_id = id.clone();
+        let client_id = member.client_id.clone();
+        let client_host = member.client_host.clone();
         MemberStatus { member_id, client_id, client_host, assignment: topics.collect(), ..MemberStatus::default() }
     });
     members.collect()

@@ -91,7 +91,8 @@ impl Client {
             self.owned.clone_from(&self.assigned);
             self.phase = Phase::Join;
         }
-        let (member, generation) = (self.member.clone(), self.epoch);
+        let member = self.member.clone();
+        let generation = self.epoch;
         match self.phase.clone() {
             _ if self.protocol == Protocol::Consumer => self.heartbeat(self.epoch, "t", fixture),
             Phase::Join => {
@@ -117,20 +118,24 @@ impl Client {
         match outcome {
             Ok(GroupReply::Joined(joined)) => {
                 self.phase = Phase::Sync(assign(&joined.members));
-                (self.member.id, self.epoch) = (joined.member_id, joined.generation);
+                self.member.id = joined.member_id;
+                self.epoch = joined.generation;
             }
             Ok(GroupReply::Synced { assignment, .. }) => {
-                (self.assigned, self.phase) = (decode(ASSIGNMENT, &assignment), Phase::Stable);
+                self.assigned = decode(ASSIGNMENT, &assignment);
+                self.phase = Phase::Stable;
             }
             Ok(GroupReply::ConsumerHeartbeat(reply)) => {
                 self.assigned = reply.assignment.unwrap().into_iter().map(|(_, index)| index).collect();
-                (self.epoch, self.phase) = (reply.epoch, Phase::Stable);
+                self.epoch = reply.epoch;
+                self.phase = Phase::Stable;
             }
             Err(GroupError::MemberIdRequired(id)) => self.member.id = id,
             Err(GroupError::RebalanceInProgress | GroupError::IllegalGeneration) => self.phase = Phase::Join,
             Err(GroupError::NotCoordinator) if matches!(self.phase, Phase::Sync(_)) => self.phase = Phase::Join,
             Err(GroupError::UnknownMember) if self.owned.is_empty() && self.protocol != Protocol::Consumer => {
-                (self.member.id, self.phase) = (String::new(), Phase::Join);
+                self.member.id = String::new();
+                self.phase = Phase::Join;
             }
             Ok(_) | Err(GroupError::NotCoordinator | GroupError::Unavailable | GroupError::UnreleasedInstance) => (),
             Err(other) => panic!("a correct client gets {other:?}: {self:?}"),
@@ -243,7 +248,8 @@ fn rolling_restarts_change_the_protocol_and_no_partition_has_two_owners() {
 fn a_refused_member_does_not_convert_the_group() {
     let mut world = World::new(0, Protocol::Cooperative);
     world.converge();
-    let (fixture, old) = (&mut world.fixture, &world.clients[1]);
+    let fixture = &mut world.fixture;
+    let old = &world.clients[1];
     for (epoch, topic, error) in [(0, "secret", GroupError::TopicUnauthorized), (3, "t", GroupError::UnknownMember)] {
         let op = Client::default().heartbeat(epoch, topic, fixture);
         assert_eq!(fixture.call(op), Err(error));
@@ -262,7 +268,8 @@ fn other_protocol_types_and_assignors_with_own_data_do_not_mix() {
         with("stream", b"\0\0\0\0\0\x01\0\x01t\0\0\0\x01x"),
         with("range", b"\0\0\x7f\xff\xff\xff"),
     ] {
-        let [mut classic, mut modern] = [Fixture::new(), Fixture::new()];
+        let mut classic = Fixture::new();
+        let mut modern = Fixture::new();
         let heartbeat = Client::default().heartbeat(0, "t", &modern);
         classic.send(GroupOp::Join(refused.clone()));
         assert_eq!(classic.call(heartbeat.clone()), Err(GroupError::InconsistentProtocol));
@@ -275,7 +282,8 @@ fn other_protocol_types_and_assignors_with_own_data_do_not_mix() {
 fn a_classic_member_that_does_not_join_again_is_removed() {
     let mut world = World::new(0, Protocol::Eager);
     world.converge();
-    let (fixture, old) = (&mut world.fixture, &world.clients[1]);
+    let fixture = &mut world.fixture;
+    let old = &world.clients[1];
     let op = Client::default().heartbeat(0, "t", fixture);
     fixture.call(op).unwrap();
     assert_eq!(fixture.call(commit(&old.member, old.epoch + 1, &["t"], 7)), Err(GroupError::IllegalGeneration));

@@ -49,7 +49,9 @@ impl World {
             return self.receive(index, request);
         }
         let Client { member, generation, phase, .. } = &self.clients[index];
-        let (member, generation, next) = (member.clone(), *generation, self.fixture.requests + 1);
+        let member = member.clone();
+        let generation = *generation;
+        let next = self.fixture.requests + 1;
         let op = match phase.clone() {
             Phase::Join => GroupOp::Join(api::group::Join { can_rejoin_with_id: true, ..join(&member, &["range"]) }),
             Phase::Sync(assignments) => GroupOp::Sync { member, generation, assignments, protocol: [None, None] },
@@ -71,7 +73,8 @@ impl World {
                 assert!(joined.member_id == client.member.id || self.ids.insert(joined.member_id.clone()), "I4");
                 let signed = joined.members.into_iter().map(|(one, _)| (one.id, Bytes::from(joined.member_id.clone())));
                 client.phase = Phase::Sync(signed.collect());
-                (client.member.id, client.generation) = (joined.member_id, joined.generation);
+                client.member.id = joined.member_id;
+                client.generation = joined.generation;
             }
             Ok(GroupReply::Synced { assignment, .. }) => {
                 let first = self.assigners.entry(client.generation).or_insert_with(|| assignment.clone());

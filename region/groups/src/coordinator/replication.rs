@@ -112,7 +112,8 @@ pub struct GroupReplication {
 impl GroupReplication {
     pub fn new(own: RegionId, coordinator: &mut Coordinator) -> Self {
         coordinator.table.watch(rows::OFFSETS);
-        let (role, last_batch) = (RegionRole::Unconfirmed, coordinator.ids.epoch << 16);
+        let role = RegionRole::Unconfirmed;
+        let last_batch = coordinator.ids.epoch << 16;
         Self { own, role, peers: BTreeMap::new(), last_batch, received: BTreeMap::new(), first_received_ms: None }
     }
 
@@ -128,7 +129,8 @@ impl GroupReplication {
             (_, RegionRole::Leaving(to)) => {
                 if let Some(peer) = self.peers.get_mut(&to) {
                     peer.changed.extend(coordinator.table.rows(rows::GROUPS).map(|(key, _)| (key.to_vec(), 0)));
-                    (peer.send_at, peer.probe_at) = (now.mono, now.mono); // I7
+                    peer.send_at = now.mono;
+                    peer.probe_at = now.mono; // I7
                 }
             }
             // The switchover was rolled back, so its target refuses a batch with members.
@@ -206,7 +208,8 @@ impl GroupReplication {
                 let items = Export { own: self.own, to: *region, coordinator, catalog, now }.next_batch(peer);
                 // The barrier begins after every change so far, so it covers the later batches of those changes too.
                 peer.awaits_barrier = !items.is_empty() && !std::mem::replace(&mut peer.is_ordered, true); // I6
-                (peer.batch_since, peer.probe_at) = (now.mono, now.mono + PROBE_INTERVAL);
+                peer.batch_since = now.mono;
+                peer.probe_at = now.mono + PROBE_INTERVAL;
                 peer.in_flight = Some((self.last_batch, Frame::Batch(self.last_batch, items).encode()));
             }
             let is_target = self.role == RegionRole::Leaving(*region);
@@ -225,7 +228,8 @@ impl GroupReplication {
             peer.awaits_barrier && peer.in_flight.as_ref().is_some_and(|(batch, _)| *batch == ticket)
         };
         if let Some(peer) = self.peers.get_mut(&region).filter(is_waiting) {
-            (peer.awaits_barrier, peer.send_at) = (false, now);
+            peer.awaits_barrier = false;
+            peer.send_at = now;
         }
     }
 
@@ -359,7 +363,8 @@ fn reload(coordinator: &mut Coordinator, now: Now) {
     let old = std::mem::take(&mut coordinator.groups);
     let waiting = old.values().flat_map(|slot| slot.group.members.values()).filter_map(|member| member.waiting);
     coordinator.responses.extend(waiting.map(|to| (to, Err(GroupError::NotCoordinator))));
-    (coordinator.bytes, coordinator.timers) = (0, BTreeSet::new());
+    coordinator.bytes = 0;
+    coordinator.timers = BTreeSet::new();
     for (name, mut slot) in stored {
         // It may have members elsewhere, so its offsets must not expire before the next resend.
         slot.group.used_ms = now.wall_ms;
@@ -378,7 +383,8 @@ struct Export<'a> {
 
 impl Export<'_> {
     fn next_batch(&self, peer: &mut Peer) -> Vec<Item> {
-        let (mut items, mut bytes) = (Vec::new(), 0);
+        let mut items = Vec::new();
+        let mut bytes = 0;
         let members_rejoin = self.catalog.has_failed_over() && !base::seeded::is_active("KafkaMembersKeptAtFailback");
         while bytes < BATCH_BYTES {
             if let Some((key, changed_ms)) = peer.changed.pop_first() {
@@ -420,7 +426,8 @@ impl Export<'_> {
 
     /// All rows of a group's members, so that they are stored together.
     fn members(&self, key: &[u8]) -> Option<Vec<Item>> {
-        let (table, consumers) = (&self.coordinator.table, rows::key(CONSUMERS, rows::group_of(key)?));
+        let table = &self.coordinator.table;
+        let consumers = rows::key(CONSUMERS, rows::group_of(key)?);
         let all = [(key, table.get(key)?), (&consumers, &[])].into_iter().chain(table.rows(&consumers));
         let items: Vec<_> =
             all.map(|(key, value)| Item { key: key.to_vec(), value: value.to_vec(), time_ms: 0 }).collect();

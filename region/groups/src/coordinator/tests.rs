@@ -261,7 +261,8 @@ fn members_get_ids_vote_and_wait_for_a_durable_assignment() {
     assert_eq!(f.call(GroupOp::Join(join(&Member::default(), &["own"]))), Err(GroupError::InconsistentProtocol));
     assert!(f.responses.is_empty());
     f.advance(INITIAL_REBALANCE_DELAY);
-    let (a, b) = (f.joined(a), f.joined(b));
+    let a = f.joined(a);
+    let b = f.joined(b);
     assert_eq!((a.generation, &*a.protocol, a.members.len(), b.members.len()), (1, "sticky", 3, 0));
     assert_eq!(b.leader_id, leader.id);
 
@@ -408,7 +409,8 @@ fn a_commit_can_extend_the_retention_of_its_offsets() {
 
 #[test]
 fn offsets_wait_for_the_log_and_belong_to_one_incarnation() {
-    let (mut f, nobody) = (Fixture::new(), Member::default());
+    let mut f = Fixture::new();
+    let nobody = Member::default();
     assert_eq!(f.call(commit(&nobody, 3, &["t"], 5)), Err(UnknownMember));
     let outcomes = each(&[Ok(()), Err(GroupError::UnknownPartition), Err(GroupError::TopicUnauthorized)]);
     assert_eq!(f.call(commit(&nobody, -1, &["t", "missing", "secret"], 5)), outcomes);
@@ -482,7 +484,8 @@ fn limits_refuse_growth() {
 
 #[test]
 fn a_tenant_at_its_quota_rejoins_commits_and_deletes_but_adds_nothing() {
-    let (mut f, account) = (Fixture::new(), Account::default());
+    let mut f = Fixture::new();
+    let account = Account::default();
     f.call(commit(&Member::default(), -1, &["t"], 5)).unwrap();
     f.coordinator.set_account(&account);
     account.configure(Some(AccountQuotas { memory_bytes_max: 1_000, ..AccountQuotas::default() }));

@@ -98,7 +98,8 @@ impl TxnOffsets {
                 return Err(GroupError::Unavailable); // I4
             }
             self.newest_conn.insert(txn, to.conn);
-            let (table, bytes) = (&mut coordinator.table, &mut slot.offset_bytes);
+            let table = &mut coordinator.table;
+            let bytes = &mut slot.offset_bytes;
             let mut stored = Offsets { group: &name, table, catalog, bytes, traffic: &mut traffic };
             self.write(txn, op, &mut stored, &mut coordinator.pending, &step)
         });
@@ -117,7 +118,8 @@ impl TxnOffsets {
     ) -> Outcome {
         let GroupOp::Commit { offsets, .. } = op else { return Err(GroupError::Unavailable) };
         let (outcomes, new) = stored.check(offsets, pending, step);
-        let (prefix, bytes) = (prefix(txn), new.iter().map(|(key, value)| row_bytes(key, value)).sum::<usize>());
+        let prefix = prefix(txn);
+        let bytes = new.iter().map(|(key, value)| row_bytes(key, value)).sum::<usize>();
         if bytes + size_of_rows(stored.table, &prefix) > OFFSETS_BYTES_MAX {
             return Err(GroupError::Full);
         }
@@ -152,7 +154,8 @@ impl TxnOffsets {
         }
         self.newest_conn.remove(&txn);
         let commits = decision == Decision::Commit || base::seeded::is_active("KafkaAbortedOffsetsStored");
-        let (prefix, mut by_group) = (prefix(txn), BTreeMap::<String, Rows>::new());
+        let prefix = prefix(txn);
+        let mut by_group = BTreeMap::<String, Rows>::new();
         for (key, value) in coordinator.table.rows(&prefix) {
             self.bytes -= row_bytes(key, value);
             let key = &key[PREFIX_BYTES..];
@@ -169,7 +172,8 @@ impl TxnOffsets {
         coordinator.has_txn_commits |= !by_group.is_empty();
         for (name, new) in by_group {
             let (mut slot, step) = coordinator.take(&name, now);
-            let (table, bytes) = (&mut coordinator.table, &mut slot.offset_bytes);
+            let table = &mut coordinator.table;
+            let bytes = &mut slot.offset_bytes;
             Offsets { group: &name, table, catalog, bytes, traffic: &mut 0 }.store(&new);
             slot.group.used_ms = now.wall_ms;
             coordinator.finish(name, slot, step);

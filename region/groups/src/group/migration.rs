@@ -36,7 +36,8 @@ impl Group {
         }
         let reply = own.heartbeat(request, env)?;
         self.members.values().for_each(|member| step.fail(member.waiting, GroupError::RebalanceInProgress));
-        let (generation, pending) = (self.generation, std::mem::take(&mut self.pending));
+        let generation = self.generation;
+        let pending = std::mem::take(&mut self.pending);
         *self = Self { generation, pending, consumer: Some(Box::new(own)), ..Self::default() };
         self.adopt_consumer_state(step);
         Ok(reply)
@@ -47,7 +48,9 @@ impl Group {
         let Some((epoch, members)) = self.consumer.as_ref().and_then(|own| Some((own.epoch, own.to_classic()?))) else {
             return false;
         };
-        (self.consumer, self.generation, step.must_store) = (None, epoch, true);
+        self.consumer = None;
+        self.generation = epoch;
+        step.must_store = true;
         members.into_iter().for_each(|(id, member)| self.insert(id, member));
         self.rebalance_if_leaderless(step.now.mono);
         true
@@ -63,7 +66,8 @@ impl Group {
 
     /// A classic Join while the group [runs the consumer protocol](Self::runs_consumer_protocol).
     pub(crate) fn join_consumers(&mut self, join: Join, ids: &mut MemberIds, env: &Env<'_>, step: &Step) -> Outcome {
-        let (state, mut member) = (MemberState::new(&join, env.now)?, join.member);
+        let state = MemberState::new(&join, env.now)?;
+        let mut member = join.member;
         let own = self
             .consumer
             .as_mut()

@@ -34,7 +34,8 @@ fn beat(member: u64, epoch: i32, topic: Option<&str>) -> ShareOp {
 
 #[test]
 fn a_member_gets_its_assignment_until_it_confirms_the_epoch() {
-    let (mut groups, mut table) = (ShareGroups::default(), Table::new(2_000));
+    let mut groups = ShareGroups::default();
+    let mut table = Table::new(2_000);
     let mut call = |op, count| match groups.handle("g", op, &mut table, &Topics(count), Mono(0))? {
         GroupReply::Share(ShareReply::Heartbeat { epoch, assignment, .. }) => {
             Ok((epoch, assignment.as_ref().map(partitions)))
@@ -57,7 +58,10 @@ fn a_member_gets_its_assignment_until_it_confirms_the_epoch() {
 
 #[test]
 fn random_requests_and_restarts_keep_the_invariants() {
-    let (mut rng, mut groups, mut table, mut now) = (Rng::new(1), ShareGroups::default(), Table::new(2_000), Mono(0));
+    let mut rng = Rng::new(1);
+    let mut groups = ShareGroups::default();
+    let mut table = Table::new(2_000);
+    let mut now = Mono(0);
     for _ in 0..5_000 {
         let [kind, name, member, topic, seconds] = [8, 3, 3, 4, 10].map(|bound| rng.next_u64() % bound);
         let topic = ["a", "b", "missing", "secret"][usize::try_from(topic).unwrap()];
@@ -95,7 +99,8 @@ fn random_requests_and_restarts_keep_the_invariants() {
 
 #[test]
 fn deleted_topics_do_not_count_towards_the_limit() {
-    let (mut groups, mut table) = (ShareGroups::default(), Table::new(2_000));
+    let mut groups = ShareGroups::default();
+    let mut table = Table::new(2_000);
     groups.store("g", (1..TOPICS_MAX).map(|n| n.to_string()).chain(["missing".to_owned()]).collect(), &mut table);
     assert_eq!(groups.handle("g", beat(1, 0, Some("t")), &mut table, &Topics(1), Mono(0)).err(), None);
 }

@@ -52,7 +52,10 @@ impl RepairBackoff {
 
     /// Resets all backoffs after nodes joined or gained space.
     pub(super) fn reset(&mut self) {
-        self.ledgers.values_mut().for_each(|state| (state.retry_at, state.failures) = (Mono::default(), 0));
+        for state in self.ledgers.values_mut() {
+            state.retry_at = Mono::default();
+            state.failures = 0;
+        }
     }
 
     /// Keeps only the ledgers that are still under-replicated (I1).

@@ -160,9 +160,12 @@ impl Leader {
         self.backoff = RepairBackoff::default();
         self.idle_scans = 0;
         self.assignments.retain_running_on(&self.alive);
-        (self.limbo, self.unchecked) = (Limbo::new(now.mono + DEBOUNCE), Unchecked::default());
+        self.limbo = Limbo::new(now.mono + DEBOUNCE);
+        self.unchecked = Unchecked::default();
         self.wait_until(now.mono + DEBOUNCE); // I1
-        (self.stats.ledgers, self.stats.entries, self.stats.entries_below_ack_quorum) = (0, 0, 0);
+        self.stats.ledgers = 0;
+        self.stats.entries = 0;
+        self.stats.entries_below_ack_quorum = 0;
         self.update_limbo_stats();
         self.handle_view(now, view);
     }
@@ -183,7 +186,9 @@ impl Leader {
         self.down.retain(|node, _| view.node(*node).is_some());
         let writable: BTreeSet<NodeId> = writable_nodes(view).collect();
         if alive != self.alive || writable != self.writable {
-            (self.alive, self.writable, self.idle_scans) = (alive, writable, 0);
+            self.alive = alive;
+            self.writable = writable;
+            self.idle_scans = 0;
             self.limbo.handle_alive(now, &self.alive);
             self.unchecked.handle_writable(now, &self.writable);
             self.backoff.reset();
@@ -317,7 +322,8 @@ impl Leader {
     }
 
     fn wait_until(&mut self, due: Mono) {
-        (self.scan_at, self.phase) = (Some(due), Phase::Waiting { due });
+        self.scan_at = Some(due);
+        self.phase = Phase::Waiting { due };
     }
 
     fn next_scan(&self, now: Now, pause: Duration) -> Mono {
@@ -351,7 +357,8 @@ impl Leader {
             return self.request_page(now, scan, fx);
         }
         let stats = &mut self.stats;
-        (stats.ledgers, stats.entries) = (scan.ledgers, scan.entries);
+        stats.ledgers = scan.ledgers;
+        stats.entries = scan.entries;
         stats.entries_below_ack_quorum = scan.entries_below_ack_quorum;
         self.unchecked.apply_scan(now, scan.unchecked);
         let lost = self.lost(now, view);
@@ -369,7 +376,8 @@ impl Leader {
         assert!(degraded.len() <= LEDGERS_MAX, "Leader I4: {} ledgers", degraded.len());
         self.idle_scans = if degraded.is_empty() { (self.idle_scans + 1).min(RESCAN_DOUBLINGS_MAX) } else { 0 };
         degraded.retain(|one| !scan.assigned.contains(&one.ledger));
-        (self.queue, self.progressed) = (degraded.into(), false);
+        self.queue = degraded.into();
+        self.progressed = false;
         self.phase = Phase::Waiting { due: now.mono };
     }
 

@@ -101,7 +101,8 @@ impl Limbo {
             LimboStatus::Ledgers { ledgers, more } => {
                 known.extend(ledgers);
                 if let Some(last) = known.last().filter(|_| more && known.len() < LEDGERS_MAX) {
-                    let (id, after) = (next_id(), last.ledger);
+                    let id = next_id();
+                    let after = last.ledger;
                     fx.push(AuditorEffect::Bookie { to: node, request: BookieRequest::Limbo { id, after } });
                     self.pending.insert(id, (node, known));
                     return;

@@ -20,7 +20,8 @@ pub struct AuditorOptions {
 impl AuditorOptions {
     /// Server defaults: 30 s of grace, a scan every 10 min, and no fixed rate.
     pub fn standard() -> Self {
-        let (grace, scan_interval) = (Duration::from_secs(30), Duration::from_secs(600));
+        let grace = Duration::from_secs(30);
+        let scan_interval = Duration::from_secs(600);
         Self { grace, scan_interval, bytes_per_s: None, repair: RepairOptions::standard() }
     }
 

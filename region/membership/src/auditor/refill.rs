@@ -64,15 +64,20 @@ pub(super) struct Refill {
 
 impl Refill {
     pub(super) fn start(mut ids: RequestIds, target: RefillTarget, now: Now, fx: &mut Effects<AuditorEffect>) -> Self {
-        let (pending, deadline, first, end) = (ids.allocate(), now.mono + REQUEST_TIMEOUT, EntryId(0), EntryId(0));
+        let pending = ids.allocate();
+        let deadline = now.mono + REQUEST_TIMEOUT;
+        let first = EntryId(0);
+        let end = EntryId(0);
         fx.push(AuditorEffect::Meta { id: pending, request: MetaRequest::Get { key: target.ledger.key() } });
         Self { ids, target, pending, deadline, metadata: None, first, end, ranges: Vec::new() }
     }
 
     /// Marks the complete ledger as checked in the metadata, unless the metadata has changed.
     pub(super) fn mark_checked(&mut self, now: Now, current: &VersionedMetadata, fx: &mut Effects<AuditorEffect>) {
-        (self.pending, self.deadline) = (self.ids.allocate(), now.mono + REQUEST_TIMEOUT);
-        let (key, value) = (self.target.ledger.key(), scan::encode(&current.metadata.checked()));
+        self.pending = self.ids.allocate();
+        self.deadline = now.mono + REQUEST_TIMEOUT;
+        let key = self.target.ledger.key();
+        let value = scan::encode(&current.metadata.checked());
         let compare = vec![Compare::Version { key: key.clone(), version: current.version }];
         let request = MetaRequest::Txn { compare, writes: vec![Write::Put { key, value }] };
         fx.push(AuditorEffect::Meta { id: self.pending, request });
@@ -90,7 +95,8 @@ impl Refill {
         }
         match scan::outcome(response) {
             MetadataOutcome::Current(None) => {
-                let (id, ledger) = (self.ids.allocate(), self.target.ledger);
+                let id = self.ids.allocate();
+                let ledger = self.target.ledger;
                 fx.push(AuditorEffect::Bookie { to: self.target.node, request: BookieRequest::Delete { id, ledger } });
                 Some(ProbeResult::Deleted)
             }
@@ -101,7 +107,8 @@ impl Refill {
                 if !here || last < EntryId(0) {
                     return Some(ProbeResult::Missing(current, Vec::new()));
                 }
-                (self.end, self.metadata) = (last.next(), Some(current));
+                self.end = last.next();
+                self.metadata = Some(current);
                 self.request_missing(now, EntryId(0), fx);
                 None
             }
@@ -134,7 +141,9 @@ impl Refill {
     }
 
     fn request_missing(&mut self, now: Now, first: EntryId, fx: &mut Effects<AuditorEffect>) {
-        (self.pending, self.deadline, self.first) = (self.ids.allocate(), now.mono + REQUEST_TIMEOUT, first);
+        self.pending = self.ids.allocate();
+        self.deadline = now.mono + REQUEST_TIMEOUT;
+        self.first = first;
         let range = EntryRange { first, end: self.end };
         let request = BookieRequest::Missing { id: self.pending, ledger: self.target.ledger, range };
         fx.push(AuditorEffect::Bookie { to: self.target.node, request });

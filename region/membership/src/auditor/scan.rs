@@ -87,7 +87,8 @@ pub(super) fn read_page(
         found.entries_below_ack_quorum += report.entries_below_ack_quorum;
         if found.degraded.len() < ledgers_max {
             let bookies = report.fragments.iter().flat_map(|fragment| fragment.lost.iter().copied()).collect();
-            let (key, fragments) = (key.clone(), report.fragments);
+            let key = key.clone();
+            let fragments = report.fragments;
             found.degraded.push(DegradedLedger {
                 key,
                 ledger,

@@ -133,7 +133,10 @@ impl Unchecked {
     /// Resets all backoffs after the set of writable nodes changed.
     pub(super) fn handle_writable(&mut self, now: Now, writable: &BTreeSet<NodeId>) {
         let probes = self.ledgers.values_mut().flat_map(|check| check.bookies.values_mut());
-        probes.for_each(|probe| (probe.at, probe.failures) = (now.mono, 0));
+        for probe in probes {
+            probe.at = now.mono;
+            probe.failures = 0;
+        }
         self.recount(writable);
     }
 }

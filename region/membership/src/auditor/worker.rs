@@ -50,7 +50,8 @@ impl Worker {
     ) {
         self.jobs.retain(|other| other.id.leader == id.leader && other.task.ledger != job.ledger); // I1
         self.machine_seq = self.machine_seq % MACHINES_MAX + 1;
-        let (ids, work) = (RequestIds::new(self.owner, MACHINES_MAX + self.machine_seq), job.repair_work(view));
+        let ids = RequestIds::new(self.owner, MACHINES_MAX + self.machine_seq);
+        let work = job.repair_work(view);
         let subject =
             (job.ledger.key(), job.ledger, VersionedMetadata { metadata: job.metadata, version: job.version });
         let (task, outcome) = LedgerTask::repair(ids, subject, work, self.options, now, fx);
@@ -62,7 +63,8 @@ impl Worker {
         let Some(job) = self.jobs.iter_mut().find(|job| job.id == id) else {
             return Message::Ended { id, outcome: TaskOutcome::Failed(None) };
         };
-        (job.lease_end, job.bytes_per_s) = (now + LEASE, bytes_per_s);
+        job.lease_end = now + LEASE;
+        job.bytes_per_s = bytes_per_s;
         Message::Running { id }
     }
 

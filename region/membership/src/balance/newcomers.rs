@@ -52,7 +52,8 @@ impl Newcomers {
             usages.into_iter().filter(|usage| usage.writable).map(|usage| Shard::new(usage, view, &stays)).collect();
         let is_new = |index: &usize| self.0.get(&shards[*index].usage.node.node()).is_some_and(|until| now < *until);
         let mut takers: Vec<usize> = (0..shards.len()).filter(is_new).collect();
-        let (mut chooser, mut moves) = (Chooser::new(view), Vec::new());
+        let mut chooser = Chooser::new(view);
+        let mut moves = Vec::new();
         while moves.len() < MOVES_MAX
             && let Some(to) = takers.iter().copied().min_by_key(|index| shards[*index].usage.count)
         {
@@ -66,10 +67,12 @@ impl Newcomers {
             let (bundle, units) = shards[from].bundles.remove(index);
             let giver = &mut shards[from].usage;
             chooser.remove(bundle, giver.node);
-            (giver.count, giver.units) = (chooser.weight_of(giver.node), giver.units.saturating_sub(units));
+            giver.count = chooser.weight_of(giver.node);
+            giver.units = giver.units.saturating_sub(units);
             let taker = &mut shards[to].usage;
             chooser.add(bundle, taker.node);
-            (taker.count, taker.units) = (chooser.weight_of(taker.node), taker.units + units);
+            taker.count = chooser.weight_of(taker.node);
+            taker.units = taker.units + units;
             moves.extend(view.move_bundle(bundle, taker.node));
         }
         for until in self.0.values_mut().filter(|until| now < **until) {
@@ -92,7 +95,8 @@ impl<'a> Shard<'a> {
     /// The index of the bundle that best evens out the traffic without making `to` warm, among those that bring the counts closer.
     /// Ties go to the namespace with the most bundles here.
     fn best_for(&self, to: NodeUsage, mean: u64, view: &View, chooser: &Chooser<'_>) -> Option<usize> {
-        let (from, mut counts) = (self.usage, BTreeMap::new());
+        let from = self.usage;
+        let mut counts = BTreeMap::new();
         if from.count < to.count + 2 {
             return None;
         }
@@ -102,7 +106,8 @@ impl<'a> Shard<'a> {
         counts.retain(|namespace, _| chooser.candidates(namespace, Some(from.node)).contains(&to.node)); // Balancer I6
         let ranks = self.bundles.iter().enumerate().filter_map(|(index, &(bundle, units))| {
             let count = counts.get(&bundle.0).filter(|_| to.count + view.weight(bundle) < from.count)?;
-            let (left, taken) = (from.units.saturating_sub(units), to.units + units);
+            let left = from.units.saturating_sub(units);
+            let taken = to.units + units;
             Some((taken.saturating_sub(mean * WARM_PERCENT / 100), left.max(taken), Reverse(*count), index))
         });
         ranks.min().map(|(.., index)| index)

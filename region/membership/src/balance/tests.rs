@@ -315,7 +315,8 @@ proptest! {
         prop_assert_eq!(world.moves.len(), moves, "it rests");
         // After convergence no move would cool a hot node.
         let units: Vec<u64> = (1..=nodes).map(|node| world.units(node)).collect();
-        let (total, coolest) = (units.iter().sum::<u64>(), *units.iter().min().unwrap());
+        let total = units.iter().sum::<u64>();
+        let coolest = *units.iter().min().unwrap();
         for (node, units) in (1..).zip(&units) {
             if *units > (total / nodes * HOT_PERCENT / 100).max(HOT_MIN) {
                 for (bundle, own) in world.of(node) {

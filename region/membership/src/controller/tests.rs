@@ -60,7 +60,8 @@ impl World {
     }
 
     fn send(&mut self, index: usize, input: ControllerInput) {
-        let (mut fx, TestNode { controller, view, .. }) = (Effects::new(), &mut self.nodes[index]);
+        let mut fx = Effects::new();
+        let TestNode { controller, view, .. } = &mut self.nodes[index];
         controller.handle(self.now, input, view, &mut fx);
         self.nodes[index].requests.extend(fx.take());
     }
@@ -94,7 +95,8 @@ impl World {
     fn jump(&mut self, by: Duration) {
         self.now.mono = self.now.mono + by;
         for index in 0..self.nodes.len() {
-            let (mut fx, TestNode { controller, view, .. }) = (Effects::new(), &mut self.nodes[index]);
+            let mut fx = Effects::new();
+            let TestNode { controller, view, .. } = &mut self.nodes[index];
             controller.on_deadline(self.now, view, &mut fx);
             self.nodes[index].requests.extend(fx.take());
         }
@@ -247,7 +249,8 @@ proptest! {
     /// Two nodes that both consider themselves leader, a third that flaps, and responses and events in any order.
     #[test]
     fn two_controllers_at_once_never_move_a_bundle_of_a_living_owner(seed in any::<u64>()) {
-        let (mut world, mut rng) = (World::new(3), Rng::new(seed));
+        let mut world = World::new(3);
+        let mut rng = Rng::new(seed);
         world.lead(0, 1);
         world.deliver_all();
         world.assign_all(6);

@@ -81,13 +81,16 @@ impl<'a> Chooser<'a> {
     }
 
     fn best_nodes(&self, namespace: &NamespaceName, from: Option<NodeId>) -> Vec<NodeId> {
-        let (mut nodes, rules) = (self.view.allowed(namespace), &self.view.rules);
+        let mut nodes = self.view.allowed(namespace);
+        let rules = &self.view.rules;
         keep_least(&mut nodes, |node| self.view.is_full(node));
         let Some(group) = rules.groups.get(namespace) else { return nodes };
         let at = |counts: Option<&Counts>, node| counts.and_then(|counts| counts.get(&node)).copied().unwrap_or(0);
         let colocated = |node: &NodeId| {
-            let (all, own) = (at(self.groups.get(group), *node), at(self.own.get(namespace), *node));
-            let (others, own) = (all.saturating_sub(own), own.saturating_sub(usize::from(from == Some(*node))));
+            let all = at(self.groups.get(group), *node);
+            let own = at(self.own.get(namespace), *node);
+            let others = all.saturating_sub(own);
+            let own = own.saturating_sub(usize::from(from == Some(*node)));
             (*node, Colocated { others, own })
         };
         let colocated: Vec<(NodeId, Colocated)> =
@@ -120,7 +123,8 @@ fn crowding<P: Ord>(
         nodes.iter().map(|node| (location_of(*node), Colocated::default())).collect();
     for (node, there) in colocated {
         if let Some(sum) = locations.get_mut(&location_of(*node)) {
-            (sum.others, sum.own) = (sum.others + there.others, sum.own + there.own);
+            sum.others = sum.others + there.others;
+            sum.own = sum.own + there.own;
         }
     }
     let share = (locations.len() / members.max(1)).max(1);

@@ -55,7 +55,8 @@ impl View {
         gives: impl Fn(NodeId) -> bool,
     ) -> Option<MetaRequest> {
         let mut chooser = Chooser::new(self);
-        let (mut compare, mut writes) = (Vec::new(), Vec::new());
+        let mut compare = Vec::new();
+        let mut writes = Vec::new();
         for (bundle, held) in self.owners.iter().filter(|(bundle, _)| bundle.0 == *namespace) {
             let stays = held.record.moving_to.is_some() || !gives(held.record.node);
             if stays || self.owner(bundle) == Owner::Unowned {

@@ -139,7 +139,8 @@ impl View {
 
     /// Whether the policy that keeps a namespace off this node leaves bundles where they are.
     pub(crate) fn may_stay(&self, namespace: &NamespaceName, node: NodeId) -> bool {
-        let (isolation, reserving) = (&self.rules.isolation, self.reserved_by(node.node()));
+        let isolation = &self.rules.isolation;
+        let reserving = self.reserved_by(node.node());
         let pool =
             isolation.policy_of(namespace).or_else(|| isolation.policies().find(|(name, _)| Some(*name) == reserving));
         pool.is_some_and(|(_, pool)| pool.policy.unload_scope == Some(UnloadScope::None))

@@ -60,7 +60,8 @@ fn bundles_leave_a_dedicated_shard_0_after_the_upgrade() {
     assert_eq!(assign_all(&mut view, 2), [ONE, TWO]);
     start(&mut view, TWO, 0, 10);
     (0..4).map(|index| ONE.shard(index)).chain([TWO]).for_each(|shard| view.set_load(shard, NodeLoad::default()));
-    let (now, mut fx) = (Now { mono: Mono(0), wall_ms: 0 }, Effects::new());
+    let now = Now { mono: Mono(0), wall_ms: 0 };
+    let mut fx = Effects::new();
     let mut balancer = Balancer::new(OwnerId(1), BalanceOptions::standard());
     balancer.set_leading(now, true);
     (0..3).for_each(|_| balancer.on_tick(now, NodeLoad::default(), &view, &mut fx));

@@ -33,7 +33,9 @@ fn join(store: &mut MetaState, views: &mut [&mut View], node: u64) {
 
 #[test]
 fn i1_i3_bundles_go_to_the_least_loaded_node_and_are_orphaned_when_it_dies() {
-    let (mut store, mut one, mut two) = (MetaState::new(), View::new(NodeId(1), 1), View::new(NodeId(2), 1));
+    let mut store = MetaState::new();
+    let mut one = View::new(NodeId(1), 1);
+    let mut two = View::new(NodeId(2), 1);
     assert_eq!(one.assign(&bundle(0), &BTreeMap::new()), None, "no node is alive yet");
     join(&mut store, &mut [&mut one, &mut two], 1);
     join(&mut store, &mut [&mut one, &mut two], 2);
@@ -56,10 +58,13 @@ fn i1_i3_bundles_go_to_the_least_loaded_node_and_are_orphaned_when_it_dies() {
 
 #[test]
 fn an_assignment_from_a_stale_view_conflicts() {
-    let (mut store, mut one, mut two) = (MetaState::new(), View::new(NodeId(1), 1), View::new(NodeId(2), 1));
+    let mut store = MetaState::new();
+    let mut one = View::new(NodeId(1), 1);
+    let mut two = View::new(NodeId(2), 1);
     join(&mut store, &mut [&mut one, &mut two], 1);
     join(&mut store, &mut [&mut one, &mut two], 2);
-    let (left, right) = (one.assign_to(&bundle(0), NodeId(1)).unwrap(), two.assign_to(&bundle(0), NodeId(2)).unwrap());
+    let left = one.assign_to(&bundle(0), NodeId(1)).unwrap();
+    let right = two.assign_to(&bundle(0), NodeId(2)).unwrap();
     assert!(matches!(apply(&mut store, &mut [&mut one], &left.request), MetaResponse::Committed { .. }));
     assert!(matches!(apply(&mut store, &mut [&mut one], &right.request), MetaResponse::Conflict { index: 0, .. }));
     // The node applies its own write before the event, which then changes nothing (I2).
@@ -71,7 +76,8 @@ fn an_assignment_from_a_stale_view_conflicts() {
 
 #[test]
 fn a_draining_node_gets_nothing_and_gives_up_what_it_has() {
-    let (mut store, mut one) = (MetaState::new(), View::new(NodeId(1), 1));
+    let mut store = MetaState::new();
+    let mut one = View::new(NodeId(1), 1);
     join(&mut store, &mut [&mut one], 1);
     let request = one.assign(&bundle(0), &BTreeMap::new()).unwrap().request;
     apply(&mut store, &mut [&mut one], &request);
@@ -86,7 +92,8 @@ fn a_draining_node_gets_nothing_and_gives_up_what_it_has() {
 
 #[test]
 fn i4_a_node_without_a_majority_owns_and_assigns_nothing_until_it_is_back() {
-    let (mut store, mut one) = (MetaState::new(), View::new(NodeId(1), 1));
+    let mut store = MetaState::new();
+    let mut one = View::new(NodeId(1), 1);
     join(&mut store, &mut [&mut one], 1);
     let request = one.assign(&bundle(0), &BTreeMap::new()).unwrap().request;
     apply(&mut store, &mut [&mut one], &request);
@@ -103,7 +110,9 @@ fn i4_a_node_without_a_majority_owns_and_assigns_nothing_until_it_is_back() {
 
 #[test]
 fn a_namespace_is_unloaded_by_asking_the_owners_of_its_bundles_and_of_no_others() {
-    let (mut store, mut one, mut two) = (MetaState::new(), View::new(NodeId(1), 1), View::new(NodeId(2), 1));
+    let mut store = MetaState::new();
+    let mut one = View::new(NodeId(1), 1);
+    let mut two = View::new(NodeId(2), 1);
     join(&mut store, &mut [&mut one, &mut two], 1);
     join(&mut store, &mut [&mut one, &mut two], 2);
     let namespace = bundle(0).0;
@@ -142,7 +151,9 @@ fn a_namespace_is_unloaded_by_asking_the_owners_of_its_bundles_and_of_no_others(
 #[test]
 fn i5_a_split_assigns_its_parts_atomically_and_the_old_guard_fails() {
     for spread in [false, true] {
-        let (mut store, mut one, mut two) = (MetaState::new(), View::new(NodeId(1), 1), View::new(NodeId(2), 1));
+        let mut store = MetaState::new();
+        let mut one = View::new(NodeId(1), 1);
+        let mut two = View::new(NodeId(2), 1);
         join(&mut store, &mut [&mut one, &mut two], 1);
         join(&mut store, &mut [&mut one, &mut two], 2);
         let whole = (NamespaceName::parse("a/b").unwrap(), BundleRange { lower: 0, upper: 90 });
@@ -158,7 +169,8 @@ fn i5_a_split_assigns_its_parts_atomically_and_the_old_guard_fails() {
         let request = MetaRequest::Txn { compare: change.compare, writes: change.writes };
         assert!(matches!(apply(&mut store, &mut [&mut one, &mut two], &request), MetaResponse::Committed { .. }), "I5");
         let owners: Vec<Owner> = parts.iter().map(|part| two.owner(&(whole.0.clone(), *part))).collect();
-        let (first, us) = (Owner::Remote(NodeId(1)), |owner: &Owner| matches!(owner, Owner::Local { epoch: 2, .. }));
+        let first = Owner::Remote(NodeId(1));
+        let us = |owner: &Owner| matches!(owner, Owner::Local { epoch: 2, .. });
         assert_eq!(owners[0], first);
         assert_eq!(owners[1..].iter().filter(|owner| us(owner)).count(), usize::from(spread), "{owners:?}");
         assert_eq!(one.owner(&whole), Owner::Unowned);
@@ -169,7 +181,8 @@ fn i5_a_split_assigns_its_parts_atomically_and_the_old_guard_fails() {
 
 #[test]
 fn i3_an_owner_that_was_declared_down_cannot_split_its_bundle() {
-    let (mut store, mut one) = (MetaState::new(), View::new(NodeId(1), 1));
+    let mut store = MetaState::new();
+    let mut one = View::new(NodeId(1), 1);
     join(&mut store, &mut [&mut one], 1);
     let whole = (bundle(0).0, BundleRange { lower: 0, upper: 90 });
     let request = one.assign(&whole, &BTreeMap::new()).unwrap().request;
@@ -183,7 +196,8 @@ fn i3_an_owner_that_was_declared_down_cannot_split_its_bundle() {
 
 #[test]
 fn a_node_whose_disk_is_full_gets_no_bundle_and_no_part_of_one_while_another_has_room() {
-    let (mut store, mut one) = (MetaState::new(), View::new(NodeId(1), 1));
+    let mut store = MetaState::new();
+    let mut one = View::new(NodeId(1), 1);
     (1..=2).for_each(|node| join(&mut store, &mut [&mut one], node));
     let full = |units, read_only| NodeLoad { units, read_only, ..NodeLoad::default() };
     one.set_load(NodeId(1), full(50_000, false));
@@ -204,7 +218,8 @@ fn a_node_whose_disk_is_full_gets_no_bundle_and_no_part_of_one_while_another_has
 
 #[test]
 fn a_bundle_goes_to_the_node_with_the_least_traffic_and_a_chosen_one_where_it_is_wanted() {
-    let (mut store, mut one) = (MetaState::new(), View::new(NodeId(1), 1));
+    let mut store = MetaState::new();
+    let mut one = View::new(NodeId(1), 1);
     for node in 1..=3 {
         join(&mut store, &mut [&mut one], node);
     }
@@ -225,7 +240,8 @@ fn a_bundle_goes_to_the_node_with_the_least_traffic_and_a_chosen_one_where_it_is
 
 #[test]
 fn i3_the_epoch_grows_through_a_release_and_a_split() {
-    let (mut store, mut one) = (MetaState::new(), View::new(NodeId(1), 1));
+    let mut store = MetaState::new();
+    let mut one = View::new(NodeId(1), 1);
     join(&mut store, &mut [&mut one], 1);
     let whole = (bundle(0).0, BundleRange { lower: 0, upper: 90 });
     let part = (whole.0.clone(), BundleRange { lower: 30, upper: 90 });
@@ -248,7 +264,9 @@ fn i3_the_epoch_grows_through_a_release_and_a_split() {
 
 #[test]
 fn a_group_of_bundles_is_spread_over_the_nodes_also_by_concurrent_assignments() {
-    let (mut store, mut view, group) = (MetaState::new(), View::new(NodeId(1), 1), [0, 1, 2].map(bundle));
+    let mut store = MetaState::new();
+    let mut view = View::new(NodeId(1), 1);
+    let group = [0, 1, 2].map(bundle);
     (1..=3).for_each(|node| join(&mut store, &mut [&mut view], node));
     let owner = |lower, in_flight: &BTreeMap<BundleId, NodeId>| {
         view.assign_apart(&bundle(lower), &group, in_flight).unwrap().record.node

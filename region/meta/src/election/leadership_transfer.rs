@@ -47,7 +47,8 @@ pub(crate) struct LeadershipTransfer {
 
 impl LeadershipTransfer {
     pub(crate) fn new(raft: Raft, leader_tracker: LeaderTracker, space: WalSpace) -> Self {
-        let (failed_at, proposals) = (Mutex::new(None), RwLock::new(()));
+        let failed_at = Mutex::new(None);
+        let proposals = RwLock::new(());
         Self { raft, leader_tracker, space, failed_at, proposals, is_behind: watch::Sender::new(false) }
     }
 

@@ -105,8 +105,11 @@ impl RoleTask {
         (role, leadership): (watch::Sender<MetaRole>, watch::Sender<Leadership>),
         connectivity: watch::Receiver<Option<Connectivity>>,
     ) -> Self {
-        let (quorum, staggered, started) = (QuorumMonitor::default(), StaggeredElection::default(), Instant::now());
-        let (member_at, absent_at) = (None, None);
+        let quorum = QuorumMonitor::default();
+        let staggered = StaggeredElection::default();
+        let started = Instant::now();
+        let member_at = None;
+        let absent_at = None;
         let has_vote_floor = parts.vote_floor.is_active();
         Self {
             node,

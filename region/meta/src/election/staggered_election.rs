@@ -97,7 +97,8 @@ mod tests {
         (leader, term): (u64, u64),
         exited: &[u64],
     ) -> Campaign {
-        let (exited, voters) = (nodes(exited), nodes(&[1, 2, 3]));
+        let exited = nodes(exited);
+        let voters = nodes(&[1, 2, 3]);
         let leader = (leader != 0).then_some(NodeId(leader));
         election.update(now, ElectionInputs { me: NodeId(me), leader, term, exited: &exited, voters: &voters })
     }
@@ -105,7 +106,8 @@ mod tests {
     #[test]
     fn i1_live_voters_campaign_one_after_another() {
         for (leader, first, second) in [(1, 2, 3), (2, 1, 3), (3, 1, 2)] {
-            let (mut one, mut two) = (StaggeredElection::default(), StaggeredElection::default());
+            let mut one = StaggeredElection::default();
+            let mut two = StaggeredElection::default();
             assert_eq!(update(&mut one, T, first, (leader, 5), &[leader]), Campaign::At(T + FIRST), "I1");
             assert_eq!(update(&mut two, T, second, (leader, 5), &[leader]), Campaign::At(T + FIRST + STAGGER), "I1");
             assert_eq!(update(&mut one, T + FIRST, first, (leader, 5), &[leader]), Campaign::Now, "I1");
@@ -148,7 +150,8 @@ mod tests {
 
     #[test]
     fn a_learner_never_campaigns() {
-        let (exited, voters) = (nodes(&[1]), nodes(&[1, 3]));
+        let exited = nodes(&[1]);
+        let voters = nodes(&[1, 3]);
         let inputs =
             ElectionInputs { me: NodeId(2), leader: Some(NodeId(1)), term: 5, exited: &exited, voters: &voters };
         assert_eq!(StaggeredElection::default().update(T, inputs), Campaign::None);

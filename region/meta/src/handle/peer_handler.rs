@@ -93,7 +93,9 @@ async fn snapshot(parts: &HandleParts, request: InstallSnapshotRequest<RaftTypes
     let vote = request.vote;
     renew_lease(parts, vote).await;
     let bytes = request.offset + u64::try_from(request.data.len()).unwrap_or(u64::MAX);
-    let (snapshots, is_first, is_last) = (Arc::clone(&parts.snapshots), request.offset == 0, request.done);
+    let snapshots = Arc::clone(&parts.snapshots);
+    let is_first = request.offset == 0;
+    let is_last = request.done;
     let space = match (parts.transfer.space().ensure(LEADER_SPACE_BYTES).await, is_first || is_last) {
         (false, _) => Reservation::NoSpace,
         (true, false) => Reservation::Granted,

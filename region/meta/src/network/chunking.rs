@@ -65,7 +65,8 @@ impl PeerClient {
         let encoded = tokio::task::spawn_blocking(move || (request.encode(), request)).await;
         let (whole, request) = encoded.map_err(|error| PeerError::not_sent(to, error.to_string()))?;
         let whole = whole.map_err(|error| PeerError::not_sent(to, error.to_string()))?;
-        let (whole, number) = (Bytes::from(whole), self.next_number.fetch_add(1, Ordering::Relaxed));
+        let whole = Bytes::from(whole);
+        let number = self.next_number.fetch_add(1, Ordering::Relaxed);
         let mut offset = 0;
         loop {
             let end = whole.len().min(offset + chunk_bytes.max(1));

@@ -53,7 +53,8 @@ impl RaftNetworkFactory<RaftTypes> for PeerNetwork {
     type Network = PeerConnection;
 
     async fn new_client(&mut self, target: u64, _node: &openraft::EmptyNode) -> PeerConnection {
-        let (chunk_size, in_flight) = (ChunkSize::default(), Mutex::default());
+        let chunk_size = ChunkSize::default();
+        let in_flight = Mutex::default();
         PeerConnection { to: NodeId(target), client: self.0.clone(), chunk_size, in_flight }
     }
 }
@@ -61,16 +62,19 @@ impl RaftNetworkFactory<RaftTypes> for PeerNetwork {
 impl InFlightAppend {
     /// Sends as many entries as fit into the chunk size, at least one.
     fn begin(client: PeerClient, to: NodeId, mut request: AppendEntriesRequest<RaftTypes>, chunk_size: usize) -> Self {
-        let (mut bytes, mut count) = (0, 0);
+        let mut bytes = 0;
+        let mut count = 0;
         for entry in &request.entries {
             let more = usize::try_from(log_bytes(std::slice::from_ref(entry))).unwrap_or(usize::MAX);
             if count > 0 && bytes + more > chunk_size {
                 break;
             }
-            (bytes, count) = (bytes + more, count + 1);
+            bytes = bytes + more;
+            count = count + 1;
         }
         request.entries.truncate(count);
-        let (vote, prev_log_id) = (request.vote, request.prev_log_id);
+        let vote = request.vote;
+        let prev_log_id = request.prev_log_id;
         let last = request.entries.last().map(|entry| entry.log_id);
         let response = async move {
             let request = PeerRequest::Append(request);
@@ -105,7 +109,8 @@ impl PeerConnection {
         request: AppendEntriesRequest<RaftTypes>,
     ) -> Result<(AppendEntriesResponse<u64>, Option<LogId>), CallError<RaftError<u64>>> {
         let Some(client) = self.client.clone() else { return Err(self.unreachable(NO_TRANSPORT)) };
-        let (to, chunk_size) = (self.to, self.chunk_size.bytes());
+        let to = self.to;
+        let chunk_size = self.chunk_size.bytes();
         let in_flight = self.in_flight.get_mut().unwrap_or_else(PoisonError::into_inner);
         let is_same = |sent: &InFlightAppend| (sent.vote, sent.prev_log_id) == (request.vote, request.prev_log_id);
         if !in_flight.as_ref().is_some_and(is_same) {
@@ -113,7 +118,9 @@ impl PeerConnection {
         }
         let sent = in_flight.get_or_insert_with(|| InFlightAppend::begin(client, to, request, chunk_size));
         let reply = sent.response.as_mut().await;
-        let (bytes, last, took) = (sent.bytes, sent.last, sent.since.elapsed());
+        let bytes = sent.bytes;
+        let last = sent.last;
+        let took = sent.since.elapsed();
         *in_flight = None;
         match reply {
             Ok(PeerResponse::Append(response)) => {

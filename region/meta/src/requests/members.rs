@@ -93,7 +93,8 @@ async fn submit(sender: &mpsc::Sender<PendingChange>, change: MemberChange) -> C
 
 impl MemberWorker {
     pub(crate) fn new(raft: Raft, leader_tracker: LeaderTracker, applied: SharedApplied) -> (MemberSender, Self) {
-        let ((own_sender, own), (peers_sender, peers)) = (mpsc::channel(PENDING_MAX), mpsc::channel(PENDING_MAX));
+        let (own_sender, own) = mpsc::channel(PENDING_MAX);
+        let (peers_sender, peers) = mpsc::channel(PENDING_MAX);
         let parts = Arc::new(WorkerParts { raft, leader_tracker, applied, change_lock: Mutex::new(()) });
         (MemberSender { own: own_sender, peers: peers_sender }, Self { parts, own, peers })
     }

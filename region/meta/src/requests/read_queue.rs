@@ -117,7 +117,8 @@ impl ReadQueue {
         apply_ahead: Arc<ApplyAhead>,
         last_at_start: Option<LogId>,
     ) -> (ReadSender, Self) {
-        let ((own_sender, own), (peers_sender, peers)) = (mpsc::channel(PENDING_MAX), mpsc::channel(PENDING_MAX));
+        let (own_sender, own) = mpsc::channel(PENDING_MAX);
+        let (peers_sender, peers) = mpsc::channel(PENDING_MAX);
         let indexer = Arc::new(ReadIndexer { raft, leader_tracker, transfer, apply_ahead, last_at_start });
         let sender = ReadSender { own: own_sender, peers: peers_sender, indexer: Arc::clone(&indexer) };
         (sender, Self { own, peers, indexer })

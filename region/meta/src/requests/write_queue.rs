@@ -175,7 +175,8 @@ impl BoundedSender {
 
 impl WriteQueue {
     pub(crate) fn new(parts: WriteQueueParts) -> (WriteSender, Self) {
-        let ((own_sender, own), (local_sender, local)) = (BoundedSender::new(), BoundedSender::new());
+        let (own_sender, own) = BoundedSender::new();
+        let (local_sender, local) = BoundedSender::new();
         (WriteSender { own: own_sender, local: local_sender }, Self { own, local, parts })
     }
 

@@ -38,7 +38,8 @@ pub(crate) fn open_directory(
 ) -> Result<(LogStore, StateMachine), OpenError> {
     create_dir(dir)?;
     remove_leftovers(dir)?;
-    let (identity_path, log_path) = (dir.join(IDENTITY_FILE), dir.join(LOG_FILE));
+    let identity_path = dir.join(IDENTITY_FILE);
+    let log_path = dir.join(LOG_FILE);
     let identity = Identity::read(&identity_path)?;
     let (snapshots, found) = Snapshots::open(&dir.join(SNAPSHOT_FILE), options)?;
     let has_log =

@@ -91,7 +91,8 @@ impl RecoveredLog {
 
     /// Resets the log, keeping only the vote and the vote floor (`vote_floor`).
     fn reset_with_vote_floor(&mut self, snapshot: Option<LogId>, peers: Peers) -> Result<(), AlignError> {
-        let (vote, floor) = (self.memory.vote(), self.memory.last());
+        let vote = self.memory.vote();
+        let floor = self.memory.last();
         let from = floor.map_or(0, |last| last.index);
         let gap = format!("the log starts behind entry {from}, and no snapshot covers the earlier entries");
         // A former leader may have held entries that no other node has.
@@ -104,7 +105,8 @@ impl RecoveredLog {
         }
         let purged = snapshot.map(LogRecord::Purged);
         let records = [Some(LogRecord::Vote(vote)), purged, Some(LogRecord::Committed(floor))];
-        let (mut body, mut memory) = (BytesMut::new(), MemLog::default());
+        let mut body = BytesMut::new();
+        let mut memory = MemLog::default();
         for record in records.into_iter().flatten() {
             record.encode(&mut body);
             memory.apply(record, 0).expect("RecoveredLog: marks always apply");

@@ -56,7 +56,8 @@ impl LogStore {
         let writer = writer.map_err(|error| OpenError::Raft { reason: format!("no thread for the log: {error}") })?;
         let memory = SharedLog(Arc::new(Mutex::new(memory)));
         let vote_floor = VoteFloor::new(floor, memory.clone(), covered.clone());
-        let (committed_unwritten, purge_pending) = (None, None);
+        let committed_unwritten = None;
+        let purge_pending = None;
         Ok(Self { memory, writer, options, committed_unwritten, covered, purge_pending, vote_floor })
     }
 
@@ -91,7 +92,8 @@ impl LogStore {
     fn record(&mut self, records: impl Iterator<Item = LogRecord>) -> Result<Vec<Bytes>, NonContiguous> {
         let committed = self.committed_unwritten.take();
         let mut memory = self.memory.lock();
-        let (mut bodies, mut body) = (Vec::new(), BytesMut::new());
+        let mut bodies = Vec::new();
+        let mut body = BytesMut::new();
         // The mark is in memory already.
         committed.into_iter().for_each(|mark| mark.encode(&mut body));
         for record in records {
@@ -139,7 +141,8 @@ impl RaftLogStorage<RaftTypes> for LogStore {
 
     async fn get_log_state(&mut self) -> Result<LogState<RaftTypes>, StorageError> {
         let memory = self.memory.lock();
-        let (purged, last) = (memory.purged(), memory.last());
+        let purged = memory.purged();
+        let last = memory.last();
         Ok(LogState { last_purged_log_id: purged.max(self.purge_pending), last_log_id: last.max(self.purge_pending) })
     }
 

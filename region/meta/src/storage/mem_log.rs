@@ -174,7 +174,8 @@ impl MemLog {
     /// Packs about `bytes` of the oldest decoded entries below the commit mark.
     pub(crate) fn pack(&mut self, bytes: usize) {
         let Some(committed) = self.committed.filter(|_| self.live_bytes >= PACK_FROM_BYTES) else { return };
-        let (mut packed, mut record) = (0, BytesMut::new());
+        let mut packed = 0;
+        let mut record = BytesMut::new();
         for (index, stored) in self.entries.range_mut(self.next_packed..) {
             if *index >= committed.index || packed >= bytes {
                 return;

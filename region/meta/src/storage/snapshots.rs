@@ -173,7 +173,8 @@ impl Snapshots {
         options: FileOptions,
     ) -> Result<(Self, Option<(SnapshotMeta, MetaState)>), OpenError> {
         let damaged = |offset, what| OpenError::Damaged { path: path.to_owned(), offset, what };
-        let (mut current, mut found) = (Current::default(), None);
+        let mut current = Current::default();
+        let mut found = None;
         if let Some(bytes) = read_file(path)? {
             // The process may have crashed between the rename and the directory fsync.
             sync_dir(dir_of(path))?;

@@ -157,7 +157,8 @@ impl RaftStateMachine<RaftTypes> for StateMachine {
         snapshot: Box<Cursor<Vec<u8>>>,
     ) -> Result<(), StorageError> {
         let _updating = self.applied.lock_updates().await;
-        let (received, applied) = (snapshot.into_inner(), self.applied.clone());
+        let received = snapshot.into_inner();
+        let applied = self.applied.clone();
         let read = tokio::task::spawn_blocking(move || {
             let state = MetaState::from_snapshot(&received)?;
             let events = applied.read().difference(&state);
@@ -196,14 +197,16 @@ impl RaftSnapshotBuilder<RaftTypes> for SnapshotBuilder {
 impl SnapshotBuilder {
     /// Returns whether the snapshot was written: it may be deferred for lack of space, or obsolete.
     async fn build(&mut self) -> Result<bool, StorageError> {
-        let (machine, meta) = (&self.machine, self.meta.clone());
+        let machine = &self.machine;
+        let meta = self.meta.clone();
         let Some(bytes) = machine.applied.read().frozen_bytes(self.view) else { return Ok(false) };
         let draft = machine.on_disk_unless_full(move |snapshots| {
             let mut draft = snapshots.draft(Origin::Local, bytes)?;
             draft.begin(&meta, bytes).map(|()| draft)
         });
         let Some(mut draft) = draft.await? else { return Ok(false) };
-        let (mut part, mut is_read) = (BytesMut::new(), false);
+        let mut part = BytesMut::new();
+        let mut is_read = false;
         while !is_read {
             part.clear();
             while !is_read && part.len() < PART_BYTES {

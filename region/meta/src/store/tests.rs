@@ -76,7 +76,8 @@ async fn snapshots_wait_for_space_and_the_node_lives() {
     store.close().await;
 
     // A received snapshot is rejected, so the sender retries.
-    let (dir, mut state) = (tempfile::tempdir().unwrap(), MetaState::new());
+    let dir = tempfile::tempdir().unwrap();
+    let mut state = MetaState::new();
     state.apply(&put("/b"));
     let state = state.to_snapshot().to_vec();
     let options =

@@ -146,7 +146,8 @@ pub(crate) struct Cluster {
 impl Cluster {
     /// A region with only the seed node 1.
     pub(crate) async fn bootstrap() -> Self {
-        let (network, admission) = (Arc::default(), Admission::default());
+        let network = Arc::default();
+        let admission = Admission::default();
         let mut cluster = Self { dir: tempfile::tempdir().unwrap(), network, stores: BTreeMap::new(), admission };
         cluster.start(1, Start::Bootstrap).await;
         cluster

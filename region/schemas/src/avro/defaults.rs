@@ -82,7 +82,8 @@ pub(super) fn check(definition: &mut Definition, records: &BTreeMap<TypeIx, Reco
 
 /// Long strings count as several values, since they are hashed.
 fn count_values(json: &Json) -> usize {
-    let (mut count, mut stack) = (0, vec![json]);
+    let mut count = 0;
+    let mut stack = vec![json];
     while let Some(json) = stack.pop() {
         count += weight(json.as_text().unwrap_or_default());
         match json {

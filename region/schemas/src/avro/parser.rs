@@ -85,7 +85,8 @@ pub(super) fn parse(json: &Json) -> Result<Definition, String> {
 impl<'a> Parser<'a> {
     fn run(&mut self) -> Result<(), String> {
         while let Some((task, space, field)) = self.stack.pop() {
-            (self.space, self.field) = (space, field);
+            self.space = space;
+            self.field = field;
             match task {
                 Task::Type(json, target) => self.read_type(json, target)?,
                 Task::Branches(branches, union) => self.next_branch(branches, union),
@@ -346,7 +347,8 @@ impl<'a> Parser<'a> {
         };
         let name = json.text("name").ok_or("a field without \"name\"")?;
         let kind = json.get("type").ok_or_else(|| format!("field '{name:.100}' has no \"type\""))?;
-        let (owner, target) = (record.name.full, TypeUse::Field(at, record.fields.len()));
+        let owner = record.name.full;
+        let target = TypeUse::Field(at, record.fields.len());
         let field = Field { name: hash(&name), display: format!("{name:.100}"), default: FieldDefault::Absent, at: 0 };
         record.fields.push(field);
         self.push(Task::Fields(rest, at));

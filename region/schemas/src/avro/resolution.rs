@@ -141,7 +141,8 @@ impl Resolution {
 
     /// An error ends the resolution even if the task belongs to a branch that is not chosen, as an exception does in Java.
     fn run(&mut self, task: Task) -> Result<(), String> {
-        let (search, defs) = (&mut self.search, DefinitionPair { reader: &self.reader, writer: &self.writer });
+        let search = &mut self.search;
+        let defs = DefinitionPair { reader: &self.reader, writer: &self.writer };
         let is_lenient = self.is_lenient;
         match task {
             Task::ApplyAliases => {
@@ -163,7 +164,8 @@ impl Resolution {
 
     /// The path of fields to a difference, and the difference.
     fn explain(&self) -> String {
-        let (mut path, mut check) = (Vec::new(), ROOT);
+        let mut path = Vec::new();
+        let mut check = ROOT;
         let reason = loop {
             let Some(&(field, cause)) = self.search.checks.failure(check) else { break String::new() };
             if let Some(record) =
@@ -311,8 +313,9 @@ impl Search {
                 continue;
             }
             if field.default == FieldDefault::Unusable {
-                let (record, field, kind) =
-                    (&read.name.display, &field.display, defs.reader.types[field.at].describe());
+                let record = &read.name.display;
+                let kind = defs.reader.types[field.at].describe();
+                let field = &field.display;
                 return Err(format!(
                     "field '{field}' of record '{record}' is missing in the writer's schema, and its default does not fit \
                      its type, {kind}: correct the default; in a union, put the default's branch first"

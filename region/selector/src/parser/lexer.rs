@@ -72,7 +72,8 @@ fn split_word(text: &str) -> (&str, &str) {
 
 /// The operands of a word with hyphens, read as a subtraction, and whether each is negated (`a--b`). Empty if it cannot be one.
 pub(crate) fn subtraction(word: &str) -> Vec<(bool, Token)> {
-    let (mut operands, mut rest) = (Vec::new(), word);
+    let mut operands = Vec::new();
+    let mut rest = word;
     while !rest.is_empty() {
         let unsigned = rest.trim_start_matches('-');
         let hyphens = rest.len() - unsigned.len();
@@ -105,7 +106,8 @@ fn number(text: &str) -> Option<Token> {
 /// Tokenizes a selector.
 pub(crate) fn tokens(text: &str) -> Result<Vec<Spanned>, RuleError> {
     let mut found = Vec::new();
-    let (mut rest, mut at) = (text, 1);
+    let mut rest = text;
+    let mut at = 1;
     while let Some(first) = rest.chars().next() {
         let (token, behind) = match first {
             _ if first.is_whitespace() => (None, &rest[first.len_utf8()..]),

@@ -51,7 +51,10 @@ impl Clients for MemoryEnv {
     }
 
     fn close(&mut self, client: ClientId, error: Option<&str>) {
-        self.with_client(client, |client| (client.is_closed, client.error) = (true, error.map(str::to_owned)));
+        self.with_client(client, |client| {
+            client.is_closed = true;
+            client.error = error.map(str::to_owned);
+        });
     }
 
     fn renew_credentials(&mut self, client: ClientId, secret: &[u8]) {

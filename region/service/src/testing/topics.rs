@@ -55,7 +55,9 @@ impl MemoryTopics {
         // Like Kafka's, the other producers have neither their own names nor sequence ids.
         let stamp = if is_own { Stamp::new(&self.run.to_string(), self.last_id) } else { Stamp::new("other", 0) };
         let offset = Some(topic.log.len() as u64);
-        let (is_replicated, is_from_service, is_rewound) = (false, is_own, false);
+        let is_replicated = false;
+        let is_from_service = is_own;
+        let is_rewound = false;
         self.store(
             name,
             Received {
@@ -195,7 +197,8 @@ impl MemoryTopics {
 
 impl Topics for MemoryEnv {
     fn publish(&mut self, topic: &str, message: Message, _: Option<ClientId>) -> Ticket {
-        let (name, time) = (topic.to_owned(), self.now.wall_ms);
+        let name = topic.to_owned();
+        let time = self.now.wall_ms;
         self.topics.later(topic, true, move |all, ticket| {
             let outcome = all.append(&name, message, time, true);
             if outcome.is_ok() {
@@ -284,7 +287,8 @@ impl Topics for MemoryEnv {
     fn scan(&mut self, of: ConsumerId, start: ScanStart) -> Option<ConsumerId> {
         let spec = ConsumerSpec { mode: Mode::Log, ..self.topics.consumers.get(&of)?.spec.clone() };
         let mut unread = self.topics.unacknowledged(of)?.clone();
-        let (log, last) = (&self.topics.topic_of(of)?.log, unread.last().copied());
+        let log = &self.topics.topic_of(of)?.log;
+        let last = unread.last().copied();
         unread.retain(|id| match start {
             ScanStart::First => true,
             ScanStart::Last => Some(*id) == last,

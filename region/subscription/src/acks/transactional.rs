@@ -176,7 +176,8 @@ fn hold<'a>(
 
 /// Whether the acknowledgement would not change the cursor.
 fn has(cursor: &Cursor, ack: &TxnAck, ledger: &ManagedLedger) -> bool {
-    let (chain, position) = (ledger.chain(), ack.position);
+    let chain = ledger.chain();
+    let position = ack.position;
     let is_covered = |left| intersect(Some(Clone::clone(left)), ack.left.clone()).as_ref() == Some(left);
     let has_entry = cursor.is_acked(position) || cursor.batch_ack(position).is_some_and(is_covered);
     let has_earlier = !ack.is_cumulative || chain.next(cursor.mark_delete()) >= position;
@@ -188,7 +189,8 @@ impl Subscription {
     pub(super) fn drop_aborted(&mut self, env: &mut Env<'_>) {
         self.acks.ops.cancel_sweep();
         let (Some(txns), Some(own)) = (env.txns.as_used(), env.ledger.cursor(self.cursor())) else { return };
-        let (chain, ops) = (env.ledger.chain(), &mut self.acks.ops);
+        let chain = env.ledger.chain();
+        let ops = &mut self.acks.ops;
         let is_held = self.reset.is_running() || ops.is_waiting() || !env.ledger.is_open();
         if txns.aborted().last().is_none_or(|last| last <= own.mark_delete()) || is_held {
             return;
@@ -200,8 +202,8 @@ impl Subscription {
             return; // I2
         }
         // Entries after the stable position may still become aborted.
-        let (from, end) =
-            (ops.swept().max(own.mark_delete()).next(), txns.first_unstable().unwrap_or(Position::LATEST));
+        let from = ops.swept().max(own.mark_delete()).next();
+        let end = txns.first_unstable().unwrap_or(Position::LATEST);
         let runs = txns.aborted().runs_from(from).flat_map(|run| {
             let first = if run.ledger == from.ledger { run.first.max(from.entry.0) } else { run.first };
             (first..=run.last).map(move |entry| Position::new(run.ledger, entry))

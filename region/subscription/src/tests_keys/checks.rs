@@ -34,7 +34,8 @@ impl World {
     }
 
     fn check_delivery(&mut self, sent: &Delivered) {
-        let (id, position) = (sent.to.conn.0, sent.position);
+        let id = sent.to.conn.0;
+        let position = sent.position;
         let known = self.entries.get_mut(&position).unwrap_or_else(|| panic!("{sent:?} is acknowledged"));
         let of_key = self.keys.get_mut(&known.key).expect("its key is known");
         assert_eq!(known.holder, None, "{sent:?} is pending with another consumer");

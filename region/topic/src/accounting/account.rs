@@ -127,7 +127,8 @@ impl Account {
             return;
         }
         self.stage = Stage::AwaitsMark;
-        let (gap, retry_at) = (Some((Position::EARLIEST, last)), Some(env.now.mono));
+        let gap = Some((Position::EARLIEST, last));
+        let retry_at = Some(env.now.mono);
         self.work = Some(Box::new(AccountWork { gap, retry_at, ..AccountWork::default() }));
     }
 
@@ -150,10 +151,13 @@ impl Account {
         if let Some(restored) =
             log.ledger().store().record().restored().filter(|restored| restored.last > mark.position)
         {
-            (mark.position, mark.tail) = (restored.last, 0);
+            mark.position = restored.last;
+            mark.tail = 0;
         }
-        (self.pending.mark, self.pending.version) = (mark, found.map(|found| found.version));
-        (work.gap, work.retry_at) = ((mark.position < last).then(|| (mark.position.next(), last)), None);
+        self.pending.mark = mark;
+        self.pending.version = found.map(|found| found.version);
+        work.gap = (mark.position < last).then(|| (mark.position.next(), last));
+        work.retry_at = None;
         self.stage = if work.gap.is_some() { Stage::CatchingUp } else { Stage::Current };
         work.measured = (mark.tail > 0).then_some((mark.position.ledger, mark.tail));
         self.measure(mark.position, 0, log, env);
@@ -190,7 +194,8 @@ impl Account {
         let delete_by = self.work.as_ref().and_then(|work| work.delete_by);
         if delete_by.is_some_and(|by| by <= env.now.mono || self.is_counted(log)) {
             self.keeps_mark = !self.is_counted(log); // I2
-            (self.stage, self.work) = (Stage::Inactive, None);
+            self.stage = Stage::Inactive;
+            self.work = None;
             log.delete_ledgers(env.now);
         } else if self.is_sweep_load && self.is_counted(log) && log.ledger().store().is_idle() {
             self.is_sweep_load = false;
@@ -246,7 +251,8 @@ impl Account {
                 self.count_read(&entries[..entries.partition_point(|entry| entry.position <= last)], through, log, env);
             }
             Err(_) if work.failures < FAILURES_MAX => {
-                (work.failures, work.retry_at) = (work.failures + 1, Some(env.now.mono + RETRY_AFTER));
+                work.failures = work.failures + 1;
+                work.retry_at = Some(env.now.mono + RETRY_AFTER);
             }
             Err(error) => {
                 work.failures = 0;
@@ -280,7 +286,8 @@ impl Account {
     }
 
     fn log_summary(&self, outflow: Option<OutflowTotals>, log: &TopicLog) -> LogSummary {
-        let (chain, record) = (log.chain(), log.ledger().store().record());
+        let chain = log.chain();
+        let record = log.ledger().store().record();
         let (stored, offloaded) = match log.phase() {
             Phase::Deleting => Default::default(),
             _ => (Amount(chain.entries(), chain.bytes() + record.attached_bytes()), offloaded_amount(record)),
@@ -351,7 +358,8 @@ impl Account {
         // An aborted topic may have missed the confirmation of its last entries.
         if self.is_current() && self.pending.position == log.chain().last_confirmed() && log.ledger().store().is_idle()
         {
-            let (summary, pending) = (self.durable_summary(log), std::mem::take(&mut self.pending));
+            let summary = self.durable_summary(log);
+            let pending = std::mem::take(&mut self.pending);
             accountant.adopt_unloaded(log.slot(), UnloadedTopic { name: log.name().clone(), pending, summary });
         }
     }

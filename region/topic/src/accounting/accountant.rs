@@ -231,7 +231,8 @@ impl Accountant {
                 None => Write::Delete { key },
             });
         }
-        let (request, totals) = (MetaRequest::Txn { compare, writes }, sums.into_iter().collect());
+        let request = MetaRequest::Txn { compare, writes };
+        let totals = sums.into_iter().collect();
         let updates = updates.into_iter().map(|(slot, _, update)| (slot, update)).collect();
         let before = self.in_flight.replace(UsageTxn { request, token, totals, updates, unmarked, due: now.mono });
         assert!(before.is_none(), "Accountant I1: one transaction at a time");
@@ -274,7 +275,8 @@ impl Accountant {
     }
 
     fn finish(&mut self, txn: UsageTxn, version: u64) -> Vec<(OwnerId, MarkUpdate, UpdateOutcome)> {
-        (self.version, self.items_max) = (Some(version), (self.items_max * 2).min(TXN_ITEMS_MAX));
+        self.version = Some(version);
+        self.items_max = (self.items_max * 2).min(TXN_ITEMS_MAX);
         self.own_records.extend(txn.totals.into_iter().map(|(namespace, usage)| (namespace, Some((version, usage)))));
         txn.updates.into_iter().map(|(slot, update)| (slot, update, UpdateOutcome::Written { version })).collect()
     }

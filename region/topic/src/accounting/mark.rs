@@ -89,7 +89,8 @@ fn is_zero(amount: &Amount) -> bool {
 
 impl Default for UsageMark {
     fn default() -> Self {
-        let (stored, passed) = (Amount::default(), OutflowTotals::default());
+        let stored = Amount::default();
+        let passed = OutflowTotals::default();
         Self { position: Position::EARLIEST, tail: 0, stored, offloaded: stored, passed, sealed: None }
     }
 }
@@ -143,7 +144,8 @@ impl PendingUsage {
         }
         let before = if old.passed.series == passed.series { old.passed } else { OutflowTotals::default() };
         let mut usage = Usage::default();
-        (usage[Meter::In], usage[Meter::ReplicatedIn]) = (self.published, self.replicated);
+        usage[Meter::In] = self.published;
+        usage[Meter::ReplicatedIn] = self.replicated;
         usage[Meter::Out] = passed.out - before.out;
         usage[Meter::ReplicatedOut] = passed.replicated - before.replicated;
         usage[Meter::Stored] = mark.stored - old.stored;
@@ -158,14 +160,16 @@ impl PendingUsage {
                     self.version, update.mark_version,
                     "PendingUsage I1: an update is based on the current mark"
                 );
-                (self.mark, self.version) = (update.mark, Some(*version));
+                self.mark = update.mark;
+                self.version = Some(*version);
                 self.published = self.published - update.usage[Meter::In];
                 self.replicated = self.replicated - update.usage[Meter::ReplicatedIn];
             }
             UpdateOutcome::MarkConflict(found) => {
                 let other = found.as_ref().map(|found| UsageMark::decode(&found.value, self.position));
                 let other = other.unwrap_or_default();
-                (self.mark.stored, self.mark.offloaded) = (other.stored, other.offloaded);
+                self.mark.stored = other.stored;
+                self.mark.offloaded = other.offloaded;
                 self.version = found.as_ref().map(|found| found.version);
             }
             UpdateOutcome::Outdated | UpdateOutcome::Retry => (),

@@ -36,7 +36,8 @@ impl Admin {
             return fail(env.out, id, FailureKind::Precondition, reason);
         }
         if let Some((open, _)) = log.txns().oldest().filter(|_| force == Force::No) {
-            let (topic, txn) = (log.name(), open.txn);
+            let topic = log.name();
+            let txn = open.txn;
             let reason = format!("Topic {topic} has messages of the open transaction {txn}; wait for it or use force");
             return fail(env.out, id, FailureKind::Precondition, reason);
         }
@@ -103,7 +104,8 @@ impl Admin {
         account: &mut Account,
         env: &mut TopicEnv<'_>,
     ) {
-        let (log, links) = (&mut path.log, &mut path.replication.links);
+        let log = &mut path.log;
+        let links = &mut path.replication.links;
         let text =
             format!("topic {} is deleted: it was inactive for the time set in its inactiveTopicPolicies", log.name());
         env.out.alarm(text);

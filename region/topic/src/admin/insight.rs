@@ -35,7 +35,8 @@ impl Admin {
         path: &mut DataPath,
         env: &mut TopicEnv<'_>,
     ) {
-        let (first, last) = (path.log.chain().first(), path.log.chain().last_confirmed());
+        let first = path.log.chain().first();
+        let last = path.log.chain().last_confirmed();
         let hint = match path.log.find_by_id(message_id) {
             OriginLookup::At(position)
                 if let Some(reason) = path.log.hidden_reason(position)

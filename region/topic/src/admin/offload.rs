@@ -19,7 +19,8 @@ pub(super) fn trigger(id: AdminId, place: StartAt, log: &mut TopicLog, env: &mut
         StartAt::Latest => Position::LATEST,
         StartAt::Earliest | StartAt::Time(_) => Position::EARLIEST,
     };
-    let (progress, marks) = (log.ledger().offload_progress(), log.ledger().store().record().offloaded());
+    let progress = log.ledger().offload_progress();
+    let marks = log.ledger().store().record().offloaded();
     if progress.is_running && progress.error.is_none() && progress.requested > Some(marks.stored) {
         let reason = format!("Offload already in progress for {}: wait for it with offload-status", log.name());
         return fail(env.out, id, FailureKind::AlreadyExists, reason);
@@ -30,7 +31,8 @@ pub(super) fn trigger(id: AdminId, place: StartAt, log: &mut TopicLog, env: &mut
 
 /// Covers offloading by a threshold too.
 pub(super) fn status(log: &TopicLog, env: &TopicEnv<'_>) -> OffloadStatus {
-    let (progress, marks) = (log.ledger().offload_progress(), log.ledger().store().record().offloaded());
+    let progress = log.ledger().offload_progress();
+    let marks = log.ledger().store().record().offloaded();
     let is_wanted =
         progress.pending_bytes > 0 || offload_rules::is_automatic(env.core, &log.settings().policies.storage.offload);
     let is_table = crate::log::own_cursor::has_own_cursor(log.name()) || tenancy::ServiceTopic::is_internal(log.name());

@@ -82,7 +82,8 @@ impl Admin {
         }
         holders.compaction.set_truncating(true, env.now.mono);
         log.roll_over(env.now);
-        let (due, until) = (env.now.mono, env.now.mono + TIMEOUT);
+        let due = env.now.mono;
+        let until = env.now.mono + TIMEOUT;
         self.advance_truncation(
             Truncation { id, last, due, until, is_exact: false, floors: Vec::new() },
             path,
@@ -111,7 +112,9 @@ impl Admin {
         if log.chain().entries_after(last) == 0 {
             log.roll_over(env.now);
         }
-        let (id, due, until) = (AdminId(0), env.now.mono, env.now.mono + TIMEOUT);
+        let id = AdminId(0);
+        let due = env.now.mono;
+        let until = env.now.mono + TIMEOUT;
         self.advance_truncation(Truncation { id, last, due, until, is_exact: true, floors }, path, holders, env);
     }
 

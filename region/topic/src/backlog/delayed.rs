@@ -78,7 +78,8 @@ struct AgeLimits {
 
 impl AgeLimits {
     fn of(log: &TopicLog) -> Self {
-        let (quota, ttl_s) = (&log.settings().policies.backlog_by_age, log.settings().policies.storage.message_ttl_s);
+        let quota = &log.settings().policies.backlog_by_age;
+        let ttl_s = log.settings().policies.storage.message_ttl_s;
         let evicts = quota.limit_s.filter(|_| quota.policy == BacklogPolicy::ConsumerBacklogEviction);
         let with_ttl = |limit_s: Option<u64>| limit_s.into_iter().chain(ttl_s.map(u64::from)).min();
         Self { expiry_s: with_ttl(evicts), lowest_s: with_ttl(quota.limit_s) }
@@ -99,14 +100,16 @@ impl DelayedBacklog {
         subs: &mut Subscriptions,
         env: &mut TopicEnv<'_>,
     ) -> Duration {
-        let (now, limits) = (env.now, AgeLimits::of(log));
+        let now = env.now;
+        let limits = AgeLimits::of(log);
         // An eviction would count the waiting messages that the index does not have yet.
         let awaits_index = down_to_bytes.is_some() && log.is_indexing_delays();
         if log.delays().is_loading() || awaits_index || now.mono < self.paused_until {
             return PAUSE.max(self.paused_until.since(now.mono));
         }
         if self.sweep.is_none() && self.is_outdated(log) {
-            (self.oldest_ms, self.rewinds) = (0, log.ledger().cursors().rewinds());
+            self.oldest_ms = 0;
+            self.rewinds = log.ledger().cursors().rewinds();
         }
         let wait_ms = exceeds_at_ms(self.oldest_ms, limits.lowest_s).saturating_sub(now.wall_ms);
         if self.sweep.is_none() && wait_ms > 0 && down_to_bytes.is_none() {
@@ -115,7 +118,8 @@ impl DelayedBacklog {
         }
         let sweep = self.sweep.get_or_insert_with(|| {
             let eviction = down_to_bytes.and_then(|bytes| plan_eviction(bytes, log, subs));
-            let (started, next) = (now.mono, Position::EARLIEST);
+            let started = now.mono;
+            let next = Position::EARLIEST;
             Sweep { started, next, reading: None, entries: Vec::new(), oldest_ms: now.wall_ms, eviction }
         });
         match sweep.step(limits, log, subs, env) {
@@ -124,8 +128,9 @@ impl DelayedBacklog {
             Progress::Done(rest_ms) => {
                 let pause = PAUSE.max(PAUSE_FACTOR * now.mono.since(sweep.started)); // I2
                 self.age_s = now.wall_ms.saturating_sub(sweep.oldest_ms) / 1000;
-                (self.oldest_ms, self.paused_until, self.sweep) =
-                    (sweep.oldest_ms.min(rest_ms), now.mono + pause, None);
+                self.oldest_ms = sweep.oldest_ms.min(rest_ms);
+                self.paused_until = now.mono + pause;
+                self.sweep = None;
                 PAUSE
             }
         }
@@ -139,7 +144,8 @@ impl DelayedBacklog {
     /// Takes the result of a read if the sweep started it. Returns whether the sweep can continue now.
     pub(super) fn handle_read(&mut self, read: ReadId, entries: Vec<Entry>) -> bool {
         let Some(sweep) = self.sweep.as_mut().filter(|sweep| sweep.reading == Some(read)) else { return false };
-        (sweep.reading, sweep.entries) = (None, entries);
+        sweep.reading = None;
+        sweep.entries = entries;
         !sweep.entries.is_empty()
     }
 }
@@ -182,7 +188,8 @@ impl Sweep {
         subs: &mut Subscriptions,
         env: &mut TopicEnv<'_>,
     ) -> Progress {
-        let (now_ms, entries) = (env.now.wall_ms, std::mem::take(&mut self.entries));
+        let now_ms = env.now.wall_ms;
+        let entries = std::mem::take(&mut self.entries);
         let is_due =
             |entry: &&Entry| log.chain().contains(entry.position) && !log.delays().held().contains(entry.position);
         let starts = entries.iter().filter(is_due).map(|entry| (entry.position, start_ms(entry, log)));
@@ -231,7 +238,8 @@ fn cursors<'a>(log: &'a TopicLog, subs: &'a Subscriptions) -> impl Iterator<Item
 /// Skips the entries that are held or acknowledged by all cursors (I2). Returns where it stopped, and whether that is an
 /// entry to read.
 fn skip_settled(mut at: Position, cursors: &[&Cursor], log: &TopicLog) -> (Position, bool) {
-    let (chain, mut checked) = (log.chain(), None);
+    let chain = log.chain();
+    let mut checked = None;
     for _ in 0..(CHECKS_MAX / cursors.len().max(1)).max(2) {
         let Some(from) = chain.position_at(at, 0) else { return (Position::LATEST, false) };
         let info = chain.ledgers_from(from.ledger).next().filter(|_| checked.replace(from.ledger) != Some(from.ledger));
@@ -254,7 +262,8 @@ fn skip_settled(mut at: Position, cursors: &[&Cursor], log: &TopicLog) -> (Posit
 /// The entries of one ledger that a cursor has not acknowledged, with or without those that are held.
 fn unacked_in(info: LedgerInfo, cursor: &Cursor, counts_held: bool, log: &TopicLog) -> u64 {
     let unacked = info.entries.saturating_sub(cursor.acked_in(info.ledger));
-    let (held, mark) = (log.delays().held(), cursor.mark_delete());
+    let held = log.delays().held();
+    let mark = cursor.mark_delete();
     match (counts_held, info.ledger == mark.ledger) {
         (true, _) => unacked,
         (false, false) => unacked.saturating_sub(held.count_in(info.ledger)),
@@ -285,12 +294,15 @@ pub(super) fn backlog_bytes(log: &TopicLog, subs: &Subscriptions) -> u64 {
 
 /// The eviction that leaves at most `bytes` of the largest backlog.
 fn plan_eviction(bytes: u64, log: &TopicLog, subs: &Subscriptions) -> Option<Eviction> {
-    let (cursor, held) = (largest(log, subs)?, log.delays().held());
-    let (mut room, mut kept) = (bytes, 0);
+    let cursor = largest(log, subs)?;
+    let held = log.delays().held();
+    let mut room = bytes;
+    let mut kept = 0;
     for info in log.chain().ledgers_from(cursor.mark_delete().ledger).rev() {
         let unacked = unacked_in(info, cursor, false, log);
         if bytes_of(unacked, info) <= room {
-            (room, kept) = (room - bytes_of(unacked, info), kept + unacked);
+            room = room - bytes_of(unacked, info);
+            kept = kept + unacked;
             continue;
         }
         let fitting = room / info.bytes.div_ceil(info.entries.max(1)).max(1);

@@ -40,9 +40,11 @@ impl InheritedScan {
     /// Reads one slice of the backlog after `mark`. Returns whether it has checked one.
     pub(super) fn advance(&mut self, mark: Position, now: Now, log: &mut TopicLog) -> bool {
         if mark < self.mark {
-            (self.checked, self.reading) = (mark, None);
+            self.checked = mark;
+            self.reading = None;
         }
-        (self.mark, self.checked) = (mark, self.checked.max(mark));
+        self.mark = mark;
+        self.checked = self.checked.max(mark);
         let Some(after) = self.unchecked_after(log).filter(|_| self.reading.is_none()) else { return false };
         let from = log.chain().next(after);
         match log.read(Requester::Backlog, now, from, READ_ENTRIES, READ_BYTES) {

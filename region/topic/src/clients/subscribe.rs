@@ -117,7 +117,9 @@ impl Clients {
     fn add_subscription(&mut self, spec: SubscribeSpec, path: &mut DataPath, env: &mut TopicEnv<'_>) {
         match spec.durability {
             Durability::Durable => {
-                let (name, start, mut properties) = (spec.name.clone(), spec.start, spec.properties.clone());
+                let name = spec.name.clone();
+                let start = spec.start;
+                let mut properties = spec.properties.clone();
                 if spec.replicated {
                     mark_replicated(&mut properties);
                 }
@@ -257,7 +259,8 @@ impl Clients {
         });
         match added {
             Some(Ok(())) => {
-                let (name, key) = (&spec.consumer.name, spec.consumer.key);
+                let name = &spec.consumer.name;
+                let key = spec.consumer.key;
                 env.debug(path.log.name(), format_args!("consumer '{name}' joined '{}' ({key:?})", spec.name));
             }
             Some(Err((code, text))) => {

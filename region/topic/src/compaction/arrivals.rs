@@ -83,6 +83,7 @@ impl Arrivals {
 
 impl Span {
     fn extend(&mut self, next: Self) {
-        (self.end, self.last_ms) = (next.end, next.last_ms.max(self.last_ms)); // I1
+        self.end = next.end;
+        self.last_ms = next.last_ms.max(self.last_ms); // I1
     }
 }

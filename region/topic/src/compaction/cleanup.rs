@@ -74,7 +74,8 @@ impl<'a> Cleanup<'a> {
     }
 
     pub(super) fn next(mut self) -> Next {
-        let (policy, summary) = (self.log.cleanup_policy(), self.log.compacted().summary());
+        let policy = self.log.cleanup_policy();
+        let summary = self.log.compacted().summary();
         if policy == Some(CleanupPolicy::Delete) && summary.is_some_and(|summary| summary.entries == 0) {
             return Next::RemoveCompactedLog;
         }
@@ -95,7 +96,8 @@ impl<'a> Cleanup<'a> {
 
     /// The configs may have changed since the run was found to be due.
     pub(super) fn plan(mut self, cause: Cause) -> RunPlan {
-        let (policy, cleanable) = (self.log.cleanup_policy(), self.cleanable());
+        let policy = self.log.cleanup_policy();
+        let cleanable = self.cleanable();
         let is_cancelled = cause != Cause::Request && self.threshold().is_none();
         let (scope, bytes) = match cause {
             _ if policy == Some(CleanupPolicy::Delete) => (Scope::Nothing, self.excess_bytes(cleanable)),
@@ -119,8 +121,8 @@ impl<'a> Cleanup<'a> {
         if let Some(KafkaState { start, start_offset, .. }) = self.log.compacted_kafka_state() {
             return KafkaState::empty(start, start_offset);
         }
-        let (ledger, has_values) =
-            (self.log.ledger(), self.log.compacted().summary().is_some_and(|summary| summary.entries > 0));
+        let ledger = self.log.ledger();
+        let has_values = self.log.compacted().summary().is_some_and(|summary| summary.entries > 0);
         let start_offset = match ledger.chain() {
             chain if has_values || chain.dropped_up_to() == Position::EARLIEST => 0,
             chain if chain.entries() == 0 => self.log.state().next_index,
@@ -151,7 +153,8 @@ impl<'a> Cleanup<'a> {
             return false;
         };
         let KafkaCleanup { max_lag_ms, dirty_ppm, segment_ms, segment_bytes, .. } = self.configs;
-        let (clean, slack_bytes) = (self.clean_bytes(), self.retention_bytes / RETENTION_SLACK_DIVISOR);
+        let clean = self.clean_bytes();
+        let slack_bytes = self.retention_bytes / RETENTION_SLACK_DIVISOR;
         let stored = clean + self.bytes_after(self.horizon());
         let not_before_ms = if oldest.is_estimate { self.log.record().created_ms } else { oldest.first_ms };
         let is_worthwhile = u128::from(dirty) * 1_000_000 > u128::from(dirty_ppm) * u128::from(clean + dirty);

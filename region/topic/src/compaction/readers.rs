@@ -56,7 +56,8 @@ impl LaggingReaders {
         match needs.filter(is_waited_for).min() {
             Some(slowest) => {
                 self.expiry.get_or_insert((now + WAIT, horizon));
-                (self.hold, self.due) = (slowest.max(self.hold), Some(now + CHECK_INTERVAL));
+                self.hold = slowest.max(self.hold);
+                self.due = Some(now + CHECK_INTERVAL);
             }
             None => *self = Self::at(Some(horizon)),
         }

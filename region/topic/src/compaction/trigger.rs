@@ -49,7 +49,8 @@ impl Trigger {
 
     pub(super) fn record_run(&mut self, now: Mono, succeeded: bool) {
         let pause = if succeeded { PAUSE_AFTER_SUCCESS } else { PAUSE_AFTER_FAILURE };
-        (self.idle_since, self.not_before) = (now, now + pause);
+        self.idle_since = now;
+        self.not_before = now + pause;
     }
 
     pub(super) fn record_change(&mut self, now: Mono) {
@@ -59,7 +60,8 @@ impl Trigger {
     /// Notes when the log's new entries were stored.
     pub(super) fn observe(&mut self, log: &TopicLog, now: Now) {
         let Some(cleanup) = Cleanup::of(log, &self.arrivals, now.wall_ms) else { return };
-        let (horizon, lag_ms) = (log.compacted().horizon().unwrap_or(Position::EARLIEST), cleanup.min_lag_ms());
+        let horizon = log.compacted().horizon().unwrap_or(Position::EARLIEST);
+        let lag_ms = cleanup.min_lag_ms();
         self.arrivals.update(log.chain(), horizon, lag_ms, now.wall_ms);
     }
 
@@ -112,7 +114,8 @@ fn has_reached_threshold(log: &TopicLog) -> bool {
 
 /// The bytes between the horizon and the stable position.
 fn growth(log: &TopicLog) -> u64 {
-    let (chain, horizon) = (log.chain(), log.compacted().horizon().unwrap_or(Position::EARLIEST));
+    let chain = log.chain();
+    let horizon = log.compacted().horizon().unwrap_or(Position::EARLIEST);
     chain.bytes_after(horizon).saturating_sub(chain.bytes_after(log.stable_position()))
 }
 

@@ -59,9 +59,10 @@ impl DataPath {
         let Self { log, replication, .. } = self;
         let Some(link) = replication.links.out.get_mut(region).filter(|link| !link.is_suspended) else { return };
         let Some(cursor) = log.ledger().cursor(link.cursor) else { return };
-        (link.copying, link.withheld) = (values::Copying::of(cursor), position_property(cursor, WITHHELD));
-        let (view, start) =
-            (link.log_view(log), link.copying.map_or_else(|| cursor.mark_delete(), |_| Position::EARLIEST));
+        link.copying = values::Copying::of(cursor);
+        link.withheld = position_property(cursor, WITHHELD);
+        let view = link.log_view(log);
+        let start = link.copying.map_or_else(|| cursor.mark_delete(), |_| Position::EARLIEST);
         let resume =
             LinkResume::from_properties(start, |name| cursor.properties().get(name).and_then(|text| text.parse().ok()));
         link.replica = cursor.properties().get(REPLICA).and_then(|text| text.parse().ok());

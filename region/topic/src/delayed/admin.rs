@@ -143,7 +143,8 @@ impl AdminRequests {
         log: &mut TopicLog,
         env: &mut TopicEnv<'_>,
     ) {
-        let (position, now_ms) = (edit.position, env.now.wall_ms);
+        let position = edit.position;
+        let now_ms = env.now.wall_ms;
         let original_ms = entries.and_then(|entries| check_entry(edit, &entries, log, now_ms));
         let applied = original_ms.and_then(|original_ms| match edit.due_ms {
             Some(due_ms) if !log.with_delays(|index, _| index.reschedule(position, original_ms, due_ms, now_ms)) => {
@@ -182,7 +183,8 @@ impl AdminRequests {
         let mut cancelled = Vec::new();
         for (_, edit) in self.saving.extract_if(.., |(included, _)| *included <= changes) {
             if let Err(reason) = result {
-                let (position, name) = (edit.position, path.log.name());
+                let position = edit.position;
+                let name = path.log.name();
                 let text = format!("the change of message {position} of topic {name} is not stored; retry: {reason}");
                 fail(env.out, edit.id, FailureKind::Unavailable, text);
                 continue;
@@ -204,7 +206,8 @@ impl AdminRequests {
         match result {
             Ok(Page { records, has_more }) => {
                 let message = |record: Record| DelayedMessage { due_ms: record.due_ms, id: record.position };
-                let (messages, total) = (records.into_iter().map(message).collect(), log.delays().held().len());
+                let messages = records.into_iter().map(message).collect();
+                let total = log.delays().held().len();
                 reply(env.out, id, AdminReply::Delayed(Box::new(DelayedPage { messages, has_more, total })));
             }
             Err(reason) => {

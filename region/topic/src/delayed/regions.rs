@@ -35,7 +35,8 @@ impl EditExchange {
 
     /// Sends the edits that are due.
     pub(super) fn settle(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
-        let (log, links) = (&mut path.log, &path.replication.links);
+        let log = &mut path.log;
+        let links = &path.replication.links;
         let edited = log.with_delays(|index, _| index.take_edited());
         let is_loading = log.delays().is_loading();
         let has_edits =
@@ -95,7 +96,9 @@ impl EditExchange {
 
     /// Applies edits, and returns the origin positions of those whose entries may still arrive.
     fn apply(&mut self, edits: Vec<(Position, Edit)>, path: &mut DataPath, env: &mut TopicEnv<'_>) -> Vec<Position> {
-        let (log, mut missing, mut cancelled) = (&mut path.log, Vec::new(), Vec::new());
+        let log = &mut path.log;
+        let mut missing = Vec::new();
+        let mut cancelled = Vec::new();
         env.out.work.add(edits.len() as u64);
         for (origin, edit) in edits {
             match log.state().origin_index.find(origin) {

@@ -47,7 +47,8 @@ impl Scanner {
 
     /// Scans one slice of the log; false if it could not or need not.
     pub(super) fn advance(&mut self, store: &mut DelayStore, path: &mut DataPath, env: &mut TopicEnv<'_>) -> bool {
-        let (end, log) = (scan_end(&path.log), &mut path.log);
+        let end = scan_end(&path.log);
+        let log = &mut path.log;
         let is_waiting = self.reading.is_some() || self.resume_at.is_some() || log.delays().is_loading();
         if store.scanned >= end || is_waiting {
             return false;
@@ -81,7 +82,8 @@ impl Scanner {
     ) {
         self.reading = None;
         let Ok(entries) = result else { return self.resume_at = Some(env.now.mono + RETRY) };
-        let (end, now_ms) = (scan_end(log), env.now.wall_ms);
+        let end = scan_end(log);
+        let now_ms = env.now.wall_ms;
         for entry in &entries {
             store.scanned = store.scanned.max(entry.position.min(end));
             if entry.position > end {

@@ -95,7 +95,8 @@ pub(super) fn exchange(
     env: &mut TopicEnv<'_>,
 ) {
     let name = topic.namespace();
-    let (core, catalog) = (env.core, Namespace { name, caller: None, core: env.core });
+    let core = env.core;
+    let catalog = Namespace { name, caller: None, core: env.core };
     let role = role(name, core);
     replication.configure(role, &targets(name, role, core), coordinator, env.now);
     if let Some(frame) = received {
@@ -106,7 +107,8 @@ pub(super) fn exchange(
         let Some(to) = kafka_region(region, core).filter(|to| core.is_region_up(to)).cloned() else { continue };
         match outgoing {
             Outgoing::Frame(frame) => {
-                let (key, writer) = (format!("{KAFKA_GROUPS_KEY}{name}"), core.options.region);
+                let key = format!("{KAFKA_GROUPS_KEY}{name}");
+                let writer = core.options.region;
                 env.out.send_record(to, key, 0, writer, Some(frame.into()));
             }
             Outgoing::Barrier(ticket) => env.out.request_barrier(topic, &to, Progress::GroupOffsets, ticket),

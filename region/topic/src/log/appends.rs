@@ -35,7 +35,8 @@ impl TopicLog {
         cached: bool,
     ) -> Result<(), AddRejected> {
         if let Some(txn) = txn {
-            let (txns, last) = (self.txns.or_default(), self.ledger.chain().last_confirmed());
+            let txns = self.txns.or_default();
+            let last = self.ledger.chain().last_confirmed();
             if head.origin.is_some() { txns.begin_replicated_append(last) } else { txns.begin_append(txn, last) }
         }
         self.ledger.append(now, ctx, data, cached, &mut self.ledger_fx)
@@ -133,7 +134,8 @@ impl TopicLog {
         if self.dedup_expiry.is_none_or(|at| at > env.now.mono) {
             return;
         }
-        let (now, idle_max) = (env.now, idle_max(env));
+        let now = env.now;
+        let idle_max = idle_max(env);
         let idle_ms = u64::try_from(idle_max.as_millis()).unwrap_or(u64::MAX);
         let oldest_idle_ms = self.state.dedup.forget_idle(now.wall_ms.saturating_sub(idle_ms), is_connected);
         self.dedup_expiry = oldest_idle_ms.map(|since_ms| {

@@ -143,7 +143,8 @@ impl TopicLog {
 
     /// Creates the compaction cursor before the first entry, with one flag as its property.
     pub(crate) fn create_compaction_cursor(&mut self, reply: MoveReply, now: Now, flag: &str) {
-        let (by, properties) = (Requester::Reply(reply), [(flag.to_owned(), "1".to_owned())].into());
+        let by = Requester::Reply(reply);
+        let properties = [(flag.to_owned(), "1".to_owned())].into();
         let (cursor, _) = self.create_cursor(by, now, super::COMPACTION_CURSOR, Position::EARLIEST, properties);
         self.compaction_cursor = Some(cursor);
     }

@@ -109,7 +109,8 @@ impl ProducerState {
     }
 
     fn record_chunk(&mut self, chunk: Chunk<'_>, published_ms: u64) {
-        (self.chunk, self.chunk_ms) = (Some((chunk.uuid.to_owned(), chunk.id)), published_ms);
+        self.chunk = Some((chunk.uuid.to_owned(), chunk.id));
+        self.chunk_ms = published_ms;
     }
 }
 
@@ -139,7 +140,8 @@ impl Dedup {
             }
             state.record_chunk(chunk, sequence.published_ms); // I3
         } else {
-            (state.pushed, state.chunk) = (Some(sequence.highest), None);
+            state.pushed = Some(sequence.highest);
+            state.chunk = None;
         }
         state.first_ms.get_or_insert(sequence.published_ms);
         DedupResult::New
@@ -154,7 +156,9 @@ impl Dedup {
             && state.history.suggests_reuse(sequence.highest, sequence.published_ms, was_delayed)
         {
             let before = sequence.highest.checked_sub(1);
-            (state.pushed, state.persisted, state.chunk) = (before, before, None);
+            state.pushed = before;
+            state.persisted = before;
+            state.chunk = None;
         }
     }
 
@@ -216,7 +220,9 @@ impl Dedup {
         if let Some(state) = self.producers.get_mut(sequence.producer)
             && state.persisted.is_some_and(|persisted| sequence.highest <= persisted)
         {
-            (state.pushed, state.persisted, state.chunk) = (None, None, None); // I6
+            state.pushed = None;
+            state.persisted = None;
+            state.chunk = None; // I6
         }
         self.observe(sequence, 0);
     }

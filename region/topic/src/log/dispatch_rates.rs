@@ -26,7 +26,8 @@ impl PublishRateSample {
     pub(crate) fn at(&mut self, now: Mono, meters: &super::meters::TopicMeters) -> PublishRates {
         if self.until.is_none_or(|until| until <= now) {
             let whole = |rate: f64| if rate > 0.0 { rate.ceil() as u64 } else { 0 };
-            let (messages, bytes) = (whole(meters.messages_in.rate(now)), whole(meters.bytes_in.rate(now)));
+            let messages = whole(meters.messages_in.rate(now));
+            let bytes = whole(meters.bytes_in.rate(now));
             *self = Self { rates: PublishRates { messages, bytes }, until: Some(now + SAMPLE_INTERVAL) };
         }
         self.rates

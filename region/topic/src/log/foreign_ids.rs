@@ -62,7 +62,8 @@ impl TopicLog {
         if !self.is_foreign(before) {
             return start;
         }
-        let (names, last) = (&self.state.origin_index, self.ledger.chain().last_confirmed());
+        let names = &self.state.origin_index;
+        let last = self.ledger.chain().last_confirmed();
         let (own, mut floors): (Vec<_>, Vec<_>) =
             self.remote_floors(before).into_iter().partition(|floor| floor.ledger.region() == names.own());
         // This region's next entry is not simply the one after its floor: entries of other regions may lie between.

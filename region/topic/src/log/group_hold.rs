@@ -106,7 +106,8 @@ pub(crate) fn next_deadline(log: &TopicLog) -> Option<Mono> {
 /// Sends a request if one is due. `is_watched`: a policy depends on the groups' backlog.
 pub(crate) fn settle(is_watched: bool, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
     let Some(hold) = log.kafka.hold_mut() else { return };
-    let (chain, now) = (log.ledger.chain(), env.now.mono);
+    let chain = log.ledger.chain();
+    let now = env.now.mono;
     let end = (is_watched && chain.entries() > 0).then(|| chain.last_confirmed());
     let demand = Demand { removable: log.ledger.awaits_groups(), end };
     if demand.removable.is_none() && demand.end.is_none() {
@@ -118,7 +119,8 @@ pub(crate) fn settle(is_watched: bool, log: &mut TopicLog, env: &mut TopicEnv<'_
     }
     if hold.asked.is_none_or(|(_, at)| at + hold.pause <= now) && hold.search.is_none() {
         hold.pause = (2 * hold.pause).min(PAUSE_MAX);
-        (hold.asked, hold.request_id) = (Some((demand, now)), log.rng.range(1, u64::MAX >> 11));
+        hold.asked = Some((demand, now));
+        hold.request_id = log.rng.range(1, u64::MAX >> 11);
         let request = HoldMessage { log: log.name.clone(), request_id: hold.request_id, lowest: None };
         env.out.notify(TopicEvent::GroupHold(Box::new(request)));
     }
@@ -133,7 +135,8 @@ pub(crate) fn handle_response(
 ) {
     let Some(hold) = log.kafka.hold_mut().filter(|hold| hold.request_id == request_id) else { return };
     hold.request_id = 0;
-    let (known, end) = (hold.slowest.flatten(), log.state.next_index);
+    let known = hold.slowest.flatten();
+    let end = log.state.next_index;
     let start = start_offset(&log.ledger, &log.compacted, false).min(end);
     let local = |&(region, offset): &(Option<RegionId>, u64)| match (region, &log.state.offsets) {
         (None, _) => offset.max(start),

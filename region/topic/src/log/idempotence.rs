@@ -145,8 +145,10 @@ impl Idempotence {
         });
         stored.recent.truncate(if stored.progress.epoch == batch.epoch { RECENT_MAX - 1 } else { 0 });
         stored.recent.push_front((batch.first, (index + 1).saturating_sub(batch.records.into())));
-        (stored.progress, stored.is_remote) = (progress, false);
-        (stored.precedes_failover, stored.precedes_gap) = (false, false);
+        stored.progress = progress;
+        stored.is_remote = false;
+        stored.precedes_failover = false;
+        stored.precedes_gap = false;
         if self.pushed.get(&id).is_some_and(|pushed| (pushed.epoch, pushed.next) == (progress.epoch, progress.next)) {
             self.pushed.remove(&id);
         }

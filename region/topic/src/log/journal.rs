@@ -26,7 +26,9 @@ impl TopicLog {
 
     /// Reports the in-flight bytes to the window of the topic's class.
     pub fn report_in_flight(&self, env: &mut TopicEnv<'_>) {
-        let (now, tenant, appender) = (env.now.mono, self.name.tenant(), self.ledger.appender());
+        let now = env.now.mono;
+        let tenant = self.name.tenant();
+        let appender = self.ledger.appender();
         let to_disks = if self.is_gone() || self.writes_to_journal() { 0 } else { appender.in_flight_bytes() };
         env.limits.shares.observe(now, tenant, self.slot, to_disks);
         if matches!(self.phase, Phase::Deleting | Phase::Gone { .. }) {

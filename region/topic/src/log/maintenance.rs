@@ -101,7 +101,8 @@ impl TopicLog {
 
     /// Applies the settings for quorums, segments and retention.
     pub(crate) fn apply_storage_settings(&mut self, env: &TopicEnv<'_>) {
-        let (before, after) = (self.ledger.options().replication, self.settings.replication(env.core));
+        let before = self.ledger.options().replication;
+        let after = self.settings.replication(env.core);
         self.ledger.context_mut().set_replication(after);
         self.ledger.context_mut().set_acks_min(self.settings.acks_min());
         self.ledger.context_mut().set_journal(self.settings.journal(env.core));

@@ -40,7 +40,10 @@ impl OffloadMeters {
                 self.read.record(now.mono, bytes);
                 self.totals.read_bytes += bytes;
             }
-            (Some(_), Err(_)) => (self.totals.errors, self.last_failure_ms) = (self.totals.errors + 1, now.wall_ms),
+            (Some(_), Err(_)) => {
+                self.totals.errors = self.totals.errors + 1;
+                self.last_failure_ms = now.wall_ms;
+            }
             (None, Err(_)) => self.totals.read_errors += 1,
             (None, Ok(_)) => (),
         }

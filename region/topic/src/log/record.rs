@@ -162,7 +162,8 @@ impl RecordStore {
     }
 
     fn creation(&self, namespace_key: String) -> (Vec<Compare>, Vec<Write>) {
-        let (key, value) = (self.key.clone(), self.value.encode());
+        let key = self.key.clone();
+        let value = self.value.encode();
         let compare = vec![Compare::Exists { key: namespace_key }, Compare::Absent { key: key.clone() }];
         let mut writes = vec![Write::Put { key, value }];
         writes.extend(self.at_creation.iter().cloned());
@@ -180,7 +181,8 @@ impl RecordStore {
         if self.stored == self.changes {
             return None;
         }
-        let (key, value) = (self.key.clone(), self.value.encode());
+        let key = self.key.clone();
+        let value = self.value.encode();
         let compare = vec![Compare::Version { key: key.clone(), version: self.version? }];
         let change = self.changes;
         Some(

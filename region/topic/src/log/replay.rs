@@ -134,8 +134,10 @@ impl TopicLog {
 
     /// Where the replay starts in a log without a checkpoint.
     fn replay_start_without_checkpoint(&self) -> Position {
-        let (chain, observed) = (self.ledger.chain(), self.state.observed());
-        let (entries, first) = (chain.entries_after(observed), chain.next(observed));
+        let chain = self.ledger.chain();
+        let observed = self.state.observed();
+        let entries = chain.entries_after(observed);
+        let first = chain.next(observed);
         let by_bytes = UNSAVED_BYTES_MAX / (chain.bytes_after(observed) / entries.max(1)).max(1);
         let skipped = entries.saturating_sub(UNSAVED_ENTRIES_MAX.min(by_bytes.max(1)));
         self.ledger.chain().position_at(first, skipped).unwrap_or(first)
@@ -160,7 +162,8 @@ impl TopicLog {
                 }
                 self.txns.or_default().set_first_undecided(self.state.undecided.as_ref().map(|range| range.0));
                 let first = self.txns.scan_from().map(|from| self.ledger.chain().next(from.previous()));
-                (replay.next, replay.mode) = (first.unwrap_or(Position::LATEST), ReplayMode::Transactions);
+                replay.next = first.unwrap_or(Position::LATEST);
+                replay.mode = ReplayMode::Transactions;
                 continue;
             }
             match self.ledger.read(env.now, replay.next, REPLAY_ENTRIES, REPLAY_BYTES, &mut self.ledger_fx) {
@@ -229,7 +232,8 @@ impl TopicLog {
                     if entry.position > self.state.observed()
                         && kafka::sequence_of(head.format, &entry.data.body).is_some() =>
                 {
-                    let (next, until) = (self.replay_start_without_checkpoint(), entry.position);
+                    let next = self.replay_start_without_checkpoint();
+                    let until = entry.position;
                     let replay = Replay { next, until, mode: ReplayMode::All };
                     self.phase = Phase::Opening(Opening::Replay(replay));
                     break;

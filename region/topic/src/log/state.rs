@@ -142,11 +142,15 @@ impl LogState {
     pub(crate) fn save(&self) -> Bytes {
         let mut dedup = self.dedup.clone();
         dedup.forget_unpersisted(); // I2
-        let (origins, names) = (self.origins.encode(), STANDARD_NO_PAD.encode(self.origin_index.encode()));
+        let origins = self.origins.encode();
+        let names = STANDARD_NO_PAD.encode(self.origin_index.encode());
         let text = |(region, index): (&RegionId, &OriginIndex)| (region.0, STANDARD_NO_PAD.encode(index.encode()));
         let elsewhere = self.remote_indexes.iter().map(text).collect();
-        let (next_index, ended, idempotence) = (self.next_index, self.tombstones.clone(), self.idempotence.clone());
-        let (offsets, undecided) = (self.offsets.clone(), self.undecided.clone());
+        let next_index = self.next_index;
+        let ended = self.tombstones.clone();
+        let idempotence = self.idempotence.clone();
+        let offsets = self.offsets.clone();
+        let undecided = self.undecided.clone();
         let mut saved = SavedState {
             format: FORMAT,
             next_index,
@@ -197,7 +201,8 @@ impl LogState {
 
     /// Starts the map of offsets at the end of the log, unless there is one.
     pub(crate) fn track_offsets(&mut self) -> &mut OffsetMap {
-        let (own, origins) = (self.origin_index.own_region(), &self.origins);
+        let own = self.origin_index.own_region();
+        let origins = &self.origins;
         self.offsets
             .get_or_insert_with(|| Box::new(OffsetMap::new(own, self.next_index, origins.iter().next().is_some())))
     }
@@ -275,9 +280,11 @@ impl LogState {
 
     /// Passes a restored history without reading it, unless a checkpoint has passed it already.
     pub(crate) fn skip_restored(&mut self, restored: &Restored, chain: &Chain) {
-        let (position, RestoredEnd { next_index, batch_index, broker_ms }) = (restored.last, restored.end);
+        let position = restored.last;
+        let RestoredEnd { next_index, batch_index, broker_ms } = restored.end;
         if position >= self.observed {
-            (self.observed, self.next_index) = (position, next_index);
+            self.observed = position;
+            self.next_index = next_index;
             self.last = chain.contains(position).then(|| LastEntry::new(position, batch_index, broker_ms, next_index));
         }
     }

@@ -49,7 +49,8 @@ pub(crate) fn latest_ms(view: &EntryView, body: &[u8], log: &TopicLog) -> u64 {
 /// The stored spans, in log order.
 pub(crate) fn spans(log: &TopicLog) -> impl Iterator<Item = Span> {
     log.ledger.cursors().owner_records(PREFIX).filter_map(|(key, value)| {
-        let (last, value) = (take_position(&mut &key[PREFIX.len()..])?, &mut &value[..]);
+        let last = take_position(&mut &key[PREFIX.len()..])?;
+        let value = &mut &value[..];
         Some(Span {
             last,
             after: take_position(value)?,
@@ -89,7 +90,9 @@ impl Span {
     }
 
     pub(crate) fn extend(&mut self, last: Position, time_ms: u64, bytes: u64) {
-        (self.last, self.max_ms, self.bytes) = (last, self.max_ms.max(time_ms), self.bytes + bytes + ENTRY_BYTES);
+        self.last = last;
+        self.max_ms = self.max_ms.max(time_ms);
+        self.bytes = self.bytes + bytes + ENTRY_BYTES;
     }
 
     pub(crate) fn is_full(&self) -> bool {
@@ -98,7 +101,8 @@ impl Span {
 
     /// Adds the span to the index, and bounds the index. A failure leaves a gap (I1).
     pub(crate) fn store(self, now: Now, log: &mut TopicLog) {
-        let (stored, first) = (Vec::from_iter(spans(log)), log.chain().first());
+        let stored = Vec::from_iter(spans(log));
+        let first = log.chain().first();
         let is_trimmed = |span: &&Self| span.last < first && log.compacted.horizon().is_none();
         let mut changes: Vec<_> = stored.iter().take_while(is_trimmed).take(REMOVED_MAX).map(Self::removal).collect();
         if changes.is_empty() && stored.len() >= SPANS_MAX {
@@ -130,7 +134,8 @@ impl Span {
 fn merge_smallest(spans: &[Span]) -> Option<[RecordChange; 2]> {
     let neighbours = spans.iter().zip(spans.get(1..)?).filter(|(left, right)| right.after <= left.last); // I1
     let (left, right) = neighbours.min_by_key(|(left, right)| left.bytes + right.bytes)?;
-    let (after, max_ms) = (left.after.min(right.after), left.max_ms.max(right.max_ms));
+    let after = left.after.min(right.after);
+    let max_ms = left.max_ms.max(right.max_ms);
     Some([left.removal(), Span { after, last: right.last, max_ms, bytes: left.bytes + right.bytes }.put()])
 }
 

@@ -52,7 +52,9 @@ impl NonPersistentTopic {
         if self.settings.remote_regions.is_empty() {
             return;
         }
-        let (now, messages, bytes) = (env.now.mono, hints.num_messages, body.len() as u64);
+        let now = env.now.mono;
+        let messages = hints.num_messages;
+        let bytes = body.len() as u64;
         let is_target = |region: &&RegionName| {
             hints.replicate_to.is_empty() || hints.replicate_to.iter().any(|name| name == region.as_str().as_bytes())
         };

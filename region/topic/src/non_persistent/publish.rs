@@ -45,9 +45,11 @@ impl NonPersistentTopic {
                 return Ok(());
             }
         };
-        let (messages, bytes) = (hints.num_messages, request.body.len() as u64);
+        let messages = hints.num_messages;
+        let bytes = request.body.len() as u64;
         let Some(producer) = self.producers.get(key) else { return Ok(()) };
-        let (rate, own) = (self.settings.policies.rates.producer_publish, &mut producer.limiter);
+        let rate = self.settings.policies.rates.producer_publish;
+        let own = &mut producer.limiter;
         let publish = PublishCharge { conn: key.conn, slot: self.slot, topic: &self.name, rate, own, messages, bytes };
         if let Err(wait) = env.limits.charge_publish(env.now, publish, charge) {
             self.meters.count_rate_limited(charge == Charge::Due);
@@ -65,8 +67,9 @@ impl NonPersistentTopic {
         }
         self.offer(Some(key), &request.body, &hints, None, env); // I2, I3
         self.forward(&request.body, &hints, env);
-        let (producer_id, sequence_id, highest_sequence_id) =
-            (key.producer_id, request.sequence_id, request.highest_sequence_id);
+        let producer_id = key.producer_id;
+        let sequence_id = request.sequence_id;
+        let highest_sequence_id = request.highest_sequence_id;
         let stored =
             ClientEvent::SendReceipt { producer_id, sequence_id, highest_sequence_id, position: Some(NO_POSITION) };
         env.out.emit(key.conn, stored); // I4

@@ -74,7 +74,8 @@ fn as_kafka_batch(data: &EntryData, head: &StoredHead) -> Option<Bytes> {
 }
 
 fn decode_slice(entries: Vec<Entry>, end: Position) -> JobOutput {
-    let (mut slice, mut cost) = (Vec::new(), 0);
+    let mut slice = Vec::new();
+    let mut cost = 0;
     for entry in entries {
         let position = entry.position;
         slice.push((entry::decode_record_time_ms(&entry.data, &mut cost), entry));
@@ -103,7 +104,10 @@ impl RecordSearch {
         let first = dropped.max(LogStart::of(log.ledger()).map(|start| start.after)).unwrap_or(after).max(after);
         let bounds = spans(log).filter(|span| span.last > first && span.after < last).map(|span| span.max_ms);
         let min_ms = target_ms.or_else(|| bounds.max()).unwrap_or(0);
-        let (gap, horizon, best, candidates) = (None, None, None, VecDeque::new());
+        let gap = None;
+        let horizon = None;
+        let best = None;
+        let candidates = VecDeque::new();
         Self {
             target_ms,
             floor_ms: 0,
@@ -150,7 +154,8 @@ impl RecordSearch {
         }
         self.skip_spans(log);
         if self.at >= self.last && self.target_ms.is_none() && best.map_or(0, |best| best.time_ms) < self.min_ms {
-            (self.at, self.min_ms) = (self.first, 0);
+            self.at = self.first;
+            self.min_ms = 0;
             self.skip_spans(log);
         }
         self.horizon = log.kafka_horizon().filter(|horizon| *horizon > self.at);
@@ -166,7 +171,8 @@ impl RecordSearch {
             let head = StoredHead::decode(&data.head).ok().filter(|head| head.index >= self.start_offset);
             let head = head.filter(|head| head.format == EntryFormat::Kafka || !self.is_kafka_only);
             let Some(head) = head.filter(|_| self.is_better(time_ms, position)) else { continue };
-            let (first, target_ms) = (head.first_index(), self.target_ms);
+            let first = head.first_index();
+            let target_ms = self.target_ms;
             let offset = first.max(self.start_offset);
             if EntryView::of(&data).is_ok_and(|view| view.is_batch) {
                 let find = move || {
@@ -183,7 +189,8 @@ impl RecordSearch {
 
     /// Moves to the next span or gap that has to be read. Other searches may have added spans since the last call.
     fn skip_spans(&mut self, log: &TopicLog) {
-        let (mut until, mut is_gap) = (self.last, true);
+        let mut until = self.last;
+        let mut is_gap = true;
         for span in spans(log) {
             if span.last <= self.at {
                 continue;
@@ -194,7 +201,8 @@ impl RecordSearch {
                 until = if is_gap { span.after } else { span.last };
                 break;
             }
-            (self.at, is_gap) = (span.last, true);
+            self.at = span.last;
+            is_gap = true;
         }
         self.until = until.min(self.last);
         self.gap = is_gap.then(|| self.gap.filter(|gap| gap.last == self.at).unwrap_or_else(|| Span::after(self.at)));

@@ -89,7 +89,8 @@ impl LedgerCheck {
     fn after(expired: Position, now: Mono, log: &TopicLog) -> Option<Self> {
         let chain = log.chain();
         let info = chain.ledgers_from(expired.ledger).find(|info| info.ledger > expired.ledger && info.entries > 0)?;
-        let (start_ms, last) = (info.closed_ms?, chain.end_of_closed(info.ledger)?);
+        let start_ms = info.closed_ms?;
+        let last = chain.end_of_closed(info.ledger)?;
         Some(Self { last, start_ms, is_searched: false, due: Some(now), search: None })
     }
 
@@ -107,7 +108,8 @@ impl LedgerCheck {
                 Step::Located(_) => super::failed("a search by time locates no offset"),
                 Step::Done { found, .. } => {
                     self.start_ms = found.map_or(self.start_ms, |found| found.time_ms);
-                    (self.is_searched, self.due) = (true, Some(env.now.mono));
+                    self.is_searched = true;
+                    self.due = Some(env.now.mono);
                     return;
                 }
                 Step::Failed(reason) => {

@@ -85,7 +85,9 @@ impl Topic {
         let encoded = parts.iter().flat_map(|(_, part)| &part.progress);
         let progress: Vec<Vec<u8>> = encoded.filter_map(|text| STANDARD_NO_PAD.decode(text).ok()).collect();
         env.out.work.add((parts.len() + progress.iter().map(|bytes| bytes.len() >> 6).sum::<usize>()) as u64);
-        let (mut offsets, mut subscriptions, mut hidden) = (None, Vec::new(), Vec::new());
+        let mut offsets = None;
+        let mut subscriptions = Vec::new();
+        let mut hidden = Vec::new();
         if log.name().is_group_coordinator() {
             offsets = Some(self.groups.apply_described(&progress, log, env)?);
         } else {
@@ -95,10 +97,12 @@ impl Topic {
             }
         }
         subscriptions.dedup();
-        let (participant, floor) = (log.participant(), parts.iter().filter_map(|(_, part)| part.decided));
+        let participant = log.participant();
+        let floor = parts.iter().filter_map(|(_, part)| part.decided);
         let with_output = parts.iter().filter_map(|(txn, part)| Some((*txn, part.last?)));
         for (txn, entry) in with_output.clone() {
-            let (replicated, origin) = (participant.replicated(), entry.ledger.region());
+            let replicated = participant.replicated();
+            let origin = entry.ledger.region();
             if replicated.has_hidden(origin) && !replicated.is_decided(txn, entry) {
                 self.transactions.commits().copies.request(origin); // I2
                 hidden.push(origin);

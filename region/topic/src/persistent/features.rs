@@ -17,7 +17,8 @@ use base::{Mono, earliest};
 impl Topic {
     /// `None` for a topic that uses none of the features.
     pub fn feature_metrics(&self, now: Mono) -> Option<Box<FeatureMetrics>> {
-        let (runs, compacted) = (self.compaction.totals(), self.path.log.compacted().summary());
+        let runs = self.compaction.totals();
+        let compacted = self.path.log.compacted().summary();
         let compaction = CompactionMetrics {
             succeeded: runs.succeeded,
             failed: runs.failed,

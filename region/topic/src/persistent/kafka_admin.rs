@@ -15,7 +15,8 @@ use api::share_group::ShareOp;
 impl Topic {
     pub(super) fn handle_kafka_admin(&mut self, id: AdminId, op: KafkaOp, env: &mut TopicEnv<'_>) {
         let DataPath { log, publishing, .. } = &mut self.path;
-        let (conn, request_id) = (ConnId::ADMIN, id.0);
+        let conn = ConnId::ADMIN;
+        let request_id = id.0;
         let (group, op) = match op {
             KafkaOp::Offsets { time_ms } => {
                 let query = time_ms.map_or(OffsetQuery::Bounds, OffsetQuery::Time);

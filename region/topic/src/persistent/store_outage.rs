@@ -48,7 +48,8 @@ impl Topic {
     }
 
     pub(super) fn refuse_producers(&mut self, env: &mut TopicEnv<'_>) {
-        let (log, publishing) = (&mut self.path.log, &mut self.path.publishing);
+        let log = &mut self.path.log;
+        let publishing = &mut self.path.publishing;
         if publishing.producers.is_empty() && !publishing.queue.is_awaited() {
             return;
         }

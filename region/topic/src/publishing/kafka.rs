@@ -113,7 +113,8 @@ fn check_configs(Batch { request, view }: Batch<'_>, log: &TopicLog, env: &Topic
         return Err((ErrorCode::TooLarge, text));
     }
     let Some(configs) = log.settings().kafka else { return Ok(()) };
-    let (bytes, bytes_max) = (request.body.len(), log.settings().policies.limits.message_bytes);
+    let bytes = request.body.len();
+    let bytes_max = log.settings().policies.limits.message_bytes;
     if configs.limits_batches && bytes > bytes_max as usize {
         let text = format!(
             "a batch of {bytes} bytes exceeds max.message.bytes={bytes_max} of {topic}; send smaller batches or raise it"
@@ -121,7 +122,9 @@ fn check_configs(Batch { request, view }: Batch<'_>, log: &TopicLog, env: &Topic
         return Err((ErrorCode::TooLarge, text));
     }
     // For a Kafka batch, the request's sequence id carries the earliest record timestamp.
-    let (earliest_ms, latest_ms, now_ms) = (request.sequence_id, view.publish_time_ms, env.now.wall_ms);
+    let earliest_ms = request.sequence_id;
+    let latest_ms = view.publish_time_ms;
+    let now_ms = env.now.wall_ms;
     let bounds = [
         ("before", now_ms.saturating_sub(earliest_ms), configs.before_ms_max),
         ("after", latest_ms.saturating_sub(now_ms), configs.after_ms_max),
@@ -140,7 +143,8 @@ fn check_configs(Batch { request, view }: Batch<'_>, log: &TopicLog, env: &Topic
 
 /// Enforces `min.insync.replicas`. Duplicates are checked too, because a new owner may have recovered them from fewer replicas.
 fn check_replicas(log: &TopicLog, core: &BrokerContext) -> Result<(), BrokerError> {
-    let (required, writable) = ((log.settings().acks_min() as usize).min(core.nodes), core.bookies.len());
+    let required = (log.settings().acks_min() as usize).min(core.nodes);
+    let writable = core.bookies.len();
     let topic = log.name();
     if required > 1 && writable < required {
         let text = format!(

@@ -194,7 +194,8 @@ impl Producers {
             self.exclusive = Some(spec.key);
         }
         self.by_name.insert(spec.name.clone(), spec.key);
-        let (messages, bytes) = (RateMeter::new(), RateMeter::new());
+        let messages = RateMeter::new();
+        let bytes = RateMeter::new();
         self.by_key.insert(
             spec.key,
             Box::new(Producer { spec, messages, bytes, chunked: None, limiter: None, is_object: false }),

@@ -244,7 +244,8 @@ impl PublishQueue {
     ) -> Result<(), String> {
         let NewEntry { format, messages, body, batch_index, sequence, traced, txn, origin_offset, .. } = entry;
         // A replicated or imported entry keeps its offset, which may leave a gap.
-        let (kept_offset, end) = (origin_offset.or(entry.imported_offset), self.next_index);
+        let kept_offset = origin_offset.or(entry.imported_offset);
+        let end = self.next_index;
         self.next_index = self.next_index.max(kept_offset.unwrap_or_else(|| origin_offset::lowest_own(log, env.core)));
         let index = self.next_index + u64::from(messages) - 1;
         // An imported entry keeps its publish time, unless that is in the future.

@@ -178,7 +178,8 @@ impl<T> Receipts<T> {
     }
 
     fn overdue_at(&self) -> Option<Mono> {
-        let (grace, report_at) = (self.grace()?, Mono(0) + Duration::from_secs(self.report_at_s.into()));
+        let grace = self.grace()?;
+        let report_at = Mono(0) + Duration::from_secs(self.report_at_s.into());
         let blocked = self.waiting.front().map(|(since, _)| *since + grace.max(BLOCKED_AFTER));
         let behind = match self.policy {
             GeoDurability::Bounded { seconds } => self
@@ -226,7 +227,10 @@ impl<T> Receipts<T> {
         let length = Duration::from_secs(u64::from(seconds)) / BUCKETS_PER_BOUND;
         let is_full = self.buckets.len() >= BUCKETS_MAX; // I5
         match self.buckets.back_mut() {
-            Some(last) if is_full || taken < last.since + length => (last.until, last.last) = (taken, position),
+            Some(last) if is_full || taken < last.since + length => {
+                last.until = taken;
+                last.last = position;
+            }
             Some(_) | None => self.buckets.push_back(AgeBucket { since: taken, until: taken, last: position }),
         }
     }

@@ -47,8 +47,9 @@ impl Traced {
             parent: head.origin.map_or(context.parent, |origin| stored_id(context, origin.position)),
             context: context.clone(),
         };
-        let (topic, start_ms, spans) =
-            (topic.clone(), head.broker_timestamp_ms, self.contexts.iter().map(span).collect());
+        let topic = topic.clone();
+        let start_ms = head.broker_timestamp_ms;
+        let spans = self.contexts.iter().map(span).collect();
         env.out.effect(BrokerEffect::Spans(Box::new(Spans {
             step,
             topic,

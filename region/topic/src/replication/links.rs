@@ -311,7 +311,8 @@ impl Links {
         }
         let link = self.out.get(region);
         if let Some((link, sender)) = link.and_then(|link| Some((link, link.sender.as_ref()?))) {
-            let (cursor, resume) = (log.ledger().cursor(link.cursor), sender.resume());
+            let cursor = log.ledger().cursor(link.cursor);
+            let resume = sender.resume();
             if cursor.is_some_and(|cursor| cursor.mark_delete() < resume.mark_delete) {
                 self.move_link_cursor(region, resume, log, env);
             }

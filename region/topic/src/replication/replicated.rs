@@ -370,7 +370,8 @@ impl ReplicatedSubs {
             return false;
         }
         let now = env.now.mono;
-        let (new_acks, can_merge) = (sub.take_new_acks(log.ledger()), sub.can_merge(now));
+        let new_acks = sub.take_new_acks(log.ledger());
+        let can_merge = sub.can_merge(now);
         self.resend_withheld(id, sub.cursor(), now, log);
         // After a reset, the cursor's properties have the new epoch.
         let was_reset = self.state.or_default().resetting.remove(&id);

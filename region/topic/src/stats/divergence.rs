@@ -23,7 +23,8 @@ pub(crate) fn link_statuses(now: Now, core: &BrokerContext, path: &DataPath) -> 
     for link in &mut links {
         let found = find_divergence(link, core, path);
         if let Some((explanation, only_here)) = found.or_else(|| find_unsent_values(link, core, path)) {
-            (link.error, link.is_diverged) = (Some(explanation), true);
+            link.error = Some(explanation);
+            link.is_diverged = true;
             link.lag.add(only_here);
         }
     }
@@ -32,7 +33,8 @@ pub(crate) fn link_statuses(now: Now, core: &BrokerContext, path: &DataPath) -> 
 
 /// For each region that has deleted this topic: the messages that would come back if this one took over from it.
 pub(crate) fn undeleted(now: Now, core: &BrokerContext, path: &DataPath) -> Vec<(RegionName, Obstacle)> {
-    let (own, topic) = (&core.options.region_name, path.log.name());
+    let own = &core.options.region_name;
+    let topic = path.log.name();
     let has_deleted = |link: &TopicLink| {
         let state = path.replication.links.replicas.states().find(|(region, _)| **region == link.region);
         link.is_deleted_there || state.is_some_and(|(_, state)| !of_predecessor(state, path).is_zero())
@@ -83,7 +85,8 @@ pub(crate) fn switchover_blockers(now: Now, core: &BrokerContext, path: &DataPat
 
 /// How the replica at the other end of `link` differs, and the messages that it lacks because of that.
 fn find_divergence(link: &TopicLink, core: &BrokerContext, path: &DataPath) -> Option<(String, Lag)> {
-    let (own, remote) = (&core.options.region_name, &link.region);
+    let own = &core.options.region_name;
+    let remote = &link.region;
     let found = |divergence: Divergence<'_>, lag| Some((divergence.explain(path.log.name()), lag));
     if path.log.name().partition().is_none() && core.directory.partitions(path.log.name()).is_some() {
         return found(Divergence::BothKinds { region: own }, Lag::default());
@@ -131,7 +134,8 @@ fn find_unsent_values(link: &TopicLink, core: &BrokerContext, path: &DataPath) -
 /// The entries up to `last`, or all, that a subscription, retention or compaction keeps. A batch counts as one message.
 pub(super) fn needed_up_to(last: Option<Position>, path: &DataPath) -> Lag {
     let DataPath { log, subs, .. } = path;
-    let (ledger, retention) = (log.ledger(), log.settings().policies.storage.retention);
+    let ledger = log.ledger();
+    let retention = log.settings().policies.storage.retention;
     // The compacted log counts a part of itself only approximately, which could report a difference for ever.
     let freed =
         last.map_or_else(|| log.compacted().entries_between(Position::EARLIEST, ledger.chain().dropped_up_to()), |_| 0);

@@ -38,7 +38,8 @@ fn lag_of(region: &RegionName, link: &OutLink, now: Now, log: &TopicLog, queue: 
         let lag = Lag { messages, bytes: log.chain().bytes(), age_ms: 0 };
         return if link.is_suspended { status } else { TopicLink { lag, ..status } };
     };
-    let (mut behind, done) = (lag_with_age(sender, now, log), sender.resume().mark_delete);
+    let mut behind = lag_with_age(sender, now, log);
+    let done = sender.resume().mark_delete;
     // The sender does not see what an open transaction holds back, but the region lacks that too.
     if let Some(txns) = log.txns().as_used().filter(|txns| txns.oldest_entry().is_some()) {
         behind.messages = log.state().next_index.saturating_sub(sender.resume().messages_done);

@@ -75,8 +75,10 @@ fn withheld(path: &DataPath) -> Vec<(RegionName, Obstacle)> {
 
 /// Entries of incomplete transactions, which the other regions would show.
 fn hidden(path: &DataPath, env: &TopicEnv<'_>) -> Vec<(RegionName, Obstacle)> {
-    let (log, count) = (&path.log, path.log.txns().hidden_entries());
-    let (hidden, may_return) = (log.txns().replicated(), first_awaited(log, env).is_some());
+    let log = &path.log;
+    let count = path.log.txns().hidden_entries();
+    let hidden = log.txns().replicated();
+    let may_return = first_awaited(log, env).is_some();
     let last = hidden.hidden().iter().map(|(_, _, last)| *last).max();
     let is_needed = count > 0 && (may_return || !needed_up_to(last, path).is_zero());
     let has_returned = may_return && hidden.hidden().iter().all(|(origin, ..)| env.core.is_region_id_up(*origin));
@@ -101,7 +103,8 @@ fn hidden(path: &DataPath, env: &TopicEnv<'_>) -> Vec<(RegionName, Obstacle)> {
 
 /// The regions that have deleted records which are stored here behind the late ones of a failover.
 fn kept_records(path: &DataPath, env: &TopicEnv<'_>) -> Vec<(RegionName, Obstacle)> {
-    let (log, own) = (&path.log, &env.core.options.region_name);
+    let log = &path.log;
+    let own = &env.core.options.region_name;
     let reports = path.replication.links.replicas.states().filter(|(from, _)| log.settings().replicates_with(from));
     let describe = |(from, _): (&RegionName, _)| {
         let what = format!(
@@ -119,7 +122,8 @@ fn kept_records(path: &DataPath, env: &TopicEnv<'_>) -> Vec<(RegionName, Obstacl
 
 /// In a protected namespace, the regions that no longer compact the topic, and so have deleted the values that this one keeps.
 fn kept_values(path: &DataPath, env: &TopicEnv<'_>) -> Vec<(RegionName, Obstacle)> {
-    let (log, own) = (&path.log, &env.core.options.region_name);
+    let log = &path.log;
+    let own = &env.core.options.region_name;
     let primary = env.core.directory.protected_primary(log.name().namespace());
     let has_stopped = |(from, state): &(&RegionName, &ReplicaState)| Some(*from) == primary && !state.is_compacted;
     let describe = |(from, _): (&RegionName, _)| {
@@ -158,8 +162,10 @@ fn unknown_replicas(path: &DataPath, env: &TopicEnv<'_>) -> Vec<(RegionName, Obs
 
 /// The operations of other regions that this replica has not performed.
 fn not_followed(path: &DataPath, env: &TopicEnv<'_>) -> Vec<(RegionName, Obstacle)> {
-    let (log, own) = (&path.log, &env.core.options.region_name);
-    let (topic, is_protected) = (log.name(), log.settings().policies.is_protected);
+    let log = &path.log;
+    let own = &env.core.options.region_name;
+    let topic = log.name();
+    let is_protected = log.settings().policies.is_protected;
     let retention = log.settings().policies.storage.retention;
     let keeps_all = retention.ms().is_none() && retention.bytes().is_none();
     let describe = |from: &RegionName, operation: Outstanding| {

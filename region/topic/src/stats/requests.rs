@@ -130,7 +130,8 @@ impl StatsRequests {
         stats.storage.oldest_backlog_message_subscription_name = slowest.map(|(_, sub)| sub.name().to_string());
         let oldest = slowest.map(|(first, _)| *first);
         let needs_more = dated == BacklogAgeScope::Lag;
-        let (log, mut holes_left) = (&path.log, if needs_more { HOLES_MAX } else { 0 });
+        let log = &path.log;
+        let mut holes_left = if needs_more { HOLES_MAX } else { 0 };
         let is_wanted = |name: &str| dated != BacklogAgeScope::Slowest && stats.subscriptions.contains_key(name);
         let wanted = behind.iter().filter(|(_, sub)| is_wanted(sub.name().as_str()));
         let backlogs: Vec<_> = wanted

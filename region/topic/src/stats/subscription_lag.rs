@@ -82,7 +82,8 @@ impl Backlog {
             Run { first, last, entries }
         };
         let whole = run(chain.next(cursor.mark_delete()), None);
-        let (mut runs, mut start) = (Vec::new(), whole.first);
+        let mut runs = Vec::new();
+        let mut start = whole.first;
         for (ledger, first, last) in cursor.individually_acked().take(*holes_left) {
             let acked = Position::new(ledger, first);
             runs.extend((start < acked).then(|| run(start, Some(chain.previous(acked)))));
@@ -121,7 +122,8 @@ impl Backlog {
     }
 
     pub(super) fn lag(&self, counted: &SubscriptionBacklog, read: &Summaries, now_ms: u64) -> SubscriptionLag {
-        let (mut left, due) = (counted.msg_backlog, counted.msg_backlog_no_delayed);
+        let mut left = counted.msg_backlog;
+        let due = counted.msg_backlog_no_delayed;
         let of_run = |run: &Run| {
             let unacked = left;
             left = left.saturating_sub(run.entries);
@@ -139,7 +141,8 @@ impl Backlog {
 }
 
 fn first_due(cursor: &Cursor, log: &TopicLog) -> Option<Position> {
-    let (chain, held) = (log.chain(), log.delays().held());
+    let chain = log.chain();
+    let held = log.delays().held();
     let mut at = chain.next(cursor.mark_delete());
     for _ in 0..SKIPS_MAX {
         let last_skipped = match cursor.acked_through(at) {

@@ -225,7 +225,8 @@ impl Subscriptions {
 
     fn create_cursor(&mut self, id: SubId, mark_delete: Position, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
         let Some(mut creating) = self.creating.or_default().remove(id) else { return };
-        let (name, mut properties) = (creating.name.as_str(), std::mem::take(&mut creating.properties));
+        let name = creating.name.as_str();
+        let mut properties = std::mem::take(&mut creating.properties);
         init_cursor_properties(name, mark_delete, &mut properties, log);
         // The service of a region that lacked this subscription began without a state, and merges the lost one.
         if let Some(term) =

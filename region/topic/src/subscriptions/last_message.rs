@@ -48,7 +48,8 @@ impl Subscriptions {
             acknowledged = acknowledged.min(last.position);
         }
         if let Some(sub) = sub {
-            (last.position, acknowledged) = (sub.ids.id_of(last.position), sub.ids.id_of(acknowledged));
+            last.position = sub.ids.id_of(last.position);
+            acknowledged = sub.ids.id_of(acknowledged);
         }
         env.out.emit(key.conn, ClientEvent::LastMessage { request_id, last, acknowledged });
     }

@@ -25,7 +25,8 @@ impl Subscriptions {
         let Some(lowest) = cursors.min_by_key(|cursor| cursor.mark_delete()).filter(|_| is_mqtt_log(log.name())) else {
             return;
         };
-        let (mark_delete, mut properties) = (lowest.mark_delete(), lowest.properties().clone());
+        let mark_delete = lowest.mark_delete();
+        let mut properties = lowest.properties().clone();
         properties.retain(|name, _| name == REPLICATED);
         for index in 0..count {
             if let Ok(name) = SubscriptionName::parse(&Shard { index, count }.subscription())

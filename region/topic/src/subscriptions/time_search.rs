@@ -262,9 +262,11 @@ impl Search {
     /// Recounts the bounds in case ledgers were trimmed or freed during a read. Returns whether they have changed.
     fn follow_removed(&mut self, chain: &Chain) -> bool {
         let from = |position: Position| chain.entries_after(position.previous());
-        let (all, before) = (from(self.first), [self.low, self.high]);
+        let all = from(self.first);
+        let before = [self.low, self.high];
         let recount = |index: usize| self.bounds[index].map_or_else(|| before[index].min(all), |at| all - from(at));
-        (self.low, self.high) = (recount(0), recount(1));
+        self.low = recount(0);
+        self.high = recount(1);
         before != [self.low, self.high]
     }
 
@@ -273,7 +275,8 @@ impl Search {
         let all = chain.entries_after(self.first.previous());
         if seek_time_ms(&entry.data) >= self.target_ms {
             self.low = all - chain.entries_after(entry.position.previous());
-            (self.high, self.scans) = (self.low, 0);
+            self.high = self.low;
+            self.scans = 0;
         } else {
             self.low = all - chain.entries_after(entry.position);
             self.high = self.high.max(self.low);

@@ -145,7 +145,8 @@ impl State {
             self.stage = Stage::Waiting;
             return false;
         }
-        let (from, last) = (log.chain().next(self.applied), log.chain().last_confirmed());
+        let from = log.chain().next(self.applied);
+        let last = log.chain().last_confirmed();
         if !has_foreign_records_after(self.applied, log) {
             // This region's own records are passed once for each ledger, which can then be trimmed.
             if log.chain().contains(last) && self.applied.ledger < last.ledger {

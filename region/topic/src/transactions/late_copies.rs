@@ -115,7 +115,8 @@ impl State {
             }
             Stage::Pausing(_) | Stage::Reading(_) | Stage::Appending { .. } => return,
         }
-        let (log, links) = (&mut path.log, &path.replication.links);
+        let log = &mut path.log;
+        let links = &path.replication.links;
         let replicated = log.txns().replicated();
         self.requested.retain(|origin| replicated.has_hidden(*origin));
         let is_due = |origin: RegionId| self.requested.contains(&origin) || links.is_receiving_from(origin, env.core);
@@ -161,7 +162,9 @@ fn record_copied(
 fn append(origin: RegionId, entries: &[Entry], path: &mut DataPath, env: &mut TopicEnv<'_>) -> Stage {
     let DataPath { log, publishing, .. } = path;
     let name = env.core.region_names.get(&origin).map_or("unknown", RegionName::as_str);
-    let (mut last, mut end, mut has_chunks) = (None, 0, false);
+    let mut last = None;
+    let mut end = 0;
+    let mut has_chunks = false;
     for entry in entries {
         let from = StoredHead::decode(&entry.data.head).ok().and_then(|head| head.origin);
         if log.is_aborted(entry.position) && from.is_some_and(|from| from.region == origin) {

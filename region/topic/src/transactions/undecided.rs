@@ -147,7 +147,8 @@ impl State {
         }
         let role = Role::of(&path.log, env.core);
         self.follow_commit_log(role, path, env);
-        let (log, commits) = (&mut path.log, self.commits.map(|(_, commits)| commits));
+        let log = &mut path.log;
+        let commits = self.commits.map(|(_, commits)| commits);
         if let Role::Standby(name, _) = role
             && let Some(floor) = path.replication.links.reported_by(name).and_then(|state| state.decided)
         {
@@ -187,7 +188,8 @@ impl State {
             Role::TookOver { .. } => (),
             Role::Standby(..) | Role::Other => self.commits = None,
         }
-        let (now, name) = (env.now.mono, path.log.name());
+        let now = env.now.mono;
+        let name = path.log.name();
         match &mut self.commits {
             Some((_, commits @ Commits::Awaited { .. })) if matches!(*commits, Commits::Awaited { since, .. } if since + WAIT_MAX <= now) =>
             {
@@ -272,8 +274,10 @@ impl State {
         path: &mut DataPath,
         env: &mut TopicEnv<'_>,
     ) {
-        let (log, mut hidden) = (&mut path.log, Vec::new());
-        let (known, hides_rest) = (log.txns().replicated(), depends_on_earlier_entries(log.name()));
+        let log = &mut path.log;
+        let mut hidden = Vec::new();
+        let known = log.txns().replicated();
+        let hides_rest = depends_on_earlier_entries(log.name());
         for (position, origin, txn) in entries {
             let follows_hidden = || hides_rest && (known.has_hidden(origin.region) || !hidden.is_empty());
             if txn.map_or_else(follows_hidden, |txn| !known.is_decided(txn, origin.position)) {

@@ -235,7 +235,9 @@ impl Request<'_> {
             (Some(_), _) => (),
         }
         let producer = self.next_epoch(old.as_ref().map(|old| old.producer));
-        let (owner, phase, txn) = (self.call.role.clone(), Phase::Initialized { by }, old.map_or(0, |old| old.txn));
+        let owner = self.call.role.clone();
+        let phase = Phase::Initialized { by };
+        let txn = old.map_or(0, |old| old.txn);
         let revision = self.call.revision;
         self.conclude(IdRow { producer, owner, timeout_ms, phase, txn, used_ms: 0, revision, begun_on: None })
     }
@@ -261,7 +263,8 @@ impl Request<'_> {
     }
 
     fn end(&mut self, producer: ProducerEpoch, outcome: Outcome, bumps_epoch: bool) -> Result<(), BrokerError> {
-        let (row, phase) = (self.row()?, Phase::Ended { by: producer, outcome });
+        let row = self.row()?;
+        let phase = Phase::Ended { by: producer, outcome };
         match row.phase {
             same if same == phase => return self.conclude(row),
             Phase::Ended { by, .. } if by == producer => {
@@ -297,7 +300,8 @@ impl Request<'_> {
     /// Stores a row that ends its transaction, and responds once every topic has applied the outcome.
     fn conclude(&mut self, mut row: IdRow) -> Result<(), BrokerError> {
         row.used_ms = self.now.wall_ms;
-        let (version, to) = (self.store(row.clone()), Requester::Producer(self.call.reply_to, row.producer));
+        let version = self.store(row.clone());
+        let to = Requester::Producer(self.call.reply_to, row.producer);
         apply_decision(&row, self.coordinator); // I2
         if let Some(txn) = self.coordinator.unfinished.get_mut(&row.txn) {
             return txn.await_end(to);

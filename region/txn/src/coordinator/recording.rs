@@ -31,7 +31,8 @@ impl Recording {
         let namespace = namespaces.pop_first().filter(|_| namespaces.is_empty())?;
         let own = members.iter().filter(|member| member.topic.namespace() == namespace);
         own.clone().find(|member| member.subscription.is_none())?;
-        let (log, undescribed) = (commit_log::topic(namespace)?, own.map(|member| member.topic.clone()).collect());
+        let log = commit_log::topic(namespace)?;
+        let undescribed = own.map(|member| member.topic.clone()).collect();
         Some(Self { log, undescribed, parts: Parts::new(), progress_bytes: 0, is_done: false })
     }
 

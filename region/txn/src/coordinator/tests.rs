@@ -92,7 +92,8 @@ impl Fixture {
 
     /// A transaction that has registered on the topics `a` and `b`.
     fn open_on_two(&mut self) -> TxnId {
-        let (txn, registered) = (self.begin(), Signal::Registered { access: Access::Publish, refusal: None });
+        let txn = self.begin();
+        let registered = Signal::Registered { access: Access::Publish, refusal: None };
         assert_eq!(self.add(txn, &["a", "b"]), ["Register a", "Register b"]);
         assert!(self.signal(txn, "b", registered.clone()).is_empty());
         assert_eq!(self.advance(100), ["Register a"], "a lost message is repeated");
@@ -157,7 +158,8 @@ fn a_time_out_aborts_also_after_a_restart_and_a_later_commit_fails() {
 
 #[test]
 fn i3_an_unknown_transaction_is_reported_only_after_a_write() {
-    let (mut fixture, txn) = (Fixture::new(), TxnId { coordinator: 2, sequence: 5 });
+    let mut fixture = Fixture::new();
+    let txn = TxnId { coordinator: 2, sequence: 5 };
     assert!(fixture.signal(txn, "a", Signal::Resolve).is_empty() && fixture.end("app", txn, Outcome::Abort).is_empty());
     assert_eq!(fixture.store(), ["End(Abort) a", "TxnNotFound"]);
     assert!(fixture.coordinator.describe(txn).unwrap_err().1.contains("did not begin in this region"));

@@ -108,7 +108,8 @@ impl Transaction {
         if self.member_bytes + bytes <= MEMBER_BYTES_MAX {
             return Ok(());
         }
-        let (id, count) = (self.id, self.members.len());
+        let id = self.id;
+        let count = self.members.len();
         let text = format!(
             "transaction {id} has {count} topics and subscriptions, and their names may take {MEMBER_BYTES_MAX} bytes: use \
              several transactions"

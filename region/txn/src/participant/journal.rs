@@ -90,7 +90,9 @@ impl Journal {
     ) {
         self.retry_at.take_if(|at| *at <= now.mono);
         while self.retry_at.is_none() && !self.queued.is_empty() {
-            let (mut changes, mut bytes, mut pushes) = (Vec::new(), 0, 0);
+            let mut changes = Vec::new();
+            let mut bytes = 0;
+            let mut pushes = 0;
             while let Some(push) = self.queued.get(pushes).filter(|_| bytes < WRITE_BYTES) {
                 bytes += push.iter().map(size).sum::<usize>();
                 changes.extend_from_slice(push); // I2

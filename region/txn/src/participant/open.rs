@@ -84,7 +84,8 @@ impl Open {
 
     fn cover(&mut self, run: Run, wall_ms: u64) {
         if self.first.is_none() {
-            (self.first, self.first_ms) = (Some(run.start()), wall_ms);
+            self.first = Some(run.start());
+            self.first_ms = wall_ms;
         }
         self.last = Some(run.end());
     }

@@ -48,7 +48,8 @@ pub(super) type Block = (Position, Bytes);
 pub(super) fn encode_blocks(runs: &[Run]) -> impl Iterator<Item = Block> + '_ {
     let by_ledger = runs.chunk_by(|one, next| one.ledger == next.ledger);
     by_ledger.flat_map(|runs| runs.chunks(runs.len().div_ceil(runs.len().div_ceil(BLOCK_RUNS_MAX)))).map(|runs| {
-        let (mut bytes, mut at) = (Vec::new(), runs[0].first);
+        let mut bytes = Vec::new();
+        let mut at = runs[0].first;
         for run in runs {
             varint::put(&mut bytes, (run.first - at).cast_unsigned());
             varint::put(&mut bytes, (run.last - run.first).cast_unsigned());
@@ -106,7 +107,8 @@ impl PositionSet {
 
     /// Adds ascending runs, and returns the blocks that changed.
     pub(super) fn insert(&mut self, runs: Vec<Run>) -> Vec<Block> {
-        let (mut runs, mut changed) = (VecDeque::from(runs), Vec::new());
+        let mut runs = VecDeque::from(runs);
+        let mut changed = Vec::new();
         while let Some(start) = runs.front().map(|run| run.start()) {
             let in_ledger = |(key, _): &(&Position, &Bytes)| key.ledger == start.ledger;
             let block = self.blocks.range(..=start).next_back().filter(in_ledger);
@@ -152,10 +154,13 @@ mod tests {
 
     #[test]
     fn overlapping_insertions_in_any_order_equal_a_plain_set() {
-        let (mut rng, mut set, mut stored) = (Rng::new(3), PositionSet::default(), PositionSet::default());
+        let mut rng = Rng::new(3);
+        let mut set = PositionSet::default();
+        let mut stored = PositionSet::default();
         let mut model = BTreeSet::new();
         for _ in 0..1_500 {
-            let (ledger, first) = (LedgerId(rng.range(1, 2)), rng.range(0, 4_000).cast_signed());
+            let ledger = LedgerId(rng.range(1, 2));
+            let first = rng.range(0, 4_000).cast_signed();
             let run = Run { ledger, first, last: first + rng.range(0, 3).cast_signed() };
             model.extend(members([run].into_iter()));
             set.insert(vec![run]).into_iter().for_each(|block| stored.restore(block));

@@ -83,8 +83,10 @@ impl Record {
 
     /// `None` if the record is damaged or of a newer version.
     pub(super) fn decode(key: &[u8], bytes: &Bytes) -> Option<Self> {
-        let ((kind, mut key), mut value) = (key.split_at_checked(2)?, &bytes[..]);
-        let (key, value) = (&mut key, &mut value);
+        let (kind, mut key) = key.split_at_checked(2)?;
+        let mut value = &bytes[..];
+        let key = &mut key;
+        let value = &mut value;
         let txn = match kind {
             ABORTED => return Some(Self::Aborted((take_position(key)?, bytes.clone()))),
             LAST => return take_position(value).map(Self::Last),
@@ -95,7 +97,8 @@ impl Record {
         Some(match key.try_get_u8().ok()? {
             kind @ (b'P' | b'A' | b'Q' | b'B') => {
                 let access = if matches!(kind, b'P' | b'Q') { Access::Publish } else { Access::Acknowledge };
-                let (deadline_ms, after) = (value.try_get_u64().ok()?, take_position(value)?);
+                let deadline_ms = value.try_get_u64().ok()?;
+                let after = take_position(value)?;
                 let producer = match kind {
                     b'Q' | b'B' => {
                         Some(ProducerEpoch { id: value.try_get_u64().ok()?, epoch: value.try_get_u16().ok()? })
@@ -108,7 +111,8 @@ impl Record {
             b'd' => Self::Described(txn),
             b'e' => Self::Entries { txn, block: (take_position(key)?, bytes.clone()) },
             kind @ (b'k' | b'u') => {
-                let (cursor, mut acks) = (CursorId(value.try_get_u64().ok()?), Vec::new());
+                let cursor = CursorId(value.try_get_u64().ok()?);
+                let mut acks = Vec::new();
                 while !value.is_empty() {
                     acks.push(take_ack(value, kind == b'u')?);
                 }
@@ -147,15 +151,16 @@ fn take_position(bytes: &mut &[u8]) -> Option<Position> {
 }
 
 fn with_ack(out: Vec<u8>, ack: &TxnAck) -> Vec<u8> {
-    let (mut out, words) =
-        (with_position(out, ack.position), ack.left.as_ref().map(AckSet::to_wire).unwrap_or_default());
+    let mut out = with_position(out, ack.position);
+    let words = ack.left.as_ref().map(AckSet::to_wire).unwrap_or_default();
     out.put_u32(words.len() as u32);
     words.into_iter().for_each(|word| out.put_i64(word));
     out
 }
 
 fn take_ack(bytes: &mut &[u8], is_cumulative: bool) -> Option<TxnAck> {
-    let (position, count) = (take_position(bytes)?, bytes.try_get_u32().ok()?);
+    let position = take_position(bytes)?;
+    let count = bytes.try_get_u32().ok()?;
     let words: Vec<i64> = (0..count).map(|_| bytes.try_get_i64().ok()).collect::<Option<_>>()?;
     Some(TxnAck { position, left: (count > 0).then(|| AckSet::from_wire(&words)), is_cumulative })
 }

@@ -17,11 +17,13 @@ impl Participant {
     /// The key of a record that cannot be decoded.
     pub fn recover(ledger: &ManagedLedger, now: Now) -> Result<Option<Self>, String> {
         let mut stored = ledger.cursors().owner_records(records::PREFIX).peekable();
-        let (restored, replicated) = (restored_runs(ledger), Replicated::recover(ledger)?);
+        let restored = restored_runs(ledger);
+        let replicated = Replicated::recover(ledger)?;
         if stored.peek().is_none() && restored.is_empty() && replicated.is_none() {
             return Ok(None);
         }
-        let (has_records, replicated) = (stored.peek().is_some(), replicated.unwrap_or_default());
+        let has_records = stored.peek().is_some();
+        let replicated = replicated.unwrap_or_default();
         let mut own = Self { has_records, replicated, ..Self::default() };
         for (key, value) in stored.filter(|(key, _)| *key != HIDDEN) {
             match Record::decode(key, value).ok_or_else(|| format!("{key:?}"))? {

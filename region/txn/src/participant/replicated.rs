@@ -83,7 +83,8 @@ pub fn decided_up_to(ledger: &ManagedLedger) -> Position {
 impl Replicated {
     /// `None` if nothing is stored. The error is the key of a damaged record.
     pub(super) fn recover(ledger: &ManagedLedger) -> Result<Option<Self>, String> {
-        let (decided, hidden) = (read(ledger, DECIDED).transpose()?, read(ledger, HIDDEN).transpose()?);
+        let decided = read(ledger, DECIDED).transpose()?;
+        let hidden = read(ledger, HIDDEN).transpose()?;
         let committed = ledger
             .cursors()
             .owner_records(COMMITTED)
@@ -134,7 +135,8 @@ impl Replicated {
     }
 
     fn hide(&mut self, origin: Position, local: Position) {
-        let (region, withheld) = (origin.ledger.region(), &mut self.decided.withheld);
+        let region = origin.ledger.region();
+        let withheld = &mut self.decided.withheld;
         if self.hidden.is_empty() {
             withheld.clear(); // They are of an earlier failover.
         }
@@ -237,7 +239,8 @@ impl Participant {
             let blocks = self.aborted.insert(hidden.iter().map(|(_, position)| Run::of(*position)).collect());
             changes.extend(blocks.into_iter().map(|block| Record::Aborted(block).put()));
             let last = self.last_finished.map_or(last, |known| known.max(last));
-            (self.last_finished, self.has_records) = (Some(last), true);
+            self.last_finished = Some(last);
+            self.has_records = true;
             changes.extend([put(HIDDEN, &own.hidden), Record::Last(last).put()]);
         }
         self.journal.push(changes); // I2

@@ -86,7 +86,8 @@ impl Rig {
     }
 
     fn settle(&mut self) {
-        let (mut previous, Fixture { log, fx, now, .. }) = (None, &mut self.log);
+        let mut previous = None;
+        let Fixture { log, fx, now, .. } = &mut self.log;
         while let Some(txn) = self.own.next_ending(previous) {
             match self.own.continue_ending(txn) {
                 EndStep::Wait | EndStep::Done => previous = Some(txn),
@@ -213,7 +214,8 @@ impl Model {
         for (txn, position, _) in self.acks.values().filter(|ack| ack.2 && !self.decided.contains_key(&ack.0)) {
             assert_eq!(rig.own.acks().holders(rig.cursor, *position).next(), Some((*txn, None)));
         }
-        let (stable, before) = (rig.stable(), self.seen.last().map_or(Position::EARLIEST, |seen| seen.0));
+        let stable = rig.stable();
+        let before = self.seen.last().map_or(Position::EARLIEST, |seen| seen.0);
         assert!(stable >= before, "I2: from {before} back to {stable}");
         if stable > before {
             let aborted = rig.own.aborted().runs_from(Position::EARLIEST).collect();
@@ -225,7 +227,9 @@ impl Model {
 #[test]
 fn readers_see_exactly_the_committed_entries_across_crashes() {
     for seed in 0..8 {
-        let (mut rig, mut rng, mut model) = (Rig::new(|_| ()), Rng::new(seed), Model::default());
+        let mut rig = Rig::new(|_| ());
+        let mut rng = Rng::new(seed);
+        let mut model = Model::default();
         (0..30).for_each(|_| rig.append(None));
         rig.drive();
         let inputs: Vec<Position> = rig.entries(Position::EARLIEST).iter().map(|entry| entry.position).collect();
@@ -244,7 +248,8 @@ fn readers_see_exactly_the_committed_entries_across_crashes() {
         let entries = rig.entries(Position::EARLIEST);
         assert!(entries.len() > 60 && rig.own.aborted().last().is_some());
         for entry in entries {
-            let (position, txn) = (entry.position, StoredHead::txn_of(&entry.data.head));
+            let position = entry.position;
+            let txn = StoredHead::txn_of(&entry.data.head);
             let is_aborted = txn.is_some_and(|txn| model.decided[&txn] == Outcome::Abort);
             assert_eq!(rig.own.is_aborted(&entry), is_aborted, "seed {seed}: {position}");
             if let Some((_, aborted, decided)) = model.seen.iter().find(|seen| seen.0 >= position) {
@@ -314,7 +319,9 @@ fn a_transaction_is_usable_only_by_its_owner_between_registration_and_decision()
 fn acknowledgements_conflict_with_other_transactions_and_with_finished_ones() {
     let mut rig = Rig::new(|_| ());
     (0..4).for_each(|_| rig.append(None));
-    let (one, two, conflict) = (id(1), id(2), Err(ErrorCode::TxnConflict));
+    let one = id(1);
+    let two = id(2);
+    let conflict = Err(ErrorCode::TxnConflict);
     [one, two].into_iter().for_each(|txn| rig.begin(txn));
     let at: Vec<Position> = rig.entries(Position::EARLIEST).iter().map(|entry| entry.position).collect();
     assert_eq!([one, one, two].map(|txn| rig.ack(txn, at[2], None, false)), [Ok(()), conflict, conflict]);

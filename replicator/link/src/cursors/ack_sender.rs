@@ -71,7 +71,9 @@ pub(crate) struct AckSender {
 
 impl Default for AckSender {
     fn default() -> Self {
-        let (phase, pending, in_flight) = (Phase::Offline, AckedSet::default(), BTreeMap::new());
+        let phase = Phase::Offline;
+        let pending = AckedSet::default();
+        let in_flight = BTreeMap::new();
         Self {
             phase,
             pending,
@@ -316,7 +318,8 @@ mod tests {
 
     #[test]
     fn the_next_catch_up_page_waits_only_for_the_reply_to_the_previous_one() {
-        let (mut sender, later) = (streaming(), START + ACK_SYNC_INTERVAL);
+        let mut sender = streaming();
+        let later = START + ACK_SYNC_INTERVAL;
         sender.add_page(START, &one(1), Some(CatchUp { floors: Vec::new(), from: Position::EARLIEST }));
         let page = sender.step(START).unwrap();
         assert!(sender.take_due_page(later).is_none());
@@ -330,7 +333,8 @@ mod tests {
 
     #[test]
     fn the_initial_sync_ends_with_its_last_page_while_later_frames_are_in_flight() {
-        let (mut sender, later) = (streaming(), START + ACK_SYNC_INTERVAL);
+        let mut sender = streaming();
+        let later = START + ACK_SYNC_INTERVAL;
         sender.add_page(START, &one(1), Some(CatchUp { floors: Vec::new(), from: Position::EARLIEST }));
         let first = sender.step(START).unwrap();
         sender.handle_reply(first.seq, false);
@@ -345,10 +349,12 @@ mod tests {
 
     #[test]
     fn a_held_frame_neither_times_out_nor_is_overtaken() {
-        let (mut sender, late) = (streaming(), START + 10 * REPLY_TIMEOUT);
+        let mut sender = streaming();
+        let late = START + 10 * REPLY_TIMEOUT;
         sender.add(START, &one(1));
         let OutgoingSync { seq, wants_floors, acked } = sender.step(START).unwrap();
-        let (subscription, epoch_state) = ("s".to_owned(), Default::default());
+        let subscription = "s".to_owned();
+        let epoch_state = Default::default();
         sender.hold(AckSync { subscription, epoch_state, seq, wants_floors, up_to: None, acked });
         sender.add(START, &one(2));
         assert_eq!((sender.next_deadline(), sender.step(late)), (None, None), "I4");

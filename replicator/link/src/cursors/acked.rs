@@ -46,7 +46,8 @@ impl AckedSet {
             return;
         }
         self.whole.entry(ledger).or_default().insert(start, end);
-        let (from, to) = (Position::new(ledger, start), Position::new(ledger, end));
+        let from = Position::new(ledger, start);
+        let to = Position::new(ledger, end);
         while let Some(position) = self.partial.range(from..=to).next().map(|(position, _)| *position) {
             self.remove_partial(position); // I1
         }
@@ -110,7 +111,8 @@ impl AckedSet {
     /// Removes and returns the entries of `region` up to `last`.
     pub fn take_up_to(&mut self, region: RegionId, last: Position) -> Self {
         let mut taken = Self::default();
-        let (first, end) = (LedgerId::compose(region, 0), LedgerId::compose(region, (1 << LEDGER_COUNTER_BITS) - 1));
+        let first = LedgerId::compose(region, 0);
+        let end = LedgerId::compose(region, (1 << LEDGER_COUNTER_BITS) - 1);
         let last = if last.ledger > end { Position::new(end, i64::MAX) } else { last };
         if last.ledger < first {
             return taken;
@@ -140,7 +142,8 @@ impl AckedSet {
         if self.weight() <= weight {
             return std::mem::take(self);
         }
-        let (mut taken, mut room) = (Self::default(), weight.max(1));
+        let mut taken = Self::default();
+        let mut room = weight.max(1);
         while room > 0
             && let Some(mut first) = self.whole.first_entry()
         {
@@ -277,8 +280,10 @@ mod tests {
     proptest! {
         #[test]
         fn a_union_holds_what_either_side_acknowledged_in_any_order(a in ops(), b in ops()) {
-            let (a, b) = (apply(&a), apply(&b));
-            let (mut one, mut other) = (a.clone(), b.clone());
+            let a = apply(&a);
+            let b = apply(&b);
+            let mut one = a.clone();
+            let mut other = b.clone();
             one.merge(&b);
             other.merge(&a);
             prop_assert_eq!(&one, &other);
@@ -290,7 +295,8 @@ mod tests {
         #[test]
         fn chunks_of_a_set_merge_into_the_same_set(ops in ops(), size in 1_usize..9, cut in -1..22_i64) {
             let whole = apply(&ops);
-            let (mut rest, mut again) = (whole.clone(), AckedSet::default());
+            let mut rest = whole.clone();
+            let mut again = AckedSet::default();
             let of_one = rest.take_up_to(RegionId(2), Position::new(ledger(1), cut));
             prop_assert!(of_one.ranges().all(|(l, _, end)| l == ledger(1) && end <= cut));
             prop_assert!(rest.ranges().all(|(l, start, _)| l != ledger(1) || start > cut));
@@ -306,7 +312,8 @@ mod tests {
 
         #[test]
         fn a_set_reads_back_as_it_was_written(ops in ops()) {
-            let (acked, mut bytes) = (apply(&ops), Vec::new());
+            let acked = apply(&ops);
+            let mut bytes = Vec::new();
             acked.encode(&mut bytes);
             let mut rest = bytes.as_slice();
             prop_assert_eq!(AckedSet::decode(&mut rest), Ok(acked));

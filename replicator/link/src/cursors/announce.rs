@@ -68,7 +68,8 @@ impl Announcer {
         }
         let is_delayed = self.sent.is_none() || is_repeated; // I2
         self.attempts = if is_repeated { self.attempts.saturating_add(1) } else { 0 };
-        (self.sent, self.retry_at) = (Some(claim), Some(now + retry_delay(self.attempts))); // I1
+        self.sent = Some(claim);
+        self.retry_at = Some(now + retry_delay(self.attempts)); // I1
         Some(Announcement { claim, is_delayed })
     }
 
@@ -92,7 +93,8 @@ mod tests {
     fn a_claim_is_repeated_until_it_is_confirmed() {
         let first = IdClaim::default().taken_by(RegionId(2), 0);
         let second = first.taken_by(RegionId(1), 0);
-        let (mut announcer, now) = (Announcer::default(), Mono(1));
+        let mut announcer = Announcer::default();
+        let now = Mono(1);
         let opening = announcer.step(now, first).unwrap();
         assert!(opening.is_delayed, "I2");
         assert_eq!(announcer.step(now, first), None);

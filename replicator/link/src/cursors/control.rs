@@ -119,7 +119,8 @@ impl ControlFrame {
             }
             3 => Self::GetSequence { request: take(rest)?, producer: take_text(rest)? },
             4 => {
-                let (request, in_use) = (take(rest)?, take_flag(rest)?);
+                let request = take(rest)?;
+                let in_use = take_flag(rest)?;
                 Self::Sequence { request, in_use, last: take_flag(rest)?.then_some(take(rest)?) }
             }
             _ => return Err(FrameError::UnknownFormat),

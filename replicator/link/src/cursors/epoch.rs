@@ -127,7 +127,8 @@ mod tests {
 
     #[test]
     fn the_later_seek_wins_and_of_two_at_once_the_higher_region() {
-        let (first, second) = (Epoch::default().after(RegionId(9)), Epoch::default().after(RegionId(2)));
+        let first = Epoch::default().after(RegionId(9));
+        let second = Epoch::default().after(RegionId(2));
         assert!(first > second && second.after(RegionId(1)) > first && second > Epoch::default());
     }
 }

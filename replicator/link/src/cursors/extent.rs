@@ -28,8 +28,8 @@ pub(crate) fn encode(extents: &[Extent], out: &mut Vec<u8>) {
     let mut before = (Position::EARLIEST, Position::EARLIEST);
     for extent in extents {
         // Two flag bits: the ledger is the same as in the previous extent, and the entry is a delta.
-        let (same_origin, same_local) =
-            (extent.origin.ledger == before.0.ledger, extent.local.ledger == before.1.ledger);
+        let same_origin = extent.origin.ledger == before.0.ledger;
+        let same_local = extent.local.ledger == before.1.ledger;
         put(out, u64::from(extent.entries) << 2 | u64::from(same_origin) << 1 | u64::from(same_local));
         for (at, before, same) in [(extent.origin, before.0, same_origin), (extent.local, before.1, same_local)] {
             if !same {
@@ -54,7 +54,8 @@ pub(crate) fn decode(region: RegionId, rest: &mut &[u8]) -> Result<Vec<Extent>, 
             let entry = from.checked_add_unsigned(take(rest)?).filter(|entry| *entry < i64::MAX / 2);
             Ok::<_, FrameError>(Position::new(ledger, entry.ok_or(FrameError::OutOfRange)?))
         };
-        let (origin, local) = (position(head & 2 != 0, before.0)?, position(head & 1 != 0, before.1)?);
+        let origin = position(head & 2 != 0, before.0)?;
+        let local = position(head & 1 != 0, before.1)?;
         let entries = u32::try_from(head >> 2).map_err(|_| FrameError::OutOfRange)?;
         let ascends = extents.is_empty() || origin > before.0 && local > before.1;
         if origin.ledger.region() != region || !ascends {

@@ -147,7 +147,8 @@ mod tests {
     fn forwarder(names: &[&str]) -> Forwarder<usize> {
         let mut forwarder = Forwarder::default();
         for (waiter, name) in names.iter().enumerate() {
-            let (name, start) = ((*name).to_owned(), InitialPosition::Latest);
+            let name = (*name).to_owned();
+            let start = InitialPosition::Latest;
             let subscription = NewSubscription { name, start, replicated: true, properties: BTreeMap::new() };
             forwarder.add(START, START + TIMEOUT, subscription, waiter);
         }
@@ -167,7 +168,8 @@ mod tests {
 
     #[test]
     fn only_a_region_that_answers_probes_and_no_request_counts_as_older() {
-        let (mut older, mut slow) = (forwarder(&["a"]), forwarder(&["a"]));
+        let mut older = forwarder(&["a"]);
+        let mut slow = forwarder(&["a"]);
         assert!(older.poll(START).probe && slow.poll(START).probe);
         assert!(older.handle_probe_response().is_empty());
         assert_eq!(older.handle_probe_response(), [0]);

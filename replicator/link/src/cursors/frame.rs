@@ -103,8 +103,10 @@ impl AckSync {
     /// [`FrameError`] for other bytes.
     pub fn decode(mut rest: &[u8]) -> Result<Self, FrameError> {
         let rest = &mut rest;
-        let (subscription, epoch_state) = (take_name(rest)?, EpochState::decode_from(rest)?);
-        let (seq, wants_floors) = (take(rest)?, take_flag(rest)?);
+        let subscription = take_name(rest)?;
+        let epoch_state = EpochState::decode_from(rest)?;
+        let seq = take(rest)?;
+        let wants_floors = take_flag(rest)?;
         let up_to = match decode_floors(rest)?[..] {
             [] => None,
             [from, to] => Some((from, to)),
@@ -132,7 +134,8 @@ impl AckSyncReply {
     /// [`FrameError`] for other bytes.
     pub fn decode(mut rest: &[u8]) -> Result<Self, FrameError> {
         let rest = &mut rest;
-        let (subscription, seq) = (take_name(rest)?, take(rest)?);
+        let subscription = take_name(rest)?;
+        let seq = take(rest)?;
         let region = RegionId(u8::try_from(take(rest)?).map_err(|_| FrameError::OutOfRange)?);
         let epoch = Epoch { number: seq, region };
         let seq = take(rest)?;

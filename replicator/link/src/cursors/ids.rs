@@ -165,7 +165,8 @@ mod tests {
     proptest! {
         #[test]
         fn ids_decode_and_sort_by_generation_then_position(a in (generation(), position()), b in (generation(), position())) {
-            let (id, other) = (encode_id(a.0, a.1), encode_id(b.0, b.1));
+            let id = encode_id(a.0, a.1);
+            let other = encode_id(b.0, b.1);
             prop_assert_eq!(decode_id(id), a, "I1");
             prop_assert!(id.ledger.0 < 1 << 53 && id.entry.0 < 1 << 53, "I1");
             prop_assert_eq!(id.cmp(&other), a.cmp(&b), "I2");
@@ -176,7 +177,8 @@ mod tests {
 
         #[test]
         fn each_move_gives_ids_above_those_of_the_region_before(moves in prop::collection::vec((1..5_u8, 0..2_u64), 1..200)) {
-            let (mut claim, mut term) = (IdClaim::default(), 0);
+            let mut claim = IdClaim::default();
+            let mut term = 0;
             for (region, failovers) in moves {
                 term += failovers;
                 let next = claim.taken_by(RegionId(region), term);

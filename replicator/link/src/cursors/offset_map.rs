@@ -202,7 +202,8 @@ impl OffsetMap {
 
     /// From the end of the records with unknown origin offsets to where they may end in another region, if that is later.
     fn gap_after_unknown(&self, expects_report: bool) -> Option<Range<u64>> {
-        let (own, from) = (self.own.0, self.layout.known_from);
+        let own = self.own.0;
+        let from = self.layout.known_from;
         let others = self.layout.runs.iter().filter(|(origin, _)| **origin != own);
         let replicated = others.filter_map(|(_, runs)| Some(runs.first()?.local.start)).min();
         // This region leaves a gap only up to an end that was reported.
@@ -289,7 +290,8 @@ impl OffsetMap {
 /// Joins the two runs that are shortest for their age, so that a consumer repeats only a fraction of its lag.
 fn thin(runs: &mut Vec<Run>, end: u64) {
     let cost = |at: &usize| {
-        let (first, last) = (runs[at - 1].local.start, runs[*at].local.end);
+        let first = runs[at - 1].local.start;
+        let last = runs[*at].local.end;
         (last - first).saturating_mul(1 << 10) / (end - first)
     };
     if let Some(at) = (1..runs.len()).min_by_key(cost) {

@@ -50,7 +50,8 @@ type Range = (LedgerId, i64, i64);
 
 /// The intersection of two ranges.
 fn intersect((ledger, start, end): Range, (other, from, to): Range) -> Option<(i64, i64)> {
-    let (start, end) = (start.max(from), end.min(to));
+    let start = start.max(from);
+    let end = end.min(to);
     (ledger == other && start <= end).then_some((start, end))
 }
 
@@ -277,7 +278,8 @@ impl OriginIndex {
 
     /// The parts of a local range that hold, or may hold (I2), entries of other regions; sorted, possibly overlapping.
     fn remote_within(&self, (ledger, start, end): Range) -> Vec<(i64, i64)> {
-        let (first, last) = (Position::new(ledger, start), Position::new(ledger, end));
+        let first = Position::new(ledger, start);
+        let last = Position::new(ledger, end);
         let mut others = Vec::new();
         for extents in self.origins.values() {
             let at = extents.partition_point(|extent| extent.last().1 < first);
@@ -402,7 +404,8 @@ impl OriginIndex {
         up_to: Position,
         ledgers: impl IntoIterator<Item = (LedgerId, i64)>,
     ) -> AckedSet {
-        let (region, mut locals) = (up_to.ledger.region(), AckedSet::default());
+        let region = up_to.ledger.region();
+        let mut locals = AckedSet::default();
         let clip = |ledger: LedgerId, start: i64, end: i64| {
             let start = if ledger == after.ledger { start.max(after.entry.0 + 1) } else { start };
             let end = if ledger == up_to.ledger { end.min(up_to.entry.0) } else { end };
@@ -410,7 +413,8 @@ impl OriginIndex {
         };
         if region != self.own {
             for extent in self.origins.get(&region).into_iter().flatten() {
-                let (ledger, first) = (extent.origin.ledger, extent.origin.entry.0);
+                let ledger = extent.origin.ledger;
+                let first = extent.origin.entry.0;
                 if let Some((start, end)) = clip(ledger, first, extent.last().0.entry.0) {
                     let shift = extent.local.entry.0 - first;
                     locals.insert(extent.local.ledger, start + shift, end + shift);

@@ -14,7 +14,8 @@ fn at(region: u8, ledger: u64, entry: i64) -> Position {
 fn log() -> impl Strategy<Value = Vec<(Position, Position)>> {
     proptest::collection::vec((1_u8..4, 0_i64..12), 0..80).prop_map(|steps| {
         let mut next: BTreeMap<u8, (u64, i64)> = BTreeMap::new();
-        let (mut log, mut place) = (Vec::new(), at(1, 1, 0));
+        let mut log = Vec::new();
+        let mut place = at(1, 1, 0);
         for (region, dice) in steps {
             if dice == 11 {
                 place = at(1, place.ledger.counter() + 2, 0);
@@ -24,7 +25,8 @@ fn log() -> impl Strategy<Value = Vec<(Position, Position)>> {
             } else {
                 let (ledger, entry) = next.entry(region).or_insert((3, 0));
                 if dice == 10 {
-                    (*ledger, *entry) = (*ledger + 1, 0);
+                    *ledger = *ledger + 1;
+                    *entry = 0;
                 }
                 *entry += i64::from(dice == 9) * 2;
                 *entry += 1;
@@ -59,7 +61,8 @@ proptest! {
     fn origin_and_local_positions_map_in_both_directions(log in log(), picks in proptest::collection::vec(proptest::bool::ANY, 80)) {
         let index = index_of(&log);
         let picked: Vec<_> = log.iter().zip(&picks).filter(|(_, pick)| **pick).map(|(entry, _)| *entry).collect();
-        let (names, places) = (set(picked.iter().map(|e| e.0)), set(picked.iter().map(|e| e.1)));
+        let names = set(picked.iter().map(|e| e.0));
+        let places = set(picked.iter().map(|e| e.1));
         prop_assert_eq!(&index.to_local(&names), &places);
         let mut named = index.to_origin(&places);
         // Ranges of this region may span entries that other regions published.

@@ -64,7 +64,8 @@ impl PositionMap {
             return Err(FrameError::UnknownFormat);
         }
         let ranges = (0..take_count(rest, 5)?).map(|_| {
-            let (origin, local) = (take_position(rest)?, take_position(rest)?);
+            let origin = take_position(rest)?;
+            let local = take_position(rest)?;
             let entries = u32::try_from(take(rest)?).map_err(|_| FrameError::OutOfRange)?;
             let end = i64::MAX / 2;
             let fits = entries > 0 && (0..end).contains(&origin.entry.0) && (0..end).contains(&local.entry.0);
@@ -126,7 +127,8 @@ impl PositionSender {
         if now < self.next_at || !self.has_more(index) {
             return None;
         }
-        (self.next_at, self.unanswered) = (now + retry_delay(self.unanswered), self.unanswered + 1); // I1
+        self.next_at = now + retry_delay(self.unanswered);
+        self.unanswered = self.unanswered + 1; // I1
         Some(PositionMap(self.confirmed.map(|confirmed| index.ranges_after(confirmed, RANGES_MAX)).unwrap_or_default()))
     }
 }
@@ -145,7 +147,9 @@ mod tests {
         let mut replica = OriginIndex::new(RegionId(2));
         (0..9_000).for_each(|entry| replica.observe(at(1, entry * 2), at(2, entry * 3)));
         (0..50).for_each(|entry| replica.observe(at(3, entry), at(2, 30_000 + entry)));
-        let (mut known, mut sender, mut now) = (OriginIndex::new(RegionId(2)), PositionSender::default(), Mono(1));
+        let mut known = OriginIndex::new(RegionId(2));
+        let mut sender = PositionSender::default();
+        let mut now = Mono(1);
         for round in 0..20 {
             if let Some(map) = sender.step(now, &replica) {
                 assert!(sender.step(now, &replica).is_none(), "I1");

@@ -138,7 +138,8 @@ impl<R: Ord + Clone> ReplicatedCursor<R> {
     /// All acks here that are above another region's floors, except this region's own entries up to the mark-delete, which every
     /// frame carries as one range. After the mark-delete, only acks within `page`.
     pub(crate) fn acks_above(&self, floors: &[Position], page: Range<Position>, view: &impl CursorView) -> AckedSet {
-        let (mark_delete, mut origins) = (view.mark_delete(), view.index().to_origin(&view.individual_acks(page)));
+        let mark_delete = view.mark_delete();
+        let mut origins = view.index().to_origin(&view.individual_acks(page));
         if let Some((_, last)) = self.own_up_to(view) {
             origins.insert(last.ledger, last.entry.0, last.entry.0); // Ensures that a frame is sent.
         }
@@ -198,7 +199,8 @@ impl<R: Ord + Clone> ReplicatedCursor<R> {
         let up_to = self.own_up_to(view);
         for (region, sender) in &mut self.senders {
             while let Some(step) = sender.step(now) {
-                let (subscription, epoch_state) = (subscription.to_owned(), self.epoch_state.clone());
+                let subscription = subscription.to_owned();
+                let epoch_state = self.epoch_state.clone();
                 let sync = AckSync {
                     subscription,
                     epoch_state,

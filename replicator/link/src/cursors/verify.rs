@@ -53,8 +53,10 @@ impl<R: Ord + Clone> ReplicatedCursor<R> {
         let ends = ends.chain(remote.partial().map(|(position, _)| position));
         let (low, high) =
             ends.fold((Position::LATEST, Position::EARLIEST), |(low, high), at| (low.min(at), high.max(at)));
-        let (mark_delete, here) = (view.mark_delete(), view.individual_acks(low..high.next()));
-        let (mut count, mut first) = (0, None);
+        let mark_delete = view.mark_delete();
+        let here = view.individual_acks(low..high.next());
+        let mut count = 0;
+        let mut first = None;
         for (ledger, start, end) in remote.ranges() {
             let Some(last) = last_entry_of(view, ledger) else { continue }; // I1
             let start = if ledger == mark_delete.ledger { start.max(mark_delete.entry.0 + 1) } else { start };

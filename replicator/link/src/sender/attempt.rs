@@ -18,7 +18,8 @@ impl LinkSender {
         self.phase = Phase::Opening { until: now.mono + self.options.open_timeout };
         let link = frame_link(self.number, self.attempt);
         // The owner sets the generation when it sends the frame.
-        let (topic, generation) = (self.topic.clone(), 0);
+        let topic = self.topic.clone();
+        let generation = 0;
         fx.push(LinkEffect::Send(match self.origin {
             None => RegionFrame::Open { link, topic, generation },
             Some(origin) => RegionFrame::OpenBackfill { link, topic, origin, generation },

@@ -78,7 +78,9 @@ pub(crate) fn decide(local: LocalState, remote: RemoteReplica) -> ResumeDecision
 /// The watermark is from another history of this log, so it says nothing about what the remote has of this one.
 fn diverged(local: LocalState, remote: RemoteReplica, watermark: Position) -> ResumeDecision {
     let durable = local.durable;
-    let (mut alarms, mut after, mut messages_done) = (Vec::new(), durable.mark_delete, durable.messages_done);
+    let mut alarms = Vec::new();
+    let mut after = durable.mark_delete;
+    let mut messages_done = durable.messages_done;
     if let Some(was) = durable.incarnation.filter(|was| *was != remote.incarnation) {
         alarms.push(LinkAlarm::RemoteReplaced { was, now: remote.incarnation, watermark: remote.watermark });
     } else if let Some(acked) = durable.last_forwarded.filter(|acked| *acked > watermark) {
@@ -134,7 +136,8 @@ fn same_incarnation(local: LocalState, acked: Position, remote: RemoteReplica) -
 }
 
 fn new_incarnation(local: LocalState, was: u64, remote: RemoteReplica) -> ResumeDecision {
-    let (watermark, trimmed_up_to) = (remote.watermark, local.log.trimmed_up_to);
+    let watermark = remote.watermark;
+    let trimmed_up_to = local.log.trimmed_up_to;
     let mut alarms = vec![LinkAlarm::RemoteReplaced { was, now: remote.incarnation, watermark }];
     let mut after = base_of(remote);
     if local.lacks_history_after(after) {
@@ -170,7 +173,8 @@ fn resume(
     alarms: Vec<LinkAlarm>,
 ) -> Resumption {
     let incarnation = remote.watermark.map(|_| remote.incarnation);
-    let (last_forwarded, delayed_up_to) = (remote.watermark, local.durable.delayed_up_to);
+    let last_forwarded = remote.watermark;
+    let delayed_up_to = local.durable.delayed_up_to;
     let resume = LinkResume {
         incarnation,
         last_forwarded,

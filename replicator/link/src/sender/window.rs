@@ -173,7 +173,8 @@ mod tests {
 
     #[test]
     fn reads_grow_on_a_fast_connection_and_shrink_when_it_slows_down() {
-        let (mut window, options) = (Window::default(), LinkOptions::standard());
+        let mut window = Window::default();
+        let options = LinkOptions::standard();
         window.set_credit(u64::MAX);
         for (periods, bytes, room) in
             [(1, 1 << 20, 1 << 20), (2, 9 << 20, options.read_bytes_max), (50, 1 << 20, options.queued_bytes_max)]

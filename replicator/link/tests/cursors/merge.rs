@@ -49,7 +49,8 @@ impl CursorView for Replica {
     }
 
     fn individual_acks(&self, page: std::ops::Range<Position>) -> AckedSet {
-        let (mark_delete, mut beyond) = (self.mark_delete(), AckedSet::default());
+        let mark_delete = self.mark_delete();
+        let mut beyond = AckedSet::default();
         for place in self.acked.iter().filter(|place| **place > mark_delete && page.contains(place)) {
             beyond.insert(place.ledger, place.entry.0, place.entry.0);
         }
@@ -60,7 +61,9 @@ impl CursorView for Replica {
 impl Replica {
     fn new(region: usize) -> Self {
         let id = RegionId(u8::try_from(region).unwrap() + 1);
-        let (index, epoch_state, first) = (OriginIndex::new(id), EpochState::default(), LedgerId(0));
+        let index = OriginIndex::new(id);
+        let epoch_state = EpochState::default();
+        let first = LedgerId(0);
         Self { id, log: Vec::new(), local: BTreeSet::new(), index, acked: BTreeSet::new(), epoch_state, first }
     }
 
@@ -218,7 +221,8 @@ impl World {
         let sent = (0..REGIONS).filter(|other| *other != region);
         let sent = sent.map(|other| self.forwarded.get(&(region, other)).copied().unwrap_or(0)).min().unwrap();
         let replica = &mut self.replicas[region];
-        let (mark_delete, last) = (replica.mark_delete(), replica.log.last().map(|(place, _)| place.ledger));
+        let mark_delete = replica.mark_delete();
+        let last = replica.log.last().map(|(place, _)| place.ledger);
         let needed = |(at, (place, _)): &(usize, &(Position, Position))| {
             *at >= sent || *place > mark_delete || Some(place.ledger) == last
         };
@@ -288,8 +292,10 @@ impl World {
     /// Only entries that a client acknowledged, or a seek skipped, count as acknowledged.
     fn check_nothing_lost(&self) -> Result<(), TestCaseError> {
         for replica in &self.replicas {
-            let (epoch, nobody) = (replica.epoch_state.epoch, BTreeSet::new());
-            let (acked, base) = (self.clients.get(&epoch).unwrap_or(&nobody), &self.bases[&epoch]);
+            let epoch = replica.epoch_state.epoch;
+            let nobody = BTreeSet::new();
+            let acked = self.clients.get(&epoch).unwrap_or(&nobody);
+            let base = &self.bases[&epoch];
             let trimmed: BTreeSet<Position> =
                 replica.log.iter().filter(|(place, _)| place.ledger < replica.first).map(|(_, name)| *name).collect();
             for name in replica.acked_origins().difference(&trimmed) {

@@ -70,7 +70,9 @@ impl Net {
         let rng = Rng::new(seed);
         let sites = (0..regions).map(|index| TestRegion::new(index, regions, &rng)).collect();
         let now = Now { mono: Mono(1), wall_ms: 1_000_000 };
-        let (edges, queues, bytes_by_edge) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
+        let edges = BTreeMap::new();
+        let queues = BTreeMap::new();
+        let bytes_by_edge = BTreeMap::new();
         Self { faults, rng, now, regions: sites, edges, queues, bytes_by_edge, faults_stopped: false }
     }
 
@@ -113,7 +115,8 @@ impl Net {
                 let due: Vec<_> = origin.published_for(to).collect();
                 let has = site.replica_of(from);
                 if has != due {
-                    let (has, due) = (has.len(), due.len());
+                    let has = has.len();
+                    let due = due.len();
                     return Some(format!("{to} has {has} of {due} from {from}, {:?}", origin.phase(to)));
                 }
             }
@@ -190,7 +193,8 @@ impl Net {
         if edge.alive || !edge.seen_up_by.is_empty() {
             return;
         }
-        (edge.alive, edge.seen_up_by) = (true, BTreeSet::from([a, b]));
+        edge.alive = true;
+        edge.seen_up_by = BTreeSet::from([a, b]);
         for (at, other) in [(a, b), (b, a)] {
             self.regions[at].connected(self.now, name(other));
             self.flush(at);
@@ -222,7 +226,8 @@ impl Net {
         let happens = |rng: &mut Rng, n: u64| n > 0 && rng.one_in(n);
         let regions = self.regions.len() as u64;
         if happens(&mut self.rng, self.faults.change_one_in) {
-            let (a, b) = (self.rng.below(regions) as usize, self.rng.below(regions) as usize);
+            let a = self.rng.below(regions) as usize;
+            let b = self.rng.below(regions) as usize;
             if a != b && self.edges.get(&pair(a, b)).is_some_and(|edge| edge.alive) {
                 self.cut(pair(a, b));
             } else if a != b {

@@ -69,7 +69,8 @@ impl TestRegion {
     pub(super) fn restart(&mut self, now: Now) {
         self.incarnations += 1;
         self.router = RelayRouter::new(name(self.index));
-        (self.incoming, self.sent) = (BTreeMap::new(), Vec::new());
+        self.incoming = BTreeMap::new();
+        self.sent = Vec::new();
         let own = self.index;
         for to in (0..self.regions).filter(|to| *to != own) {
             let cursor =
@@ -245,7 +246,8 @@ impl TestRegion {
         match &frame {
             RegionFrame::Open { link, .. } => {
                 if self.incoming.get(&from).is_none_or(|old| old.is_replaced_by(*link)) {
-                    let (origin, options) = (number(self.index_of(&from)), ReceiverOptions::standard());
+                    let origin = number(self.index_of(&from));
+                    let options = ReceiverOptions::standard();
                     let receiver = LinkReceiver::open(*link, origin, 1, options, &self.tracker, &mut fx);
                     self.incoming.insert(from.clone(), receiver);
                 }

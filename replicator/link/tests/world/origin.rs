@@ -82,7 +82,8 @@ impl Origin {
 
     pub(crate) fn read(&self, rng: &mut Rng, from: Position, entries_max: u32, bytes_max: u64) -> Vec<LinkEntry> {
         let start = self.log.partition_point(|e| e.position < from).max(self.trimmed);
-        let (mut entries, mut bytes) = (Vec::new(), 0);
+        let mut entries = Vec::new();
+        let mut bytes = 0;
         for (index, entry) in self.log.iter().enumerate().skip(start) {
             bytes += entry.data.len() as u64;
             if !entries.is_empty() && (entries.len() >= entries_max as usize || bytes > bytes_max) {

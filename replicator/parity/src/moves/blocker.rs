@@ -111,7 +111,8 @@ impl fmt::Display for MoveBlocker {
             }
             Self::Unreachable { region, reason, .. } => write!(f, "region {region} does not answer: {reason}"),
             Self::ConcurrentMove { by, ago_ms, primary, to } => {
-                let (by, ago) = (describe_role(by), format_duration(*ago_ms));
+                let by = describe_role(by);
+                let ago = format_duration(*ago_ms);
                 let name = |region: &Option<RegionName>| {
                     region.as_ref().map_or_else(|| "nowhere".to_owned(), |r| r.to_string())
                 };

@@ -184,7 +184,8 @@ impl PrimaryMove {
             self.reachable().map(|member| MoveQuery { region: member.name.clone(), request: request.clone() }).collect()
         };
         let both = |request: MoveRequest| [one(&self.source(), request.clone()), one(&self.plan.to, request)].concat();
-        let (to, seen) = (self.plan.to.clone(), (self.latest.term, self.latest.step)); // M2
+        let to = self.plan.to.clone();
+        let seen = (self.latest.term, self.latest.step); // M2
         match &self.stage {
             Stage::Reading => each(MoveRequest::GetRecord),
             Stage::CatchingUp => each(MoveRequest::GetDrain),
@@ -321,7 +322,8 @@ impl PrimaryMove {
                 is_primary: false,
             }));
         }
-        let (is_there, home) = (self.is_primary(&to), &self.latest.home);
+        let is_there = self.is_primary(&to);
+        let home = &self.latest.home;
         if !is_there && *home != self.initial_primary && *home != self.from {
             return self.finish(MoveOutcome::Rejected(self.concurrent_move(now))); // M2
         }
@@ -455,12 +457,15 @@ impl PrimaryMove {
     fn complete(&mut self, now: Now) {
         let verification = self.verification.take();
         if !self.has_moved {
-            let (by, since_ms) = (self.latest.by.clone().unwrap_or_default(), self.latest.changed_ms);
+            let by = self.latest.by.clone().unwrap_or_default();
+            let since_ms = self.latest.changed_ms;
             return self.finish(MoveOutcome::AlreadyPrimary { by, since_ms, verification });
         }
-        let (missing, accepted) = (std::mem::take(&mut self.missing), std::mem::take(&mut self.accepted));
+        let missing = std::mem::take(&mut self.missing);
+        let accepted = std::mem::take(&mut self.accepted);
         let pause = self.paused_since.map_or(Duration::ZERO, |since| now.mono.since(since));
-        let (from, redelivered) = (self.from.clone(), self.redelivered);
+        let from = self.from.clone();
+        let redelivered = self.redelivered;
         self.finish(MoveOutcome::Moved { from, pause, redelivered, missing, accepted, verification });
     }
 
@@ -475,6 +480,7 @@ impl PrimaryMove {
     }
 
     pub(super) fn reset_backoff(&mut self) {
-        (self.delay, self.delay_until) = (Duration::ZERO, None);
+        self.delay = Duration::ZERO;
+        self.delay_until = None;
     }
 }

@@ -41,7 +41,9 @@ impl PrimaryMove {
                 true => format!("region {to} is the primary already: nothing moves"),
                 false => format!("switch over from {} to {to}: see `meridian geo switchover --dry-run`", self.source()),
             });
-            let (from, blockers, missing) = (self.latest.home.clone(), blocker.into_iter().collect(), Vec::new());
+            let from = self.latest.home.clone();
+            let blockers = blocker.into_iter().collect();
+            let missing = Vec::new();
             return self.finish(MoveOutcome::DryRun { from, steps, blockers, missing });
         }
         if let Some(blocker) = blocker {
@@ -66,8 +68,8 @@ impl PrimaryMove {
                 self.unreachable_reason(other).is_none() && (behind.messages > messages_max || behind.bytes > bytes_max)
             });
             waits.extend(late.map(|(other, behind)| {
-                let (messages, bytes) =
-                    (crate::pluralize(behind.messages, "message"), crate::format_bytes(behind.bytes));
+                let messages = crate::pluralize(behind.messages, "message");
+                let bytes = crate::format_bytes(behind.bytes);
                 format!("{messages} ({bytes}) from {region} to {other}")
             }));
             if is_idle && drain.untold > 0 {

@@ -23,7 +23,8 @@ impl PrimaryMove {
     }
 
     pub(super) fn handle_received(&mut self, now: Now, responses: BTreeMap<RegionName, MoveResponse>) {
-        let (mut received, mut drain) = (ReceivedByRegion::new(), None);
+        let mut received = ReceivedByRegion::new();
+        let mut drain = None;
         let to = self.plan.to.clone();
         for (region, response) in responses {
             match response {
@@ -48,7 +49,8 @@ impl PrimaryMove {
             let mut steps =
                 vec![format!("region {to} becomes the primary at once, without the consent of other regions")];
             steps.push("other regions redirect their clients there, including a lost one once it is back".to_owned());
-            let (from, missing) = (self.from.clone(), std::mem::take(&mut self.missing));
+            let from = self.from.clone();
+            let missing = std::mem::take(&mut self.missing);
             return self.finish(MoveOutcome::DryRun { from, steps, blockers, missing });
         }
         match blockers.first() {
@@ -100,7 +102,8 @@ impl PrimaryMove {
                 .flat_map(|(origin, there)| lagging_topics(own.get(origin), there))
                 .collect();
             if let Some(first) = behind.first() {
-                let (topics, first) = (behind.len() as u64, (*first).to_owned());
+                let topics = behind.len() as u64;
+                let first = (*first).to_owned();
                 losses.push(MoveBlocker::Behind { to: to.clone(), other: other.clone(), topics, first });
             }
         }

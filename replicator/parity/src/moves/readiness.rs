@@ -102,7 +102,8 @@ pub struct Readiness {
 impl Readiness {
     /// The obstacles to a move from this region to `target`, the most serious first.
     pub fn obstacles(&self, target: &Self) -> Vec<Obstacle> {
-        let (from, to) = (&self.inventory.region.name, &target.inventory.region.name);
+        let from = &self.inventory.region.name;
+        let to = &target.inventory.region.name;
         let mut all = self.inventory.obstacles(&target.inventory);
         all.extend(self.topics.blocking_obstacles(from, to));
         all.extend(self.topics.missing_in.get(to).into_iter().flatten().cloned());

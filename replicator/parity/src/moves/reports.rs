@@ -69,7 +69,9 @@ impl DrainStatus {
 
     /// Why a switchover from `primary` to `to` cannot begin yet.
     pub fn excessive_lag(&self, primary: &RegionName, to: &RegionName) -> Option<MoveBlocker> {
-        let (primary, to, messages) = (primary.clone(), to.clone(), self.behind(to).messages);
+        let primary = primary.clone();
+        let messages = self.behind(to).messages;
+        let to = to.clone();
         let behind = self.behind(&to);
         let lags = behind.messages > LAG_MESSAGES_MAX || behind.bytes > LAG_BYTES_MAX;
         lags.then_some(MoveBlocker::Undrained { primary, to, messages, unsynced: self.untold })

@@ -33,7 +33,8 @@ impl PrimaryMove {
     }
 
     pub(super) fn begin_switchover(&mut self, now: Now) {
-        let (primary, to) = (self.source(), self.plan.to.clone());
+        let primary = self.source();
+        let to = self.plan.to.clone();
         if let Some(reason) = self.unreachable_reason(&primary) {
             return self.finish(MoveOutcome::Rejected(MoveBlocker::Unreachable {
                 region: primary,
@@ -62,13 +63,15 @@ impl PrimaryMove {
 
     /// Checks the drain status before clients are paused.
     pub(super) fn handle_precheck(&mut self, now: Now, drain: &DrainStatus) {
-        let (primary, to) = (self.source(), self.plan.to.clone());
+        let primary = self.source();
+        let to = self.plan.to.clone();
         let obstacle = drain.divergence(&to).or_else(|| drain.excessive_lag(&primary, &to));
         let obstacle = obstacle.or_else(|| self.unaccepted.take());
         if self.plan.is_dry_run {
             let blockers = obstacle.into_iter().collect();
             let steps = self.switchover_steps(&primary, drain);
-            let (from, missing) = (Some(primary), Vec::new());
+            let from = Some(primary);
+            let missing = Vec::new();
             return self.finish(MoveOutcome::DryRun { from, steps, blockers, missing });
         }
         if let Some(obstacle) = obstacle {
@@ -86,11 +89,12 @@ impl PrimaryMove {
                 "it has no primary region yet, every region serves it: region {primary} becomes its primary"
             ));
         }
-        let (topics, producers) =
-            (crate::pluralize(drain.topics, "topic"), crate::pluralize(drain.producers, "producer"));
+        let topics = crate::pluralize(drain.topics, "topic");
+        let producers = crate::pluralize(drain.producers, "producer");
         let pause = crate::format_duration(u64::try_from(self.plan.pause_max.as_millis()).unwrap_or(u64::MAX));
         steps.push(format!("{topics} with {producers} pause in {primary}, {pause} at the most"));
-        let (unacked, behind) = (crate::pluralize(drain.unacked, "message"), drain.behind(to).messages);
+        let unacked = crate::pluralize(drain.unacked, "message");
+        let behind = drain.behind(to).messages;
         steps.push(format!(
             "drain: {unacked} to be acknowledged, {} and {} to reach {to}",
             crate::pluralize(behind, "message"),
@@ -137,7 +141,8 @@ impl PrimaryMove {
             self.redelivered = drain.unacked;
             self.after_drain(primary)
         } else {
-            let (unacked, waits_for) = (drain.unacked, drain.waits_for.clone());
+            let unacked = drain.unacked;
+            let waits_for = drain.waits_for.clone();
             Stage::RollingBack(primary.clone(), MoveBlocker::Unacked { primary, unacked, waits_for })
         };
     }

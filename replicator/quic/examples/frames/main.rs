@@ -114,7 +114,8 @@ async fn send_all(sender: &mut End, to: &RegionName, run: &Run) -> Result<(), Fa
 /// Receives everything and acks periodically: a peer without responses is reconnected.
 async fn receive_all(receiver: &mut End, from: &RegionName, run: &Run) -> u64 {
     let count = run.total_bytes / run.body_bytes.max(1) as u64;
-    let (mut frames, mut bytes) = (0, 0);
+    let mut frames = 0;
+    let mut bytes = 0;
     while frames < count {
         match receiver.events.recv().await {
             Some(QuicEvent::Frame { frame: RegionFrame::Entry { data, .. }, .. }) => {
@@ -148,11 +149,14 @@ async fn main() -> Result<(), Failure> {
     sender.endpoint.set_peers(vec![as_peer(&receiver, Some(address))?]);
     while !matches!(sender.events.recv().await, Some(QuicEvent::Up { .. }) | None) {}
 
-    let (start, cpu_start) = (Instant::now(), cpu_seconds()?);
-    let (from, to) = (sender.name.clone(), receiver.name.clone());
+    let start = Instant::now();
+    let cpu_start = cpu_seconds()?;
+    let from = sender.name.clone();
+    let to = receiver.name.clone();
     let (sent, bytes) = tokio::join!(send_all(&mut sender, &to, &run), receive_all(&mut receiver, &from, &run));
     sent?;
-    let (seconds, cpu) = (start.elapsed().as_secs_f64(), cpu_seconds()? - cpu_start);
+    let seconds = start.elapsed().as_secs_f64();
+    let cpu = cpu_seconds()? - cpu_start;
     let gigabytes = bytes as f64 / 1e9;
     println!(
         "{:?}, bodies of {} bytes, {} groups, RTT {} ms, loss {} per mille: {:.0} MB/s, {:.2} s of processor per GB (both ends), {:.2} s",

@@ -32,7 +32,8 @@ pub(crate) async fn start(
     rtt_ms: u64,
     loss_per_mille: u64,
 ) -> io::Result<SocketAddr> {
-    let (front, back) = (socket().await?, socket().await?);
+    let front = socket().await?;
+    let back = socket().await?;
     let address = front.local_addr()?;
     let client = Arc::new(OnceLock::new());
     let half = Duration::from_micros(rtt_ms * 500);

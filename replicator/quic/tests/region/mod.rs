@@ -144,8 +144,10 @@ impl Running {
 
 /// Two regions that trust each other; the first one dials.
 pub(crate) async fn connected(limits: QuicLimits) -> (Region, Running, Region, Running) {
-    let (mut a, mut b) = (Region::new("eu", 1), Region::new("us", 2));
-    let (mut ra, mut rb) = (a.start(limits), b.start(limits));
+    let mut a = Region::new("eu", 1);
+    let mut b = Region::new("us", 2);
+    let mut ra = a.start(limits);
+    let mut rb = b.start(limits);
     rb.endpoint.set_peers(vec![a.as_peer(None)]);
     ra.endpoint.set_peers(vec![b.as_peer(Some(rb.address()))]);
     ra.until_up().await;
@@ -179,13 +181,15 @@ impl Relay {
         let address = front.local_addr().unwrap();
         let open = Arc::new(AtomicBool::new(true));
         let responses = Arc::new(AtomicBool::new(true));
-        let (is_open, has_answers) = (Arc::clone(&open), Arc::clone(&responses));
+        let is_open = Arc::clone(&open);
+        let has_answers = Arc::clone(&responses);
         let rebinds = Arc::new(Notify::new());
         let forgotten = Arc::clone(&rebinds);
         let mut task = JoinSet::new();
         task.spawn(async move {
             let mut client: Option<SocketAddr> = None;
-            let (mut there, mut here) = (vec![0; 65_536], vec![0; 65_536]);
+            let mut there = vec![0; 65_536];
+            let mut here = vec![0; 65_536];
             loop {
                 tokio::select! {
                     () = forgotten.notified() => back = connected_socket(target).await,

@@ -54,7 +54,8 @@ fn refused(out: &[LaneEffect]) -> Vec<u64> {
 #[test]
 fn a_lost_gateway_moves_only_its_own_links_and_gets_them_back() {
     for (lane, node) in (0..).zip(GATEWAYS) {
-        let (mut lanes, mut out) = (connected(&[0, 1, 2]), Vec::new());
+        let mut lanes = connected(&[0, 1, 2]);
+        let mut out = Vec::new();
         let own: Vec<u64> = (0..300).filter(|number| lane_of(&mut lanes, open(*number, 1)) == lane).collect();
         assert!((70..130).contains(&own.len()), "{} of 300 links", own.len());
         lanes.handle_node_down(node, &mut out);
@@ -100,7 +101,8 @@ fn a_gateway_without_a_connection_corrects_an_old_report() {
 
 #[test]
 fn a_gateway_counts_as_partitioned_until_it_reaches_every_live_node() {
-    let (mut lanes, live) = (Lanes::new(ME), || [NodeId(1)].into_iter());
+    let mut lanes = Lanes::new(ME);
+    let live = || [NodeId(1)].into_iter();
     let later = Mono(0) + PARTITIONED_AFTER;
     lanes.set_gateways(&[ME], &mut Vec::new());
     assert_eq!(lanes.check_reach(Mono(0), live()), None);

@@ -118,7 +118,8 @@ struct Link {
 
 impl Link {
     fn new(now: Mono, key: LinkKey, id: LinkId) -> Self {
-        let (queues, turn) = (BTreeMap::new(), Bound::Unbounded);
+        let queues = BTreeMap::new();
+        let turn = Bound::Unbounded;
         Self { key, id, sent: 0, acked: 0, received: 0, reported: 0, last_received: now, queues, turn }
     }
 
@@ -239,7 +240,8 @@ impl Links {
         fx: &mut Effects<RelayEffect>,
     ) -> Received {
         let Header { receiver, link: id, is_reset, offset, .. } = frame.header;
-        let (key, mut received) = ((from, receiver), Received::default());
+        let key = (from, receiver);
+        let mut received = Received::default();
         if receiver == Role::Owner && offset == 0 && !is_reset && self.insert(now, key, id) {
             received.ended = Some("it has started a new link");
         }

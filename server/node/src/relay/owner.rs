@@ -82,8 +82,8 @@ impl OwnerSessions {
                     return fx.push(RelayEffect::Broker(ClientInput::RelayedClientOpened { conn, client }));
                 }
                 Ok(ToOwner::OpenTunnel { info, listener }) => {
-                    let (conn, info) =
-                        (self.insert(origin, id), ConnInfo { listener: listener.map(Into::into), ..info });
+                    let conn = self.insert(origin, id);
+                    let info = ConnInfo { listener: listener.map(Into::into), ..info };
                     return fx.push(RelayEffect::Broker(ClientInput::Opened { conn, info }));
                 }
                 Ok(

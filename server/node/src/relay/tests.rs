@@ -45,7 +45,8 @@ fn remote(conn: u64) -> RemoteId {
 }
 
 fn publish(sequence_id: u64, bytes: usize) -> ClientRequest {
-    let (format, body) = (wire::stored::EntryFormat::Plain, vec![7; bytes].into());
+    let format = wire::stored::EntryFormat::Plain;
+    let body = vec![7; bytes].into();
     ClientRequest::Publish(PublishRequest {
         producer_id: 0,
         sequence_id,
@@ -57,8 +58,10 @@ fn publish(sequence_id: u64, bytes: usize) -> ClientRequest {
 }
 
 fn entry(bytes: usize) -> ClientEvent {
-    let (position, body) = (Position::new(LedgerId(3), 4), vec![7; bytes].into());
-    let (ack_set, origin) = (vec![-1, 5], Some(base::RegionName::parse("west").unwrap()));
+    let position = Position::new(LedgerId(3), 4);
+    let body = vec![7; bytes].into();
+    let ack_set = vec![-1, 5];
+    let origin = Some(base::RegionName::parse("west").unwrap());
     let delivery = OwnedDelivery { consumer_id: 1, position, partition: -1, redeliveries: 2, ack_set, origin, body };
     ClientEvent::Entry(Box::new(delivery))
 }
@@ -82,7 +85,8 @@ struct Pair {
 
 impl Pair {
     fn new() -> Self {
-        let (relays, identity) = ([Relay::new(1), Relay::new(1)], Some(client("app")));
+        let relays = [Relay::new(1), Relay::new(1)];
+        let identity = Some(client("app"));
         let (frames, inputs, events, reads, socket) = Default::default();
         let mut pair = Self { now: Mono(0), relays, identity, frames, inputs, events, ready: None, reads, socket };
         pair.input(ORIGIN, RelayInput::PeerUp { node: OWNER, version: RELAY_VERSION });
@@ -110,7 +114,8 @@ impl Pair {
     }
 
     fn input(&mut self, node: NodeId, input: RelayInput) {
-        let (now, identity) = (self.now, self.identity.clone());
+        let now = self.now;
+        let identity = self.identity.clone();
         self.on(node, |relay, fx| relay.handle(now, input, |_| identity, fx));
     }
 
@@ -202,7 +207,8 @@ fn requests_and_events_keep_their_order_and_the_close_comes_last() {
 #[test]
 fn a_paused_connection_pauses_its_client_and_no_other() {
     let mut pair = Pair::new();
-    let (conn, _) = (pair.open(1), pair.open(2));
+    let conn = pair.open(1);
+    pair.open(2);
     pair.broker(ClientEffect::PauseReads { conn });
     (0..2).for_each(|number| pair.request(1, publish(number, REQUEST_WINDOW_BYTES as usize / 2)));
     pair.request(2, publish(9, 10));
@@ -251,7 +257,8 @@ fn a_client_that_ignores_the_pause_is_closed_after_its_accepted_requests() {
 #[test]
 fn a_link_limits_the_bytes_in_flight_and_its_sessions_take_turns() {
     let mut pair = Pair::new();
-    let (busy, quiet) = (pair.open(1), pair.open(2));
+    let busy = pair.open(1);
+    let quiet = pair.open(2);
     (0..20).for_each(|_| pair.broker(ClientEffect::Emit { conn: busy, event: entry(MIB) }));
     pair.broker(ClientEffect::Emit { conn: quiet, event: ClientEvent::Ping });
     let in_flight = pair.frames.len();

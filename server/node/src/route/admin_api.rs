@@ -43,7 +43,8 @@ impl Node {
     }
 
     pub(super) fn run_command(&mut self, now: Now, id: AdminId, command: AdminCommand) {
-        let (uploader, collector) = (self.uploader.stats(), self.collector.stats());
+        let uploader = self.uploader.stats();
+        let collector = self.collector.stats();
         let journal = self.journals.as_ref().map(offloader::Journals::stats).unwrap_or_default();
         self.broker.set_offloader_stats(OffloaderStats { uploader, collector, journal, stalled_topics: 0 });
         self.send_to_broker(now, BrokerInput::Admin { id, command });

@@ -39,7 +39,9 @@ pub(super) fn handle_region(node: &mut Node, now: Now, lane: Lane, event: Region
     if node.view().is_none() {
         return node.send_to_broker(now, BrokerInput::Region(event));
     }
-    let (mut effects, me, core) = (Vec::new(), node.id, node.broker.core());
+    let mut effects = Vec::new();
+    let me = node.id;
+    let core = node.broker.core();
     let owner = |topic: &TopicName| match core.owner_of(topic) {
         Owner::Local { .. } => Some(me),
         Owner::Remote(node) => Some(node),

@@ -15,7 +15,9 @@ use wire::bookie::BookieRequest;
 pub(super) fn start(now: Now, options: &BrokerOptions) -> Option<Journals> {
     let store = options.offload.as_ref().filter(|_| options.node.shard_index() == 0)?;
     let region = Destination::of_region(&store.bucket, &store.prefix, options.region_name.as_str());
-    let (node, incarnation, flush_interval) = (options.node, options.incarnation, store.flush_interval);
+    let node = options.node;
+    let incarnation = options.incarnation;
+    let flush_interval = store.flush_interval;
     let options =
         JournalOptions { node, incarnation, region, flush_interval, unclean_recovery: store.unclean_recovery };
     Some(Journals::new(now, Component::Journals.id(), options))

@@ -63,7 +63,8 @@ impl Node {
     ) {
         let admitted = match request {
             BookieRequest::Read { id, bytes_max, .. } if !to.is_journal() && self.broker.is_shared(now.mono) => {
-                let (share, cost) = (self.broker.share_of_connection(conn), bytes_max.max(READ_BYTES_MIN).into());
+                let share = self.broker.share_of_connection(conn);
+                let cost = bytes_max.max(READ_BYTES_MIN).into();
                 self.limiters.reads.admit(share, Ticket { id, cost, since: now.mono, request: (to, request) })
             }
             _ => Some((to, request)),

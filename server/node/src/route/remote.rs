@@ -63,7 +63,8 @@ impl Node {
             owner.relay_to.take_if(|target| self.relay.is_unsupported_by(target.node()));
             if owner.relay_to.is_some_and(|target| target.node().node() == self.id.node()) {
                 // Shards share their node's HTTP ports, so a redirect would lead back here.
-                (owner.http_url, owner.https_url) = (None, None);
+                owner.http_url = None;
+                owner.https_url = None;
             }
         }
         if let ClientEffect::Emit { event: ClientEvent::Nodes(list), .. } = &mut effect {

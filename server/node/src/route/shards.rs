@@ -53,7 +53,8 @@ pub(super) fn send_command(node: &mut Node, now: Now, (to, message): (NodeId, Co
 /// Call after the view or a connection changed.
 pub(super) fn refresh(node: &mut Node, now: Now, out: &mut Vec<Output>) {
     let Some(view) = node.view() else { return };
-    let (me, Shards { connected, reachable, .. }) = (node.id, &node.shards);
+    let me = node.id;
+    let Shards { connected, reachable, .. } = &node.shards;
     let remote = connected.iter().flat_map(|other| view.shards_of(*other).skip(1));
     let current: BTreeSet<NodeId> = view.shards_of(me.node()).filter(|shard| *shard != me).chain(remote).collect();
     if current == *reachable {

@@ -76,7 +76,8 @@ pub struct HttpTask {
 
 impl HttpTask {
     pub fn open(now: Now, conn: ConnId, info: ConnInfo, request: &Request, params: RequestParams) -> Self {
-        let (inbox, mut fx) = (Inbox::new(), Effects::new());
+        let inbox = Inbox::new();
+        let mut fx = Effects::new();
         Self {
             conn,
             calls: vec![HttpCall::Shard(ShardCall::Open { conn, info, inbox: Arc::clone(&inbox) })],
@@ -184,7 +185,8 @@ impl HttpTask {
     pub fn take_calls(&mut self) -> impl Iterator<Item = HttpCall> {
         // Discarding the responses of a disconnected client makes room for more of its input.
         while !self.is_connected() && self.session.has_text() && self.next_text(self.now).is_some() {}
-        let (conn, mut consumed_bytes) = (self.conn, 0);
+        let conn = self.conn;
+        let mut consumed_bytes = 0;
         for effect in self.fx.take() {
             match effect {
                 Effect::Connect { node: index, route: Route::Peer(owner) } => {

@@ -187,8 +187,12 @@ mod tests {
     use base::{LedgerId, Position};
 
     fn entry() -> InboxItem {
-        let (position, body) = (Position::new(LedgerId(1), 1), vec![0; 1 << 20].into());
-        let (partition, redeliveries, ack_set, origin) = (-1, 0, Vec::new(), None);
+        let position = Position::new(LedgerId(1), 1);
+        let body = vec![0; 1 << 20].into();
+        let partition = -1;
+        let redeliveries = 0;
+        let ack_set = Vec::new();
+        let origin = None;
         InboxItem::Event(
             0,
             ClientEvent::Entry(Box::new(OwnedDelivery {

@@ -26,7 +26,8 @@ impl Fixture {
         core.zones = (1..).map(NodeId).zip(["a", "b", "c", "b"].map(str::to_owned)).collect();
         let mut fixture = Self { now: Mono(0), core, reader: ZoneReader::default() };
         for &entry in entries {
-            let (position, checksum) = (Position::new(LedgerId(7), entry.into()), crc32c::crc32c(&[entry]));
+            let position = Position::new(LedgerId(7), entry.into());
+            let checksum = crc32c::crc32c(&[entry]);
             let reference = Reference { id: entry.into(), position, length: 1, checksum, source: Default::default() };
             fixture.reader.read(fixture.now, RemoteId { conn: ConnId(1), index: 1 }, reference);
         }
@@ -42,7 +43,8 @@ impl Fixture {
     }
 
     fn respond(&mut self, response: ZoneReadResponse) -> Vec<String> {
-        let (id, mut fx) = (RequestId::new(Component::ZoneReader.id(), self.reader.last_request), Effects::new());
+        let id = RequestId::new(Component::ZoneReader.id(), self.reader.last_request);
+        let mut fx = Effects::new();
         self.reader.handle_response(self.now, id, response, &self.core, &mut fx);
         fx.take().into_iter().map(describe).collect()
     }

@@ -36,7 +36,8 @@ fn acceptor_with_timeout(
     tls: Option<ServerTls>,
     other_port: Option<u16>,
 ) -> Acceptor {
-    let (log_limiter, clock) = (LogLimiter::default(), Clock::start());
+    let log_limiter = LogLimiter::default();
+    let clock = Clock::start();
     let handshake_permits = Arc::new(Semaphore::new(1));
     Acceptor {
         listener: None,
@@ -64,7 +65,8 @@ fn client(certificate: Option<&str>) -> TlsSide {
 async fn connect(acceptor: &Arc<Acceptor>) -> (TcpStream, tokio::task::JoinHandle<Option<AcceptedConn>>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let near = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
-    let ((far, from), acceptor) = (listener.accept().await.unwrap(), Arc::clone(acceptor));
+    let (far, from) = listener.accept().await.unwrap();
+    let acceptor = Arc::clone(acceptor);
     let let_in = async move { acceptor.accept(far, from).await };
     (near, tokio::runtime::Handle::current().spawn(let_in))
 }

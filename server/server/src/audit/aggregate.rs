@@ -176,7 +176,8 @@ mod tests {
 
     #[test]
     fn a_flood_from_one_address_is_one_line_a_second_that_counts_it() {
-        let (mut aggregator, mut lines) = (Aggregator::default(), Vec::new());
+        let mut aggregator = Aggregator::default();
+        let mut lines = Vec::new();
         for ms in 0..3500 {
             feed(&mut aggregator, ms, auth_failure(&format!("10.0.0.7:{}", 1000 + ms)), &mut lines);
         }
@@ -188,7 +189,8 @@ mod tests {
 
     #[test]
     fn isolated_denials_are_not_aggregated() {
-        let (mut aggregator, mut lines) = (Aggregator::default(), Vec::new());
+        let mut aggregator = Aggregator::default();
+        let mut lines = Vec::new();
         for ms in [0, 1500, 3000] {
             feed(&mut aggregator, ms, auth_failure("10.0.0.7:1"), &mut lines);
         }
@@ -199,7 +201,8 @@ mod tests {
 
     #[test]
     fn different_addresses_and_objects_are_counted_separately() {
-        let (mut aggregator, mut lines) = (Aggregator::default(), Vec::new());
+        let mut aggregator = Aggregator::default();
+        let mut lines = Vec::new();
         let events = [
             auth_failure("10.0.0.7:1"),
             auth_failure("10.0.0.8:1"),
@@ -220,14 +223,16 @@ mod tests {
 
     #[test]
     fn changes_are_never_aggregated() {
-        let (mut aggregator, mut lines) = (Aggregator::default(), Vec::new());
+        let mut aggregator = Aggregator::default();
+        let mut lines = Vec::new();
         (0..5).for_each(|_| feed(&mut aggregator, 0, change(), &mut lines));
         assert_eq!(lines.len(), 5, "Aggregator I1");
     }
 
     #[test]
     fn a_flood_from_everywhere_is_bounded_and_counted() {
-        let (mut aggregator, mut lines) = (Aggregator::default(), Vec::new());
+        let mut aggregator = Aggregator::default();
+        let mut lines = Vec::new();
         for n in 0..10_000_u64 {
             feed(&mut aggregator, n / 5, denial("10.0.0.7:1", &format!("topic {n}")), &mut lines);
         }

@@ -205,7 +205,8 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let files = Arc::new(TenantFiles::new(dir.path().to_owned()));
         let mut writer = TenantWriter::new(Arc::clone(&files));
-        let (acme, globex) = (create(&files, "acme", 1), create(&files, "globex", 1));
+        let acme = create(&files, "acme", 1);
+        let globex = create(&files, "globex", 1);
         let read = |tenant| files.open(tenant, AuditFile::Changes).read().unwrap();
         writer.push(NOW, &globex, 1, event(AuditKind::Change, "first"));
         (0..1_000).for_each(|_| writer.push(NOW, &acme, 1, event(AuditKind::Change, &"x".repeat(1_000))));

@@ -116,7 +116,8 @@ fn a_full_disk_blocks_nothing_and_writing_resumes_when_space_is_freed() {
     let (log, _queued) = AuditLog::queue(Clock::start(), &metrics, Default::default());
     let shared = Arc::clone(&log.0.as_ref().unwrap().shared);
     let room = Arc::new(Mutex::new(0));
-    let (changes, denials) = (Sink::new("changes", disk(&room)), Sink::new("refusals", disk(&room)));
+    let changes = Sink::new("changes", disk(&room));
+    let denials = Sink::new("refusals", disk(&room));
     let mut writer = Writer {
         tenants: Default::default(),
         aggregator: Aggregator::default(),

@@ -50,7 +50,8 @@ pub(super) fn start(
     parts: Parts,
 ) -> Result<(Executors, Renderer, Background), BootError> {
     let Parts { clock, me, shards, geo, meta_responses, issuer_client, offload } = parts;
-    let (meta, pool) = (storage.meta.handle(), runtime.handle().clone());
+    let meta = storage.meta.handle();
+    let pool = runtime.handle().clone();
     let metrics = ServerMetrics::new(&config.region).with_process(clock, config.network_gbps);
     let started = AuditLog::start(config, clock, &metrics);
     let (audit, thread) = started.map_err(io_error("start the audit log: set [audit] folder, or enabled = false"))?;

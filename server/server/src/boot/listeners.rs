@@ -54,7 +54,8 @@ impl Listeners {
     /// # Errors
     /// Names the port that is in use, and its flag.
     pub(super) async fn open(config: &ServerConfig) -> Result<Self, BootError> {
-        let (mut sockets, mut ports) = (Vec::new(), vec![Ports(Vec::new()); config.resources().shards]);
+        let mut sockets = Vec::new();
+        let mut ports = vec![Ports(Vec::new()); config.resources().shards];
         let mut wanted: Vec<_> = enabled_ports(config).map(|(port, number)| (0, port, number, port.flag)).collect();
         for shard in 1..ports.len() {
             wanted.extend(
@@ -81,7 +82,8 @@ impl Listeners {
         // Half of the pool stays free for established connections.
         let handshake_permits = Arc::new(Semaphore::new((context.pool.metrics().num_workers() / 2).max(1)));
         for Registration { protocol, handshake_limits, tls_config, handler } in PROTOCOLS {
-            let (limiter, handler) = (HandshakeLimiter::new(protocol.plain.name, *handshake_limits), handler(context));
+            let limiter = HandshakeLimiter::new(protocol.plain.name, *handshake_limits);
+            let handler = handler(context);
             let negotiable_tls = tls.map(tls_config);
             let encrypted = tls.map(|tls| (&protocol.tls, &protocol.plain, Some(tls_config(tls))));
             for (own, other, tls) in [(&protocol.plain, &protocol.tls, None)].into_iter().chain(encrypted) {
@@ -100,9 +102,11 @@ impl Listeners {
                         log_limiter: LogLimiter::default(),
                         clock: Clock::start(),
                     });
-                    let (limiter, handler) = (Arc::clone(&limiter), Arc::clone(&handler));
+                    let limiter = Arc::clone(&limiter);
+                    let handler = Arc::clone(&handler);
                     let pool = handler.pool().unwrap_or(&context.pool).clone();
-                    let (budget, view) = (FdBudget::new(own.name), context.view.clone());
+                    let budget = FdBudget::new(own.name);
+                    let view = context.view.clone();
                     let listener = Listener { socket, shard, acceptor, budget, limiter, handler, view };
                     task::spawn(&pool, own.name, listener.run(pool.clone()));
                 }

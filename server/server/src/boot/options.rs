@@ -56,7 +56,8 @@ pub(super) fn broker_options(
 
 /// Configures the auditor and the balancer of a multi-node region.
 pub(super) fn set_cluster_options(machines: &mut Node, config: &ServerConfig) {
-    let (lost_after, rate) = (Duration::from_secs(config.node.lost_after_s), config.node.repair_bytes_per_s);
+    let lost_after = Duration::from_secs(config.node.lost_after_s);
+    let rate = config.node.repair_bytes_per_s;
     machines.set_auditor_options(membership::AuditorOptions::new(lost_after, rate));
     let every = membership::BalanceOptions::interval(Duration::from_secs(config.node.balance_interval_s.max(1)));
     let excluded = config.topics.balancing.excluded.clone();

@@ -179,7 +179,8 @@ pub(super) async fn publish_own_cluster(
             return Ok(());
         }
         let value = serde_json::to_vec(&data).map_err(|error| BootError::Storage(error.to_string()))?;
-        let (value, compare) = (bytes::Bytes::from(value), vec![Compare::Version { key: key.clone(), version }]);
+        let value = bytes::Bytes::from(value);
+        let compare = vec![Compare::Version { key: key.clone(), version }];
         let request = MetaRequest::Txn { compare, writes: vec![Write::Put { key: key.clone(), value: value.clone() }] };
         match request_with_retry(meta, request).await {
             MetaResponse::Committed { .. } => {

@@ -12,7 +12,8 @@ use membership::NodeRole;
 /// Refuses a new role for a directory with data, and resets a broker's directory, so that each start joins as a new node.
 pub(super) fn prepare(config: &ServerConfig) -> Result<(), BootError> {
     let identity = NodeIdentity::load(&config.data).map_err(io_error("read node.json"))?;
-    let (before, role) = (identity.as_ref().map_or(NodeRole::All, |identity| identity.role), config.node.role);
+    let before = identity.as_ref().map_or(NodeRole::All, |identity| identity.role);
+    let role = config.node.role;
     if before == NodeRole::Broker {
         let meta = config.data.join("meta");
         if meta.exists() {
@@ -56,7 +57,8 @@ mod tests {
             let mut config = ServerConfig::standalone(dir.path().to_owned(), RegionName::parse("east").unwrap());
             config.node.role = before;
             prepare(&config).unwrap();
-            let (votes, identity) = (dir.path().join("meta/wal"), NodeIdentity::load(dir.path()).unwrap());
+            let votes = dir.path().join("meta/wal");
+            let identity = NodeIdentity::load(dir.path()).unwrap();
             fs::create_dir(dir.path().join("meta")).unwrap();
             fs::write(&votes, "votes").unwrap();
             config.node.role = after;

@@ -68,7 +68,8 @@ pub(super) fn nodes(
     bookie: DiskSet,
     storage: &Storage,
 ) -> Vec<(Node, Vec<Output>)> {
-    let (ledgers, mut bookie) = (&storage.ledgers, Some(bookie));
+    let ledgers = &storage.ledgers;
+    let mut bookie = Some(bookie);
     let options = AdminOptions { owner: ADMIN_OWNER, metrics: config.auth.metrics_access(storage.has_private_metrics) };
     if config.auth.authentication_enabled && options.metrics == MetricsAccess::Open {
         tracing::warn!(
@@ -76,7 +77,8 @@ pub(super) fn nodes(
         );
     }
     let build = |broker: Broker| {
-        let (admin, mut first) = (AdminApi::new(options.clone()), Vec::new());
+        let admin = AdminApi::new(options.clone());
+        let mut first = Vec::new();
         let mut node = match bookie.take() {
             Some(bookie) => Node::new(now, broker.core().options.node, broker, bookie, admin, ledgers, &mut first),
             None => Node::new_shard(broker, admin),
@@ -99,13 +101,16 @@ impl ShardThreads {
         device: Disks,
         metrics: &ServerMetrics,
     ) -> Result<(Self, Vec<ConnContext>), BootError> {
-        let (mut threads, mut contexts, mut device) = (Vec::new(), Vec::new(), Some(device));
+        let mut threads = Vec::new();
+        let mut contexts = Vec::new();
+        let mut device = Some(device);
         let parts = nodes.into_iter().zip(inputs).zip(Siblings::connect(&executors.shards));
         for (index, (((node, first), inputs), siblings)) in parts.enumerate() {
             let message_bytes_max = node.broker().core().options.message_bytes_max;
             let shard = Shard::new(node, first, executors.clone(), device.take(), siblings, metrics.add_shard());
             let runtime = Builder::new_current_thread().enable_all().build().map_err(io_error("start a shard"))?;
-            let (node, thread) = (executors.shards.all()[index].clone(), runtime.handle().clone());
+            let node = executors.shards.all()[index].clone();
+            let thread = runtime.handle().clone();
             contexts.push(ConnContext { node, thread, load: shard.load(), message_bytes_max });
             // Linux shows 15 characters.
             let name = if index == 0 { "meridian-node".to_owned() } else { format!("meridian-sh{index}") };

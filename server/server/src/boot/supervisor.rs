@@ -45,7 +45,8 @@ pub(crate) fn command(binary: PathBuf, config: &ServerConfig, urls: &Urls, node:
         if config.tls.server_trust.is_some() { tls.or(plain) } else { plain.or(tls) }.map(OsString::from)
     };
     let own_ca = config.generated_certificate_dir().map(|dir| dir.join("ca.pem"));
-    let (worker, number) = (&config.worker, |number: u64| OsString::from(number.to_string()));
+    let worker = &config.worker;
+    let number = |number: u64| OsString::from(number.to_string());
     let options = [
         ("--admin-url", choose(urls.http_url(), urls.https_url())),
         ("--service-url", choose(urls.broker().plain, urls.broker().tls)),
@@ -137,7 +138,8 @@ async fn run(command: &mut Command, token: String, stop: &mut watch::Receiver<()
 }
 
 async fn forward_log(stderr: ChildStderr) {
-    let (mut reader, mut line) = (BufReader::new(stderr), Vec::new());
+    let mut reader = BufReader::new(stderr);
+    let mut line = Vec::new();
     while let Ok(1..) = (&mut reader).take(LINE_BYTES_MAX).read_until(b'\n', &mut line).await {
         log_line(String::from_utf8_lossy(&line).trim_end());
         line.clear();

@@ -28,7 +28,9 @@ impl ExpiryWarning {
             return None;
         }
         self.last_warning = Some((ends_s, now_s));
-        let (what, date, remedy) = (self.description, net::tls::date(ends_s), &self.remedy);
+        let what = self.description;
+        let date = net::tls::date(ends_s);
+        let remedy = &self.remedy;
         Some(match left_s / DAY_S {
             0 if left_s == 0 => format!("{what} expired on {date}: {remedy}"),
             days => format!("{what} expires on {date}, in {days} days: {remedy}"),

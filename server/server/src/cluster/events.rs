@@ -60,7 +60,8 @@ pub(crate) fn enqueue(shards: &[mpsc::Sender<DecodedEvent>], event: PeerEvent, r
     };
     match event {
         PeerEvent::Up { node, hello } => {
-            let (incarnation, relay_version) = (hello.incarnation, if relays { hello.relay_version } else { 0 });
+            let incarnation = hello.incarnation;
+            let relay_version = if relays { hello.relay_version } else { 0 };
             (0..shards.len()).for_each(|shard| send(shard, DecodedEvent::Up { node, incarnation, relay_version }));
         }
         PeerEvent::Frame { from, kind: FrameKind::Relay, .. } if !relays => {
@@ -165,7 +166,8 @@ mod tests {
     #[test]
     fn a_node_without_encryption_treats_its_peers_as_unable_to_relay() {
         for (relays, expected) in [(true, 1), (false, 0)] {
-            let (region, address) = (RegionName::parse("east").unwrap(), "a:1".parse().unwrap());
+            let region = RegionName::parse("east").unwrap();
+            let address = "a:1".parse().unwrap();
             let hello = Hello {
                 region,
                 node: None,

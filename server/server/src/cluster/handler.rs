@@ -180,7 +180,8 @@ pub(crate) async fn list<T, C: Default + Extend<T>, F: Future<Output = MetaRespo
     prefix: &str,
     read: impl Fn(&str, &[u8]) -> Option<T>,
 ) -> Result<C, String> {
-    let (mut all, mut after) = (C::default(), None);
+    let mut all = C::default();
+    let mut after = None;
     loop {
         let request = MetaRequest::Range { prefix: prefix.to_owned(), after, limit: 1000 };
         let MetaResponse::Range { items, more } = send(request).await else {
@@ -236,7 +237,8 @@ pub(super) fn create_node_txn(
     usage_id: Option<NodeId>,
     more: Vec<Write>,
 ) -> MetaRequest {
-    let (key, cookie) = (keys::node_key(node), keys::cookie_key(request.cookie));
+    let key = keys::node_key(node);
+    let cookie = keys::cookie_key(request.cookie);
     let JoinRequest { peer_address, zone, role, newest_format, data_format, .. } = request.clone();
     let value = NodeRecord {
         cookie: request.cookie,
@@ -296,7 +298,8 @@ mod tests {
     fn successive_brokers_share_one_usage_id_and_leave_nothing_else() {
         let mut store = MetaState::new();
         for id in 4..9 {
-            let (node, request) = (NodeId(id), JoinRequest { cookie: id, role: Broker, ..JoinRequest::default() });
+            let node = NodeId(id);
+            let request = JoinRequest { cookie: id, role: Broker, ..JoinRequest::default() };
             store.apply(&create_node_txn(node, &request, (id > 4).then_some(NodeId(4)), Vec::new()));
             assert_eq!(store.iter_prefix(keys::FREE_USAGE_IDS).count(), 0);
             let record = NodeRecord::decode(&store.get(&keys::node_key(node)).unwrap().value).unwrap();

@@ -198,10 +198,12 @@ async fn lookup_on_any_peer(
     let addresses: BTreeSet<&String> = configured.chain(identity.members.values()).filter(|one| **one != own).collect();
     let mut probes = JoinSet::new();
     for address in addresses {
-        let (peers, address) = (Arc::clone(peers), address.clone());
+        let peers = Arc::clone(peers);
+        let address = address.clone();
         probes.spawn(async move { lookup_node(&peers, &address, node).await.map_err(|error| (address, error)) });
     }
-    let (mut foreign, mut others) = (None, 0_usize);
+    let mut foreign = None;
+    let mut others = 0_usize;
     while let Some(response) = probes.join_next().await {
         match response {
             Ok(Ok(known)) => return Ok(Some(known)),

@@ -44,7 +44,9 @@ pub(crate) struct Stamps {
 
 impl Stamps {
     pub(crate) fn start(meta: &MetaHandle, data: &Path, startup: &ClusterStartup, pool: &Handle) -> Self {
-        let (meta, data, address_book) = (meta.clone(), data.to_owned(), startup.address_book.clone());
+        let meta = meta.clone();
+        let data = data.to_owned();
+        let address_book = startup.address_book.clone();
         let mut identity = startup.membership.identity.clone();
         let (requests, mut requested) = mpsc::channel(1);
         task::spawn(pool, "stamps", async move {

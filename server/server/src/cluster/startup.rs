@@ -212,9 +212,12 @@ impl ClusterStartup {
     ) -> Result<LocalNode, BootError> {
         let record = joining::take_incarnation(meta, &config.data, &mut self.membership, |record| {
             record.set_broker_urls(urls.broker());
-            (record.http_url, record.https_url) = (urls.web_url(), urls.https_url());
-            (record.kafka_address, record.kafka_tls_address) = (urls.kafka_address(), urls.kafka_tls_address());
-            (record.shards, record.listeners) = (urls.shards(), urls.listeners(config));
+            record.http_url = urls.web_url();
+            record.https_url = urls.https_url();
+            record.kafka_address = urls.kafka_address();
+            record.kafka_tls_address = urls.kafka_tls_address();
+            record.shards = urls.shards();
+            record.listeners = urls.listeners(config);
             record.quic_url = urls.quic_url();
             record.gateways = u8::try_from(config.replication.gateways).ok();
             record.lacks_store = !config.offload.has_store();
@@ -250,7 +253,8 @@ impl ClusterStartup {
     async fn discover_members(&self, config: &ServerConfig) {
         let inbound = self.endpoint.inbound_peers();
         inbound.iter().for_each(|(node, address)| self.address_book.set(*node, Some(address.clone())));
-        let (own, known) = (config.peer_address(), self.address_book.addresses());
+        let own = config.peer_address();
+        let known = self.address_book.addresses();
         let configured = config.node.seed_nodes.iter().chain(&config.node.join);
         for address in configured.filter(|address| **address != own && !known.values().any(|k| k == *address)) {
             let request = self.endpoint.call_address(address, encode(&ClusterCall::Standing), CALL_TIMEOUT).await;

@@ -88,7 +88,8 @@ impl Members {
             |node: &&NodeId| known(node).is_some_and(|known| known.started && known.alive && !known.is_broker); // I2
         let lost = self.voters.iter().find(|node| known(node).is_some_and(|known| known.lost));
         let candidates = self.nodes.values().filter(|known| !known.is_broker).count(); // I4
-        let (voters, wanted) = (self.voters.len(), target_voters(candidates));
+        let voters = self.voters.len();
+        let wanted = target_voters(candidates);
         if voters < wanted || voters == wanted && lost.is_some() {
             return self.learners.iter().find(eligible).map(|node| MemberChange::Promote(*node)); // I3
         }
@@ -132,7 +133,8 @@ impl DownSince {
 pub(crate) async fn manage_voters(meta: MetaHandle, shards: ShardSet, grace: Duration, node_role: NodeRole) {
     let mut ticks = tokio::time::interval(POLL_INTERVAL);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-    let (mut downs, mut notified) = (DownSince::default(), None);
+    let mut downs = DownSince::default();
+    let mut notified = None;
     loop {
         ticks.tick().await;
         let MetaStatus { is_leader, voters, learners, role, node, .. } = meta.status();
@@ -152,7 +154,8 @@ pub(crate) async fn manage_voters(meta: MetaHandle, shards: ShardSet, grace: Dur
             downs = DownSince::default();
             continue;
         }
-        let (voters, learners) = (voters.into_iter().collect(), learners.into_iter().collect());
+        let voters = voters.into_iter().collect();
+        let learners = learners.into_iter().collect();
         let Some(members) = read_members(&meta, &mut downs, voters, learners, grace).await else { continue };
         if let Some(change) = members.next_change()
             && let Err(error) = apply(&meta, change).await
@@ -170,7 +173,8 @@ async fn read_members(
     learners: BTreeSet<NodeId>,
     grace: Duration,
 ) -> Option<Members> {
-    let (records, alive) = (list_nodes(meta).await.ok()?, list_alive(meta).await.ok()?);
+    let records = list_nodes(meta).await.ok()?;
+    let alive = list_alive(meta).await.ok()?;
     let now = Instant::now();
     downs.update(now, &records.keys().copied().collect(), &alive);
     for (node, record) in &records {

@@ -113,10 +113,12 @@ impl HostInfo {
     async fn detect(name: String, seeds: Vec<String>, resolver: impl Resolver, time: Duration) -> Self {
         let until = Instant::now() + time;
         let resolve = |host: &str| {
-            let (resolver, host) = (resolver.clone(), host.to_owned());
+            let resolver = resolver.clone();
+            let host = host.to_owned();
             spawn_blocking(move || resolver.addresses(&host))
         };
-        let (own, lookup) = (resolve(&name), seeds.iter().map(|host| resolve(host)).collect::<Vec<_>>());
+        let own = resolve(&name);
+        let lookup = seeds.iter().map(|host| resolve(host)).collect::<Vec<_>>();
         let addresses = result_by(own, until).await.unwrap_or_default();
         let full_name = match addresses.first().copied() {
             Some(address) => result_by(spawn_blocking(move || resolver.name(address)), until).await.flatten(),

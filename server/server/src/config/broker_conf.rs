@@ -40,7 +40,8 @@ pub(super) fn entries(content: &str) -> Result<Vec<Property>, BadEscape> {
         if part.is_empty() || part == "\\" || part.starts_with(['#', '!']) {
             continue;
         }
-        let (mut logical, mut continuations) = (String::new(), Vec::new());
+        let mut logical = String::new();
+        let mut continuations = Vec::new();
         while (part.len() - part.trim_end_matches('\\').len()) % 2 == 1 {
             logical.push_str(&part[..part.len() - 1]);
             part = lines.next().map_or("", |(_, next)| next);

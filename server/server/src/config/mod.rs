@@ -274,7 +274,9 @@ impl ServerConfig {
         ];
         plain.into_iter().chain(encrypted).for_each(|port| *port = None);
         self.listeners = ListenersConfig::default();
-        (self.is_witness, self.create_defaults, self.worker) = (true, false, WorkerConfig::default());
+        self.is_witness = true;
+        self.create_defaults = false;
+        self.worker = WorkerConfig::default();
     }
 
     /// Caps the announced message size at what can be delivered; clients chunk or reject larger messages.

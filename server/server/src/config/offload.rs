@@ -142,7 +142,8 @@ impl OffloadConfig {
     ) -> Result<StoreConfig, ConfigError> {
         let driver =
             name.parse().map_err(|rule| ConfigError::new("[offload] driver (managedLedgerOffloadDriver)", rule))?;
-        let (bucket, prefix) = (self.bucket(driver)?, self.prefix.clone().unwrap_or_default());
+        let bucket = self.bucket(driver)?;
+        let prefix = self.prefix.clone().unwrap_or_default();
         let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-_.=/".contains(letter);
         if !prefix.chars().all(is_plain) || prefix.split('/').any(|segment| matches!(segment, "." | "..")) {
             return Err(ConfigError::new("[offload] prefix", "use letters, digits and - _ . = between slashes"));
@@ -250,7 +251,8 @@ mod tests {
     /// The options or the error, and the warnings. No request is sent.
     fn resolve(name: &str, text: &str) -> (Result<Option<OffloadOptions>, String>, Vec<String>) {
         let dir = tempfile::tempdir().unwrap();
-        let (file, mut warnings) = (dir.path().join(name), Vec::new());
+        let file = dir.path().join(name);
+        let mut warnings = Vec::new();
         std::fs::write(&file, text).unwrap();
         let mut settings =
             Settings::new(ServerConfig::standalone(dir.path().into(), base::RegionName::parse("east").unwrap()));

@@ -159,7 +159,8 @@ impl fmt::Display for Resources {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let threads = self.threads().map(|(name, count)| format!("{name} {count}")).join(", ");
         let budgets = self.budgets().map(|(name, bytes)| format!("{name} {}", bytes / MIB)).join(", ");
-        let (cores, limit) = (self.cores, self.memory_limit_bytes / MIB);
+        let cores = self.cores;
+        let limit = self.memory_limit_bytes / MIB;
         write!(f, "cores: {cores}; threads: {threads}; memory in MiB: limit {limit}, {budgets}")
     }
 }
@@ -167,7 +168,9 @@ impl fmt::Display for Resources {
 impl ServerConfig {
     /// Completes the settings with the defaults for this machine (I1).
     pub fn resources(&self) -> Resources {
-        let (given, cores, disks) = (&self.resources, self.machine.cores, self.storage.log_dirs.len().max(1));
+        let given = &self.resources;
+        let cores = self.machine.cores;
+        let disks = self.storage.log_dirs.len().max(1);
         // A cgroup also counts socket buffers and dirty pages.
         let available = self.machine.memory_bytes.map(|bytes| bytes / 10 * 9);
         let limit = given.memory_limit_bytes.or(available).unwrap_or(MEMORY_ASSUMED);
@@ -210,7 +213,8 @@ impl ServerConfig {
     }
 
     pub(super) fn check_resources(&self) -> Result<(), ConfigError> {
-        let (given, Resources { shards, disks, .. }) = (&self.resources, self.resources());
+        let given = &self.resources;
+        let Resources { shards, disks, .. } = self.resources();
         let minimums = [
             ("memory_limit_bytes", given.memory_limit_bytes, MEMORY_LIMIT_MIN, 1, "node"),
             ("entry_cache_bytes", given.entry_cache_bytes, CACHE_BYTES_MIN, shards, "shard"),
@@ -219,7 +223,8 @@ impl ServerConfig {
         ];
         for (key, bytes, each, count, part) in minimums {
             if let Some(bytes) = bytes.filter(|bytes| *bytes < each * count as u64) {
-                let (each, all) = (each / MIB, each / MIB * count as u64);
+                let all = each / MIB * count as u64;
+                let each = each / MIB;
                 let rule = format!("{bytes} bytes is less than {each} MiB per {part}: use at least {all}M");
                 return Err(ConfigError::new(&format!("[resources] {key}"), rule));
             }

@@ -291,7 +291,8 @@ impl Settings {
             self.config.auth.token_keys.push(TokenKey::Public { alg, pem_or_der });
         }
         for source in &keys.additional {
-            let (setting, all) = ("token_additional_keys", &mut self.config.auth.token_keys);
+            let setting = "token_additional_keys";
+            let all = &mut self.config.auth.token_keys;
             let key = match (all.first(), read_key(setting, source)?) {
                 (Some(TokenKey::Hmac(_)), secret) => TokenKey::Hmac(secret),
                 (Some(TokenKey::Public { alg, .. }), pem_or_der) => TokenKey::Public { alg: *alg, pem_or_der },
@@ -337,7 +338,8 @@ impl Settings {
     /// Released versions ignore the listeners of a `broker.conf`, so these must not stop a server.
     fn ignore_unusable_listeners(&mut self) {
         while let Err(ConfigError { setting, rule }) = self.config.check_listeners() {
-            let (own, pulsar) = (&mut self.config.listeners, &self.pulsar_listeners);
+            let own = &mut self.config.listeners;
+            let pulsar = &self.pulsar_listeners;
             let (key, entries, written) = match setting == BIND_SETTING {
                 true => ("bindAddresses", &mut own.bound, &pulsar.bound),
                 false => ("advertisedListeners", &mut own.advertised, &pulsar.advertised),

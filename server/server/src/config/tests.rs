@@ -117,7 +117,8 @@ fn every_setting_is_a_number_exactly_if_it_takes_a_fraction() {
 fn every_setting_accepts_its_default_from_its_environment_variable() {
     let defaults = settings().config;
     for setting in Setting::all() {
-        let (mut read, default) = (settings(), setting.default_value(&defaults));
+        let mut read = settings();
+        let default = setting.default_value(&defaults);
         if !default.is_empty() {
             read.env([(setting.variable(), default.clone())].into_iter()).unwrap();
             // Limits store -1, which means no limit, as 0.
@@ -388,8 +389,10 @@ fn kafka_ports_are_off_unless_set_and_do_not_affect_other_ports() {
 #[test]
 fn a_kafka_port_without_tls_beyond_loopback_gets_a_warning() {
     let mut config = with_seed_nodes(&[]);
-    (config.auth.authentication_enabled, config.tls.automatic) = (true, true);
-    (config.bind, config.kafka_port) = ("0.0.0.0".parse().unwrap(), Some(9092));
+    config.auth.authentication_enabled = true;
+    config.tls.automatic = true;
+    config.bind = "0.0.0.0".parse().unwrap();
+    config.kafka_port = Some(9092);
     config.apply_tls_defaults();
     assert!(config.warnings()[0].starts_with("Kafka clients send their tokens in plaintext to 0.0.0.0: "));
     config.tls.kafka_port = Some(9093);

@@ -12,8 +12,9 @@ const READ_BYTES: usize = 4096;
 
 /// Returns the bytes that were read, and the port that they name, if any. `None`: the client has disconnected.
 pub(super) async fn read(reader: &mut SocketReader) -> Option<(BytesMut, Option<u16>)> {
-    let (mut splitter, mut all, mut unsplit) =
-        (FrameSplitter::new(FrameLimits::HANDSHAKE), BytesMut::new(), BytesMut::new());
+    let mut splitter = FrameSplitter::new(FrameLimits::HANDSHAKE);
+    let mut all = BytesMut::new();
+    let mut unsplit = BytesMut::new();
     loop {
         all.reserve(READ_BYTES);
         let read = reader.read(&mut all, READ_BYTES).await.ok().filter(|read| *read > 0)?;

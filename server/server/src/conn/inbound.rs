@@ -391,7 +391,8 @@ mod tests {
     fn a_payload_is_copied_out_of_a_buffer_that_it_does_not_fill() {
         let frame = [&20_006_u32.to_be_bytes()[..], &2_u32.to_be_bytes(), &[7; 20_002]].concat();
         for (capacity, is_slice) in [(READ_BYTES, false), (frame.len(), true)] {
-            let (mut buffer, mut frames) = (BytesMut::with_capacity(capacity), Vec::new());
+            let mut buffer = BytesMut::with_capacity(capacity);
+            let mut frames = Vec::new();
             buffer.extend_from_slice(&frame);
             let memory = buffer.as_ptr_range();
             let mut splitter = FrameSplitter::new(FrameLimits::connected(1 << 20));

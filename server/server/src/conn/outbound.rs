@@ -68,7 +68,8 @@ impl Outbound {
 
     /// Writes the pending chunks, and any earlier data that the TLS session still buffers.
     async fn write_chunks(&mut self, socket: &Socket) -> io::Result<()> {
-        let (mut slow_at, mut is_slow) = (None, false);
+        let mut slow_at = None;
+        let mut is_slow = false;
         loop {
             let wrote = socket.write_some(&mut self.chunks)?;
             if wrote == WriteStatus::Blocked && is_slow {

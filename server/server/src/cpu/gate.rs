@@ -60,7 +60,8 @@ impl Gate {
 
     /// `None` unless the tenant is heavy.
     pub(super) fn enter(self: &Arc<Self>, now: Mono, share: Share, turns_max: usize) -> Option<Ticket> {
-        let (mut state, is_heavy) = (self.lock(), |paid_at: &Mono| *paid_at > now + HEAVY_DEBT);
+        let mut state = self.lock();
+        let is_heavy = |paid_at: &Mono| *paid_at > now + HEAVY_DEBT;
         if !state.paid_at.get(&share.class).is_some_and(is_heavy) && !state.waiting.has_waiting(share.class) {
             self.is_engaged.store(state.turns > 0 || state.paid_at.values().any(is_heavy), Ordering::Relaxed);
             return None;

@@ -31,7 +31,9 @@ pub(super) fn measure<T>(clock: Clock, start: Mono, step: impl FnOnce() -> T) ->
         }
         SAMPLE.get().0
     };
-    let (before, output, end) = (sample(start), step(), clock.mono());
+    let before = sample(start);
+    let output = step();
+    let end = clock.mono();
     let elapsed = end.since(start);
     let used = before.filter(|_| elapsed >= LONG_STEP).and_then(|before| sample(end)?.checked_sub(before));
     (output, used.map_or(elapsed, |used| used.min(elapsed)))

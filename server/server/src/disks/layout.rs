@@ -86,7 +86,8 @@ impl Layout {
             }
             if let Some(label) = dir.label.as_ref().filter(|label| self.old.disks.iter().any(|old| old.id == label.id))
             {
-                let (id, path) = (&label.id, dir.path.display());
+                let id = &label.id;
+                let path = dir.path.display();
                 tracing::warn!(id, %path, "a disk named by --lost-disk is present: its ledgers are in limbo until they are repaired");
             }
             files::create_dir_durable(&dir.path).map_err(failed("create"))?;

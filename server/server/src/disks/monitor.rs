@@ -46,9 +46,13 @@ impl Monitor {
             // Otherwise the label of an unmounted disk would be written to its mount point.
             let label = label.filter(|label| label.id == disk.id);
             let label = label.ok_or_else(|| io::Error::other(format!("its {LABEL_FILE} is gone")))?;
-            let (stamp, has_data) = (disk.stamp + 1, disk.has_data || !data_files(&disk.path, disk.role)?.is_empty());
+            let stamp = disk.stamp + 1;
+            let has_data = disk.has_data || !data_files(&disk.path, disk.role)?.is_empty();
             Label { stamp, ..label }.store(&disk.path)?;
-            self.update(|manifest| (manifest.disks[at].stamp, manifest.disks[at].has_data) = (stamp, has_data))
+            self.update(|manifest| {
+                manifest.disks[at].stamp = stamp;
+                manifest.disks[at].has_data = has_data;
+            })
         });
         stamped.or_else(|error| if state_file::is_transient(&error) { Ok(()) } else { Err(error) })
     }

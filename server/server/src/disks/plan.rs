@@ -146,7 +146,8 @@ pub(super) fn check_labels(manifest: &Manifest, found: &Survey) -> Result<(), Re
 
 /// Checks that no data of the default layout is left behind. Returns whether the metadata log must move.
 fn check_first_start(found: &Survey) -> Result<bool, Refused> {
-    let (log, metadata) = (&found.default_log, &found.default_metadata);
+    let log = &found.default_log;
+    let metadata = &found.default_metadata;
     let is_left = |own: &Directory| {
         own.has_data && !found.configured.iter().any(|dir| dir.role == own.role && dir.path == own.path)
     };

@@ -68,7 +68,8 @@ impl Host {
         self.config.storage.log_dirs = logs.iter().map(|name| self.path(name)).collect();
         let applied = Layout::check(&self.config).and_then(|layout| layout.apply(&self.config.data));
         let Some((manifest, locks)) = applied.map_err(|error| error.to_string())? else { return Ok(false) };
-        let (data, manifest) = (self.config.data.clone(), Mutex::new(manifest));
+        let data = self.config.data.clone();
+        let manifest = Mutex::new(manifest);
         let monitor = Monitor { data, manifest, notify: Box::new(drop), may_survive: true };
         let online: Vec<bool> = locks.iter().map(Option::is_some).collect();
         for at in (0..online.len()).filter(|at| online[*at]) {
@@ -175,7 +176,9 @@ fn i1_old_copies_are_refused() {
 
 #[test]
 fn i2_data_of_other_nodes_is_refused() {
-    let (mut host, other, mut plain) = (Host::with_two_disks(), Host::with_two_disks(), Host::with_default_layout());
+    let mut host = Host::with_two_disks();
+    let other = Host::with_two_disks();
+    let mut plain = Host::with_default_layout();
     host.write("c/log-1");
     host.refuses(&["data/log", "b", "c"], "its node is unknown");
     for target in [host.path("b"), plain.path("data/log")] {

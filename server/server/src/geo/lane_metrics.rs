@@ -20,14 +20,16 @@ impl LaneMetrics {
     pub(super) fn count_open(&mut self, region: &RegionName, lane: Lane) {
         let opens = self.opens.entry((region.clone(), lane)).or_default();
         *opens += 1;
-        let (lane, help) = (lane.to_string(), "Links that the region has opened or reopened on the lane.");
+        let lane = lane.to_string();
+        let help = "Links that the region has opened or reopened on the lane.";
         let labels = [("remote_cluster", region.as_str()), ("lane", &lane)];
         self.metrics.counter("meridian_gateway_link_opens_total", help, &labels, *opens as f64);
     }
 
     /// Exports these lanes, and removes all others.
     pub(super) fn export(&mut self, lanes: Vec<PeerStatus>) {
-        let (mut former, metrics) = (std::mem::take(&mut self.opens), &self.metrics);
+        let mut former = std::mem::take(&mut self.opens);
+        let metrics = &self.metrics;
         for status in lanes {
             let lane = status.lane.to_string();
             let labels = [("remote_cluster", status.region.as_str()), ("lane", &lane)];

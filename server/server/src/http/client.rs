@@ -98,7 +98,8 @@ impl Client {
             if let Some(event) = self.task.take_event() {
                 return Ok(event);
             }
-            let (deadline, item) = (self.task.next_deadline(), self.task.inbox().next());
+            let deadline = self.task.next_deadline();
+            let item = self.task.inbox().next();
             tokio::select! {
                 item = item => self.task.handle_item(self.clock.now(), item),
                 () = self.clock.sleep_until(deadline) => self.task.on_deadline(self.clock.now()),
@@ -126,7 +127,8 @@ impl Client {
         to: &mpsc::Sender<OutMessage>,
         mut incoming: mpsc::Receiver<InMessage>,
     ) -> Result<Option<(u16, String)>, NodeGone> {
-        let (clock, inbox) = (self.clock, Arc::clone(self.task.inbox()));
+        let clock = self.clock;
+        let inbox = Arc::clone(self.task.inbox());
         let mut invalid = None;
         loop {
             let drain_deadline = self.task.drain_deadline();

@@ -73,8 +73,14 @@ fn read_tables() -> BTreeSet<AddressPair> {
 /// The connection of a table line, if its peer is unresponsive.
 fn parse_dead_peer(line: &str) -> Option<AddressPair> {
     let mut fields = line.split_ascii_whitespace().skip(1);
-    let (local, peer, _state, _queues) = (fields.next()?, fields.next()?, fields.next()?, fields.next()?);
-    let (timer, retransmits, _user, probes) = (fields.next()?, fields.next()?, fields.next()?, fields.next()?);
+    let local = fields.next()?;
+    let peer = fields.next()?;
+    let _state = fields.next()?;
+    let _queues = fields.next()?;
+    let timer = fields.next()?;
+    let retransmits = fields.next()?;
+    let _user = fields.next()?;
+    let probes = fields.next()?;
     let retransmits = u32::from_str_radix(retransmits, 16).ok()?;
     let probes: u32 = probes.parse().ok()?;
     let is_gone = match timer.split(':').next()? {

@@ -54,7 +54,8 @@ impl Timer for HeadTimer {
 
     fn sleep_until(&self, deadline: Instant) -> Pin<Box<dyn Sleep>> {
         let is_reused = self.has_started.swap(true, Ordering::Relaxed);
-        let (free, idle_until) = (Arc::clone(&self.free_connections), tokio::time::Instant::now() + self.idle_time_max);
+        let free = Arc::clone(&self.free_connections);
+        let idle_until = tokio::time::Instant::now() + self.idle_time_max;
         Box::pin(Timeout(Box::pin(async move {
             let mut at = tokio::time::Instant::from_std(deadline);
             loop {

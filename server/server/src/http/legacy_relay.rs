@@ -56,7 +56,8 @@ impl LegacyRelays {
     pub(super) fn connect(&mut self, node: usize, url: String) {
         let (conn, commands) = mpsc::channel(QUEUED_REQUESTS_MAX);
         self.senders.insert(node, conn);
-        let (inbox, splitter) = (Arc::clone(&self.inbox), FrameSplitter::new(self.limits));
+        let inbox = Arc::clone(&self.inbox);
+        let splitter = FrameSplitter::new(self.limits);
         task::spawn_in_set(&mut self.tasks, &Handle::current(), "http-relay", async move {
             if let Err(error) = run_relay((node, &url), splitter, &inbox, commands).await {
                 inbox.push(InboxItem::SessionEnded(
@@ -129,8 +130,10 @@ async fn run_relay(
     let (mut reader, mut writer) = stream.split();
     let mut conn =
         RelayConn { node, inbox, relay: Relay::default(), out: Vec::new(), unconsumed_bytes: 0, is_draining: false };
-    let (mut buffer, mut has_ended) = (BytesMut::new(), false);
-    let (mut ticks, mut missed_pings) = (tokio::time::interval(PING_INTERVAL), 0);
+    let mut buffer = BytesMut::new();
+    let mut has_ended = false;
+    let mut ticks = tokio::time::interval(PING_INTERVAL);
+    let mut missed_pings = 0;
     loop {
         while let Some(frame) = splitter.next(&mut buffer).map_err(io::Error::other)? {
             conn.handle_frame(frame)?;

@@ -45,7 +45,8 @@ pub(super) fn respond(state: ConnState, mut request: Request) -> Response {
     let response = (StatusCode::SWITCHING_PROTOCOLS, fields).into_response();
     let token = Some(Box::new(head.credentials())).filter(|credentials| credentials.method == "token");
     let web = WebCredentials { token, is_cross_site: head.is_cross_site() };
-    let (from, upgrade) = (state.address, hyper::upgrade::on(&mut request));
+    let from = state.address;
+    let upgrade = hyper::upgrade::on(&mut request);
     let info =
         ConnInfo { peer: from.to_string(), tls_common_name: state.tls_common_name, tls: head.tls, listener: None };
     task::spawn(&Handle::current(), "connection", async move {

@@ -58,7 +58,9 @@ impl PageRequest {
         let mut original = axum::extract::Request::default();
         *original.uri_mut() = path.parse().unwrap_or_default();
         let (path, query) = path.split_once('?').unwrap_or((path, ""));
-        let (path, query, body) = (path.to_owned(), query.to_owned(), Bytes::new());
+        let path = path.to_owned();
+        let query = query.to_owned();
+        let body = Bytes::new();
         let request = HttpRequest { method: Method::Get, path, query, body, listener: None, ..self.request.clone() };
         super::call_admin(&self.node, &self.renderer, request, &mut original).await
     }

@@ -115,7 +115,8 @@ async fn serve(
             (given.map(str::to_owned), home.map_err(|error| Error::new(500, error.to_string()))?)
         }
     };
-    let (requests, pending) = (Arc::clone(&management.requests), Arc::clone(&state.pending));
+    let requests = Arc::clone(&management.requests);
+    let pending = Arc::clone(&state.pending);
     let session = Session::open(Box::new(Caller { management, state, authorization }), home).await?;
     drop(pending.lock().unwrap_or_else(PoisonError::into_inner).take());
     let (_permit, bytes_max) = match session.tenant() {

@@ -48,10 +48,8 @@ pub(super) async fn convert(response: Response) -> Response {
             403 => 40301,
             status => u64::from(status),
         };
-        let (code, message) = (
-            error["error_code"].as_u64().unwrap_or(default_code),
-            error.get("message").or_else(|| error.get("reason")),
-        );
+        let code = error["error_code"].as_u64().unwrap_or(default_code);
+        let message = error.get("message").or_else(|| error.get("reason"));
         parts.headers.remove(header::CONTENT_LENGTH);
         body = Body::from(json!({ "error_code": code, "message": message }).to_string());
     }

@@ -139,7 +139,8 @@ impl SessionRegistry {
             reply,
         };
         // A separate task, because it must clean up after this connection closes.
-        let (registry, pending) = (self.clone(), Arc::clone(&peer.pending));
+        let registry = self.clone();
+        let pending = Arc::clone(&peer.pending);
         task::spawn(&self.pool, "http-client", async move {
             let on_ready = || drop(pending.lock().unwrap_or_else(PoisonError::into_inner).take());
             // The node is gone only when the process exits.
@@ -174,9 +175,11 @@ impl SessionRegistry {
 
     async fn serve(&self, session_request: SessionRequest, on_ready: impl FnOnce()) -> Result<(), NodeGone> {
         let SessionRequest { conn, info, ends, request, params, body, upgrade, mut reply } = session_request;
-        let (has_body, tenant) = (params.has_body(), params.tenant().clone());
+        let has_body = params.has_body();
+        let tenant = params.tenant().clone();
         let task = HttpTask::open(self.clock.now(), conn, info, &request, params);
-        let (cpu, inbox) = (&self.shards.first().cpu, Arc::clone(task.inbox()));
+        let cpu = &self.shards.first().cpu;
+        let inbox = Arc::clone(task.inbox());
         let mut client = Client::open(task, self.shards.pick().1, self.clock, self.limits()).await?;
         let event = tokio::select! {
             event = client.next_event() => event?,

@@ -94,7 +94,8 @@ mod tests {
         let [acme, calm] = ["acme", "calm"].map(|name| TenantName::parse(name).unwrap());
         let shares = Shares::new(100);
         let held = shares.try_take(&acme, 90).unwrap();
-        let (mut large, mut small) = (pin!(shares.take(&acme, 50)), pin!(shares.take(&acme, 1)));
+        let mut large = pin!(shares.take(&acme, 50));
+        let mut small = pin!(shares.take(&acme, 1));
         assert!(poll(large.as_mut()).is_none());
         assert!(poll(small.as_mut()).is_none(), "it does not overtake the large one");
         assert!(poll(pin!(shares.take(&calm, 10))).is_some());

@@ -77,7 +77,8 @@ impl WorkerCalls {
             to_bytes(response.into_body(), usize::MAX).await.ok()
         };
         let series = timeout(METRICS_TIME_MAX, fetch).await.ok().flatten();
-        let (name, is_up) = ("meridian_tenant_workers_up", u8::from(series.is_some()));
+        let name = "meridian_tenant_workers_up";
+        let is_up = u8::from(series.is_some());
         page += &format!("# HELP {name} 0 if the series of workers are missing from the page.\n# TYPE {name} gauge\n");
         page += &format!("{name}{{cluster=\"{region}\"}} {is_up}\n");
         page += &String::from_utf8_lossy(&series.unwrap_or_default());

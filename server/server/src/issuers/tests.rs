@@ -48,7 +48,8 @@ impl TestIssuer {
         let scheme = if tls.is_some() { "https" } else { "http" };
         let url = format!("{scheme}://localhost:{}", listener.local_addr().unwrap().port());
         let requests = Arc::new(AtomicUsize::new(0));
-        let (own, count) = (url.clone(), Arc::clone(&requests));
+        let own = url.clone();
+        let count = Arc::clone(&requests);
         crate::task::spawn(&Handle::current(), "test-issuer", async move {
             loop {
                 let (stream, _) = listener.accept().await.unwrap();

@@ -58,7 +58,8 @@ impl Meter {
         if let Some(usage) = self.usage.filter(|_| span_s < SPAN_S_MIN) {
             return usage;
         }
-        let (before, totals) = (self.before, totals(&self.root));
+        let before = self.before;
+        let totals = totals(&self.root);
         let rate = |now: f64, before: f64, limit| ResourceUsage { usage: (now - before).max(0.0) / span_s, limit };
         let cores = std::thread::available_parallelism().map_or(0.0, |cores| cores.get() as f64);
         let speed = self.network_gbps.map_or(totals.bits_per_s, |gbps| gbps * 1e9);
@@ -69,9 +70,12 @@ impl Meter {
             network_out: rate(totals.bits_out, before.bits_out, speed),
             smoothed_share: 0.0,
         };
-        let (share, kept) = (usage.largest_share(), (-span_s / SMOOTHING_S).exp());
+        let share = usage.largest_share();
+        let kept = (-span_s / SMOOTHING_S).exp();
         usage.smoothed_share = self.usage.map_or(share, |old| old.smoothed_share * kept + share * (1.0 - kept));
-        (self.since, self.before, self.usage) = (now, totals, Some(usage));
+        self.since = now;
+        self.before = totals;
+        self.usage = Some(usage);
         usage
     }
 }

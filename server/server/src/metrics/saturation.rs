@@ -64,7 +64,8 @@ fn idle_seconds(stat: &str) -> Option<f64> {
 }
 
 pub(crate) async fn watch(cores: usize, shards: usize, metrics: ServerMetrics) {
-    let (mut saturated, mut before) = (vec![false; shards], Sample::take(&metrics));
+    let mut saturated = vec![false; shards];
+    let mut before = Sample::take(&metrics);
     loop {
         for (shard, state) in saturated.iter().enumerate() {
             let help = "1 while the shard's thread is saturated and the node has idle cores.";

@@ -36,7 +36,8 @@ impl Sessions {
         let random = ring::rand::generate::<[u8; 8]>(&ring::rand::SystemRandom::new()).map_err(Error::unavailable)?;
         // Clients take the first half for a process ID, which is positive.
         let key = u64::from_be_bytes(random.expose()) >> 1;
-        let (mut state, role) = (self.state(), role.to_owned());
+        let mut state = self.state();
+        let role = role.to_owned();
         if !state.by_role.try_take(&role, 1) {
             let reason =
                 format!("role '{role}' has too many SQL connections to this node; close some, or use a smaller pool");

@@ -42,7 +42,8 @@ pub(super) async fn run(
                 }
                 AdmissionEffect::Authenticated => *pending = None,
                 AdmissionEffect::Join { service, host, info } => {
-                    let (session, stopped) = (admission.session(), || Closed(Some(format!("{service} has stopped"))));
+                    let session = admission.session();
+                    let stopped = || Closed(Some(format!("{service} has stopped")));
                     let host = find_host(session.shard(), host).ok_or_else(stopped)?;
                     let local = LocalClient::new(Arc::clone(session.inbox()), io.channel.socket.clone());
                     match timeout_at(deadline, host.send(FromClient::Join(io.conn, info, local))).await {
@@ -56,7 +57,8 @@ pub(super) async fn run(
         }
         permit.take_if(|_| !admission.is_in_handshake());
         let needs_permit = admission.is_large() && permit.is_none();
-        let (room, deadline) = (admission.room(), admission.next_deadline());
+        let room = admission.room();
+        let deadline = admission.next_deadline();
         let item = OptionFuture::from(admission.awaited_inbox().map(Inbox::next));
         tokio::select! {
             Some(item) = item => admission.handle_item(clock.now().mono, item),
@@ -100,7 +102,8 @@ mod tests {
         }
         let (mut client, server) = duplex(1024);
         client.write_all(b"\x10\x0d\0\x04MQTT\x04\x02\0\0\0\x01a").await.unwrap();
-        let (conn, clock) = (ConnId(1), Clock::start());
+        let conn = ConnId(1);
+        let clock = Clock::start();
         let info = ConnInfo { peer: "test".to_owned(), tls_common_name: None, tls: false, listener: None };
         let session = Session::new(conn, 0);
         session.inbox().push(InboxItem::Event(0, ClientEvent::Connected));

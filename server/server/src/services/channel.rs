@@ -55,7 +55,8 @@ impl Channel {
     }
 
     pub(super) fn new(io: impl Io) -> Self {
-        let (io, queued) = (Box::pin(io), BytesMut::new());
+        let io = Box::pin(io);
+        let queued = BytesMut::new();
         Self { io, socket: None, websocket: None, queued, writing: None, is_broken: false }
     }
 

@@ -110,9 +110,11 @@ mod tests {
 
     /// A connection whose host has written this text.
     fn attached(socket: DuplexStream, text: &'static str) -> (ConnectionIo, Session, mpsc::Receiver<ClientMessage>) {
-        let (session, (sender, host)) = (Session::new(ConnId(1), 0), mpsc::channel(100));
+        let session = Session::new(ConnId(1), 0);
+        let (sender, host) = mpsc::channel(100);
         session.inbox().push(InboxItem::Event(0, ClientEvent::Service(ServiceEvent::Write(text.into()))));
-        let (channel, shards) = (Channel::new(socket), ShardSet::channels(1).0);
+        let channel = Channel::new(socket);
+        let shards = ShardSet::channels(1).0;
         (ConnectionIo { conn: ConnId(1), channel, shards, local_host: Some(sender) }, session, host)
     }
 

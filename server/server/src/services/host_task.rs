@@ -50,11 +50,14 @@ impl HostDriver {
 
     /// Returns the reason why the host has stopped.
     async fn serve(&mut self) -> Result<String, NodeGone> {
-        let (clock, inbox) = (self.context.clock, Arc::clone(self.task.inbox()));
-        let (mut timer, mut metrics_due) = (DeadlineTimer::new(clock), Mono(0));
+        let clock = self.context.clock;
+        let inbox = Arc::clone(self.task.inbox());
+        let mut timer = DeadlineTimer::new(clock);
+        let mut metrics_due = Mono(0);
         loop {
             let deadline = earliest(self.task.next_deadline(), Some(metrics_due));
-            let (mut item, mut message) = (None, None);
+            let mut item = None;
+            let mut message = None;
             tokio::select! {
                 biased;
                 Ok(()) = self.is_stopping.changed() => self.task.begin_shutdown(clock.now()),
@@ -107,12 +110,14 @@ impl HostDriver {
     }
 
     fn name(&self) -> String {
-        let (service, shard) = (self.task.service(), self.task.shard());
+        let service = self.task.service();
+        let shard = self.task.shard();
         if shard.is_alone() { service.to_string() } else { format!("shard {} of {service}", shard.index) }
     }
 
     fn with_labels(&self, act: impl FnOnce(&[(&'static str, &str)])) {
-        let (namespace, index) = (self.task.service().namespace.to_string(), self.task.shard().index.to_string());
+        let namespace = self.task.service().namespace.to_string();
+        let index = self.task.shard().index.to_string();
         let labels = [("namespace", namespace.as_str()), ("mqtt_shard", index.as_str())];
         act(if self.task.shard().is_alone() { &labels[..1] } else { &labels[..] });
     }

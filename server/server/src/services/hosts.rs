@@ -52,9 +52,13 @@ impl Hosts {
         let build =
             |_| Builder::new_multi_thread().worker_threads(count).thread_name("meridian-svc").enable_all().build();
         let threads = port.map(build).transpose()?;
-        let (pool, threads) = (threads.as_ref().unwrap_or(io_pool).handle().clone(), Mutex::new(threads));
-        let (shards, metrics, audit) = (shards.clone(), metrics.clone(), audit.clone());
-        let (region, message_bytes_max) = (config.region.to_string(), config.message_bytes_max);
+        let pool = threads.as_ref().unwrap_or(io_pool).handle().clone();
+        let threads = Mutex::new(threads);
+        let shards = shards.clone();
+        let metrics = metrics.clone();
+        let audit = audit.clone();
+        let region = config.region.to_string();
+        let message_bytes_max = config.message_bytes_max;
         let context =
             HostContext { clock, metrics, audit, options: Arc::new(HostOptions { key, region, message_bytes_max }) };
         let is_stopping = watch::Sender::new(false);
@@ -75,14 +79,17 @@ impl Hosts {
         if *is_stopping.borrow() {
             return;
         }
-        let (hosts, (sender, clients)) = (Arc::clone(self), mpsc::channel(MESSAGES_MAX));
+        let hosts = Arc::clone(self);
+        let (sender, clients) = mpsc::channel(MESSAGES_MAX);
         self.running().insert((shard, conn), sender);
         // The standard library seeds its hashers with system entropy.
-        let (context, seed) = (Arc::clone(&self.context), RandomState::new().hash_one(conn));
+        let context = Arc::clone(&self.context);
+        let seed = RandomState::new().hash_one(conn);
         let task = HostTask::new(context.clock.now(), conn, spec, inbox, Arc::clone(&context.options), seed);
         let host = HostDriver { task, node: self.shards.all()[shard].clone(), context, clients, is_stopping };
         task::spawn(&self.pool, "service", async move {
-            let (cpu, inbox) = (Arc::clone(&host.node.cpu), Arc::clone(host.task.inbox()));
+            let cpu = Arc::clone(&host.node.cpu);
+            let inbox = Arc::clone(host.task.inbox());
             cpu.run_task(Pool::Services, host.context.clock, &inbox, Box::pin(host.run())).await;
             hosts.running().remove(&(shard, conn));
         });

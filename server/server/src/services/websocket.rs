@@ -47,7 +47,8 @@ impl WebSocket {
                 let out = if frame.opcode < CLOSE { &mut payload } else { &mut self.partial };
                 out.extend(input[..count].iter().enumerate().map(|(index, byte)| byte ^ frame.mask[index % 4]));
                 frame.mask.rotate_left(count % 4);
-                (frame.remaining, input) = (frame.remaining - count as u64, &input[count..]);
+                frame.remaining = frame.remaining - count as u64;
+                input = &input[count..];
             } else {
                 self.partial.extend(input.split_off_first());
                 match parse_header(&self.partial) {
@@ -80,7 +81,8 @@ impl WebSocket {
     }
 
     pub(super) fn close_frame(&self) -> Vec<u8> {
-        let (mut out, code) = (Vec::new(), if matches!(self.ended, Some(Err(_))) { 1002_u16 } else { 1000 });
+        let mut out = Vec::new();
+        let code = if matches!(self.ended, Some(Err(_))) { 1002_u16 } else { 1000 };
         put_frame(CLOSE, &code.to_be_bytes(), &mut out);
         out
     }
@@ -90,7 +92,8 @@ impl WebSocket {
 fn parse_header(header: &[u8]) -> Result<Option<Frame>, &'static str> {
     let [first, second, rest @ ..] = header else { return Ok(None) };
     // The reserved bits count as part of the opcode, because no extension is negotiated.
-    let (opcode, length) = (first & !FINAL, second & !MASKED);
+    let opcode = first & !FINAL;
+    let length = second & !MASKED;
     match opcode {
         _ if second & MASKED == 0 => return Err("a WebSocket client must mask its frames"),
         CONTINUATION | BINARY => (),
@@ -125,7 +128,8 @@ mod tests {
     use super::*;
 
     fn masked(opcode: u8, payload: &[u8]) -> Vec<u8> {
-        let (mut frame, mask) = (Vec::new(), [1, 2, 4, 8]);
+        let mut frame = Vec::new();
+        let mask = [1, 2, 4, 8];
         put_frame(opcode, payload, &mut frame);
         frame.truncate(frame.len() - payload.len());
         frame[1] |= MASKED;

@@ -21,7 +21,8 @@ pub(super) fn settle_task(now: Now, conn: ConnId, node: &mut Node, inboxes: &Inb
 
 /// Runs a job in its tenant's turn, and sends the result to the shard.
 pub(super) fn spawn_job(job: Job, node: &Node, shard: &NodeHandle, clock: Clock, pool: &Handle) {
-    let (namespace, shard) = (job.namespace.clone(), shard.clone());
+    let namespace = job.namespace.clone();
+    let shard = shard.clone();
     let directory = &node.broker().core().directory;
     let share = namespace.as_ref().map(|own| shard.cpu.activate(clock.now().mono, own.tenant(), directory));
     crate::task::spawn(pool, "job", async move {

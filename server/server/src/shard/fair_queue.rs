@@ -155,7 +155,8 @@ mod tests {
 
     #[test]
     fn another_tenant_runs_between_the_chunks_of_a_flood_whose_close_stays_last() {
-        let (mut queue, permits) = (FairQueue::new(), Arc::new(Semaphore::new(2)));
+        let mut queue = FairQueue::new();
+        let permits = Arc::new(Semaphore::new(2));
         assert!(queue.offer(frames(1, 70, &permits), |_| NOISY).is_none());
         assert_eq!(serve(&mut queue), Some((1, Some(0))));
         queue.offer(ShardInput::ConnClosed { conn: ConnId(1) }, |_| QUIET);
@@ -173,7 +174,8 @@ mod tests {
 
     #[test]
     fn a_relayed_client_is_scheduled_with_its_tenant() {
-        let (mut queue, permits) = (FairQueue::new(), Arc::new(Semaphore::new(1)));
+        let mut queue = FairQueue::new();
+        let permits = Arc::new(Semaphore::new(1));
         (1..=3).for_each(|conn| queue.push_relayed(ConnId(conn), NOISY));
         queue.offer(frames(9, 1, &permits), |_| QUIET);
         let order: Vec<_> = std::iter::from_fn(|| serve(&mut queue)).map(|(conn, _)| conn).collect();
@@ -182,7 +184,8 @@ mod tests {
 
     #[test]
     fn a_hundred_saturated_connections_do_not_fill_the_queue() {
-        let (mut queue, permits) = (FairQueue::new(), Arc::new(Semaphore::new(3_200)));
+        let mut queue = FairQueue::new();
+        let permits = Arc::new(Semaphore::new(3_200));
         (0..3_200).for_each(|lot| drop(queue.offer(frames(lot % 100, 100, &permits), |_| NOISY)));
         assert!(!queue.is_full());
     }

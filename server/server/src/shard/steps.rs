@@ -130,7 +130,9 @@ pub(super) struct StepMonitor {
 
 impl StepMonitor {
     pub(super) fn new(metrics: Arc<ShardMetrics>, cpu_time: fn() -> Option<Duration>) -> Self {
-        let (sample, window_end, longest) = ((None, Mono(0)), Mono(0), [Duration::ZERO; 2]);
+        let sample = (None, Mono(0));
+        let window_end = Mono(0);
+        let longest = [Duration::ZERO; 2];
         Self { metrics, cpu_time, sample, running: None, ended: None, window_end, longest, lines: 0, slow_total: 0 }
     }
 
@@ -138,7 +140,9 @@ impl StepMonitor {
     pub(super) fn switch(&mut self, now: Mono, next: Option<Step>) -> Option<SlowStep> {
         if now >= self.window_end {
             let previous = if now < self.window_end + WINDOW { self.longest[1] } else { Duration::ZERO };
-            (self.longest, self.window_end, self.lines) = ([previous, Duration::ZERO], now + WINDOW, 0);
+            self.longest = [previous, Duration::ZERO];
+            self.window_end = now + WINDOW;
+            self.lines = 0;
             self.export();
         }
         let before = self.sample.0;

@@ -215,7 +215,8 @@ fn spans(Spans { step, topic, position, start_ms, duration, bytes, spans }: Span
             )
         }
     };
-    let (whole, partition) = (topic.partitioned(), topic.partition());
+    let whole = topic.partitioned();
+    let partition = topic.partition();
     shared.extend([
         text("messaging.system", "pulsar"),
         text("messaging.operation.name", operation),
@@ -223,7 +224,8 @@ fn spans(Spans { step, topic, position, start_ms, duration, bytes, spans }: Span
         number("meridian.entry.size", bytes),
     ]);
     shared.extend(partition.map(|partition| text("messaging.destination.partition.id", partition)));
-    let (name, id) = (format!("{operation} {whole}"), format!("{position}:{}", partition.map_or(-1, i64::from)));
+    let name = format!("{operation} {whole}");
+    let id = format!("{position}:{}", partition.map_or(-1, i64::from));
     let start = start_ms.saturating_mul(1_000_000);
     let end = start.saturating_add(u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX));
     spans.into_iter().map(move |span| {

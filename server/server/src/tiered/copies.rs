@@ -103,7 +103,8 @@ impl Copies {
 
     /// Keeps the status current. The next round repeats a failed request.
     pub(super) async fn watch(&self, store: &NodeStore) {
-        let (mut remounted, mut flagged) = (None, None);
+        let mut remounted = None;
+        let mut flagged = None;
         loop {
             let request = MetaRequest::Range { prefix: records::PREFIX.to_owned(), after: None, limit: u32::MAX };
             if let MetaResponse::Range { items, .. } = self.meta.request(request).await {

@@ -40,7 +40,8 @@ impl BodyMemory {
     pub(crate) async fn read(&self, account: &str, body: &mut Body) -> Result<Bytes, RelayError> {
         let mut buffer = Buffer { bytes: Vec::new(), charged: 0, account: account.to_owned(), memory: self.clone() };
         buffer.charge(body.size_hint().lower())?;
-        let (mut chunks, until) = (std::mem::take(body).into_data_stream(), Instant::now() + BODY_TIME_MAX);
+        let mut chunks = std::mem::take(body).into_data_stream();
+        let until = Instant::now() + BODY_TIME_MAX;
         let late =
             |_| (StatusCode::REQUEST_TIMEOUT, "the body paused for 30 s or took 5 minutes: send it again".to_owned());
         while let Some(chunk) = timeout_at(until.min(Instant::now() + PAUSE_MAX), chunks.next()).await.map_err(late)? {
@@ -65,7 +66,8 @@ impl Buffer {
         if total <= self.charged.max(FREE_BYTES) {
             return Ok(()); // I2
         }
-        let (account, more) = (&self.account, total - self.charged);
+        let account = &self.account;
+        let more = total - self.charged;
         let mut budget = self.memory.0.lock().unwrap_or_else(PoisonError::into_inner);
         if budget.held_by(account) + more > ACCOUNT_BYTES_MAX || !budget.try_take(account, more) {
             let reason = format!("{account} has used up its memory for uploads and downloads: try again when they end");

@@ -89,7 +89,9 @@ pub(crate) struct Ticket<'a> {
 impl Hub {
     /// Request IDs start at the time in microseconds, so that a reply from before a restart matches no request.
     pub(crate) fn new(expects_worker: bool, wall_ms: u64) -> Self {
-        let (workers, requests, admitted) = (BTreeMap::new(), BTreeMap::new(), TenantBudget::new(REQUESTS_MAX));
+        let workers = BTreeMap::new();
+        let requests = BTreeMap::new();
+        let admitted = TenantBudget::new(REQUESTS_MAX);
         let webhooks = TenantBudget::new(WEBHOOKS_MAX);
         let state = State { expects_worker, last_id: wall_ms * 1000, workers, requests, admitted, webhooks };
         Self { state: Mutex::new(state), queued: Notify::new() }
@@ -100,7 +102,8 @@ impl Hub {
     }
 
     pub(crate) fn admit(&self, pool: Pool, account: &str) -> Result<Ticket<'_>, RelayError> {
-        let (mut state, account) = (self.state(), account.to_owned());
+        let mut state = self.state();
+        let account = account.to_owned();
         if !state.expects_worker {
             let reason = "Meridian has no functions, packages, connectors, tables or SQL without a worker: start the server \
                           with --worker, or run meridian-worker";
@@ -210,7 +213,8 @@ pub(crate) fn worker_lost() -> RelayError {
 impl Ticket<'_> {
     /// Queues the request for one worker or any, and waits for the response.
     pub(crate) async fn relay(self, worker: Option<String>, delivery: Delivery) -> Result<Response, RelayError> {
-        let ((reply, mut response), since) = (oneshot::channel(), Instant::now());
+        let (reply, mut response) = oneshot::channel();
+        let since = Instant::now();
         let request = Request { account: self.account.clone(), worker, delivery: Some(delivery), reply };
         self.hub.state().requests.insert(self.id, request);
         self.hub.queued.notify_waiters();
@@ -241,7 +245,8 @@ mod tests {
 
     /// The status of a request, and the whole seconds that it took.
     async fn request(hub: &Hub, worker: Option<&str>) -> (u16, u64) {
-        let (ticket, since) = (hub.admit(Pool::Api, "acme").unwrap(), Instant::now());
+        let ticket = hub.admit(Pool::Api, "acme").unwrap();
+        let since = Instant::now();
         let delivery = Delivery { head: ticket.id.into(), body: Bytes::new() };
         let outcome = ticket.relay(worker.map(str::to_owned), delivery).await;
         (outcome.map_or_else(|(status, _)| status, |response| response.status()).as_u16(), since.elapsed().as_secs())

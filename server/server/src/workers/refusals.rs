@@ -64,7 +64,9 @@ mod tests {
 
     #[test]
     fn only_a_refused_sender_is_throttled_for_a_second_and_while_the_relay_is_busy() {
-        let (mut refusals, now, proxy) = (Refusals::default(), Instant::now(), "10.0.0.1".parse().ok());
+        let mut refusals = Refusals::default();
+        let now = Instant::now();
+        let proxy = "10.0.0.1".parse().ok();
         let [refused, accepted] = ["192.0.2.2, 192.0.2.1", "192.0.2.2"].map(|list| Sender::new(proxy, Some(list)));
         for _ in 0..REFUSALS_MAX {
             assert!(refusals.check(refused, BUSY_REQUESTS, now).is_ok());

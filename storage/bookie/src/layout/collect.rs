@@ -105,7 +105,8 @@ pub fn collect(
     bytes_max: u32,
 ) -> Collected {
     let mut found = Collected { entries: Vec::new(), damaged: false };
-    let (mut next, mut bytes) = (from, 0);
+    let mut next = from;
+    let mut bytes = 0;
     while found.entries.len() < entries_max.max(1) as usize {
         match scanner.step() {
             ScanStep::Record { view, content, .. } => {

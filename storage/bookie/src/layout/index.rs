@@ -165,14 +165,17 @@ impl FileIndex {
         if fixed[0] != FOOTER_FORMAT {
             return None;
         }
-        let (deleted, losses, ledgers) = (u32_at(fixed, 4), u32_at(fixed, 8), u32_at(fixed, 12));
+        let deleted = u32_at(fixed, 4);
+        let losses = u32_at(fixed, 8);
+        let ledgers = u32_at(fixed, 12);
         let mut index = Self::default();
         for _ in 0..deleted {
             index.deleted.insert(LedgerId(u64_at(cursor.take(DELETED_BYTES)?, 0)));
         }
         for _ in 0..losses {
             let raw = cursor.take(LOSS_BYTES)?;
-            let (measured, file) = (u64_at(raw, 0) != 0, FileId(u64_at(raw, 8)));
+            let measured = u64_at(raw, 0) != 0;
+            let file = FileId(u64_at(raw, 8));
             index.losses.insert(Loss { file, up_to: u64_at(raw, 16), measured });
         }
         for _ in 0..ledgers {

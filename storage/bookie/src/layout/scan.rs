@@ -275,7 +275,8 @@ impl Scanner<'_> {
     /// The next group of this file incarnation after a bad offset, if any group proves that this offset was durable.
     fn later_group(&mut self, bad: u64) -> Option<u64> {
         let seq = self.out.last.map_or(0, |(seq, _)| seq);
-        let (mut at, mut next) = (bad + GROUP_ALIGN, None);
+        let mut at = bad + GROUP_ALIGN;
+        let mut next = None;
         while at < self.window.size() {
             if at.is_multiple_of(HOLE_CHECK_BYTES) {
                 at = at.max(self.window.next_written(at) / GROUP_ALIGN * GROUP_ALIGN);
@@ -294,7 +295,10 @@ impl Scanner<'_> {
 
 /// Splits a group into records and returns whether all content is valid; `None` if the record headers are corrupt.
 pub(super) fn split_records(header: &GroupHeader, raw: &Bytes, start: u64) -> Option<(Vec<LocatedRecord>, bool)> {
-    let (mut records, mut at, mut records_crc, mut good) = (Vec::new(), 0usize, 0, true);
+    let mut records = Vec::new();
+    let mut at = 0usize;
+    let mut records_crc = 0;
+    let mut good = true;
     while at < raw.len() {
         let bytes = raw.get(at..at.checked_add(RECORD_HEADER_BYTES)?)?;
         let record_header: &RecordHeader = bytes.try_into().ok()?;

@@ -84,7 +84,8 @@ impl RecordLocator {
             self.cost += CHUNK_COST;
             Scanned { range: copy.run.start..copy.run.start, locations: Vec::new() }
         });
-        let (copied, known) = (copy.out.len(), scanned.locations.len());
+        let copied = copy.out.len();
+        let known = scanned.locations.len();
         let outcome = copy.extend(scanned);
         self.cost += scanned.locations.len() - known;
         if outcome.is_none() {
@@ -135,7 +136,8 @@ impl<R: FnMut(Range<u64>) -> Bytes> RunCopy<'_, R> {
             match walk.step() {
                 ScanStep::Record { view, offset, .. } if view.is_entry() => {
                     let at = usize::try_from(offset - range.start).ok()?;
-                    let (offset, len) = (u32::try_from(offset).ok()?, u32::try_from(view.len()).ok()?);
+                    let offset = u32::try_from(offset).ok()?;
+                    let len = u32::try_from(view.len()).ok()?;
                     let location = Location { ledger: view.ledger, entry: view.entry, offset, len };
                     if self.wants(&location) {
                         self.out.extend_from_slice(block.get(at..at + view.len())?);
@@ -170,7 +172,9 @@ mod tests {
 
     /// The first byte of each verified entry of a ledger, and the bytes read for them.
     fn read(locator: &mut RecordLocator, file: u64, log: &[u8], ledger: u32) -> (Vec<u8>, u64) {
-        let (offset, span, bytes) = (ledger * RECORD_BYTES, 37 * RECORD_BYTES, 10 * RECORD_BYTES);
+        let offset = ledger * RECORD_BYTES;
+        let span = 37 * RECORD_BYTES;
+        let bytes = 10 * RECORD_BYTES;
         let runs = vec![FileRun { first: EntryId(0), count: 10, offset, span, bytes }];
         let selection = Selection { ledger: LedgerId(ledger.into()), entries: EntryId(0)..EntryId(10), runs };
         let mut read = 0;
@@ -184,7 +188,8 @@ mod tests {
 
     #[test]
     fn only_the_first_reader_of_a_range_reads_the_records_of_others() {
-        let (mut locator, log) = (RecordLocator::default(), log());
+        let mut locator = RecordLocator::default();
+        let log = log();
         for (ledger, expected_bytes) in [(1, 3700), (3, 1100), (0, 1000), (2, 1000), (1, 1000)] {
             let expected: Vec<u8> = (ledger..40).step_by(4).collect();
             assert_eq!(read(&mut locator, 1, &log, ledger.into()), (expected, expected_bytes), "I1: ledger {ledger}");
@@ -193,7 +198,8 @@ mod tests {
 
     #[test]
     fn damage_outside_a_run_does_not_affect_it() {
-        let (mut locator, mut log) = (RecordLocator::default(), log());
+        let mut locator = RecordLocator::default();
+        let mut log = log();
         log[37 * RECORD_BYTES as usize + 9] ^= 1;
         assert_eq!(read(&mut locator, 1, &log, 1).0.len(), 9, "the header of its last entry is damaged");
         assert_eq!(read(&mut locator, 1, &log, 0).0.len(), 10);
@@ -202,7 +208,8 @@ mod tests {
 
     #[test]
     fn the_oldest_chunks_are_forgotten() {
-        let (mut locator, log) = (RecordLocator::default(), log());
+        let mut locator = RecordLocator::default();
+        let log = log();
         let files = (LOCATIONS_MAX / (37 + CHUNK_COST)) as u64 + 1;
         (0..files).for_each(|file| drop(read(&mut locator, file, &log, 0)));
         assert!(locator.cost <= LOCATIONS_MAX, "I2");

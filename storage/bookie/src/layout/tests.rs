@@ -33,7 +33,9 @@ fn write(batches: &[Vec<(u64, usize)>], options: LayoutOptions) -> Written {
     let (disk, log) = MemoryDisk::open(Files::new(), options, 1);
     assert!(log.files.is_empty() && log.damage.is_empty());
     let mut written = Written { disk, entries: Vec::new(), groups: Vec::new() };
-    let (mut next, mut names, mut id) = (BTreeMap::<u64, i64>::new(), BTreeMap::new(), 0);
+    let mut next = BTreeMap::<u64, i64>::new();
+    let mut names = BTreeMap::new();
+    let mut id = 0;
     for batch in batches {
         for &(ledger, len) in batch {
             let entry = next.entry(ledger).or_insert(0);
@@ -126,7 +128,8 @@ proptest! {
             plan = next;
         }
         // Only a prefix of the last write reaches the disk, and perhaps its last block.
-        let (flat, at) = (plan.buffers.concat(), usize::try_from(plan.offset).unwrap());
+        let flat = plan.buffers.concat();
+        let at = usize::try_from(plan.offset).unwrap();
         let last_block = flat.len() - 4096;
         disk.write_part(&plan, (torn_len / grain * grain).min(flat.len() - 1));
         if garbage {
@@ -158,7 +161,8 @@ proptest! {
         zero in any::<bool>(),
     ) {
         let mut written = write(&batches, OPTIONS);
-        let (from, to) = (from as usize % written.groups.len(), to as usize % written.groups.len());
+        let from = from as usize % written.groups.len();
+        let to = to as usize % written.groups.len();
         let source = written.groups[from];
         let block = |files: &Files, (file, offset, _): Group| {
             let at = usize::try_from(offset).unwrap();

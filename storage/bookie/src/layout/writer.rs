@@ -231,7 +231,8 @@ impl GroupWriter {
             return NextWrite::NeedFile;
         };
         let control = self.control_len(open);
-        let (count, fits) = (self.appends_that_fit(open), open.fits(control, 0, CONTROL_BYTES));
+        let count = self.appends_that_fit(open);
+        let fits = open.fits(control, 0, CONTROL_BYTES);
         let fits_reserve = open.fits(control, 0, 0);
         if count > 0 || (self.queue.is_empty() && fits) {
             return NextWrite::Write(self.group(count));
@@ -263,19 +264,24 @@ impl GroupWriter {
 
     /// The next slice, with a group of the queued records. If they overflow the gap, all the rest is written at once.
     fn next_slice(&mut self) -> Option<WritePlan> {
-        let (start, open) = (self.sliced.as_ref()?.offset?, self.current.as_ref()?);
-        let (file, offset, count) = (open.file, open.offset, self.appends_that_fit(open));
+        let start = self.sliced.as_ref()?.offset?;
+        let open = self.current.as_ref()?;
+        let file = open.file;
+        let offset = open.offset;
+        let count = self.appends_that_fit(open);
         let queued: u64 = self.queue.iter().take(count).map(|(_, record)| record.len() as u64).sum();
         let fits_gap = offset + group_footprint(self.control_len(open) + queued) < start;
         if fits_gap && let slice @ Some(_) = self.sliced.as_mut()?.next_slice() {
             if count > 0 {
                 return Some(WritePlan { slice, ..self.group(count) });
             }
-            let ((buffers, placements, freed, cached), sync) = (Default::default(), SyncRule::Immediate);
+            let (buffers, placements, freed, cached) = Default::default();
+            let sync = SyncRule::Immediate;
             return Some(WritePlan { file, offset, buffers, slice, end: offset, placements, freed, cached, sync });
         }
         let SlicedRecord { id, record, written, .. } = self.sliced.take()?;
-        let ((count, queued), gap) = (if fits_gap { (count, queued) } else { (0, 0) }, start - offset);
+        let (count, queued) = if fits_gap { (count, queued) } else { (0, 0) };
+        let gap = start - offset;
         let padding = record::padding_record((gap - queued) as usize - GROUP_HEADER_BYTES - RECORD_HEADER_BYTES);
         let records = self.queue.drain(..count).map(|(id, record)| (Some(id), record));
         let records = records.chain([(None, padding), (Some(id), record)]).collect();
@@ -352,8 +358,10 @@ impl GroupWriter {
             unreachable!("GroupWriter: groups go to an open file");
         };
         let mut placements = Vec::with_capacity(records.len());
-        let (mut records_len, mut records_crc) = (0u64, 0);
-        let (mut cached, mut sync) = (Vec::new(), Caching::initial_rule(open.offset));
+        let mut records_len = 0u64;
+        let mut records_crc = 0;
+        let mut cached = Vec::new();
+        let mut sync = Caching::initial_rule(open.offset);
         for (id, record) in &records {
             let offset = open.offset + GROUP_HEADER_BYTES as u64 + records_len;
             let Some(view) = RecordView::decode(&record.header) else {
@@ -386,7 +394,8 @@ impl GroupWriter {
         self.prev_crc = crc;
         open.offset += header.footprint();
         assert!(open.offset <= open.file_bytes, "GroupWriter I3: a group ends within its file");
-        let (file, end) = (open.file, open.offset);
+        let file = open.file;
+        let end = open.offset;
         WritePlan { file, offset, buffers, slice: None, end, placements, freed: Vec::new(), cached, sync }
     }
 }

@@ -76,7 +76,8 @@ impl Bookie {
             return;
         }
         if matches!(self.cleaner.phase, Phase::Idle) {
-            let (percent, free_bytes) = (self.options.clean_below_percent, self.free_bytes()); // I4
+            let percent = self.options.clean_below_percent;
+            let free_bytes = self.free_bytes(); // I4
             let Some(file) = self.index.files.cleaning_candidate(percent, free_bytes, self.spare_bytes()) else {
                 self.cleaner.idle_since = Some(self.index.files.changes());
                 self.cleaner.next_at = now.mono + IDLE_INTERVAL;

@@ -133,14 +133,17 @@ pub(crate) fn limbo_page(mut all: impl Iterator<Item = LimboLedger>) -> LimboSta
 
 /// [`Bookie::missing`] for the disks of a node: the entries that none of them has, or that are damaged on one.
 pub(crate) fn missing_in(bookies: &[&Bookie], ledger: LedgerId, requested: EntryRange) -> (Vec<EntryRange>, EntryId) {
-    let (mut held, mut damaged) = (Vec::new(), BTreeSet::new());
+    let mut held = Vec::new();
+    let mut damaged = BTreeSet::new();
     for bookie in bookies {
         held.extend(bookie.index.get(ledger).into_iter().flat_map(|known| known.runs.present_ranges(requested)));
         damaged.extend(bookie.damaged.entries_from(ledger, requested.first).take_while(|entry| *entry < requested.end));
     }
     held.sort_by_key(|range| range.first);
     let mut damaged = damaged.into_iter().peekable();
-    let (mut ranges, mut next, until) = (Vec::new(), requested.first, requested.end.max(requested.first));
+    let mut ranges = Vec::new();
+    let mut next = requested.first;
+    let until = requested.end.max(requested.first);
     for held in held.into_iter().chain([EntryRange { first: until, end: until }]) {
         if held.first > next {
             push_range(&mut ranges, next, held.first);

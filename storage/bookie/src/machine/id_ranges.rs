@@ -18,7 +18,8 @@ pub(crate) struct IdRanges {
 impl IdRanges {
     /// The ids in `first..below`, except those in `known` (ascending).
     pub(crate) fn between(first: LedgerId, below: LedgerId, known: impl IntoIterator<Item = LedgerId>) -> Self {
-        let (mut ranges, mut next) = (BTreeMap::new(), first.0);
+        let mut ranges = BTreeMap::new();
+        let mut next = first.0;
         let inside = known.into_iter().map(|id| id.0).filter(|id| (first.0..below.0).contains(id));
         for id in inside.chain([below.0]) {
             if next < id {
@@ -40,7 +41,8 @@ impl IdRanges {
         if self.contains(ledger) {
             return;
         }
-        let (mut first, mut last) = (ledger.0, ledger.0);
+        let mut first = ledger.0;
+        let mut last = ledger.0;
         if let Some((before, _)) = self.ranges.range(..first).next_back().filter(|(_, end)| **end + 1 == first) {
             first = *before;
         }

@@ -210,7 +210,8 @@ impl Index {
 
     /// Drops the tombstones that are no longer needed after a file was freed (I2).
     pub(crate) fn drop_idle_tombstones(&mut self) {
-        let (files, forgotten) = (&mut self.files, &mut self.forgotten);
+        let files = &mut self.files;
+        let forgotten = &mut self.forgotten;
         let mut released = Vec::new();
         self.deleted.retain(|ledger, tombstone| {
             let Some(file) = tombstone.file else {

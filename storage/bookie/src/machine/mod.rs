@@ -245,7 +245,9 @@ impl Bookie {
     }
 
     fn add(&mut self, to: NodeId, add: Add, fx: &mut Fx) {
-        let (id, ledger, entry) = (add.id, add.ledger, add.entry);
+        let id = add.id;
+        let ledger = add.ledger;
+        let entry = add.entry;
         let response = |outcome| BookieResponse::Added { id, ledger, entry, outcome };
         if self.unverified.contains(ledger) {
             return self.defer_add(to, add, fx); // I7

@@ -143,7 +143,8 @@ impl Bookie {
         }
         self.stats.damaged_reads_total += 1;
         if is_unmoved && self.damaged.insert(params.ledger, params.from) {
-            let (file, offset) = (file_id(span.file), span.offset);
+            let file = file_id(span.file);
+            let offset = span.offset;
             let report = DamageReport { file, offset, reason: "an entry cannot be read" };
             fx.push(BookieEffect::Damaged(Damage { report, entry: Some((params.ledger, params.from)) }));
         }
@@ -204,7 +205,9 @@ fn plan_read(runs: &[Run], params: &ReadParams) -> Span {
 fn runs_to_read<'a>(runs: &'a [Run], params: &ReadParams, mut fits: impl FnMut(usize, &Run) -> bool) -> &'a [Run] {
     let mut bytes = 0;
     let ends = |(before, pair): (usize, &[Run])| {
-        let (first, last, run) = (&runs[0], &pair[0], &pair[1]);
+        let first = &runs[0];
+        let last = &pair[0];
+        let run = &pair[1];
         bytes += u64::from(last.bytes);
         let in_order = run.file == first.file && run.first().0 == last.end() && run.offset >= first.offset;
         let is_needed =

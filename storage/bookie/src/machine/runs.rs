@@ -38,7 +38,8 @@ impl Run {
         let Ok(offset) = u32::try_from(placement.offset) else {
             panic!("RunList: offset {} lies within a file below 4 GiB", placement.offset);
         };
-        let (file, len) = (file_no(placement.file), placement.len);
+        let file = file_no(placement.file);
+        let len = placement.len;
         Self { first: entry.0, count: 1, file, offset, span: len, bytes: len }
     }
 

@@ -60,7 +60,10 @@ impl Scrubber {
     }
 
     fn next_file(&mut self) {
-        (self.file, self.at, self.needed_bytes, self.in_damage) = (self.file.saturating_add(1), 0, 0, false);
+        self.file = self.file.saturating_add(1);
+        self.at = 0;
+        self.needed_bytes = 0;
+        self.in_damage = false;
     }
 }
 
@@ -86,7 +89,8 @@ impl Bookie {
             self.scrubber.next_file();
             return self.scrub(now, fx);
         }
-        let (id, len) = (self.reads.next_id(), BLOCK_BYTES.max(self.scrubber.needed_bytes));
+        let id = self.reads.next_id();
+        let len = BLOCK_BYTES.max(self.scrubber.needed_bytes);
         let cost = u64::from(len).min(used - self.scrubber.at);
         self.scrubber.read = Some(id);
         self.scrubber.next_at = Some(now.mono + Scrubber::pause(pass, &self.index.files, cost)); // I1
@@ -102,7 +106,8 @@ impl Bookie {
     /// Handles a completed read: verifies every group in the block.
     pub(super) fn scrub_block(&mut self, outcome: Result<Bytes, DiskReadError>, fx: &mut Fx) {
         self.scrubber.read = None;
-        let (file, base) = (self.scrubber.file, self.scrubber.at);
+        let file = self.scrubber.file;
+        let base = self.scrubber.at;
         let Some(used) = self.index.files.get(file).map(|f| f.used) else {
             return self.scrubber.next_file(); // The file was freed meanwhile.
         };
@@ -138,7 +143,8 @@ impl Bookie {
                         self.record_damage(file, offset, u64::MAX);
                         return self.scrubber.next_file();
                     }
-                    (self.scrubber.at, self.scrubber.needed_bytes) = (offset, need);
+                    self.scrubber.at = offset;
+                    self.scrubber.needed_bytes = need;
                     return;
                 }
                 GroupCheck::Unreadable => {
@@ -148,7 +154,8 @@ impl Bookie {
                 }
             }
         }
-        (self.scrubber.at, self.scrubber.needed_bytes) = (base + at as u64, 0);
+        self.scrubber.at = base + at as u64;
+        self.scrubber.needed_bytes = 0;
     }
 
     /// Reports damage (I3). `record` is the damaged record, if it can be identified.

@@ -66,7 +66,10 @@ impl UnverifiedLedgers {
 impl Bookie {
     /// Defers an add until the metadata lookup completes.
     pub(super) fn defer_add(&mut self, from: NodeId, add: Add, fx: &mut Fx) {
-        let (id, ledger, entry, bytes) = (add.id, add.ledger, add.entry, ADD_BYTES + add.data.len());
+        let id = add.id;
+        let ledger = add.ledger;
+        let entry = add.entry;
+        let bytes = ADD_BYTES + add.data.len();
         let unverified = &mut self.unverified;
         if unverified.bytes > 0 && unverified.bytes + bytes > BYTES_MAX {
             self.stats.overloaded_total += 1;
@@ -93,7 +96,9 @@ impl Bookie {
         for (from, add) in self.unverified.waiting.remove(&ledger).unwrap_or_default() {
             self.unverified.bytes -= ADD_BYTES + add.data.len();
             if existence == LedgerExistence::Unknown {
-                let (id, ledger, entry) = (add.id, add.ledger, add.entry);
+                let id = add.id;
+                let ledger = add.ledger;
+                let entry = add.entry;
                 respond(from, BookieResponse::Added { id, ledger, entry, outcome: AddOutcome::Unknown }, fx);
             } else {
                 self.add(from, add, fx);

@@ -70,7 +70,8 @@ impl AppendScheduler {
     /// With a `bulk_percent` of 0, all appends are written in FIFO order. `small_bytes` is [`super::SMALL_WRITE_BYTES`], or less
     /// in simulations.
     pub fn new(layout: LayoutOptions, bulk_percent: u32, small_bytes: u64) -> Self {
-        let (bulk_percent, group_bytes_max) = (bulk_percent.into(), layout.group_bytes_max);
+        let bulk_percent = bulk_percent.into();
+        let group_bytes_max = layout.group_bytes_max;
         Self { bulk_percent, small_bytes, group_bytes_max, ..Self::default() }
     }
 
@@ -83,7 +84,8 @@ impl AppendScheduler {
             panic!("AppendScheduler: a record that was built here can be read");
         };
         self.decay(now);
-        let (len, activity) = (record.len() as u64, self.ledgers.entry(ledger).or_default());
+        let len = record.len() as u64;
+        let activity = self.ledgers.entry(ledger).or_default();
         activity.bytes += len;
         activity.is_auxiliary |= record.head.is_empty();
         let is_light = len <= self.small_bytes && activity.bytes <= self.small_bytes * BULK_FACTOR;
@@ -155,7 +157,8 @@ impl AppendScheduler {
         let bound = (self.bulk_percent > 0 && self.has_quiet_topic(now)).then(|| self.bulk_bytes_max(quiet_bytes));
         let may_probe = bound.is_some() && (1..=self.small_bytes).contains(&quiet_bytes);
         if may_probe && self.commits_since_probe >= PROBE_INTERVAL {
-            (self.commits_since_probe, self.is_probing) = (0, true);
+            self.commits_since_probe = 0;
+            self.is_probing = true;
             return; // I4
         }
         let mut taken = 0;

@@ -14,7 +14,8 @@ pub(super) struct MovingMedian {
 impl MovingMedian {
     pub(super) fn record(&mut self, sample: Duration) {
         self.samples.rotate_right(1);
-        (self.samples[0], self.len) = (sample, SAMPLES.min(self.len + 1));
+        self.samples[0] = sample;
+        self.len = SAMPLES.min(self.len + 1);
     }
 
     pub(super) fn get(&self) -> Option<Duration> {

@@ -69,7 +69,8 @@ impl ReadPacer {
             self.baseline.record(took);
         } else if let Some(baseline) = self.baseline.get() {
             // These steps balance when one commit in nine is late.
-            let (is_late, bytes) = (took > baseline + baseline * self.bulk_percent / 100, self.request_bytes);
+            let is_late = took > baseline + baseline * self.bulk_percent / 100;
+            let bytes = self.request_bytes;
             let bytes = if is_late { bytes - bytes / 16 } else { bytes + bytes / 128 };
             self.request_bytes = bytes.clamp(REQUEST_BYTES_MIN, REQUEST_BYTES_MAX);
         }
@@ -105,7 +106,9 @@ mod tests {
 
     /// The request size after many commits, each of which a read of that size lengthens by `delay`.
     fn settle(percent: u32, delay: impl Fn(usize) -> Duration) -> (usize, ReadPacer, Mono) {
-        let (mut pacer, mut now, mut bytes) = (ReadPacer::new(percent), Mono(0) + COMMIT, 0);
+        let mut pacer = ReadPacer::new(percent);
+        let mut now = Mono(0) + COMMIT;
+        let mut bytes = 0;
         pacer.begin_commit(Mono(0), 4096);
         pacer.end_commit(now);
         for _ in 0..500 {
@@ -146,7 +149,8 @@ mod tests {
                     pacer.begin_read(now + wait).unwrap();
                     pacer.end_read();
                 }
-                (waited, now) = (waited + wait.min(commit), now + commit);
+                waited = waited + wait.min(commit);
+                now = now + commit;
                 pacer.end_commit(now);
                 pacer.request_bytes = REQUEST_BYTES_MIN;
             }

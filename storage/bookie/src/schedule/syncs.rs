@@ -82,7 +82,8 @@ mod tests {
     use crate::disk::FileId;
 
     fn plan(offset: u64, len: usize, sync: SyncRule) -> WritePlan {
-        let ((slice, placements, freed, cached), buffers) = (Default::default(), vec![vec![0; len].into()]);
+        let (slice, placements, freed, cached) = Default::default();
+        let buffers = vec![vec![0; len].into()];
         WritePlan { file: FileId(1), offset, buffers, slice, end: offset + len as u64, placements, freed, cached, sync }
     }
 

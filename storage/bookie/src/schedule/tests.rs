@@ -34,11 +34,17 @@ fn flood(disk: DiskModel, percent: u32, heavy_len: usize, quiet_head: &'static s
     let options = LayoutOptions { file_bytes: 64 << 20, group_bytes_max: 8 << 20 };
     let mut writer = recover_files(&Files::new(), options).writer;
     let mut scheduler = AppendScheduler::new(options, percent, SMALL_WRITE_BYTES);
-    let (heavy, quiet) = (entry(1, 0, "head", heavy_len), entry(2, 0, quiet_head, 300));
-    let (mut now, mut due, mut sent, mut result) = (Mono(0), Mono(0), VecDeque::new(), (0.0, 0.0));
+    let heavy = entry(1, 0, "head", heavy_len);
+    let quiet = entry(2, 0, quiet_head, 300);
+    let mut now = Mono(0);
+    let mut due = Mono(0);
+    let mut sent = VecDeque::new();
+    let mut result = (0.0, 0.0);
     (0..(16 << 20) / heavy_len).for_each(|_| scheduler.push(now, HEAVY, heavy.clone()));
     for disk in [SSD, disk, disk] {
-        let (start, mut bytes, mut longest) = (now, 0, Duration::ZERO);
+        let start = now;
+        let mut bytes = 0;
+        let mut longest = Duration::ZERO;
         for _ in 0..300 {
             while due <= now {
                 scheduler.push(now, QUIET, quiet.clone());
@@ -102,7 +108,8 @@ fn i3_cursor_records_do_not_slow_a_lone_flood() {
 #[test]
 fn i3_a_flood_of_small_entries_is_not_a_quiet_topic() {
     let options = LayoutOptions { file_bytes: 64 << 20, group_bytes_max: 8 << 20 };
-    let (mut scheduler, record) = (AppendScheduler::new(options, 400, SMALL_WRITE_BYTES), entry(1, 0, "head", 1_100));
+    let mut scheduler = AppendScheduler::new(options, 400, SMALL_WRITE_BYTES);
+    let record = entry(1, 0, "head", 1_100);
     for number in 0..10_000 {
         let now = Mono(number * 50_000);
         scheduler.push(now, HEAVY, record.clone());
@@ -122,7 +129,8 @@ proptest! {
         let options = LayoutOptions { file_bytes: 512 << 10, group_bytes_max: 32 << 10 };
         let (mut disk, _) = MemoryDisk::open(Files::new(), options, 1);
         disk.scheduler = AppendScheduler::new(options, 400, 4_000);
-        let (mut waiting, mut durable) = (BTreeMap::<AppendId, Record>::new(), Vec::new());
+        let mut waiting = BTreeMap::<AppendId, Record>::new();
+        let mut durable = Vec::new();
         let view = |record: &Record| RecordView::decode(&record.header).unwrap();
         for (number, (action, ledger, len)) in (0..).zip(steps) {
             let record = match action {

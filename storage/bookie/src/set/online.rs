@@ -93,7 +93,9 @@ impl OnlineDisks {
     pub(super) fn choose(&self, ledger: LedgerId) -> DiskId {
         let rank = |bookie: &Bookie| (bookie.is_read_only(), bookie.member().has_unmeasured_loss());
         let best = self.iter().map(|(_, bookie)| rank(bookie)).min();
-        let (mut rng, mut total, mut chosen) = (Rng::new(ledger.0), 0, DiskId(0));
+        let mut rng = Rng::new(ledger.0);
+        let mut total = 0;
+        let mut chosen = DiskId(0);
         for (disk, bookie) in self.iter().filter(|(_, bookie)| Some(rank(bookie)) == best) {
             let stats = bookie.counters();
             let free_mib = stats.free_bytes.saturating_sub(bookie.reserve_bytes()) >> 20;

@@ -33,7 +33,8 @@ fn new_ledgers_follow_free_space_and_avoid_busy_disks() {
 #[test]
 fn i1_only_the_ledgers_of_a_failed_disk_enter_limbo_until_they_are_refilled() {
     let (mut node, disk) = filled();
-    let (lost, other) = (ledgers_on(&node, disk), ledgers_on(&node, (disk + 1) % 3)[0]);
+    let lost = ledgers_on(&node, disk);
+    let other = ledgers_on(&node, (disk + 1) % 3)[0];
     node.send_add(1, 1, false);
     node.fail(disk);
     assert!(matches!(node.responses.pop(), Some(BookieResponse::Added { outcome: AddOutcome::Unknown, .. })));
@@ -109,7 +110,9 @@ fn the_failure_of_the_last_disk_stops_the_node() {
 fn a_power_loss_stays_recoverable_if_another_disk_is_lost_or_its_own_returns() {
     for has_returned in [false, true] {
         let (mut node, disk) = filled();
-        let (id, ledger, data) = (fixture::ID, LedgerId(1), base::EntryData::new("h".into(), "b".into()));
+        let id = fixture::ID;
+        let ledger = LedgerId(1);
+        let data = base::EntryData::new("h".into(), "b".into());
         node.call(BookieRequest::Add {
             id,
             ledger,

@@ -46,8 +46,8 @@ impl Records<'_> {
             return Some(());
         }
         self.publish_time_ms = metadata.publish_time;
-        let (mut whole, codec) =
-            (as_single(&metadata), CompressionType::try_from(metadata.compression.unwrap_or(0)).ok()?);
+        let mut whole = as_single(&metadata);
+        let codec = CompressionType::try_from(metadata.compression.unwrap_or(0)).ok()?;
         let is_chunk = metadata.num_chunks_from_msg() > 1;
         if is_chunk {
             let place = format!("{}/{}/{}", metadata.chunk_id(), metadata.num_chunks_from_msg(), metadata.uuid());

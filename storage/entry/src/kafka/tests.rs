@@ -25,7 +25,8 @@ const PLAIN: Bytes = Bytes::from_static(FIXTURES[0]);
 
 /// An entry whose first offset is 100.
 fn stored(format: EntryFormat, messages: u32, body: Bytes) -> EntryData {
-    let (mut head, index) = (BytesMut::new(), 99 + u64::from(messages));
+    let mut head = BytesMut::new();
+    let index = 99 + u64::from(messages);
     StoredHead { format, broker_timestamp_ms: 11, index, messages, origin: None }.encode(&mut head);
     EntryData::new(head.freeze(), body)
 }
@@ -34,7 +35,8 @@ fn stored(format: EntryFormat, messages: u32, body: Bytes) -> EntryData {
 fn edited(batch: &[u8], edit: impl FnOnce(&mut Vec<u8>)) -> Bytes {
     let mut batch = batch.to_vec();
     edit(&mut batch);
-    let (length, checksum) = (batch.len() as u32 - 12, crc32c::crc32c(&batch[21..]));
+    let length = batch.len() as u32 - 12;
+    let checksum = crc32c::crc32c(&batch[21..]);
     batch[8..12].copy_from_slice(&length.to_be_bytes());
     batch[17..21].copy_from_slice(&checksum.to_be_bytes());
     batch.into()
@@ -63,7 +65,8 @@ fn fetched(data: &EntryData, live: &[i64]) -> Vec<String> {
     let mut out = BytesMut::new();
     append_live(data, live, &mut out).unwrap();
     assert_eq!(verify_checksum(EntryFormat::Kafka, &out), Ok(()));
-    let (batch, mut lines) = (Batch::parse(&out).unwrap(), Vec::new());
+    let batch = Batch::parse(&out).unwrap();
+    let mut lines = Vec::new();
     assert_eq!(
         (&out[..8], batch.offsets),
         (&100_u64.to_be_bytes()[..], StoredHead::decode(&data.head).unwrap().messages)
@@ -87,7 +90,8 @@ fn received(data: &EntryData) -> Vec<String> {
     let payload = decompress(metadata.compression(), &payload, metadata.uncompressed_size()).unwrap();
     let messages = BatchView::new(payload, metadata.num_messages_in_batch() as u32).map(Result::unwrap);
     let lines = messages.map(|message| {
-        let (own, length) = (message.metadata, message.payload.len());
+        let own = message.metadata;
+        let length = message.payload.len();
         let value = if own.null_value() { "null".to_owned() } else { length.to_string() };
         let properties: String = own.properties.iter().map(|pair| format!(" {}:{}", pair.key, pair.value)).collect();
         let line = format!("{} {}={value}{properties}", own.event_time(), own.partition_key());
@@ -106,7 +110,8 @@ fn a_batch_of_every_codec_is_valid_and_reaches_both_kinds_of_readers() {
         assert_eq!(sequence_of(EntryFormat::Kafka, &body), Some(sequence));
         let data = stored(EntryFormat::Kafka, 3, body.clone());
         assert_eq!(received(&data), ["1000 /w===400 b.base64:/g== h:text n:", "900 k=null", "1200 =0"]);
-        let (own, converted) = (EntryView::of(&data).unwrap(), EntryView::scan(EntryFormat::Pulsar, &to_pulsar(&data)));
+        let own = EntryView::of(&data).unwrap();
+        let converted = EntryView::scan(EntryFormat::Pulsar, &to_pulsar(&data));
         assert_eq!(own.partition_key.as_deref(), (body[22] == 0).then_some(&b"\xff"[..]));
         assert_eq!(converted, Ok(EntryView { format: EntryFormat::Pulsar, partition_key: None, ..own }));
         let mut out = BytesMut::from("before");
@@ -117,7 +122,8 @@ fn a_batch_of_every_codec_is_valid_and_reaches_both_kinds_of_readers() {
 
 #[test]
 fn the_builder_writes_what_a_client_writes() {
-    let (batch, mut copy) = (Batch::parse(FIXTURES[0]).unwrap(), Builder::default());
+    let batch = Batch::parse(FIXTURES[0]).unwrap();
+    let mut copy = Builder::default();
     batch.for_each(&batch.decompress().unwrap(), |record| copy.push(&record)).unwrap();
     assert_eq!(copy.finish(batch.sequence)[16..], FIXTURES[0][16..]);
 }
@@ -226,15 +232,18 @@ fn pulsar(messages: u32, metadata: MessageMetadata, payload: &[u8]) -> EntryData
 #[test]
 fn pulsar_and_plain_entries_are_converted() {
     use CompressionType::{Lz4, Snappy, Zlib, Zstd};
-    let (mut batch, none) = (BatchBuilder::default(), SingleMessageMetadata::default);
-    let (properties, partition_key) = (vec![KeyValue { key: "p".into(), value: "q".into() }], Some("/w==".to_owned()));
+    let mut batch = BatchBuilder::default();
+    let none = SingleMessageMetadata::default;
+    let properties = vec![KeyValue { key: "p".into(), value: "q".into() }];
+    let partition_key = Some("/w==".to_owned());
     let first = SingleMessageMetadata { partition_key: partition_key.clone(), event_time: Some(5), ..none() };
     batch.push(SingleMessageMetadata { partition_key_b64_encoded: Some(true), ..first }, b"v");
     batch.push(SingleMessageMetadata { compacted_out: Some(true), ..none() }, b"");
     batch.push(SingleMessageMetadata { null_value: Some(true), properties: properties.clone(), ..none() }, b"");
     let batch = batch.finish();
     for codec in [CompressionType::None, Lz4, Zlib, Zstd, Snappy] {
-        let (compression, uncompressed_size) = (Some(codec.into()), Some(batch.len() as u32));
+        let compression = Some(codec.into());
+        let uncompressed_size = Some(batch.len() as u32);
         let metadata =
             MessageMetadata { compression, uncompressed_size, num_messages_in_batch: Some(3), ..Default::default() };
         // Compaction has cut off the last two messages.
@@ -254,7 +263,9 @@ fn pulsar_and_plain_entries_are_converted() {
 
 #[test]
 fn i3_what_cannot_be_decoded_is_delivered_with_a_header() {
-    let (uuid, chunk_id, num_chunks_from_msg) = (Some("u".to_owned()), Some(1), Some(3));
+    let uuid = Some("u".to_owned());
+    let chunk_id = Some(1);
+    let num_chunks_from_msg = Some(3);
     let chunk = MessageMetadata { uuid, chunk_id, num_chunks_from_msg, compression: Some(1), ..Default::default() };
     assert_eq!(
         fetched(&pulsar(1, chunk, b"part"), &[]),

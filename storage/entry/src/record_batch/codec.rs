@@ -62,7 +62,8 @@ fn unsnappy(input: &[u8]) -> Result<Vec<u8>, EntryError> {
 
 fn append_snappy_block(block: &[u8], output: &mut Vec<u8>) -> Result<(), EntryError> {
     let size = snap::raw::decompress_len(block).ok().filter(|size| size / SNAPPY_RATIO_MAX <= block.len());
-    let (start, size) = (output.len(), size.ok_or(CORRUPT)?);
+    let start = output.len();
+    let size = size.ok_or(CORRUPT)?;
     if size > RECORDS_BYTES_MAX - start {
         return Err(TOO_LARGE);
     }

@@ -29,7 +29,8 @@ impl Batch<'_> {
             let metadata = SingleMessageMetadata { sequence_id, ..metadata_of(&record) };
             messages.push(metadata, record.value.unwrap_or_default());
         })?;
-        let (count, payload) = (messages.messages(), messages.finish());
+        let count = messages.messages();
+        let payload = messages.finish();
         let metadata = MessageMetadata {
             producer_name: PRODUCER_NAME.to_owned(),
             sequence_id,
@@ -48,7 +49,8 @@ impl Batch<'_> {
 fn metadata_of(record: &Record<'_>) -> SingleMessageMetadata {
     let mut properties = BTreeMap::new();
     for (name, value) in &record.headers {
-        let (name, value) = (String::from_utf8_lossy(name), value.unwrap_or_default());
+        let name = String::from_utf8_lossy(name);
+        let value = value.unwrap_or_default();
         match std::str::from_utf8(value) {
             Ok(text) => properties.insert(name.into_owned(), text.to_owned()),
             Err(_) => properties.insert(format!("{name}.base64"), STANDARD.encode(value)),

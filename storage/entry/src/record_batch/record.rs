@@ -53,7 +53,9 @@ pub(super) fn first_key(mut records: &[u8]) -> Option<&[u8]> {
 pub(super) fn take_start<'a>(rest: &mut &'a [u8], base_ms: i64) -> Option<(Record<'a>, &'a [u8])> {
     let mut fields = take_bytes(rest)??.get(1..)?;
     let timestamp_ms = base_ms.wrapping_add(take_varint(&mut fields, LONG_BYTES)?);
-    let (offset_delta, key, value) = (take_count(&mut fields)?, take_bytes(&mut fields)?, take_bytes(&mut fields)?);
+    let offset_delta = take_count(&mut fields)?;
+    let key = take_bytes(&mut fields)?;
+    let value = take_bytes(&mut fields)?;
     Some((Record { offset_delta, timestamp_ms, key, value, headers: Vec::new() }, fields))
 }
 

@@ -138,7 +138,9 @@ fn take_record(records: &mut Bytes, before: Position) -> Option<LiveEntry> {
     let ledger = LedgerId(before.ledger.0.checked_add(varint::take(records).ok()?)?);
     let entry_base = if ledger == before.ledger { before.entry.0 } else { 0 };
     let position = Position::new(ledger, entry_base.checked_add_unsigned(varint::take(records).ok()?)?);
-    let (words, head, body) = (varint::take(records).ok()?, varint::take(records).ok()?, varint::take(records).ok()?);
+    let words = varint::take(records).ok()?;
+    let head = varint::take(records).ok()?;
+    let body = varint::take(records).ok()?;
     let words = (0..words).map(|_| records.try_get_i64().ok()).collect::<Option<Vec<_>>>()?;
     let mut take = |length| usize::try_from(length).ok().filter(|n| *n <= records.len()).map(|n| records.split_to(n));
     let data = EntryData::new(take(head)?, take(body)?);

@@ -117,7 +117,8 @@ impl CompactedLog {
         if (summary, ledger) == (self.summary, self.ledger) {
             return;
         }
-        (self.summary, self.ledger) = (summary, ledger);
+        self.summary = summary;
+        self.ledger = ledger;
         (self.rows, self.cache) = Default::default();
         let mut waiters = Vec::new();
         for fetch in self.fetches.values_mut() {
@@ -274,7 +275,8 @@ impl CompactedLog {
             Target::Scan(_) => (block, SCAN_BLOCKS.min((self.blocks() - block) as u64)),
             Target::Block(_) | Target::Replaced => (block, 1),
         };
-        let (first, entries_max) = (first as u64, u32::try_from(count).unwrap_or(1));
+        let first = first as u64;
+        let entries_max = u32::try_from(count).unwrap_or(1);
         let ctx = submit(AttachmentRequest::Read { ledger, first, entries_max, bytes_max: READ_BYTES });
         self.fetches.insert(ctx, Fetch { target, waiters: vec![(ticket, query)] });
         CompactedRead::Pending

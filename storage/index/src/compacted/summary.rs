@@ -109,9 +109,13 @@ impl Summary {
         let mut bytes = bytes.strip_prefix(&[VERSION])?;
         let horizon = take_position(&mut bytes)?;
         let mut count = || bytes.try_get_u64().ok();
-        let (entries, messages, stored, blocks) = (count()?, count()?, count()?, count()?);
+        let entries = count()?;
+        let messages = count()?;
+        let stored = count()?;
+        let blocks = count()?;
         let last = if blocks > 0 { Some((take_position(&mut bytes)?, bytes.try_get_i32().ok()?)) } else { None };
-        let (kafka, first) = (KafkaState::take(&mut bytes), take_position(&mut bytes));
+        let kafka = KafkaState::take(&mut bytes);
+        let first = take_position(&mut bytes);
         Some(Self { horizon, entries, messages, bytes: stored, blocks, first, last, kafka })
     }
 }

@@ -27,7 +27,8 @@ fn entry(position: Position, ms: u64, payload: &[u8], live: Option<AckSet>) -> L
 
 /// Incompressible entries with gaps between their positions. The `n`th has the timestamp `10 * n`.
 fn random_entries(seed: u64, count: u64, bytes_max: u64) -> Vec<LiveEntry> {
-    let (mut rng, mut at) = (Rng::new(seed), Position::new(LedgerId(5), 0));
+    let mut rng = Rng::new(seed);
+    let mut at = Position::new(LedgerId(5), 0);
     let next = |n| {
         at = match rng.range(0, 20) {
             0 => Position::new(LedgerId(at.ledger.0 + rng.range(1, 300)), 0),
@@ -66,7 +67,8 @@ impl Rig {
 
     /// Writes and commits a log, unless `steps` effects run out first.
     fn write(&mut self, entries: &[LiveEntry], steps: usize) -> Result<bool, AttachmentError> {
-        let (mut writer, mut is_committing) = (Writer::new(), false);
+        let mut writer = Writer::new();
+        let mut is_committing = false;
         self.call(|_, submit| {
             entries.chunks(50).for_each(|chunk| writer.push(pack(chunk), submit));
             writer.finish(HORIZON, submit);
@@ -126,7 +128,8 @@ impl Rig {
 
 #[test]
 fn entries_are_found_by_position_and_time() {
-    let (mut rig, entries) = (Rig::new(), random_entries(1, 400, 4_000));
+    let mut rig = Rig::new();
+    let entries = random_entries(1, 400, 4_000);
     rig.compact(&entries);
     let summary = *rig.log.summary().unwrap();
     assert!(summary.blocks > 2 * index::PAGE_ROWS as u64, "the index has several pages");
@@ -135,7 +138,8 @@ fn entries_are_found_by_position_and_time() {
         (400, 266 + 134 * 3, Some((entries[399].position, 65)))
     );
     for (n, entry) in entries.iter().enumerate().rev() {
-        let (at, before) = (entry.position, n.checked_sub(1).map_or(Position::EARLIEST, |n| entries[n].position));
+        let at = entry.position;
+        let before = n.checked_sub(1).map_or(Position::EARLIEST, |n| entries[n].position);
         assert_eq!(rig.read(|log, submit| log.get(at, 0, submit)), std::slice::from_ref(entry));
         assert_eq!(rig.log.entries_between(at.previous(), HORIZON), 400 - n as u64);
         assert_eq!(rig.read(|log, submit| log.read(before.next(), 0, submit))[0], *entry);
@@ -148,7 +152,8 @@ fn entries_are_found_by_position_and_time() {
 
 #[test]
 fn a_lookup_takes_one_read_and_none_from_the_cache() {
-    let (mut rig, entries) = (Rig::new(), random_entries(2, 150, 2_000));
+    let mut rig = Rig::new();
+    let entries = random_entries(2, 150, 2_000);
     rig.compact(&entries);
     rig.read(|log, submit| log.get(entries[149].position, 0, submit));
     let requests = rig.last_ctx;
@@ -181,7 +186,8 @@ fn large_entries_and_an_empty_log_round_trip() {
 
 #[test]
 fn a_pending_read_continues_on_the_log_that_replaces_its_own() {
-    let (mut rig, old) = (Rig::new(), random_entries(4, 10, 100));
+    let mut rig = Rig::new();
+    let old = random_entries(4, 10, 100);
     rig.compact(&old);
     assert_eq!(rig.log.read(Position::EARLIEST, 7, &mut |_| u64::MAX), CompactedRead::Pending);
     rig.compact(&old[5..]);
@@ -192,7 +198,8 @@ fn a_pending_read_continues_on_the_log_that_replaces_its_own() {
 
 #[test]
 fn a_crash_at_any_step_leaves_the_old_log_or_the_new_one() {
-    let (old, new) = (random_entries(5, 20, 100), random_entries(6, 120, 100));
+    let old = random_entries(5, 20, 100);
+    let new = random_entries(6, 120, 100);
     for steps in 0.. {
         let mut rig = Rig::new();
         rig.compact(&old);
@@ -210,7 +217,8 @@ fn a_crash_at_any_step_leaves_the_old_log_or_the_new_one() {
 
 #[test]
 fn a_full_disk_fails_the_writer_and_keeps_the_old_log() {
-    let (mut rig, old) = (Rig::new(), random_entries(7, 20, 100));
+    let mut rig = Rig::new();
+    let old = random_entries(7, 20, 100);
     rig.compact(&old);
     rig.storage.storage.is_full = true;
     assert!(matches!(rig.write(&random_entries(8, 200, 100), 10_000), Err(AttachmentError::Unavailable { .. })));

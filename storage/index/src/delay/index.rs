@@ -126,7 +126,8 @@ impl DelayIndex {
             return;
         }
         // One record releases the whole ledger, and dispatchers then hold again what is not due.
-        let (ledger, due_ms) = (position.ledger, due_ms.max(now_ms + LEDGER_RELEASE_MS));
+        let ledger = position.ledger;
+        let due_ms = due_ms.max(now_ms + LEDGER_RELEASE_MS);
         if self.by_ledger.get(&ledger).is_none_or(|known| due_ms < *known) {
             if let Some(later) = self.by_ledger.insert(ledger, due_ms) {
                 self.recent.remove(&Record::of_ledger(later, ledger));

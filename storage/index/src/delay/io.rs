@@ -118,7 +118,8 @@ impl Download {
     }
 
     fn request(&self, requests: &mut Requests) {
-        let (ledger, first) = (self.ledger, self.missing.start);
+        let ledger = self.ledger;
+        let first = self.missing.start;
         let entries_max = u32::try_from(self.missing.end.saturating_sub(first)).unwrap_or(u32::MAX);
         requests.push(self.token, AttachmentRequest::Read { ledger, first, entries_max, bytes_max: READ_BYTES });
     }

@@ -100,7 +100,8 @@ impl PositionSet {
     /// Adds the position of an entry; false if it is a member already.
     pub(crate) fn insert(&mut self, position: Position) -> bool {
         let bitmap = self.ledgers.entry(position.ledger).or_default();
-        let (index, mask) = (bit(position) / WORD_BITS, 1 << (bit(position) % WORD_BITS));
+        let index = bit(position) / WORD_BITS;
+        let mask = 1 << (bit(position) % WORD_BITS);
         if bitmap.words.len() <= index {
             self.words += index + 1 - bitmap.words.len();
             bitmap.words.resize(index + 1, 0);
@@ -160,7 +161,8 @@ impl PositionSet {
     pub(crate) fn decode(input: &mut &[u8]) -> Option<Self> {
         let mut set = Self::default();
         for _ in 0..input.try_get_u64().ok()? {
-            let (ledger, mut bitmap) = (LedgerId(input.try_get_u64().ok()?), Bitmap::default());
+            let ledger = LedgerId(input.try_get_u64().ok()?);
+            let mut bitmap = Bitmap::default();
             while let (zeros, words @ 1..) = (input.try_get_u32().ok()?, input.try_get_u32().ok()?) {
                 bitmap.words.resize(Some(bitmap.words.len() + zeros as usize).filter(|len| *len < WORDS_MAX)?, 0);
                 for _ in 0..words {
@@ -185,7 +187,9 @@ mod tests {
     #[test]
     fn it_agrees_with_a_plain_set() {
         for seed in 0..20 {
-            let (mut rng, mut set, mut model) = (Rng::new(seed), PositionSet::default(), BTreeSet::new());
+            let mut rng = Rng::new(seed);
+            let mut set = PositionSet::default();
+            let mut model = BTreeSet::new();
             for _ in 0..seed * 3 {
                 let first = at(LedgerId(rng.range(1, 4)), rng.range(0, 400) as usize);
                 let inserts = !rng.one_in(3);

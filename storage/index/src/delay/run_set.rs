@@ -85,7 +85,8 @@ impl RunSet {
     }
 
     pub(crate) fn add(&mut self, ledger: LedgerId, run: Run<3>, from: Record, requests: &mut Requests) {
-        let (source, records) = (Source::of_run(ledger, &run, from, requests), run.meta().rows);
+        let source = Source::of_run(ledger, &run, from, requests);
+        let records = run.meta().rows;
         self.members.push(Member { source, stored: Some((ledger, run)), records, failures: 0, retry_at: None });
     }
 

@@ -82,7 +82,8 @@ impl Saver {
         if self.running.is_some() {
             return None; // I1
         }
-        let (stored, chain) = (log.store().attached(SetName::Delay), log.chain());
+        let stored = log.store().attached(SetName::Delay);
+        let chain = log.chain();
         let is_empty = index.held.is_empty() && !index.has_edits();
         let is_saved = if is_empty { stored.is_none() } else { self.saved == (index.changes, scanned) };
         if is_saved && !self.is_requested {
@@ -104,10 +105,12 @@ impl Saver {
         if now.mono < due && !self.is_requested {
             return Some(due);
         }
-        (self.unsaved_since, self.is_requested) = (None, false);
+        self.unsaved_since = None;
+        self.is_requested = false;
         let state = SetState { scanned, has_edits: index.has_edits() }.encode();
         let commit = SetCommit { set: SetName::Delay, ledgers: Vec::new(), state };
-        let (token, changes) = (requests.token(), index.changes);
+        let token = requests.token();
+        let changes = index.changes;
         let mut save =
             Save { token, upload: None, snapshot: None, commit, changes, scanned, has_edits: index.has_edits() };
         match stored {
@@ -118,7 +121,8 @@ impl Saver {
                 let mut upload = Upload::start(requests);
                 upload.append(snapshot::encode(index, &unwritten, &saved_runs), true, requests);
                 save.commit.ledgers.extend(saved_runs.iter().map(|run| run.ledger));
-                (save.token, save.upload) = (upload.token, Some(upload));
+                save.token = upload.token;
+                save.upload = Some(upload);
             }
         }
         if save.upload.is_none() {
@@ -136,7 +140,8 @@ impl Saver {
     ) -> Option<(u64, Result<(), AttachmentError>)> {
         if let (Some(save @ Save { upload: Some(_), .. }), Ok(response)) = (&mut self.running, &result) {
             let snapshot = save.upload.as_mut()?.handle(response, requests)?;
-            (save.upload, save.snapshot) = (None, Some(snapshot));
+            save.upload = None;
+            save.snapshot = Some(snapshot);
             save.commit.ledgers.insert(0, snapshot);
             requests.push(save.token, save.request());
             return None;

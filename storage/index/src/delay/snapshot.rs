@@ -75,7 +75,8 @@ pub(crate) fn encode(index: &DelayIndex, unwritten: &[Record], runs: &[SavedRun]
 pub(crate) fn restore(entries: &[Bytes], index: &mut DelayIndex) -> Option<Vec<SavedRun>> {
     let bytes = entries.concat();
     let input = &mut &bytes[..];
-    let (held, cancelled) = (PositionSet::decode(input)?, PositionSet::decode(input)?);
+    let held = PositionSet::decode(input)?;
+    let cancelled = PositionSet::decode(input)?;
     let rescheduled = list(input, |input| {
         let Record { due_ms, position } = record(input)?;
         Some((
@@ -85,11 +86,15 @@ pub(crate) fn restore(entries: &[Bytes], index: &mut DelayIndex) -> Option<Vec<S
     })?;
     let recent = list(input, record)?;
     let runs = list(input, |input| {
-        let (ledger, rows) = (LedgerId(input.try_get_u64().ok()?), input.try_get_u64().ok()?);
+        let ledger = LedgerId(input.try_get_u64().ok()?);
+        let rows = input.try_get_u64().ok()?;
         let meta = RunMeta { rows, data_blocks: input.try_get_u32().ok()?, index_blocks: input.try_get_u32().ok()? };
         Some(SavedRun { ledger, meta, from: record(input)? })
     })?;
-    (index.held, index.cancelled, index.rescheduled, index.recent) = (held, cancelled, rescheduled, recent);
+    index.held = held;
+    index.cancelled = cancelled;
+    index.rescheduled = rescheduled;
+    index.recent = recent;
     Some(runs)
 }
 

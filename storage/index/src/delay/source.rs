@@ -61,7 +61,8 @@ impl Source {
         let is_low = self.reader.buffered_blocks() <= blocks as usize / 2 && !wanted.is_empty();
         if let Some(ledger) = self.ledger.filter(|_| is_low && !self.is_reading) {
             self.is_reading = true;
-            let (first, entries_max) = (u64::from(wanted.start), blocks.min(wanted.end - wanted.start));
+            let first = u64::from(wanted.start);
+            let entries_max = blocks.min(wanted.end - wanted.start);
             requests.push(self.token, AttachmentRequest::Read { ledger, first, entries_max, bytes_max: READ_BYTES });
         }
     }

@@ -180,7 +180,8 @@ impl DelayStore {
         });
         self.discard_retired(log);
         self.share.set(index.buffered() + self.runs.records_in_memory());
-        (index.is_full, index.runs_due_ms) = (self.share.is_full(), self.runs.due_times().min());
+        index.is_full = self.share.is_full();
+        index.runs_due_ms = self.runs.due_times().min();
         let has_yielded = released == RELEASE_MAX || copied >= COPY_MAX || budget == 0;
         self.deadline = earliest(self.deadline, if has_yielded { Some(now.mono) } else { self.next_poll(index, now) });
         released + copied + COPY_MAX - budget

@@ -68,7 +68,8 @@ impl EditFrame {
     /// `None` for any other frame.
     pub fn decode(frame: &[u8]) -> Option<Self> {
         let input = &mut frame.strip_prefix(&PREFIX[..])?;
-        let (kind, request) = (input.try_get_u8().ok()?, input.try_get_u64().ok()?);
+        let kind = input.try_get_u8().ok()?;
+        let request = input.try_get_u64().ok()?;
         match kind {
             KIND_EDITS => {
                 Some(Self::Edits { request, edits: list(input, |input| Some((take_position(input)?, edit(input)?)))? })
@@ -119,7 +120,8 @@ pub struct EditSender {
 impl Default for EditSender {
     fn default() -> Self {
         let (queued, in_flight, resend, undefer) = Default::default();
-        let (pass, deferred) = (Some(Position::EARLIEST), Some(BTreeSet::new()));
+        let pass = Some(Position::EARLIEST);
+        let deferred = Some(BTreeSet::new());
         Self { link: None, pass, queued, in_flight, request: 0, resend, deferred, undefer }
     }
 }
@@ -129,7 +131,8 @@ impl EditSender {
     pub fn queue(&mut self, position: Position) {
         self.queued.insert(position);
         if self.queued.len() > QUEUED_MAX {
-            (self.queued, self.pass) = (BTreeSet::new(), Some(Position::EARLIEST));
+            self.queued = BTreeSet::new();
+            self.pass = Some(Position::EARLIEST);
         }
     }
 
@@ -228,7 +231,9 @@ mod tests {
 
     #[test]
     fn pages_are_repeated_until_confirmed_and_missing_entries_hold_back_no_others() {
-        let (mut index, mut sender, now) = (DelayIndex::default(), EditSender::default(), Mono(0));
+        let mut index = DelayIndex::default();
+        let mut sender = EditSender::default();
+        let now = Mono(0);
         (0..600).for_each(|entry| index.cancel(at(entry)));
         assert!(index.reschedule(at(600), 5, 9, 1));
         let (request, first) = page(&mut sender, 1, &index, now).unwrap();
@@ -250,7 +255,9 @@ mod tests {
 
     #[test]
     fn an_entry_that_never_arrives_stops_counting_as_unconfirmed() {
-        let (mut index, mut sender, mut now) = (DelayIndex::default(), EditSender::default(), Mono(0));
+        let mut index = DelayIndex::default();
+        let mut sender = EditSender::default();
+        let mut now = Mono(0);
         index.cancel(at(0));
         for _ in 0..IGNORED_MAX {
             assert!(sender.first_unconfirmed().is_some());

@@ -24,7 +24,8 @@ struct World {
 
 impl World {
     fn new(budget: MemoryBudget) -> Self {
-        let (fixture, mut index) = (Fixture::new(), DelayIndex::default());
+        let fixture = Fixture::new();
+        let mut index = DelayIndex::default();
         let store = DelayStore::open(&mut index, &fixture.log, &budget, fixture.now.mono);
         let (tokens, events, entries) = Default::default();
         Self {
@@ -179,7 +180,9 @@ fn crash(world: &mut World, outcomes: &mut Outcomes) {
 }
 
 fn run(seed: u64) {
-    let (mut world, mut rng, mut outcomes) = (World::new(MemoryBudget::new(128)), Rng::new(seed), Outcomes::new());
+    let mut world = World::new(MemoryBudget::new(128));
+    let mut rng = Rng::new(seed);
+    let mut outcomes = Outcomes::new();
     for _ in 0..700 {
         match rng.below(100) {
             0..45 if !world.fixture.storage.is_full => {
@@ -227,7 +230,8 @@ fn records_move_to_few_runs_and_are_released_in_order_after_a_restart() {
     }
     world.save();
     assert!((2..=15).contains(&world.stored_runs()), "{}", world.stored_runs());
-    let (expected, scanned) = (world.list(1_000), world.store.scanned);
+    let expected = world.list(1_000);
+    let scanned = world.store.scanned;
     world.crash();
     assert_eq!(world.store.scanned, scanned, "nothing is scanned again");
     world.advance(99_999);
@@ -251,7 +255,8 @@ fn records_move_to_few_runs_and_are_released_in_order_after_a_restart() {
 #[test]
 fn a_jump_of_the_wall_clock_is_noticed_within_a_second() {
     let mut world = World::new(MemoryBudget::default());
-    let (soon, century) = (world.publish(3_600_000), world.publish(100 * 365 * 86_400_000));
+    let soon = world.publish(3_600_000);
+    let century = world.publish(100 * 365 * 86_400_000);
     assert_eq!(world.store.next_deadline(), Some(world.fixture.now.mono + Duration::from_secs(1)));
     world.fixture.now.wall_ms += 3_600_000;
     world.advance(1_000);

@@ -45,7 +45,8 @@ impl Run {
                 *self = Self::Copying { copying, messages: summary.map_or(0, |summary| summary.messages) };
                 return;
             }
-            let (chain, mut until) = (io.host.log().chain(), io.now());
+            let chain = io.host.log().chain();
+            let mut until = io.now();
             let last = chain.last_confirmed();
             if chain.end_of_closed(last.ledger).is_none() && chain.bytes_of(last.ledger) >= ROLLOVER_BYTES_MIN {
                 io.host.roll_over();

@@ -176,7 +176,8 @@ impl Copying {
             decompressed_bytes: 0,
             need: Need::Locations,
         };
-        let (work, writer) = (Some(Box::new(work)), Writer::new());
+        let work = Some(Box::new(work));
+        let writer = Writer::new();
         Self { horizon, work, job: None, feeder, read: None, writer, writes: VecDeque::new(), commit: None }
     }
 
@@ -226,7 +227,9 @@ impl Copying {
             let Some(entries) = io.take_entries(ticket)? else { return Ok(false) };
             io.charge(entries.iter().map(|entry| entry.data.len()).sum());
             work.read_up_to = entries.last().map_or(end, |entry| entry.position);
-            (work.entries, work.need, self.read) = (entries.into(), Need::Locations, None);
+            work.entries = entries.into();
+            work.need = Need::Locations;
+            self.read = None;
         }
         work.locations.as_mut().map_or(Ok(true), |locations| self.feeder.poll(locations, TASK, io))
     }

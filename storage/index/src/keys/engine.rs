@@ -90,7 +90,8 @@ impl Engine {
 
     /// Limits the memtable and the sort buffer, so that tests with few keys flush, merge and spill.
     pub fn limit_rows(&mut self, rows: usize) {
-        (self.sort_rows, self.allowance_max) = (rows.max(1), 2 * rows.max(1) * ROW_BYTES);
+        self.sort_rows = rows.max(1);
+        self.allowance_max = 2 * rows.max(1) * ROW_BYTES;
     }
 
     /// Starts a lookup. `id` is unique among the pending ones.
@@ -101,7 +102,8 @@ impl Engine {
         if self.waiters.len() >= LOOKUPS_MAX {
             return Err(LookupError::TooMany);
         }
-        let (now, lookup) = (host.now().mono, Lookup::new(Task::Lookup(id), self.index.seed, key));
+        let now = host.now().mono;
+        let lookup = Lookup::new(Task::Lookup(id), self.index.seed, key);
         let target = host.stable().max(host.compacted().map_or(Position::EARLIEST, |summary| summary.horizon));
         self.waiters.push_back(Waiter { id, target, deadline: now + LOOKUP_TIMEOUT, lookup });
         self.serves_until = now + IDLE_TIMEOUT;
@@ -149,7 +151,8 @@ impl Engine {
     }
 
     pub fn poll(&mut self, host: &mut dyn Host) -> Vec<Event> {
-        let (mut requests, mut events) = (std::mem::take(&mut self.requests), Vec::new());
+        let mut requests = std::mem::take(&mut self.requests);
+        let mut events = Vec::new();
         requests.deadline = None;
         let io = &mut Io { host, requests: &mut requests };
         let allowance = io.host.memory_allowance(self.memory_bytes()).min(self.allowance_max);
@@ -260,7 +263,8 @@ impl Engine {
                 let Some(response) = io.take_response(ctx) else { return };
                 io.host.adopt_compacted();
                 self.reopen_index(io);
-                (self.cache, self.reset) = (Cache::default(), None);
+                self.cache = Cache::default();
+                self.reset = None;
                 events.push(Event::Reset(response.map(drop).map_err(Error::from)));
             }
             Some(Reset::Requested { .. }) | None => (),

@@ -48,7 +48,8 @@ impl Hashing {
     }
 
     fn add_entry(&mut self, entry: &LiveEntry, rows: &mut Vec<Row>) {
-        let (head, position) = (StoredHead::decode(&entry.data.head).ok(), entry.position);
+        let head = StoredHead::decode(&entry.data.head).ok();
+        let position = entry.position;
         let region = head.and_then(|head| head.origin).map_or(self.region, |origin| origin.region);
         let origin = Origin { region, tag: 0 };
         let stored = EntryInfo { position, origin, time_ms: head.map_or(0, |head| head.broker_timestamp_ms) };

@@ -116,7 +116,8 @@ impl Index {
         let Some((set, manifest)) = set.and_then(|set| Some((set, Manifest::of(set)?))) else {
             return Self::empty(seed, has_byte_keys);
         };
-        let (empty, stored) = (Self::empty(manifest.seed, has_byte_keys), manifest.coverage);
+        let empty = Self::empty(manifest.seed, has_byte_keys);
+        let stored = manifest.coverage;
         if stored.has_binary_keys && stored.has_byte_keys != has_byte_keys {
             return empty;
         }
@@ -156,7 +157,9 @@ impl Index {
             if let Some(selection @ Selection::Requested { .. }) = &mut self.selection {
                 *selection = Selection::Done(Err(error.clone()));
             }
-            (self.scan, self.error, self.scan_retry_at) = (Scan::Idle, Some(error), io.now() + RETRY);
+            self.scan = Scan::Idle;
+            self.error = Some(error);
+            self.scan_retry_at = io.now() + RETRY;
             io.wake_at(self.scan_retry_at);
         }
     }
@@ -183,7 +186,10 @@ impl Index {
                 io.charge(hashed.bytes);
             }
             self.unflushed_bytes += hashed.bytes;
-            (self.active, self.coverage, self.scan, self.error) = (hashed.memtable, hashed.coverage, Scan::Idle, None);
+            self.active = hashed.memtable;
+            self.coverage = hashed.coverage;
+            self.scan = Scan::Idle;
+            self.error = None;
         }
         self.poll_merge(io);
         // A hashing job returns a copy of the active memtable, which must not be frozen meanwhile.
@@ -210,7 +216,9 @@ impl Index {
         let Some(mut entries) = io.take_entries(ticket)? else { return Ok(()) };
         let last = entries.last().map_or(limit, |entry| entry.position.min(limit));
         entries.retain(|entry| entry.position <= last && !io.host.is_aborted(entry.position));
-        let (seed, region, coverage) = (self.seed, io.host.region(), self.coverage);
+        let seed = self.seed;
+        let region = io.host.region();
+        let coverage = self.coverage;
         let rules = io.host.key_rules();
         let hashing = Hashing { seed, region, rules, memtable: self.active.clone(), coverage, bytes: 0 };
         self.scan = Scan::Hashing(io.spawn(Task::Scan, move || hashing.run(&entries, last)));
@@ -218,7 +226,8 @@ impl Index {
     }
 
     fn should_scan(&self, demand: Demand, io: &mut Io<'_>) -> bool {
-        let (last, lag) = (self.coverage.last, lag_bytes(self.coverage.last, io));
+        let last = self.coverage.last;
+        let lag = lag_bytes(self.coverage.last, io);
         let is_selecting = matches!(self.selection, Some(Selection::Requested { target, .. }) if last < target);
         (is_selecting || last < demand.position || (demand.follows_tail && lag >= TAIL_BYTES))
             && last < io.host.stable()
@@ -259,7 +268,10 @@ impl Index {
         };
         self.frozen.append(&mut self.active);
         self.unflushed_bytes = 0;
-        let (seed, coverage, memtable, runs) = (self.seed, self.coverage, self.frozen.clone(), self.runs.to_vec());
+        let seed = self.seed;
+        let coverage = self.coverage;
+        let memtable = self.frozen.clone();
+        let runs = self.runs.to_vec();
         self.merging = Some(Merging::new(Plan { task, seed, coverage, memtable, runs, kept, pruning, sorter }));
     }
 
@@ -270,7 +282,9 @@ impl Index {
         }
         match result {
             Ok(Merged { runs, winners, tombstone_ms }) => {
-                (self.runs, self.frozen, self.error) = (runs.into(), Memtable::default(), None);
+                self.runs = runs.into();
+                self.frozen = Memtable::default();
+                self.error = None;
                 if let (Some((locations, feeder)), Some(Selection::Merging { horizon, messages })) =
                     (winners, &self.selection)
                 {
@@ -282,7 +296,8 @@ impl Index {
                 if let Some(selection) = &mut self.selection {
                     *selection = Selection::Done(Err(error.clone()));
                 }
-                (self.error, self.merge_retry_at) = (Some(error), io.now() + RETRY);
+                self.error = Some(error);
+                self.merge_retry_at = io.now() + RETRY;
             }
         }
     }
@@ -290,7 +305,8 @@ impl Index {
 
 /// The position before which no value is kept. A first compaction starts after any freed ledger, which may have had newer values.
 fn first_kept(io: &Io<'_>) -> Position {
-    let (chain, summary) = (io.host.log().chain(), io.host.compacted());
+    let chain = io.host.log().chain();
+    let summary = io.host.compacted();
     let stored = if summary.is_some() { io.compacted_start() } else { chain.first() };
     let has_values = summary.is_some_and(|summary| summary.entries > 0) || io.host.key_rules().has_hiding_cursor;
     if has_values { stored } else { stored.max(chain.dropped_up_to().next()) }

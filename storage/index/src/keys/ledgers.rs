@@ -52,7 +52,8 @@ impl Appender {
             && self.bytes_in_flight < APPEND_WINDOW_BYTES
             && let Some(block) = self.queue.pop_front()
         {
-            let (bytes, data) = (block.len(), EntryData::new(Bytes::new(), block));
+            let bytes = block.len();
+            let data = EntryData::new(Bytes::new(), block);
             self.bytes_in_flight += bytes;
             self.in_flight.push_back((io.submit(task, AttachmentRequest::Append { ledger, data }), bytes));
         }

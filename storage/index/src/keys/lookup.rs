@@ -113,7 +113,8 @@ impl Lookup {
     /// Starts again, because the index was replaced.
     pub(crate) fn restart(&mut self, io: &mut Io<'_>) {
         io.end(self.task);
-        (self.text_result, self.stage) = (None, Stage::Start);
+        self.text_result = None;
+        self.stage = Stage::Start;
     }
 
     pub(crate) fn poll(
@@ -130,7 +131,8 @@ impl Lookup {
                 Ok(None) => return Ok(None),
                 Ok(Some(found)) => found,
                 Err(LookupError::Failed(_)) if self.retries < RETRIES => {
-                    (self.retries, self.stage) = (self.retries + 1, Stage::Start); // I1
+                    self.retries = self.retries + 1;
+                    self.stage = Stage::Start; // I1
                     continue;
                 }
                 Err(error) => return Err(error),
@@ -142,7 +144,8 @@ impl Lookup {
             if has_value || !index.coverage.has_binary_keys || index.coverage.has_byte_keys {
                 return Ok(Some(found));
             }
-            (self.text_result, self.stage) = (Some(found), Stage::Start);
+            self.text_result = Some(found);
+            self.stage = Stage::Start;
         }
     }
 
@@ -151,8 +154,10 @@ impl Lookup {
         loop {
             self.stage = match &mut self.stage {
                 Stage::Start => {
-                    let (rows, runs) = (index.find_in_memory(hash).collect(), Arc::clone(&index.runs));
-                    let (coverage, run) = (index.coverage, runs.len());
+                    let rows = index.find_in_memory(hash).collect();
+                    let runs = Arc::clone(&index.runs);
+                    let coverage = index.coverage;
+                    let run = runs.len();
                     Stage::Searching(Search { rows, coverage, runs, run, blocks: 0..0, read: None })
                 }
                 Stage::Searching(search) => {
@@ -207,11 +212,13 @@ impl Search {
                 let run = &self.runs[self.run];
                 self.blocks = if run.filter.may_contain(hash) { run.run.blocks_of(hash[0]) } else { 0..0 };
             }
-            let (ledger, number) = (self.runs[self.run].ledger, self.blocks.start);
+            let ledger = self.runs[self.run].ledger;
+            let number = self.blocks.start;
             let block = if let Some(ctx) = self.read {
                 let Some(blocks) = io.take_blocks(ctx)? else { return Ok(false) };
                 let bytes = Bytes::copy_from_slice(blocks.first().ok_or(crate::runs::CorruptRun)?);
-                let (size, block) = (bytes.len(), Block::parse(bytes)?);
+                let size = bytes.len();
+                let block = Block::parse(bytes)?;
                 cache.insert(Key::Block(ledger, number), Item::Block(block.clone()), size);
                 block
             } else if let Some(Item::Block(block)) = cache.get(Key::Block(ledger, number)) {
@@ -222,7 +229,8 @@ impl Search {
             };
             let rows = block.rows_from(&[hash[0], hash[1], 0, 0, 0, 0]).map(KeyRow);
             self.rows.extend(rows.take_while(|row| row.hash() == hash));
-            (self.blocks.start, self.read) = (number + 1, None);
+            self.blocks.start = number + 1;
+            self.read = None;
         }
     }
 
@@ -257,7 +265,8 @@ impl Fetch {
                 return Err(Unreadable::TooLarge.into());
             }
         }
-        let (entries, index) = (std::mem::take(&mut self.entries), self.winner.index());
+        let entries = std::mem::take(&mut self.entries);
+        let index = self.winner.index();
         self.job = Some(io.spawn(task, move || extract(&entries, index)));
         Ok(None)
     }

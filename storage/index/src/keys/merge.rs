@@ -104,7 +104,8 @@ impl Work {
         let filter = filter.take().map(FilterBuilder::finish).unwrap_or_default();
         let (run, mut blocks) = std::mem::replace(writer, RunWriter::new(0)).finish();
         blocks.extend_from_slice(filter.pages());
-        (self.blocks, self.finished) = (blocks, Some((run, filter)));
+        self.blocks = blocks;
+        self.finished = Some((run, filter));
         self
     }
 }
@@ -145,7 +146,9 @@ impl Merging {
             finished: None,
         };
         let feeder = Feeder::new(merged.iter().map(|run| (run.ledger, 0)).collect());
-        let (work, output, spill) = (Some(Box::new(work)), Appender::default(), Appender::default());
+        let work = Some(Box::new(work));
+        let output = Appender::default();
+        let spill = Appender::default();
         Self { task, seed, coverage, runs, work, job: None, feeder, output, spill, commit: None }
     }
 
@@ -154,7 +157,8 @@ impl Merging {
         if let Some(mut work) = self.job.and_then(|job| io.take_output::<Box<Work>>(job)) {
             self.output.push(std::mem::take(&mut work.blocks));
             self.spill.push(work.sorter.as_mut().map(Sorter::take_blocks).unwrap_or_default());
-            (self.work, self.job) = (Some(work), None);
+            self.work = Some(work);
+            self.job = None;
         }
         let has_room = self.output.poll(task, io)? & self.spill.poll(task, io)?;
         let Some(work) = &mut self.work else { return Ok(None) };

@@ -94,7 +94,8 @@ impl Decoded {
 
     /// Adds the bytes that were decompressed to `cost`.
     fn plain(&self, cost: &mut usize) -> Result<Bytes, Unreadable> {
-        let (codec, size) = (self.metadata.compression(), self.metadata.uncompressed_size());
+        let codec = self.metadata.compression();
+        let size = self.metadata.uncompressed_size();
         if !self.metadata.encryption_keys.is_empty() {
             return Err(Unreadable::Encrypted);
         }
@@ -194,7 +195,8 @@ pub fn only_live(LiveEntry { data, live, .. }: LiveEntry) -> Result<EntryData, U
     if EntryFormat::of_head(&data.head) == EntryFormat::Kafka {
         return kafka::only_live(data, &live.to_wire()).map_err(|_| Unreadable::Malformed);
     }
-    let (mut last, mut has_dead) = (0, false);
+    let mut last = 0;
+    let mut has_dead = false;
     for (message, index) in Decoded::of(&data, &mut 0)?.batch(&mut 0)?.zip(0..) {
         if live.is_unacked(index) {
             last = index;
@@ -227,7 +229,8 @@ fn rewrite(
     growth_max: usize,
     cost: &mut usize,
 ) -> Result<Option<Bytes>, Unreadable> {
-    let (decoded, mut batch) = (Decoded::of(data, cost)?, BatchBuilder::default());
+    let decoded = Decoded::of(data, cost)?;
+    let mut batch = BatchBuilder::default();
     for (message, index) in decoded.batch(cost)?.zip(0..=last) {
         let BatchMessage { metadata, payload } = message?;
         if live.is_unacked(index) {

@@ -56,7 +56,8 @@ impl RunPlan {
                 state.start_offset = head.map_or(0, |head| head.index + 1).max(state.start_offset);
                 return false;
             }
-            (state.first_ms, state.first_bytes) = (time_ms, bytes);
+            state.first_ms = time_ms;
+            state.first_bytes = bytes;
         }
         state.bytes += bytes;
         true

@@ -116,7 +116,8 @@ impl Resolver {
     /// Sorts and reduces rows as a partial merge does.
     pub(crate) fn reduce(mut rows: Vec<Row>) -> Vec<Row> {
         rows.sort_unstable();
-        let (mut resolver, mut kept) = (Self::new(None), Vec::with_capacity(rows.len()));
+        let mut resolver = Self::new(None);
+        let mut kept = Vec::with_capacity(rows.len());
         let mut keep = |row: KeyRow| kept.push(row.0);
         rows.into_iter().for_each(|row| resolver.push(KeyRow(row), &mut keep));
         resolver.finish(&mut keep);
@@ -127,7 +128,8 @@ impl Resolver {
     pub(crate) fn push(&mut self, row: KeyRow, keep: &mut impl FnMut(KeyRow)) {
         if row.hash() != self.hash {
             self.finish(keep);
-            (self.hash, self.winner) = (row.hash(), None);
+            self.hash = row.hash();
+            self.winner = None;
         }
         if row.kind().is_some() {
             return add_message(&mut self.latest, row);

@@ -138,7 +138,8 @@ impl Loader {
         }
         while let Some(&(ledger, RunRecord { meta, filter_blocks, time_max_ms })) = self.records.get(self.loaded.len())
         {
-            let (read, total) = (self.blocks.len() as u32, meta.index_blocks + filter_blocks);
+            let read = self.blocks.len() as u32;
+            let total = meta.index_blocks + filter_blocks;
             if read < total {
                 self.read = Some(io.read_blocks(Task::Scan, ledger, meta.data_blocks + read, total - read, LOAD_BYTES));
                 return Ok(None);

@@ -56,9 +56,11 @@ impl<const N: usize> Block<N> {
             return Err(CorruptRun);
         }
         let len = data.get_u32_le() as usize;
-        let (mut minima, mut widths) = ([0; N], [0; N]);
+        let mut minima = [0; N];
+        let mut widths = [0; N];
         for column in 0..N {
-            (minima[column], widths[column]) = (data.get_u64_le(), data.get_u8());
+            minima[column] = data.get_u64_le();
+            widths[column] = data.get_u8();
         }
         let row_bytes = row_bytes(&widths);
         if len == 0 || widths.iter().any(|width| *width > 8) || len.checked_mul(row_bytes) != Some(data.len()) {
@@ -85,7 +87,8 @@ impl<const N: usize> Block<N> {
 
     /// The index of the first row that is not below `from`, or the length.
     pub fn lower_bound(&self, from: &Row<N>) -> usize {
-        let (mut low, mut high) = (0, self.len);
+        let mut low = 0;
+        let mut high = self.len;
         while low < high {
             let middle = low.midpoint(high);
             if self.row(middle) < *from {

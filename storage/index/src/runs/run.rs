@@ -45,7 +45,8 @@ impl<const N: usize> Run<N> {
     pub(crate) fn build(fences: Vec<(Row<N>, u64)>, rows: u64) -> (Self, Vec<Bytes>) {
         let encode = |fences: &[(Row<N>, u64)]| {
             let (rows, counts): (Vec<_>, Vec<_>) = fences.iter().map(|(row, before)| (*row, [*before])).unzip();
-            let (rows, mut out) = (Block::encode(&rows), Vec::new());
+            let rows = Block::encode(&rows);
+            let mut out = Vec::new();
             out.put_u32_le(rows.len() as u32);
             out.put(rows);
             out.put(Block::encode(&counts));
@@ -68,7 +69,8 @@ impl<const N: usize> Run<N> {
             if split > bytes.len() {
                 return Err(CorruptRun);
             }
-            let (rows, counts) = (Block::<N>::parse(bytes.split_to(split))?, Block::<1>::parse(bytes)?);
+            let rows = Block::<N>::parse(bytes.split_to(split))?;
+            let counts = Block::<1>::parse(bytes)?;
             if rows.len() != counts.len() || rows.len() > INDEX_BLOCK_ROWS {
                 return Err(CorruptRun);
             }

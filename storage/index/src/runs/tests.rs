@@ -6,7 +6,8 @@ use bytes::Bytes;
 
 /// Writes the rows, and opens the run again from its blocks.
 fn write(rows: &[Row<3>]) -> (Run<3>, Vec<Bytes>) {
-    let (mut writer, mut blocks) = (RunWriter::new(rows.len() as u64), Vec::new());
+    let mut writer = RunWriter::new(rows.len() as u64);
+    let mut blocks = Vec::new();
     for row in rows {
         writer.push(*row);
         if writer.pending_bytes() > 4_000 {
@@ -27,7 +28,8 @@ fn random_rows(rng: &mut Rng, count: u64, first_words: u64) -> Vec<Row<3>> {
 
 fn merged(runs: &[(Run<3>, Vec<Bytes>)], memory: Vec<Row<3>>, from: Row<3>) -> Vec<Row<3>> {
     let readers = runs.iter().map(|(run, _)| RunReader::new(run, from));
-    let (mut merge, mut rows) = (Merge::new(readers.chain([RunReader::of_rows(memory)]).collect()), Vec::new());
+    let mut merge = Merge::new(readers.chain([RunReader::of_rows(memory)]).collect());
+    let mut rows = Vec::new();
     loop {
         match merge.pop() {
             Next::Row((_, row)) => rows.push(row),

@@ -82,7 +82,8 @@ mod tests {
             token.publish();
             (token.tag(dir.path()), token)
         };
-        let ((first, _), (after_crash, token)) = (start(), start());
+        let (first, _) = start();
+        let (after_crash, token) = start();
         assert_eq!(first, after_crash);
         token.revoke();
         let (after_failure, _) = start();

@@ -72,7 +72,8 @@ mod tests {
     fn a_buffer_returns_only_when_its_last_slice_is_dropped() {
         let pool = BufferPool::default();
         let bytes = pool.wrap(pool.take(300_000));
-        let (address, slice) = (bytes.as_ptr(), bytes.slice(5..9));
+        let address = bytes.as_ptr();
+        let slice = bytes.slice(5..9);
         drop(bytes);
         assert!(pool.lock().is_empty());
         drop(slice);

@@ -140,7 +140,8 @@ impl DirectWriter {
             Err(error) if files::is_out_of_files(&error) => Ok(false),
             Err(error) if is_unsupported(&error) => {
                 tracing::info!(%error, "the file system does not support direct I/O; using buffered writes");
-                (self.unsupported, self.open) = (true, None);
+                self.unsupported = true;
+                self.open = None;
                 Ok(false)
             }
             done => done,

@@ -63,12 +63,14 @@ impl Extents {
     pub(crate) fn lookup(&mut self, now: Mono, id: ExtentId, bytes: u64) -> Lookup {
         self.penalty = self.penalty.saturating_sub(bytes);
         if let Some((usage, extent)) = self.loaded.get_mut(&id) {
-            (usage.read_bytes, usage.read_at) = (usage.read_bytes + bytes, now);
+            usage.read_bytes = usage.read_bytes + bytes;
+            usage.read_at = now;
             return Lookup::Hit(extent.clone());
         }
         let usage = self.others.entry(id).or_default();
         let is_due = !usage.is_passed_over && usage.read_bytes >= LOAD_AFTER_BYTES; // I1
-        (usage.read_bytes, usage.read_at) = (usage.read_bytes + bytes, now);
+        usage.read_bytes = usage.read_bytes + bytes;
+        usage.read_at = now;
         usage.is_passed_over |= is_due;
         if is_due && self.penalty == 0 && self.make_room(now) { Lookup::Load } else { Lookup::Miss }
     }
@@ -120,7 +122,8 @@ mod tests {
 
     /// Reads records of a file's first extent. Returns how many requests the disk gets: short ones, and loads.
     fn read(extents: &mut Extents, now: Mono, file: u64, records: u64) -> (u64, u64) {
-        let (id, mut requests) = ((FileId(file), 0), (0, 0));
+        let id = (FileId(file), 0);
+        let mut requests = (0, 0);
         for _ in 0..records {
             match extents.lookup(now, id, RECORD_BYTES) {
                 Lookup::Hit(_) => (),
@@ -145,7 +148,8 @@ mod tests {
 
     #[test]
     fn only_a_consumed_extent_makes_room() {
-        let (mut extents, later) = (Extents::new(EXTENT_MEMORY_BYTES), START + CONSUMED_IDLE_MAX);
+        let mut extents = Extents::new(EXTENT_MEMORY_BYTES);
+        let later = START + CONSUMED_IDLE_MAX;
         assert_eq!(read(&mut extents, START, 1, 32), (3, 1));
         assert_eq!(read(&mut extents, later, 2, 32), (32, 0), "I2");
         assert_eq!(read(&mut extents, later, 1, 32), (0, 0));
@@ -155,7 +159,8 @@ mod tests {
 
     #[test]
     fn a_wasted_extent_pauses_loading() {
-        let (mut extents, later) = (Extents::new(u64::MAX), START + IDLE_MAX);
+        let mut extents = Extents::new(u64::MAX);
+        let later = START + IDLE_MAX;
         assert_eq!(read(&mut extents, START, 1, 5), (3, 1));
         extents.expire(later);
         assert_eq!([2, 3, 4].map(|file| read(&mut extents, later, file, 64).1), [0, 0, 1], "I3");

@@ -40,7 +40,8 @@ impl Preallocation {
     /// # Errors
     /// I/O errors, including no space or descriptors ([`files::is_zeroed`], [`files::is_out_of_files`]). No file is left behind.
     pub(crate) fn begin(files: &LogFiles, file: FileId) -> io::Result<Self> {
-        let (path, bytes) = (files.new_path(file), files.file_bytes());
+        let path = files.new_path(file);
+        let bytes = files.file_bytes();
         let made = OpenOptions::new().read(true).write(true).create(true).truncate(true).open(&path)?;
         let mut new = Self {
             file,

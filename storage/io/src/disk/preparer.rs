@@ -134,8 +134,8 @@ impl Preparer {
 
     /// Shrinks the pool, or adds spare files to it, by one step.
     fn maintain_pool(&mut self) -> Result<(), (FileId, io::Error)> {
-        let (now, DiskOptions { file_bytes, pool_files_max, spare_files, .. }) =
-            (self.shared.now(), self.shared.options.clone());
+        let now = self.shared.now();
+        let DiskOptions { file_bytes, pool_files_max, spare_files, .. } = self.shared.options.clone();
         let free_files =
             self.shared.files.volume_space().map_or(0, |(free, _)| free).min(self.capacity_left()) / file_bytes;
         let low_space = self.blocked || free_files < AMPLE_FILES;
@@ -224,7 +224,8 @@ impl Preparer {
 
     /// What to do about the file that is being filled, if any.
     fn fill_action(&self) -> Option<FillAction> {
-        let (new_file, shared) = (self.new_file.as_ref()?, &self.shared);
+        let new_file = self.new_file.as_ref()?;
+        let shared = &self.shared;
         let large = shared.group_bytes.load(Ordering::Relaxed) >= FILL_GROUP_BYTES_MAX;
         let urgent = large || shared.writer_blocked.load(Ordering::Relaxed);
         if new_file.is_zeroed() || (urgent && new_file.may_stop()) {

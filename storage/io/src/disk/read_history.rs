@@ -26,7 +26,8 @@ impl ReadHistory {
             self.0.pop_first(); // I1
         }
         let grain = |at: u64| (at.min(u32::MAX.into()) / GRAIN_BYTES) as usize;
-        let (read, end) = (self.0.entry(file).or_default(), grain(offset + len));
+        let read = self.0.entry(file).or_default();
+        let end = grain(offset + len);
         read.resize(read.len().max(end + 1), false);
         let is_first = !read[grain(offset + len / 2)];
         read[grain(offset)..end].fill(true);

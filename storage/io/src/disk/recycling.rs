@@ -118,7 +118,8 @@ mod tests {
 
     #[test]
     fn steps_are_rare_beside_a_quiet_topic_unless_the_surplus_is_large() {
-        let (before, now) = (Mono(0), Mono(0) + STEP_INTERVAL);
+        let before = Mono(0);
+        let now = Mono(0) + STEP_INTERVAL;
         let mut freed = RecyclePool::new((0..SURPLUS_FILES_MAX as u64 / 2).map(FileId).collect(), 0);
         assert_eq!(freed.step_delay(now, before), Duration::ZERO);
         assert_eq!(freed.step_delay(now, now) + STEP_INTERVAL, SLOW_STEP_INTERVAL);

@@ -10,7 +10,8 @@ use std::sync::atomic::Ordering;
 const RELEASE_BYTES_MIN: u64 = 1 << 20;
 
 pub(crate) fn run(shared: &Shared) {
-    let (mut inbox, mut last_quiet_write) = (shared.syncer.lock(), 0);
+    let mut inbox = shared.syncer.lock();
+    let mut last_quiet_write = 0;
     while !inbox.closing {
         let now = shared.now();
         let Some((plans, file)) = inbox.queue.begin_sync(now).and_then(|plans| Some((plans, inbox.file.take()?)))

@@ -90,7 +90,8 @@ impl Writer {
                 NextWrite::Idle if self.closed => return self.await_syncer(true),
                 NextWrite::Idle if self.closing => {
                     self.await_syncer(true);
-                    (self.closed, self.caching_until) = (true, Mono(0));
+                    self.closed = true;
+                    self.caching_until = Mono(0);
                     self.groups.close();
                 }
                 NextWrite::Idle => self.wait_for_work(),
@@ -174,7 +175,9 @@ impl Writer {
 
     /// Executes a plan, or fails the device.
     fn commit(&mut self, plan: WritePlan) {
-        let (start, id, bytes) = (self.shared.now(), plan.file, plan.len());
+        let start = self.shared.now();
+        let id = plan.file;
+        let bytes = plan.len();
         self.files.retain(|file, _| *file >= id); // Earlier files are sealed.
         if !plan.cached.is_empty() {
             self.caching_until = start + CACHING_HOLD;

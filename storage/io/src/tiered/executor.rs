@@ -35,7 +35,8 @@ impl Executor {
     /// # Errors
     /// If not even the memory tier of the cache can be created.
     pub async fn open(store: Store, options: &CacheOptions) -> std::io::Result<Self> {
-        let (store, cache) = (Arc::new(store), Cache::open(options).await.map_err(std::io::Error::other)?);
+        let store = Arc::new(store);
+        let cache = Cache::open(options).await.map_err(std::io::Error::other)?;
         Ok(Self { reader: Arc::new(Reader::new(Arc::clone(&store), cache, options.memory_bytes / 2)), store })
     }
 
@@ -58,7 +59,8 @@ impl Executor {
             StoreRequest::Journal(request) => return Box::pin(self.execute_journal(request)).await,
             StoreRequest::Search(search) => return self.reader.search(search).await.map(StoreResponse::Found),
             StoreRequest::Write { upload, part, sections } => {
-                let (bucket, key) = (&upload.bucket, upload.key(part));
+                let bucket = &upload.bucket;
+                let key = upload.key(part);
                 return in_time(bucket, &key, self.write(bucket, &key, sections)).await.map(StoreResponse::Written);
             }
             StoreRequest::ReadStamp(stamp) => {
@@ -83,7 +85,8 @@ impl Executor {
     }
 
     async fn execute_journal(&self, request: JournalRequest) -> StoreResult {
-        let (bucket, first_key) = (request.upload().bucket.clone(), request.upload().key(0));
+        let bucket = request.upload().bucket.clone();
+        let first_key = request.upload().key(0);
         match request {
             JournalRequest::Flush(flush) => {
                 let (object, written) = compute(move || flush.encode()).await?;
@@ -127,7 +130,8 @@ impl Executor {
     }
 
     async fn put_checked(&self, bucket: &str, key: &str, object: Bytes) -> Result<(), StoreError> {
-        let (length, end) = (object.len() as u64, object[object.len() - CHECKED_BYTES..].to_vec());
+        let length = object.len() as u64;
+        let end = object[object.len() - CHECKED_BYTES..].to_vec();
         self.store.put(bucket, key, object).await?;
         // One more byte is requested, to notice a longer object.
         let problem = match self.store.get(bucket, key, length - CHECKED_BYTES as u64..length + 1).await {

@@ -115,7 +115,9 @@ impl ReadAhead {
 fn spans(read: &ReadRequest, part: usize, from: u64, wanted: Range<u64>, step: u64) -> (Vec<Span>, u64) {
     let own = (part..read.location.extents.len()).map(|part| (&read.location, part));
     let next = read.next.iter().flat_map(|next| (0..next.extents.len()).map(move |part| (next, part)));
-    let (mut spans, mut distance, mut from) = (Vec::new(), 0, Some(from));
+    let mut spans = Vec::new();
+    let mut distance = 0;
+    let mut from = Some(from);
     for (location, part) in own.chain(next) {
         if distance >= wanted.end {
             break;
@@ -167,7 +169,9 @@ mod tests {
 
     #[test]
     fn i1_i2_a_run_fetches_each_block_once_from_its_third_on_and_into_the_next_ledger() {
-        let (mut planner, now, mut fetched) = (ReadAhead::new(32 * MIB), Instant::now(), Vec::new());
+        let mut planner = ReadAhead::new(32 * MIB);
+        let now = Instant::now();
+        let mut fetched = Vec::new();
         for (ledger, from) in (0..32).map(|from| (1, from)).chain([(2, 0)]) {
             fetched.extend(read(&mut planner, now, "a", ledger, from));
             assert_eq!(read(&mut planner, now, "a", ledger, from), []);
@@ -178,7 +182,8 @@ mod tests {
 
     #[test]
     fn i3_many_readers_of_one_tenant_leave_another_its_share() {
-        let (mut planner, now) = (ReadAhead::new(32 * MIB), Instant::now());
+        let mut planner = ReadAhead::new(32 * MIB);
+        let now = Instant::now();
         let mut run =
             |now, tenant, ledger| (0..4).map(|from| read(&mut planner, now, tenant, ledger, from).len()).sum::<usize>();
         let windows: Vec<_> = (0..33).map(|reader| run(now, "a", 10 * reader)).collect();
@@ -188,7 +193,8 @@ mod tests {
 
     #[test]
     fn the_number_of_runs_is_bounded() {
-        let (mut planner, now) = (ReadAhead::new(MIB), Instant::now());
+        let mut planner = ReadAhead::new(MIB);
+        let now = Instant::now();
         (0..5000).for_each(|n| drop(read(&mut planner, now + Duration::from_millis(n), "a", 2 * n, 0)));
         assert!((RUNS_MAX / 4..=RUNS_MAX).contains(&planner.runs.len()));
     }

@@ -68,7 +68,8 @@ enum Item {
 
 impl Reader {
     pub(crate) fn new(store: Arc<Store>, cache: Cache, read_ahead_bytes: u64) -> Self {
-        let (slots, read_ahead) = ([READS_MAX, READS_AHEAD_MAX].map(Semaphore::new), ReadAhead::new(read_ahead_bytes));
+        let slots = [READS_MAX, READS_AHEAD_MAX].map(Semaphore::new);
+        let read_ahead = ReadAhead::new(read_ahead_bytes);
         Self { store, cache, slots, tenants: Mutex::default(), read_ahead: Mutex::new(read_ahead) }
     }
 
@@ -111,7 +112,8 @@ impl Reader {
         // The directory ends with TENANT/NAMESPACE/.
         let named = || Arc::from(location.upload.name.rsplit('/').nth(2).unwrap_or_default());
         let tenant: Arc<str> = account.map_or_else(named, |account| format!("/{account}").into());
-        let (reader, slots) = (Arc::clone(self), self.slots_of(&tenant));
+        let reader = Arc::clone(self);
+        let slots = self.slots_of(&tenant);
         (tenant, Part { reader, slots, priority: Priority::Demand, location, number })
     }
 
@@ -163,12 +165,15 @@ impl Part {
     /// Caches adjacent blocks with at most one GET. Each is copied, so that it keeps no other alive.
     async fn load_together(&self, blocks: &[Block]) -> Result<(), StoreError> {
         let _slots = self.acquire().await?; // I2
-        let (part, range) = (self.clone(), blocks[0].bytes.start..blocks[blocks.len() - 1].bytes.end);
+        let part = self.clone();
+        let range = blocks[0].bytes.start..blocks[blocks.len() - 1].bytes.end;
         let start = range.start;
         let get = async move { part.get(range).await }.boxed().shared();
         let load = async |block: &Block| {
             let fetch = || {
-                let (get, part, block) = (get.clone(), self.clone(), block.clone());
+                let get = get.clone();
+                let part = self.clone();
+                let block = block.clone();
                 async move {
                     let stored = slice(&get.await?, start, block.bytes.clone());
                     block.check(&stored).map_err(|error| damaged(&part.location, part.number, &error))?; // I1
@@ -191,7 +196,8 @@ impl Part {
     }
 
     async fn load(&self, item: Item) -> Result<Bytes, StoreError> {
-        let (key, cache) = (self.key(&self.range(&item)), &self.reader.cache);
+        let key = self.key(&self.range(&item));
+        let cache = &self.reader.cache;
         let (stored, source) = match cache.get_from_memory(&key) {
             Some(stored) => (stored, Source::Memory),
             None => {
@@ -237,7 +243,8 @@ impl Part {
         let both =
             async { Some([self.slots[queue].acquire().await.ok()?, self.reader.slots[queue].acquire().await.ok()?]) };
         timeout(QUEUE_TIMEOUT, both).await.ok().flatten().ok_or_else(|| {
-            let (bucket, key) = (&self.location.upload.bucket, self.location.upload.key(self.number));
+            let bucket = &self.location.upload.bucket;
+            let key = self.location.upload.key(self.number);
             StoreError::unavailable(format!(
                 "cannot read object {key} in bucket {bucket}: earlier reads are still waiting for the store: check the store \
                  and the network"

@@ -86,7 +86,8 @@ async fn gets(executor: &Executor, work: impl Future<Output = ()>) -> u64 {
 
 #[tokio::test]
 async fn a_sequential_read_fetches_each_block_once_in_bounded_memory() {
-    let (root, executor) = (tempfile::tempdir().unwrap(), open(None, 8 * MIB, None).await);
+    let root = tempfile::tempdir().unwrap();
+    let executor = open(None, 8 * MIB, None).await;
     let location = upload(&executor, root.path(), 48).await;
     let all = async {
         for id in 0..96 {
@@ -100,7 +101,8 @@ async fn a_sequential_read_fetches_each_block_once_in_bounded_memory() {
 
 #[tokio::test]
 async fn a_large_window_fetches_several_blocks_with_each_get() {
-    let (root, executor) = (tempfile::tempdir().unwrap(), open(None, 64 * MIB, None).await);
+    let root = tempfile::tempdir().unwrap();
+    let executor = open(None, 64 * MIB, None).await;
     let location = upload(&executor, root.path(), 96).await;
     let all = async {
         for id in 0..192 {
@@ -121,7 +123,8 @@ async fn a_large_window_fetches_several_blocks_with_each_get() {
 
 #[tokio::test]
 async fn concurrent_seeks_share_two_gets_and_a_small_extent_takes_one() {
-    let (root, executor) = (tempfile::tempdir().unwrap(), open(None, 64 * MIB, None).await);
+    let root = tempfile::tempdir().unwrap();
+    let executor = open(None, 64 * MIB, None).await;
     for (entries, expected) in [(16, 2), (3, 1)] {
         let location = upload(&executor, root.path(), entries).await;
         let seeks = futures_util::future::join_all((0..30).map(|n| read(&executor, &location, n % 3, false)));
@@ -135,7 +138,8 @@ async fn concurrent_seeks_share_two_gets_and_a_small_extent_takes_one() {
 
 #[tokio::test]
 async fn a_changed_or_missing_object_is_damaged_and_a_missing_directory_unavailable() {
-    let (root, executor) = (tempfile::tempdir().unwrap(), open(None, 64 * MIB, None).await);
+    let root = tempfile::tempdir().unwrap();
+    let executor = open(None, 64 * MIB, None).await;
     let location = upload(&executor, root.path(), 8).await;
     let verify = async || executor.execute(StoreRequest::Verify(Arc::clone(&location))).await;
     let file = root.path().join(location.upload.key(1));
@@ -165,7 +169,8 @@ async fn a_changed_or_missing_object_is_damaged_and_a_missing_directory_unavaila
 
 #[tokio::test]
 async fn the_disk_tier_serves_evicted_blocks_and_an_unusable_one_is_left_out() {
-    let (root, cache) = (tempfile::tempdir().unwrap(), tempfile::NamedTempFile::new().unwrap());
+    let root = tempfile::tempdir().unwrap();
+    let cache = tempfile::NamedTempFile::new().unwrap();
     for (directory, is_usable) in [(root.path(), true), (cache.path(), false)] {
         let executor = open(None, 3 * MIB, Some(directory)).await;
         let location = upload(&executor, root.path(), 12).await;
@@ -180,7 +185,8 @@ async fn the_disk_tier_serves_evicted_blocks_and_an_unusable_one_is_left_out() {
 }
 
 async fn accept(listener: &TcpListener) -> (TcpStream, String) {
-    let (mut stream, mut head) = (listener.accept().await.unwrap().0, String::new());
+    let mut stream = listener.accept().await.unwrap().0;
+    let mut head = String::new();
     while !head.ends_with("\r\n\r\n") {
         head.push(char::from(stream.read_u8().await.unwrap()));
     }
@@ -196,7 +202,8 @@ async fn reject(mut stream: TcpStream, status: u16, code: &str) {
 #[tokio::test]
 async fn only_a_missing_object_is_damaged_and_each_error_has_its_remedy() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let (executor, location) = (open(Some(&listener), MIB, None).await, location("cold", "acme", 1));
+    let executor = open(Some(&listener), MIB, None).await;
+    let location = location("cold", "acme", 1);
     for (status, code, remedy) in [
         (404, "NoSuchKey", "restore it"),
         (404, "NoSuchBucket", "create the bucket"),
@@ -218,7 +225,8 @@ async fn only_a_missing_object_is_damaged_and_each_error_has_its_remedy() {
 #[tokio::test]
 async fn stalled_reads_of_one_tenant_do_not_delay_another() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let (executor, template) = (open(Some(&listener), MIB, None).await, location("cold", "acme", 1));
+    let executor = open(Some(&listener), MIB, None).await;
+    let template = location("cold", "acme", 1);
     let named =
         |name: String| Arc::new(Location { upload: Upload { name, ..template.upload.clone() }, ..(*template).clone() });
     let many: Vec<_> = (0..300).map(|n| named(format!("east/acme/orders/{n}"))).collect();
@@ -244,7 +252,8 @@ async fn stalled_reads_of_one_tenant_do_not_delay_another() {
 
 #[tokio::test]
 async fn a_check_tries_all_operations_and_leaves_nothing() {
-    let (root, executor) = (tempfile::tempdir().unwrap(), open(None, MIB, None).await);
+    let root = tempfile::tempdir().unwrap();
+    let executor = open(None, MIB, None).await;
     let bucket = root.path().to_str().unwrap().to_owned();
     let passed = ["write", "read", "list", "delete"].map(|operation| Check { operation, error: None });
     assert_eq!(check(executor.store(), &bucket, "east/").await, passed);

@@ -58,7 +58,8 @@ impl Part {
             self.found.push((stored.entry, stored.data));
             self.next = self.next.next();
         }
-        (self.tried, self.denied) = (SlotSet::EMPTY, SlotSet::EMPTY);
+        self.tried = SlotSet::EMPTY;
+        self.denied = SlotSet::EMPTY;
         self.in_flight.clear(); // I5: late responses from other replicas are ignored.
     }
 
@@ -87,7 +88,8 @@ pub(super) struct PendingRead {
 
 impl PendingRead {
     pub(super) fn new(id: ReadId, from: EntryId, last: EntryId, bytes_max: u32) -> Self {
-        let (found, parts) = (Vec::new(), VecDeque::new());
+        let found = Vec::new();
+        let parts = VecDeque::new();
         Self { id, found, parts, ahead: from, last, bytes_found: 0, bytes_left: bytes_max }
     }
 

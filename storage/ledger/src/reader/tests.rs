@@ -30,7 +30,8 @@ impl Setup {
         let mut metadata = LedgerMetadata::new(replication, bookies(1), 0).unwrap();
         metadata.fragments.push(fragment);
         let metadata = metadata.closed_at(EntryId(19), 0);
-        let (read_timeout, speculate_after) = (Duration::from_millis(50), Duration::from_millis(10));
+        let read_timeout = Duration::from_millis(50);
+        let speculate_after = Duration::from_millis(10);
         let options = ReaderOptions { read_timeout, speculate_after, reads_max: 2, prefer };
         let reader = LedgerReader::new(RequestIds::new(OwnerId(1), 3), LEDGER, metadata, options);
         Self { reader, fx: Effects::new(), request_id: None, parts: Vec::new() }

@@ -75,7 +75,8 @@ impl TailReads {
         next: EntryId,
     ) -> Self {
         let in_flight = vec![None; bookies.len()];
-        let (responses, unresponsive) = (BTreeMap::new(), SlotSet::EMPTY);
+        let responses = BTreeMap::new();
+        let unresponsive = SlotSet::EMPTY;
         let vacant = (0..).zip(&bookies).filter(|(_, node)| **node == VACANT).map(|(slot, _)| slot).collect();
         Self {
             ledger,
@@ -109,8 +110,10 @@ impl TailReads {
             let entries_max =
                 self.options.window_entries.min(self.replication.run_length(from, slot).unwrap_or(u32::MAX));
             // Seeded bug (B3): recovery reads do not fence.
-            let (id, fence) = (ids.allocate(), !base::seeded::is_active("Ledger(RecoveryReadWithoutFence)"));
-            let (ledger, bytes_max) = (self.ledger, self.options.read_bytes_max);
+            let id = ids.allocate();
+            let fence = !base::seeded::is_active("Ledger(RecoveryReadWithoutFence)");
+            let ledger = self.ledger;
+            let bytes_max = self.options.read_bytes_max;
             assert!(fence || base::seeded::is_any_active("Ledger"), "TailReads I3: recovery reads fence");
             let request = BookieRequest::Read { id, ledger, from, entries_max, bytes_max, fence };
             fx.push(LedgerEffect::Bookie { to: self.bookies[index], request });
@@ -223,7 +226,8 @@ impl TailReads {
 
     fn responses_for(&mut self, entry: EntryId) -> &mut EntryResponses {
         assert!(entry >= self.next, "TailReads I4: {entry} is not decided yet, {} is next", self.next);
-        let (replication, vacant) = (self.replication, self.vacant);
+        let replication = self.replication;
+        let vacant = self.vacant;
         self.responses.entry(entry).or_insert_with(|| {
             let mut tally = ReadTally::new(replication, replication.write_set(entry));
             vacant.iter().for_each(|slot| tally.record_negative(slot)); // I5

@@ -52,7 +52,8 @@ impl Setup {
             window_entries: 4,
             read_bytes_max: 1_000,
         };
-        let (ids, mut fx) = (RequestIds::new(OwnerId(1), 2), Effects::new());
+        let ids = RequestIds::new(OwnerId(1), 2);
+        let mut fx = Effects::new();
         let metadata = VersionedMetadata { metadata, version: 1 };
         let recovery = LedgerRecovery::start(ids, LEDGER, metadata, options, placement, ms(0), &mut fx);
         Self { recovery, fx, requests: Vec::new(), store_request: None }
@@ -119,14 +120,16 @@ impl Setup {
     }
 
     fn stored(&mut self, from: u64, entry: i64) {
-        let (id, entry) = (self.id_of(from), EntryId(entry));
+        let id = self.id_of(from);
+        let entry = EntryId(entry);
         self.respond(from, BookieResponse::Added { id, ledger: LEDGER, entry, outcome: AddOutcome::Stored });
     }
 
     /// Acknowledges an add, regardless of later requests to that bookie.
     fn respond_added(&mut self, from: u64, entry: i64) {
         let id = RequestId::new(OwnerId(1), self.id_of(from).seq);
-        let (entry, outcome) = (EntryId(entry), AddOutcome::Stored);
+        let entry = EntryId(entry);
+        let outcome = AddOutcome::Stored;
         self.respond(from, BookieResponse::Added { id, ledger: LEDGER, entry, outcome });
     }
 
@@ -430,7 +433,8 @@ fn a_ledger_in_a_journal_is_closed_with_its_exact_length_or_the_error_names_the_
     let journal = NodeId(1).journal();
     let start =
         || Setup::of(LedgerMetadata::new(ReplicationConfig::SINGLE, vec![journal], 0).unwrap(), 0).fenced(&[], 0);
-    let (mut setup, outcome) = (start(), LacOutcome::End { last: EntryId(9), length: 123 });
+    let mut setup = start();
+    let outcome = LacOutcome::End { last: EntryId(9), length: 123 };
     setup.respond(journal.0, BookieResponse::Lac { id: setup.id_of(journal.0), ledger: LEDGER, outcome });
     assert_eq!(setup.seen(), [closed(9, 123)]);
     let mut setup = start();

@@ -149,11 +149,13 @@ impl WriteBack {
     ) {
         // Seeded bug (B6): recovery advances the LAC over entries in an ensemble that no close has committed yet.
         let advanced = base::seeded::is_active("Ledger(RecoveryAdvancesLac)");
-        let (ledger, lac) = (self.ledger, if advanced { self.pending.first().previous() } else { self.lac });
+        let ledger = self.ledger;
+        let lac = if advanced { self.pending.first().previous() } else { self.lac };
         assert!(lac == self.lac || advanced, "WriteBack I3: the LAC stays at {}", self.lac);
         for (&to, slot) in self.metadata.last_fragment().bookies.iter().zip(0..) {
             if to != VACANT && slots.contains(slot) {
-                let (id, data) = (ids.allocate(), data.clone());
+                let id = ids.allocate();
+                let data = data.clone();
                 fx.push(LedgerEffect::Bookie {
                     to,
                     request: BookieRequest::Add { id, ledger, entry, lac, recovery: true, cached: false, data },

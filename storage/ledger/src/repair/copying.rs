@@ -333,9 +333,12 @@ impl FragmentCopy {
         }
         *deadline = now.mono + self.options.request_timeout;
         for PendingWrite { entry, to, data } in missing.iter() {
-            let (id, ledger, data) = (ids.allocate(), self.ledger, data.clone());
+            let id = ids.allocate();
+            let ledger = self.ledger;
+            let data = data.clone();
             // Everything below a settled entry is confirmed.
-            let (entry, lac) = (*entry, entry.previous());
+            let lac = entry.previous();
+            let entry = *entry;
             let request = BookieRequest::Add { id, ledger, entry, lac, recovery: true, cached: false, data };
             fx.push(LedgerEffect::Bookie { to: *to, request });
         }

@@ -99,7 +99,8 @@ mod tests {
             (&[(11, &[range(5, 11)]), (20, &[range(5, 20)])], 11),
         ];
         for (responses, found) in table {
-            let (mut ids, mut fx) = (RequestIds::new(OwnerId(1), 1), Effects::new());
+            let mut ids = RequestIds::new(OwnerId(1), 1);
+            let mut fx = Effects::new();
             let bookies = [NodeId(1), NodeId(2)].into_iter();
             let mut search = Search::start(LedgerId(1), range(5, 20), bookies, Mono(9), &mut ids, &mut fx);
             for (effect, (until, missing)) in fx.take().into_iter().zip(responses) {

@@ -85,7 +85,8 @@ impl Targets {
         let period = i64::from(self.replication.ensemble());
         let ranges = target.missing.iter().skip(target.missing.partition_point(|range| range.end <= from));
         ranges.take_while(|range| range.first < self.known_until).find_map(|range| {
-            let (first, end) = (range.first.max(from), range.end.min(self.known_until)); // I1
+            let first = range.first.max(from);
+            let end = range.end.min(self.known_until); // I1
             let period_range = first.0..end.0.min(first.0.saturating_add(period));
             let mut here = period_range.map(EntryId);
             let first = here.find(|entry| self.replication.write_set(*entry).contains(target.slot))?;
@@ -124,7 +125,9 @@ impl Targets {
     pub(super) fn handle_missing(&mut self, id: RequestId, until: EntryId, ranges: Vec<EntryRange>) -> bool {
         let asked = self.all.iter_mut().find(|target| target.pending == Some(id) && until > target.until);
         let Some(target) = asked else { return false };
-        (target.pending, target.until, target.missing) = (None, until, ranges);
+        target.pending = None;
+        target.until = until;
+        target.missing = ranges;
         if self.all.iter().any(|target| target.pending.is_some()) {
             return false;
         }
@@ -154,7 +157,8 @@ mod tests {
     fn i1_missing_entries_count_only_as_far_as_all_targets_responded() {
         let replication = ReplicationConfig::new(3, 3, 1).unwrap();
         let slots = vec![(0, NodeId(5)), (2, NodeId(6))];
-        let (mut targets, mut ids) = (Targets::unknown(replication, slots, EntryId(0)), RequestIds::new(OwnerId(1), 1));
+        let mut targets = Targets::unknown(replication, slots, EntryId(0));
+        let mut ids = RequestIds::new(OwnerId(1), 1);
         let mut ask = |targets: &mut Targets, first: i64| {
             let mut fx = Effects::new();
             targets.query(LedgerId(1), range(first, 100), &mut ids, &mut fx);

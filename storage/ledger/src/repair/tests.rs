@@ -85,7 +85,8 @@ impl Setup {
             batch_bytes: 300,
             bytes_per_s: 1_000,
         };
-        let (ids, mut fx) = (RequestIds::new(OwnerId(1), 5), Effects::new());
+        let ids = RequestIds::new(OwnerId(1), 5);
+        let mut fx = Effects::new();
         let repair = LedgerRepair::start(ids, LEDGER, self.store.clone(), work, options, ms(self.now), &mut fx);
         self.repair = Some(repair);
         self.perform(fx);
@@ -218,7 +219,8 @@ fn check_swap(
     let whole: BTreeSet<EntryId> = changed.iter().map(|entry| of(before, *entry).first_entry).collect();
     assert_eq!(whole.len(), 1, "LedgerRepair I3: one fragment at a time");
     for entry in changed {
-        let (old, new) = (of(before, entry), of(after, entry));
+        let old = of(before, entry);
+        let new = of(after, entry);
         assert!(before.settled_end(old.first_entry).is_some(), "LedgerRepair I1");
         for node in new.bookies.iter().filter(|node| !old.bookies.contains(node)) {
             let has = bookies[node].contains_key(&EntryId(entry));

@@ -35,7 +35,8 @@ impl RepairThrottle {
 
     pub(super) fn charge(&mut self, now: Mono, bytes: u64) {
         let transfer = Duration::from_nanos(bytes.saturating_mul(1_000_000_000) / self.bytes_per_s.max(1));
-        (self.until, self.batch.1) = (self.until.max(now) + transfer, bytes);
+        self.until = self.until.max(now) + transfer;
+        self.batch.1 = bytes;
     }
 
     pub(super) fn end_batch(&mut self, now: Mono) {

@@ -87,7 +87,8 @@ impl ModelBookie {
                 BookieResponse::Added { id, ledger, entry, outcome }
             }
             BookieRequest::Read { .. } | BookieRequest::ReadLac { .. } => {
-                (self.known, self.fenced) = (true, true);
+                self.known = true;
+                self.fenced = true;
                 self.respond(request)
             }
             BookieRequest::Delete { .. }

@@ -27,7 +27,8 @@ impl<B: Bookies> World<B> {
             }
             return Ok(());
         }
-        let (ctx, now) = (1_000 + self.added, self.now());
+        let ctx = 1_000 + self.added;
+        let now = self.now();
         let body = vec![u8::try_from(ctx % 251).unwrap(); usize::try_from(self.plan.rng.below(60)).unwrap()];
         let data = EntryData::new(Bytes::from(ctx.to_be_bytes().to_vec()), Bytes::from(body));
         let mut fx = Effects::new();
@@ -55,7 +56,8 @@ impl<B: Bookies> World<B> {
         act: impl FnOnce(&mut LedgerWriter, Now, &mut Effects<LedgerEffect<WriterEvent>>),
     ) -> Result<(), Violation> {
         let mut fx = Effects::new();
-        let (now, lac) = (self.now(), self.writer.last_confirmed());
+        let now = self.now();
+        let lac = self.writer.last_confirmed();
         act(&mut self.writer, now, &mut fx);
         if self.writer.last_confirmed() < lac {
             return Err(format!("B1: the LAC fell from {lac} to {}", self.writer.last_confirmed()));
@@ -100,7 +102,8 @@ impl<B: Bookies> World<B> {
         let known = |node: &NodeId| self.bookies.is_up(*node) || client.is_multiple_of(2);
         let nodes = self.plan.nodes().filter(known).collect();
         let placement = Placement::new(nodes, self.plan.rng.fork("recovery"));
-        let (mut fx, now) = (Effects::new(), self.now());
+        let mut fx = Effects::new();
+        let now = self.now();
         let machine = LedgerRecovery::start(ids, LEDGER, metadata, self.plan.recovery, placement, now, &mut fx);
         self.recoverers[client - 1] = Recoverer { machine: Some(machine), attempts: attempts + 1, done: false };
         self.recovery_effects(client, fx)
@@ -132,7 +135,8 @@ impl<B: Bookies> World<B> {
             READER => self.with_reader(|reader, now, fx| reader.handle_bookie(now, from, response, fx)),
             REPAIRERS.. => self.with_repair(client, |repair, now, fx| repair.handle_bookie(now, from, response, fx)),
             _ => {
-                let (mut fx, now) = (Effects::new(), self.now());
+                let mut fx = Effects::new();
+                let now = self.now();
                 let Some(machine) = &mut self.recoverers[client - 1].machine else { return Ok(()) };
                 if machine.owns(response.id()) {
                     machine.handle_bookie(now, from, response, &mut fx);
@@ -154,7 +158,8 @@ impl<B: Bookies> World<B> {
         if client >= REPAIRERS {
             return self.with_repair(client, |repair, now, fx| repair.handle_metadata(now, id, outcome, fx));
         }
-        let (mut fx, now) = (Effects::new(), self.now());
+        let mut fx = Effects::new();
+        let now = self.now();
         if let Some(machine) = &mut self.recoverers[client - 1].machine {
             machine.handle_metadata(now, id, outcome, &mut fx);
         }
@@ -170,7 +175,8 @@ impl<B: Bookies> World<B> {
             READER => self.with_reader(|reader, now, fx| reader.on_deadline(now, fx)),
             REPAIRERS.. => self.with_repair(client, |repair, now, fx| repair.on_deadline(now, fx)),
             _ => {
-                let (mut fx, now) = (Effects::new(), self.now());
+                let mut fx = Effects::new();
+                let now = self.now();
                 if let Some(machine) = &mut self.recoverers[client - 1].machine {
                     machine.on_deadline(now, &mut fx);
                 }

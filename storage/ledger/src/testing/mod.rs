@@ -122,7 +122,8 @@ impl<B: Bookies> World<B> {
         let ids = RequestIds::new(OwnerId(0), 1);
         let writer = LedgerWriter::new(ids, LEDGER, current.clone(), plan.writer, placement);
         let recoverers = plan.takeovers.iter().map(|_| Recoverer::default()).collect();
-        let (faults, takeovers) = (std::mem::take(&mut plan.faults), std::mem::take(&mut plan.takeovers));
+        let faults = std::mem::take(&mut plan.faults);
+        let takeovers = std::mem::take(&mut plan.takeovers);
         let mut world = Self {
             now: 0,
             seq: 0,
@@ -261,7 +262,8 @@ impl<B: Bookies> World<B> {
         &mut self,
         act: impl FnOnce(&mut B, &mut SimContext<'_, B::Event>) -> Result<(), Violation>,
     ) -> Result<(), Violation> {
-        let (rng, sync_max) = (&mut self.plan.rng, self.plan.sync_max);
+        let rng = &mut self.plan.rng;
+        let sync_max = self.plan.sync_max;
         let mut cx = SimContext { now: self.now, rng, sync_max, actions: Vec::new() };
         act(&mut self.bookies, &mut cx)?;
         for action in cx.actions {

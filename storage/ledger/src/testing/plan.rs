@@ -137,9 +137,11 @@ impl Plan {
     /// Also pauses some bookies for a while.
     #[must_use]
     pub fn with_frozen_bookies(mut self, seed: u64) -> Self {
-        let (mut rng, busy) = (Rng::new(seed).fork("frozen bookies"), self.heal_at - HEALED_AFTER);
+        let mut rng = Rng::new(seed).fork("frozen bookies");
+        let busy = self.heal_at - HEALED_AFTER;
         for _ in 0..rng.below(3) {
-            let (node, at) = (NodeId(rng.range(1, self.bookies)), rng.below(busy));
+            let node = NodeId(rng.range(1, self.bookies));
+            let at = rng.below(busy);
             let until = at + rng.range(1_000, 150_000);
             self.faults.extend([(at, Fault::FreezeBookie(node)), (until, Fault::ThawBookie(node))]);
         }
@@ -165,7 +167,8 @@ impl Plan {
         }
         for index in 0..rng.below(6) {
             let node = NodeId(rng.range(1, self.bookies));
-            let (at, until) = (rng.below(busy), rng.range(1_000, 150_000));
+            let at = rng.below(busy);
+            let until = rng.range(1_000, 150_000);
             let client = usize::try_from(rng.below(4)).unwrap();
             let (start, end) = match rng.below(5) {
                 0 | 1 => {

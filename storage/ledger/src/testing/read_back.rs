@@ -15,7 +15,8 @@ impl<B: Bookies> World<B> {
     }
 
     fn read_all(&mut self, reader: u32, prefer: Option<NodeId>) -> Result<(), Violation> {
-        let (read_timeout, speculate_after) = (Duration::from_millis(20), Duration::from_micros(200));
+        let read_timeout = Duration::from_millis(20);
+        let speculate_after = Duration::from_micros(200);
         let options = ReaderOptions { read_timeout, speculate_after, reads_max: 1, prefer };
         let ids = RequestIds::new(OwnerId(u64::try_from(READER).unwrap()), reader);
         let metadata = self.store.current.metadata.clone();
@@ -34,8 +35,11 @@ impl<B: Bookies> World<B> {
     }
 
     fn read_more(&mut self) -> Result<(), Violation> {
-        let (from, entries, bytes) = (self.read_next, self.plan.rng.range(1, 9), self.plan.rng.range(1, 300));
-        let (entries, bytes) = (u32::try_from(entries).unwrap(), u32::try_from(bytes).unwrap());
+        let from = self.read_next;
+        let entries = self.plan.rng.range(1, 9);
+        let bytes = self.plan.rng.range(1, 300);
+        let entries = u32::try_from(entries).unwrap();
+        let bytes = u32::try_from(bytes).unwrap();
         self.with_reader(|reader, now, fx| {
             if from <= reader.metadata().closed().unwrap().0 {
                 reader.read(now, from, entries, bytes, fx).unwrap();
@@ -47,7 +51,8 @@ impl<B: Bookies> World<B> {
         &mut self,
         act: impl FnOnce(&mut LedgerReader, Now, &mut Effects<LedgerEffect<ReaderEvent>>),
     ) -> Result<(), Violation> {
-        let (mut fx, now) = (Effects::new(), self.now());
+        let mut fx = Effects::new();
+        let now = self.now();
         let Some(reader) = &mut self.reader else { return Ok(()) };
         act(reader, now, &mut fx);
         let deadline = reader.next_deadline();

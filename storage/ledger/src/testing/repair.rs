@@ -38,7 +38,9 @@ impl<B: Bookies> World<B> {
 
     /// Starts a repairer on the current metadata.
     pub(super) fn start_repair(&mut self, client: usize) -> Result<(), Violation> {
-        let (metadata, now, options) = (self.store.current.clone(), self.now(), self.plan.repair);
+        let metadata = self.store.current.clone();
+        let now = self.now();
+        let options = self.plan.repair;
         let spare = self.plan.nodes().filter(|node| !self.lost.contains(node)).collect();
         let rng = self.plan.rng.fork("repair");
         let Some(repairer) = self.repairers.get_mut(client - REPAIRERS).filter(|repairer| !repairer.done) else {
@@ -66,7 +68,8 @@ impl<B: Bookies> World<B> {
         client: usize,
         act: impl FnOnce(&mut LedgerRepair, Now, &mut Effects<LedgerEffect<RepairEvent>>),
     ) -> Result<(), Violation> {
-        let (mut fx, now) = (Effects::new(), self.now());
+        let mut fx = Effects::new();
+        let now = self.now();
         if let Some(machine) = self.repairers.get_mut(client - REPAIRERS).and_then(|r| r.machine.as_mut()) {
             act(machine, now, &mut fx);
         }
@@ -107,7 +110,8 @@ impl<B: Bookies> World<B> {
 
     /// Loses bookies permanently, repairs with crashing repairers, then loses as many again.
     pub(super) fn lose_and_repair(&mut self) -> Result<(), Violation> {
-        let (replication, end) = (self.plan.replication, self.store.closed_at().unwrap_or(EntryId::NONE));
+        let replication = self.plan.replication;
+        let end = self.store.closed_at().unwrap_or(EntryId::NONE);
         let losses = u64::from(replication.ack_quorum() - 1);
         let enough = self.plan.bookies >= u64::from(replication.ensemble()) + losses;
         if losses == 0 || !enough || self.plan.wipes {
@@ -119,7 +123,8 @@ impl<B: Bookies> World<B> {
             let incarnations = self.repairers.get(index).map_or(0, |repairer| repairer.incarnations);
             self.repairers.resize_with(self.repairers.len().max(index + 1), Repairer::default);
             self.repairers[index] = Repairer { lost: lost.clone(), incarnations, ..Repairer::default() };
-            let (start, kill) = (self.plan.rng.below(3_000), self.plan.rng.below(30_000));
+            let start = self.plan.rng.below(3_000);
+            let kill = self.plan.rng.below(30_000);
             self.push(self.now + start, Event::Repair { client });
             self.push(self.now + kill, Event::KillRepair { client });
         }

@@ -37,7 +37,8 @@ pub(super) fn repaired<'a>(
     before: &'a LedgerMetadata,
     after: &'a LedgerMetadata,
 ) -> Option<(&'a Fragment, &'a [Fragment])> {
-    let (old, new) = (&before.fragments, &after.fragments);
+    let old = &before.fragments;
+    let new = &after.fragments;
     let same = before.state == after.state && before.replication == after.replication;
     let mut found = old.iter().enumerate().filter_map(|(index, fragment)| {
         let end = (new.len() + index + 1).checked_sub(old.len())?;
@@ -59,7 +60,8 @@ fn preserves_history(before: &LedgerMetadata, after: &LedgerMetadata) -> bool {
     let firsts = before.fragments.iter().chain(&after.fragments).map(|fragment| fragment.first_entry);
     let fewer = after.fragments.len() < before.fragments.len();
     firsts.filter(|entry| *entry < end).all(|entry| {
-        let (old, new) = (&before.fragment_of(entry).bookies, &after.fragment_of(entry).bookies);
+        let old = &before.fragment_of(entry).bookies;
+        let new = &after.fragment_of(entry).bookies;
         fewer || old.iter().zip(new).all(|(old, new)| new == old || *new == VACANT)
     })
 }

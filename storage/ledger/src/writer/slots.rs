@@ -115,7 +115,8 @@ impl SlotMonitor {
 
     /// Stops the timers of slots whose replacement is proposed. Their unacked entries are kept for the metadata.
     pub(super) fn begin_replace(&mut self, slots: SlotSet) {
-        (self.suspects, self.absent) = (self.suspects.without(slots), self.absent.without(slots));
+        self.suspects = self.suspects.without(slots);
+        self.absent = self.absent.without(slots);
         for slot in slots.iter() {
             if let Some(slot) = self.slot_mut(slot) {
                 slot.waiting_since = None;

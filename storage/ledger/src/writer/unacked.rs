@@ -64,7 +64,9 @@ mod tests {
     proptest! {
         #[test]
         fn i1_runs_contain_exactly_the_confirmed_unacked_entries(steps in vec((any::<bool>(), 0..40_i64), 0..90)) {
-            let (mut unacked, mut model, mut next) = (UnackedRuns::default(), BTreeSet::new(), 0);
+            let mut unacked = UnackedRuns::default();
+            let mut model = BTreeSet::new();
+            let mut next = 0;
             for (confirmed, entry) in steps {
                 if confirmed {
                     next += 1 + entry % 2;

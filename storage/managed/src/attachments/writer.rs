@@ -50,7 +50,9 @@ impl AttachedWriter {
         cipher: Option<LedgerCipher>,
         cx: &mut Context,
     ) -> Self {
-        let (writer, appends, full) = (cx.writer(ledger, metadata), VecDeque::new(), BTreeSet::new());
+        let writer = cx.writer(ledger, metadata);
+        let appends = VecDeque::new();
+        let full = BTreeSet::new();
         Self { writer, cipher, appends, close: None, plain_bytes: 0, full, stalled_at: None }
     }
 
@@ -65,7 +67,9 @@ impl AttachedWriter {
         if self.writer.pending_bytes() >= PENDING_BYTES_MAX {
             return Err(AttachmentError::Busy);
         }
-        let (bytes, entry, mut inner) = (data.len() as u64, self.writer.last_added().next(), Effects::new());
+        let bytes = data.len() as u64;
+        let entry = self.writer.last_added().next();
+        let mut inner = Effects::new();
         let stored = match &self.cipher {
             Some(cipher) => cipher.encrypt(entry, &data),
             None => data,
@@ -135,7 +139,9 @@ impl AttachedWriter {
                 WriterEvent::Fenced { .. } => return failed("another node has fenced the ledger"),
                 WriterEvent::EnsembleChanged => (),
                 WriterEvent::Closed { last_entry, .. } => {
-                    let (entries, bytes, metadata) = (last_entry.count(), self.plain_bytes, self.writer.metadata());
+                    let entries = last_entry.count();
+                    let bytes = self.plain_bytes;
+                    let metadata = self.writer.metadata();
                     if let Some(ctx) = self.close.take() {
                         complete(ctx, Ok(AttachmentResponse::Closed { ledger, entries, bytes }), fx);
                     }

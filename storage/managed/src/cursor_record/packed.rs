@@ -52,7 +52,8 @@ impl<E: FnMut(&[u8])> Packer<E> {
         }
         varint::put(&mut self.items, start.abs_diff(self.last));
         varint::put(&mut self.items, kind);
-        (self.ledger, self.last) = (ledger, end);
+        self.ledger = ledger;
+        self.last = end;
     }
 
     fn flush(&mut self) {
@@ -71,9 +72,11 @@ impl<E: FnMut(&[u8])> Packer<E> {
 
 /// Decodes one operation whose tag was taken already.
 pub(super) fn unpack(rest: &mut &[u8], ops: &mut Vec<CursorOp>) -> Result<(), RecordError> {
-    let (id, ledger) = (take_varint(rest)?, LedgerId(take_varint(rest)?));
+    let id = take_varint(rest)?;
+    let ledger = LedgerId(take_varint(rest)?);
     let add = |entry: i64, distance| entry.checked_add_unsigned(distance).ok_or(RecordError::Field("packed range"));
-    let (mut items, mut last) = (take_bytes(rest)?, 0);
+    let mut items = take_bytes(rest)?;
+    let mut last = 0;
     while !items.is_empty() {
         let start = add(last, take_varint(&mut items)?)?;
         let kind = take_varint(&mut items)?;

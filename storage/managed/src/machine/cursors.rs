@@ -21,7 +21,8 @@ impl ManagedLedger {
         fx: &mut Fx,
     ) -> CursorId {
         let id = self.cursors.allocate();
-        let (mark_delete, options) = (self.chain.clamp(mark_delete), &self.cx.options);
+        let mark_delete = self.chain.clamp(mark_delete);
+        let options = &self.cx.options;
         let result =
             self.phase.check_open().and_then(|()| self.cursors.ops_create(id, name, mark_delete, properties, options));
         self.finish_op(now, id, result, ctx, fx);

@@ -73,7 +73,10 @@ impl ManagedLedger {
             CheckpointRule::Unused => Position::LATEST,
             CheckpointRule::Required => self.cursors.log.checkpoint_floor(),
         };
-        let (cx, chain, store, stable) = (&mut self.cx, &self.chain, &mut self.store, self.trimmer.stable());
+        let cx = &mut self.cx;
+        let chain = &self.chain;
+        let store = &mut self.store;
+        let stable = self.trimmer.stable();
         offloading.advance(&mut OffloadEnv { now, cx, chain, store, stable, checkpoint, fx });
     }
 

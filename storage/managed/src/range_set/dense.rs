@@ -41,7 +41,8 @@ impl Bitmap {
     /// The number of ranges that start in this word or the next.
     fn starts_near(&self, index: usize) -> usize {
         let before = index.checked_sub(1).map_or(0, |index| self.word(index));
-        let (word, next) = (self.word(index), self.word(index + 1));
+        let word = self.word(index);
+        let next = self.word(index + 1);
         let starts = |word: u64, before: u64| (word & !(word << 1 | before >> 63)).count_ones() as usize;
         starts(word, before) + starts(next, word)
     }
@@ -73,7 +74,8 @@ impl Bitmap {
 
     /// Adds `start..=end`.
     pub(super) fn insert(&mut self, start: i64, end: i64) {
-        let ((first, low), (last, high)) = (locate(start), locate(end));
+        let (first, low) = locate(start);
+        let (last, high) = locate(end);
         for index in first..=last {
             let from = if index == first { u64::MAX << low } else { u64::MAX };
             self.insert_word(index, if index == last { from & mask_up_to(high) } else { from });

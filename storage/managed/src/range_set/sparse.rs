@@ -32,7 +32,8 @@ impl RangeList {
     pub(super) fn insert(&mut self, start: i64, end: i64) {
         let (page, index) = self.locate(start - 1);
         let mut merged = (start, end);
-        let (mut next, mut from) = (page, index);
+        let mut next = page;
+        let mut from = index;
         while let Some(ranges) = self.pages.get_mut(next) {
             let to = from + ranges[from..].partition_point(|(first, _)| *first <= end + 1);
             let continues = to == ranges.len();
@@ -131,7 +132,8 @@ mod tests {
     proptest! {
         #[test]
         fn it_agrees_with_an_interval_set(ops in proptest::collection::vec((0i64..300, 0u8..60), 0..200)) {
-            let (mut set, mut model) = (RangeList::default(), IntervalSet::new());
+            let mut set = RangeList::default();
+            let mut model = IntervalSet::new();
             for (start, kind) in ops {
                 if kind == 0 {
                     set.remove_up_to(start / 2);

@@ -81,8 +81,13 @@ impl Fetch {
         is_sparse: bool,
         record: &ManagedRecord,
     ) -> Self {
-        let (key, first_rank, end_rank) = (record.key_of(ledger), ranks.start, ranks.end);
-        let (sent, attempts, ahead, expected_bytes) = (None, 0, None, None);
+        let key = record.key_of(ledger);
+        let first_rank = ranks.start;
+        let end_rank = ranks.end;
+        let sent = None;
+        let attempts = 0;
+        let ahead = None;
+        let expected_bytes = None;
         Self { ledger, key, first_rank, end_rank, bytes_max, sent, attempts, ahead, expected_bytes, is_sparse }
     }
 

@@ -120,7 +120,8 @@ impl Readers {
         if let Some(location) = known {
             return ReaderState::Offloaded(OffloadedReader::new(ledger, location));
         }
-        let (id, is_released) = (scope.cx.request_id(), ledger <= scope.record.offloaded().released);
+        let id = scope.cx.request_id();
+        let is_released = ledger <= scope.record.offloaded().released;
         scope.fx.push(get(id, if is_released { offload::keys::location(ledger) } else { ledger.key() }));
         ReaderState::Loading { id: Some(id), due: scope.now.mono + META_TIMEOUT, is_released }
     }

@@ -107,7 +107,8 @@ impl Lookup {
                 self.from = Position { ledger: LedgerId(from.ledger.0 + 1), entry: EntryId(0) };
                 continue;
             };
-            let (id, search) = (scope.cx.request_id(), SearchRequest { location, part, time_ms: self.time_ms });
+            let id = scope.cx.request_id();
+            let search = SearchRequest { location, part, time_ms: self.time_ms };
             scope.fx.push(ManagedEffect::Offload { id, request: OffloadRequest::Search(search) });
             self.step = Step::Search(id);
         }

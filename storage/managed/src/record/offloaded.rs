@@ -64,7 +64,8 @@ impl OffloadChange {
             Self::Stored { ledgers, at_ms } => {
                 for ledger in ledgers.iter().filter_map(|ledger| record.ledger(*ledger)) {
                     assert!(offloaded.stored < ledger.id && ledger.id <= offloaded.intended, "Marks I1: stored");
-                    (offloaded.stored, offloaded.bytes) = (ledger.id, offloaded.bytes + ledger.plain_bytes());
+                    offloaded.stored = ledger.id;
+                    offloaded.bytes = offloaded.bytes + ledger.plain_bytes();
                 }
                 marks.record_time(*at_ms);
             }

@@ -101,7 +101,8 @@ impl ManagedRecord {
             gaps: Vec::new(),
             aborted: Vec::new(),
         });
-        let (restored, marks) = (self.restored.get_or_insert(none), self.marks.get_or_insert_default());
+        let restored = self.restored.get_or_insert(none);
+        let marks = self.marks.get_or_insert_default();
         restored.end = end;
         for (id, description) in ledgers {
             assert!(id > restored.last.ledger, "Restored I1: ledger ids ascend");
@@ -110,14 +111,17 @@ impl ManagedRecord {
             let start = description.first_index.map(|index| LedgerStart(index, time_ms));
             let row = LedgerRecord { id, entries, bytes, closed_ms: Some(closed_ms), bookies: [].into(), key, start };
             let offloaded = &mut marks.offloaded;
-            (offloaded.intended, offloaded.stored, offloaded.released) = (id, id, id);
+            offloaded.intended = id;
+            offloaded.stored = id;
+            offloaded.released = id;
             offloaded.bytes += row.plain_bytes();
             offloaded.released_bytes += row.plain_bytes();
             let has_gap = description.previous.is_some_and(|previous| previous != restored.source.0);
             if restored.gaps.is_empty() || (has_gap && restored.gaps.len() < GAPS_MAX) {
                 restored.gaps.push([restored.source, (ledger, closed_ms)]);
             }
-            (restored.created_ms, restored.source) = (topic.created_ms, (ledger, closed_ms));
+            restored.created_ms = topic.created_ms;
+            restored.source = (ledger, closed_ms);
             restored.last = Position::new(id, entries.cast_signed() - 1);
             restored.aborted.extend((!topic.aborted.is_empty()).then(|| (id, topic.aborted.clone())));
             self.ledgers.push(row);
@@ -126,7 +130,8 @@ impl ManagedRecord {
         while self.ledgers.len() > PAGE_LEDGERS {
             self.pages.get_or_insert_default().push(log, self.ledgers.drain(..PAGE_LEDGERS).collect(), &mut writes);
         }
-        (self.epoch, self.serial) = (Epoch(self.epoch.0 + 1), 0); // I2
+        self.epoch = Epoch(self.epoch.0 + 1);
+        self.serial = 0; // I2
         writes.push(Write::Put { key: log.to_owned(), value: self.encode() });
         writes
     }

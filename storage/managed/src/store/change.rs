@@ -94,7 +94,8 @@ pub(super) fn delete_ledger(ledger: LedgerId, writes: &mut Vec<Write>) {
 }
 
 fn take_over(cx: &Context, proposed: &mut ManagedRecord) {
-    (proposed.epoch, proposed.serial) = (Epoch(proposed.epoch.0 + 1), 0);
+    proposed.epoch = Epoch(proposed.epoch.0 + 1);
+    proposed.serial = 0;
     proposed.stateless &= cx.options.checkpoint == CheckpointRule::Unused;
 }
 
@@ -112,7 +113,9 @@ pub(super) fn apply_change(
         Change::TakeOver => take_over(cx, proposed),
         Change::StartLedger { ledger, metadata, key, start } => {
             put_ledger(*ledger, metadata, compare, writes);
-            let (bookies, key, start) = (metadata.journal().into_iter().collect(), *key, *start);
+            let bookies = metadata.journal().into_iter().collect();
+            let key = *key;
+            let start = *start;
             proposed.ledgers.reserve_exact(1);
             proposed.ledgers.push(LedgerRecord {
                 id: *ledger,

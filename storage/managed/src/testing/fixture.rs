@@ -40,7 +40,9 @@ impl Fixture {
     }
 
     pub fn with_options(options: ManagedOptions) -> Self {
-        let (storage, mut fx, now) = (Storage::new(3), Effects::new(), Now { mono: Mono(0), wall_ms: 1_000_000 });
+        let storage = Storage::new(3);
+        let mut fx = Effects::new();
+        let now = Now { mono: Mono(0), wall_ms: 1_000_000 };
         let mode = OpenMode::CreateIfAbsent;
         let log = ManagedLedger::open(OwnerId(1), KEY.into(), mode, options, storage.nodes(), now, &mut fx);
         let mut fixture = Self { storage, log, fx, now, owner: 1, queued: VecDeque::new(), events: Vec::new() };
@@ -57,9 +59,13 @@ impl Fixture {
     /// Drops all effects and events that are pending, and opens the log with a new owner, which has the same keys.
     pub fn crash(&mut self) {
         self.owner += 1;
-        (self.fx, self.queued, self.events) = (Effects::new(), VecDeque::new(), Vec::new());
-        let (options, keys) = (self.log.options().clone(), self.log.context_mut().keys.clone());
-        let (owner, nodes) = (OwnerId(self.owner), self.storage.nodes());
+        self.fx = Effects::new();
+        self.queued = VecDeque::new();
+        self.events = Vec::new();
+        let options = self.log.options().clone();
+        let keys = self.log.context_mut().keys.clone();
+        let owner = OwnerId(self.owner);
+        let nodes = self.storage.nodes();
         self.log = ManagedLedger::open(owner, KEY.into(), OpenMode::MustExist, options, nodes, self.now, &mut self.fx);
         self.log.set_keys(self.now, keys, &mut self.fx);
         self.finish_open();

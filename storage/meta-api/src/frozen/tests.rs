@@ -30,7 +30,8 @@ proptest! {
     ) {
         let mut state = MetaState::new();
         first.iter().for_each(|request| drop(state.apply(request)));
-        let (stood, mut view) = (state.to_snapshot(), FrozenView::new(&state));
+        let stood = state.to_snapshot();
+        let mut view = FrozenView::new(&state);
         let mut read = BytesMut::new();
         for (request, reads) in &later {
             view.preserve(&state, request);

@@ -299,7 +299,8 @@ fn check_against_model(state: &mut MetaState, model: &mut Model, request: &MetaR
 proptest! {
     #[test]
     fn any_sequence_of_requests_behaves_like_the_model(requests in prop::collection::vec(any_request(), 0..60)) {
-        let (mut state, mut model) = (MetaState::new(), Model::default());
+        let mut state = MetaState::new();
+        let mut model = Model::default();
         let mut from_events: BTreeMap<String, Bytes> = BTreeMap::new();
         for request in &requests {
             let mut shadow = state.clone();

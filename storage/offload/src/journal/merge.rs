@@ -93,7 +93,8 @@ pub struct Merger {
 
 impl Merger {
     pub fn new(merge: &Merge) -> Self {
-        let (mut sources, mut rows) = (Vec::new(), Vec::new());
+        let mut sources = Vec::new();
+        let mut rows = Vec::new();
         for run in &merge.runs {
             let live = run.directory.rows.iter().filter(|row| !merge.deleted.contains(&row.ledger)); // I1
             rows.extend(live.map(|row| Row { upload: sources.len() + row.upload, ..*row }));
@@ -121,12 +122,14 @@ impl Merger {
     /// What the next part needs, with one range for each object; `None` if no part is left.
     pub fn next_fetches(&mut self) -> Option<Vec<Fetch>> {
         self.directory.as_ref()?;
-        let (mut fetches, mut bytes) = (BTreeMap::new(), 0);
+        let mut fetches = BTreeMap::new();
+        let mut bytes = 0;
         // I3
         while bytes < PART_BYTES
             && let Some(row) = self.uncopied.next()
         {
-            let (upload, extent) = (&self.sources[row.upload].upload, row.extent);
+            let upload = &self.sources[row.upload].upload;
+            let extent = row.extent;
             let fetch = fetches.entry((row.upload, row.part)).or_insert_with(|| Fetch {
                 bucket: upload.bucket.clone(),
                 key: upload.key(row.part),
@@ -152,7 +155,8 @@ impl Merger {
             true
         });
         let own = &mut directory.uploads[0].upload;
-        let (part, key) = (own.parts as usize, own.key(own.parts as usize));
+        let part = own.parts as usize;
+        let key = own.key(own.parts as usize);
         own.parts += 1;
         let mut object = start_object(sections.iter());
         sections.iter().for_each(|section| section.encode(part, &mut directory, &mut object));
@@ -173,11 +177,13 @@ impl Merger {
 
 /// The uploads whose rows are copied. Within the limits, those with the fewest bytes to copy come first.
 fn choose_dropped(sources: &[HeldUpload], rows: &[Row], merge: &Merge) -> BTreeSet<usize> {
-    let (mut bytes_left, slack) = (merge.copied_bytes_max, if merge.purges { 1 } else { 2 });
+    let mut bytes_left = merge.copied_bytes_max;
+    let slack = if merge.purges { 1 } else { 2 };
     let mut usage: Vec<(u64, u64, usize)> = (0..sources.len()).map(|source| (0, 0, source)).collect();
     for row in rows {
         let (bytes, extents, _) = &mut usage[row.upload];
-        (*bytes, *extents) = (*bytes + row.extent.bytes(), *extents + 1);
+        *bytes = *bytes + row.extent.bytes();
+        *extents = *extents + 1;
     }
     usage.retain(|&(bytes, extents, source)| {
         bytes * slack < sources[source].bytes

@@ -101,7 +101,8 @@ impl Run {
     /// Ends the last part of the directory's first upload.
     pub(super) fn finish(mut directory: Directory, level: u8, object: &mut Vec<u8>) -> Arc<Self> {
         sort_rows(&mut directory.rows);
-        let (start, upload) = (object.len() as u64, directory.uploads[0].upload.clone());
+        let start = object.len() as u64;
+        let upload = directory.uploads[0].upload.clone();
         format::encode_trailer(&directory, object);
         let ledgers =
             [directory.rows.first(), directory.rows.last()].map(|row| row.map_or(LedgerId(0), |row| row.ledger)).into();

@@ -73,7 +73,8 @@ impl Buckets {
             let until = load.last_start + PATIENCE;
             return if now < until && backoff.is_none() { Admission::Wait(until) } else { Admission::Skip };
         }
-        (load.tasks, load.last_start) = (load.tasks + 1, now);
+        load.tasks = load.tasks + 1;
+        load.last_start = now;
         if let Some(backoff) = backoff {
             backoff.after = Some(upload.id().to_owned());
             backoff.postpone(now);
@@ -89,7 +90,9 @@ impl Buckets {
 
     pub(super) fn record_success(&mut self, now: Mono, upload: &Upload) {
         if let Some(backoff) = self.failing.get_mut(&directory(upload)) {
-            (backoff.since, backoff.retry_at, backoff.has_recovered) = (now, now, true);
+            backoff.since = now;
+            backoff.retry_at = now;
+            backoff.has_recovered = true;
         }
     }
 

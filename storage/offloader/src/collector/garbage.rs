@@ -175,7 +175,8 @@ impl Garbage {
 
 impl Task {
     fn write_intent(&mut self, key: &str, ledgers: Vec<LedgerId>, is_first: bool, requests: &mut Requests) {
-        let (intent, mut txn) = (keys::pending_list(&self.upload), Txn::default());
+        let intent = keys::pending_list(&self.upload);
+        let mut txn = Txn::default();
         // A reference is removed only together with a put of the garbage record, so this confirms the list.
         txn.compare.push(Compare::Version { key: key.to_owned(), version: self.version });
         txn.compare.extend(is_first.then(|| Compare::Absent { key: intent.clone() }));

@@ -69,7 +69,8 @@ impl Intents {
 
     /// The transaction for a page, and how many of its intents are the uploader's.
     fn abandon(&self, page: Vec<(String, Versioned)>, requests: &mut Requests) -> (Txn, u64) {
-        let (mut txn, mut uploads) = (Txn::default(), 0);
+        let mut txn = Txn::default();
+        let mut uploads = 0;
         for (key, stored) in page.into_iter().filter(|(_, stored)| stored.version <= self.abandoned_up_to) {
             let Some(PendingUpload { upload, .. }) = requests.decode(&key, &stored.value) else { continue };
             uploads += u64::from(key == keys::pending(&upload));

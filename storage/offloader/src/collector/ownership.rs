@@ -73,7 +73,8 @@ impl Ownership {
         self.step = match (self.step.take(), response) {
             (Some(Step::ReadRecord { configured }), MetaResponse::Value(None)) => {
                 self.is_confirmed = true;
-                let (Destination { bucket, directory }, now_ms) = (configured, requests.now.wall_ms);
+                let Destination { bucket, directory } = configured;
+                let now_ms = requests.now.wall_ms;
                 let stamp = OwnerStamp { bucket, directory, id: now_ms, value: now_ms };
                 // No copy can be behind the first value, so it needs no object.
                 Some(write_record(Compare::Absent { key: keys::OWNER.to_owned() }, &stamp, Vec::new(), requests))
@@ -115,7 +116,8 @@ impl Ownership {
         result: StoreResult,
         requests: &mut Requests,
     ) -> Option<Step> {
-        let (now, unchanged) = (requests.now, Compare::Version { key: keys::OWNER.to_owned(), version });
+        let now = requests.now;
+        let unchanged = Compare::Version { key: keys::OWNER.to_owned(), version };
         let has_moved = configured.bucket != stamp.bucket || configured.directory != stamp.directory;
         if let Err(error) = &result {
             let failing = now.mono.since(*self.unreadable_since.get_or_insert(now.mono));

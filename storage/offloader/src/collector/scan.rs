@@ -30,7 +30,8 @@ impl Scan {
     /// Requests the next page, if it is due.
     pub(super) fn poll(&mut self, requester: Requester, requests: &mut Requests) {
         if self.due.take_if(|due| *due <= requests.now.mono).is_some() {
-            let (prefix, after) = (self.prefix.to_owned(), self.after.clone());
+            let prefix = self.prefix.to_owned();
+            let after = self.after.clone();
             requests.send_meta(requester, MetaRequest::Range { prefix, after, limit: self.limit });
         }
     }

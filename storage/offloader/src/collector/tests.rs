@@ -26,7 +26,8 @@ fn the_objects_of_a_deleted_ledger_go_within_seconds() {
 
 #[test]
 fn a_shared_object_lists_its_remaining_ledgers_and_goes_with_the_last() {
-    let (mut fixture, shared) = (Fixture::new(1), upload("b", 1, 1));
+    let mut fixture = Fixture::new(1);
+    let shared = upload("b", 1, 1);
     fixture.commit(&shared, &[1, 2, 3]);
     fixture.trim(2);
     fixture.run(5);
@@ -59,7 +60,9 @@ fn a_follower_sends_nothing() {
 
 #[test]
 fn an_intent_is_abandoned_by_observation_and_not_by_its_timestamp() {
-    let (mut fixture, stale, renewed) = (Fixture::new(1), upload("b", 1, 2), upload("b", 2, 1));
+    let mut fixture = Fixture::new(1);
+    let stale = upload("b", 1, 2);
+    let renewed = upload("b", 2, 1);
     fixture.begin(&stale);
     for _ in 0..9 {
         fixture.begin(&renewed);
@@ -79,7 +82,8 @@ fn an_intent_is_abandoned_by_observation_and_not_by_its_timestamp() {
 
 #[test]
 fn an_upload_that_commits_while_it_is_being_abandoned_keeps_its_objects() {
-    let (mut fixture, late) = (Fixture::new(1), upload("b", 1, 1));
+    let mut fixture = Fixture::new(1);
+    let late = upload("b", 1, 1);
     fixture.begin(&late);
     fixture.run_until(|request| matches!(request, MetaRequest::Txn { writes, .. } if writes.len() == 2));
     fixture.commit(&late, &[1]);
@@ -89,7 +93,8 @@ fn an_upload_that_commits_while_it_is_being_abandoned_keeps_its_objects() {
 
 #[test]
 fn a_revived_intent_does_not_delete_objects_that_a_restore_attached() {
-    let (mut fixture, attached) = (Fixture::new(1), upload("b", 1, 1));
+    let mut fixture = Fixture::new(1);
+    let attached = upload("b", 1, 1);
     fixture.begin(&attached);
     fixture.attach(&attached, 9, false);
     fixture.run(ABANDONED_AFTER + 60);
@@ -114,7 +119,8 @@ fn a_record_that_cannot_be_decoded_raises_an_alarm_and_blocks_no_other() {
 
 #[test]
 fn a_list_that_fails_but_lands_after_the_deletion_is_removed() {
-    let (mut fixture, shared) = (Fixture::new(1), upload("b", 1, 1));
+    let mut fixture = Fixture::new(1);
+    let shared = upload("b", 1, 1);
     fixture.commit(&shared, &[1, 2]);
     fixture.trim(1);
     fixture.failing = vec!["b/".to_owned()];
@@ -135,7 +141,8 @@ fn buckets_that_fail_or_hang_do_not_delay_the_others() {
         fixture.commit(&upload(["down", "hung", "up"][id as usize % 3], id, 1), &[id]);
         fixture.trim(id);
     }
-    (fixture.failing, fixture.hanging) = (vec!["down/".to_owned()], Some("hung"));
+    fixture.failing = vec!["down/".to_owned()];
+    fixture.hanging = Some("hung");
     fixture.run(10);
     assert_eq!(fixture.objects().len(), 2000, "Collector I5");
     fixture.run(600);
@@ -143,7 +150,8 @@ fn buckets_that_fail_or_hang_do_not_delay_the_others() {
     assert!((10..50).contains(&stats.errors_total) && stats.waiting_uploads > 1900, "{stats:?}");
     assert_eq!(fixture.alarms.len(), 2);
     assert_eq!(fixture.records().len(), 2000, "Collector I3");
-    (fixture.failing, fixture.hanging) = (Vec::new(), None);
+    fixture.failing = Vec::new();
+    fixture.hanging = None;
     fixture.run(70);
     fixture.assert_empty();
     assert_eq!(fixture.collectors[0].stats().waiting_uploads, 0);
@@ -163,7 +171,8 @@ fn objects_that_cannot_be_deleted_do_not_block_their_directory() {
 
 #[test]
 fn a_large_backlog_is_read_once_and_in_pages() {
-    let (mut fixture, ledgers) = (Fixture::new(1), 10_000);
+    let mut fixture = Fixture::new(1);
+    let ledgers = 10_000;
     for id in 0..ledgers {
         fixture.commit(&upload("b", id, 1), &[id]);
         fixture.trim(id);
@@ -177,7 +186,8 @@ fn a_large_backlog_is_read_once_and_in_pages() {
 #[test]
 fn two_collectors_with_crashes_and_unknown_outcomes_keep_exactly_what_is_needed() {
     for seed in 0..40 {
-        let (mut fixture, mut rng) = (Fixture::new(2), Rng::new(seed));
+        let mut fixture = Fixture::new(2);
+        let mut rng = Rng::new(seed);
         fixture.chaos = Some(rng.fork("chaos"));
         (0..4).for_each(|id| fixture.commit(&upload("b", id, 1), &[3 * id, 3 * id + 1, 3 * id + 2]));
         fixture.commit(&upload("b", 4, 2), &[12]);

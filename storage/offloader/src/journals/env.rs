@@ -81,7 +81,8 @@ pub(super) struct Env {
 
 impl Env {
     pub(super) fn new(now: Now, owner: OwnerId, options: JournalOptions) -> Self {
-        let (fx, stats) = (Vec::new(), JournalStats::default());
+        let fx = Vec::new();
+        let stats = JournalStats::default();
         Self {
             now,
             journal: options.node.journal(),
@@ -107,7 +108,8 @@ impl Env {
 
     /// An upload with a name that was never used.
     pub(super) fn new_upload(&mut self, journal: NodeId, parts: u32) -> Upload {
-        let (seq, JournalOptions { node, incarnation, region, .. }) = (self.next_id().seq >> NODE_BITS, &self.options);
+        let seq = self.next_id().seq >> NODE_BITS;
+        let JournalOptions { node, incarnation, region, .. } = &self.options;
         let id = format!("{:013}-{}-{incarnation}-{:x}-{seq}", self.now.wall_ms, node.0, self.started_ms);
         let name = format!("{}{}{}/{id}", region.directory, offload::journal::DIRECTORY, journal.journal_writer().0);
         Upload { bucket: region.bucket.clone(), name, parts }

@@ -97,7 +97,8 @@ impl Merges {
         let purges = chosen.iter().any(is_overdue);
         let deleted = chosen.iter().flat_map(|loaded| &loaded.deleted).copied().collect();
         let merged: Vec<_> = chosen.iter().map(|loaded| Arc::clone(&loaded.run)).collect();
-        let (upload, slot) = (RunUpload::start(runs.journal, Merge::parts_max(&merged), env), &mut self.slots[index]);
+        let upload = RunUpload::start(runs.journal, Merge::parts_max(&merged), env);
+        let slot = &mut self.slots[index];
         // A merge may have failed because the store is too slow for its size.
         let copied_bytes_max = if slot.has_damage { 0 } else { MERGE_BYTES_MAX >> slot.failures.min(5) };
         slot.merge =
@@ -113,7 +114,8 @@ impl Slot {
             None | Some(Ok(false)) => (),
             Some(Ok(true)) => *self = Self { paused_until: self.paused_until, ..Self::default() },
             Some(Err(error)) => {
-                (self.merge, runs.is_stale) = (None, true);
+                self.merge = None;
+                runs.is_stale = true;
                 self.paused_until = Some(env.now.mono + RETRY.record_failure(&mut self.failures));
                 if self.failures >= ALARM_FAILURES {
                     self.has_damage = error.kind == StoreErrorKind::Damaged;
@@ -148,7 +150,8 @@ impl RunningMerge {
     fn write(&mut self, event: &Event, runs: &Runs, env: &mut Env) -> Result<(), StoreError> {
         self.upload.handle(event, env)?;
         let request = |upload| {
-            let (runs, deleted) = (self.runs.clone(), std::mem::take(&mut self.deleted));
+            let runs = self.runs.clone();
+            let deleted = std::mem::take(&mut self.deleted);
             JournalRequest::Merge(Merge {
                 upload,
                 level: self.level,

@@ -217,7 +217,8 @@ fn handle_lost(record: &RunRecord, error: &StoreError, env: &mut Env) {
     if !env.options.unclean_recovery {
         return env.alarm(format!("topics of the storage class object cannot be read: {error}"));
     }
-    let (upload, (first, last)) = (&record.upload, record.ledgers);
+    let upload = &record.upload;
+    let (first, last) = record.ledgers;
     let key = keys::run(env.journal, upload);
     let compare = vec![Compare::Exists { key: key.clone() }];
     let writes = vec![Write::Delete { key }, Write::Delete { key: keys::journal_reference(upload) }];
@@ -266,13 +267,15 @@ fn plan_reads(
         if !reads.is_empty() && bytes > bytes_max {
             break;
         }
-        let (location, is_sparse) = (Arc::new(run.location(row)), bytes as usize <= BLOCK_BYTES);
+        let location = Arc::new(run.location(row));
+        let is_sparse = bytes as usize <= BLOCK_BYTES;
         reads.push(ReadRequest { location, from, entries_max, bytes_max, is_sparse, next: None });
         if !is_sparse || entries >= entries_max || reads.len() == EXTENTS_MAX {
             break;
         }
-        (from, entries_max, bytes_max) =
-            (row.extent.end_entry(), entries_max - entries, bytes_max.saturating_sub(bytes));
+        from = row.extent.end_entry();
+        entries_max = entries_max - entries;
+        bytes_max = bytes_max.saturating_sub(bytes);
     }
     reads
 }

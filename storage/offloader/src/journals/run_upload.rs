@@ -38,8 +38,8 @@ pub(super) struct RunUpload {
 impl RunUpload {
     pub(super) fn start(journal: NodeId, parts_max: u32, env: &mut Env) -> Self {
         let upload = env.new_upload(journal, parts_max);
-        let (key, value) =
-            (keys::pending(&upload), to_json(&PendingUpload { upload: upload.clone(), renewed_ms: env.now.wall_ms }));
+        let key = keys::pending(&upload);
+        let value = to_json(&PendingUpload { upload: upload.clone(), renewed_ms: env.now.wall_ms });
         let request = MetaRequest::Txn {
             compare: vec![Compare::Absent { key: key.clone() }],
             writes: vec![Write::Put { key, value }],
@@ -64,7 +64,8 @@ impl RunUpload {
                     &MetaResponse::Committed { revision: version }
                     | &MetaResponse::Conflict { actual: Some(Versioned { version, .. }), .. },
                 ) => {
-                    (self.intent_version, self.step) = (version, Step::Ready);
+                    self.intent_version = version;
+                    self.step = Step::Ready;
                 }
                 Some(other) => return Err(refusal(other)),
             },

@@ -77,7 +77,8 @@ impl Runs {
     }
 
     pub(super) fn begin_listing(&mut self) {
-        (self.is_stale, self.changed) = (false, Some(BTreeSet::new()));
+        self.is_stale = false;
+        self.changed = Some(BTreeSet::new());
     }
 
     /// Returns the runs that must be loaded.

@@ -230,7 +230,8 @@ fn a_lost_run_is_reported_until_it_is_restored_or_an_unclean_recovery_gives_it_u
         region.nodes[WRITER].journals.clear();
         region.advance(MINUTE);
         assert!(region.nodes[WRITER].stats().is_damaged && fence(&mut region).is_none());
-        (region.nodes[OTHER].env.options.unclean_recovery, region.store.is_down) = (true, true);
+        region.nodes[OTHER].env.options.unclean_recovery = true;
+        region.store.is_down = true;
         region.advance(MINUTE);
         assert_eq!(region.runs(), 2, "an outage is no loss");
         region.store.objects.extend(lost.filter(|_| is_restored));

@@ -105,11 +105,13 @@ impl Writer {
             self.batches.push_back(Batch { open_until, ..Batch::default() });
         }
         let Some(batch) = self.batches.back_mut() else { return };
-        (batch.entries, batch.bytes) = (batch.entries + 1, batch.bytes + data.len() as u64);
+        batch.entries = batch.entries + 1;
+        batch.bytes = batch.bytes + data.len() as u64;
         let new = || Arc::new(FlushSection { ledger, first_entry: entry.cast_unsigned(), entries: Vec::new() });
         Arc::make_mut(batch.sections.entry(ledger).or_insert_with(new)).entries.push(data);
         if batch.bytes >= BATCH_BYTES || batch.entries >= BATCH_ENTRIES {
-            (batch.open_until, self.next_flush) = (None, env.now.mono + env.options.flush_interval);
+            batch.open_until = None;
+            self.next_flush = env.now.mono + env.options.flush_interval;
         }
         if is_first || batch.open_until.is_none() {
             self.start_writes(env);
@@ -190,7 +192,8 @@ impl Writer {
 
     /// The conditions are one for each batch, and then the fence key.
     fn start_commit(&self, env: &mut Env) -> Option<Commit> {
-        let (mut compare, mut writes) = (Vec::new(), Vec::new());
+        let mut compare = Vec::new();
+        let mut writes = Vec::new();
         let written =
             self.batches.iter().map_while(|batch| batch.upload.as_ref().filter(|upload| upload.written().is_some())); // I1
         written.for_each(|upload| upload.add_commit(&mut compare, &mut writes));
@@ -255,8 +258,8 @@ impl Writer {
             .take(WRITES_MAX)
             .for_each(|batch| batch.failures = batch.failures.min(OUTAGE_FAILURES - 1));
         for batch in self.batches.drain(..count) {
-            (env.stats.flushes, env.stats.flushed_bytes) =
-                (env.stats.flushes + 1, env.stats.flushed_bytes + batch.bytes);
+            env.stats.flushes = env.stats.flushes + 1;
+            env.stats.flushed_bytes = env.stats.flushed_bytes + batch.bytes;
             for (ledger, section) in batch.sections {
                 let Some(open) = self.ledgers.get_mut(&ledger).filter(|open| open.checked == self.fence) else {
                     continue;
@@ -306,7 +309,8 @@ impl Writer {
 
 impl Batch {
     fn fail(&mut self, error: &StoreError, env: &mut Env) {
-        (self.upload, self.retry_at) = (None, Some(env.now.mono + RETRY.record_failure(&mut self.failures)));
+        self.upload = None;
+        self.retry_at = Some(env.now.mono + RETRY.record_failure(&mut self.failures));
         env.stats.failed_flushes += 1;
         env.alarm(format!("topics of the storage class object wait for the store: {error}"));
     }

@@ -26,7 +26,8 @@ impl Commit {
     pub(super) fn start(upload: Upload, tasks: Vec<Task>, extents: Vec<Extent>, env: &mut Env<'_>) -> Self {
         let each = (extents.len() / tasks.len().max(1)).max(1);
         let locate = |(task, extents): (Task, &[Extent])| {
-            let (ledger, upload) = (task.ledger(), upload.clone());
+            let ledger = task.ledger();
+            let upload = upload.clone();
             (task, Location { ledger, upload, extents: extents.to_vec(), is_borrowed: false })
         };
         let ledgers: Vec<_> = tasks.into_iter().zip(extents.chunks(each)).map(locate).collect();
@@ -40,7 +41,8 @@ impl Commit {
             None => return true,
             Some(MetaResponse::Committed { .. }) => {
                 let extents = self.ledgers.iter().flat_map(|(_, location)| &location.extents);
-                let (bucket, ledgers) = (self.upload.bucket.clone(), self.ledgers.len() as u64);
+                let bucket = self.upload.bucket.clone();
+                let ledgers = self.ledgers.len() as u64;
                 let bytes = extents.map(|extent| extent.end - extent.start).sum();
                 env.outcomes.push(Outcome::Committed { bucket, ledgers, bytes });
                 let done = |(task, _): &(Task, _)| Outcome::Done(task.ledger(), Ok(OffloadResponse::Uploaded));

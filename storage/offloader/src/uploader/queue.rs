@@ -46,7 +46,8 @@ pub(super) struct Queue {
 
 impl Queue {
     pub(super) fn push(&mut self, now: Mono, task: Task) {
-        let (destination, description) = (Arc::clone(&task.job.destination), &task.job.description);
+        let destination = Arc::clone(&task.job.destination);
+        let description = &task.job.description;
         let bytes = description.bytes + description.entries * ENTRY_OVERHEAD as u64;
         if bytes >= FULL_BYTES || task.is_underestimated {
             return self.full.entry(destination).or_default().push_back(vec![task]);

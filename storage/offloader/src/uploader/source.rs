@@ -44,7 +44,8 @@ impl Source {
     pub(super) fn read(&mut self, env: &mut Env<'_>) -> Result<(), String> {
         let State::Ready(reader) = &mut self.state else { return Ok(()) };
         if reader.reads() == 0 {
-            let (from, mut inner) = (EntryId(i64::try_from(self.next).unwrap_or(i64::MAX)), Effects::new());
+            let from = EntryId(i64::try_from(self.next).unwrap_or(i64::MAX));
+            let mut inner = Effects::new();
             reader.read(env.now, from, READ_ENTRIES, READ_BYTES, &mut inner).map_err(|error| error.to_string())?;
             relay(inner, env)?;
         }

@@ -31,7 +31,8 @@ struct Rig {
 
 impl Rig {
     fn new() -> Self {
-        let (uploader, now) = (Uploader::new(OwnerId(1), NodeId(1), 1), Now { mono: Mono(0), wall_ms: 1_000 });
+        let uploader = Uploader::new(OwnerId(1), NodeId(1), 1);
+        let now = Now { mono: Mono(0), wall_ms: 1_000 };
         let (queued, store, ledgers, responses, alarms) = Default::default();
         Self { uploader, fx: Fx::new(), queued, now, meta: MetaState::new(), store, ledgers, responses, alarms }
     }
@@ -42,7 +43,9 @@ impl Rig {
 
     /// Creates a closed ledger of `entries` with `size` bytes each.
     fn job(&mut self, id: u64, namespace: &str, entries: u64, size: usize) -> Job {
-        let (ledger, bytes, body) = (LedgerId(id), entries * size as u64, bytes::Bytes::from(vec![7; size]));
+        let ledger = LedgerId(id);
+        let bytes = entries * size as u64;
+        let body = bytes::Bytes::from(vec![7; size]);
         let entry = |n| EntryData::new(format!("{id}:{n}").into(), body.clone());
         self.ledgers.insert(ledger, (0..entries).map(entry).collect());
         let metadata = LedgerMetadata::new(ReplicationConfig::SINGLE, vec![NodeId(1)], 0).unwrap();
@@ -132,9 +135,12 @@ impl Rig {
     fn assert_stored(&mut self, id: u64) -> Arc<Location> {
         let get = MetaRequest::Get { key: keys::location(LedgerId(id)) };
         let MetaResponse::Value(Some(stored)) = self.meta.apply(&get).0 else { panic!("ledger {id} has no location") };
-        let (location, mut read): (Arc<Location>, _) = (serde_json::from_slice(&stored.value).unwrap(), Vec::new());
+        let location: Arc<Location> = serde_json::from_slice(&stored.value).unwrap();
+        let mut read = Vec::new();
         while location.part_of(read.len() as u64).is_some() {
-            let (location, from, max) = (location.clone(), read.len() as u64, u32::MAX);
+            let location = location.clone();
+            let from = read.len() as u64;
+            let max = u32::MAX;
             let request =
                 ReadRequest { location, from, entries_max: max, bytes_max: max, is_sparse: false, next: None };
             let Ok(StoreResponse::Entries(entries)) = self.store.execute(&StoreRequest::Read(request)) else {
@@ -288,7 +294,8 @@ fn a_changed_object_is_replaced_and_a_second_upload_keeps_the_first_location() {
 #[test]
 fn an_underestimated_ledger_leaves_a_shared_object() {
     let mut rig = Rig::new();
-    let (mut large, small) = (rig.job(1, "a", 40, 1 << 20), rig.job(2, "a", 1, 10));
+    let mut large = rig.job(1, "a", 40, 1 << 20);
+    let small = rig.job(2, "a", 1, 10);
     large.description.bytes = 100;
     rig.upload(&large);
     rig.upload(&small);

@@ -130,7 +130,8 @@ impl RunningUpload {
         match self.part.last_mut().filter(|section| section.description.ledger == task.ledger()) {
             Some(section) => section.entries.extend(entries),
             None => {
-                let (description, first_entry) = (task.job.description.clone(), source.next - entries.len() as u64);
+                let description = task.job.description.clone();
+                let first_entry = source.next - entries.len() as u64;
                 self.part.push(Section { description, first_entry, entries });
             }
         }
@@ -175,7 +176,8 @@ impl RunningUpload {
             } else if self.intent.is_none() {
                 return false;
             } else {
-                let (tasks, extents) = (std::mem::take(&mut self.read), std::mem::take(&mut self.extents));
+                let tasks = std::mem::take(&mut self.read);
+                let extents = std::mem::take(&mut self.extents);
                 self.output = Output::Committing(Commit::start(self.upload.clone(), tasks, extents, env));
             }
         }
@@ -189,10 +191,12 @@ impl RunningUpload {
 
     /// Writes the part, or first records an intent for it (I1).
     fn write(&mut self, env: &mut Env<'_>) {
-        let (part, now) = (self.upload.parts, env.now);
+        let part = self.upload.parts;
+        let now = env.now;
         if self.intent.is_some_and(|intent| part < intent.parts && now.mono < intent.since + PendingUpload::RENEW_AFTER)
         {
-            let (upload, sections) = (self.upload.clone(), std::mem::take(&mut self.part));
+            let upload = self.upload.clone();
+            let sections = std::mem::take(&mut self.part);
             self.output = Output::Writing(env.store(StoreRequest::Write { upload, part: part as usize, sections }));
             self.part_bytes = 0;
             return;

@@ -139,7 +139,8 @@ impl BackupJob<'_> {
     }
 
     async fn revocation_note(&self) -> Result<Option<String>, Failure> {
-        let (api, path) = (&self.region.api, "/admin/v2/meridian/revoked-tokens");
+        let api = &self.region.api;
+        let path = "/admin/v2/meridian/revoked-tokens";
         // A tenant's admin may not read them.
         let revoked = if self.options.tenant.is_some() {
             api.request("GET", path, None).await?.json()
@@ -152,7 +153,9 @@ impl BackupJob<'_> {
 
     /// The settings that belong to this region and its nodes.
     async fn policy_notes(&self, settings: &Settings) -> Result<Vec<String>, Failure> {
-        let (api, is_whole, mut notes) = (&self.region.api, self.options.tenant.is_none(), Vec::new());
+        let api = &self.region.api;
+        let is_whole = self.options.tenant.is_none();
+        let mut notes = Vec::new();
         if is_whole {
             let dynamic = api.find("/admin/v2/brokers/configuration/values").await?;
             let names = entries(&dynamic).map(|(name, _)| name.as_str()).collect::<Vec<_>>().join(", ");

@@ -47,7 +47,8 @@ impl Builders {
     }
 
     fn finish(self) -> Filled {
-        let ((segment, file), (info, index)) = (self.segment.finish(), self.index.map(IndexBuilder::finish).unzip());
+        let (segment, file) = self.segment.finish();
+        let (info, index) = self.index.map(IndexBuilder::finish).unzip();
         Filled { segment: Segment { index: info, ..segment }, file, index }
     }
 }
@@ -142,7 +143,8 @@ impl BackupJob<'_> {
             return Ok(Some(compaction.horizon));
         }
         let mut reader = CompactedReader::new(&self.region, name, (cut.created_ms, compaction), segments);
-        let (mut next, mut sparse) = (reader.next().await.map_err(unreadable)?, Vec::new());
+        let mut next = reader.next().await.map_err(unreadable)?;
+        let mut sparse = Vec::new();
         while let Some(start) = next.as_ref().map(|entry| entry.position) {
             let mut builder = Builders::new(self.start_segment(start, None).sparse(), cut);
             while let Some(entry) = next.take_if(|entry| {
@@ -197,7 +199,8 @@ impl BackupJob<'_> {
         on_stored: impl Fn(&[Segment], &Segment),
     ) -> Result<(), Failure> {
         let mut next = reader.next().await.map_err(unreadable)?;
-        let (mut full, mut spare): (Option<Filled>, _) = (None, None);
+        let mut full: Option<Filled> = None;
+        let mut spare = None;
         while next.is_some() || full.is_some() {
             let store = async {
                 let Some(full) = &full else { return Ok(()) };

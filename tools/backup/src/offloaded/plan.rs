@@ -101,9 +101,12 @@ impl Planner {
     }
 
     pub(super) fn finish(self, options: &OffloadRestoreOptions) -> Plan {
-        let (only, is_borrowed) = (&options.only, !options.take_ownership);
-        let (mut uploads, mut plan) = (Vec::from_iter(self.uploads), self.plan);
-        let (mut found, mut incomplete) = (BTreeMap::<TopicName, BTreeMap<_, _>>::new(), BTreeSet::new());
+        let only = &options.only;
+        let is_borrowed = !options.take_ownership;
+        let mut uploads = Vec::from_iter(self.uploads);
+        let mut plan = self.plan;
+        let mut found = BTreeMap::<TopicName, BTreeMap<_, _>>::new();
+        let mut incomplete = BTreeSet::new();
         // A later upload of a ledger has a higher id, and replaces an interrupted or damaged one.
         uploads.sort_by(|((a, _), _), ((b, _), _)| a.rsplit('/').next().cmp(&b.rsplit('/').next()));
         for ((name, bucket), objects) in uploads {
@@ -200,15 +203,18 @@ impl Plan {
 
     /// Keeps the newest incarnation, and checks its chain (I2).
     fn add_topic(&mut self, topic: TopicName, mut ledgers: Vec<Ledger>) {
-        let (all, newest) = (ledgers.len(), ledgers.iter().map(|one| one.description.topic.created_ms).max());
+        let all = ledgers.len();
+        let newest = ledgers.iter().map(|one| one.description.topic.created_ms).max();
         ledgers.retain(|one| Some(one.description.topic.created_ms) == newest);
         if ledgers.len() < all {
             let skipped = all - ledgers.len();
             self.notes.push(format!("{topic}: skipping the ledgers of a deleted topic of this name ({skipped})"));
         }
         for pair in ledgers.windows(2) {
-            let (before, after) = (&pair[0].description, &pair[1].description);
-            let (first, second) = (before.ledger, after.ledger);
+            let before = &pair[0].description;
+            let after = &pair[1].description;
+            let first = before.ledger;
+            let second = after.ledger;
             if before.first_index.zip(after.first_index).is_some_and(|(before, after)| after <= before) {
                 return self.problems.push(format!(
                     "{topic}: ledgers {first} and {second} overlap, so two regions of one name have written it: move the \

@@ -71,7 +71,8 @@ impl Source {
         objects.retain(|object| wanted.is_empty() || wanted.iter().any(|prefix| object.key.starts_with(prefix)));
         meter.start(objects.len() as u64);
         let read = async |object: Object| self.read(&object).await.map(|content| (object.key, content));
-        let (mut contents, mut deleted) = (stream::iter(objects).map(read).buffered(READS_MAX), Vec::new());
+        let mut contents = stream::iter(objects).map(read).buffered(READS_MAX);
+        let mut deleted = Vec::new();
         while let Some((key, content)) = contents.try_next().await? {
             match content {
                 Some(content) => planner.add(&self.name, &key, content),

@@ -55,7 +55,8 @@ impl Claim {
             Some((_, role, theirs)) => role == "own" && theirs == flags,
             None => !in_use.contains(name) && found.namespaces.get(name).is_none_or(is_blank),
         };
-        let (mut stage, mut conflicts) = (Stage::Unmarked, Vec::new());
+        let mut stage = Stage::Unmarked;
+        let mut conflicts = Vec::new();
         for name in wanted.settings.namespaces.keys() {
             match mark(name) {
                 Some((reached, _, theirs)) if theirs == flags => stage = stage.max(reached),
@@ -217,7 +218,8 @@ pub(super) fn thresholds_first(finished: &Settings) -> [Settings; 2] {
                 .insert(name.clone(), Namespace { policies: threshold(&namespace.policies), ..Namespace::default() });
         }
         for (name, topic) in &finished.topics {
-            let (policies, global_policies) = (threshold(&topic.policies), threshold(&topic.global_policies));
+            let policies = threshold(&topic.policies);
+            let global_policies = threshold(&topic.global_policies);
             let topic = Topic { policies, global_policies, ..Topic::default() };
             first.topics.extend(has_policies(&topic).then(|| (name.clone(), topic)));
         }

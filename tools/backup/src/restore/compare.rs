@@ -79,7 +79,8 @@ pub(super) async fn all(
     let with_groups = contents.logs.iter().filter(|(_, log)| !log.groups.is_empty()).map(|(topic, _)| topic);
     let commits = groups::read(region, with_groups.collect()).await?;
     let comparisons = stream::iter(&contents.logs).map(async |(topic, own)| {
-        let (versions, commits) = (versions.get(&topic.partitioned()), commits.get(topic));
+        let versions = versions.get(&topic.partitioned());
+        let commits = commits.get(topic);
         let comparison = Box::pin(log(restoring, topic, own, versions, commits)).await;
         Ok::<_, Failure>((topic, comparison.map_err(in_topic(topic))?))
     });
@@ -248,7 +249,8 @@ fn compare_record(topic: &TopicName, snapshot: &LogSnapshot, log: &Log) -> Vec<S
 fn compare_offsets(snapshot: &LogSnapshot, commits: Option<&Commits>, walk: EntryStream<'_>) -> Vec<String> {
     // A deletion extends over a gap to the first offset of the log.
     let first = walk.bounds().filter(|_| walk.start_offset > 0).map_or(0, |bounds| bounds.start);
-    let (found, wanted) = (snapshot.deleted_before, walk.start_offset.max(first));
+    let found = snapshot.deleted_before;
+    let wanted = walk.start_offset.max(first);
     let start =
         (found != wanted).then(|| format!("its records are deleted before offset {found}, instead of {wanted}"));
     let bounds = walk

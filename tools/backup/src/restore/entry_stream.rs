@@ -69,7 +69,9 @@ impl<'a> EntryStream<'a> {
         versions: Option<&'a Versions>,
         target: &LogSnapshot,
     ) -> Self {
-        let (positions, segments, bodies) = (PositionMap::default(), log.pieces.iter(), Vec::new().into_iter());
+        let positions = PositionMap::default();
+        let segments = log.pieces.iter();
+        let bodies = Vec::new().into_iter();
         let original = originals.get(topic).copied().filter(|_| target.offsets.is_some());
         let groups = Translator::new(&log.groups, original.map_or(0..0, |own| own.offsets.start..own.offsets.end));
         Self {
@@ -107,7 +109,8 @@ impl<'a> EntryStream<'a> {
                 let bodies = bodies.map_err(|problem| {
                     Failure::refused(problem).hint("`meridian backup verify` shows which backups are intact")
                 })?;
-                (self.bodies, self.until_ms) = (bodies.into_iter(), segment.until_ms);
+                self.bodies = bodies.into_iter();
+                self.until_ms = segment.until_ms;
                 if self.original.is_some() {
                     self.rows = Box::pin(self.catalog.index(self.topic, segment)).await?.map_err(Failure::refused)?;
                 }
@@ -158,7 +161,8 @@ impl<'a> EntryStream<'a> {
             self.start_offset = offsets.start + u64::from(deleted.min(self.messages));
         }
         let is_kafka = matches!(tagged::read_tag(&body), Some((EntryFormat::Kafka, _)));
-        (self.has_kafka, self.has_others) = (self.has_kafka || is_kafka, self.has_others || !is_kafka);
+        self.has_kafka = self.has_kafka || is_kafka;
+        self.has_others = self.has_others || !is_kafka;
         self.meter.advance(self.messages.into());
         self.offsets = offsets;
         body
@@ -171,7 +175,8 @@ impl<'a> EntryStream<'a> {
 
     /// At the end of the stream: how the restored log can differ for Kafka's clients.
     pub(super) fn change(&self, target: &LogSnapshot) -> Option<String> {
-        let (topic, log) = (self.topic.partitioned(), self.log);
+        let topic = self.topic.partitioned();
+        let log = self.log;
         if let Some(original) = self.original {
             return (original.has_several_origins && log.compacted && self.has_kafka && self.has_others).then(|| {
                 format!("{topic} has messages of several regions: a key that both Kafka and Pulsar clients wrote can have another value")

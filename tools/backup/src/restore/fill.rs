@@ -35,7 +35,8 @@ pub(super) async fn log(
     versions: Option<&Versions>,
     existing: &mut Option<u64>,
 ) -> Result<u64, Failure> {
-    let (region, path) = (&restoring.region, path_of(topic));
+    let region = &restoring.region;
+    let path = path_of(topic);
     let found = region.snapshot(topic).await?;
     if found.is_none() {
         region.change("PUT", &path, Some(&json!(log.properties))).await?;

@@ -152,7 +152,8 @@ impl Image {
 
     /// For a region that would refuse the policy.
     pub(super) fn drop_object_class(&mut self) {
-        let (settings, mut was_used) = (&mut self.contents.settings, false);
+        let settings = &mut self.contents.settings;
+        let mut was_used = false;
         let mut remove = |keys: &mut crate::settings::Keys| {
             let before = keys.len();
             keys.retain(|key, value| {
@@ -194,7 +195,8 @@ impl Image {
             let allowed = json!(allowed);
             record.insert("allowedClusters".to_owned(), allowed);
         }
-        let (mut was_replicated, mut has_limits) = (false, false);
+        let mut was_replicated = false;
+        let mut has_limits = false;
         for policies in settings.policies() {
             was_replicated |= policies.get("replication").is_some_and(|regions| strings(regions).count() > 1);
             has_limits |= GEO_POLICIES[1..].iter().any(|key| policies.contains_key(*key));

@@ -39,7 +39,8 @@ pub(super) async fn survey(
         Ok::<_, Failure>(Some((topic, Ok(Original { offsets, has_several_origins: origins.len() > 1 }))))
     });
     let surveys: Vec<_> = surveys.buffer_unordered(REQUESTS_MAX).try_collect().await?;
-    let (mut originals, mut damaged) = (BTreeMap::new(), Vec::new());
+    let mut originals = BTreeMap::new();
+    let mut damaged = Vec::new();
     for (topic, found) in surveys.into_iter().flatten() {
         match found {
             Ok(original) => _ = originals.insert(topic.clone(), original),

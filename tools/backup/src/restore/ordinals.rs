@@ -55,14 +55,16 @@ impl PositionMap {
         if self.last.map(Position::next) != Some(position) {
             self.jumps.push((position, self.ordinals.end));
         }
-        (self.last, self.ordinals.end) = (Some(position), self.ordinals.end + 1);
+        self.last = Some(position);
+        self.ordinals.end = self.ordinals.end + 1;
     }
 
     /// Like [`Self::push`], for the next part of a divided batch.
     pub(super) fn push_part(&mut self, position: Position, messages: u32) {
         self.divided.entry(position).or_default().push(messages);
         self.jumps.push((position, self.ordinals.end));
-        (self.last, self.ordinals.end) = (Some(position), self.ordinals.end + 1);
+        self.last = Some(position);
+        self.ordinals.end = self.ordinals.end + 1;
     }
 
     /// The number of entries that dividing batches has added.
@@ -94,7 +96,8 @@ impl PositionMap {
         ranges.extend(self.freed.iter().cloned());
         let mut batches = BTreeMap::new();
         for (ledger, entry, left) in &acks.batches {
-            let (ordinals, mut first) = (within(*ledger, *entry, *entry), 0);
+            let ordinals = within(*ledger, *entry, *entry);
+            let mut first = 0;
             let Some(counts) = self.divided.get(&Position::new(*ledger, *entry)) else {
                 batches.extend(ordinals.take(1).map(|ordinal| (ordinal, left.clone())));
                 continue;

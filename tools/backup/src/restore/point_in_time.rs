@@ -23,7 +23,8 @@ pub(super) fn image(base: Option<Manifest>, later: Vec<Manifest>, at_ms: u64) ->
         return Some(image);
     };
     let timeline = Some(Timeline::new(base.as_ref(), &later, at_ms));
-    let (has_base, first) = (base.is_some(), base.unwrap_or_else(|| without_logs(next)));
+    let has_base = base.is_some();
+    let first = base.unwrap_or_else(|| without_logs(next));
     let acknowledged = match has_base {
         true => {
             format!(
@@ -96,7 +97,8 @@ fn add(own: &mut Contents, mut later: Contents, at_ms: u64) {
     }
     own.encrypted.extend(later.encrypted.into_iter().filter(|tenant| own.settings.tenants.contains_key(tenant)));
     for (name, log) in later.logs {
-        let (created_ms, properties) = (log.created_ms, log.properties.clone());
+        let created_ms = log.created_ms;
+        let properties = log.properties.clone();
         // A deletion of records may be later. The timeline raises both bounds.
         let offsets = log.offsets.map(|offsets| {
             let start = if log.start.is_none() { offsets.start } else { 0 };
@@ -127,7 +129,8 @@ fn add(own: &mut Contents, mut later: Contents, at_ms: u64) {
 
 /// A topic that continues keeps its settings and gains any added partitions.
 fn adopt_settings(own: &mut Contents, later: &Contents, name: &TopicName, continues: bool) {
-    let (settings, theirs) = (&mut own.settings, &later.settings);
+    let settings = &mut own.settings;
+    let theirs = &later.settings;
     if !continues {
         own.schemas.remove(name);
         settings.topics.remove(name);
@@ -148,7 +151,8 @@ fn adopt_settings(own: &mut Contents, later: &Contents, name: &TopicName, contin
 fn continue_log(own: &mut Log, later: Log, at_ms: u64) {
     // The time of the first run is unknown. With this horizon the topic keeps its values, and the restore removes nothing.
     if later.compacted && !own.compacted {
-        (own.compacted, own.horizon) = (true, Some(Position::EARLIEST));
+        own.compacted = true;
+        own.horizon = Some(Position::EARLIEST);
     }
     // The later backup has the rest of the transactions that the earlier one excludes.
     own.excluded = later.excluded;
@@ -191,8 +195,10 @@ mod tests {
 
     #[test]
     fn messages_extend_to_the_target_time_with_the_earlier_acks() {
-        let (trimmed, kept) = (segment(6, 0, 2), segment(7, 0, 3));
-        let (around, behind) = (since(1_400, segment(7, 3, 5)), since(1_501, segment(7, 8, 1)));
+        let trimmed = segment(6, 0, 2);
+        let kept = segment(7, 0, 3);
+        let around = since(1_400, segment(7, 3, 5));
+        let behind = since(1_501, segment(7, 8, 1));
         let base = manifest(1_000, [("t", passed(log(5, [trimmed.clone(), kept.clone()]), &["old"]))]);
         let later = manifest(2_000, [("t", passed(log(5, [kept.clone(), around.clone(), behind]), &["old", "new"]))]);
         let found = image(Some(base), vec![later], 1_500).unwrap().contents.logs.remove(&topic("t")).unwrap();
@@ -214,7 +220,8 @@ mod tests {
 
     #[test]
     fn a_new_message_stays_cancelled_and_changes_at_unknown_times_are_reported() {
-        let (old, new) = (segment(7, 0, 1), segment(7, 1, 1));
+        let old = segment(7, 0, 1);
+        let new = segment(7, 1, 1);
         let base = manifest(1_000, [("deleted", log(5, [])), ("same", log(5, [])), ("t", log(5, [old.clone()]))]);
         let edited = Log { delay_edits: vec![(old.end(), None), (new.end(), None)], ..log(5, [old, new.clone()]) };
         let found = image(Some(base), vec![manifest(2_000, [("same", log(5, [])), ("t", edited)])], 1_500).unwrap();

@@ -97,7 +97,8 @@ impl Selection<'_> {
         let kind = self.scope().await?;
         let begun_by = |id: &BackupId| moment_ms.is_none_or(|ms| *id <= BackupId::new(ms, u32::MAX));
         let (before, after) = self.ids.split_at(self.ids.partition_point(begun_by));
-        let (mut base, mut later) = (None, Vec::new());
+        let mut base = None;
+        let mut later = Vec::new();
         for id in before.iter().rev() {
             match self.matching(id, kind.as_ref()).await? {
                 Some(manifest) if moment_ms.is_some_and(|ms| manifest.cut_ms > ms) => later.insert(0, manifest),
@@ -114,8 +115,8 @@ impl Selection<'_> {
                 break;
             }
         }
-        let (place, when) =
-            (&self.catalog.store, moment_ms.map(|ms| format!(" at {}", time::format_ms(ms))).unwrap_or_default());
+        let place = &self.catalog.store;
+        let when = moment_ms.map(|ms| format!(" at {}", time::format_ms(ms))).unwrap_or_default();
         let what = self.tenant.map_or_else(|| "anything".to_owned(), |tenant| format!("tenant {tenant}"));
         let image = match moment_ms {
             Some(ms) => point_in_time::image(base, later, ms),

@@ -130,7 +130,8 @@ impl Timeline {
         logs: &mut BTreeMap<TopicName, Log>,
         read: &impl ReadIndex,
     ) -> Result<Vec<Omission>, Failure> {
-        let (mut late, mut unread) = (BTreeSet::new(), BTreeSet::new());
+        let mut late = BTreeSet::new();
+        let mut unread = BTreeSet::new();
         let reads = stream::iter(&self.late_segments)
             .map(async |(name, segment, end)| read(name, segment).await.map(|rows| (name, *end, rows)));
         let mut reads = reads.buffer_unordered(REQUESTS_MAX);
@@ -177,7 +178,9 @@ impl Timeline {
         late: &LateTransactions<'_>,
         read: &impl ReadIndex,
     ) -> Result<Vec<String>, Failure> {
-        let (mut runs, mut lacks_index, mut has_transactions) = (log.excluded.clone(), history.lacks_index, false);
+        let mut runs = log.excluded.clone();
+        let mut lacks_index = history.lacks_index;
+        let mut has_transactions = false;
         let mut segments = std::mem::take(&mut log.pieces);
         for segment in segments.iter_mut().filter(|segment| history.is_undecided(segment.end())) {
             let rows = match segment.index {
@@ -186,7 +189,8 @@ impl Timeline {
                 None => None,
             };
             let Some(rows) = rows else {
-                (lacks_index, segment.until_ms) = (true, (Some(segment.end()) > history.end).then_some(self.at_ms));
+                lacks_index = true;
+                segment.until_ms = (Some(segment.end()) > history.end).then_some(self.at_ms);
                 continue;
             };
             for row in rows.iter().filter(|row| history.is_undecided(row.position) && !log.excludes(row.position)) {
@@ -198,7 +202,8 @@ impl Timeline {
             }
             merge(&mut runs);
         }
-        (log.pieces, log.excluded) = (segments, runs);
+        log.pieces = segments;
+        log.excluded = runs;
         let without_index = lacks_index.then(|| format!(
             "the backups lack storage times and transactions of {name}: its messages are selected by their publish times, and a \
              transaction can be restored in part"

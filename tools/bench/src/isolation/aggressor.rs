@@ -125,7 +125,8 @@ impl Aggressor {
     /// Sends the next request immediately, whatever the response.
     async fn storm(self, target: &Target, name: &str) -> Result<(), ClientError> {
         let client = target.client().without_quota_wait();
-        let (connection, mut producers) = (client.connect().await?, Vec::new());
+        let connection = client.connect().await?;
+        let mut producers = Vec::new();
         let command = |name: &str| CommandProducer { topic: topic(name), ..CommandProducer::default() };
         for number in 1_u64.. {
             let result = match self {

@@ -63,7 +63,8 @@ impl Fixture {
             let record = call(from, "GET", &format!("clusters/{name}"), None).await?;
             call(to, "PUT", &format!("clusters/{name}"), Some(&record)).await?;
         }
-        (self.regions, self.remote) = (json!([REGION, REMOTE_REGION]), Some(remote.target()?));
+        self.remote = Some(remote.target()?);
+        self.regions = json!([REGION, REMOTE_REGION]);
         make_tenants(&there, &self.regions).await?;
         let replicated = json!({ "replication_clusters": self.regions });
         call(&there, "PUT", &format!("namespaces/{}/default", victim::TENANT), Some(&replicated)).await?;

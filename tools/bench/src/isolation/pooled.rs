@@ -9,6 +9,8 @@ pub(super) fn line(measured: &Measured<'_>) -> String {
         measured.sides.iter().flat_map(|(_, rounds)| rounds).for_each(|round| all.add_json(&round[run]["receipt"]));
         all
     });
-    let (name, count, ratio) = (measured.row.name, beside.count(), beside.ratio_to(&alone, 0.99));
+    let name = measured.row.name;
+    let count = beside.count();
+    let ratio = beside.ratio_to(&alone, 0.99);
     format!("{name}, all rounds: receipt p99 ÷ alone {ratio:.2}, from {count} messages, {} above the p99", count / 100)
 }

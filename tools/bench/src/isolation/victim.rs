@@ -111,7 +111,8 @@ impl Victim {
     async fn run(&mut self, duration: Duration) -> Result<VictimStats, ClientError> {
         let mut stats = VictimStats::default();
         let mut undelivered = VecDeque::<Instant>::new();
-        let (mut due, end) = (clock::now(), clock::now() + duration);
+        let mut due = clock::now();
+        let end = clock::now() + duration;
         while due < end || !self.sender.pending.is_empty() || !undelivered.is_empty() {
             let unconfirmed = self.sender.pending.front().map(|(sent, _)| sent);
             let since = unconfirmed.into_iter().chain(undelivered.front()).copied().fold(due, Instant::min);

@@ -25,7 +25,9 @@ const PROPERTIES: [(&str, Option<&str>); 11] = [
 pub(super) fn translate(configs: &BTreeMap<String, TopicConfig>) -> (Value, Vec<String>) {
     let limit = |name: &str| configs.get(name)?.value.parse::<u64>().ok();
     let mut policies = json!({ "retention": Retention::exact(limit("retention.ms"), limit("retention.bytes")) });
-    let (mut properties, mut in_policies, mut ignored) = (json!({ KAFKA_TOPIC: "true" }), Vec::new(), Vec::new());
+    let mut properties = json!({ KAFKA_TOPIC: "true" });
+    let mut in_policies = Vec::new();
+    let mut ignored = Vec::new();
     for (name, TopicConfig { value, is_own }) in configs {
         match PROPERTIES.iter().find(|(known, _)| known == name) {
             Some((_, default)) if *is_own || default.is_some_and(|default| default != value) => {

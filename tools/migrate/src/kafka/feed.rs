@@ -31,10 +31,11 @@ pub(super) struct KafkaFeed<'a> {
 impl Feed for KafkaFeed<'_> {
     fn next(&mut self) -> Pending<'_, Vec<Entry>> {
         Box::pin(async {
-            let (mut entries, mut advanced) = (Vec::new(), clock::now());
+            let mut entries = Vec::new();
+            let mut advanced = clock::now();
             while entries.is_empty() && !self.offsets.is_empty() {
-                let (fetcher, Range { start, end }) =
-                    (self.fetcher.as_mut().map_err(|error| failure(error.clone()))?, self.offsets.clone());
+                let fetcher = self.fetcher.as_mut().map_err(|error| failure(error.clone()))?;
+                let Range { start, end } = self.offsets.clone();
                 for fetched in fetcher.next(WAIT_MS, end).await.map_err(failure)? {
                     for batch in fetched.batches.into_iter().filter(|batch| batch.offsets.start < end) {
                         let offset = batch.offsets.start;
@@ -63,7 +64,8 @@ fn split(batch: RecordBatch, from: i64) -> Result<Vec<RecordBatch>, EntryError> 
     if fits && batch.offsets.start >= from && !batch.is_compacted() {
         return Ok(vec![batch]);
     }
-    let (mut parts, mut bytes) = (Vec::<(Range<i64>, Builder)>::new(), 0);
+    let mut parts = Vec::<(Range<i64>, Builder)>::new();
+    let mut bytes = 0;
     batch.for_each(|offset, record| {
         let headers = record.headers.iter().flat_map(|(name, value)| [Some(*name), *value]);
         let size: usize =

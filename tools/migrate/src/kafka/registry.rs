@@ -94,7 +94,8 @@ impl Registry {
 
     pub(super) async fn copy(&self, migration: &Context<'_>) -> Result<(), Failure> {
         let target = &migration.target;
-        let (subjects, mode) = (self.subjects(migration).await?, format!("{}/mode?force=true", self.to));
+        let subjects = self.subjects(migration).await?;
+        let mode = format!("{}/mode?force=true", self.to);
         let missing = collect(subjects.iter().map(|subject| self.missing(target, subject))).await?;
         let missing: Vec<_> = missing.iter().flatten().collect();
         // An interrupted run may have left the mode behind.
@@ -124,7 +125,8 @@ impl Registry {
     async fn missing(&self, target: &Endpoint, subject: &str) -> Result<Vec<Version>, Failure> {
         let from = format!("{}/subjects/{}/versions", self.from, self.qualified(subject));
         let to = format!("{}/subjects/{subject}/versions", self.to);
-        let (all, live) = (self.source.find(&format!("{from}?deleted=true")).await?, self.source.find(&from).await?);
+        let all = self.source.find(&format!("{from}?deleted=true")).await?;
+        let live = self.source.find(&from).await?;
         let mut missing = Vec::new();
         for number in all.as_array().into_iter().flatten() {
             let mut version = self.source.get(&format!("{from}/{number}?deleted=true")).await?;
@@ -165,7 +167,8 @@ async fn set_level(target: &Endpoint, path: &str, level: Option<String>) -> Resu
 async fn import(target: &Endpoint, versions: Vec<&Version>) -> Result<(), Failure> {
     let mut waiting = versions.clone();
     while !waiting.is_empty() {
-        let (before, mut outcome) = (waiting.len(), Ok(()));
+        let before = waiting.len();
+        let mut outcome = Ok(());
         for version in std::mem::take(&mut waiting) {
             if let Err(failure) = target.request("POST", &version.path, Some(version.body.clone()), &[]).await {
                 outcome = Err(failure);

@@ -48,7 +48,8 @@ impl<'a> PulsarFeed<'a> {
         let mut waited = Duration::ZERO;
         while let Some((view, end)) = self.parts.last_mut() {
             if self.next >= *end {
-                (self.reader, self.received) = (None, None);
+                self.reader = None;
+                self.received = None;
                 self.parts.pop();
                 continue;
             }
@@ -85,12 +86,15 @@ impl<'a> PulsarFeed<'a> {
 
     /// Removes what has a meaning only in the source.
     async fn convert(&self, delivery: Delivery) -> Result<Entry, Failure> {
-        let (position, body, live) = (delivery.position(), delivery.body, delivery.command.ack_set);
+        let position = delivery.position();
+        let body = delivery.body;
+        let live = delivery.command.ack_set;
         let view = live_part(body, &live).and_then(|body| PayloadView::parse(&body).map_err(|error| error.to_string()));
         let mut view =
             Box::new(view.map_err(|reason| Failure::refused(format!("entry {position} of the source: {reason}")))?);
         let metadata = &mut view.metadata;
-        (metadata.txnid_most_bits, metadata.txnid_least_bits) = (None, None);
+        metadata.txnid_most_bits = None;
+        metadata.txnid_least_bits = None;
         metadata.replicate_to.retain(|cluster| cluster == "__local__");
         if let Some(Ok(version)) = metadata.schema_version.as_deref().map(<[u8; 8]>::try_from) {
             metadata.schema_version =
@@ -108,7 +112,8 @@ fn end_after(last: Position) -> Position {
 impl Feed for PulsarFeed<'_> {
     fn next(&mut self) -> Pending<'_, Vec<Entry>> {
         Box::pin(async {
-            let (mut entries, mut bytes) = (Vec::new(), 0);
+            let mut entries = Vec::new();
+            let mut bytes = 0;
             while entries.len() < ENTRIES_MAX
                 && bytes < BYTES_MAX
                 && let Some(delivery) = self.receive().await?

@@ -64,7 +64,8 @@ fn add_defaults(policies: &mut Value, defaults: &Value) {
 }
 
 pub(super) async fn of_topic(context: &Context<'_>, source: &Endpoint, name: &TopicName) -> Result<Value, Failure> {
-    let (path, mut policies) = (path_of(name), json!({}));
+    let path = path_of(name);
+    let mut policies = json!({});
     if !name.is_persistent() {
         return Ok(json!({}));
     }

@@ -129,7 +129,8 @@ impl Connection {
     /// Takes up to `count` messages, which must not be 0. The consumer ends before they are acknowledged, so nothing else is
     /// prefetched: a message that goes back counts towards its delivery limit.
     pub(super) async fn take(&mut self, queue: &str, count: u16) -> Result<Vec<Delivery>, Failure> {
-        let (tag, mut batch) = (self.consume(queue, count, None).await?, Vec::new());
+        let tag = self.consume(queue, count, None).await?;
+        let mut batch = Vec::new();
         while batch.len() < usize::from(count)
             && let Some(delivery) = self.delivery(IDLE).await?
         {

@@ -36,7 +36,8 @@ impl Definitions {
         }
         for parameter in items(&exported["parameters"]) {
             // The value of a shovel or an upstream has passwords.
-            let (component, name) = (text(&parameter["component"]), text(&parameter["name"]));
+            let component = text(&parameter["component"]);
+            let name = text(&parameter["name"]);
             own.warnings.insert(format!("{component} '{name}': parameters are not supported"));
         }
         let mut priorities = BTreeSet::new();
@@ -103,7 +104,9 @@ impl Definitions {
 
     /// The bodies of the requests that import a list.
     pub(super) fn requests(&self, list: &str) -> Vec<Value> {
-        let (mut parts, mut bytes, mut policy_bytes) = (Vec::<Vec<&Value>>::new(), 0, 0);
+        let mut parts = Vec::<Vec<&Value>>::new();
+        let mut bytes = 0;
+        let mut policy_bytes = 0;
         for (name, object) in self.kept.get(list).into_iter().flatten() {
             let size = object.to_string().len();
             let compiled = if list == "policies" { self.policy_bytes[name] } else { 0 };
@@ -114,7 +117,8 @@ impl Definitions {
                 Some(part) if fits && part.len() < REQUEST_OBJECTS => part.push(object),
                 _ => {
                     parts.push(vec![object]);
-                    (bytes, policy_bytes) = (size, compiled);
+                    bytes = size;
+                    policy_bytes = compiled;
                 }
             }
         }

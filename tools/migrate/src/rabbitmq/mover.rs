@@ -59,7 +59,9 @@ impl<'a> Mover<'a> {
     }
 
     async fn move_batches(&mut self, source: &mut Connection, queue: &Queue) -> Result<Option<String>, Failure> {
-        let (name, mut left, mut size) = (queue.name(), queue.count.messages, BATCH_FIRST);
+        let name = queue.name();
+        let mut left = queue.count.messages;
+        let mut size = BATCH_FIRST;
         loop {
             let Some(waiting) = unconsumed(source, name).await? else {
                 return Ok(Some("a consumer has started in the source; stop it".to_owned()));

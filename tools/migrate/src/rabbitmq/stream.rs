@@ -38,10 +38,12 @@ async fn read(source: &mut Connection, wait: Duration) -> Result<Option<(i64, De
 async fn find_last(context: &Context<'_>, options: &RabbitOptions, queue: &Queue) -> Result<Option<i64>, Failure> {
     let mut source = Connection::open(options).await?;
     source.consume(queue.name(), PREFETCH, Some(StreamStart::LastChunk)).await?;
-    let (started, mut last) = (clock::now(), None);
+    let started = clock::now();
+    let mut last = None;
     let mut wait = if queue.count.messages > 0 { TIMEOUT } else { IDLE };
     while let Some((offset, _)) = read(&mut source, wait).await? {
-        (last, wait) = (Some(offset), IDLE);
+        last = Some(offset);
+        wait = IDLE;
         if started.elapsed() > SEARCH_TIME {
             context.status.borrow_mut().source_active = true;
             break;
@@ -64,7 +66,8 @@ async fn check_same_stream(
     queue: &Queue,
     log: &TargetLog<'_>,
 ) -> Result<(), Failure> {
-    let (name, copied) = (queue.name(), log.copied.next.entry.0 - 1);
+    let name = queue.name();
+    let copied = log.copied.next.entry.0 - 1;
     let mut source = Connection::open(options).await?;
     source.consume(name, 1, Some(StreamStart::Offset(copied))).await?;
     let (offset, delivery) = read(&mut source, TIMEOUT).await?.ok_or_else(stalled)?;
@@ -109,7 +112,8 @@ pub(super) async fn copy(
     }
     target.check_policies(queue).await?;
     let mut writer = Box::pin(Writer::open(&mut log)).await?;
-    let (mut bytes, bytes_max) = (target.check_producer().await?, target.stream_bytes_max());
+    let mut bytes = target.check_producer().await?;
+    let bytes_max = target.stream_bytes_max();
     let mut outcome = Ok(());
     let mut next = writer.sent.next.entry.0.max(0);
     if next > last + 1 {

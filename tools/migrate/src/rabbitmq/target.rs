@@ -122,13 +122,15 @@ pub(super) fn entry_of(delivery: &Delivery, sequence_id: u64) -> Result<PayloadV
     };
     // Properties inside a batch have no limit.
     if PayloadHints::scan(&build_body(&metadata, &[])).is_err() {
-        let (properties, partition_key) = (std::mem::take(&mut metadata.properties), metadata.partition_key.clone());
+        let properties = std::mem::take(&mut metadata.properties);
+        let partition_key = metadata.partition_key.clone();
         let mut batch = BatchBuilder::default();
         batch.push(
             SingleMessageMetadata { properties, partition_key, event_time: metadata.event_time, ..Default::default() },
             &payload,
         );
-        (payload, metadata.num_messages_in_batch) = (batch.finish(), Some(1));
+        payload = batch.finish();
+        metadata.num_messages_in_batch = Some(1);
     }
     metadata.uncompressed_size = u32::try_from(payload.len()).ok();
     Ok(PayloadView { metadata, payload, had_checksum: true })

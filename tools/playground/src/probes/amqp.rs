@@ -16,7 +16,8 @@ pub(super) async fn publish(node: &NodeSpec, password: &str) -> Attempt {
     let mut stream = TcpStream::connect(("127.0.0.1", node.amqp_port)).await?;
     let on_connection = |method| AMQPFrame::Method(0, AMQPClass::Connection(method));
     let on_channel = |method| AMQPFrame::Method(1, method);
-    let (mechanism, response) = ("PLAIN".into(), format!("\0{NAMESPACE}\0{password}").as_str().into());
+    let mechanism = "PLAIN".into();
+    let response = format!("\0{NAMESPACE}\0{password}").as_str().into();
     let login = connection::StartOk { mechanism, response, ..Default::default() };
     let tune = connection::TuneOk { channel_max: 1, frame_max: FRAME_BYTES_MAX, heartbeat: 0 };
     let open = connection::Open { virtual_host: NAMESPACE.into() };

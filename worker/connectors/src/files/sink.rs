@@ -75,7 +75,8 @@ impl Sink for FileSink {
     }
 
     async fn check(&self, context: Arc<dyn Context>) -> Result<Vec<String>, Error> {
-        let (store, path) = (self.store(&*context)?, format!(".meridian-test-{}", context.id()));
+        let store = self.store(&*context)?;
+        let path = format!(".meridian-test-{}", context.id());
         store.put(&path, "test".into()).await?;
         store.delete(&path).await?;
         // Without the permission to list, S3 does not reveal that an object is missing.
@@ -117,7 +118,8 @@ impl SinkWriter for Writer {
             let mut rest = &messages[..];
             while !rest.is_empty() {
                 let encoded = self.layout.encode(rest).await?;
-                let (taken, is_empty) = (&rest[..encoded.count], encoded.rejected.len() == encoded.count);
+                let taken = &rest[..encoded.count];
+                let is_empty = encoded.rejected.len() == encoded.count;
                 rest = &rest[encoded.count..];
                 if !encoded.rejected.is_empty() {
                     dead_letters.send(encoded.rejected).await?;

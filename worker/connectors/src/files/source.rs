@@ -78,11 +78,13 @@ impl FileSource {
     ) -> Result<Tracker, Error> {
         let mut tracker = self.scan(tracker).await?;
         tracker.warnings.drain(..).for_each(|warning| warn(&warning));
-        let (positions, directory) = (std::mem::take(&mut tracker.changes), Arc::clone(&tracker.directory));
+        let positions = std::mem::take(&mut tracker.changes);
+        let directory = Arc::clone(&tracker.directory);
         if !positions.is_empty() {
             writer.write(Batch { positions, ..Batch::default() }).await?;
         }
-        let (files, timeout) = (tracker.files(), Duration::from_millis(self.0.last_line_timeout_ms));
+        let files = tracker.files();
+        let timeout = Duration::from_millis(self.0.last_line_timeout_ms);
         let mut lag = files.iter().map(|file| file.unread()).fold(0, u64::saturating_add);
         set_lag(Lag::Bytes(lag));
         for file in files {
@@ -92,7 +94,8 @@ impl FileSource {
                 warn(&format!("{}: {DOWNLOADING}", file.position.name));
             }
             while file.unread() > 0 && file.stalled != Some(is_quiet) {
-                let (unread, reported) = (file.unread(), file.assumptions.clone());
+                let unread = file.unread();
+                let reported = file.assumptions.clone();
                 match self.read(&directory, file, is_quiet).await {
                     Ok(Some(batch)) => {
                         file.has_failed = false;
@@ -124,7 +127,9 @@ impl FileSource {
         is_quiet: bool,
     ) -> Result<Option<Batch>, Error> {
         let Some(entry) = file.entry.clone() else { return Ok(None) };
-        let (directory, position, size) = (Arc::clone(directory), file.position.clone(), entry.size);
+        let directory = Arc::clone(directory);
+        let position = file.position.clone();
+        let size = entry.size;
         let chunk = match blocking(move || Chunk::read(&directory.open(&entry.name)?, &position)).await? {
             Err(error) if error.kind() == ErrorKind::NotFound => None,
             chunk => chunk.map_err(Error::new)?,

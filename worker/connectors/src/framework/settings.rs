@@ -78,7 +78,8 @@ fn plain(name: &str) -> String {
 }
 
 fn find<'a>(known: &'a [Setting], name: &str) -> Result<&'a Setting, Error> {
-    let (wanted, names) = (plain(name), || known.iter().map(|setting| setting.name));
+    let wanted = plain(name);
+    let names = || known.iter().map(|setting| setting.name);
     known.iter().find(|setting| plain(setting.name) == wanted).ok_or_else(|| {
         let all = names().collect::<Vec<_>>().join(", ");
         format!("the setting {name:.64} is unknown{}; the settings are {all}", suggestion(name, names())).into()
@@ -91,7 +92,8 @@ pub fn separate_secrets(
     configs: Settings,
     secrets: Settings,
 ) -> Result<(Settings, Settings), Error> {
-    let (mut shown, mut hidden) = (Map::new(), Map::new());
+    let mut shown = Map::new();
+    let mut hidden = Map::new();
     let given = configs.into_iter().map(|entry| (entry, false)).chain(secrets.into_iter().map(|entry| (entry, true)));
     for ((name, value), is_secret) in given.filter(|((_, value), _)| !value.is_null()) {
         let setting = find(known, &name)?;

@@ -163,7 +163,8 @@ impl SinkWriter for Writer {
 impl Writer {
     /// Returns the dead letters.
     async fn send_in_order<'a>(&self, messages: Vec<&'a Message>) -> Vec<(&'a Message, String)> {
-        let (mut bodies, mut rejected) = (JsonBodies::default(), Vec::new());
+        let mut bodies = JsonBodies::default();
+        let mut rejected = Vec::new();
         for message in messages {
             let is_raw = self.endpoint.config.format == "raw";
             let body = if is_raw { Ok(message.value.clone().unwrap_or_default()) } else { bodies.of(message) };
@@ -176,12 +177,14 @@ impl Writer {
 
     async fn deliver(&self, message: &Message, body: Bytes) -> Result<(), String> {
         let Endpoint { config, host, port, .. } = &*self.endpoint;
-        let (mut failures, mut server_errors) = (0, 0);
+        let mut failures = 0;
+        let mut server_errors = 0;
         loop {
             let (problem, wanted_delay) = match self.attempt(message, &body).await {
                 Ok(response) if response.status().is_success() => return Ok(()),
                 Ok(response) => {
-                    let (status, text) = (response.status(), String::from_utf8_lossy(response.body()));
+                    let status = response.status();
+                    let text = String::from_utf8_lossy(response.body());
                     server_errors += u64::from(status == 500);
                     let remedy = remedy(status).filter(|_| config.max_retries.is_none_or(|max| server_errors <= max));
                     let remedy = remedy.ok_or_else(|| format!("{host}:{port} responded {status}: {text}"))?;
@@ -202,8 +205,8 @@ impl Writer {
     async fn attempt(&self, message: &Message, body: &Bytes) -> Result<Response<Bytes>, net::http_client::Error> {
         let id =
             fingerprint(&format!("{} {} {} {}", self.context.id(), message.topic, message.id, message.publish_time_ms));
-        let (mut request, timestamp) =
-            (self.endpoint.template.clone().map(|_| body.clone()), (wall_ms() / 1000).to_string());
+        let mut request = self.endpoint.template.clone().map(|_| body.clone());
+        let timestamp = (wall_ms() / 1000).to_string();
         let headers = request.headers_mut();
         describe(message, headers);
         for (name, value) in [("idempotency-key", &id), ("webhook-id", &id), ("webhook-timestamp", &timestamp)] {

@@ -88,7 +88,8 @@ fn configure(settings: Settings) -> Result<Box<dyn Source>, Error> {
     config.property_headers.sort();
     config.property_headers.dedup();
     let read = |text: &str| Secret::new(config.authentication, text);
-    let (secret, previous_secret) = (read(&config.secret)?, config.previous_secret.as_deref().map(read).transpose()?);
+    let secret = read(&config.secret)?;
+    let previous_secret = config.previous_secret.as_deref().map(read).transpose()?;
     Ok(Box::new(WebhookSource { config, secret, previous_secret, deliveries: OnceLock::new() }))
 }
 
@@ -129,7 +130,8 @@ impl Source for WebhookSource {
         positions: Positions,
         writer: &dyn SourceWriter,
     ) -> Result<Infallible, Error> {
-        let (mut recent, mut last_batch) = (RecentIds::load(&positions, self.config.deduplication_window), 0);
+        let mut recent = RecentIds::load(&positions, self.config.deduplication_window);
+        let mut last_batch = 0;
         let (sender, mut deliveries) = mpsc::channel(WAITING_MAX);
         drop((positions, self.deliveries.set(sender)));
         context.set_activity(&format!("receiving at /webhooks/{}", context.name()));
@@ -151,7 +153,8 @@ impl Source for WebhookSource {
         if self.previous_secret.as_ref().is_none_or(|previous| verify(previous).is_err()) {
             verify(&self.secret).map_err(Rejection::Unauthenticated)?;
         }
-        let (id, Webhook { headers, body }) = (self.id_of(&webhook), webhook);
+        let id = self.id_of(&webhook);
+        let Webhook { headers, body } = webhook;
         let mut message = Output {
             key: self.config.key_header.as_ref().and_then(|name| headers.get(name).cloned()),
             value: Some(body),

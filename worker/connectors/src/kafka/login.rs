@@ -44,7 +44,8 @@ impl Sasl {
         brokers: &[Address],
         context: &Arc<dyn Context>,
     ) -> Result<Option<Login>, Error> {
-        let (owner, trusted) = (Arc::clone(context), self.oauth_trust_certs.clone());
+        let owner = Arc::clone(context);
+        let trusted = self.oauth_trust_certs.clone();
         let endpoint = self.endpoint(Tls {
             config: Arc::new(move || owner.tls(trusted.as_deref(), None).map_err(|error| error.0)),
             explain: |error| format!("{}; check oauthTrustCerts", net::tls::explain_server(error)),
@@ -72,7 +73,8 @@ impl Sasl {
         brokers: &[Address],
         endpoint: Option<TokenEndpoint>,
     ) -> Result<Option<Login>, Error> {
-        let (mechanism, uses_sasl) = (Mechanism::parse(&self.sasl_mechanism)?, protocol.starts_with("SASL"));
+        let mechanism = Mechanism::parse(&self.sasl_mechanism)?;
+        let uses_sasl = protocol.starts_with("SASL");
         self.refuse_unused(mechanism)?;
         let source = match (mechanism, self.oauth_token.clone(), endpoint) {
             (Mechanism::AwsMskIam, ..) if protocol == "SASL_SSL" => TokenSource::Msk(self.msk_signer(brokers)?),
@@ -92,7 +94,8 @@ impl Sasl {
     }
 
     fn refuse_unused(&self, mechanism: Mechanism) -> Result<(), Error> {
-        let (is_oauth, is_iam) = (mechanism == Mechanism::OAuthBearer, mechanism == Mechanism::AwsMskIam);
+        let is_oauth = mechanism == Mechanism::OAuthBearer;
+        let is_iam = mechanism == Mechanism::AwsMskIam;
         let aws = [&self.aws_access_key_id, &self.aws_secret_access_key, &self.aws_session_token, &self.aws_region];
         let has_oauth = any_set(&[&self.oauth_token, &self.oauth_token_endpoint]) || !self.sasl_extensions.is_empty();
         if has_oauth && !is_oauth {

@@ -54,7 +54,8 @@ impl Sink for KafkaSink {
             }
             configs => configs.map_err(Error::new)?,
         };
-        let (topic, rules) = (self.topic.clone(), TopicRules::new(&configs));
+        let topic = self.topic.clone();
+        let rules = TopicRules::new(&configs);
         Ok(Box::new(Writer { context, cluster, topic, rules, producers: BTreeMap::new() }))
     }
 }
@@ -120,7 +121,9 @@ impl SinkWriter for Writer {
                 Some(open) => open,
                 None => self.open_producer(input).await?,
             };
-            let (mut accepted, mut rejected, now_ms) = (Vec::new(), Vec::new(), client::clock::wall_ms());
+            let mut accepted = Vec::new();
+            let mut rejected = Vec::new();
+            let now_ms = client::clock::wall_ms();
             for message in messages.into_iter().filter(|message| checkpoint.advance(message)) {
                 match self.rules.violation(message, now_ms) {
                     Some(cause) => rejected.push((message, cause)),
@@ -156,12 +159,16 @@ impl Writer {
         messages: &[Decoded<'_>],
         checkpoint: Watermark,
     ) -> Result<(), Error> {
-        let (mut batches, mut room) = (BTreeMap::<_, Vec<Vec<_>>>::new(), BTreeMap::<_, usize>::new());
+        let mut batches = BTreeMap::<_, Vec<Vec<_>>>::new();
+        let mut room = BTreeMap::<_, usize>::new();
         for decoded in messages {
-            let (record, input, bytes) = (decoded.record(), decoded.message.topic.as_bytes(), decoded.message.bytes());
+            let record = decoded.record();
+            let input = decoded.message.topic.as_bytes();
+            let bytes = decoded.message.bytes();
             // Messages without a key keep the order of their input partition.
             let partition = partition_of(record.key.unwrap_or(input), metadata.partitions.len());
-            let (batches, room) = (batches.entry(partition).or_default(), room.entry(partition).or_default());
+            let batches = batches.entry(partition).or_default();
+            let room = room.entry(partition).or_default();
             if let Some(last) = batches.last_mut().filter(|_| bytes <= *room) {
                 last.push(record);
             } else {

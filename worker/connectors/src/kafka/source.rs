@@ -64,13 +64,16 @@ impl Source for KafkaSource {
         let cluster = self.access.cluster(&context)?;
         let mut session =
             Session { source: self, context: &*context, cluster: &cluster, writer, stored, next: BTreeMap::new() };
-        let (mut fetchers, mut known, mut known_ids) = (Vec::new(), BTreeMap::new(), BTreeMap::new());
+        let mut fetchers = Vec::new();
+        let mut known = BTreeMap::new();
+        let mut known_ids = BTreeMap::new();
         loop {
             let metadata = settings::metadata(&cluster, &self.topic).await?;
             let ids = admin::topic_ids(&cluster, &self.topic).await.map_err(Error::new)?;
             if metadata.partitions != known || ids != known_ids {
                 fetchers = session.assign(&metadata, &ids).await?;
-                (known, known_ids) = (metadata.partitions, ids);
+                known = metadata.partitions;
+                known_ids = ids;
             }
             session.read(&mut fetchers, Instant::now() + METADATA_INTERVAL).await?;
         }
@@ -127,7 +130,8 @@ impl<'a> Session<'a> {
 
     /// Returns the position that records the ID.
     fn check_topic_id(&mut self, partition: &Partition, id: &str) -> Result<(String, Option<String>), Error> {
-        let (topic, key) = (&partition.topic, key_of(partition));
+        let topic = &partition.topic;
+        let key = key_of(partition);
         let has_offset = self.next.contains_key(partition) || self.stored.contains_key(&key);
         let id_key = key + "/id";
         if self.stored.insert(id_key.clone(), id.to_owned()).is_some_and(|old| has_offset && old != id) {
@@ -140,7 +144,8 @@ impl<'a> Session<'a> {
     }
 
     async fn first_offset(&self, leader: &Address, partition: &Partition, skips_history: bool) -> Result<i64, Error> {
-        let (key, offset) = (key_of(partition), |bound| admin::offset(self.cluster, leader, partition, bound));
+        let key = key_of(partition);
+        let offset = |bound| admin::offset(self.cluster, leader, partition, bound);
         let Some(text) = self.stored.get(&key) else {
             return offset(if skips_history { Bound::LastStable } else { Bound::Start }).await.map_err(Error::new);
         };
@@ -160,7 +165,8 @@ impl<'a> Session<'a> {
         }
         let mut is_busy = true;
         while Instant::now() < until {
-            let (wait_ms, mut lag) = (if std::mem::take(&mut is_busy) { BUSY_WAIT_MS } else { IDLE_WAIT_MS }, 0_u64);
+            let wait_ms = if std::mem::take(&mut is_busy) { BUSY_WAIT_MS } else { IDLE_WAIT_MS };
+            let mut lag = 0_u64;
             for some in fetchers.chunks_mut(FETCHES_MAX) {
                 let fetches: Vec<_> = some.iter_mut().map(|fetcher| fetcher.next(wait_ms, 0)).collect();
                 for fetched in try_join_all(fetches).await.map_err(Error::new)?.into_iter().flatten() {
@@ -181,7 +187,8 @@ impl<'a> Session<'a> {
     async fn publish(&mut self, Fetched { partition, offsets, batches, .. }: Fetched) -> Result<(), Error> {
         let up_to =
             |next: i64, batch: Batch| Batch { positions: vec![(key_of(&partition), Some(next.to_string()))], ..batch };
-        let (mut batch, mut bytes) = (Batch::default(), 0);
+        let mut batch = Batch::default();
+        let mut bytes = 0;
         for fetched in batches {
             let mut outputs = Vec::new();
             let decoded = fetched.for_each(|offset, mut record| {

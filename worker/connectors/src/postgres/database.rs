@@ -30,7 +30,8 @@ impl Database {
             config.connect_raw(tokio::io::join(reader, writer), NoTls).await.map_err(|error| describe(&error))
         };
         let (client, mut connection) = with_login_timeout(Box::pin(login)).await?;
-        let (mut task, failure) = (JoinSet::new(), Arc::new(OnceLock::new()));
+        let mut task = JoinSet::new();
+        let failure = Arc::new(OnceLock::new());
         let cause = Arc::clone(&failure);
         task.spawn(async move {
             while let Some(message) = std::future::poll_fn(|cx| connection.poll_message(cx)).await {
@@ -52,7 +53,8 @@ impl Database {
     /// Runs a query whose one column is JSON.
     pub(crate) async fn query<T: DeserializeOwned>(&self, query: &str) -> Result<Vec<T>, Error> {
         let mut stream = pin!(self.client.simple_query_raw(query).await.map_err(|error| self.explain(&error))?);
-        let (mut rows, mut bytes) = (Vec::new(), 0);
+        let mut rows = Vec::new();
+        let mut bytes = 0;
         while let Some(message) = stream.try_next().await.map_err(|error| self.explain(&error))? {
             let SimpleQueryMessage::Row(row) = message else { continue };
             let json = row.try_get(0).map_err(|_| malformed())?.unwrap_or("null");

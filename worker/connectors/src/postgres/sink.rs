@@ -142,7 +142,8 @@ impl SinkWriter for Writer {
                 message.and_then(|(topic, id)| messages.iter().position(|one| one.id == id && one.topic == topic));
             let Some(index) = index.filter(|index| *index > 0) else { return Err(error) };
             self.database.execute("ROLLBACK").await?;
-            (messages, result) = (&messages[..index], Err(error));
+            messages = &messages[..index];
+            result = Err(error);
         }
         result
     }
@@ -170,7 +171,8 @@ impl Writer {
         let unwritten = self.positions.advance(database, messages).await?;
         let source_table = self.positions.source_table(database).await?;
         let stored = self.positions.copies(database).await?;
-        let (mut copies, probe) = (stored.clone(), Converter::new(&self.table, &self.settings, source_table.clone()));
+        let mut copies = stored.clone();
+        let probe = Converter::new(&self.table, &self.settings, source_table.clone());
         gaps::check_table(&mut copies, database, &self.table).await?;
         let unwritten = gaps::filter(&mut copies, &unwritten, probe, self.table.oid, self.exactness)?;
         if self.exactness != Exactness::Off && !gaps::has_started(&stored) {
@@ -178,11 +180,13 @@ impl Writer {
         }
         self.positions.set_copies(database, &stored, &copies).await?;
         let mut unwritten = unwritten.as_slice();
-        let (mut converter, mut rejected) =
-            (Converter::new(&self.table, &self.settings, source_table.clone()), Vec::new());
+        let mut converter = Converter::new(&self.table, &self.settings, source_table.clone());
+        let mut rejected = Vec::new();
         let pending_keys = self.positions.pending_keys(database).await?;
         converter.pending_keys.clone_from(&pending_keys);
-        let (mut chunk, mut previous, mut warnings) = (Vec::new(), Vec::new(), BTreeSet::new());
+        let mut chunk = Vec::new();
+        let mut previous = Vec::new();
+        let mut warnings = BTreeSet::new();
         while !chunk.is_empty() || !unwritten.is_empty() {
             // The previous chunk is freed and the next one converted while the server works.
             let convert = async {

@@ -119,7 +119,8 @@ impl Source for PostgresSource {
             let Err(error) = Box::pin(start(&session, &Publisher::new(writer), &mut progress)).await;
             let (cause, origin) = session.found_gap.get().zip(progress.origin.as_mut()).ok_or(error)?;
             // A worker that knows no gaps sees another database, and stops too.
-            (progress.history.gap, origin.system) = (Some(cause.clone()), 0);
+            progress.history.gap = Some(cause.clone());
+            origin.system = 0;
             for table in adoption::mirrored(&settings, &progress) {
                 adoption::stop_mirror(&settings, &table, cause, &mut progress);
             }

@@ -39,12 +39,14 @@ impl Cluster {
         } else if self.tls.certificate.is_some() {
             caller.auth = Credentials::Certificate;
         }
-        let (context, settings) = (Arc::clone(context), Arc::clone(&self.tls));
+        let context = Arc::clone(context);
+        let settings = Arc::clone(&self.tls);
         Ok(Client::with_dialer(
             self.url()?,
             caller,
             Arc::new(move |node| {
-                let (context, settings) = (Arc::clone(&context), Arc::clone(&settings));
+                let context = Arc::clone(&context);
+                let settings = Arc::clone(&settings);
                 Box::pin(async move { dial(&*context, &settings, &node).await.map_err(std::io::Error::other) })
             }),
         ))

@@ -82,7 +82,8 @@ impl Sink for PulsarSink {
     }
 
     async fn check(&self, context: Arc<dyn Context>) -> Result<Vec<String>, Error> {
-        let (client, topic) = (self.cluster.client(&context)?, persistent_topic(&self.topic)?);
+        let client = self.cluster.client(&context)?;
+        let topic = persistent_topic(&self.topic)?;
         let partitions = match client.existing_partitions(&topic).await {
             Err(error) if error.is(ServerError::TopicNotFound) => {
                 return Ok(vec![format!(
@@ -167,7 +168,8 @@ impl Target {
     }
 
     async fn producer<'p>(&self, open: &'p mut Producers, message: &Message) -> Result<&'p mut Producer, ClientError> {
-        let (partition, name) = (&self.partitions[self.route(message).1], self.producer_name(message));
+        let partition = &self.partitions[self.route(message).1];
+        let name = self.producer_name(message);
         let producer = if let Some(index) = open.iter().position(|(_, producer)| producer.name() == name) {
             open.remove(index).1
         } else {
@@ -192,7 +194,10 @@ impl Target {
         let mut rejected = Vec::new();
         for run in runs {
             let producer = self.producer(open, run[0]).await?;
-            let (limit, mut entry, mut bytes, mut last) = (producer.entry_bytes_max(), Vec::new(), 0, 0);
+            let limit = producer.entry_bytes_max();
+            let mut entry = Vec::new();
+            let mut bytes = 0;
+            let mut last = 0;
             for &message in run {
                 let output = copy(message.clone());
                 // The entry's metadata repeats the key of its first message.
@@ -207,7 +212,8 @@ impl Target {
                         producer.send_sequenced(&std::mem::take(&mut entry), last).await?; // I2
                         bytes = 0;
                     }
-                    (bytes, last) = (bytes + size, sequence_id(message));
+                    bytes = bytes + size;
+                    last = sequence_id(message);
                     entry.push(output);
                 }
             }

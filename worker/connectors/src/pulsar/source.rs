@@ -152,7 +152,8 @@ impl Source for PulsarSource {
         positions: Positions,
         writer: &dyn SourceWriter,
     ) -> Result<Infallible, Error> {
-        let (client, started) = (self.cluster.client(&context)?, format!("started/{}", context.instance().0));
+        let client = self.cluster.client(&context)?;
+        let started = format!("started/{}", context.instance().0);
         let skips_backlog = self.subscription_position == "Latest" && !positions.contains_key(&started);
         let from = if skips_backlog { InitialPosition::Latest } else { InitialPosition::Earliest };
         let mut reader = Reader {
@@ -166,10 +167,12 @@ impl Source for PulsarSource {
         if skips_backlog {
             writer.write(Batch { positions: vec![(started, Some("true".to_owned()))], ..Batch::default() }).await?;
         }
-        let (mut durable, mut refresh) = (writer.durable(), tokio::time::interval(REFRESH_INTERVAL));
+        let mut durable = writer.durable();
+        let mut refresh = tokio::time::interval(REFRESH_INTERVAL);
         let mut discovery = tokio::time::interval(DISCOVERY_INTERVAL);
         discovery.reset();
-        let (mut unacknowledged, mut has_overflowed) = (VecDeque::<(u64, Ticket)>::new(), false);
+        let mut unacknowledged = VecDeque::<(u64, Ticket)>::new();
+        let mut has_overflowed = false;
         loop {
             tokio::select! {
                 biased;
@@ -251,8 +254,12 @@ impl Reader {
 
     /// A batch has whole entries, because Pulsar may ignore the acknowledgement of a part.
     async fn next_batch(&mut self, context: &dyn Context) -> Result<(Batch, Vec<Ticket>), Error> {
-        let (mut batch, mut tickets, mut advanced) = (Batch::default(), Vec::new(), BTreeSet::new());
-        let (mut bytes, mut last_entry, mut skipped) = (0, None, 0_usize);
+        let mut batch = Batch::default();
+        let mut tickets = Vec::new();
+        let mut advanced = BTreeSet::new();
+        let mut bytes = 0;
+        let mut last_entry = None;
+        let mut skipped = 0_usize;
         while let Some(mut received) = self.next.take().or_else(|| self.consumer.try_next()) {
             let entry =
                 Some((Arc::clone(&received.message.topic), received.message.id.ledger, received.message.id.entry));
@@ -262,7 +269,8 @@ impl Reader {
                     self.next = Some(received);
                     break;
                 }
-                (batch.schema, last_entry) = (received.message.schema.take(), entry);
+                batch.schema = received.message.schema.take();
+                last_entry = entry;
             }
             let Received { message, ticket, .. } = received;
             bytes += message.bytes();

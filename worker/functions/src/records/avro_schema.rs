@@ -53,8 +53,8 @@ impl<'a> Parser<'a> {
     }
 
     fn define(&mut self, schema: &'a Value, enclosing: &'a str, depth: usize) -> Result<Type, String> {
-        let (name, declared) =
-            (schema["name"].as_str().unwrap_or_default(), schema["namespace"].as_str().unwrap_or(enclosing));
+        let name = schema["name"].as_str().unwrap_or_default();
+        let declared = schema["namespace"].as_str().unwrap_or(enclosing);
         let (namespace, name) = name.rsplit_once('.').unwrap_or((declared, name));
         let full_name = if namespace.is_empty() { name.to_owned() } else { format!("{namespace}.{name}") };
         self.expansion.enter(&full_name)?;

@@ -72,7 +72,8 @@ fn scalar_type(column: &Column) -> Type {
 /// The modifier, less 4, has the precision in its upper half and the scale in its lower. A negative scale reads as a large one.
 fn numeric_type(modifier: i32) -> Type {
     let packed = modifier.saturating_sub(4);
-    let (precision, scale) = (packed >> 16, packed & 0xffff);
+    let precision = packed >> 16;
+    let scale = packed & 0xffff;
     if (1..=DECIMAL_DIGITS_MAX).contains(&precision) && scale <= precision {
         Type::Decimal { precision: precision as u8, scale: scale as u8, fixed: None }
     } else {

@@ -206,7 +206,8 @@ fn big_endian(bytes: &[u8]) -> Result<i64, String> {
 
 fn time_with_nanos(body: &[u8], micros_per_unit: i64) -> Result<Datum<'_>, String> {
     let mut input = Input(body);
-    let (units, nanos) = (big_endian(input.take(8)?)?, big_endian(input.0)?);
+    let units = big_endian(input.take(8)?)?;
+    let nanos = big_endian(input.0)?;
     let micros = units.checked_mul(micros_per_unit).and_then(|micros| micros.checked_add(nanos / 1000));
     Ok(Datum::Integer(micros.ok_or("the time is out of range")?))
 }

@@ -39,11 +39,13 @@ pub(crate) fn parse_registered(schema: &Value) -> Result<(Type, Encoding), Strin
     let files = schema["files"].as_str().unwrap_or_default().lines().map(decode);
     let files: Vec<FileDescriptorProto> = files.collect::<Result<_, _>>()?;
     let file = files.first().ok_or("it has no descriptor")?;
-    let (mut root, mut messages) = (package(file), &file.message_type);
+    let mut root = package(file);
+    let mut messages = &file.message_type;
     for index in schema["path"].as_array().ok_or("the payload's prefix names no message type")? {
         let message = index.as_u64().and_then(|index| messages.get(index as usize));
         let message = message.ok_or("it lacks the message type that the payload's prefix names")?;
-        (root, messages) = (format!("{root}.{}", message.name()), &message.nested_type);
+        root = format!("{root}.{}", message.name());
+        messages = &message.nested_type;
     }
     Parser::new(&files)?.named(&root, "", 0)
 }

@@ -29,8 +29,8 @@ fn row(decoder: &mut Decoder, payload: &[u8]) -> Result<String, String> {
 fn samples() -> Vec<(Decoder, Vec<u8>, Value)> {
     let sample = |line| {
         let sample: Value = serde_json::from_str(line).unwrap();
-        let (kind, payload) =
-            (sample["kind"].as_str().unwrap(), STANDARD.decode(sample["payload"].as_str().unwrap()).unwrap());
+        let kind = sample["kind"].as_str().unwrap();
+        let payload = STANDARD.decode(sample["payload"].as_str().unwrap()).unwrap();
         let decoder = match sample["registered"].as_str() {
             Some(text) => Decoder::new(Some(&registry_schema(kind, text, &payload))),
             None => decoder(kind, &sample["schema"]),
@@ -104,7 +104,8 @@ fn nested_columns_are_widened_by_name() {
     let version = |fields| {
         decoder("AVRO", &json!({"type": "map", "values": {"type": "array", "items": record(&fields)}})).unwrap()
     };
-    let (mut old, new) = (version(json!({"n": "int"})), version(json!({"added": "string", "n": "long"})));
+    let mut old = version(json!({"n": "int"}));
+    let new = version(json!({"added": "string", "n": "long"}));
     old.append(Some(&[2, 2, b'k', 2, 14, 0, 0])).unwrap();
     let widened = conform(&old.finish().unwrap()[0], new.fields()[0].data_type()).unwrap();
     assert_eq!(widened.data_type(), new.fields()[0].data_type());
@@ -113,7 +114,8 @@ fn nested_columns_are_widened_by_name() {
 
 #[test]
 fn the_properties_of_json_subschemas_are_columns() {
-    let (integer, base) = (json!({"type": "integer"}), json!({"$ref": "#/$defs/base"}));
+    let integer = json!({"type": "integer"});
+    let base = json!({"$ref": "#/$defs/base"});
     let schema = json!({
         "$defs": {"base": {"properties": {"id": integer, "next": base}}},
         "$ref": "#/$defs/base",

@@ -34,7 +34,8 @@ impl Numbering {
             let stream = Stream { name: name.to_owned(), last: positions::last_number(rows, name), is_changed: false };
             Some((partition_hash(name)?, stream))
         });
-        let (streams, streams_max) = (streams.collect(), if input.is_some() { OUTPUTS_MAX } else { usize::MAX });
+        let streams = streams.collect();
+        let streams_max = if input.is_some() { OUTPUTS_MAX } else { usize::MAX };
         Self { id: id.to_owned(), suffix, streams, streams_max, is_partial: false }
     }
 
@@ -45,14 +46,16 @@ impl Numbering {
         }
         let first = || Stream { name: format!("{}-{hash:x}{}", self.id, self.suffix), last: 0, is_changed: false };
         let stream = self.streams.entry(hash).or_insert_with(first);
-        (stream.last, stream.is_changed) = (stream.last.wrapping_add(1), true);
+        stream.last = stream.last.wrapping_add(1);
+        stream.is_changed = true;
         message.properties.push(property(&stream.name, stream.last, self.is_partial));
     }
 
     /// Leaves a hole in every stream.
     pub(super) fn skip(&mut self) {
         for stream in self.streams.values_mut() {
-            (stream.last, stream.is_changed) = (stream.last.wrapping_add(RELAYED_HOLE), true);
+            stream.last = stream.last.wrapping_add(RELAYED_HOLE);
+            stream.is_changed = true;
         }
     }
 

@@ -56,7 +56,8 @@ impl Relay {
         if self.writer.failovers_since(&state.region, state.term) > 0 {
             state.interrupted = state.sequences.clone();
         }
-        (state.region, state.term) = (self.writer.region.clone(), self.writer.term);
+        state.region = self.writer.region.clone();
+        state.term = self.writer.term;
         let outputs = Numbering::load(&self.function_id, &self.writer, Some(partition), &rows);
         self.inputs.insert(
             partition.to_owned(),
@@ -73,7 +74,9 @@ impl Relay {
         let Some(event) = state.sequences.check(message) else {
             // The previous function has stopped numbering, and will take what it processes meanwhile for a gap.
             if message.property(INPUT_TOPIC).is_some() && !state.sequences.is_empty() {
-                (state.sequences, state.is_partial, *is_changed) = (Sequences::default(), true, true);
+                state.sequences = Sequences::default();
+                state.is_partial = true;
+                *is_changed = true;
             }
             return None;
         };
@@ -96,7 +99,8 @@ impl Relay {
             }
         }
         state.is_partial |= event.is_partial;
-        (outputs.is_partial, *is_changed) = (state.is_partial, true);
+        outputs.is_partial = state.is_partial;
+        *is_changed = true;
         Some(outputs)
     }
 
@@ -109,7 +113,9 @@ impl Relay {
     pub fn skip_to(&mut self, partition: &str, published: Sequences) {
         if let Some(input) = self.inputs.get_mut(partition) {
             input.outputs.skip();
-            (input.state.sequences, input.state.is_partial, input.is_changed) = (published, true, true);
+            input.state.sequences = published;
+            input.state.is_partial = true;
+            input.is_changed = true;
         }
     }
 

@@ -75,7 +75,8 @@ impl Pipeline {
     /// A commit has three steps: outputs, state and acknowledgements. The function crashes if it completes fewer.
     fn process(&mut self, count: usize, steps: u64) {
         let load = || Relay::load("function".into(), writer(self.term), self.function_rows.clone(), |_| true);
-        let (mut relay, mut outputs) = (self.relay.take().unwrap_or_else(load), Vec::new());
+        let mut relay = self.relay.take().unwrap_or_else(load);
+        let mut outputs = Vec::new();
         for (partition, mut sequences) in relay.processed() {
             let missed = catch_up(&mut sequences, &self.source_rows);
             if missed > 0 && self.inputs[&partition].is_empty() {
@@ -128,7 +129,10 @@ impl Pipeline {
                 0..6 => self.publish(count, !rng.one_in(4)),
                 6..12 => self.process(count as usize, rng.below(8)),
                 18 if loss_at.is_none() => self.partitions += 1,
-                19 if loss_at.is_none() => (self.term, self.relay) = (self.term + 1, None),
+                19 if loss_at.is_none() => {
+                    self.term = self.term + 1;
+                    self.relay = None;
+                }
                 _ => self.apply(count as usize),
             }
             if loss_at == Some(step) {
@@ -163,7 +167,9 @@ fn a_copy_is_complete_or_has_an_alarm() {
 
 /// The holes in the output of a function whose sessions get these events of another function, and whether each commits.
 fn relayed_holes(sessions: &[(&[usize], bool)]) -> usize {
-    let (rows, mut copy, mut holes) = (SharedRows::default(), Sequences::default(), 0);
+    let rows = SharedRows::default();
+    let mut copy = Sequences::default();
+    let mut holes = 0;
     let mut numbering = Numbering::load("previous", &writer(0), None, &rows.lock());
     let mut log = [0, 1, 2, 3].map(|id| event(&mut numbering, "in", id));
     log.iter_mut().for_each(|message| message.properties.push((INPUT_TOPIC.to_owned(), "first".to_owned())));

@@ -86,7 +86,8 @@ pub(super) fn parse(config: &Value, runtime: Runtime) -> Result<Spec, String> {
         warnings: Vec::new(),
     };
     if runtime == Runtime::Source {
-        (spec.output, spec.batching) = (fields.topic("topicName")?, super::batching(&mut fields)?);
+        spec.output = fields.topic("topicName")?;
+        spec.batching = super::batching(&mut fields)?;
         // The worker's tables read `mirror`.
         if !fields.skip(&["mirror"]).is_empty() && spec.batching.by_key {
             return Err("a mirror needs the order of all its events; remove batchBuilder".to_owned());

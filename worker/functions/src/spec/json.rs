@@ -234,7 +234,8 @@ pub fn differences(old: &Value, new: &Value) -> Vec<Value> {
     let mut names: Vec<_> = [old, new].into_iter().filter_map(Value::as_object).flat_map(Map::keys).collect();
     names.sort();
     names.dedup();
-    let (from, to) = (redact(old), redact(new));
+    let from = redact(old);
+    let to = redact(new);
     names.retain(|name| old[name] != new[name]);
     names.into_iter().map(|name| json!({"field": name, "from": from[name], "to": to[name]})).collect()
 }

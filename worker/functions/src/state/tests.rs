@@ -16,7 +16,9 @@ fn commit(state: &mut State, rows: &SharedRows) {
 fn writers_that_take_turns_see_one_map_and_failed_invocations_leave_no_trace() {
     const KEYS: [&str; 5] = ["", "a", "a/", "a/0", "1/a"];
     for seed in 0..100 {
-        let (mut rng, rows, mut model) = (Rng::new(seed), SharedRows::default(), BTreeMap::<&str, i64>::new());
+        let mut rng = Rng::new(seed);
+        let rows = SharedRows::default();
+        let mut model = BTreeMap::<&str, i64>::new();
         let mut state = State::new(rows.clone(), "0".to_owned(), u64::MAX);
         let mut accepted = model.clone();
         for step in 0..200 {
@@ -28,11 +30,18 @@ fn writers_that_take_turns_see_one_map_and_failed_invocations_leave_no_trace() {
                 }
                 2 => drop((state.put(key, &step.to_be_bytes()), model.insert(key, step))),
                 3 => _ = (state.delete(key), model.remove(key)),
-                4 => ((), accepted) = (state.accept(), model.clone()),
-                5 => ((), model) = (state.roll_back(), accepted.clone()),
+                4 => {
+                    () = state.accept();
+                    accepted = model.clone();
+                }
+                5 => {
+                    () = state.roll_back();
+                    model = accepted.clone();
+                }
                 _ => {
                     commit(&mut state, &rows);
-                    (state, accepted) = (State::new(rows.clone(), rng.below(3).to_string(), u64::MAX), model.clone());
+                    state = State::new(rows.clone(), rng.below(3).to_string(), u64::MAX);
+                    accepted = model.clone();
                 }
             }
             for key in KEYS {

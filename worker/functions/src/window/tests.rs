@@ -28,11 +28,15 @@ fn restarted(mut windows: Windows, rows: &SharedRows) -> Windows {
 #[test]
 fn i1_windows_are_the_same_with_any_restarts() {
     for seed in 0..300 {
-        let (mut rng, rows) = (Rng::new(seed), SharedRows::default());
-        let (slide, clock) = (1 + rng.below(5), if seed % 2 == 0 { Clock::Count } else { Clock::ProcessingTime });
+        let mut rng = Rng::new(seed);
+        let rows = SharedRows::default();
+        let slide = 1 + rng.below(5);
+        let clock = if seed % 2 == 0 { Clock::Count } else { Clock::ProcessingTime };
         let length = slide + rng.below(7);
         let mut windows = Windows::load(WindowSpec { length, slide, clock }, 0, &State::default()).unwrap();
-        let (mut now, mut positions, mut found) = (0, Vec::new(), Vec::new());
+        let mut now = 0;
+        let mut positions = Vec::new();
+        let mut found = Vec::new();
         for _ in 0..60 {
             assert_eq!(windows.add(at("t", now), now), None);
             positions.push(now);

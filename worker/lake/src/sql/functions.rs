@@ -51,7 +51,8 @@ fn extract<'a>(json: &'a str, path: &[&str]) -> Option<&'a str> {
         if !json.starts_with('[') {
             return serde_json::from_str::<BTreeMap<String, &RawValue>>(json).ok()?.remove(*step).map(RawValue::get);
         }
-        let (items, index): (Vec<&RawValue>, isize) = (serde_json::from_str(json).ok()?, step.parse().ok()?);
+        let items: Vec<&RawValue> = serde_json::from_str(json).ok()?;
+        let index: isize = step.parse().ok()?;
         items.get(if index < 0 { items.len() } else { 0 }.checked_add_signed(index)?).copied().map(RawValue::get)
     })
 }

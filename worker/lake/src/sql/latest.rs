@@ -30,8 +30,8 @@ impl Changes {
     pub(crate) fn record(&mut self, partition: i32, Received { message, ticket }: Received, effect: Effect) {
         match (effect, message.key) {
             (Effect::Replace(version), Some(key)) => {
-                let (latest, offset) =
-                    (self.latest.entry(partition).or_default(), ticket.stored().unwrap_or_default().offset);
+                let latest = self.latest.entry(partition).or_default();
+                let offset = ticket.stored().unwrap_or_default().offset;
                 if latest.get(&key).is_none_or(|earlier| version.replaces(earlier.version)) {
                     latest.insert(key, Latest { offset, publish_time_ms: message.publish_time_ms, version });
                 }

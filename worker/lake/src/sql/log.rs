@@ -29,7 +29,8 @@ pub(crate) struct LogRange {
 impl LogRange {
     /// A position that precedes all matches, if it is after `start`.
     async fn seek(&self, start: Start) -> Option<Position> {
-        let (namespace, local) = (self.partition.namespace(), encode(self.partition.local()));
+        let namespace = self.partition.namespace();
+        let local = encode(self.partition.local());
         // A client that polls gives the last offset that exists.
         let offset =
             (self.ranges.offsets().0 > 0).then(|| format!("getMessageIdByIndex?index={}", self.ranges.offsets().0 - 1));
@@ -78,7 +79,8 @@ pub(crate) struct LogReader {
 
 impl LogReader {
     pub(crate) async fn open(range: LogRange) -> Result<Self, ClientError> {
-        let (topic, source) = (&range.topic, &range.topic.source);
+        let topic = &range.topic;
+        let source = &range.topic.source;
         let start = topic.start(range.number).unwrap_or(Start::Earliest);
         let later = if source.may_seek.load(SeqCst) { range.seek(start).await } else { None };
         let first = range.resolve(Start::Earliest).await?;

@@ -42,7 +42,8 @@ fn assign_names(query: &mut Query, as_postgres: bool, is_nested: bool) {
         _ => Vec::new(),
     };
     // What each name means in ORDER BY, if it has changed.
-    let (mut renamed, mut by_expression) = (BTreeMap::new(), BTreeMap::new());
+    let mut renamed = BTreeMap::new();
+    let mut by_expression = BTreeMap::new();
     for (index, item) in select.projection.iter_mut().enumerate() {
         let (expr, name, keeps_name) = match &*item {
             SelectItem::UnnamedExpr(Expr::Identifier(_) | Expr::CompoundIdentifier(_)) if is_nested => continue,

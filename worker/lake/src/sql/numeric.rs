@@ -11,7 +11,8 @@ pub(crate) fn encode(text: &str) -> Vec<u8> {
     }
     let unsigned = text.trim_start_matches('-');
     let (whole, fraction) = unsigned.split_once('.').unwrap_or((unsigned, ""));
-    let (before, after) = (whole.len().next_multiple_of(4), fraction.len().next_multiple_of(4));
+    let before = whole.len().next_multiple_of(4);
+    let after = fraction.len().next_multiple_of(4);
     let padded = format!("{whole:0>before$}{fraction:0<after$}");
     let digits =
         padded.as_bytes().chunks(4).map(|four| four.iter().fold(0, |sum, byte| sum * 10 + i16::from(byte & 15)));
@@ -36,7 +37,8 @@ pub(crate) fn decode(bytes: &[u8]) -> Option<String> {
     };
     let whole: String = (0..=weight.into()).rev().map(digit).collect();
     let fraction: String = (1..=i32::from(scale) / 4 + 1).map(|power| digit(-power)).collect();
-    let (sign, point) = (if sign == 0 { "" } else { "-" }, if scale == 0 { "" } else { "." });
+    let sign = if sign == 0 { "" } else { "-" };
+    let point = if scale == 0 { "" } else { "." };
     Some(format!("{sign}{:0>1}{point}{}", whole.trim_start_matches('0'), &fraction[..scale as usize]))
 }
 

@@ -135,7 +135,9 @@ impl<'a> Output<'a> {
     pub(crate) fn finish(mut self, elapsed: Duration) -> Vec<u8> {
         if self.request.postgres.is_none() {
             self.body.pop_if(|last| *last == b',');
-            let (truncated, ms, warnings) = (self.is_truncated, elapsed.as_millis(), json!(warnings::warnings()));
+            let truncated = self.is_truncated;
+            let ms = elapsed.as_millis();
+            let warnings = json!(warnings::warnings());
             self.body.extend(format!(r#"],"truncated":{truncated},"elapsedMs":{ms},"warnings":{warnings}}}"#).bytes());
         }
         self.body

@@ -41,7 +41,8 @@ enum Decoded {
 impl Parameter {
     /// Also returns the type of the value, or of its elements.
     fn decode(&self, oid: u32, index: usize) -> Result<(Type, Decoded)> {
-        let (declared, number) = (pg_catalog::Type(oid), index + 1);
+        let declared = pg_catalog::Type(oid);
+        let number = index + 1;
         let scalar = declared.element().unwrap_or(declared);
         let kind = match Type::from_oid(scalar.0) {
             Some(kind) => kind,
@@ -166,7 +167,8 @@ impl Parameters {
 /// DataFusion infers no array types. This returns the statement with an element in the place of each array parameter, as in
 /// `id = $1` for `id = ANY($1)`, and the names of those parameters.
 pub(crate) fn with_scalars(statement: &Statement) -> Result<(Statement, BTreeSet<String>)> {
-    let (mut statement, mut arrays) = (statement.clone(), BTreeSet::new());
+    let mut statement = statement.clone();
+    let mut arrays = BTreeSet::new();
     let is_placeholder =
         |expr: &Expr| matches!(expr, Expr::Value(value) if matches!(value.value, ast::Value::Placeholder(_)));
     rewrite(&mut statement, &mut |_| Ok(()), &mut |expr| match expr {
@@ -293,7 +295,9 @@ fn from_binary(kind: Type, bytes: &[u8]) -> Option<String> {
             timestamp_us_to_datetime(int8(bytes)?.checked_add(EPOCH_MICROS)?)?.to_string()
         }
         Type::Interval => {
-            let (months, days, micros) = (int4(bytes.get(12..)?)?, int4(&bytes[8..12])?, int8(&bytes[..8])?);
+            let months = int4(bytes.get(12..)?)?;
+            let days = int4(&bytes[8..12])?;
+            let micros = int8(&bytes[..8])?;
             format!("{months} months {days} days {micros} microseconds")
         }
         Type::Numeric => numeric::decode(bytes)?,

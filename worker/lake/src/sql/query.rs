@@ -36,7 +36,9 @@ const ATTEMPTS_MAX: usize = 5;
 
 /// Returns the body of the response.
 pub async fn run(request: &Request, role: &str, source: Source) -> Result<Vec<u8>, Error> {
-    let (started, namespace, source) = (client::clock::now(), request.namespace()?, Arc::new(source));
+    let started = client::clock::now();
+    let namespace = request.namespace()?;
+    let source = Arc::new(source);
     let system = System::new(request, &namespace, role, &source);
     let declined = match Box::pin(system.evaluate(request)).await.map_err(|error| for_client(&error))? {
         Evaluation::Done(output) => return Ok(output.finish(started.elapsed())),
@@ -138,7 +140,8 @@ async fn add_tables(
     system: &Arc<System>,
     source: &Arc<Source>,
 ) -> Result<Vec<Arc<Topic>>> {
-    let (namespace, mut references) = (dialect.namespace, resolve_table_references(&wrapped(statement), true)?.0);
+    let namespace = dialect.namespace;
+    let mut references = resolve_table_references(&wrapped(statement), true)?.0;
     references.retain(|name| name.schema().is_some() || context.table_function(name.table()).is_err());
     let names: BTreeMap<_, _> = references
         .into_iter()
@@ -189,6 +192,7 @@ fn description(schema: &Schema) -> Result<RecordBatch> {
     let column = |text: fn(&FieldRef) -> String| {
         Arc::new(StringArray::from_iter_values(schema.fields().iter().map(text))) as ArrayRef
     };
-    let (names, types) = (column(|field| field.name().clone()), column(|field| types::describe(field.data_type())));
+    let names = column(|field| field.name().clone());
+    let types = column(|field| types::describe(field.data_type()));
     Ok(RecordBatch::try_from_iter([("column_name", names), ("data_type", types)])?)
 }

@@ -42,7 +42,8 @@ impl TopicProvider {
         if topic.snapshot().is_none_or(|snapshot| snapshot.mode != Mode::Mirror) {
             return Ok(Self { schema: Arc::clone(&topic.schema), topic, mirrored: None });
         }
-        let (partition, mut changes) = (topic.partitions[0].clone(), Changes::default());
+        let partition = topic.partitions[0].clone();
+        let mut changes = Changes::default();
         let range = LogRange { topic: Arc::clone(&topic), partition, number: 0, ranges: Ranges::ALL };
         let reader = Box::pin(read_changes(range, &mut changes)).await?;
         // After a gap, neither the columns nor the state are reliable, and the query starts again.
@@ -132,7 +133,8 @@ fn with_source_types(
     if stored.fields().iter().all(|field| tags::column_type(field).is_none()) {
         return Ok(scan);
     }
-    let (scanned, mut columns) = (DFSchema::try_from(scan.schema())?, Vec::new());
+    let scanned = DFSchema::try_from(scan.schema())?;
+    let mut columns = Vec::new();
     for field in stored.fields() {
         let value = mirrored::column(field, &query_type(field))?;
         columns.push((session.create_physical_expr(value, &scanned)?, field.name().clone()));
@@ -149,7 +151,9 @@ async fn read_changes(range: LogRange, changes: &mut Changes) -> Result<LogReade
 
 /// The log of a table of latest values is read at once, and returned as changes.
 async fn add_log(scan: &mut Scan, filters: &[Expr]) -> Result<Changes> {
-    let (topic, mut explained, mut changes) = (&scan.topic, Vec::new(), Changes::default());
+    let topic = &scan.topic;
+    let mut explained = Vec::new();
+    let mut changes = Changes::default();
     for partition in &topic.partitions {
         let number = partition.partition().unwrap_or(0);
         let Some(ranges) = Ranges::of_partition(filters, number) else { continue };
@@ -199,11 +203,13 @@ async fn add_files(scan: &mut Scan, snapshot: &Snapshot, filters: &[Expr]) -> Re
     }
     // Small parts come last, so that the threads finish together.
     files.sort_by_key(|file| std::cmp::Reverse(file.rows));
-    let (parts_before, mut row_groups) = (scan.parts.len(), 0);
+    let parts_before = scan.parts.len();
+    let mut row_groups = 0;
     for chunk in files.chunks(CONCURRENT_FILES) {
         let opening: Vec<_> = chunk.iter().map(|file| snapshot.open(file)).collect();
         for file in try_join_all(opening).await.map_err(|error| scan.topic.unreadable(error))? {
-            let (groups, file) = (file.row_groups(), Arc::new(file));
+            let groups = file.row_groups();
+            let file = Arc::new(file);
             let matching = (0..groups.len()).filter(|index| can_match(&groups[*index]));
             scan.parts.extend(matching.map(|index| Part::RowGroup(Arc::clone(&file), index)));
             row_groups += groups.len();

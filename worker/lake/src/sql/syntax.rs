@@ -52,7 +52,8 @@ fn balance_chain(chain: &mut Expr) {
         return;
     }
     let take = |expr: &mut Expr| mem::replace(expr, Expr::value(Value::Null));
-    let (mut rest, mut operands) = (take(chain), Vec::new());
+    let mut rest = take(chain);
+    let mut operands = Vec::new();
     while let Expr::BinaryOp { left, op: BinaryOperator::Or, right } = &mut rest {
         operands.push(take(right));
         rest = take(left);
@@ -64,7 +65,8 @@ fn balance_chain(chain: &mut Expr) {
 fn balanced_or(first: Expr, mut others: Vec<Expr>) -> Expr {
     let of_left = others.split_off(others.len().div_ceil(2));
     let Some(middle) = others.pop() else { return first };
-    let (left, right) = (balanced_or(first, of_left), balanced_or(middle, others));
+    let left = balanced_or(first, of_left);
+    let right = balanced_or(middle, others);
     Expr::BinaryOp { left: Box::new(left), op: BinaryOperator::Or, right: Box::new(right) }
 }
 

@@ -47,7 +47,8 @@ pub(crate) struct System {
 impl System {
     pub(crate) fn new(request: &Request, namespace: &NamespaceName, role: &str, source: &Arc<Source>) -> Arc<Self> {
         let Binding { database, process_id, settings, cursors, .. } = request.postgres.clone().unwrap_or_default();
-        let (tenant, schema) = (namespace.tenant().as_str().to_owned(), namespace.local().to_owned());
+        let tenant = namespace.tenant().as_str().to_owned();
+        let schema = namespace.local().to_owned();
         let session = Session { tenant, schema, role: role.to_owned(), database, process_id, settings, cursors };
         Arc::new(Self {
             catalog: Mutex::new(Catalog::new(session.clone())),
@@ -87,7 +88,8 @@ impl System {
 
     /// `None` for the name of a topic.
     pub(crate) async fn relation(&self, name: &TableReference) -> Result<Option<&'static Relation>> {
-        let (table, relation) = (name.table(), Relation::find("pg_catalog", name.table()));
+        let table = name.table();
+        let relation = Relation::find("pg_catalog", name.table());
         match name.schema() {
             Some(schema @ ("pg_catalog" | "information_schema")) => {
                 Relation::find(schema, table).map(Some).ok_or_else(|| {

@@ -90,7 +90,8 @@ impl Topic {
         columns.converts_numbers = table.is_none();
         let error_rows = errors_name.map(|_| ErrorRows::new(columns_of(&error_table))).transpose();
         let error_columns = error_rows.map_err(|error| unreadable(&name, error))?.map(|rows| rows.columns);
-        let (source, schema) = (Arc::clone(source), error_columns.as_ref().unwrap_or(&columns).arrow());
+        let source = Arc::clone(source);
+        let schema = error_columns.as_ref().unwrap_or(&columns).arrow();
         Ok(Self {
             source,
             name,

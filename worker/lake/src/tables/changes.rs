@@ -174,7 +174,8 @@ impl SourceState {
     /// # Errors
     /// The message belongs in the error table.
     pub fn apply(&mut self, mode: Mode, rows: &mut Converter, received: &Received) -> Result<Effect> {
-        let (message, region) = (&received.message, stored(received)?.origin_region());
+        let message = &received.message;
+        let region = stored(received)?.origin_region();
         // Late events count too, or they would leave holes.
         let missed = if mode == Mode::Mirror { self.sequences.advance(message) } else { 0 };
         if mode != Mode::Append

@@ -123,7 +123,8 @@ impl Columns {
     /// What the users of other engines must know.
     pub fn warnings(&self) -> Vec<String> {
         let Ok(schema) = self.iceberg() else { return Vec::new() };
-        let (mut seen, mut warnings) = (BTreeSet::new(), Vec::new());
+        let mut seen = BTreeSet::new();
+        let mut warnings = Vec::new();
         for (id, name) in BTreeMap::from_iter(schema.field_id_to_name_map()) {
             let problem = if !seen.insert(name.to_lowercase()) {
                 "differs from another only in letter case, which Spark and DuckDB ignore; rename the field"
@@ -174,7 +175,8 @@ impl Columns {
 
     /// Finds or adds a column for each field, and returns their IDs. After an error, nothing has changed.
     pub(crate) fn bind(&mut self, fields: &Fields) -> Result<Vec<i32>> {
-        let (mut columns, mut bound) = (self.fields.clone(), Vec::new());
+        let mut columns = self.fields.clone();
+        let mut bound = Vec::new();
         let mut ids = Ids { last: self.last_id, converts_numbers: self.converts_numbers };
         // Most query engines ignore letter case.
         let by_name: BTreeMap<_, _> = columns.iter().map(|column| column.name.to_lowercase()).zip(0..).collect();
@@ -267,7 +269,8 @@ impl Ids {
     fn fit(&mut self, column: &mut NestedFieldRef, field: &Field) -> bool {
         let mut attempt = *self;
         let Some(wider) = attempt.widen(column, field.data_type(), 0) else { return false };
-        (*column, *self) = (wider, attempt);
+        *column = wider;
+        *self = attempt;
         true
     }
 

@@ -51,7 +51,8 @@ impl Converter {
         if let Some(defect) = received.ticket.defect() {
             return Err(format!("the entry cannot be read: {defect}"));
         }
-        let (stored, index) = (stored(received)?, self.index_of(&received.message.schema)?);
+        let stored = stored(received)?;
+        let index = self.index_of(&received.message.schema)?;
         let rows = self.by_schema[index].1.as_mut().map_err(|reason| reason.clone())?;
         if rows.bytes >= BATCH_BYTES {
             self.batches.push(rows.finish()?);
@@ -146,12 +147,14 @@ pub struct ErrorRows {
 impl ErrorRows {
     pub fn new(mut columns: Columns) -> Result<Self> {
         let fields = vec![Field::new("error", DataType::Utf8, true), Field::new("value", DataType::LargeBinary, true)];
-        let (ids, (reasons, values)) = (columns.bind(&fields.into())?, Default::default());
+        let ids = columns.bind(&fields.into())?;
+        let (reasons, values) = Default::default();
         Ok(Self { columns, bytes: 0, ids, reasons, values, metadata: MetadataColumns::new() })
     }
 
     pub fn push(&mut self, received: &Received, stored: Stored, reason: &str) {
-        let (reason, value) = (&reason[..reason.floor_char_boundary(1024)], received.message.value.as_deref());
+        let reason = &reason[..reason.floor_char_boundary(1024)];
+        let value = received.message.value.as_deref();
         self.reasons.append_value(reason);
         self.values.append_option(value);
         self.bytes += reason.len() + value.map_or(0, <[u8]>::len) + self.metadata.push(received, stored);

@@ -37,7 +37,9 @@ impl History {
     fn expired(&self, metadata: &TableMetadata, now_ms: i64) -> Vec<i64> {
         let mut snapshots: Vec<_> = metadata.snapshots().collect();
         snapshots.sort_by_key(|snapshot| Reverse(snapshot.sequence_number()));
-        let (mut bytes, mut schemas, mut replaced_ms) = (0, BTreeSet::new(), now_ms);
+        let mut bytes = 0;
+        let mut schemas = BTreeSet::new();
+        let mut replaced_ms = now_ms;
         let kept = snapshots.iter().take(SNAPSHOTS_MAX - 1).take_while(|snapshot| {
             bytes += snapshot.summary().additional_properties.values().map(String::len).sum::<usize>();
             schemas.insert(snapshot.schema_id());

@@ -90,7 +90,8 @@ impl KeyIndex {
 
     /// Deletes the table's rows of the changed keys and the truncated partitions.
     pub(crate) async fn delete_replaced(&mut self, table: &Table, cache_bytes_max: usize) -> Result<Change> {
-        let (mut change, mut cached) = (Change::default(), std::mem::take(&mut self.by_file));
+        let mut change = Change::default();
+        let mut cached = std::mem::take(&mut self.by_file);
         self.cached_bytes = 0;
         for file in table.files(|_| true)? {
             let is_truncated = |partition: i64| self.truncated.contains(&(partition as u32));
@@ -129,8 +130,9 @@ impl KeyIndex {
             .arrow()
             .project(&[PARTITION, PUBLISH_TIME, KEY, REGION].map(|name| metadata_id(name) as usize - 1));
         let parquet = ParquetFile::open(store, file).await?;
-        let (mut keys, mut batches, mut rows) =
-            (Vec::new(), parquet.read_all(schema.map_err(text)?.into())?, 0..DELETED);
+        let mut keys = Vec::new();
+        let mut batches = parquet.read_all(schema.map_err(text)?.into())?;
+        let mut rows = 0..DELETED;
         let mut truncated = Vec::new();
         while let Some(batch) = batches.try_next().await? {
             let live = rows.by_ref().filter(|row| parquet.deleted.binary_search(&i64::from(*row)).is_err());

@@ -99,7 +99,8 @@ impl NextSnapshot<'_> {
     ) -> Result<Vec<Arc<Manifest>>> {
         let is_small = |manifest: &Manifest| manifest.entries.len() < FULL_FILES;
         let merges = current.iter().filter(|manifest| is_small(manifest)).count() >= SMALL_MANIFESTS_MAX;
-        let (mut next, mut pending) = (Vec::new(), HashMap::<Kind, Vec<_>>::new());
+        let mut next = Vec::new();
+        let mut pending = HashMap::<Kind, Vec<_>>::new();
         for manifest in current {
             let loses_file = manifest.entries.iter().any(|entry| change.removed.contains(&entry.file.path));
             if loses_file || (merges && is_small(manifest)) {
@@ -132,8 +133,9 @@ impl NextSnapshot<'_> {
     }
 
     async fn write_manifest(&mut self, (spec_id, content): Kind, entries: &[ManifestEntry]) -> Result<Manifest> {
-        let (memory, url, schema) =
-            (FileIO::new_with_memory(), self.store.new_url("metadata", "avro"), self.metadata.current_schema());
+        let memory = FileIO::new_with_memory();
+        let url = self.store.new_url("metadata", "avro");
+        let schema = self.metadata.current_schema();
         // The writer panics on a partition of another length.
         let spec = self.metadata.partition_spec_by_id(spec_id);
         let spec = spec.filter(|spec| {
@@ -150,7 +152,8 @@ impl NextSnapshot<'_> {
             if content == ManifestContentType::Data { builder.build_v2_data() } else { builder.build_v2_deletes() };
         let sequence_number = self.metadata.next_sequence_number();
         for entry in entries {
-            let (file, own_number) = (entry.data_file.clone(), entry.sequence_number.unwrap_or(sequence_number));
+            let file = entry.data_file.clone();
+            let own_number = entry.sequence_number.unwrap_or(sequence_number);
             let written = match entry.status {
                 ManifestStatus::Added => {
                     self.summary.add_file(&file, Arc::clone(schema), Arc::clone(spec));
@@ -177,7 +180,8 @@ impl NextSnapshot<'_> {
 
     /// Returns the list's URL.
     pub(crate) async fn write_list(&self, manifests: &[Arc<Manifest>]) -> Result<String> {
-        let (memory, url) = (FileIO::new_with_memory(), self.store.new_url("metadata", "list.avro"));
+        let memory = FileIO::new_with_memory();
+        let url = self.store.new_url("metadata", "list.avro");
         let output = memory.new_output(&url).map_err(text)?.writer().await.map_err(text)?;
         let mut writer = ManifestListWriter::v2(
             output,

@@ -94,7 +94,8 @@ impl Positions {
         if partition.next_message_id.map(region) != Some(region(at.position))
             || partition.next_offset <= Some(at.offset)
         {
-            (partition.next_offset, partition.next_message_id) = (Some(at.offset + 1), Some(at.resume_at));
+            partition.next_offset = Some(at.offset + 1);
+            partition.next_message_id = Some(at.resume_at);
         }
     }
 }

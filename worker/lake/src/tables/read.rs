@@ -82,7 +82,8 @@ impl ParquetFile {
         let wanted: BTreeSet<_> = schema.fields().iter().map(|field| id_of(field)).collect();
         let fields = self.metadata.schema().fields();
         let roots = (0..fields.len()).filter(|index| wanted.contains(&id_of(&fields[*index])));
-        let (mut ranges, mut end) = (Vec::new(), 0i64);
+        let mut ranges = Vec::new();
+        let mut end = 0i64;
         for group in self.metadata.metadata().row_groups() {
             let start = end;
             end = end.saturating_add(group.num_rows());
@@ -95,7 +96,8 @@ impl ParquetFile {
                 .with_row_groups(row_groups)
                 .with_batch_size(BATCH_ROWS)
                 .build();
-        let (deleted, path) = (Arc::clone(&self.deleted), self.source.path.clone());
+        let deleted = Arc::clone(&self.deleted);
+        let path = self.source.path.clone();
         let batches = stream.map_err(text)?.map(move |batch| {
             let mut batch = batch.map_err(|error| format!("cannot read {path}: {error}"))?;
             if !deleted.is_empty() {

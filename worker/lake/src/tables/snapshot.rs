@@ -21,7 +21,8 @@ pub struct Snapshot {
 impl Snapshot {
     pub async fn load(location: &Location) -> Result<Self> {
         let table = Box::pin(Table::load(location)).await?;
-        let (files, mode) = (table.files(|_| true)?, table.mode());
+        let files = table.files(|_| true)?;
+        let mode = table.mode();
         Ok(Self { columns: table.columns, files, positions: table.positions, mode, store: table.store })
     }
 

@@ -60,8 +60,9 @@ impl Table {
             ("write.metadata.previous-versions-max".to_owned(), (VERSIONS_KEPT - 1).to_string()),
         ];
         // The builder numbers the fields of the first schema anew, so that has only the metadata columns.
-        let (first, spec, schema) =
-            (Columns::new().iceberg()?, crate::tables::partitioning::spec(settings.partition_by)?, columns.iceberg()?);
+        let first = Columns::new().iceberg()?;
+        let spec = crate::tables::partitioning::spec(settings.partition_by)?;
+        let schema = columns.iceberg()?;
         let built = TableMetadataBuilder::new(
             first,
             spec,
@@ -71,14 +72,15 @@ impl Table {
             properties.into(),
         )
         .and_then(|builder| builder.add_current_schema(schema)?.build());
-        let (store, json) = (Store::open(location)?, serde_json::to_vec(&built.map_err(text)?.metadata).map_err(text)?);
+        let store = Store::open(location)?;
+        let json = serde_json::to_vec(&built.map_err(text)?.metadata).map_err(text)?;
         version::commit(&store, 1, json.into()).await?;
         version::check_exclusive(&store).await
     }
 
     pub(crate) async fn load(location: &Location) -> Result<Self> {
-        let (store, MetadataFile { url, json, version }) =
-            (Store::open(location)?, MetadataFile::load(location).await?);
+        let store = Store::open(location)?;
+        let MetadataFile { url, json, version } = MetadataFile::load(location).await?;
         let metadata: Arc<TableMetadata> = serde_json::from_slice(&json)
             .map_err(|error| format!("{url} is not Iceberg metadata; repair or delete that file: {error}"))?;
         if metadata.format_version() != FormatVersion::V2 {
@@ -91,7 +93,9 @@ impl Table {
             Some(snapshot) => manifests::load(&store, &manifests::list(&store, snapshot).await?).await?,
             None => Vec::new(),
         };
-        let (columns, positions, history) = (Columns::of(&metadata)?, Positions::of(&metadata)?, History::new(&json)?);
+        let columns = Columns::of(&metadata)?;
+        let positions = Positions::of(&metadata)?;
+        let history = History::new(&json)?;
         Ok(Self {
             store,
             version,
@@ -140,7 +144,8 @@ impl Table {
     }
 
     pub(crate) fn totals(&self) -> Totals {
-        let (data, deletes) = (sum(&self.manifests, Data), sum(&self.manifests, Deletes));
+        let data = sum(&self.manifests, Data);
+        let deletes = sum(&self.manifests, Deletes);
         Totals {
             rows: data.rows.saturating_sub(deletes.rows),
             files: data.files + deletes.files,
@@ -164,7 +169,9 @@ impl Table {
         let mut next = NextSnapshot { store: &self.store, metadata: &self.metadata, id, summary: Default::default() };
         let manifests = Box::pin(next.write_manifests(&self.manifests, change)).await?;
         let list = Box::pin(next.write_list(&manifests)).await?;
-        let (data, deletes, mut summary) = (sum(&manifests, Data), sum(&manifests, Deletes), next.summary.build());
+        let data = sum(&manifests, Data);
+        let deletes = sum(&manifests, Deletes);
+        let mut summary = next.summary.build();
         let totals = [
             ("records", data.rows),
             ("data-files", data.files as u64),
@@ -233,7 +240,9 @@ impl Table {
         let json = serde_json::to_vec(&metadata).map_err(text)?;
         self.metadata_bytes = json.len();
         version::commit(&self.store, self.version + 1, json.into()).await?;
-        (self.metadata, self.version, self.is_stale) = (metadata, self.version + 1, false);
+        self.metadata = metadata;
+        self.version = self.version + 1;
+        self.is_stale = false;
         Ok(())
     }
 }

@@ -33,7 +33,8 @@ fn now() -> i64 {
 
 /// A value that is not UTF-8 goes to the error table.
 fn message(offset: u64, key: u64, value: &'static [u8]) -> Received {
-    let (position, time_ms) = ((LedgerId::compose(RegionId(1), 1).0, offset), 4_000_000_000_000);
+    let position = (LedgerId::compose(RegionId(1), 1).0, offset);
+    let time_ms = 4_000_000_000_000;
     let schema = Some(Arc::new(Schema { kind: "STRING".into(), ..Schema::default() }));
     let message = Message { key: Some(key.to_string()), value: Some(value.into()), schema, ..Message::default() };
     Received::detached(
@@ -69,7 +70,8 @@ async fn maintain(maintenance: &mut Maintenance, hours_later: i64) -> Result<()>
 }
 
 async fn offsets(location: &Location) -> Vec<i64> {
-    let (snapshot, mut offsets) = (Snapshot::load(location).await.unwrap(), Vec::new());
+    let snapshot = Snapshot::load(location).await.unwrap();
+    let mut offsets = Vec::new();
     for file in &snapshot.files {
         let mut batches = snapshot.open(file).await.unwrap().read_all(snapshot.columns.arrow()).unwrap();
         while let Some(batch) = batches.try_next().await.unwrap() {
@@ -104,7 +106,8 @@ async fn i1_a_failure_at_any_storage_step_loses_and_repeats_nothing() {
 #[tokio::test]
 async fn i2_a_paused_writer_cannot_commit_and_its_files_are_swept() {
     let fixture = Fixture::new(Mode::Append).await;
-    let ((mut paused, _), (mut writer, mut maintenance)) = (fixture.open().await, fixture.open().await);
+    let (mut paused, _) = fixture.open().await;
+    let (mut writer, mut maintenance) = fixture.open().await;
     for offset in 0..25 {
         write(&mut writer, &[message(offset, 0, b"a")]).await.unwrap();
     }
@@ -149,7 +152,8 @@ async fn late_messages_of_a_lost_region_are_added_once() {
     write(&mut fixture.open().await.0, &[message(0, 0, b"a"), message(1, 0, b"b")]).await.unwrap();
     let in_standby = |(offset, origin): (u64, Option<u64>)| {
         let Received { message, ticket } = message(origin.unwrap_or(0), 0, b"c");
-        let (first, position) = (ticket.stored().unwrap(), (LedgerId::compose(RegionId(2), 1).0, offset));
+        let first = ticket.stored().unwrap();
+        let position = (LedgerId::compose(RegionId(2), 1).0, offset);
         Received::detached(
             message,
             Stored { offset, position, origin: origin.map_or(position, |_| first.origin), ..first },
@@ -163,11 +167,14 @@ async fn late_messages_of_a_lost_region_are_added_once() {
 
 #[tokio::test]
 async fn latest_values_match_a_map_through_deletes_and_merges() {
-    let (fixture, mut model, mut next) = (Fixture::new(Mode::Latest).await, BTreeMap::new(), 0..);
+    let fixture = Fixture::new(Mode::Latest).await;
+    let mut model = BTreeMap::new();
+    let mut next = 0..;
     let (mut writer, mut maintenance) = fixture.open().await;
     for count in [60, 2, 2, 2, 2, 2, 2, 9, 2, 30, 2, 2] {
         for offset in next.by_ref().take(count) {
-            let (key, is_deleted) = (functions::placement::stable_hash(&format!("{offset}")) % 50, offset % 7 == 0);
+            let key = functions::placement::stable_hash(&format!("{offset}")) % 50;
+            let is_deleted = offset % 7 == 0;
             model.insert(key, (!is_deleted).then_some(offset as i64));
             writer.push(&message(offset, key, if is_deleted { b"" } else { b"a" })).unwrap();
         }
@@ -259,7 +266,8 @@ fn fields_with_similar_names_never_share_a_column() {
 #[tokio::test]
 async fn shared_files_stay_until_every_region_and_the_last_writer_have_released_them() {
     let fixture = Fixture::new(Mode::Append).await;
-    let (location, (mut writer, mut maintenance)) = (&fixture.location, fixture.open().await);
+    let location = &fixture.location;
+    let (mut writer, mut maintenance) = fixture.open().await;
     write(&mut writer, &[message(0, 0, b"row")]).await.unwrap();
     let release = async |region| {
         Vec::from_iter(location.release(region, ["east", "west"].map(str::to_owned).into()).await.unwrap())

@@ -70,12 +70,14 @@ impl Warehouse {
 
     /// Takes a worker's settings for the same bucket. A worker without encryption settings leaves the stored ones in force.
     pub fn adopt(&mut self, own: Self) {
-        (self.endpoint, self.region) = (own.endpoint, own.region);
+        self.endpoint = own.endpoint;
+        self.region = own.region;
         let Some(own) = own.uploads else { return };
         let stored = self.uploads.get_or_insert_default();
         stored.checksum = own.checksum.or_else(|| stored.checksum.take());
         if own.sse.is_some() || own.sse_kms_key_id.is_some() {
-            (stored.sse, stored.sse_kms_key_id) = (own.sse, own.sse_kms_key_id);
+            stored.sse = own.sse;
+            stored.sse_kms_key_id = own.sse_kms_key_id;
         }
     }
 
@@ -119,7 +121,8 @@ impl Warehouse {
         let retry = RetryPolicy { duration: RETRY_TIME, report: |_| () };
         let mut options =
             ServiceOptions::new(self.parts()?.0, retry, tls, net::http_client::Proxies::from_env(&mut Vec::new()));
-        (options.endpoint, options.region) = (self.endpoint.clone(), self.region.clone());
+        options.endpoint = self.endpoint.clone();
+        options.region = self.region.clone();
         if let Some(uploads) = &self.uploads {
             (options.checksum, options.encryption) = uploads.headers()?;
         }

@@ -58,7 +58,8 @@ impl FileWriter {
     async fn upload(mut self, store: &Store) -> Result<DataFileBuilder> {
         self.parquet.flush().map_err(text)?;
         let mut file = describe(&self.schema, self.parquet.flushed_row_groups());
-        let (url, content) = (store.new_url("data", "parquet"), self.parquet.into_inner().map_err(text)?);
+        let url = store.new_url("data", "parquet");
+        let content = self.parquet.into_inner().map_err(text)?;
         file.file_path(url.clone())
             .file_format(DataFileFormat::Parquet)
             .file_size_in_bytes(content.len() as u64)
@@ -81,16 +82,18 @@ pub(crate) async fn write_deletes(store: &Store, target: &DataFile, rows: &[i64]
         writer.write(&batch.map_err(text)?).await?;
     }
     // Older readers find the data file by these bounds.
-    let (mut file, path) =
-        (writer.upload(store).await?, HashMap::from([(DELETED_PATH_ID, Datum::string(&target.path))]));
+    let mut file = writer.upload(store).await?;
+    let path = HashMap::from([(DELETED_PATH_ID, Datum::string(&target.path))]);
     file.content(DataContentType::PositionDeletes).referenced_data_file(Some(target.path.clone()));
     file.lower_bounds(path.clone()).upper_bounds(path).build().map_err(text)
 }
 
 fn describe(schema: &Schema, groups: &[RowGroupMetaData]) -> DataFileBuilder {
     let rows = groups.iter().map(|group| group.num_rows().unsigned_abs()).sum();
-    let (mut values, mut nulls, mut lower, mut upper) =
-        (HashMap::new(), HashMap::new(), HashMap::new(), HashMap::new());
+    let mut values = HashMap::new();
+    let mut nulls = HashMap::new();
+    let mut lower = HashMap::new();
+    let mut upper = HashMap::new();
     for (index, field) in schema.fields().iter().filter(|field| !field.data_type().is_nested()).enumerate() {
         let is_wanted = index < COLUMNS_WITH_STATISTICS || METADATA.contains(&field.name().as_str());
         let Some(id) = id_of(field).filter(|_| is_wanted) else { continue };

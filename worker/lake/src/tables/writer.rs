@@ -59,7 +59,8 @@ impl Target {
         version::repair_hint(&table.store, table.version).await?;
         table.history.retention_ms = settings.snapshot_retention_seconds.cast_signed().saturating_mul(1000);
         table.positions.include(partitions);
-        let (positions, columns) = (table.positions.clone(), table.columns.clone());
+        let positions = table.positions.clone();
+        let columns = table.columns.clone();
         Ok((Self { table: Arc::new(Mutex::new(table)), positions }, columns))
     }
 
@@ -80,7 +81,8 @@ impl Target {
             }
             change.added.push((table.metadata.default_partition_spec_id(), file.finish(&table.store).await?));
         }
-        (table.columns, table.positions) = (columns.clone(), self.positions.clone());
+        table.columns = columns.clone();
+        table.positions = self.positions.clone();
         Box::pin(table.commit(operation, change, now_ms)).await
     }
 }
@@ -91,14 +93,16 @@ impl Writer {
         let (main, columns) = Target::open(location, settings, partitions).await?;
         let (mut errors, error_columns) = Target::open(&location.errors(), settings, partitions).await?;
         if !main.positions.covers(&errors.positions) {
-            let (mut table, now_ms) = (errors.table.lock().await, client::clock::wall_ms().cast_signed());
+            let mut table = errors.table.lock().await;
+            let now_ms = client::clock::wall_ms().cast_signed();
             main.table.lock().await.fence(now_ms).await?;
             Box::pin(table.revert_append(now_ms)).await?;
             errors.positions = table.positions.clone();
         }
         let maintenance =
             [&main, &errors].map(|target| Maintenance { table: Arc::clone(&target.table), sweep_at_ms: 0 });
-        let (rows, error_rows) = (Converter::new(columns), ErrorRows::new(error_columns)?);
+        let rows = Converter::new(columns);
+        let error_rows = ErrorRows::new(error_columns)?;
         let mode = main.table.lock().await.mode();
         let keys = (mode != Mode::Append).then(KeyIndex::default);
         Ok((Self { main, errors, rows, error_rows, mode, keys, hours: BTreeSet::new() }, maintenance))
@@ -171,7 +175,8 @@ impl Writer {
         }
         let mut table = self.main.table.lock().await;
         if table.positions != self.main.positions {
-            let (mut rows, mut change) = (self.rows.take()?, Change::default());
+            let mut rows = self.rows.take()?;
+            let mut change = Change::default();
             if let Some(keys) = &mut self.keys {
                 change = Box::pin(keys.delete_replaced(&table, cache_bytes_max)).await?;
                 rows = keys.retain_latest(rows)?;

@@ -54,8 +54,8 @@ impl<'a> Context<'a> {
     }
 
     pub(crate) fn regex(&self, pattern: &str, ignores_case: bool) -> Result<Rc<Regex>> {
-        let (mut patterns, flagged) =
-            (self.patterns.borrow_mut(), [if ignores_case { "(?si)" } else { "(?s)" }, pattern].concat());
+        let mut patterns = self.patterns.borrow_mut();
+        let flagged = [if ignores_case { "(?si)" } else { "(?s)" }, pattern].concat();
         if let Some(regex) = patterns.get(&flagged) {
             return Ok(Rc::clone(regex));
         }

@@ -63,8 +63,11 @@ impl Context<'_> {
             let without_modifier: String = text.split(['(', ')']).step_by(2).collect();
             return Ok(Type::named(&without_modifier).map(|kind| kind.0));
         }
-        let (mut parts, session) = (parse_name(text)?, self.session());
-        let (name, schema, tenant) = (parts.pop().unwrap_or_default(), parts.pop(), parts.pop());
+        let mut parts = parse_name(text)?;
+        let session = self.session();
+        let name = parts.pop().unwrap_or_default();
+        let schema = parts.pop();
+        let tenant = parts.pop();
         if kind != Type::REGCLASS {
             return Ok(self.objects(kind)?.into_iter().find(|(_, known)| *known == name).map(|(oid, _)| oid));
         }
@@ -112,7 +115,8 @@ impl Context<'_> {
             (Value::Bool(truth), Class::Integer) => Ok(i64::from(*truth).into()),
             (Value::Bool(truth), Class::Text) => Ok(truth.to_string().into()),
             (Value::Array(elements), Class::Array) => {
-                let (from, to) = (from.element_or_error()?, to.element_or_error()?);
+                let from = from.element_or_error()?;
+                let to = to.element_or_error()?;
                 elements.iter().map(|element| self.convert(element.clone(), from, to)).collect()
             }
             (Value::Text(name), _) if to.is_alias() && &**name == "-" => Ok(0.into()),

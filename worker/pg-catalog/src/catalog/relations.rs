@@ -54,8 +54,8 @@ impl Relation {
         self.layout.get_or_init(|| {
             let mut layout = Layout::default();
             for (name, oid) in self.definition.split(' ').filter_map(|column| column.split_once(':')) {
-                let (kind, is_nullable) =
-                    (oid.trim_end_matches('!').parse().map_or(Type::TEXT, Type), !oid.ends_with('!'));
+                let kind = oid.trim_end_matches('!').parse().map_or(Type::TEXT, Type);
+                let is_nullable = !oid.ends_with('!');
                 layout.positions.insert(name, layout.columns.len());
                 layout.columns.push(Column { name: name.to_owned(), kind, digits: None, is_nullable });
                 layout.defaults.push(match kind.class() {

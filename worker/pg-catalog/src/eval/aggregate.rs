@@ -116,7 +116,8 @@ impl Window {
     }
 
     pub(super) fn compute(&self, frames: &[Frame<'_>], context: &Context<'_>) -> Result<Vec<usize>> {
-        let (mut partitions, mut ranks) = (BTreeMap::<_, Vec<_>>::new(), vec![0; frames.len()]);
+        let mut partitions = BTreeMap::<_, Vec<_>>::new();
+        let mut ranks = vec![0; frames.len()];
         for (index, frame) in frames.iter().enumerate() {
             frame.restore(context);
             partitions
@@ -191,7 +192,8 @@ impl Binder {
         else {
             return unsupported(format!("{name} OVER {tree}"));
         };
-        let (partition, order) = (self.exprs(&spec.partition_by)?, Order::new(&spec.order_by, |key| self.expr(key))?);
+        let partition = self.exprs(&spec.partition_by)?;
+        let order = Order::new(&spec.order_by, |key| self.expr(key))?;
         self.scope.windows.push(Window { name, partition, order });
         Ok(())
     }
@@ -203,7 +205,8 @@ impl Binder {
         list: &ast::FunctionArgumentList,
         filter: Option<&ast::Expr>,
     ) -> Result<Type> {
-        let (allowed, always) = (std::mem::take(&mut self.scope.allows_calls), Expr::constant(Type::BOOL, true));
+        let allowed = std::mem::take(&mut self.scope.allows_calls);
+        let always = Expr::constant(Type::BOOL, true);
         let arguments = match &list.args[..] {
             [FunctionArg::Unnamed(FunctionArgExpr::Wildcard)] if name == "count" => vec![always.clone()],
             trees => self.arguments(trees)?,

@@ -192,7 +192,8 @@ impl Binder {
     }
 
     fn operation(&mut self, left: &Ast, operator: &BinaryOperator, right: &Ast) -> Result<Expr> {
-        let (left, right) = (self.expr(left)?, self.expr(right)?);
+        let left = self.expr(left)?;
+        let right = self.expr(right)?;
         self.binary(left, operator, right)
     }
 
@@ -204,7 +205,8 @@ impl Binder {
 
     fn column(&mut self, names: &[Ident]) -> Result<Expr> {
         let mut parts = names.iter().rev().map(folded);
-        let (name, table) = (parts.next().unwrap_or_default(), parts.next());
+        let name = parts.next().unwrap_or_default();
+        let table = parts.next();
         for scope in self.outer_scopes.iter().chain([&self.scope]).rev() {
             let named = scope.columns.iter().filter(|column| column.name == name);
             let mut found =
@@ -316,7 +318,8 @@ impl Binder {
     }
 
     fn with_rows(&mut self, left: &Ast, operator: &BinaryOperator, query: &ast::Query, is_any: bool) -> Result<Expr> {
-        let (left, (kind, values)) = (self.expr(left)?, self.column_of(query)?);
+        let left = self.expr(left)?;
+        let (kind, values) = self.column_of(query)?;
         let kind = kind.common(left.kind)?;
         quantify(self.cast(left, kind)?, operator, values, is_any)
     }
@@ -325,7 +328,8 @@ impl Binder {
         if let Ast::Subquery(query) = right {
             return self.with_rows(left, operator, query, is_any);
         }
-        let (left, mut right) = (self.expr(left)?, self.expr(right)?);
+        let left = self.expr(left)?;
+        let mut right = self.expr(right)?;
         if right.kind == Type::UNKNOWN {
             right = self.cast(right, left.kind.array_or_error()?)?;
         }

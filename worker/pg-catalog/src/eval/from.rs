@@ -132,7 +132,8 @@ impl Binder {
         columns: Vec<(String, Type)>,
         alias: Option<&TableAlias>,
     ) -> Group {
-        let (source, start) = (self.new_source(), self.scope.columns.len());
+        let source = self.new_source();
+        let start = self.scope.columns.len();
         let tables = Query::new(Vec::new(), Reads::new(), move |context| rows::table_keys(context, relation));
         let query = Query::new(columns, [(source, 0)].into(), move |context| {
             rows::column_rows(context, relation, context.get((source, 0)).oid())
@@ -184,7 +185,8 @@ impl Binder {
     }
 
     pub(super) fn scan(&mut self, mut query: Query, name: &str, alias: Option<&TableAlias>, cost: Cost) -> Group {
-        let (source, table) = (self.new_source(), alias.map_or_else(|| name.to_owned(), |alias| folded(&alias.name)));
+        let source = self.new_source();
+        let table = alias.map_or_else(|| name.to_owned(), |alias| folded(&alias.name));
         if let Some(alias) = alias {
             rename(&mut query, alias);
         }

@@ -100,7 +100,8 @@ impl Binder {
 
     fn array_function(&mut self, name: &str, arguments: Vec<Expr>) -> Result<Expr> {
         let kind = arguments[0].kind;
-        let (element, lower_bound) = (kind.element_or_error()?, kind.lower_bound());
+        let element = kind.element_or_error()?;
+        let lower_bound = kind.lower_bound();
         Ok(match (name, arguments.len()) {
             ("cardinality", 1) => {
                 Expr::strict(Type::INT4, arguments, |_, values| Ok(values[0].elements().len().into()))

@@ -97,12 +97,14 @@ impl Group {
 
     /// Of sources outside it.
     pub(super) fn reads(&self) -> Reads {
-        let (own, all) = (self.sources(), self.items.iter().flat_map(Item::reads).chain(reads_of(&self.conditions)));
+        let own = self.sources();
+        let all = self.items.iter().flat_map(Item::reads).chain(reads_of(&self.conditions));
         all.filter(|(source, _)| !own.contains(source)).collect()
     }
 
     pub(super) fn plan(mut self) -> Result<Vec<Step>> {
-        let (own, mut steps) = (self.sources(), Vec::new());
+        let own = self.sources();
+        let mut steps = Vec::new();
         loop {
             let pending = self.sources();
             steps.extend(

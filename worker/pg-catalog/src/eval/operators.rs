@@ -54,7 +54,9 @@ pub(super) fn quantify(left: Expr, operator: &BinaryOperator, array: Expr, is_an
     let constants =
         (is_any && *operator == BinaryOperator::Eq && array.reads.is_empty()).then(OnceCell::<BTreeSet<Value>>::new);
     Ok(Expr::call(Type::BOOL, vec![left, array], move |context, values| {
-        let (left, elements, mut is_unknown) = (&values[0], values[1].elements(), values[1].is_null());
+        let left = &values[0];
+        let elements = values[1].elements();
+        let mut is_unknown = values[1].is_null();
         if let Some(constants) = constants.as_ref().filter(|_| !left.is_null() && !is_unknown) {
             let constants = constants.get_or_init(|| elements.iter().cloned().collect());
             let is_found = constants.contains(left);
@@ -121,7 +123,8 @@ impl Binder {
         let kind = left.kind.common(right.kind)?.resolved();
         // A pattern is not cut to the single character of a "char".
         let kind = if kind == Type::CHAR && symbol.contains('~') { Type::TEXT } else { kind };
-        let (test, sides) = (test(symbol, kind)?, [self.cast(left, kind)?, self.cast(right, kind)?]);
+        let test = test(symbol, kind)?;
+        let sides = [self.cast(left, kind)?, self.cast(right, kind)?];
         let expr = Expr::strict(Type::BOOL, sides.to_vec(), move |context, values| {
             Ok(test(context, &values[0], &values[1])?.into())
         });
@@ -158,7 +161,8 @@ impl Binder {
         escape: Option<char>,
         ignores_case: bool,
     ) -> Result<Expr> {
-        let (text, pattern) = (self.typed(text, Type::TEXT)?, self.typed(pattern, Type::TEXT)?);
+        let text = self.typed(text, Type::TEXT)?;
+        let pattern = self.typed(pattern, Type::TEXT)?;
         let regex =
             Expr::strict(
                 Type::TEXT,
@@ -170,7 +174,8 @@ impl Binder {
 }
 
 fn like_as_regex(pattern: &str, escape: Option<char>) -> Result<String> {
-    let (mut characters, mut regex) = (pattern.chars(), "^".to_owned());
+    let mut characters = pattern.chars();
+    let mut regex = "^".to_owned();
     while let Some(character) = characters.next() {
         match character {
             _ if Some(character) == escape => {

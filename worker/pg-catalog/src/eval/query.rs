@@ -74,7 +74,8 @@ impl Binder {
         next: &SetExpr,
         keeps_duplicates: bool,
     ) -> Result<Query> {
-        let (outer_tables, previous) = (self.common_tables.len(), (self.new_source(), 0));
+        let outer_tables = self.common_tables.len();
+        let previous = (self.new_source(), 0);
         self.with(table.query.with.as_ref())?;
         let mut first = self.body(first)?;
         rename(&mut first, &table.alias);
@@ -90,7 +91,9 @@ impl Binder {
         common_columns(&first, &next)?;
         let reads = first.reads.union(&next.reads).copied().filter(|read| *read != previous).collect();
         Ok(Query::new(first.columns.clone(), reads, move |context| {
-            let (mut all, mut seen, mut round) = (Vec::new(), BTreeSet::new(), first.rows(context)?.to_vec());
+            let mut all = Vec::new();
+            let mut seen = BTreeSet::new();
+            let mut round = first.rows(context)?.to_vec();
             loop {
                 round.retain(|row| keeps_duplicates || seen.insert(Row::clone(row)));
                 if round.is_empty() {
@@ -109,7 +112,8 @@ impl Binder {
             SetExpr::Query(query) => self.query(query),
             SetExpr::Values(values) => self.values(values),
             SetExpr::SetOperation { left, op, set_quantifier, right } => {
-                let (left, right) = (self.body(left)?, self.body(right)?);
+                let left = self.body(left)?;
+                let right = self.body(right)?;
                 match (op, set_quantifier) {
                     (SetOperator::Union, SetQuantifier::All) => combine(left, *op, true, right),
                     (_, SetQuantifier::None | SetQuantifier::Distinct) => combine(left, *op, false, right),
@@ -125,7 +129,8 @@ impl Binder {
         if tree.rows.iter().any(|row| row.content.len() != width) {
             return unsupported("VALUES with rows of different lengths");
         }
-        let (mut columns, mut rows) = (Vec::new(), vec![Vec::new(); tree.rows.len()]);
+        let mut columns = Vec::new();
+        let mut rows = vec![Vec::new(); tree.rows.len()];
         for position in 0..width {
             let column = self.exprs(tree.rows.iter().map(|row| &row.content[position]))?;
             let (kind, column) = self.unify(column)?;
@@ -141,7 +146,8 @@ impl Binder {
         let absent = || Ok(Expr::constant(Type::INT8, Value::Null));
         let [offset, limit] =
             offset_and_limit.map(|tree| tree.map_or_else(absent, |tree| self.typed(tree, Type::INT8)));
-        let (offset, limit) = (offset?, limit?);
+        let offset = offset?;
+        let limit = limit?;
         Ok(Query::new(query.columns.clone(), &query.reads | &reads_of([&offset, &limit]), move |context| {
             let count = |expr: &Expr, default: usize| match expr.value(context)? {
                 Value::Integer(count) => {
@@ -174,7 +180,8 @@ fn converted(query: &Query, columns: &[(String, Type)], context: &Context<'_>) -
 fn combine(left: Query, operator: SetOperator, keeps_duplicates: bool, right: Query) -> Result<Query> {
     let columns = common_columns(&left, &right)?;
     Ok(Query::new(columns.clone(), &left.reads | &right.reads, move |context| {
-        let (mut rows, others) = (converted(&left, &columns, context)?, converted(&right, &columns, context)?);
+        let mut rows = converted(&left, &columns, context)?;
+        let others = converted(&right, &columns, context)?;
         if operator == SetOperator::Union {
             rows.extend(others);
         } else {

@@ -41,7 +41,8 @@ struct Select {
 impl Binder {
     pub(super) fn select(&mut self, tree: &ast::Select, order: &[OrderByExpr]) -> Result<Query> {
         self.enter_scope();
-        let (mut group, mut select) = (Group::default(), Select::default());
+        let mut group = Group::default();
+        let mut select = Select::default();
         for tables in &tree.from {
             group.append(self.joined_tables(tables)?);
         }
@@ -99,8 +100,8 @@ impl Binder {
 
     fn leave_scope(&mut self, mut select: Select, group: Group, outputs: Vec<Output<'_>>) -> Result<Query> {
         select.scope = std::mem::replace(&mut self.scope, self.outer_scopes.pop().unwrap_or_default());
-        let (first, columns) =
-            (select.scope.first_source, outputs.iter().map(|output| (output.name.clone(), output.expr.kind)).collect());
+        let first = select.scope.first_source;
+        let columns = outputs.iter().map(|output| (output.name.clone(), output.expr.kind)).collect();
         select.outputs = outputs.into_iter().map(|output| output.expr).collect();
         select.sources = [first + AGGREGATES, first + WINDOWS].into_iter().chain(group.sources()).collect();
         select.check_grouping()?;

@@ -59,7 +59,8 @@ impl Child {
             memory_bytes: limits.memory_bytes,
             file_bytes: limits.disk_bytes,
         };
-        let ((channel, child_channel), (output, child_output)) = (std::os::unix::net::UnixStream::pair()?, io::pipe()?);
+        let (channel, child_channel) = std::os::unix::net::UnixStream::pair()?;
+        let (output, child_output) = io::pipe()?;
         channel.set_nonblocking(true)?;
         // This path stays valid when an upgrade replaces the binary.
         let mut command = Command::new("/proc/self/exe");

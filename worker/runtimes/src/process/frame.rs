@@ -42,7 +42,8 @@ pub(crate) fn encode(body: Result<Option<&[u8]>, &str>, out: &mut BytesMut) {
 /// Removes the first frame from `input`, if it is complete.
 pub(crate) fn decode(input: &mut BytesMut, bytes_max: usize) -> Option<Frame> {
     let mut header = input.get(..HEADER_BYTES)?;
-    let (length, kind) = (header.get_u32_le() as usize, header.get_u8());
+    let length = header.get_u32_le() as usize;
+    let kind = header.get_u8();
     if length > bytes_max {
         let limit = bytes_max >> 20;
         return Some(Frame::Fatal(format!(
@@ -98,7 +99,8 @@ mod tests {
 
     #[test]
     fn frames_can_arrive_byte_by_byte() {
-        let (mut input, mut frames) = (BytesMut::new(), Vec::new());
+        let mut input = BytesMut::new();
+        let mut frames = Vec::new();
         for byte in [frame(0, b"get"), frame(8, b"slow\r\n"), frame(2, b"")].concat() {
             input.put_u8(byte);
             frames.extend(decode(&mut input, 100));

@@ -107,7 +107,8 @@ impl Jvm {
             )
         };
         let home = java_home(&settings.java).await.map_err(unusable)?;
-        let (executable, classes) = (home.join("bin/java"), settings.directory.join("java"));
+        let executable = home.join("bin/java");
+        let classes = settings.directory.join("java");
         let class_path = format!("{}:{}/*", classes.display(), jars.display());
         write_sources(&classes, SOURCES)?;
         let mut javac = Command::new(home.join("bin/javac"));
@@ -203,7 +204,8 @@ fn entries_with_prefix(directory: &Path, prefix: &str) -> Vec<PathBuf> {
 
 /// Leaves out any private key that the file also holds.
 fn certificates(pem: &str) -> String {
-    let (begin, end) = ("-----BEGIN CERTIFICATE-----", "-----END CERTIFICATE-----");
+    let begin = "-----BEGIN CERTIFICATE-----";
+    let end = "-----END CERTIFICATE-----";
     pem.split(begin).filter_map(|rest| rest.split_once(end)).flat_map(|(body, _)| [begin, body, end, "\n"]).collect()
 }
 
@@ -250,7 +252,8 @@ impl JavaInstance {
 
     /// Returns a function that replaces the token. The client uses it the next time that it authenticates.
     pub fn token_writer(&self) -> impl Fn(&str) -> Result<(), String> + Send + use<> {
-        let (file, temporary) = (self.token_file.clone(), self.token_file.with_extension("new"));
+        let file = self.token_file.clone();
+        let temporary = self.token_file.with_extension("new");
         move |token| {
             std::fs::write(&temporary, token).and_then(|()| std::fs::rename(&temporary, &file)).map_err(file_error)
         }

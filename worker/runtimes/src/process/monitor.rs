@@ -44,7 +44,8 @@ impl Monitor {
         limits: Limits,
         startup_cpu: Duration,
     ) -> io::Result<Self> {
-        let ((usage_sender, usage), (exit_sender, exit)) = (watch::channel(Usage::default()), watch::channel(None));
+        let (usage_sender, usage) = watch::channel(Usage::default());
+        let (exit_sender, exit) = watch::channel(None);
         let (_alive, dropped) = sync_channel(0);
         std::thread::Builder::new().name("monitor".to_owned()).spawn(move || {
             let child = command.spawn();
@@ -89,7 +90,9 @@ fn enforce(
     dropped: &Receiver<Infallible>,
 ) -> io::Result<Exit> {
     let mut budget = CpuBudget { cores: f64::from(limits.cpu_millis) / 1000.0, seconds: startup_cpu.as_secs_f64() };
-    let (mut sampled_at, mut disk_checked_at, mut was_throttled) = (Instant::now(), Instant::now(), false);
+    let mut sampled_at = Instant::now();
+    let mut disk_checked_at = Instant::now();
+    let mut was_throttled = false;
     let mut reservation = POOL.reserve();
     while dropped.recv_timeout(reservation.sample_interval()) == Err(RecvTimeoutError::Timeout) {
         if let Some(status) = child.try_wait()? {
@@ -97,7 +100,8 @@ fn enforce(
         }
         let stat = std::fs::read(format!("/proc/{}/stat", child.id()))?;
         let (sample, threads) = parse_stat(&String::from_utf8_lossy(&stat)).ok_or(io::ErrorKind::InvalidData)?;
-        let (previous, now) = (usage.send_replace(sample), Instant::now());
+        let previous = usage.send_replace(sample);
+        let now = Instant::now();
         if sample.memory_bytes > limits.memory_bytes {
             return Ok(Exit::Killed(memory_error(limits.memory_bytes)));
         }
@@ -115,7 +119,8 @@ fn enforce(
         if is_throttled || was_throttled {
             kill_process(Pid::from_child(child), if is_throttled { Signal::STOP } else { Signal::CONT })?;
         }
-        (sampled_at, was_throttled) = (now, is_throttled);
+        sampled_at = now;
+        was_throttled = is_throttled;
         if now - disk_checked_at >= DISK_INTERVAL {
             disk_checked_at = now;
             if !fits(scratch, limits.disk_bytes) {
@@ -153,7 +158,9 @@ fn parse_stat(stat: &str) -> Option<(Usage, u64)> {
 }
 
 fn fits(directory: &Path, bytes_max: u64) -> bool {
-    let (mut pending, mut files, mut bytes) = (vec![directory.to_owned()], 0, 0);
+    let mut pending = vec![directory.to_owned()];
+    let mut files = 0;
+    let mut bytes = 0;
     while let Some(directory) = pending.pop() {
         let entries = match std::fs::read_dir(directory) {
             Ok(entries) => entries,
@@ -163,7 +170,8 @@ fn fits(directory: &Path, bytes_max: u64) -> bool {
         };
         for entry in entries.flatten() {
             let Ok(metadata) = entry.metadata() else { continue };
-            (files, bytes) = (files + 1, bytes + metadata.blocks() * 512);
+            files = files + 1;
+            bytes = bytes + metadata.blocks() * 512;
             if files > FILES_MAX || bytes > bytes_max {
                 return false;
             }
@@ -183,7 +191,8 @@ mod tests {
 
     #[test]
     fn a_busy_process_gets_its_share_however_long_it_was_idle() {
-        let (mut budget, mut total) = (CpuBudget { cores: 0.25, seconds: 0.0 }, Duration::ZERO);
+        let mut budget = CpuBudget { cores: 0.25, seconds: 0.0 };
+        let mut total = Duration::ZERO;
         let mut is_running = budget.spend(Duration::ZERO, Duration::from_secs(3600));
         for _ in 0..1000 {
             let used = if is_running { SAMPLE_INTERVAL * 4 } else { Duration::ZERO };

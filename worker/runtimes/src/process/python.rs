@@ -142,7 +142,8 @@ impl PythonGuest {
 impl Guest for PythonGuest {
     fn invoke<'a>(&'a mut self, host: &'a mut Box<Host>) -> Invocation<'a> {
         Box::pin(async move {
-            let (input, limit) = (self.encode_input(host), self.timeout);
+            let input = self.encode_input(host);
+            let limit = self.timeout;
             let outcome = timeout(limit, self.exchange(&input, host)).await.map_err(|_| {
                 let limit = limit.as_millis();
                 Fault::Crash(format!(

@@ -93,7 +93,8 @@ fn limit_resources(policy: &Policy) -> rustix::io::Result<()> {
 }
 
 fn restrict_access(policy: &Policy) -> Result<(), Box<dyn Error>> {
-    let (read, all) = (AccessFs::from_read(ABI::V6), AccessFs::from_all(ABI::V6));
+    let read = AccessFs::from_read(ABI::V6);
+    let all = AccessFs::from_all(ABI::V6);
     let mut ruleset = Ruleset::default().handle_access(all)?.scope(Scope::from_all(ABI::V6))?;
     let ports = policy.tcp_ports.as_deref().unwrap_or_default();
     // With an empty list, seccomp refuses all sockets, on any kernel.

@@ -27,7 +27,8 @@ impl Runtime {
         config.max_wasm_stack(STACK_BYTES).async_stack_size(2 * STACK_BYTES);
         config.wasm_backtrace_max_frames(None).generate_address_map(false).native_unwind_info(false);
         let runtime = Engine::new(&config).and_then(|engine| {
-            let (modules, components) = (module::linker(&engine)?, component::linker(&engine)?);
+            let modules = module::linker(&engine)?;
+            let components = component::linker(&engine)?;
             Ok(Self { modules, components, ticker: Arc::new(Ticker::start(engine)?) })
         });
         runtime.map_err(|error| format!("cannot start the WebAssembly runtime: {error:#}"))
@@ -73,7 +74,8 @@ impl Runtime {
             .map_err(|error| {
                 format!("the component must export `process` of the world meridian:function: {error:#}")
             })?;
-        let (linked, may_use_state) = (Linked::Component(linked), component::imports_state(code));
+        let linked = Linked::Component(linked);
+        let may_use_state = component::imports_state(code);
         Ok(Program { linked, may_use_state, ticker: self.ticker.clone() })
     }
 }

@@ -45,7 +45,8 @@ pub(crate) struct Sandbox {
 
 impl Sandbox {
     pub(crate) fn store(engine: &Engine, ticker: Arc<Ticker>, limits: &Limits) -> Result<Store<Self>, String> {
-        let (stdout, stderr) = (Capture::default(), Capture::default());
+        let stdout = Capture::default();
+        let stderr = Capture::default();
         let mut wasi = grants(limits)?.stdout(stdout.clone()).stderr(stderr.clone()).build_p1();
         wasi.ctx().table.set_max_capacity(RESOURCES_MAX);
         let sandbox = Self {
@@ -75,7 +76,8 @@ impl Sandbox {
     }
 
     pub(crate) fn start_slice(&mut self) {
-        (self.first_call, self.late_calls) = (None, 0);
+        self.first_call = None;
+        self.late_calls = 0;
     }
 
     pub(crate) fn is_blocking(&self) -> bool {

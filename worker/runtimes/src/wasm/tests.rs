@@ -8,7 +8,8 @@ use std::time::Duration;
 
 fn load(bytes: &[u8]) -> Result<Program, String> {
     let directory = tempfile::tempdir().unwrap();
-    let (source, target) = (directory.path().join("source"), directory.path().join("target"));
+    let source = directory.path().join("source");
+    let target = directory.path().join("target");
     std::fs::write(&source, bytes).unwrap();
     compile_without_limits(&source, &target).inspect_err(|_| assert!(!target.exists()))?;
     Ok(Runtime::new().unwrap().load(&target).unwrap())
@@ -106,7 +107,8 @@ async fn the_state_is_reachable_only_through_its_import() {
 
 #[tokio::test]
 async fn fuel_ends_a_loop_and_is_refilled_for_each_invocation() {
-    let (limits, mut host) = (Limits { fuel: 100, ..Limits::default() }, Box::default());
+    let limits = Limits { fuel: 100, ..Limits::default() };
+    let mut host = Box::default();
     assert_crash(&module("", "(loop (br 0))"), &limits, "fuel of 100 ").await;
     let mut guest = module("", "(call $read (i32.const 0))").start(&limits, &mut host).await.unwrap();
     for _ in 0..200 {
@@ -239,7 +241,8 @@ async fn a_component_gets_its_input_within_the_same_limits() {
 #[tokio::test]
 async fn only_a_component_that_keeps_growing_is_recycled() {
     for (pages, recycles) in [("(i32.const 100)", 3), ("(i32.sub (i32.const 1000) (memory.size))", 0)] {
-        let (code, mut host) = (component(&format!("(drop (memory.grow {pages}))")), Box::default());
+        let code = component(&format!("(drop (memory.grow {pages}))"));
+        let mut host = Box::default();
         let mut guest = code.start(&Limits::default(), &mut host).await.unwrap();
         for _ in 0..20 {
             assert_eq!(guest.invoke(&mut host).await, Ok(()));

@@ -129,7 +129,8 @@ impl<'a> Reader<'a> {
     }
 
     fn message(&mut self, index: u32) -> Message<'a> {
-        let (ledger, entry) = (self.u64(), self.u64());
+        let ledger = self.u64();
+        let entry = self.u64();
         Message {
             id: MessageId { ledger, entry, partition: self.u32() as i32, batch_index: self.u32() as i32 },
             publish_time: self.u64(),

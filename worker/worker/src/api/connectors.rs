@@ -16,8 +16,8 @@ use functions::spec::{Runtime, Source, redact};
 use serde_json::{Value, json};
 
 pub(super) async fn handle(worker: &Worker, request: &Request, runtime: Runtime, path: &[&str]) -> Reply {
-    let (kind, namespace) =
-        (runtime.kind(), |tenant, local| NamespaceName::new(tenant, local).map_err(ApiError::invalid));
+    let kind = runtime.kind();
+    let namespace = |tenant, local| NamespaceName::new(tenant, local).map_err(ApiError::invalid);
     let builtins = format!("builtin{kind}s");
     match (request.method.as_str(), path) {
         ("GET", [first]) if *first == builtins => {

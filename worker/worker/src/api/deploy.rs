@@ -182,13 +182,17 @@ pub(super) fn new_record(
     code: Code,
     old: Option<&Function>,
 ) -> FunctionRecord {
-    let (now_ms, scope, owner, revoked) = (wall_ms(), request.scope, request.owner.clone(), None);
+    let now_ms = wall_ms();
+    let scope = request.scope;
+    let owner = request.owner.clone();
+    let revoked = None;
     match old.map(|old| old.record.clone()) {
         Some(old) => {
             FunctionRecord { version: now_ms.max(old.version + 1), scope, owner, revoked, config, code, ..old }
         }
         None => {
-            let (region, (stopped, restarts)) = (worker.region.view().region.clone(), Default::default());
+            let region = worker.region.view().region.clone();
+            let (stopped, restarts) = Default::default();
             FunctionRecord {
                 id: random_id(),
                 version: now_ms,
@@ -215,7 +219,8 @@ pub(super) async fn store(
     content: Option<Bytes>,
     old: Option<&Function>,
 ) -> Result<(), ApiError> {
-    let (region, name) = (&worker.region, &new.name);
+    let region = &worker.region;
+    let name = &new.name;
     let is_stopped = old.is_some_and(Function::is_stopped);
     new.record.stopped =
         (0..new.spec.parallelism).filter(|index| is_stopped || new.record.stopped.contains(index)).collect();

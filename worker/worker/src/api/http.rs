@@ -120,7 +120,8 @@ pub(super) fn split_instance<'a>(
 ) -> Result<(Option<u32>, &'a [&'a str]), ApiError> {
     match path {
         [number, _] if *number != "state" => {
-            let (kind, last) = (spec.runtime.kind(), spec.parallelism - 1);
+            let kind = spec.runtime.kind();
+            let last = spec.parallelism - 1;
             let unknown = || ApiError::invalid(format!("{kind} {name} has the instances 0 to {last}, not '{number}'"));
             Ok((Some(number.parse().ok().filter(|index| *index <= last).ok_or_else(unknown)?), &path[1..]))
         }

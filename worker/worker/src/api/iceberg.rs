@@ -112,7 +112,8 @@ impl RestCatalog<'_> {
     }
 
     async fn list_tables(&self, name: &str) -> Reply {
-        let ((levels, _), mut identifiers) = (self.find(name).await?, Vec::new());
+        let (levels, _) = self.find(name).await?;
+        let mut identifiers = Vec::new();
         if let [tenant, local] = &levels[..]
             && let Ok(namespace) = NamespaceName::new(tenant, local)
             && let Some(catalog) = self.worker.catalogs.current(&self.worker.region, &namespace).await?

@@ -17,7 +17,8 @@ const DELETIONS_KEPT_BYTES: usize = 4 << 20;
 
 /// Checks that the tenant's quotas cover this function too, with this many instances stopped.
 pub(super) fn check_quota(worker: &Worker, function: &Function, stopped: usize) -> Result<(), ApiError> {
-    let (tenant, quotas) = (function.name.namespace.tenant(), worker.region.tenant(&function.name.namespace));
+    let tenant = function.name.namespace.tenant();
+    let quotas = worker.region.tenant(&function.name.namespace);
     let mut total = Reservation::default().with(&function.spec, stopped);
     for (other, assignments) in super::reports::placement(worker) {
         let runs_here =
@@ -78,8 +79,11 @@ pub(super) async fn delete(worker: &Worker, catalog: &Catalog, name: &FunctionNa
         }
     }
     let deleted_ms = client::clock::wall_ms().max(last_deletion_ms(catalog) + 1);
-    let (id, subscription, topics) = (record.id.clone(), spec.subscription.clone(), topics.into_iter().collect());
-    let (scope, owner) = (record.scope, record.owner.clone());
+    let id = record.id.clone();
+    let subscription = spec.subscription.clone();
+    let topics = topics.into_iter().collect();
+    let scope = record.scope;
+    let owner = record.owner.clone();
     let deleted = DeletedRecord { id, name: name.clone(), scope, owner, deleted_ms, subscription, topics };
     let mut changes = vec![(format!("{FUNCTIONS}{}", name.local), None), put(deletion_key(deleted_ms), &deleted)];
     changes.extend(expired_deletions(catalog).into_iter().map(|key| (key, None)));

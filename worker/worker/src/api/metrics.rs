@@ -72,7 +72,9 @@ async fn of_functions(worker: &Worker, tenant: Option<&str>) -> String {
     let mut owners = String::new();
     for Observed { function, assignments, reports, denial } in observe(worker, &selector).await {
         // None of these names can have a quote or a backslash.
-        let (fqfn, namespace, name) = (&function.name, &function.name.namespace, &function.name.local);
+        let fqfn = &function.name;
+        let namespace = &function.name.namespace;
+        let name = &function.name.local;
         let mut labels =
             format!(r#"{cluster},tenant="{}",namespace="{namespace}",name="{name}",fqfn="{fqfn}""#, namespace.tenant());
         if !function.is_stopped() {

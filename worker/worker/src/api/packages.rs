@@ -52,7 +52,8 @@ pub(super) async fn handle(
         .try_for_each(|part| functions::name::check("package name or version", part))
         .map_err(ApiError::invalid)?;
     let key = names.iter().fold(format!("{PACKAGES}{kind}"), |key, part| format!("{key}/{part}"));
-    let (region, title) = (&worker.region, format!("{kind}://{namespace}/{}", names.join("@")));
+    let region = &worker.region;
+    let title = format!("{kind}://{namespace}/{}", names.join("@"));
     let catalog = worker.catalogs.current(region, namespace).await?;
     let missing = || ApiError::new(404, format!("package {title} does not exist"));
     let record = || catalog.as_ref().and_then(|catalog| catalog.record::<PackageRecord>(&key)).ok_or_else(missing);
@@ -68,13 +69,15 @@ pub(super) async fn handle(
         ("GET", _, ["metadata"]) => Ok(Response::json(&record()?.metadata)),
         ("POST", 2, []) => upload(worker, request, namespace, &key, &title).await,
         ("PUT", _, ["metadata"]) => {
-            let (mut lock, old) = (catalog.as_ref().ok_or_else(missing)?.lock(region).await?, record()?);
+            let mut lock = catalog.as_ref().ok_or_else(missing)?.lock(region).await?;
+            let old = record()?;
             lock.check_room()?;
             let metadata = request.json::<Metadata>()?.stored(old.metadata["createTime"].clone())?;
             lock.write(vec![put(key.clone(), &PackageRecord { metadata, ..old })]).await.map(|()| Response::done())
         }
         ("DELETE", 2, []) => {
-            let (mut lock, old) = (catalog.as_ref().ok_or_else(missing)?.lock(region).await?, record()?);
+            let mut lock = catalog.as_ref().ok_or_else(missing)?.lock(region).await?;
+            let old = record()?;
             lock.write(vec![(key.clone(), None)]).await?;
             lock.release_code(&old.code).await;
             Ok(Response::done())
@@ -87,7 +90,8 @@ async fn upload(worker: &Worker, request: &Request, namespace: &NamespaceName, k
     let form = Form::parse(request).await?;
     let content = form.bytes("file").ok_or_else(|| ApiError::invalid("the form needs the package as `file`"))?;
     let metadata = form.json::<Metadata>("metadata")?.unwrap_or_default().stored(wall_ms().into())?;
-    let (code, catalog) = (crate::code::identify(&content), worker.catalogs.create(&worker.region, namespace).await?);
+    let code = crate::code::identify(&content);
+    let catalog = worker.catalogs.create(&worker.region, namespace).await?;
     let mut lock = catalog.lock(&worker.region).await?;
     if catalog.record::<Value>(key).is_some() {
         return Err(ApiError::new(

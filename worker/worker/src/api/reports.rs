@@ -69,7 +69,8 @@ pub(super) async fn observe(worker: &Worker, selector: &str) -> Vec<Observed> {
                 Assignment::Region(region) => (String::new(), format!("it runs in region {region}")),
                 Assignment::Blocked(reason) => (String::new(), reason.clone()),
             };
-            let (generation, function) = (function.generation(instance), function.name.to_string());
+            let generation = function.generation(instance);
+            let function = function.name.to_string();
             let absent = Report { function, instance, generation, worker, error, ..Report::default() };
             reports.remove(&key(&absent)).unwrap_or(absent)
         };
@@ -86,7 +87,8 @@ pub(super) async fn wait_for_old_instances(worker: &Worker, catalog: &Catalog, n
     };
     let wait = async {
         loop {
-            let (reports, function) = (collect(worker, &name.to_string()).await, catalog.function(name));
+            let reports = collect(worker, &name.to_string()).await;
+            let function = catalog.function(name);
             if reports.iter().all(|report| function.as_ref().is_some_and(|function| is_current(report, function))) {
                 return;
             }

@@ -73,7 +73,8 @@ async fn route(worker: &Worker, query: Query) -> Reply {
 }
 
 pub(super) async fn query_here(worker: &Worker, Query { name, id, key, value }: Query) -> Reply {
-    let (config, topic) = (&worker.region.config, SystemTopic::state(&name.namespace, &id));
+    let config = &worker.region.config;
+    let topic = SystemTopic::state(&name.namespace, &id);
     let client = Client::for_worker(config.service.clone(), config.caller.clone());
     let missing = || ApiError::new(404, format!("key '{key}' doesn't exist in the state of {name}"));
     let follower = match worker.instances.state(&name, &id).filter(|follower| follower.is_open()) {

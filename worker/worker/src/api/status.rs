@@ -179,7 +179,8 @@ fn logs(reports: &[Report]) -> Value {
 }
 
 fn details(Observed { function, reports, .. }: &Observed) -> Value {
-    let (spec, total) = (&function.spec, sum(reports, |report| report.total));
+    let spec = &function.spec;
+    let total = sum(reports, |report| report.total);
     let sources = |are_patterns: bool| -> Value {
         let matching = spec.inputs.iter().filter(|input| matches!(input.source, Source::Pattern(_)) == are_patterns);
         matching.map(|input| input.source.to_string()).collect()
@@ -209,9 +210,10 @@ fn details(Observed { function, reports, .. }: &Observed) -> Value {
     });
     if spec.runtime.is_connector() {
         let lag = |pick: fn(&Report) -> Option<u64>| reports.iter().filter_map(pick).reduce(u64::saturating_add).into();
-        (details["lagMessages"], details["lagBytes"]) =
-            (lag(|report| report.lag_messages), lag(|report| report.lag_bytes));
-        (details["type"], details["guarantee"]) = (json!(spec.builtin), json!(function.record.guarantee));
+        details["lagMessages"] = lag(|report| report.lag_messages);
+        details["lagBytes"] = lag(|report| report.lag_bytes);
+        details["type"] = json!(spec.builtin);
+        details["guarantee"] = json!(function.record.guarantee);
         details["activity"] = json!(reports.iter().map(|report| &report.activity).find(|text| !text.is_empty()));
     }
     if spec.runtime == Runtime::Source {

@@ -116,7 +116,8 @@ async fn status(worker: &Worker, table: &Table) -> Value {
         Assignment::Blocked(reason) => ("blocked", Some(reason), None),
         Assignment::Stopped => ("blocked", None, None),
     };
-    let ([totals, errors], backlog) = (report.totals, topic::backlog(&worker.region, topic, &record.id).await);
+    let [totals, errors] = report.totals;
+    let backlog = topic::backlog(&worker.region, topic, &record.id).await;
     json!({
         "topic": topic,
         "table": format!("{}.{}.{}", topic.tenant(), topic.namespace().local(), topic.local()),
@@ -138,12 +139,15 @@ async fn status(worker: &Worker, table: &Table) -> Value {
 
 /// In Prometheus's text format.
 pub(super) async fn metrics(worker: &Worker, tenant: Option<&str>) -> String {
-    let (region, mut reports, mut series) = (&worker.region, collect(worker, None).await, Vec::new());
+    let region = &worker.region;
+    let mut reports = collect(worker, None).await;
+    let mut series = Vec::new();
     let mut catalogs = worker.catalogs.all(region);
     catalogs.retain(|catalog| tenant.is_none_or(|name| catalog.namespace.tenant().as_str() == name));
     for table in catalogs.iter().flat_map(|catalog| Table::all(catalog)) {
         if !matches!(table.place(region), Assignment::Region(_)) {
-            let (tenant, namespace) = (table.topic.tenant(), table.topic.namespace());
+            let tenant = table.topic.tenant();
+            let namespace = table.topic.namespace();
             let topic = table.topic.to_string().replace('\\', r"\\").replace('"', "\\\"").replace('\n', r"\n");
             let labels = format!(
                 r#"cluster="{}",tenant="{tenant}",namespace="{namespace}",topic="{topic}""#,
@@ -154,8 +158,8 @@ pub(super) async fn metrics(worker: &Worker, tenant: Option<&str>) -> String {
     }
     let mut text = String::new();
     for (name, help, value) in METRICS {
-        let (kind, name) =
-            (if name.ends_with("_total") { "counter" } else { "gauge" }, format!("meridian_table_{name}"));
+        let kind = if name.ends_with("_total") { "counter" } else { "gauge" };
+        let name = format!("meridian_table_{name}");
         text += &format!("# HELP {name} {help}\n# TYPE {name} {kind}\n");
         text.extend(series.iter().map(|(labels, report)| format!("{name}{{{labels}}} {}\n", value(report))));
     }

@@ -105,7 +105,8 @@ impl<'a> Committer<'a> {
         if self.coordinator.is_some() {
             return Box::pin(self.transact(outbox, changes, consumer, acks)).await;
         }
-        let (bytes, mut receipts) = (outbox.bytes, outbox.flush(None));
+        let bytes = outbox.bytes;
+        let mut receipts = outbox.flush(None);
         if !changes.is_empty() {
             Receipt::all(std::mem::take(&mut receipts)).await?; // I2
             if let Some(Store { writer, follower }) = &mut self.store {

@@ -128,7 +128,8 @@ impl<'a> Destinations<'a> {
         }
         Box::pin(super::inputs::keep_unprocessed(self.client, self.instance.spec(), topic)).await?;
         let target = Box::pin(mirror::prepare_topic(&self.instance.worker, &self.instance.function, topic)).await?;
-        let (region, is_numbered) = (&self.instance.worker.region, self.numbering.is_some());
+        let region = &self.instance.worker.region;
+        let is_numbered = self.numbering.is_some();
         let publisher =
             Box::pin(Router::open(region, self.client, &target, schema.map(Arc::as_ref), is_numbered)).await;
         let publisher = publisher.map_err(|error| match format!("cannot publish to {topic}: {error}") {
@@ -209,7 +210,8 @@ impl<'a> Destinations<'a> {
     }
 
     pub(super) fn flush(&mut self, transaction: Option<&Transaction>) -> Vec<Receipt> {
-        let (queued, batching) = (std::mem::take(&mut self.queued), &self.instance.spec().batching);
+        let queued = std::mem::take(&mut self.queued);
+        let batching = &self.instance.spec().batching;
         queued.into_iter().flat_map(|index| self.producers[index].publisher.flush(batching, transaction)).collect()
     }
 

@@ -136,7 +136,8 @@ impl Inputs {
 
     /// Subscribes to new topics and partitions, and returns them.
     pub(super) async fn discover(&mut self, instance: &Instance) -> Result<Vec<String>, ClientError> {
-        let (spec, mut added) = (instance.spec(), Vec::new());
+        let spec = instance.spec();
+        let mut added = Vec::new();
         if !std::mem::take(&mut self.may_grow) {
             return Ok(added);
         }
@@ -160,10 +161,8 @@ impl Inputs {
     }
 
     pub(super) fn observe_key(&mut self, message: &Message) {
-        let (entry, key) = (
-            (message.id.ledger, message.id.entry),
-            message.ordering_key.clone().or_else(|| message.key.clone().map(Bytes::from)),
-        );
+        let entry = (message.id.ledger, message.id.entry);
+        let key = message.ordering_key.clone().or_else(|| message.key.clone().map(Bytes::from));
         self.has_mixed_batches |= self.last_key.as_ref().is_some_and(|last| last.0 == entry && last.1 != key);
         self.last_key = Some((entry, key));
     }

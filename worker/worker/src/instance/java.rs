@@ -27,7 +27,9 @@ const LEASE_TIMEOUT: Duration = Duration::from_secs(3);
 type Reply = Result<Option<Vec<u8>>, String>;
 
 pub(super) async fn run(instance: &Instance, client: &Client) -> Result<(), ClientError> {
-    let (worker, file, mut host) = (&instance.worker, instance.code().await?, Host::new(instance.info().await?));
+    let worker = &instance.worker;
+    let file = instance.code().await?;
+    let mut host = Host::new(instance.info().await?);
     let broker = Broker {
         region: worker.region.view().region.clone(),
         service_url: worker.region.config.service.to_string(),
@@ -39,7 +41,8 @@ pub(super) async fn run(instance: &Instance, client: &Client) -> Result<(), Clie
     let (runtime, launch) = instance.process(&file)?;
     let mut java = runtime.start_java(&launch, &host.info, &broker).await?;
     let renewal = broker.token.is_some().then(|| renew_lease(instance, &java));
-    let (earlier, mut counted_cpu_ns) = (instance.stats.report().total, 0);
+    let earlier = instance.stats.report().total;
+    let mut counted_cpu_ns = 0;
     loop {
         let mut event = tokio::select! {
             _ = instance.stopped() => break,
@@ -73,7 +76,9 @@ pub(super) async fn run(instance: &Instance, client: &Client) -> Result<(), Clie
 
 /// A task of its own, which neither the state's writes nor the instance's CPU limit delay.
 fn renew_lease(instance: &Instance, java: &JavaInstance) -> Task {
-    let (worker, function, write) = (Arc::clone(&instance.worker), Arc::clone(&instance.function), java.token_writer());
+    let worker = Arc::clone(&instance.worker);
+    let function = Arc::clone(&instance.function);
+    let write = java.token_writer();
     Task::spawn(async move {
         loop {
             let lease =
@@ -123,10 +128,12 @@ fn record_status(instance: &Instance, status: JavaStatus, earlier: Counts) {
         [status.received, status.processed, status.user_errors, status.system_errors].map(|count| count.min(1 << 44));
     let latency_ns = (status.average_latency_ms * 1e6 * processed as f64) as u64;
     let mut report = instance.stats.report();
-    (report.running, report.error) = (true, String::new());
+    report.running = true;
+    report.error = String::new();
     report.total =
         earlier.combine(Counts { received, processed, user_errors, system_errors, latency_ns }, u64::saturating_add);
-    (report.last_invocation_ms, report.metrics) = (status.last_invocation_ms, status.metrics);
+    report.last_invocation_ms = status.last_invocation_ms;
+    report.metrics = status.metrics;
     report.user_errors = status.latest_user_errors.into();
     if !status.latest_system_errors.is_empty() {
         report.system_errors = status.latest_system_errors.into();
@@ -134,9 +141,12 @@ fn record_status(instance: &Instance, status: JavaStatus, earlier: Counts) {
 }
 
 fn record_usage(instance: &Instance, java: &JavaInstance, host: &Host, counted_cpu_ns: &mut u64) {
-    let (usage, state_bytes, mut report) = (java.usage(), host.state.bytes(), instance.stats.report());
+    let usage = java.usage();
+    let state_bytes = host.state.bytes();
+    let mut report = instance.stats.report();
     let more = (usage.cpu.as_nanos() as u64).saturating_sub(*counted_cpu_ns);
     *counted_cpu_ns += more;
     report.cpu_ns += more;
-    (report.state_bytes, report.memory_bytes) = (state_bytes, usage.memory_bytes + state_bytes);
+    report.state_bytes = state_bytes;
+    report.memory_bytes = usage.memory_bytes + state_bytes;
 }

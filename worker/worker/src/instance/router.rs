@@ -23,7 +23,9 @@ pub(super) struct Router {
 
 /// A publisher reveals its partitioner only by where it queues a key. Nothing is sent.
 fn partitioner_of(mut publisher: Publisher, partitions: &[TopicName]) -> Partitioner {
-    let (pulsar, kafka, count) = (Partitioner::JavaString, Partitioner::Murmur2, partitions.len());
+    let pulsar = Partitioner::JavaString;
+    let kafka = Partitioner::Murmur2;
+    let count = partitions.len();
     let mut keys = (0..100).map(|number: u32| number.to_string());
     let Some(key) = keys.find(|key| pulsar.partition(key, count) != kafka.partition(key, count)) else { return pulsar };
     let by_kafka = partitions[kafka.partition(&key, count)].to_string();

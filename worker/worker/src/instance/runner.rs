@@ -26,7 +26,8 @@ pub(super) struct Runner<'a> {
 
 impl<'a> Runner<'a> {
     pub(super) async fn start(instance: &'a Instance) -> Result<Self, ClientError> {
-        let (file, host) = (instance.code().await?, Host::new(instance.info().await?));
+        let file = instance.code().await?;
+        let host = Host::new(instance.info().await?);
         let program = match instance.spec().runtime {
             Runtime::Wasm => Some(instance.worker.code.program(&file, &instance.slots.compiling).await?),
             _ => None,
@@ -42,7 +43,8 @@ impl<'a> Runner<'a> {
             output_schema: None,
         };
         let guest = runner.start_guest().await?;
-        (runner.may_use_state, runner.output_schema) = (guest.may_use_state(), guest.output_schema());
+        runner.may_use_state = guest.may_use_state();
+        runner.output_schema = guest.output_schema();
         runner.guest = Some(guest);
         Ok(runner)
     }
@@ -75,7 +77,8 @@ impl<'a> Runner<'a> {
             }
         };
         let span = work.messages.last().and_then(|input| Span::start(self.instance, input));
-        (self.host.messages, self.host.window) = (std::mem::take(&mut work.messages), work.window);
+        self.host.messages = std::mem::take(&mut work.messages);
+        self.host.window = work.window;
         let outcome = guest.invoke(&mut self.host).await;
         work.messages = std::mem::take(&mut self.host.messages);
         let result = match outcome {
@@ -141,11 +144,12 @@ impl<'a> Runner<'a> {
 
     pub(super) fn record_usage(&mut self, buffered_bytes: usize) {
         let usage = self.guest.as_ref().map(|guest| guest.usage()).unwrap_or_default();
-        let (state_bytes, mut report) = (self.host.state.bytes(), self.instance.stats.report());
+        let state_bytes = self.host.state.bytes();
+        let mut report = self.instance.stats.report();
         report.cpu_ns += usage.cpu.saturating_sub(self.counted_cpu).as_nanos() as u64;
         self.counted_cpu = self.counted_cpu.max(usage.cpu);
-        (report.state_bytes, report.memory_bytes) =
-            (state_bytes, usage.memory_bytes + state_bytes + buffered_bytes as u64);
+        report.state_bytes = state_bytes;
+        report.memory_bytes = usage.memory_bytes + state_bytes + buffered_bytes as u64;
         report.metrics.clone_from(&self.host.metrics);
     }
 }

@@ -75,7 +75,9 @@ impl<'a, 'r> Session<'a, 'r> {
         runner: &'r mut Runner<'a>,
         pace: &'r mut Pace,
     ) -> Result<Self, ClientError> {
-        let (spec, mut inputs, mut store) = (instance.spec(), Inputs::new(instance, client), None);
+        let spec = instance.spec();
+        let mut inputs = Inputs::new(instance, client);
+        let mut store = None;
         let outbox = Outbox::open(spec, &instance.worker.region, client, runner.output_schema.clone()).await?;
         // Subscribing comes before loading the state: from then on, no other instance commits work on an exclusive partition.
         let partitions = inputs.discover(instance).await?;
@@ -83,7 +85,8 @@ impl<'a, 'r> Session<'a, 'r> {
         runner.host.state = Default::default();
         if runner.may_use_state || spec.window.is_some() {
             let (opened, state) = Store::open(instance, client).await?;
-            (store, runner.host.state) = (Some(opened), state);
+            store = Some(opened);
+            runner.host.state = state;
         }
         let mut windows =
             spec.window.clone().map(|window| Windows::load(window, instance.index, &runner.host.state)).transpose()?;
@@ -117,7 +120,8 @@ impl<'a, 'r> Session<'a, 'r> {
                 self.outbox.start_numbering(relay);
             }
         }
-        let (mut commit_time, mut published) = (Duration::ZERO, Published::default());
+        let mut commit_time = Duration::ZERO;
+        let mut published = Published::default();
         let mut discovery = Box::pin(tokio::time::sleep(DISCOVERY_INTERVAL));
         loop {
             let blocked = self.publish_status();
@@ -227,11 +231,13 @@ impl<'a, 'r> Session<'a, 'r> {
     fn publish_status(&mut self) -> bool {
         let waiting = self.retries.bytes + self.windows.as_ref().map_or(0, Windows::bytes);
         self.runner.record_usage(self.inputs.consumer.buffered_bytes() + self.committer.in_flight_bytes + waiting);
-        let (blocker, mut report) = (self.blocker(), self.instance.stats.report());
+        let blocker = self.blocker();
+        let mut report = self.instance.stats.report();
         let problem = blocker
             .or_else(|| self.reorders_changes?.then_some(UNORDERED_CHANGES))
             .or_else(|| self.inputs.has_mixed_batches.then_some(MIXED_BATCHES));
-        (report.running, report.error) = (true, problem.unwrap_or_default().to_owned());
+        report.running = true;
+        report.error = problem.unwrap_or_default().to_owned();
         blocker.is_some()
     }
 
@@ -255,8 +261,10 @@ impl<'a, 'r> Session<'a, 'r> {
     }
 
     async fn process_batch(&mut self, duration: Duration) -> Result<(), ClientError> {
-        let (started, mut input_bytes) = (now(), 0);
-        let (mut slice_started, mut now_ms) = (started, wall_ms());
+        let started = now();
+        let mut input_bytes = 0;
+        let mut slice_started = started;
+        let mut now_ms = wall_ms();
         loop {
             let before = now();
             let bytes = input_bytes.max(self.outbox.bytes + self.runner.host.state.written_bytes());
@@ -266,7 +274,8 @@ impl<'a, 'r> Session<'a, 'r> {
             }
             if before - slice_started > SLICE {
                 tokio::task::yield_now().await;
-                (slice_started, now_ms) = (now(), wall_ms());
+                slice_started = now();
+                now_ms = wall_ms();
             }
             let Some(mut work) = self.next_work(now_ms).await? else { return Ok(()) };
             input_bytes += work.bytes();
@@ -329,9 +338,11 @@ impl<'a, 'r> Session<'a, 'r> {
     fn admit(&mut self, mut received: Received, now_ms: u64) -> Option<Work> {
         // Code that expects rows passes a tombstone on.
         if is_rows_truncation(&received.message) {
-            (received.message.key, received.message.value) = (None, None);
+            received.message.key = None;
+            received.message.value = None;
         }
-        let (spec, due_ms) = (self.instance.spec(), received.ticket.deliver_at_ms());
+        let spec = self.instance.spec();
+        let due_ms = received.ticket.deliver_at_ms();
         if !spec.orders_changes() && (self.reorders_changes.is_none() || is_barrier(&received.message)) {
             self.reorders_changes = Some(is_change(&received.message));
         }
@@ -350,7 +361,8 @@ impl<'a, 'r> Session<'a, 'r> {
     }
 
     async fn receive(&mut self) -> Result<Option<Received>, ClientError> {
-        let (spec, consumer) = (self.instance.spec(), &mut self.inputs.consumer);
+        let spec = self.instance.spec();
+        let consumer = &mut self.inputs.consumer;
         let acks_first = spec.guarantee == Guarantee::AtMostOnce;
         // The key of a message may have just moved here from an instance that changed its state.
         let shared_state = self.committer.store.as_ref().filter(|_| spec.order == Order::Key && spec.parallelism > 1);
@@ -359,8 +371,8 @@ impl<'a, 'r> Session<'a, 'r> {
         }
         if self.taken.is_empty() && self.instance.stop.borrow().is_none() {
             let latency_ms = self.instance.stats.report().total.average_latency_ms();
-            let (count_max, mut bytes) =
-                (1 + latency_ms.map_or(0, |each| (TAKEN_WORK_MS / each.max(0.001)) as usize), 0);
+            let count_max = 1 + latency_ms.map_or(0, |each| (TAKEN_WORK_MS / each.max(0.001)) as usize);
+            let mut bytes = 0;
             while bytes < TAKEN_BYTES_MAX
                 && self.taken.len() < count_max
                 && let Some(received) = consumer.try_next()
@@ -430,7 +442,9 @@ impl<'a, 'r> Session<'a, 'r> {
         self.runner.host.roll_back();
         self.outputs.clear();
         work.failures += 1;
-        let (spec, stats, reason) = (self.instance.spec(), &self.instance.stats, functions::host::shortened(reason));
+        let spec = self.instance.spec();
+        let stats = &self.instance.stats;
+        let reason = functions::host::shortened(reason);
         let input = work
             .messages
             .last()

@@ -46,7 +46,8 @@ pub(super) async fn run(
     let sink = environment.sink()?;
     let mut limits = sink.batch_limits();
     limits.bytes = limits.bytes.min(instance.spec().limits.memory_bytes as usize / 3);
-    let (mut inputs, received) = (Inputs::new(instance, client), Vec::new());
+    let mut inputs = Inputs::new(instance, client);
+    let received = Vec::new();
     inputs.consumer = inputs.consumer.lenient();
     let schemas = sink.decodes_values().then(|| Schemas::new(client.clone(), http.clone()));
     let mut reader =
@@ -60,7 +61,8 @@ pub(super) async fn run(
         report_state(instance, &environment, &lock(&copies));
     }
     let turn = Semaphore::new(1);
-    let ((collected, mut batches), (written, mut acks)) = (mpsc::channel::<Batch>(1), mpsc::channel(2));
+    let (collected, mut batches) = mpsc::channel::<Batch>(1);
+    let (written, mut acks) = mpsc::channel(2);
     let write = async {
         let mut dead_letters = Destinations::new(instance, &environment, client);
         while let Some((messages, unreadable, ack, _turn)) = batches.recv().await {
@@ -142,14 +144,17 @@ impl Reader<'_> {
         copies: &Mutex<Copies>,
         batches: mpsc::Sender<Batch<'t>>,
     ) -> Result<Result<(), ClientError>, ClientError> {
-        let (mut refresh_at, mut state, mut last_bytes) = (now() + REFRESH_INTERVAL, Ok(()), 0);
+        let mut refresh_at = now() + REFRESH_INTERVAL;
+        let mut state = Ok(());
+        let mut last_bytes = 0;
         let mut published = Published::default();
         while state.is_ok() || !self.received.is_empty() {
             self.collect().await;
             let in_flight = if turn.available_permits() == 0 { last_bytes } else { 0 };
             self.instance.stats.report().memory_bytes =
                 (in_flight + self.bytes + self.inputs.consumer.buffered_bytes()) as u64;
-            let (has_messages, is_complete) = (!self.received.is_empty(), self.is_full() || state.is_err());
+            let has_messages = !self.received.is_empty();
+            let is_complete = self.is_full() || state.is_err();
             let is_due = has_messages && (is_complete || self.due <= now());
             tokio::select! {
                 biased;
@@ -230,8 +235,9 @@ impl Reader<'_> {
     /// The batch is complete before its schemas are read, so none of them is older than a message.
     async fn take_resolved(&mut self) -> Result<(Vec<Message>, Vec<Unreadable>, Vec<Ticket>), ClientError> {
         let count = self.received.len();
-        let (mut messages, mut unreadable, mut tickets) =
-            (Vec::with_capacity(count), Vec::new(), Vec::with_capacity(count));
+        let mut messages = Vec::with_capacity(count);
+        let mut unreadable = Vec::new();
+        let mut tickets = Vec::with_capacity(count);
         self.schemas.iter_mut().for_each(Schemas::expire);
         for mut received in self.received.drain(..) {
             match &mut self.schemas {

@@ -46,9 +46,11 @@ pub(super) async fn run(instance: &Instance, client: &Client, pace: &mut Pace) -
 
     let standby = Standby::new(instance, store.follower.rows.clone());
     let capacity = BUFFER_BYTES.min(instance.spec().limits.memory_bytes / 2) as usize;
-    let (room, (sender, batches)) = (Semaphore::new(capacity), mpsc::channel(QUEUED_BATCHES_MAX));
+    let room = Semaphore::new(capacity);
+    let (sender, batches) = mpsc::channel(QUEUED_BATCHES_MAX);
     let queue = Queue { instance, sender, room: &room, capacity, last_number: Mutex::new(0), standby: &standby };
-    let (mut destinations, fence) = (Destinations::new(instance, &environment, client), writer.row());
+    let mut destinations = Destinations::new(instance, &environment, client);
+    let fence = writer.row();
     // Batching by key changes the order.
     if source.is_numbered() && !instance.spec().batching.by_key {
         destinations.numbering = Some(Numbering::load(&function.record.id, &writer, None, &store.follower.rows.lock()));
@@ -64,7 +66,8 @@ pub(super) async fn run(instance: &Instance, client: &Client, pace: &mut Pace) -
         Err(error) = source.run(Arc::clone(&environment) as Arc<dyn Context>, positions, &queue) => error,
     };
     // What was read before the error is committed, so that a source that always fails at one place gets there.
-    let (last, mut committed) = (*lock(&queue.last_number), queue.committed());
+    let last = *lock(&queue.last_number);
+    let mut committed = queue.committed();
     tokio::select! {
         result = commits => result,
         _ = committed.wait_for(|number| *number >= last) => Err(environment.failure(&error)),
@@ -97,12 +100,14 @@ impl SourceWriter for Queue<'_> {
         let permit =
             self.room.acquire_many(bytes.min(self.capacity) as u32).await.map_err(connectors::framework::Error::new)?;
         let slot = self.sender.reserve().await.map_err(connectors::framework::Error::new)?;
-        let (mut number, mut report) = (lock(&self.last_number), self.instance.stats.report());
+        let mut number = lock(&self.last_number);
+        let mut report = self.instance.stats.report();
         if let count @ 1.. = batch.messages.len() + batch.rejected.len() {
             report.total.received += count as u64;
             report.last_invocation_ms = wall_ms();
         }
-        (report.running, report.error) = (true, String::new());
+        report.running = true;
+        report.error = String::new();
         report.memory_bytes = report.state_bytes + (self.capacity - self.room.available_permits()) as u64;
         *number += 1;
         slot.send((*number, batch, permit));
@@ -201,7 +206,8 @@ impl<'q> GroupCommit<'_, 'q> {
         if self.group.permits.is_empty() {
             return Ok(());
         }
-        let (group, partitions) = (std::mem::take(&mut self.group), self.destinations.queued_partitions());
+        let group = std::mem::take(&mut self.group);
+        let partitions = self.destinations.queued_partitions();
         if !partitions.is_empty() || !group.positions.is_empty() {
             let mut changes: Vec<_> =
                 partitions.iter().map(|name| positions::row(PARTITIONS, name, Some(""))).collect();
@@ -220,7 +226,8 @@ impl<'q> GroupCommit<'_, 'q> {
         self.pace.commits += u64::from(!partitions.is_empty());
         self.queue.standby.record(group.last_number, partitions, &group.positions);
         drop(group.permits);
-        let (state_bytes, mut report) = (self.store.follower.rows.lock().bytes(), self.queue.instance.stats.report());
+        let state_bytes = self.store.follower.rows.lock().bytes();
+        let mut report = self.queue.instance.stats.report();
         report.total.processed += group.messages;
         report.dead_letters += std::mem::take(&mut self.destinations.dead_letters);
         report.state_bytes = state_bytes;

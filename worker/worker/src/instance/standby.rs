@@ -77,7 +77,8 @@ impl<'a> Standby<'a> {
     pub(super) async fn follow(&self, client: &Client, context: &dyn Context) -> Result<Infallible, ClientError> {
         let Some(pending) = &self.pending else { return std::future::pending().await };
         let topic = SystemTopic::state(&self.instance.function.name.namespace, &self.instance.function.record.id);
-        let (mut writer, mut committed) = (RowWriter::open(client, &topic, None).await?, self.committed.subscribe());
+        let mut writer = RowWriter::open(client, &topic, None).await?;
+        let mut committed = self.committed.subscribe();
         loop {
             tokio::time::sleep(INTERVAL).await;
             committed.mark_unchanged();

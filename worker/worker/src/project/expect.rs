@@ -83,7 +83,8 @@ fn fields(output: &Output) -> Vec<(&'static str, Value)> {
 
 /// The value, and the other fields that are set.
 pub(crate) fn summary(output: &Output) -> Value {
-    let (mut fields, unset) = (fields(output).into_iter(), [Value::Null, json!(0), json!({})]);
+    let mut fields = fields(output).into_iter();
+    let unset = [Value::Null, json!(0), json!({})];
     fields
         .next()
         .into_iter()

@@ -33,7 +33,9 @@ pub(crate) fn load(file: &Path, cache: &Path) -> Result<Program, Failure> {
 /// Each case has a new instance. A failed input is not retried.
 pub(crate) async fn run(program: &Program, suite: &Suite, case: &Case) -> Result<Outcome, Failure> {
     let mut host = host(suite, case).map_err(Failure::usage)?;
-    let (limits, mut outcome, mut guest) = (suite.limits(), Outcome::default(), None);
+    let limits = suite.limits();
+    let mut outcome = Outcome::default();
+    let mut guest = None;
     let mut inputs = case.inputs.clone();
     for (entry, input) in (0..).zip(&mut inputs) {
         input.id = MessageId { ledger: 1, entry, partition: -1, batch_index: -1 };
@@ -43,7 +45,8 @@ pub(crate) async fn run(program: &Program, suite: &Suite, case: &Case) -> Result
             Some(running) => running,
             None => guest.insert(program.start(&limits, &mut host).await.map_err(Failure::refused)?),
         };
-        (host.messages, host.window) = (messages.to_vec(), case.window.map(|window| (window.start, window.end)));
+        host.messages = messages.to_vec();
+        host.window = case.window.map(|window| (window.start, window.end));
         let result = running.invoke(&mut host).await;
         if matches!(result, Err(Fault::Crash(_))) {
             guest = None;

@@ -60,10 +60,12 @@ impl TestArgs {
 }
 
 pub(crate) fn run(args: &TestArgs, print: impl Fn(String)) -> Result<(), Failure> {
-    let (suite, program) = (args.suite()?, args.program()?);
+    let suite = args.suite()?;
+    let program = args.program()?;
     let tokio = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let tokio = tokio.map_err(|error| Failure::io("cannot start the async runtime", error))?;
-    let (total, mut failed) = (suite.cases.len(), 0);
+    let total = suite.cases.len();
+    let mut failed = 0;
     for (number, case) in (1..).zip(&suite.cases) {
         let outcome = tokio.block_on(local::run(&program, &suite, case))?;
         if !args.input.is_empty() {

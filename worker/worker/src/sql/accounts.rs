@@ -152,7 +152,8 @@ impl Ticket<'_> {
         if self.with(|query| query.namespace.replace(namespace.clone())).flatten().is_some() {
             return Ok(());
         }
-        let (tenant, count) = (namespace.tenant(), limits.queries.unwrap_or(QUERIES_MAX));
+        let tenant = namespace.tenant();
+        let count = limits.queries.unwrap_or(QUERIES_MAX);
         let busy =
             || format!("tenant {tenant} may run {count} queries at once; try again later, or raise its maxSqlQueries");
         self.join(Account::Tenant(tenant.clone()), Some(namespace.clone()), limits)
@@ -172,7 +173,8 @@ impl Ticket<'_> {
                 let running = &mut lock(&self.accounts.state).running;
                 let has_process = running.len() < PROCESSES_MAX || running.contains_key(&self.id);
                 if has_process && running.values().filter(|query| query.account == account).count() < count_max {
-                    let (started, cpu) = (client::clock::now(), Duration::ZERO);
+                    let started = client::clock::now();
+                    let cpu = Duration::ZERO;
                     running.insert(
                         self.id,
                         Running { account, namespace, limits, started, memory_bytes: 0, cpu, outcome: "canceled" },
@@ -202,7 +204,10 @@ impl Ticket<'_> {
     }
 
     pub(super) fn record(&self, cpu: Duration, memory_bytes: u64) {
-        self.with(|query| (query.cpu, query.memory_bytes) = (cpu, memory_bytes));
+        self.with(|query| {
+            query.cpu = cpu;
+            query.memory_bytes = memory_bytes;
+        });
     }
 
     /// Of the queries that exceed a memory limit together, only the largest fails.
@@ -273,7 +278,8 @@ mod tests {
 
     #[tokio::test]
     async fn only_the_largest_query_of_the_tenant_that_exceeds_its_memory_fails() {
-        let (accounts, mut tickets) = (Accounts::new(Settings { sql_memory: 100, sql_timeout: 60 }, 1000), Vec::new());
+        let accounts = Accounts::new(Settings { sql_memory: 100, sql_timeout: 60 }, 1000);
+        let mut tickets = Vec::new();
         for (namespace, bytes) in [("acme/a", 50), ("acme/b", 60), ("calm/a", 90)] {
             let ticket = accounts.enter("ann", None).await.unwrap();
             ticket.charge_to(&NamespaceName::parse(namespace).unwrap(), TenantLimits::default()).await.unwrap();

@@ -21,7 +21,8 @@ const METRICS: [Metric; 4] = [
 /// Workers that do not respond are left out.
 pub(crate) async fn render(region: &Region, only: Option<(&str, u64)>) -> String {
     let fetch = |WorkerView { id, .. }| async move {
-        let (path, cluster) = (format!("/admin/v2/worker/peers/{id}/sql"), region.view().region.clone());
+        let path = format!("/admin/v2/worker/peers/{id}/sql");
+        let cluster = region.view().region.clone();
         let response = tokio::time::timeout(PEER_TIMEOUT, region.call("GET", &path, None)).await.ok()?.ok()?;
         let mut tenants: BTreeMap<String, Stats> = serde_json::from_slice(&response.body).ok()?;
         tenants.retain(|name, stats| only.is_none_or(|only| only == (name.as_str(), stats.tenant_created_ms)));

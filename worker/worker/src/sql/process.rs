@@ -63,7 +63,9 @@ impl<'a> Process<'a> {
     fn sample(&mut self) -> Option<()> {
         let read = |file| std::fs::read_to_string(format!("/proc/{}/{file}", self.child.id()?)).ok();
         let field = |text: &str, index| text.rsplit(')').next()?.split_whitespace().nth(index)?.parse::<u64>().ok();
-        let (times, pages, now) = (read("stat")?, read("statm")?, client::clock::now());
+        let times = read("stat")?;
+        let pages = read("statm")?;
+        let now = client::clock::now();
         let bytes = field(&pages, 1)?.saturating_sub(field(&pages, 2)?) * rustix::param::page_size() as u64;
         self.used.cpu_ns =
             (field(&times, 11)? + field(&times, 12)?) * (1_000_000_000 / rustix::param::clock_ticks_per_second());

@@ -21,7 +21,8 @@ pub(super) async fn adopt(
     mut tables: Vec<Table>,
     done: &mut BTreeSet<String>,
 ) -> Result<(), ApiError> {
-    let (region, here) = (&worker.region, worker.region.view().region.clone());
+    let region = &worker.region;
+    let here = worker.region.view().region.clone();
     tables.retain(|table| !done.contains(&table.record.id) && table.record.region == here && table.owns_files());
     if tables.is_empty() {
         return Ok(());
@@ -33,14 +34,16 @@ pub(super) async fn adopt(
     if tables.is_empty() {
         return Ok(());
     }
-    let ((created_ms, number), mut outcome) = (describe(region, catalog).await?, Ok(()));
+    let (created_ms, number) = describe(region, catalog).await?;
+    let mut outcome = Ok(());
     let may_be_shared = may_be_shared_outside(region, catalog).await?;
     for table in tables {
-        let (id, location) = (&table.record.id, table.location(&worker.settings));
+        let id = &table.record.id;
+        let location = table.location(&worker.settings);
         let attempt = async {
             let Some(origin) = Origin::load(&location).await? else { return Ok(()) };
-            let (writer, wrote_last) =
-                (location.writer().await?, !may_be_shared && origin.writers.iter().all(|one| *one == number));
+            let writer = location.writer().await?;
+            let wrote_last = !may_be_shared && origin.writers.iter().all(|one| *one == number);
             if origin.created_ms >= Some(created_ms) && writer.map_or(wrote_last, |name| name == here) {
                 let bytes = location.bytes().await?;
                 files::report(region, &table, Some(bytes)).await.map_err(|error| error.reason)?;

@@ -90,7 +90,8 @@ pub(super) async fn of_namespace(region: &Region, namespace: &NamespaceName) -> 
 }
 
 async fn list(region: &Region, query: &str) -> Result<Vec<Record>, ApiError> {
-    let (mut records, mut after) = (Vec::new(), Some(String::new()));
+    let mut records = Vec::new();
+    let mut after = Some(String::new());
     while let Some(key) = after {
         let page = region.call("GET", &format!("{PATH}?{query}&after={}", encode(&key)), None).await?.json();
         records
@@ -141,7 +142,8 @@ pub(super) async fn delete_regularly(worker: &Worker) {
 
 /// The record stays as long as the files, so that the nodes report them.
 async fn delete(worker: &Worker, files: &Files, mut regions: BTreeSet<String>, age_ms: u64) -> Result<(), ApiError> {
-    let (region, location) = (&worker.region, worker.settings.reachable(&files.location));
+    let region = &worker.region;
+    let location = worker.settings.reachable(&files.location);
     regions.insert(files.region.clone());
     let holders = location.release(&region.view().region, regions).await.map_err(ApiError::unavailable)?;
     if !holders.is_empty() {

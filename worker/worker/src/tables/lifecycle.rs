@@ -94,7 +94,9 @@ pub(crate) async fn enable(
         None => old.as_ref().ok_or_else(|| no_table(name))?.record.settings,
     };
     topic::check_encryption(region, name.namespace(), settings).await?;
-    let (here, incarnation, mut rows) = (region.view().region.clone(), info.incarnation, Vec::new());
+    let here = region.view().region.clone();
+    let incarnation = info.incarnation;
+    let mut rows = Vec::new();
     let record = match kept {
         Some(record) if request.is_some() => TableRecord { settings, ..record },
         Some(record) => {
@@ -105,7 +107,8 @@ pub(crate) async fn enable(
         }
         None => {
             check_room(worker, &catalog, old.is_none())?;
-            let (id, mut columns) = (random_id(), Columns::new());
+            let id = random_id();
+            let mut columns = Columns::new();
             let schema = Box::pin(catalog.client.schema(&name.to_string(), None)).await?;
             // A mirror's columns come with its first event.
             let schema = schema.filter(|_| settings.mode != Mode::Mirror);
@@ -144,7 +147,8 @@ pub(super) fn changed_settings(
 }
 
 fn check_room(worker: &Worker, catalog: &Catalog, is_additional: bool) -> Result<(), ApiError> {
-    let (namespace, tenant) = (&catalog.namespace, catalog.namespace.tenant());
+    let namespace = &catalog.namespace;
+    let tenant = catalog.namespace.tenant();
     if is_additional && worker.region.tenant(namespace).storage_full {
         let reason = format!("tenant {tenant} has reached its quota stored-bytes; free storage, or have it raised");
         return Err(ApiError::new(412, reason));
@@ -187,14 +191,16 @@ pub(crate) async fn disable(
 
 /// Those that this region has written last. Another region may still write the others.
 async fn earlier_tables(worker: &Worker, name: &TopicName) -> Result<Vec<Disabled>, ApiError> {
-    let (here, mut earlier) = (worker.region.view().region.clone(), Vec::new());
+    let here = worker.region.view().region.clone();
+    let mut earlier = Vec::new();
     for files::Record { table, .. } in files::of_namespace(&worker.region, name.namespace()).await? {
         let location = worker.settings.reachable(&table.location);
         if table.topic == *name
             && table.region == here
             && Box::pin(location.writer()).await.map_err(ApiError::unavailable)?.is_none_or(|writer| writer == here)
         {
-            let (topic, purge) = (name.local().to_owned(), Some(location));
+            let topic = name.local().to_owned();
+            let purge = Some(location);
             earlier.push(Disabled { id: table.id, topic, time_ms: wall_ms(), purge });
         }
     }
@@ -204,7 +210,9 @@ async fn earlier_tables(worker: &Worker, name: &TopicName) -> Result<Vec<Disable
 /// Registers the tables that other regions of the namespace write, so that this region releases them when it deletes the
 /// namespace. Takes and returns the IDs of those that are done.
 async fn register_shared(worker: &Worker, catalog: &Catalog, known: BTreeSet<String>) -> BTreeSet<String> {
-    let (region, here, mut done) = (&worker.region, worker.region.view().region.clone(), BTreeSet::new());
+    let region = &worker.region;
+    let here = worker.region.view().region.clone();
+    let mut done = BTreeSet::new();
     let mut others = region.namespace(&catalog.namespace).map(|view| view.clusters).unwrap_or_default();
     others.retain(|other| *other != here);
     for table in if others.is_empty() { Vec::new() } else { Table::all(catalog) } {
@@ -243,7 +251,8 @@ pub(super) async fn maintain_catalog(worker: Arc<Worker>, catalog: Arc<Catalog>)
 async fn adopt_regularly(worker: &Worker, catalog: &Catalog) {
     let mut done = BTreeSet::new();
     loop {
-        let (mut tables, disabled) = (Table::all(catalog), catalog.records::<Disabled>(DISABLED));
+        let mut tables = Table::all(catalog);
+        let disabled = catalog.records::<Disabled>(DISABLED);
         tables.extend(
             disabled
                 .into_values()
@@ -258,7 +267,8 @@ async fn adopt_regularly(worker: &Worker, catalog: &Catalog) {
 }
 
 async fn clean_up_regularly(worker: &Worker, catalog: &Catalog) {
-    let (region, mut due_ms) = (&worker.region, BTreeMap::<String, (u64, u64)>::new());
+    let region = &worker.region;
+    let mut due_ms = BTreeMap::<String, (u64, u64)>::new();
     loop {
         let all = catalog.records::<Disabled>(DISABLED);
         tokio::time::sleep(CLEANUP_INTERVAL).await;

@@ -37,7 +37,8 @@ impl Estimate {
     }
 
     fn set(&mut self, bytes: u64) {
-        (self.reported, self.growth) = (Some(bytes), 0);
+        self.reported = Some(bytes);
+        self.growth = 0;
     }
 }
 

@@ -71,7 +71,8 @@ impl Table {
 
     /// Every worker computes the same result. While they disagree, the store admits one commit per version.
     pub(crate) fn place(&self, region: &Region) -> Assignment {
-        let (name, record) = (self.topic.namespace(), &self.record);
+        let name = self.topic.namespace();
+        let record = &self.record;
         let Some(namespace) = region.namespace(name).filter(|namespace| !namespace.moving) else {
             return Assignment::Blocked(format!("namespace {name} waits for its primary region"));
         };

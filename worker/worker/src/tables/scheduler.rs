@@ -30,12 +30,15 @@ pub(crate) async fn run(worker: Arc<Worker>) {
 }
 
 async fn schedule(worker: Arc<Worker>) {
-    let (region, here) = (&worker.region, Assignment::Worker(worker.identity.id.clone()));
-    let (mut changes, mut cleanups) = (region.changes.subscribe(), BTreeMap::new());
+    let region = &worker.region;
+    let here = Assignment::Worker(worker.identity.id.clone());
+    let mut changes = region.changes.subscribe();
+    let mut cleanups = BTreeMap::new();
     let mut running = BTreeMap::<String, (Arc<Context>, Task)>::new();
     let mut budgets = BTreeMap::<TenantName, Arc<TenantBudget>>::new();
     loop {
-        let (catalogs, mut previous) = (worker.catalogs.all(region), std::mem::take(&mut running));
+        let catalogs = worker.catalogs.all(region);
+        let mut previous = std::mem::take(&mut running);
         for table in catalogs.iter().flat_map(|catalog| Table::all(catalog)).filter(|table| table.place(region) == here)
         {
             let name = table.topic.to_string();
@@ -66,10 +69,12 @@ async fn schedule(worker: Arc<Worker>) {
 }
 
 async fn run_metered(context: Arc<Context>) {
-    let (worker, namespace) = (&context.worker, context.table.topic.namespace());
+    let worker = &context.worker;
+    let namespace = context.table.topic.namespace();
     let record_cpu = |used: Duration| lock(&context.report).cpu_ns += used.as_nanos() as u64;
     let bill = async {
-        let (started, mut billed_ns) = (now(), 0);
+        let started = now();
+        let mut billed_ns = 0;
         loop {
             tokio::time::sleep(SAMPLE_INTERVAL).await;
             let report = lock(&context.report);
@@ -92,11 +97,14 @@ async fn run_sessions(context: &Context) {
         let result = Box::pin(session::run(context)).await;
         context.set_memory(0);
         if let Err(error) = result {
-            let (mut report, error) = (lock(&context.report), error.to_string());
+            let mut report = lock(&context.report);
+            let error = error.to_string();
             if report.error.as_ref() != Some(&error) {
                 tracing::warn!(topic = %context.table.topic, "cannot write a table; trying again: {error}");
             }
-            (report.running, report.error, report.failures) = (false, Some(error), report.failures + 1);
+            report.running = false;
+            report.error = Some(error);
+            report.failures = report.failures + 1;
         }
         if started.elapsed() > HEALTHY_TIME {
             failures = 0;

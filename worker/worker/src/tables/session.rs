@@ -38,8 +38,11 @@ const TOPIC_CHECKS_PER_ENCRYPTION_CHECK: u64 = 15;
 const MAINTENANCE_INTERVAL: Duration = Duration::from_secs(60);
 
 pub(super) async fn run(context: &Context) -> Result<(), ClientError> {
-    let (worker, table, region) = (&context.worker, &context.table, &context.worker.region);
-    let (name, record) = (&table.topic, &table.record);
+    let worker = &context.worker;
+    let table = &context.table;
+    let region = &context.worker.region;
+    let name = &table.topic;
+    let record = &table.record;
     let info = topic::describe(region, name, None).await?;
     if record.region != region.view().region || !table.belongs_to(region, &info) {
         Box::pin(lifecycle::enable(worker, name, None, false)).await?;
@@ -60,7 +63,8 @@ pub(super) async fn run(context: &Context) -> Result<(), ClientError> {
         return Ok(());
     }
     let http = HttpClient::new(region.config.web.clone(), region.config.caller.clone()).with_keep_alive();
-    let (schemas, (commits, committed)) = (Schemas::new(client.clone(), http), watch::channel(()));
+    let schemas = Schemas::new(client.clone(), http);
+    let (commits, committed) = watch::channel(());
     let (acks, first_buffered, due, slice_bytes) = Default::default();
     let meter = &Meter::default();
     let mut session = Box::new(Session {
@@ -85,7 +89,8 @@ pub(super) async fn run(context: &Context) -> Result<(), ClientError> {
 }
 
 async fn subscribe(context: &Context, client: &Client, partitions: &[TopicName]) -> Result<Consumer, ClientError> {
-    let (id, name) = (&context.table.record.id, context.worker.identity.id.clone());
+    let id = &context.table.record.id;
+    let name = context.worker.identity.id.clone();
     let options = ConsumerOptions {
         subscription: topic::subscription(id),
         name,
@@ -104,7 +109,8 @@ async fn subscribe(context: &Context, client: &Client, partitions: &[TopicName])
 }
 
 async fn topic_changed(context: &Context, known: &TopicInfo) {
-    let (region, table) = (&context.worker.region, &context.table);
+    let region = &context.worker.region;
+    let table = &context.table;
     for round in 1u64.. {
         sleep(TOPIC_CHECK_INTERVAL).await;
         let is_encrypted = round.is_multiple_of(TOPIC_CHECKS_PER_ENCRYPTION_CHECK)
@@ -135,7 +141,8 @@ async fn maintain(
         if result != Ok(false) || sweep_ms != table.next_sweep_ms() {
             meter.record_change();
         }
-        let (totals, is_stale) = (table.totals().await, table.is_stale().await);
+        let totals = table.totals().await;
+        let is_stale = table.is_stale().await;
         lock(&context.report).totals[index] = totals;
         lock(&context.report).maintenance_errors[index] = result.clone().err();
         match result {
@@ -175,7 +182,8 @@ impl Session<'_> {
         if !has_backlog || lock(&self.context.report).error.is_none() {
             Box::pin(self.commit()).await?;
         }
-        let (mut published, mut check_at) = (Published::default(), self.writer.mirror().map(|_| now()));
+        let mut published = Published::default();
+        let mut check_at = self.writer.mirror().map(|_| now());
         loop {
             self.push_prefetched().await?;
             if check_at.is_some_and(|time| time <= now()) {
@@ -217,7 +225,8 @@ impl Session<'_> {
 
     /// A source that replaces another knows nothing of the tables that it does not capture itself.
     async fn has_new_source(&mut self, applied: &Sequences) -> Result<bool, ClientError> {
-        let (worker, topic) = (&self.context.worker, &self.context.table.topic);
+        let worker = &self.context.worker;
+        let topic = &self.context.table.topic;
         let is_new = |catalog: &Catalog| {
             catalog.namespace == *topic.namespace()
                 && mirror::source_of(catalog, topic)
@@ -232,7 +241,9 @@ impl Session<'_> {
     }
 
     async fn push_prefetched(&mut self) -> Result<(), ClientError> {
-        let (started, mut group, mut bytes) = (now(), Vec::new(), 0);
+        let started = now();
+        let mut group = Vec::new();
+        let mut bytes = 0;
         // Only unversioned messages gain from waiting in a group.
         let bytes_max = if self.schemas.has_read_latest() { GROUP_BYTES } else { SLICE_BYTES };
         while let Some(received) = self.consumer.try_next() {
@@ -292,7 +303,8 @@ impl Session<'_> {
             tokio::task::yield_now().await;
         }
         if received.ticket.ends_entry() {
-            let (now, interval) = (now(), Duration::from_millis(self.context.table.record.settings.commit_interval_ms));
+            let now = now();
+            let interval = Duration::from_millis(self.context.table.record.settings.commit_interval_ms);
             if *self.due.get_or_insert(now + interval) <= now || self.writer.is_full() {
                 Box::pin(self.commit()).await?;
             }
@@ -308,7 +320,8 @@ impl Session<'_> {
 
     /// While logs take a part of the quota, the table goes on, because that can free them.
     async fn wait_for_room(&mut self) {
-        let (region, topic) = (&self.context.worker.region, &self.context.table.topic);
+        let region = &self.context.worker.region;
+        let topic = &self.context.table.topic;
         let mut changes = region.changes.subscribe();
         while self.due.is_some() && region.tenant(topic.namespace()).tables_full {
             let tenant = topic.tenant();
@@ -316,7 +329,8 @@ impl Session<'_> {
                 format!("the tables of tenant {tenant} fill its quota stored-bytes; purge one, or have it raised");
             {
                 let mut report = lock(&self.context.report);
-                (report.running, report.error) = (false, Some(error));
+                report.running = false;
+                report.error = Some(error);
             }
             drop(changes.changed().await);
         }
@@ -326,14 +340,17 @@ impl Session<'_> {
         self.wait_for_room().await;
         let cache_bytes_max = (self.report_memory() + self.writer.cached_bytes()) / 2;
         let totals = self.writer.commit(cache_bytes_max, wall_ms().cast_signed()).await?;
-        (self.due, self.first_buffered) = (None, None);
+        self.due = None;
+        self.first_buffered = None;
         // Before the acknowledgements let the log shrink.
         self.meter.record_commit(self.context, totals).await;
         self.commits.send_replace(());
         self.report_memory();
         {
             let mut report = lock(&self.context.report);
-            (report.running, report.error, report.totals) = (true, None, totals);
+            report.running = true;
+            report.error = None;
+            report.totals = totals;
             report.warnings = self.writer.columns().warnings();
             if let Some(mirror) = self.writer.mirror()
                 && let Some(problem) = mirror.problem()

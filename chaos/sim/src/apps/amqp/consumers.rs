@@ -162,7 +162,8 @@ impl Consumer<'_> {
         }
         for same in batch.chunk_by(|one, next| one.settlement == next.settlement) {
             let Processed { tag, settlement, .. } = same[same.len() - 1];
-            let (multiple, requeue) = (same.len() > 1, settlement == Settlement::Requeue);
+            let multiple = same.len() > 1;
+            let requeue = settlement == Settlement::Requeue;
             let republishes = self.is_transactional && settlement == Settlement::DeadLetter && self.app.percent(70);
             for processed in same.iter().filter(|_| republishes) {
                 let content = Content { number: self.app.history().amqp.deliveries[processed.index].message };

@@ -73,7 +73,8 @@ impl Content {
 }
 
 pub(super) fn record_message(app: &App, message: Message) -> Content {
-    let (content, step) = (Content::next(app), app.step());
+    let content = Content::next(app);
+    let step = app.step();
     app.trace(format_args!("amqp message {} is for {:?}", content.number, message.queues));
     app.history().amqp.messages.push(Message { step, ..message });
     content

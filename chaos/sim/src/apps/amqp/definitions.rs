@@ -22,9 +22,11 @@ struct Created {
 type Newest = Rc<RefCell<Option<Created>>>;
 
 pub(super) async fn run(endpoint: Endpoint) {
-    let (app, newest) = (&endpoint.app, Newest::default());
+    let app = &endpoint.app;
+    let newest = Newest::default();
     for node in 1..=endpoint.layout.nodes {
-        let (endpoint, newest) = (endpoint.clone(), Rc::clone(&newest));
+        let endpoint = endpoint.clone();
+        let newest = Rc::clone(&newest);
         app.spawn(format!("AMQP observer on node {node}"), async move {
             retry(&endpoint.app, async || observe(&endpoint, node, &newest).await).await;
         });
@@ -45,7 +47,8 @@ pub(super) async fn run(endpoint: Endpoint) {
 async fn observe(endpoint: &Endpoint, node: u64, newest: &Newest) -> Result {
     let app = &endpoint.app;
     let mut client = Client::open(Transport::connect(app, endpoint.region(), node).await?, 0).await?;
-    let (mut pending, mut requested) = (VecDeque::new(), None);
+    let mut pending = VecDeque::new();
+    let mut requested = None;
     loop {
         let unseen = newest.borrow().clone().filter(|created| requested.as_ref() != Some(created));
         if let Some(created) = unseen {

@@ -38,7 +38,8 @@ pub(super) async fn publish(app: &App, region: usize, queue: &str, producer_name
         num_messages_in_batch: count,
         ..MessageMetadata::default()
     };
-    let (command, mut bytes) = (CommandSend { num_messages: count, ..CommandSend::default() }, Vec::new());
+    let command = CommandSend { num_messages: count, ..CommandSend::default() };
+    let mut bytes = Vec::new();
     wire::frame::encode_send(&command, &build_body(&metadata, &batch.finish()), &mut bytes);
     connection.send_bytes(bytes);
     match connection.response().await?.command {

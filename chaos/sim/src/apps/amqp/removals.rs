@@ -62,7 +62,8 @@ impl Remover {
     }
 
     async fn remove(&mut self) -> Result {
-        let (queue, region) = (self.queue(), self.endpoint.region());
+        let queue = self.queue();
+        let region = self.endpoint.region();
         let mut client = self.connect(region).await?;
         let next_message = Content::next(&self.app).number;
         let result = match self.app.index(6) {

@@ -116,7 +116,8 @@ impl Exchange {
     fn matches(&self, binding: &Binding, content: Content) -> bool {
         let words = |key: &'static str| Vec::from_iter(key.split('.'));
         let arguments = &binding.arguments;
-        let (has_color, has_parity) = (arguments["color"] == content.color(), arguments["parity"] == content.parity());
+        let has_color = arguments["color"] == content.color();
+        let has_parity = arguments["parity"] == content.parity();
         match self.kind {
             "direct" => binding.key == content.key(),
             "topic" => matches_pattern(&words(binding.key), &words(content.key())),
@@ -145,7 +146,8 @@ fn random_exchanges(app: &App, queues: &[Queue]) -> Vec<Exchange> {
 
 impl Topology {
     pub(super) fn random(endpoint: &Endpoint) -> Self {
-        let (app, geography) = (&endpoint.app, endpoint.layout.geography);
+        let app = &endpoint.app;
+        let geography = endpoint.layout.geography;
         let target = [Target::Queue, Target::Queue, Target::Exchange, Target::Exchange, Target::Topic][app.index(5)];
         let mut queues = vec![Queue::plain(FIRST_QUEUE)];
         if target != Target::Queue {
@@ -243,9 +245,11 @@ impl Topology {
             client.declare_queue(&queue.name, &queue.arguments).await?;
         }
         for exchange in &self.exchanges {
-            let (mut kind, mut arguments) = (exchange.kind, json!({ "alternate-exchange": exchange.alternate }));
+            let mut kind = exchange.kind;
+            let mut arguments = json!({ "alternate-exchange": exchange.alternate });
             if self.has_delayed_exchange && exchange.name == ENTRY_EXCHANGE {
-                (kind, arguments["x-delayed-type"]) = ("x-delayed-message", json!(exchange.kind));
+                kind = "x-delayed-message";
+                arguments["x-delayed-type"] = json!(exchange.kind);
             }
             client.declare_exchange(exchange.name, kind, &arguments).await?;
             for Binding { destination, key, arguments } in &exchange.bindings {

@@ -26,7 +26,8 @@ struct Heartbeat {
 impl Transport {
     pub(super) async fn connect(app: &App, region: usize, node: u64) -> Result<Self> {
         let socket = Socket::connect(app, region, node, Protocol::Amqp).await?;
-        let (timeout, now) = ([2, 5, 15][app.index(3)] * SECOND, app.now());
+        let timeout = [2, 5, 15][app.index(3)] * SECOND;
+        let now = app.now();
         Ok(Self {
             app: app.clone(),
             input: BytesMut::new(),

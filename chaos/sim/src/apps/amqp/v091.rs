@@ -286,11 +286,13 @@ impl Client {
     }
 
     async fn content(&mut self) -> Result<Received> {
-        let (mut received, mut size) = (Received::default(), None);
+        let mut received = Received::default();
+        let mut size = None;
         while size != Some(received.body.len() as u64) {
             match (self.frame(self.transport.deadline()).await?, size) {
                 (Some(AMQPFrame::Header(_, header)), None) => {
-                    (received.properties, size) = (header.properties, Some(header.body_size))
+                    received.properties = header.properties;
+                    size = Some(header.body_size);
                 }
                 (Some(AMQPFrame::Body(_, part)), Some(_)) => received.body.push_str(&String::from_utf8_lossy(&part)),
                 (Some(other), _) => return Err(unexpected(other)),

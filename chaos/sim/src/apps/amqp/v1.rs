@@ -78,7 +78,8 @@ pub(super) struct Client {
 
 impl Client {
     pub(super) async fn open(transport: Transport) -> Result<Self> {
-        let (incoming_window, uses_sasl) = ([2, 1000][transport.app.index(2)], transport.app.percent(70));
+        let incoming_window = [2, 1000][transport.app.index(2)];
+        let uses_sasl = transport.app.percent(70);
         let mut client = Self {
             transport,
             links: Vec::new(),
@@ -153,12 +154,14 @@ impl Client {
     pub(super) async fn transfer(&mut self, handle: u32, sections: &[Value], state: Value) -> Result<u32> {
         self.wait(|client| (client.credit(handle) > 0).then_some(())).await?;
         self.link(handle).delivery_count += 1;
-        let (id, mut bytes) = (self.next_delivery_id, Vec::new());
+        let id = self.next_delivery_id;
+        let mut bytes = Vec::new();
         self.next_delivery_id += 1;
         sections.iter().for_each(|section| section.encode(&mut bytes));
         let mut parts = bytes.chunks(TRANSFER_PAYLOAD_MAX);
         while let Some(part) = parts.next() {
-            let (tag, more) = (Binary(id.to_be_bytes().to_vec()), Bool(parts.len() > 0));
+            let tag = Binary(id.to_be_bytes().to_vec());
+            let more = Bool(parts.len() > 0);
             self.send_frame(
                 code::TRANSFER,
                 &[Uint(handle), Uint(id), tag, Uint(0), Null, more, Null, state.clone()],
@@ -241,7 +244,9 @@ impl Client {
 
     fn handle_flow(&mut self, flow: &Value) -> Result {
         let Some(handle) = flow.field(4).uint() else { return Ok(()) };
-        let (link, count, credit) = (self.link(handle), required(flow, 5)?, required(flow, 6)?);
+        let link = self.link(handle);
+        let count = required(flow, 5)?;
+        let credit = required(flow, 6)?;
         if link.is_receiver {
             link.delivery_count = count;
         } else {
@@ -251,7 +256,9 @@ impl Client {
     }
 
     fn handle_transfer(&mut self, transfer: &Value, payload: &[u8]) -> Result {
-        let (handle, id, has_more) = (required(transfer, 0)?, required(transfer, 1)?, transfer.field(5).is_true());
+        let handle = required(transfer, 0)?;
+        let id = required(transfer, 1)?;
+        let has_more = transfer.field(5).is_true();
         let credit = self.credit(handle);
         let link = self.link(handle);
         link.partial.extend(payload);

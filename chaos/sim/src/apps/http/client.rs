@@ -57,7 +57,8 @@ impl Client {
         body: Option<Body>,
         mut on_send: impl FnMut(usize),
     ) -> Result<(Connection, Value), Failure> {
-        let (app, request_step) = (&self.app, self.app.step());
+        let app = &self.app;
+        let request_step = self.app.step();
         let mut socket =
             Socket::connect(app, app.region_or(self.region), app.range(1, self.nodes), Protocol::Http).await?;
         for _ in 0..=REDIRECTS_MAX {

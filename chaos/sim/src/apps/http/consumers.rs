@@ -19,7 +19,8 @@ pub(super) async fn consume_streams(client: Client) {
 }
 
 async fn consume_stream(client: &Client, kind: &str) -> Result<(), Failure> {
-    let (app, path) = (&client.app, format!("/topics/{TOPIC}/subscription/{STREAM_SUBSCRIPTION}"));
+    let app = &client.app;
+    let path = format!("/topics/{TOPIC}/subscription/{STREAM_SUBSCRIPTION}");
     let max = 1 + app.index(20);
     let mut connection = client.open(&format!("{path}?type={kind}&max={max}&wait=2")).await?;
     connection.record_as(Source::Subscription(STREAM_SUBSCRIPTION));
@@ -58,8 +59,10 @@ pub(super) struct SocketConsumer {
 
 impl SocketConsumer {
     pub(super) fn draw(client: &Client) -> Self {
-        let (app, name_of) = (&client.app, |path: &str| path.replacen('/', "://", 1));
-        let (kind, is_pulling) = (SUBSCRIPTION_TYPES[app.index(4)], app.percent(30));
+        let app = &client.app;
+        let name_of = |path: &str| path.replacen('/', "://", 1);
+        let kind = SUBSCRIPTION_TYPES[app.index(4)];
+        let is_pulling = app.percent(30);
         let mut target = match app.index(4) {
             0 => format!("/ws/v3/consumer/{SOCKET_SUBSCRIPTION}?topics={}&", name_of(TOPIC)),
             1 => format!("/ws/v3/consumer/{SOCKET_SUBSCRIPTION}?topicsPattern={}.*&", name_of(TOPIC)),
@@ -67,7 +70,8 @@ impl SocketConsumer {
         };
         target += &format!("subscriptionType={kind}&subscriptionInitialPosition=Earliest&pullMode={is_pulling}");
         target += &format!("&receiverQueueSize={}&negativeAckRedeliveryDelay=200", [1, 4, 1000][app.index(3)]);
-        let (has_ack_timeout, has_dead_letters) = (app.percent(40), kind.ends_with("Shared") && app.percent(50));
+        let has_ack_timeout = app.percent(40);
+        let has_dead_letters = kind.ends_with("Shared") && app.percent(50);
         if has_ack_timeout {
             target += "&ackTimeoutMillis=1000";
         }

@@ -43,9 +43,11 @@ pub(super) async fn run(client: Client, number: usize) {
 
 impl Producer {
     async fn publish_batch(&mut self) {
-        let (app, style) = (self.client.app.clone(), self.style);
+        let app = self.client.app.clone();
+        let style = self.style;
         for _ in 0..if style == Style::Raw { 1 } else { app.range(1, 4) } {
-            let (key, is_deduplicated) = (format!("key-{}", app.index(5)), style == Style::Deduplicated);
+            let key = format!("key-{}", app.index(5));
+            let is_deduplicated = style == Style::Deduplicated;
             let messages = &mut app.history().http.messages;
             self.unconfirmed.push(messages.len());
             messages.push(Message {
@@ -78,7 +80,8 @@ impl Producer {
             let envelope = json!({ "producerName": format!("http-{}", self.number), "messages": messages });
             (String::new(), "application/json", envelope.to_string())
         };
-        let (target, body) = (format!("/topics/{TOPIC}?{query}"), Body { content_type: content_type.to_owned(), text });
+        let target = format!("/topics/{TOPIC}?{query}");
+        let body = Body { content_type: content_type.to_owned(), text };
         let (connection, response) =
             self.client.request(&target, Some(body), |region| self.record_attempt(region)).await?;
         let results = response["messagePublishResults"].as_array().filter(|results| results.len() == sent.len());
@@ -129,6 +132,7 @@ impl Producer {
         let mut history = self.client.app.history();
         history.confirmed += 1;
         let sent = &mut history.http.messages[message];
-        (sent.is_confirmed, sent.place) = (true, place);
+        sent.is_confirmed = true;
+        sent.place = place;
     }
 }

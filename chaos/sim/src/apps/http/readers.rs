@@ -18,7 +18,8 @@ pub(super) async fn follow(client: Client, layout: Layout) {
 }
 
 async fn read(client: &Client, layout: &Layout, last: &mut Option<Place>) -> Result<(), Failure> {
-    let (app, mut topic) = (&client.app, TOPIC.to_owned());
+    let app = &client.app;
+    let mut topic = TOPIC.to_owned();
     let resumed = last.filter(|last| last.region == app.region_or(client.region) && app.percent(40));
     let (source, from) = match resumed {
         Some(place @ Place { ledger, entry, partition, .. }) => {

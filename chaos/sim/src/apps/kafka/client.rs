@@ -267,7 +267,8 @@ impl Client {
     async fn connect_to_bootstrap(&mut self) -> Result<Connection, Failure> {
         self.metadata.brokers.clear();
         let Bootstrap { regions, nodes } = &self.bootstrap;
-        let (region, node) = (regions.start + self.app.index(regions.len()), self.app.range(1, *nodes));
+        let region = regions.start + self.app.index(regions.len());
+        let node = self.app.range(1, *nodes);
         let socket = Socket::connect(&self.app, region, node, Protocol::Kafka).await?;
         Connection::log_in(&self.app, &self.settings, socket).await
     }

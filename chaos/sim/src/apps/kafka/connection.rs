@@ -88,7 +88,8 @@ impl Connection {
     }
 
     pub(super) fn send<R: Api>(&mut self, request: &R) {
-        let (version, mut body) = (R::version(self.settings.release), BytesMut::new());
+        let version = R::version(self.settings.release);
+        let mut body = BytesMut::new();
         self.trace(R::API, '>', request);
         request.encode(&mut body, version).expect("the request's version has all of its fields");
         self.send_frame(R::API, version, &body);
@@ -115,7 +116,8 @@ impl Connection {
         let length = (head.len() + body.len()) as u32;
         self.socket.send([&length.to_be_bytes()[..], &head, body].concat());
         let timeout = if api == ApiKey::JoinGroup { JOIN_TIMEOUT } else { self.settings.request_timeout };
-        let (step, deadline) = (self.app.step(), self.app.now() + timeout);
+        let step = self.app.step();
+        let deadline = self.app.now() + timeout;
         self.in_flight.push_back(InFlight { api, version, correlation_id: self.requests, step, deadline });
     }
 
@@ -142,8 +144,11 @@ impl Connection {
 
     fn trace(&self, api: ApiKey, direction: char, message: &dyn Debug) {
         if !matches!(api, ApiKey::ApiVersions | ApiKey::SaslHandshake | ApiKey::SaslAuthenticate) {
-            let (name, step) = (&self.settings.name, self.app.step());
-            let (id, region, node) = (self.socket.id(), self.socket.region(), self.socket.node());
+            let name = &self.settings.name;
+            let step = self.app.step();
+            let id = self.socket.id();
+            let region = self.socket.region();
+            let node = self.socket.node();
             self.app.trace(format_args!("{name} step {step} socket {id} node {region}.{node} {direction} {message:?}"));
         }
     }

@@ -24,7 +24,8 @@ pub(super) struct Consumer {
 
 impl Consumer {
     pub(super) fn new(client: Client, member: Member) -> Self {
-        let (assignments, uncommitted) = (BTreeMap::new(), BTreeMap::new());
+        let assignments = BTreeMap::new();
+        let uncommitted = BTreeMap::new();
         Self { client, member, fetcher: Fetcher::default(), assignments, uncommitted, heartbeat_at: 0 }
     }
 
@@ -127,7 +128,10 @@ impl Consumer {
                 let commits = &mut self.client.app.history().kafka.commits;
                 offsets.iter().for_each(|offset| commits[offset.number].accepted = Some(response.trip));
             }
-            _ => (self.uncommitted, self.heartbeat_at) = (positions, 0),
+            _ => {
+                self.uncommitted = positions;
+                self.heartbeat_at = 0;
+            }
         }
     }
 

@@ -182,7 +182,8 @@ impl PartitionState {
             }
         }
         self.read_replica.take_if(|_| self.validated_with != Some(leader));
-        (self.position, self.validated_with) = (Some(position), Some(leader));
+        self.position = Some(position);
+        self.validated_with = Some(leader);
         Ok((self.read_replica.unwrap_or(leader.broker), position.offset))
     }
 

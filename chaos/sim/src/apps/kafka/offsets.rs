@@ -58,7 +58,8 @@ pub(super) async fn fetch_committed(
     let response = client.try_call(&Route::GroupCoordinator(group.to_owned()), &request, &[]).await?;
     let mut found = Vec::new();
     let mut add = |index, offset, epoch, metadata: &Option<StrBytes>| {
-        let (partition, commit) = (Partition::new(EVENTS, index), metadata.as_ref().and_then(|text| text.parse().ok()));
+        let partition = Partition::new(EVENTS, index);
+        let commit = metadata.as_ref().and_then(|text| text.parse().ok());
         let fetched = FetchedOffset { group: group.to_owned(), partition, trip: response.trip, offset, commit };
         found.push(Committed { fetched, epoch });
     };

@@ -131,7 +131,8 @@ impl Producer {
         let app = self.client.app.clone();
         let linger_max = if app.percent(40) { 3 * MS } else { 50 * MS };
         let broker_of = |batch: &Batch| self.client.metadata.leader(&batch.partition).map(|leader| leader.broker);
-        let (broker, mut in_flight) = (broker_of(&self.pending[0]), 0);
+        let broker = broker_of(&self.pending[0]);
+        let mut in_flight = 0;
         // A quota's refusal is final, so later batches may be stored. Repeating the refused one requires that there are none.
         let window = if app.shared().limits_memory { 1 } else { IN_FLIGHT_MAX };
         for batch in self.pending.iter_mut().take(window).take_while(|batch| broker_of(batch) == broker) {
@@ -147,7 +148,8 @@ impl Producer {
                 break;
             }
         }
-        let (mut errors, mut failed) = (Vec::new(), BTreeSet::new());
+        let mut errors = Vec::new();
+        let mut failed = BTreeSet::new();
         for index in 0..in_flight {
             let response = connection.receive::<ProduceRequest>().await;
             let response = response.inspect_err(|_| self.client.handle_disconnect(&address))?;
@@ -165,7 +167,8 @@ impl Producer {
     }
 
     fn acknowledge(&mut self, index: usize, response: &Response<ProduceResponse>) {
-        let (batch, mut history) = (&mut self.pending[index], self.client.app.history());
+        let batch = &mut self.pending[index];
+        let mut history = self.client.app.history();
         batch.is_acknowledged = true;
         history.confirmed += 1;
         let base_offset = response.body.responses[0].partition_responses[0].base_offset;

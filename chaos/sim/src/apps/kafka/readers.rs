@@ -29,8 +29,8 @@ pub(super) struct Group {
 pub(super) async fn tail(context: Context, name: String) {
     let app = &context.app;
     context.add_reader(&name, &[EVENTS, RESULTS]);
-    let (mut client, mut fetcher) =
-        (context.client(&name, context.any_cluster(), context.any_release()), Fetcher::default());
+    let mut client = context.client(&name, context.any_cluster(), context.any_release());
+    let mut fetcher = Fetcher::default();
     for partition in [EVENTS, RESULTS].into_iter().flat_map(|topic| context.partitions(topic)) {
         fetcher.assign(partition, None);
     }
@@ -74,7 +74,8 @@ pub(super) async fn consume(context: Context, name: String, group: Group) {
     let app = &context.app;
     let release = if group.protocol == GroupProtocol::Classic { context.any_release() } else { Release::Newest };
     let instance = (release != Release::Old && app.percent(30)).then_some(name.as_str());
-    let (is_librdkafka, restart_percent) = (app.percent(80), context.pick(&[0, 0, 10]));
+    let is_librdkafka = app.percent(80);
+    let restart_percent = context.pick(&[0, 0, 10]);
     // A slow member still has prefetched records when the primary region moves.
     let is_slow = app.percent(if context.layout.geography == Geography::Failover { 75 } else { 30 });
     let start = |client| Consumer::new(client, Member::new(&context, group.name, group.protocol, instance));
@@ -138,7 +139,8 @@ async fn transform_once(
     consumer: &mut Consumer,
     inputs: &[RecordNumber],
 ) -> Result<bool, Code> {
-    let (app, txn) = (&context.app, producer.begin());
+    let app = &context.app;
+    let txn = producer.begin();
     let sources = Vec::from_iter(inputs.iter().copied().map(Some));
     for part in sources.chunks(sources.len().div_ceil(2)) {
         producer.send(txn, &context.any_partition(RESULTS), part).await?;

@@ -71,7 +71,8 @@ pub(super) fn encode(mut records: Vec<Record>) -> Bytes {
         record.sequence += index;
         record.offset = i64::from(index);
     }
-    let (mut batch, options) = (BytesMut::new(), RecordEncodeOptions { version: 2, compression: Compression::None });
+    let mut batch = BytesMut::new();
+    let options = RecordEncodeOptions { version: 2, compression: Compression::None };
     RecordBatchEncoder::encode(&mut batch, &records, &options).expect("the records are valid");
     batch.freeze()
 }
@@ -88,7 +89,8 @@ pub(super) fn with_record_count(batch: &[u8], count: i32) -> Bytes {
 
 /// The records of a response, and the position after its last batch. Reports records that were not produced like this.
 pub(super) fn decode(app: &App, partition: &Partition, mut batches: Bytes) -> (Vec<Received>, Option<Position>) {
-    let (mut received, mut next) = (Vec::new(), None::<Position>);
+    let mut received = Vec::new();
+    let mut next = None::<Position>;
     let mut history = app.history();
     while !batches.is_empty() {
         let epoch = (&batches[LEADER_EPOCH_AT..]).get_i32();

@@ -85,14 +85,15 @@ impl ShareConsumer {
             return Ok(());
         }
         let request = heartbeat_request(SHARE_GROUP, &self.client.settings.name, self.member_epoch);
-        let (route, handled) =
-            (Route::GroupCoordinator(SHARE_GROUP.to_owned()), [Code::UnknownMemberId, Code::FencedMemberEpoch]);
+        let route = Route::GroupCoordinator(SHARE_GROUP.to_owned());
+        let handled = [Code::UnknownMemberId, Code::FencedMemberEpoch];
         let response = self.client.try_call(&route, &request, &handled).await?;
         self.member_epoch = if response.error.is_some() { 0 } else { response.body.member_epoch };
         self.heartbeat_at = self.context.app.now() + response.body.heartbeat_interval_ms as u64 * MS;
         if let Some(mut assignment) = response.body.assignment {
             let topic = assignment.topic_partitions.pop().unwrap_or_default();
-            (self.topic_id, self.assigned) = (topic.topic_id, topic.partitions);
+            self.topic_id = topic.topic_id;
+            self.assigned = topic.partitions;
         }
         Ok(())
     }
@@ -140,7 +141,8 @@ impl ShareConsumer {
             ]);
         let route = Route::Broker(broker);
         let response = self.client.try_call(&route, &request, &[]).await?;
-        let (mut unsent, mut outcome) = (BTreeMap::new(), Ok(()));
+        let mut unsent = BTreeMap::new();
+        let mut outcome = Ok(());
         for data in response.body.responses.into_iter().flat_map(|topic| topic.partitions) {
             if data.acknowledge_error_code == 0 {
                 self.confirm(&session, data.partition_index, response.trip);
@@ -156,9 +158,11 @@ impl ShareConsumer {
     }
 
     fn process(&self, data: PartitionData, trip: RoundTrip) -> BTreeMap<i64, Acknowledgement> {
-        let (app, partition) = (&self.context.app, Partition::new(EVENTS, data.partition_index));
+        let app = &self.context.app;
+        let partition = Partition::new(EVENTS, data.partition_index);
         let (received, _) = records::decode(app, &partition, data.records.unwrap_or_default());
-        let (history, mut acknowledgements) = (&mut app.history().kafka, BTreeMap::new());
+        let history = &mut app.history().kafka;
+        let mut acknowledgements = BTreeMap::new();
         for record in received {
             let offset = record.position.offset;
             if !data.acquired_records.iter().any(|range| (range.first_offset..=range.last_offset).contains(&offset)) {

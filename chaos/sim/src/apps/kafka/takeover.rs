@@ -12,10 +12,11 @@ pub(super) async fn audit(context: Context, name: String, groups: Vec<&'static s
     let taken_over_by = || app.shared().taken_over_by;
     app.until(Time::MAX, || (taken_over_by().is_some() || app.is_healed()).then_some(())).await;
     let Some(by) = taken_over_by() else { return };
-    let (mut client, mut fetcher) =
-        (context.client_of(&name, by..by + 1, context.modern_release()), Fetcher::default());
+    let mut client = context.client_of(&name, by..by + 1, context.modern_release());
+    let mut fetcher = Fetcher::default();
     context.partitions(RESULTS).into_iter().for_each(|partition| fetcher.assign(partition, None));
-    let (from, mut unlisted) = (app.step(), context.partitions(RESULTS));
+    let from = app.step();
+    let mut unlisted = context.partitions(RESULTS);
     while taken_over_by().is_some() && !app.is_healed() {
         app.history().kafka.takeover = Some(Takeover { by, from, until: app.step() });
         if let Some(partition) = unlisted.last() {

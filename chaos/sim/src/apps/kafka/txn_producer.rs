@@ -56,7 +56,8 @@ impl TxnProducer {
         partition: &Partition,
         sources: &[Option<RecordNumber>],
     ) -> Result<(), Code> {
-        let (identity, client) = (self.producer.identity(), &mut self.producer.client);
+        let identity = self.producer.identity();
+        let client = &mut self.producer.client;
         if !client.is(Release::Newest) {
             let topic = AddPartitionsToTxnTopic::default()
                 .with_name(text(&partition.topic))
@@ -74,8 +75,10 @@ impl TxnProducer {
 
     /// Adds the consumer's positions. Returns false if it has lost its partitions, so that the transaction must be aborted.
     pub(super) async fn send_offsets(&mut self, txn: TxnNumber, consumer: &mut Consumer) -> Result<bool, Code> {
-        let (identity, client) = (self.producer.identity(), &mut self.producer.client);
-        let (offsets, member) = (consumer.take_offsets(Some(txn)), &consumer.member);
+        let identity = self.producer.identity();
+        let client = &mut self.producer.client;
+        let offsets = consumer.take_offsets(Some(txn));
+        let member = &consumer.member;
         if !client.is(Release::Newest) {
             let request = AddOffsetsToTxnRequest::default()
                 .with_transactional_id(text(&self.initialization.transactional_id))
@@ -117,7 +120,8 @@ impl TxnProducer {
     }
 
     pub(super) async fn end(&mut self, txn: TxnNumber, commits: bool) -> Result<(), Code> {
-        let (identity, client) = (self.producer.identity(), &mut self.producer.client);
+        let identity = self.producer.identity();
+        let client = &mut self.producer.client;
         client.app.history().kafka.transactions[txn].commit_requested = commits.then(|| client.app.step());
         let request = EndTxnRequest::default()
             .with_transactional_id(text(&self.initialization.transactional_id))

@@ -14,8 +14,10 @@ use wire::pulsar::{CommandProducer, CommandSend, MessageMetadata};
 
 /// Writes bursts of batches. Some applications replace their producer often, so that faults meet its first batches.
 pub(super) async fn produce(context: Context, name: String) {
-    let (app, cluster) = (&context.app, context.any_cluster());
-    let (is_idempotent, renewal_percent) = (app.percent(85), context.pick(&[0, 10, 80]));
+    let app = &context.app;
+    let cluster = context.any_cluster();
+    let is_idempotent = app.percent(85);
+    let renewal_percent = context.pick(&[0, 10, 80]);
     let mut producer = Producer::new(context.client(&name, cluster, context.any_release()));
     for burst in 0.. {
         if is_idempotent && (burst == 0 || app.percent(renewal_percent)) {
@@ -52,7 +54,8 @@ fn start_unload(context: &Context, cluster: usize, partition: &Partition) {
 
 /// Writes transactions to several partitions. Some are aborted, time out, or continue after their producer was replaced.
 pub(super) async fn transact(context: Context, name: String) {
-    let (app, timeout_ms) = (&context.app, context.pick(&[2_000, 15_000]));
+    let app = &context.app;
+    let timeout_ms = context.pick(&[2_000, 15_000]);
     let client = context.client(&name, context.any_cluster(), context.any_release());
     let mut producer = TxnProducer::initialize(client, timeout_ms).await;
     while !app.is_healed() {
@@ -97,7 +100,8 @@ pub(super) async fn publish_with_pulsar(context: Context, name: String) {
 }
 
 async fn publish_on_one_connection(context: &Context, cluster: usize) -> Result<(), Failure> {
-    let (app, partition) = (&context.app, context.any_partition(EVENTS));
+    let app = &context.app;
+    let partition = context.any_partition(EVENTS);
     let topic = format!("persistent://{}", log_name(&partition));
     let mut connection = Connection::open(app, app.region_or(cluster), &topic).await?;
     let create = |request_id| CommandProducer { topic, request_id, ..CommandProducer::default() };
@@ -106,7 +110,8 @@ async fn publish_on_one_connection(context: &Context, cluster: usize) -> Result<
         other => return Err(unexpected(&other)),
     };
     for sequence_id in (0..).take_while(|_| !app.is_healed()) {
-        let (number, publish_time) = (app.history().kafka.records.len(), app.wall_ms());
+        let number = app.history().kafka.records.len();
+        let publish_time = app.wall_ms();
         let record =
             Record { partition: partition.clone(), timestamp: publish_time.cast_signed(), ..Record::default() };
         app.history().kafka.records.push(record);
@@ -116,7 +121,8 @@ async fn publish_on_one_connection(context: &Context, cluster: usize) -> Result<
             publish_time,
             ..MessageMetadata::default()
         };
-        let (body, mut frame) = (wire::payload::build_body(&metadata, value_of(number).as_bytes()), Vec::new());
+        let body = wire::payload::build_body(&metadata, value_of(number).as_bytes());
+        let mut frame = Vec::new();
         wire::frame::encode_send(&CommandSend { sequence_id, ..CommandSend::default() }, &body, &mut frame);
         connection.send_bytes(frame);
         match connection.response().await?.command {

@@ -152,7 +152,8 @@ impl Client {
     }
 
     fn transmit(&self, link: &mut Link, Pending { packet_id, operation }: Pending) {
-        let (history, version) = (self.site.history(), self.settings.version);
+        let history = self.site.history();
+        let version = self.settings.version;
         match operation {
             Operation::Publish(number) => {
                 let message = &history.messages[number];
@@ -267,7 +268,8 @@ impl Client {
         let number = content::identify(&history.messages, &publish.topic, &publish.payload);
         let number = number.ok_or_else(|| format!("a message on '{}' was never sent", publish.topic))?;
         let message = &history.messages[number];
-        let (mut subscription_ids, mut forwarded) = (Vec::new(), Vec::new());
+        let mut subscription_ids = Vec::new();
+        let mut forwarded = Vec::new();
         for property in publish.properties {
             match property {
                 Property::SubscriptionId(id) => subscription_ids.push(id),

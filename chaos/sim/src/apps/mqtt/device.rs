@@ -150,7 +150,8 @@ impl Device {
 
     /// Adds a subscription, or removes one.
     fn change_subscription(&mut self, link: &mut Link) {
-        let (new, session) = (self.random_subscription(), self.client.session());
+        let new = self.random_subscription();
+        let session = self.client.session();
         let removes_any = self.site.app.percent(40);
         let existing = self.site.history().subscriptions.iter().rposition(|old| {
             old.session == session && old.unsubscribe.is_none() && (removes_any || old.filter == new.filter)

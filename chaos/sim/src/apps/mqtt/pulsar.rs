@@ -24,10 +24,12 @@ fn topic() -> String {
 pub(super) async fn produce(site: Site) {
     let app = &site.app;
     let attempt = async || {
-        let (region, opened_step) = (site.region(), app.step());
+        let region = site.region();
+        let opened_step = app.step();
         let name = format!("{PRODUCER_PREFIX}-{opened_step}");
         let mut connection = Connection::open(app, region, &topic()).await?;
-        let (topic, producer_name) = (topic(), Some(name.clone()));
+        let topic = topic();
+        let producer_name = Some(name.clone());
         let open =
             |request_id| CommandProducer { topic, producer_id: 1, request_id, producer_name, ..Default::default() };
         connection.request(open).await?;

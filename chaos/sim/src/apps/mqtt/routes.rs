@@ -35,7 +35,8 @@ pub(super) async fn call(site: &Site, method: Method, target: &str) -> Value {
 
 /// Reads all pages of a list. The target ends with the last parameter of its query.
 async fn list(site: &Site, target: &str) -> Vec<Value> {
-    let (mut items, mut after) = (Vec::new(), String::new());
+    let mut items = Vec::new();
+    let mut after = String::new();
     loop {
         let page = call(site, Method::Get, &route(&format!("{target}&after={after}"))).await;
         items.extend(page["items"].as_array().into_iter().flatten().cloned());
@@ -81,7 +82,9 @@ async fn state_topics(site: &Site, admin: &Admin) -> Result<Vec<String>, Failure
 
 /// Succeeds, and records that, if the other regions have everything that this one has confirmed.
 pub(super) async fn check_replication(site: &Site) -> Result<(), Failure> {
-    let (request, region, admin) = (site.new_request(), site.region(), site.admin());
+    let request = site.new_request();
+    let region = site.region();
+    let admin = site.admin();
     let states = if site.app.primary().is_some() { state_topics(site, &admin).await? } else { Vec::new() };
     for topic in site.logs().into_iter().chain(states) {
         let path = format!("/admin/v2/persistent/{}/{topic}/stats", namespace());

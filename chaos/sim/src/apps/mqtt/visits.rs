@@ -36,7 +36,8 @@ fn new_settings(site: &Site, is_persistent: bool) -> Settings {
 pub(super) async fn read_retained(site: &Site, filter: &str) -> Result<Snapshot, Failure> {
     let mut client = Client::new(site, new_settings(site, false));
     let mut link = client.connect().await?;
-    let (session, topic) = (client.session(), format!("$markers/{}", client.settings.client_id));
+    let session = client.session();
+    let topic = format!("$markers/{}", client.settings.client_id);
     site.history().sessions[session].has_ended = true;
     let [subscription, _] = [filter, &topic].map(|filter| {
         client.subscribe(&mut link, Subscription { filter: filter.to_owned(), qos: 1, ..Subscription::default() })
@@ -134,7 +135,8 @@ fn invalid_packet(site: &Site, version: Version) -> (Bytes, u8) {
 /// Cancels its will with DISCONNECT, or by returning within the will's delay.
 async fn cancel_will(site: &Site) -> Result<(), Failure> {
     const DELAY_S: u32 = 3;
-    let (app, settings) = (&site.app, new_settings(site, true));
+    let app = &site.app;
+    let settings = new_settings(site, true);
     let will = if settings.is_v5() && site.history().has_true_clocks {
         let due = app.now() + Time::from(DELAY_S) * SECOND;
         let (link, will) = connect_with_will(site, &settings, DELAY_S).await?;
@@ -173,7 +175,8 @@ async fn resume_session(site: &Site) -> Result<(), Failure> {
 
 /// Ends a session that has a subscription: by expiry, deletion or a clean start. The next one must inherit nothing.
 async fn end_session(site: &Site) -> Result<(), Failure> {
-    let (app, mut settings) = (&site.app, new_settings(site, true));
+    let app = &site.app;
+    let mut settings = new_settings(site, true);
     let expires = settings.is_v5() && app.percent(50);
     if expires {
         settings.expiry_s = 1;
@@ -196,7 +199,8 @@ async fn end_session(site: &Site) -> Result<(), Failure> {
     } else if app.percent(50) {
         routes::delete_session(site, link.number).await?;
     } else {
-        (client.settings.clean_start, client.settings.expiry_s) = (true, 0);
+        client.settings.clean_start = true;
+        client.settings.expiry_s = 0;
     }
     let mut link = client.connect().await?;
     site.history().sessions[client.session()].has_ended = true;

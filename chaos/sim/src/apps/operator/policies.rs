@@ -94,7 +94,9 @@ pub(super) async fn change_any(app: &App, layout: &Layout) {
     let choices: Vec<_> = POLICIES.iter().filter_map(|policy| Some((policy, policy.path(app, layout)?))).collect();
     let (policy, path) = &choices[app.index(choices.len())];
     for _ in 0..app.range(1, 3) {
-        let (region, value, request_step) = (app.index(layout.regions), (policy.draw)(app, layout), app.step());
+        let region = app.index(layout.regions);
+        let value = (policy.draw)(app, layout);
+        let request_step = app.step();
         let confirmed_step = match change(&layout.admin(app, region), policy.method, path, &value.to_string()).await {
             Ok(response) if response.status < 300 => Some(response.step),
             Ok(_) => continue,

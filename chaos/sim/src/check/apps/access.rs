@@ -49,7 +49,8 @@ pub(crate) fn wrong_access(
         .filter(|one| is_confirmed_before(one, listing.request_step) && has_arrived(one))
         .collect();
     let is_replaced = |earlier: &&Change| arrived.iter().any(|later| replaces(history, later, earlier));
-    let (region, step) = (listing.region, listing.step);
+    let region = listing.region;
+    let step = listing.step;
     for (subject, value) in &listing.values {
         let mut sources = writers(history, subject, &Written::Value(value.clone()), step);
         if sources.is_empty() {
@@ -69,7 +70,8 @@ pub(crate) fn wrong_access(
 }
 
 fn returned(history: &AccessHistory, listing: &Listing, earlier: &[Listing]) -> Option<String> {
-    let (region, step) = (listing.region, listing.step);
+    let region = listing.region;
+    let step = listing.step;
     let value = listing.values.iter().find(|value| {
         let was_listed = earlier.iter().filter(|one| one.region == region).map(|one| one.values.contains(*value));
         was_listed.skip_while(|is_listed| !is_listed).any(|is_listed| !is_listed)

@@ -131,7 +131,8 @@ impl<'a> Checker<'a> {
 
     fn misrouted_deliveries(&self) -> Vec<String> {
         self.report("without a binding or a reason for a dead letter", |delivery| {
-            let (queue, routed) = (self.queue_of(delivery), &self.history.messages[delivery.message].queues);
+            let queue = self.queue_of(delivery);
+            let routed = &self.history.messages[delivery.message].queues;
             !routed.iter().any(|own| own == queue || self.dead_letter_target(own, delivery.message) == Some(queue))
         })
     }
@@ -170,7 +171,8 @@ impl<'a> Checker<'a> {
     }
 
     fn repetition_problem(&self, earlier: &Delivery, later: &Delivery) -> Option<&'static str> {
-        let (first, second) = (&self.history.consumers[earlier.consumer], &self.history.consumers[later.consumer]);
+        let first = &self.history.consumers[earlier.consumer];
+        let second = &self.history.consumers[later.consumer];
         let is_independent = self.history.queues[&first.queue].is_in_all_regions && first.region != second.region;
         if is_independent || self.was_forwarded(later) || self.follows_failover(later) {
             return None;

@@ -44,7 +44,8 @@ fn ambiguous_place(history: &HttpHistory) -> Option<String> {
 fn extra_copy(history: &HttpHistory) -> Option<String> {
     let mut copies: BTreeMap<_, BTreeSet<Place>> = BTreeMap::new();
     sightings(history).find_map(|Delivery { message, place }| {
-        let (sent, places) = (&history.messages[message], copies.entry((message, place.region)).or_default());
+        let sent = &history.messages[message];
+        let places = copies.entry((message, place.region)).or_default();
         places.insert(place);
         let allowed =
             if sent.is_deduplicated { BTreeSet::from_iter(&sent.attempts).len() } else { sent.attempts.len() };
@@ -71,7 +72,8 @@ fn unprocessed_message(history: &HttpHistory) -> Option<String> {
 
 /// A key has one partition. Its messages from one producer in one region stay in order, unless they were sent again without deduplication.
 fn reordered_message(history: &HttpHistory) -> Option<String> {
-    let (mut partitions, mut latest) = (BTreeMap::new(), BTreeMap::new());
+    let mut partitions = BTreeMap::new();
+    let mut latest = BTreeMap::new();
     history.log.iter().flatten().find_map(|(place, &message)| {
         let sent = &history.messages[message];
         if *partitions.entry(&sent.key).or_insert(place.partition) != place.partition {

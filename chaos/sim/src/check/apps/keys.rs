@@ -23,7 +23,8 @@ struct Model<'a> {
 
 impl<'a> Model<'a> {
     fn of(history: &'a AppHistory) -> Self {
-        let (mut times, mut ranked) = (BTreeMap::new(), BTreeSet::new());
+        let mut times = BTreeMap::new();
+        let mut ranked = BTreeSet::new();
         for (number, message) in history.messages.iter().enumerate() {
             let is_aborted = message.txn.is_some_and(|txn| history.txns[txn].outcome() == Some(Outcome::Aborted));
             let Some(key) = message.key.as_deref().filter(|_| !is_aborted) else { continue };
@@ -69,14 +70,19 @@ impl<'a> Model<'a> {
     }
 
     fn check_table(&self, read: &TableRead) -> Option<String> {
-        let (sub, request_step, step) = (&read.sub, read.request_step, read.step);
+        let sub = &read.sub;
+        let request_step = read.request_step;
+        let step = read.step;
         if read.is_final {
-            let (table, mut got) = (self.table(&sub.topic), read.messages.clone());
+            let table = self.table(&sub.topic);
+            let mut got = read.messages.clone();
             got.sort_unstable();
             return (!got.iter().eq(&table)).then(|| format!("K3: {sub:?} got {got:?} instead of {table:?}"));
         }
         self.writes.keys().filter(|(topic, _)| *topic == sub.topic).find_map(|(_, key)| {
-            let (region, topic, key) = (sub.region, sub.topic.clone(), (*key).to_owned());
+            let region = sub.region;
+            let topic = sub.topic.clone();
+            let key = (*key).to_owned();
             let lookup = KeyRead { region, topic, key, found: None, request_step, step };
             let (floor, later) = self.candidates(&lookup);
             let value = self.value(floor).filter(|value| later.is_empty() && !read.messages.contains(value))?;
@@ -103,7 +109,8 @@ pub(super) fn check_tables(history: &AppHistory) -> Vec<String> {
 }
 
 pub(crate) fn missing_latest_value(history: &AppHistory) -> Option<String> {
-    let (model, first) = (Model::of(history), first_deliveries(history));
+    let model = Model::of(history);
+    let first = first_deliveries(history);
     history.following.iter().find_map(|sub| {
         let number = model.table(&sub.topic).into_iter().find(|number| !first.contains_key(&(*number, sub)))?;
         Some(format!("K4: {sub:?} lacks message {number}: {:?}", history.messages[number]))

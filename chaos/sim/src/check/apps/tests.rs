@@ -151,7 +151,9 @@ fn a_lookup_may_return_only_the_latest_acknowledged_value_or_a_later_one() {
         (0, "b", 50, None, ""),
         (0, "b", 55, Some(3), "K1"),
     ] {
-        let (topic, key, step) = ("t".to_owned(), key.to_owned(), request_step + 1);
+        let topic = "t".to_owned();
+        let key = key.to_owned();
+        let step = request_step + 1;
         let read = KeyRead { region, topic, key, found, request_step, step };
         assert_eq!(broken(keys(), |history| history.lookups.push(read.clone())), expected, "{read:?}");
     }
@@ -162,7 +164,8 @@ fn a_lookup_that_returns_an_aborted_value_is_found() {
     let aborted = |history: &mut AppHistory| {
         history.txns.push(txn(0, Outcome::Aborted, 70));
         history.messages.push(Published { txn: Some(0), ..history.messages[1].clone() });
-        let (topic, key) = ("t".to_owned(), "a".to_owned());
+        let topic = "t".to_owned();
+        let key = "a".to_owned();
         history.lookups.push(KeyRead { region: 0, topic, key, found: Some(5), request_step: 75, step: 76 });
     };
     assert_eq!(broken(keys(), aborted), "K1");
@@ -285,7 +288,8 @@ fn a_restore_with_wrong_messages_or_acknowledgements_is_found() {
 
 #[test]
 fn a_denial_that_is_lost_or_returns_is_found() {
-    let (subject, value) = (Subject::Acl { role: "app".to_owned(), denies: true }, ACL_VALUE.to_owned());
+    let subject = Subject::Acl { role: "app".to_owned(), denies: true };
+    let value = ACL_VALUE.to_owned();
     let change = |written, region, request_step| Change {
         subject: subject.clone(),
         written,

@@ -25,7 +25,8 @@ pub(super) fn check_isolation(history: &AppHistory) -> Vec<String> {
 }
 
 pub(super) fn check_outcomes(history: &AppHistory) -> Vec<String> {
-    let (mut found, mut ids) = (Vec::new(), BTreeSet::new());
+    let mut found = Vec::new();
+    let mut ids = BTreeSet::new();
     for (number, txn) in history.txns.iter().enumerate() {
         if txn.reports.iter().any(|report| Some(report.outcome) != txn.outcome()) {
             found.push(format!("T2: contradictory outcomes of transaction {number}: {txn:?}"));
@@ -47,7 +48,8 @@ fn consumers(history: &AppHistory) -> BTreeMap<MessageNumber, Vec<TxnNumber>> {
 }
 
 pub(crate) fn unconsumed_input(history: &AppHistory) -> Option<String> {
-    let (input, consumers) = (history.input.as_ref()?, consumers(history));
+    let input = history.input.as_ref()?;
+    let consumers = consumers(history);
     let mut visible = history.of_topic(&input.topic).filter(|(_, message)| history.is_visible(message));
     let (number, message) = visible.find(|(number, _)| !consumers.contains_key(number))?;
     Some(format!("T4: no committed transaction has consumed message {number}: {message:?}"))

@@ -35,7 +35,8 @@ struct HostDriver {
 
 pub(in crate::world) fn start(world: &mut World, shard: ShardRef, conn: ConnId, spec: HostSpec) {
     let Some((now, message_bytes_max)) = environment(world, shard) else { return };
-    let (region, tasks) = (name_of(world.hosts[shard.host].region).to_owned(), &mut world.tasks);
+    let region = name_of(world.hosts[shard.host].region).to_owned();
+    let tasks = &mut world.tasks;
     let options = Arc::new(HostOptions { key: None, region, message_bytes_max });
     let task = HostTask::new(now, conn, spec, tasks.inboxes(shard).add_host(conn), options, tasks.rng.below(u64::MAX));
     let id = tasks.next_id();

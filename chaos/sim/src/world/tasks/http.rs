@@ -112,7 +112,8 @@ struct SessionDriver {
 impl SessionDriver {
     /// Returns whether there was an input for the task.
     fn feed(&mut self, turn: &Turn<'_>) -> bool {
-        let (task, now) = (&mut self.task, turn.now);
+        let task = &mut self.task;
+        let now = turn.now;
         if let Some(item) = turn.next_item(task.inbox()) {
             task.handle_item(now, item);
         } else if self.has_begun && task.is_connected() && self.io.stream.borrow().to_server.has_ended() {
@@ -160,7 +161,8 @@ impl Driver for SessionDriver {
             }
         };
         turn.call([self.task.close()]);
-        let (last, until) = (last_frame(end?), turn.now.mono + CLOSE_TIMEOUT);
+        let last = last_frame(end?);
+        let until = turn.now.mono + CLOSE_TIMEOUT;
         Box::new(ClosingDriver { io: self.io, task: self.task, last, until }).run(turn)
     }
 

@@ -15,7 +15,8 @@ struct KafkaDriver {
 
 pub(super) fn accept(world: &mut World, accepted: Accepted) -> Box<dyn Driver> {
     let Accepted { stream, shard, conn, info, now, message_bytes_max } = accepted;
-    let (host, tasks) = (&world.hosts[shard.host], &mut world.tasks);
+    let host = &world.hosts[shard.host];
+    let tasks = &mut world.tasks;
     let connection = Connection {
         local: (format!("{}-{}", name_of(host.region), host.node.0).into(), stream.borrow().port),
         peer_host: "client".into(),

@@ -19,7 +19,8 @@ pub(super) fn accept(world: &mut World, stream: &SharedStream) {
 }
 
 fn start_task(world: &mut World, stream: &SharedStream) -> Option<()> {
-    let (id, (protocol, shard)) = (stream.borrow().id, find_listener(world, stream)?);
+    let id = stream.borrow().id;
+    let (protocol, shard) = find_listener(world, stream)?;
     let (now, message_bytes_max) = environment(world, shard)?;
     // A server brings its metadata up to date for each new connection, if it can.
     world.on_watch(shard.host, shard.boot, world.regions[world.hosts[shard.host].region].changes());

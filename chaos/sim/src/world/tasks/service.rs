@@ -81,7 +81,8 @@ impl AdmissionDriver {
                     AdmissionEffect::Reply(bytes) => io.stream.borrow_mut().to_client.write(&bytes),
                     AdmissionEffect::Authenticated => (),
                     AdmissionEffect::Join { service, host, info } => {
-                        let (session, tasks) = (admission.session(), &mut turn.world.tasks);
+                        let session = admission.session();
+                        let tasks = &mut turn.world.tasks;
                         let shard = ShardRef { shard: session.shard(), ..turn.shard };
                         // The others get all output through their own task, as over WebSocket.
                         let socket = tasks.rng.percent(80).then(|| Rc::clone(&io.stream));

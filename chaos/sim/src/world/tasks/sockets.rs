@@ -18,7 +18,8 @@ pub(in crate::world) fn connect(world: &mut World, stream: SharedStream) {
 
 /// Schedules the delivery of what either end has written, and wakes a server that can write again.
 pub(in crate::world) fn transmit(world: &mut World, shared: &SharedStream) {
-    let (mut stream, tasks) = (shared.borrow_mut(), &mut world.tasks);
+    let mut stream = shared.borrow_mut();
+    let tasks = &mut world.tasks;
     for direction in [Direction::ToServer, Direction::ToClient] {
         if stream.pipe(direction).plan_delivery(&mut tasks.rng) {
             let delay = tasks.rng.below(if stream.is_reset { RESET_DELAY } else { world.options.client_delay });
@@ -32,7 +33,8 @@ pub(in crate::world) fn transmit(world: &mut World, shared: &SharedStream) {
 
 pub(super) fn deliver(world: &mut World, shared: &SharedStream, direction: Direction) {
     let mut stream = shared.borrow_mut();
-    let (id, bytes) = (stream.id, stream.pipe(direction).deliver());
+    let id = stream.id;
+    let bytes = stream.pipe(direction).deliver();
     if world.trace.is_kept() {
         world
             .trace

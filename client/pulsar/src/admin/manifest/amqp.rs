@@ -21,7 +21,8 @@ fn path_of(namespace: &str) -> String {
 }
 
 async fn list(api: &Api, path: &str) -> Result<Vec<Value>, Failure> {
-    let (mut items, mut after) = (Vec::new(), String::new());
+    let mut items = Vec::new();
+    let mut after = String::new();
     loop {
         let page = api.find(&format!("{path}?limit=1000&after={after}")).await?;
         items.extend(page["items"].as_array().into_iter().flatten().cloned());
@@ -75,7 +76,8 @@ fn definitions(exchanges: &[Value], queues: &[Value], mut bindings: Vec<Value>) 
     let queues: BTreeMap<_, _> = queues.iter().filter(is_declared).map(|queue| (name(queue), queue)).collect();
     let known: BTreeSet<_> = exchanges.iter().map(name).collect();
     bindings.retain(|binding| {
-        let (source, destination) = (scalar(&binding["source"]), scalar(&binding["destination"]));
+        let source = scalar(&binding["source"]);
+        let destination = scalar(&binding["destination"]);
         let is_queue = binding["destinationType"] == "queue";
         known.contains(&source)
             && if is_queue { queues.contains_key(&destination) } else { known.contains(&destination) }
@@ -102,7 +104,8 @@ fn exchange(listed: &Value) -> Value {
 pub(super) fn plan(plan: &mut Plan, namespace: &str, wanted: &Value, actual: &Value) {
     let path = path_of(namespace);
     for (name, declared) in entries(&wanted["policies"]) {
-        let (from, to) = (AMQP_POLICY.normalize(&actual["policies"][name]), AMQP_POLICY.normalize(declared));
+        let from = AMQP_POLICY.normalize(&actual["policies"][name]);
+        let to = AMQP_POLICY.normalize(declared);
         if !to.is_null() && from != to {
             let put = Request::new("PUT", format!("{path}/policies/{}", encode(name)), Some(to.clone()));
             plan.change(format!("namespace {namespace} AMQP policy {name}"), from, to, vec![put]);
@@ -112,7 +115,8 @@ pub(super) fn plan(plan: &mut Plan, namespace: &str, wanted: &Value, actual: &Va
         let list = format!("{kind}s");
         for (name, declared) in entries(&wanted[&list]) {
             let what = format!("namespace {namespace} AMQP {kind} {name}");
-            let (from, to) = (shape.normalize(&actual[&list][name]), shape.normalize(declared));
+            let from = shape.normalize(&actual[&list][name]);
+            let to = shape.normalize(declared);
             if from.is_null() && !to.is_null() {
                 let put = Request::new("PUT", format!("{path}/{list}/{}", encode(name)), Some(to.clone()));
                 plan.change(what, from, to, vec![put]);

@@ -216,7 +216,8 @@ async fn topic(api: &Api, name: &str, has_partitions: bool) -> Fetched {
 fn topic_policies(response: &Value) -> Value {
     let mut policies = renamed(response, TOPIC_ALIASES);
     if let Some(active) = response["delayedDeliveryEnabled"].as_bool() {
-        let (tick, most) = (&response["delayedDeliveryTickTimeMillis"], &response["delayedDeliveryMaxDelayInMillis"]);
+        let tick = &response["delayedDeliveryTickTimeMillis"];
+        let most = &response["delayedDeliveryMaxDelayInMillis"];
         policies["delayedDelivery"] = json!({ "active": active, "tickTime": tick, "maxDeliveryDelayInMillis": most });
     }
     for (name, own) in entries(&response["subscriptionPolicies"]) {

@@ -111,10 +111,12 @@ impl Plan {
     }
 
     fn tenant(&mut self, name: &str, wanted: &Value, actual: &Value) {
-        let (what, path) = (format!("tenant {name}"), format!("/admin/v2/tenants/{}", encode(name)));
+        let what = format!("tenant {name}");
+        let path = format!("/admin/v2/tenants/{}", encode(name));
         let new = json!({ "allowedClusters": self.clusters });
         let record = overlaid(if actual.is_null() { &new } else { actual }, wanted);
-        let (from, to) = (TENANT.normalize(actual), TENANT.normalize(&record));
+        let from = TENANT.normalize(actual);
+        let to = TENANT.normalize(&record);
         if from["allowedClusters"] != to["allowedClusters"] {
             self.check_clusters(&what, &to["allowedClusters"]);
         }
@@ -151,13 +153,15 @@ impl Plan {
         let object = Object { name: format!("namespace {name}"), path, global: None };
         let mut policies = actual["policies"].clone();
         if actual.is_null() {
-            let (mut body, clusters) = (json!({}), &wanted["policies"]["replication"]);
+            let mut body = json!({});
+            let clusters = &wanted["policies"]["replication"];
             if !wanted["bundles"].is_null() {
                 body["bundles"]["numBundles"] = wanted["bundles"].clone();
             }
             if !clusters.is_null() {
                 self.check_clusters(&object.name, clusters);
-                (body["replication_clusters"], policies["replication"]) = (clusters.clone(), clusters.clone());
+                body["replication_clusters"] = clusters.clone();
+                policies["replication"] = clusters.clone();
             }
             self.change(object.name.clone(), Value::Null, body.clone(), setting("PUT", object.path.clone(), &body));
         }
@@ -199,7 +203,8 @@ impl Plan {
 
     fn topic(&mut self, name: &str, wanted: &Value, actual: &Value) {
         let object = self.topic_object(name);
-        let (what, path) = (&object.name, &object.path);
+        let what = &object.name;
+        let path = &object.path;
         let has = actual["partitions"].as_u64().unwrap_or(0);
         let wants = wanted["partitions"].as_u64().unwrap_or(has);
         if name.starts_with("non-persistent:") && entries(&wanted["properties"]).next().is_some() {
@@ -247,7 +252,8 @@ impl Plan {
             }
             // Each entry is a separate policy; null for the whole map removes every entry.
             for (name, _) in entries(if wanted.is_null() { actual } else { wanted }) {
-                let (what, path) = (format!("{} {} {name}", object.name, key.name), &object.path);
+                let what = format!("{} {} {name}", object.name, key.name);
+                let path = &object.path;
                 if key.name == "backlogQuota" {
                     let to = quota(&wanted[name]);
                     let set = setting("POST", format!("{path}/backlogQuota?backlogQuotaType={name}&{scope}"), &to);
@@ -263,8 +269,9 @@ impl Plan {
     }
 
     fn policy(&mut self, object: &Object, key: &Key, scope: &str, wanted: &Value, actual: &Value) {
-        let (what, mut from, mut to) =
-            (format!("{} {}", object.name, key.name), key.shape.normalize(actual), key.shape.normalize(wanted));
+        let what = format!("{} {}", object.name, key.name);
+        let mut from = key.shape.normalize(actual);
+        let mut to = key.shape.normalize(wanted);
         // The server does not store credentials, and a plan must not print them.
         for fields in [&mut from, &mut to].into_iter().filter_map(Value::as_object_mut) {
             if key.name == "offloadPolicies" {
@@ -357,7 +364,9 @@ impl Plan {
 
     /// In a file, an empty list allows no role and null allows all; the API treats an empty list as no restriction.
     fn subscription_roles(&mut self, object: &Object, name: &str, wanted: &Value, actual: &Value) {
-        let (path, part, to) = (&object.path, self.path_segment("sub", name), NAMES.normalize(wanted));
+        let path = &object.path;
+        let part = self.path_segment("sub", name);
+        let to = NAMES.normalize(wanted);
         let list = |roles: Value| Request::new("POST", format!("{path}/permissions/subscription/{part}"), Some(roles));
         let revoke = |role: &str| Request::new("DELETE", format!("{path}/permissions/{part}/{}", encode(role)), None);
         let requests = match to.as_array().map(Vec::len) {

@@ -77,7 +77,8 @@ impl fmt::Display for Step {
 
 impl Step {
     pub fn to_json(&self) -> Value {
-        let (state, reason) = (self.outcome.label(), self.outcome.reason());
+        let state = self.outcome.label();
+        let reason = self.outcome.reason();
         json!({ "what": self.description, "from": self.from, "to": self.to, "state": state, "reason": reason })
     }
 

@@ -57,7 +57,8 @@ fn shape_of(field: &str) -> Option<&'static Shape> {
         let record = serde_json::from_value::<TenantInfo>(json!({ field: sample }));
         record.is_ok_and(|record| json!(record.for_clients())[field] == sample)
     };
-    let (is_size, is_time) = (field.ends_with("Bytes") || field.ends_with("Size"), field.ends_with("Seconds"));
+    let is_size = field.ends_with("Bytes") || field.ends_with("Size");
+    let is_time = field.ends_with("Seconds");
     Some(match () {
         () if stores(json!(true)) => &Flag,
         () if stores(json!(["name"])) => &NAMES,

@@ -123,7 +123,8 @@ async fn a_rejected_or_unknown_step_stops_the_rest() {
 async fn a_retention_that_the_old_quota_forbids_is_set_after_the_new_quota() {
     let wanted = "policies:\n  retention: {retentionTimeInMinutes: 1, retentionSizeInMB: 2}\n  \
         backlogQuota: {destination_storage: {limitSize: 1M, policy: producer_exception}}";
-    let (mut steps, is_lowered) = (between("{}", wanted).steps, Cell::new(false));
+    let mut steps = between("{}", wanted).steps;
+    let is_lowered = Cell::new(false);
     execute(&mut steps, &async |request| {
         is_lowered.set(is_lowered.get() || request.path.contains("backlogQuota"));
         if is_lowered.get() { Outcome::Applied } else { Outcome::Rejected("the quota exceeds it".to_owned()) }

@@ -78,7 +78,8 @@ impl Pipeline {
         let namespace = given["namespace"].as_str().unwrap_or("public/default");
         let namespace = NamespaceName::parse(namespace).map_err(|error| error.to_string())?;
         let mut pipeline = Self { name: name_of(given).to_owned(), namespace, functions: Vec::new() };
-        let (defaults, steps) = (&given["defaults"], given["steps"].as_array().map_or(&[][..], Vec::as_slice));
+        let defaults = &given["defaults"];
+        let steps = given["steps"].as_array().map_or(&[][..], Vec::as_slice);
         if has_inputs(defaults) || !defaults["output"].is_null() || !defaults["name"].is_null() {
             return Err("defaults cannot have a name, inputs or an output: set them in a step".to_owned());
         }
@@ -87,7 +88,8 @@ impl Pipeline {
         }
         let mut inputs: Value = INPUT_KEYS.into_iter().map(|key| (key, given[key].clone())).collect();
         for (at, step) in steps.iter().enumerate() {
-            let (component, step) = (component_of(step), &connector::with_function_keys(step));
+            let component = component_of(step);
+            let step = &connector::with_function_keys(step);
             let defaults = match component {
                 Component::Function => defaults.clone(),
                 Component::Source => json!({ "deadLetterTopic": defaults["deadLetterTopic"] }),
@@ -147,7 +149,8 @@ impl Pipeline {
         if CODE_KEYS.iter().chain(&["source", "sink"]).filter(|key| config[key].is_string()).count() != 1 {
             return Err(format!("name its code with exactly one of {}, source, sink", CODE_KEYS.join(", ")));
         }
-        let (name, single) = (name_of(&config).to_owned(), config["input"].take());
+        let name = name_of(&config).to_owned();
+        let single = config["input"].take();
         let inputs = single.as_str().into_iter().chain(strings(&config["inputs"])).map(|name| self.topic(name));
         let mut wiring = Wiring {
             component: component_of(&config),
@@ -180,7 +183,8 @@ impl Pipeline {
         }
         config["tenant"] = json!(self.namespace.tenant().as_str());
         config["namespace"] = json!(self.namespace.local());
-        (config["pipeline"], config["cleanupSubscription"]) = (json!(self.name), json!(false));
+        config["pipeline"] = json!(self.name);
+        config["cleanupSubscription"] = json!(false);
         connector::convert(&mut config, &wiring)?;
         let set = entries(&config).filter(|(_, value)| !value.is_null());
         Ok(Function { config: set.map(|(key, value)| (key, value.clone())).collect(), wiring })

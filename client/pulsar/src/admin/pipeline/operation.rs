@@ -87,7 +87,8 @@ impl Subscription {
         let topic = format!("/admin/v2/{}", topic_path(&self.topic));
         let is_partitioned = api.find(&format!("{topic}/partitions")).await?["partitions"].as_u64() > Some(0);
         let path = format!("{topic}/{}", if is_partitioned { "partitioned-stats" } else { "stats" });
-        let (mut lowest, mut deadline) = (u64::MAX, clock::now());
+        let mut lowest = u64::MAX;
+        let mut deadline = clock::now();
         loop {
             let stats = api.find(&path).await?;
             let own = &stats["subscriptions"][&self.name];
@@ -97,7 +98,8 @@ impl Subscription {
                 has_consumers: !own["consumers"][0].is_null(),
             };
             if activity.backlog < lowest {
-                (lowest, deadline) = (activity.backlog, clock::now() + STALL_MAX);
+                lowest = activity.backlog;
+                deadline = clock::now() + STALL_MAX;
             }
             if is_done(&activity) || clock::now() >= deadline {
                 return Ok(activity);

@@ -87,7 +87,8 @@ async fn deployment(
     function: &Function,
     options: Options<'_>,
 ) -> Result<Option<Change>, Failure> {
-    let (mut config, path) = (function.config.clone(), format!("{path}?replace=true"));
+    let mut config = function.config.clone();
+    let path = format!("{path}?replace=true");
     let code = Code::load(&mut config, options.directory)?;
     let component = function.wiring.component;
     let dry_run = async |query: &str, url: Option<&Code>| {
@@ -102,12 +103,14 @@ async fn deployment(
         };
         difference = dry_run(&format!("{digest}&skipConnectionTest=true"), url).await?.json();
     }
-    let (mut from, mut to) = (Value::Null, Value::Null);
+    let mut from = Value::Null;
+    let mut to = Value::Null;
     let shown = |key: &str, value: &Value| if key.starts_with("secrets") { json!("(hidden)") } else { value.clone() };
     if difference["exists"] == true {
         for change in difference["changes"].as_array().into_iter().flatten() {
             let key = &scalar(&change["field"]);
-            (from[key], to[key]) = (shown(key, &change["from"]), shown(key, &change["to"]));
+            from[key] = shown(key, &change["from"]);
+            to[key] = shown(key, &change["to"]);
         }
     } else {
         let own = entries(&config).filter(|(key, _)| !IMPLIED_KEYS.contains(&key.as_str()));

@@ -90,7 +90,8 @@ impl Broker {
     }
 
     pub(super) async fn deliver(&mut self, entry: u64, ack_set: &[i64], body: &[u8]) {
-        let (consumer_id, ack_set) = (self.consumer_id, ack_set.to_vec());
+        let consumer_id = self.consumer_id;
+        let ack_set = ack_set.to_vec();
         self.send(pulsar::CommandMessage { consumer_id, message_id: id(entry), ack_set, ..Default::default() }, body)
             .await;
     }

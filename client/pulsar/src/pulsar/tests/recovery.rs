@@ -27,7 +27,8 @@ async fn acknowledged(broker: &mut Broker) -> Vec<u64> {
 #[tokio::test]
 async fn each_lookup_waits_for_the_quota() {
     for is_worker in [false, true] {
-        let (mut broker, mut is_over) = (Broker::start().await, false);
+        let mut broker = Broker::start().await;
+        let mut is_over = false;
         broker.reject = Box::new(move |command| {
             let request_id = match command {
                 Command::LookupTopic(request) => request.request_id,
@@ -49,8 +50,10 @@ async fn a_worker_acknowledges_only_the_chunks_that_no_redelivery_needs() {
     let mut broker = Broker::start().await;
     let mut consumer = Consumer::new(broker.worker(), shared(true));
     broker.serve(consumer.subscribe(&TopicName::parse(TOPIC).unwrap(), 100)).await.unwrap();
-    let (message, resent) = ([(0, 0), (1, 1), (2, 2)], [(3, 1), (4, 2)]);
-    let (redelivered, same_uuid) = ([(2, 2)], [(5, 0), (6, 1), (7, 2)]);
+    let message = [(0, 0), (1, 1), (2, 2)];
+    let resent = [(3, 1), (4, 2)];
+    let redelivered = [(2, 2)];
+    let same_uuid = [(5, 0), (6, 1), (7, 2)];
     for (entry, index) in [&message[..], &resent, &redelivered, &same_uuid].concat() {
         broker.deliver(entry, &[], &chunk(index)).await;
     }
@@ -111,7 +114,8 @@ async fn a_reconnect_timeout_names_the_last_error() {
 
 #[tokio::test]
 async fn the_error_for_a_subscription_that_another_region_lacks_names_replication() {
-    let (mut old, mut new) = (Broker::start().await, Broker::start().await);
+    let mut old = Broker::start().await;
+    let mut new = Broker::start().await;
     let mut subscriber = subscriber(&mut old, true).await;
     new.reject = Box::new(|command| {
         let Command::Subscribe(request) = command else { return None };

@@ -121,7 +121,8 @@ fn selectors_and_browsers_leave_other_messages_in_place() {
 #[test]
 fn a_durable_subscription_filters_its_topic_and_is_replaced_by_a_different_one() {
     let mut f = Fixture::new(1);
-    let (selector, no_local) = (Some("n > 1".into()), Some("me".into()));
+    let selector = Some("n > 1".into());
+    let no_local = Some("me".into());
     let spec = SubscriptionSpec {
         topic: "t".into(),
         name: "s".into(),

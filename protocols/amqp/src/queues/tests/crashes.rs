@@ -63,7 +63,8 @@ impl Checker {
         f.reconnect();
         f.elapse(1_000);
         let [work, rejected, slow, expired] = ["work", "work.dead", "slow", "slow.dead"].map(|queue| {
-            let (count, numbers) = (f.count(queue), f.take_all(queue));
+            let count = f.count(queue);
+            let numbers = f.take_all(queue);
             assert_eq!(count, Ok(numbers.len() as u64), "the count of {queue}");
             numbers
         });
@@ -81,7 +82,9 @@ impl Checker {
 const PREFETCH: u32 = 8;
 
 fn run(seed: u64) {
-    let (mut f, mut rng, mut checker) = (Fixture::new(seed), Rng::new(!seed), Checker::default());
+    let mut f = Fixture::new(seed);
+    let mut rng = Rng::new(!seed);
+    let mut checker = Checker::default();
     for (queue, ttl) in [("work", Value::Null), ("slow", Value::I32(50))] {
         let dead = Value::Text(f.declare(durable(&format!("{queue}.dead"), &[])));
         f.declare(durable(

@@ -185,7 +185,8 @@ fn a_blocked_queue_holds_up_only_its_own_delayed_messages() {
         f.ok(Request::Bind(binding("later", "", "blocked")));
         f.host.env.topics.by_name.get_mut("blocked").unwrap().refusal = Some(service::ErrorKind::QuotaExceeded);
         for number in 0..200_i64 {
-            let (headers, body) = (table(&[("x-delay", Value::I32(500))]), number.to_be_bytes().repeat(8_000).into());
+            let headers = table(&[("x-delay", Value::I32(500))]);
+            let body = number.to_be_bytes().repeat(8_000).into();
             assert_eq!(f.publish("later", Message { headers, body, ..Message::default() }), Ok(true));
         }
         f.elapse(500);

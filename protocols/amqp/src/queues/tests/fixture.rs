@@ -90,7 +90,8 @@ pub(super) fn deletion(name: &str) -> Request {
 
 /// It has the number as its body of 8 bytes, and in the header `n`.
 pub(super) fn numbered(key: &str, number: i64) -> Message {
-    let (body, headers) = (number.to_be_bytes().to_vec().into(), table(&[("n", Value::I64(number))]));
+    let body = number.to_be_bytes().to_vec().into();
+    let headers = table(&[("n", Value::I64(number))]);
     Message { key: Some(key.into()), body, headers, ..Message::default() }
 }
 

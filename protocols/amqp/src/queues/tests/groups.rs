@@ -51,7 +51,8 @@ fn each_group_is_processed_in_order_by_one_consumer_while_consumers_come_and_go(
     const GROUPS: i64 = 7;
     const MESSAGES: i64 = 30 * GROUPS;
     for seed in 0..20 {
-        let (mut f, mut rng) = (Fixture::new(seed), Rng::new(!seed));
+        let mut f = Fixture::new(seed);
+        let mut rng = Rng::new(!seed);
         f.declare(durable("q", &[]));
         (0..MESSAGES).for_each(|n| send(&mut f, &(n % GROUPS).to_string(), n..n + 1));
         let client = f.channel.client;
@@ -61,7 +62,9 @@ fn each_group_is_processed_in_order_by_one_consumer_while_consumers_come_and_go(
             f.channel
         };
         let mut channels = [(); 3].map(|()| join(&mut f));
-        let (mut held, mut owners, mut next) = (Vec::new(), BTreeMap::new(), Vec::from_iter(0..GROUPS));
+        let mut held = Vec::new();
+        let mut owners = BTreeMap::new();
+        let mut next = Vec::from_iter(0..GROUPS);
         while next.iter().any(|n| *n < MESSAGES) {
             f.host.settle();
             for notice in take_notices(|_| true) {

@@ -74,7 +74,8 @@ fn a_grant_on_one_topic_reaches_no_other_queue() {
 #[test]
 fn revoking_a_grant_cancels_consumers_and_unbinds_temporary_queues() {
     let mut f = Fixture::with_queue(&[]);
-    let (handle, tap) = (f.consume(from("q")), f.declare(temporary(&[])));
+    let handle = f.consume(from("q"));
+    let tap = f.declare(temporary(&[]));
     f.ok(Request::Bind(binding("amq.topic", "#", &tap)));
     f.host.env.events.push_back(Event::PermissionsChanged(f.channel.client, grant("q", true, false).into()));
     f.publish("", numbered("q", 0)).unwrap();

@@ -89,7 +89,8 @@ fn a_deletion_that_a_failover_has_interrupted_keeps_the_messages() {
         let mut f = Fixture::with_queue(&[]);
         f.fill("q", 0..1);
         let row = br#"{"location":{"topic":"q","subscription":"amqp"},"owns_topic":true,"term":0}"#;
-        let (queue, cleanup) = (store::key(store::QUEUE, "q"), store::key(store::CLEANUP, "q/amqp"));
+        let queue = store::key(store::QUEUE, "q");
+        let cleanup = store::key(store::CLEANUP, "q/amqp");
         f.host.env.update(&[Change::Remove(&queue), Change::Put(&cleanup, row)]);
         f.host.settle();
         f.host.env.primary_term = term;

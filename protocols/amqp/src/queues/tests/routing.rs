@@ -16,11 +16,15 @@ fn matches(pattern: &[&str], key: &[&str]) -> bool {
 
 #[test]
 fn the_trie_agrees_with_the_definition_of_patterns() {
-    let (mut rng, mut trie, mut patterns) = (Rng::new(1), Trie::default(), BTreeSet::new());
+    let mut rng = Rng::new(1);
+    let mut trie = Trie::default();
+    let mut patterns = BTreeSet::new();
     let mut random =
         || Vec::from_iter((0..rng.below(5)).map(|_| *rng.pick(&["a", "b", "", "*", "#"]).unwrap())).join(".");
     for _ in 0..1_000 {
-        let (added, removed, key) = (random(), random(), random());
+        let added = random();
+        let removed = random();
+        let key = random();
         trie.insert(&added);
         patterns.insert(added);
         trie.remove(&removed);
@@ -35,7 +39,8 @@ fn the_trie_agrees_with_the_definition_of_patterns() {
 
 #[test]
 fn many_wildcards_take_bounded_steps() {
-    let (mut trie, key) = (Trie::default(), ["a"; 128].join("."));
+    let mut trie = Trie::default();
+    let key = ["a"; 128].join(".");
     trie.insert(&["#.a"; 64].join("."));
     assert_eq!(trie.matches(&key, &mut (128 * 128)).unwrap().count(), 1);
     assert!(trie.matches(&key, &mut 100).is_none());

@@ -7,7 +7,8 @@ use service::Blocker;
 
 fn set_stalled(f: &mut Fixture, is_stalled: bool, blocker: Option<Blocker>) {
     let topic = f.host.env.topics.by_name.get_mut("q").unwrap();
-    (topic.is_stalled, topic.blocker) = (is_stalled, blocker);
+    topic.is_stalled = is_stalled;
+    topic.blocker = blocker;
 }
 
 /// Whether it finds a message.

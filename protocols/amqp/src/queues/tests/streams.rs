@@ -138,7 +138,8 @@ fn an_offset_is_refused_where_several_regions_publish() {
         [(false, false, refused), (true, true, refused), (true, false, None)]
     {
         let mut f = Fixture::with_queue(&[stream()]);
-        (f.host.env.is_replicated, f.host.env.has_primary) = (true, has_primary);
+        f.host.env.is_replicated = true;
+        f.host.env.has_primary = has_primary;
         f.host.env.metadata.has_remote_producers = has_remote_producers;
         let spec = ConsumeSpec { stream_start: Some(ScanStart::Offset(1)), prefetch: 1, ..from("q") };
         assert_eq!(f.request(Request::Consume(spec)).err(), error);

@@ -40,7 +40,8 @@ fn mutated_frames_harm_no_other_client() {
     let commands = valid_commands();
     for seed in 0..2000 {
         let (mut host, client) = start(seed);
-        let (other, mut rng) = (connect(&mut host), Rng::new(seed));
+        let other = connect(&mut host);
+        let mut rng = Rng::new(seed);
         let mut hello = greeting("PLAIN", b"\0guest\0guest", "/");
         mutate(&mut hello, &mut rng);
         _ = host.connect(crate::handshake(false), &hello);

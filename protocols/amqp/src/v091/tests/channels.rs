@@ -15,7 +15,8 @@ fn each_publish_is_confirmed_once_and_after_it_is_stored_or_returned() {
         let before = [declare("r"), declare("early"), publish("early", 1), command!(1, Confirm, confirm::Select)];
         host.send(client, &before.concat());
         host.send(client, &[publish("q", 1), publish("r", 1), publish("missing", 1)].concat().repeat(20));
-        let (mut open, mut returned) = (BTreeSet::from_iter(1..=60), 0);
+        let mut open = BTreeSet::from_iter(1..=60);
+        let mut returned = 0;
         for _ in 0..1000 {
             host.step();
             for method in Output::parse(&host.receive(client)).methods {

@@ -15,7 +15,8 @@ fn the_handshake_yields_the_login_and_the_namespace() {
         ("ANONYMOUS", b"", &Login::Implicit, "/a/b", Some("a/b")),
     ] {
         let mut input = BytesMut::from(&greeting(mechanism, response, virtual_host)[..]);
-        let (mut handshake, mut output) = (crate::handshake(false), Vec::new());
+        let mut handshake = crate::handshake(false);
+        let mut output = Vec::new();
         assert!(matches!(handshake.advance(&mut input, &mut output), Step::Authenticate(login) if login == *expected));
         let step = handshake.advance(&mut input, &mut output);
         assert!(matches!(step, Step::Attach { namespace, .. } if namespace.as_deref() == name));

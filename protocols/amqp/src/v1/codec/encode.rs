@@ -109,12 +109,14 @@ impl Encode for Composite<'_> {
     fn encode(&self, output: &mut Vec<u8>) {
         Described(self.0, &Raw(&[])).encode(output);
         write_list(output, |output| {
-            let (mut count, mut end) = (0, output.len());
+            let mut count = 0;
+            let mut end = output.len();
             for (index, field) in self.1.iter().enumerate() {
                 let start = output.len();
                 field.encode(output);
                 if output[start..] != [Code::Null as u8] {
-                    (count, end) = (index + 1, output.len());
+                    count = index + 1;
+                    end = output.len();
                 }
             }
             output.truncate(end);
@@ -169,7 +171,8 @@ fn write_compound(output: &mut Vec<u8>, short: Code, long: Code, elements: impl 
     if let Ok(size) = u8::try_from(length + 1) {
         output[header].copy_from_slice(&[short as u8, size, count as u8]);
     } else {
-        let (size, count) = ((length + 4) as u32, count as u32);
+        let size = (length + 4) as u32;
+        let count = count as u32;
         output.splice(header, [long as u8].into_iter().chain(size.to_be_bytes()).chain(count.to_be_bytes()));
     }
 }

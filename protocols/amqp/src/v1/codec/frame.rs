@@ -33,7 +33,8 @@ impl Frame {
     /// Takes the next complete frame, skipping empty ones.
     pub(crate) fn read(input: &mut BytesMut, layer: Layer) -> Result<Option<Self>> {
         while let Some(&[a, b, c, d, words, kind, high, low]) = input.first_chunk() {
-            let (size, offset) = (u32::from_be_bytes([a, b, c, d]) as usize, usize::from(words) * 4);
+            let size = u32::from_be_bytes([a, b, c, d]) as usize;
+            let offset = usize::from(words) * 4;
             if size > FRAME_BYTES_MAX {
                 let text = format!("a frame of {size} bytes exceeds the max-frame-size of {FRAME_BYTES_MAX}");
                 return Err(Error::new(condition::FRAMING_ERROR, text));

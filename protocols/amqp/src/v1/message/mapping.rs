@@ -36,7 +36,8 @@ const PERSISTENT: u8 = 2;
 const DEATHS: &str = "x-death";
 
 pub(crate) fn decode(sections: &Sections<'_>, to: &Address, context: &Context<'_>) -> Result<Message> {
-    let (Sections { header, properties, .. }, now_ms) = (sections, context.env.now().wall_ms);
+    let Sections { header, properties, .. } = sections;
+    let now_ms = context.env.now().wall_ms;
     let text = |index| properties.optional::<&str>(index).map(|text| text.map(str::to_owned));
     let time = |index| properties.optional::<Timestamp>(index).map(|time| time.map(Timestamp::into_inner));
     let (payload, form) = body::decode(&sections.body);
@@ -172,7 +173,8 @@ fn delivery_time(sections: &Sections<'_>, headers: &[(String, Value)], now_ms: u
 pub(crate) fn encode(delivery: &Delivery, now_ms: u64) -> Vec<u8> {
     let message = &*delivery.message;
     let mut output = Vec::with_capacity(message.body.len() + 256);
-    let (is_durable, is_first) = (message.delivery_mode == Some(PERSISTENT), !delivery.is_redelivered);
+    let is_durable = message.delivery_mode == Some(PERSISTENT);
+    let is_first = !delivery.is_redelivered;
     // What is left of it, but not 0, which clients read as no limit.
     let waited_ms = now_ms.saturating_sub(delivery.publish_time_ms);
     let ttl = message.ttl_ms.and_then(|ms| u32::try_from(ms.saturating_sub(waited_ms).max(1)).ok());
@@ -216,7 +218,8 @@ fn unpack(message: &Message, extension: &str) -> Option<Vec<u8>> {
 
 /// The server's entries, and the other entries of the map in an extension.
 fn annotations(message: &Message, extension: &str, added: &[(&str, &dyn Encode)]) -> Map {
-    let (mut map, bytes) = (Map::of(added), unpack(message, extension));
+    let mut map = Map::of(added);
+    let bytes = unpack(message, extension);
     let stored = bytes.as_deref().and_then(validated).filter(|stored| stored.kind() == Kind::Map);
     for (key, value) in stored.into_iter().flat_map(Encoded::entries) {
         if added.iter().all(|(name, _)| key.get() != Some(*name)) {

@@ -79,7 +79,8 @@ impl<'a> Sections<'a> {
                 check_size("size of the properties and annotations", sections.metadata_bytes, METADATA_BYTES_MAX)?;
                 value.validate(&mut other_values)?;
             }
-            let (bit, is_same_body) = (1 << (code - HEADER), sections.body.first().is_none_or(|first| first.0 == code));
+            let bit = 1 << (code - HEADER);
+            let is_same_body = sections.body.first().is_none_or(|first| first.0 == code);
             match (code, value.kind()) {
                 (AMQP_VALUE, _) if sections.body.is_empty() => sections.body.push((code, value)),
                 _ if value.is_described() => return Err(invalid()),

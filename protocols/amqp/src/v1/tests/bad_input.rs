@@ -30,7 +30,8 @@ fn a_malformed_value_rejects_its_message_or_closes_the_connection() {
         &[0xf0, 0, 0, 0, 5, 0xff, 0xff, 0xff, 0xff, 0x40],
         &[0x01],
     ] {
-        let (mut fixture, message) = (Fixture::new(1), Described(d::AMQP_VALUE, &Raw(value)).to_bytes());
+        let mut fixture = Fixture::new(1);
+        let message = Described(d::AMQP_VALUE, &Raw(value)).to_bytes();
         let responses =
             fixture.exchange(&[producer(0, "q"), transfer(0, 0, NULL, &message), frame(d::END, &[&Raw(value)])]);
         assert_eq!(
@@ -111,7 +112,8 @@ fn conversation() -> Vec<Vec<u8>> {
 fn mutated_and_reordered_frames_get_valid_responses_and_leave_nothing_behind() {
     let frames = conversation();
     for seed in 0..600 {
-        let (mut fixture, mut rng) = (Fixture::new(seed), Rng::new(seed));
+        let mut fixture = Fixture::new(seed);
+        let mut rng = Rng::new(seed);
         for original in &frames {
             let mut frame = if rng.one_in(25) { rng.pick(&frames).unwrap() } else { original }.clone();
             if rng.below(600) < frame.len() as u64 {
@@ -137,7 +139,8 @@ fn a_mutated_handshake_fails_or_gives_a_hello_that_the_service_accepts() {
     let init = sasl(d::SASL_INIT, &[&Symbol("PLAIN"), &Binary(b"\0a\0b")]);
     let valid =
         [SASL_HEADER, &init, AMQP_HEADER, &frame(d::OPEN, &[&"id", &"vhost:a/b", &512u32, &9u16, &999u32])].concat();
-    let (mut fixture, mut rng) = (Fixture::new(1), Rng::new(1));
+    let mut fixture = Fixture::new(1);
+    let mut rng = Rng::new(1);
     for _ in 0..1_000 {
         let mut input = valid.clone();
         mutate(&mut input, &mut rng);

@@ -19,8 +19,8 @@ pub(super) fn sasl(descriptor: u64, fields: &[&dyn Encode]) -> Vec<u8> {
 
 #[test]
 fn each_mechanism_gives_its_login_and_the_hostname_its_namespace() {
-    let (secret, password) =
-        (Binary(b"\0ann\0secret"), Login::Password { user: "ann".into(), password: "secret".into() });
+    let secret = Binary(b"\0ann\0secret");
+    let password = Login::Password { user: "ann".into(), password: "secret".into() };
     let init = |name, response: &dyn Encode| [SASL_HEADER, &sasl(d::SASL_INIT, &[&Symbol(name), response])].concat();
     for (start, login, hostname, expected) in [
         (Vec::new(), Login::Implicit, "localhost", None),
@@ -30,7 +30,8 @@ fn each_mechanism_gives_its_login_and_the_hostname_its_namespace() {
         (init("PLAIN", &secret), password.clone(), "vhost:a/b", Some("a/b")),
         ([init("PLAIN", NULL), sasl(d::SASL_RESPONSE, &[&secret])].concat(), password, "", None),
     ] {
-        let (mut handshake, mut input) = (crate::v1::handshake(false), BytesMut::new());
+        let mut handshake = crate::v1::handshake(false);
+        let mut input = BytesMut::new();
         let mut steps = [&start, AMQP_HEADER, &frame(d::OPEN, &[&"id", &hostname])].concat().into_iter().map(|byte| {
             input.extend_from_slice(&[byte]);
             handshake.advance(&mut input, &mut Vec::new())
@@ -54,7 +55,8 @@ fn external_is_offered_only_to_a_client_with_a_certificate() {
 #[test]
 fn a_refusal_is_a_sasl_outcome_or_a_close() {
     let refuse = |input: &[u8]| {
-        let (mut handshake, mut output) = (crate::v1::handshake(false), Vec::new());
+        let mut handshake = crate::v1::handshake(false);
+        let mut output = Vec::new();
         handshake.advance(&mut input.into(), &mut output);
         handshake.refuse(Refusal::Unauthenticated, "no token", &mut output);
         output

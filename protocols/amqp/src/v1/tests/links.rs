@@ -34,7 +34,8 @@ fn a_publisher_gets_new_credit_as_its_messages_become_durable() {
 
 #[test]
 fn a_message_waits_for_the_session_window_frame_by_frame() {
-    let (mut fixture, body) = (Fixture::new(1), "x".repeat(1_000));
+    let mut fixture = Fixture::new(1);
+    let body = "x".repeat(1_000);
     fixture.fill("q", &[&body]);
     fixture.open(&[&"id", NULL, &512u32]);
     fixture.exchange(&[begin(0), consumer(0, "q")]);
@@ -50,7 +51,8 @@ fn a_message_waits_for_the_session_window_frame_by_frame() {
 
 #[test]
 fn parts_are_joined_and_an_aborted_delivery_is_dropped() {
-    let (mut fixture, message) = (Fixture::new(1), text("whole"));
+    let mut fixture = Fixture::new(1);
+    let message = text("whole");
     let abort = frame(d::TRANSFER, &[&0u32, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, &true]);
     fixture.exchange(&[producer(0, "q"), part(0, 0, &text("aborted")), abort, part(0, 1, &message[..4])]);
     assert_eq!(fixture.exchange(&[transfer(0, 1, NULL, &message[4..])]).fields::<u32>(d::DISPOSITION, 1), [1]);
@@ -122,7 +124,8 @@ fn a_durable_subscription_survives_a_crash_and_ends_when_its_link_is_closed() {
 
 #[test]
 fn messages_that_waited_for_the_window_also_wait_for_the_socket() {
-    let (mut fixture, body) = (Fixture::new(1), "x".repeat(100_000));
+    let mut fixture = Fixture::new(1);
+    let body = "x".repeat(100_000);
     fixture.fill("q", &[body.as_str(); 8]);
     fixture.open(&[&"id"]);
     fixture.exchange(&[begin(0)]);
@@ -177,7 +180,8 @@ fn a_settled_message_that_cannot_be_stored_closes_its_link() {
 #[test]
 fn the_consumer_with_the_higher_priority_gets_the_messages() {
     let mut fixture = Fixture::new(1);
-    let (source, properties) = (Composite(d::SOURCE, &[&"q"]), Map::of(&[("rabbitmq:priority", &1i32)]));
+    let source = Composite(d::SOURCE, &[&"q"]);
+    let properties = Map::of(&[("rabbitmq:priority", &1i32)]);
     let fields: [&dyn Encode; 6] = [&"preferred", &2u32, &RECEIVER, NULL, NULL, &source];
     let preferred = frame(d::ATTACH, &[&fields[..], &[NULL; 7], &[&properties]].concat());
     fixture.exchange(&[producer(0, "q"), consumer(1, "q"), credit(1, 0, 9), preferred, credit(2, 0, 9)]);
@@ -219,7 +223,8 @@ fn the_name_of_an_existing_queue_is_literal() {
 
 #[test]
 fn a_filter_that_would_not_be_applied_is_refused() {
-    let (selector, refused) = (Described(d::SELECTOR_FILTER, &"n IS NULL"), Some(condition::NOT_IMPLEMENTED));
+    let selector = Described(d::SELECTOR_FILTER, &"n IS NULL");
+    let refused = Some(condition::NOT_IMPLEMENTED);
     for (filters, expected) in [
         (Map::of(&[("selector", &selector), ("unset", NULL)]), None),
         (Map::of(&[("topic-binding", &Described(0x468c_0000_0001, &"a.*"))]), refused),
@@ -241,7 +246,8 @@ fn a_repeating_schedule_is_refused() {
         (d::MESSAGE_ANNOTATIONS, Map::of(&[("x-opt-delivery-repeat", &3i32)]), refused),
         (d::APPLICATION_PROPERTIES, Map::of(&[("AMQ_SCHEDULED_REPEAT", &0i32)]), None),
     ] {
-        let (mut fixture, message) = (Fixture::new(1), [Described(section, &entries).to_bytes(), text("a")].concat());
+        let mut fixture = Fixture::new(1);
+        let message = [Described(section, &entries).to_bytes(), text("a")].concat();
         let sent = fixture.exchange(&[producer(0, "q"), transfer(0, 0, NULL, &message)]);
         assert_eq!(sent.condition(d::DISPOSITION), expected);
         assert_eq!(fixture.remaining("q").messages().len(), usize::from(expected.is_none()));
@@ -272,7 +278,8 @@ fn a_delivery_that_the_server_has_settled_first_is_not_repeated_after_a_crash() 
 
 #[test]
 fn a_publisher_is_not_promised_exactly_once_settlement() {
-    let (mut fixture, target) = (Fixture::new(1), Composite(d::TARGET, &[&"q"]));
+    let mut fixture = Fixture::new(1);
+    let target = Composite(d::TARGET, &[&"q"]);
     let attach = frame(d::ATTACH, &[&"out", &0u32, &SENDER, NULL, &SETTLE_SECOND, NULL, &target]);
     assert_eq!(fixture.exchange(&[attach]).fields::<u8>(d::ATTACH, 4), [0]);
     assert_eq!(fixture.exchange(&[transfer(0, 0, NULL, &text("a"))]).fields::<bool>(d::DISPOSITION, 3), [true]);
@@ -280,8 +287,11 @@ fn a_publisher_is_not_promised_exactly_once_settlement() {
 
 #[test]
 fn a_resuming_link_attaches_with_a_warning_and_a_resumed_delivery_is_refused() {
-    let (source, target) = (Composite(d::SOURCE, &[&"q"]), Composite(d::TARGET, &[&"q"]));
-    let (empty, mut unsettled, refused) = (Map::default(), Map::default(), Some(condition::NOT_IMPLEMENTED));
+    let source = Composite(d::SOURCE, &[&"q"]);
+    let target = Composite(d::TARGET, &[&"q"]);
+    let empty = Map::default();
+    let mut unsettled = Map::default();
+    let refused = Some(condition::NOT_IMPLEMENTED);
     unsettled.insert(&Binary(b"tag"), &Outcome::Accepted);
     for role in [SENDER, RECEIVER] {
         for (map, is_incomplete, warns) in [(&unsettled, false, true), (&empty, true, true), (&empty, false, false)] {

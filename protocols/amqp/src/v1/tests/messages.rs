@@ -10,8 +10,11 @@ use std::time::Duration;
 
 /// A message with every section, and many types.
 pub(super) fn with_all_sections(body: &[u8]) -> Vec<u8> {
-    let (time, id, annotations) = (Timestamp::from(1 << 50), Uuid::from([7; 16]), Map::of(&[("x-a", &1i8)]));
-    let (decimal, array_of_lists) = (Raw(&[0x74, 1, 2, 3, 4]), Raw(&[0xe0, 8, 2, 0xc0, 2, 1, 0x41, 2, 1, 0x42]));
+    let time = Timestamp::from(1 << 50);
+    let id = Uuid::from([7; 16]);
+    let annotations = Map::of(&[("x-a", &1i8)]);
+    let decimal = Raw(&[0x74, 1, 2, 3, 4]);
+    let array_of_lists = Raw(&[0xe0, 8, 2, 0xc0, 2, 1, 0x41, 2, 1, 0x42]);
     let simple: &[&dyn Encode] = &[NULL, &true, &-1i16, &u64::MAX, &0.1f32, &'é', &"1", &Symbol("s"), &time, &id];
     let other: &[&dyn Encode] = &[&decimal, &array_of_lists, &Symbols(&["a"]), &Described(9, &1u8), &annotations];
     let mut application = Map::default();
@@ -47,7 +50,8 @@ fn every_kind_of_body_arrives_unchanged_and_text_or_bytes_are_the_payload() {
         (Vec::new(), b""),
         (sequences.clone(), &sequences),
     ] {
-        let (mut fixture, message) = (Fixture::new(1), with_all_sections(&body));
+        let mut fixture = Fixture::new(1);
+        let message = with_all_sections(&body);
         fixture.exchange(&[producer(0, "q"), transfer(0, 0, NULL, &message)]);
         let stored = &fixture.host.env.topics.by_name["q"].log.values().next().unwrap().message;
         assert_eq!((&stored.payload[..], stored.key.as_deref()), (payload, Some("subject")));

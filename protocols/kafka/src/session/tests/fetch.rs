@@ -87,7 +87,8 @@ impl Consumer {
                 ClientEvent::Partitions { is_kafka: false, request_id, outcome: Ok(1) }
             }
             ClientRequest::Offsets(call) => {
-                let (bounds, start_after) = (LogBounds { start: self.log_start, end: 10 }, Some(Position::EARLIEST));
+                let bounds = LogBounds { start: self.log_start, end: 10 };
+                let start_after = Some(Position::EARLIEST);
                 let (producers, epochs) = Default::default();
                 let outcome = Ok(Offsets { bounds, durable_end: 12, producers, start_after, found: None, epochs });
                 ClientEvent::Offsets(Box::new(OffsetsResponse { request_id: call.request_id, outcome }))
@@ -139,7 +140,8 @@ fn records_that_were_deleted_after_they_were_read_ahead_are_not_returned() {
 fn removed_records_at_the_end_are_skipped_only_if_retention_has_not_removed_them() {
     for (log_start, expected) in [(0, (0, Some(9))), (10, OUT_OF_RANGE)] {
         let mut consumer = Consumer::running();
-        (consumer.log_start, consumer.last) = (log_start, Position::EARLIEST);
+        consumer.log_start = log_start;
+        consumer.last = Position::EARLIEST;
         consumer.wait();
         consumer.fetch(1);
         assert_eq!(consumer.response(), (0, None));

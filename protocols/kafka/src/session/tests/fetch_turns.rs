@@ -84,7 +84,8 @@ impl Broker {
                 ClientEvent::Partitions { is_kafka: false, request_id, outcome: Ok(PARTITIONS as u32) }
             }
             ClientRequest::Offsets(call) => {
-                let (bounds, start_after) = (LogBounds { start: 0, end: BATCHES }, Some(Position::EARLIEST));
+                let bounds = LogBounds { start: 0, end: BATCHES };
+                let start_after = Some(Position::EARLIEST);
                 let (producers, epochs) = Default::default();
                 let outcome = Ok(Offsets { bounds, durable_end: BATCHES, producers, start_after, found: None, epochs });
                 ClientEvent::Offsets(Box::new(OffsetsResponse { request_id: call.request_id, outcome }))
@@ -109,7 +110,8 @@ impl Broker {
         let index = self.index_of(consumer_id);
         let start = self.partitions[index].delivered;
         let end = (start + permits).min(if index < self.stalled { 2 } else { BATCHES });
-        (self.partitions[index].delivered, self.flows) = (end, self.flows + 1);
+        self.partitions[index].delivered = end;
+        self.flows = self.flows + 1;
         for offset in start..end {
             let ClientEvent::Stored(mut delivery) = delivery_after(0, consumer_id, offset) else { panic!() };
             delivery.data.body = self.batch.clone();

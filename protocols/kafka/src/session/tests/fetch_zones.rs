@@ -80,7 +80,8 @@ impl Fixture {
             }
             ClientRequest::Offsets(call) => {
                 let start_after = matches!(call.query, OffsetQuery::Offset(0 | 1)).then_some(Position::EARLIEST);
-                let (bounds, (producers, epochs)) = (LogBounds { start: 0, end: 1 }, Default::default());
+                let bounds = LogBounds { start: 0, end: 1 };
+                let (producers, epochs) = Default::default();
                 let outcome = Ok(Offsets { bounds, durable_end: 1, producers, start_after, found: None, epochs });
                 ClientEvent::Offsets(Box::new(OffsetsResponse { request_id: call.request_id, outcome }))
             }
@@ -139,7 +140,8 @@ fn a_client_that_returns_is_served_and_redirected_again_later() {
 
 #[test]
 fn a_follower_serves_its_own_zone_and_replaces_a_lost_session() {
-    let (mut follower, not_leader) = (Fixture::owned_by(2), Some((6, -1, None)));
+    let mut follower = Fixture::owned_by(2);
+    let not_leader = Some((6, -1, None));
     assert_eq!(follower.fetch(b'b', 0), not_leader);
     assert_eq!(follower.fetch(b'a', 0), Some(SERVED));
     assert_eq!(follower.fetch(b'a', 1), None);

@@ -61,12 +61,13 @@ fn delivery(consumer_id: u64, index: u64) -> ClientEvent {
 }
 
 pub(super) fn delivery_after(log_start: u64, consumer_id: u64, index: u64) -> ClientEvent {
-    let (mut batch, mut head) = (Builder::default(), BytesMut::new());
+    let mut batch = Builder::default();
+    let mut head = BytesMut::new();
     batch.push(&Record { offset_delta: 0, timestamp_ms: 1, key: None, value: Some(b"v"), headers: Vec::new() });
     StoredHead { format: EntryFormat::Kafka, broker_timestamp_ms: 1, index, messages: 1, origin: None }
         .encode(&mut head);
-    let (position, data) =
-        (Position::new(LedgerId(1), index.cast_signed()), EntryData::new(head.freeze(), batch.finish(None)));
+    let position = Position::new(LedgerId(1), index.cast_signed());
+    let data = EntryData::new(head.freeze(), batch.finish(None));
     ClientEvent::Stored(Box::new(StoredDelivery {
         consumer_id,
         position,
@@ -177,7 +178,9 @@ fn forwarded(is_authorized: bool) -> Box<ForwardedAck> {
     let effects = call(&mut other, &frame(ApiKey::ShareAcknowledge, 1, &body));
     let [Effect::Request(ClientRequest::AckSubscription(check))] = &effects[..] else { panic!("{effects:?}") };
     assert!(check.ids.is_empty());
-    let (request_id, code, text) = (check.request_id, ErrorCode::Unauthorized, String::new());
+    let request_id = check.request_id;
+    let code = ErrorCode::Unauthorized;
+    let text = String::new();
     let reply = if is_authorized {
         ClientEvent::Success { request_id }
     } else {

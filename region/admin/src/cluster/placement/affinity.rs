@@ -72,7 +72,8 @@ pub(crate) fn members(context: &Context<'_>, call: Call) -> Next {
     let named = call.query_param("tenant").or_else(|| call.query_param("property"));
     let tenant =
         TenantName::parse(named.ok_or_else(|| ApiError::new(400, "Tenant should not be null: add ?tenant=NAME"))?)?;
-    let (core, caller) = (context.core, call.identity.as_ref().map(Identity::caller));
+    let core = context.core;
+    let caller = call.identity.as_ref().map(Identity::caller);
     authorize(&core.directory, caller, &core.authorization, Operation::ListNamespaces, Object::Tenant(&tenant))
         .map_err(|denied| ApiError::new(403, denied.to_string()))?;
     cluster_of(context, &call)?;

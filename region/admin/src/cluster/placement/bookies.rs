@@ -34,8 +34,8 @@ pub(crate) fn rack(_context: &Context<'_>, call: Call) -> Next {
 /// A bookie's rack may be set before it joins.
 pub(crate) fn set_rack(_context: &Context<'_>, call: Call) -> Next {
     let missing = || ApiError::bad_value("Bookie 'group' parameters is missing: add ?group=default");
-    let (bookie, group) =
-        (bookie_of(&call)?, parse_name("Bookie 'group'", call.query_param("group").ok_or_else(missing)?)?);
+    let bookie = bookie_of(&call)?;
+    let group = parse_name("Bookie 'group'", call.query_param("group").ok_or_else(missing)?)?;
     let info: BookieInfo = call.required("BookieInfo")?;
     if info.rack.as_deref().is_some_and(|rack| rack.trim_matches('/').contains('/')) {
         return Err(ApiError::bad_value("Bookie 'rack' parameter is invalid: racks have one level, as in /rack-1"));

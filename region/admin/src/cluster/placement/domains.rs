@@ -16,7 +16,8 @@ pub(crate) fn list(_context: &Context<'_>, call: Call) -> Next {
 }
 
 pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
-    let (cluster, name) = (cluster_of(context, &call)?, parse_name(NAME, call.param("name"))?);
+    let cluster = cluster_of(context, &call)?;
+    let name = parse_name(NAME, call.param("name"))?;
     let none = ApiError::new(404, format!("Domain {name} for cluster {cluster} does not exist"));
     read(keys::failure_domains_key(&cluster), move |_, domains: Option<FailureDomains>| {
         domains.unwrap_or_default().get(&name).map(json).map(Step::Reply).ok_or(none)
@@ -24,7 +25,8 @@ pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
 }
 
 pub(crate) fn set(context: &Context<'_>, call: Call) -> Next {
-    let (cluster, name) = (cluster_of(context, &call)?, parse_name(NAME, call.param("name"))?);
+    let cluster = cluster_of(context, &call)?;
+    let name = parse_name(NAME, call.param("name"))?;
     let domain: FailureDomain = call.required("FailureDomain")?;
     let plain = |broker: &String| address_of(broker).to_lowercase();
     let own: std::collections::BTreeSet<String> = domain.brokers.iter().map(plain).collect();
@@ -44,7 +46,8 @@ pub(crate) fn set(context: &Context<'_>, call: Call) -> Next {
 }
 
 pub(crate) fn remove(context: &Context<'_>, call: Call) -> Next {
-    let (cluster, name) = (cluster_of(context, &call)?, parse_name(NAME, call.param("name"))?);
+    let cluster = cluster_of(context, &call)?;
+    let name = parse_name(NAME, call.param("name"))?;
     let none = ApiError::new(404, format!("Domain-name {name} or cluster {cluster} does not exist"));
     let edit = move |domains: &mut FailureDomains| domains.remove(&name).map(drop).ok_or_else(|| none.clone());
     change(keys::failure_domains_key(&cluster), edit, |_, _| Ok(Step::Reply(unset())))

@@ -36,7 +36,8 @@ pub(crate) fn list(context: &Context<'_>, call: Call) -> Next {
 }
 
 pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
-    let (cluster, name) = (cluster_of(context, &call)?, parse_name(NAME, call.param("name"))?);
+    let cluster = cluster_of(context, &call)?;
+    let name = parse_name(NAME, call.param("name"))?;
     let none = ApiError::new(404, format!("Cannot find NamespaceIsolationPolicy {name} for cluster {cluster}"));
     show(cluster, move |_, policies| policies.get(&name).map(json).ok_or(none))
 }
@@ -64,7 +65,8 @@ fn describe(isolation: &Isolation, broker: &str) -> Value {
 }
 
 pub(crate) fn set(context: &Context<'_>, call: Call) -> Next {
-    let (cluster, name) = (cluster_of(context, &call)?, parse_name(NAME, call.param("name"))?);
+    let cluster = cluster_of(context, &call)?;
+    let name = parse_name(NAME, call.param("name"))?;
     let invalid =
         |cause: String| ApiError::new(400, format!("Invalid format of input policy data. policy: {name}; {cause}"));
     let policy = checked(&name, policy_of(&call)?).map_err(invalid)?;

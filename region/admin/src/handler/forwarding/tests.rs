@@ -19,7 +19,8 @@ fn failed(kind: FailureKind, reason: &str) -> AdminReply {
 
 #[test]
 fn redirects_only_if_one_other_node_owns_all_topics() {
-    let (two, three) = (Destination::Node(NodeId(2)), Destination::Node(NodeId(3)));
+    let two = Destination::Node(NodeId(2));
+    let three = Destination::Node(NodeId(3));
     for (targets, expected) in [
         (vec![two], Plan::Redirect(NodeId(2))),
         (vec![two, two], Plan::Redirect(NodeId(2))),
@@ -40,7 +41,8 @@ fn redirects_only_if_one_other_node_owns_all_topics() {
 fn a_partition_that_is_created_has_no_owner_yet() {
     let create = TopicOp::Create { properties: BTreeMap::new() };
     let mut directory = Directory::new(base::RegionName::parse("east").unwrap(), tenancy::BrokerDefaults::standalone());
-    let (first, whole) = (AdminCommand::Topic { topic: topic(0), op: create.clone() }, topic(0).partitioned());
+    let first = AdminCommand::Topic { topic: topic(0), op: create.clone() };
+    let whole = topic(0).partitioned();
     assert_eq!(routing_topic(&directory, &first), Some(&topic(0)), "without a partitioned topic it is one of its own");
     directory.apply(&tenancy::keys::partitioned_key(&whole), Some(br#"{"partitions":2}"#));
     assert_eq!(routing_topic(&directory, &first), None);

@@ -52,7 +52,8 @@ fn nested(batches: &[Vec<Loaded>]) -> impl Serialize {
 /// Builds the JSON tree of one topic at a time, with Pulsar's counter names for this endpoint.
 impl Serialize for Loaded {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let (mut shown, traffic) = (render::topic(&self.stats, StatsOptions::DEFAULT), &self.stats.traffic);
+        let mut shown = render::topic(&self.stats, StatsOptions::DEFAULT);
+        let traffic = &self.stats.traffic;
         let filtered = self.stats.subscriptions.values().map(|sub| sub.filters.filter_rejected_msg_count);
         shown["producerCount"] = self.stats.publishers.len().into();
         shown["msgInCount"] = traffic.msg_in_counter.into();

@@ -50,7 +50,8 @@ fn protobuf_survives_both_of_its_forms() {
 
 #[test]
 fn avro_verdicts() {
-    let (one, two) = ("{'type':'enum','name':'E','symbols':['A']}", "{'type':'enum','name':'E','symbols':['A','B']}");
+    let one = "{'type':'enum','name':'E','symbols':['A']}";
+    let two = "{'type':'enum','name':'E','symbols':['A','B']}";
     let cases = [
         ("'int'", "'long'", true, false),
         ("'string'", "['null','string']", true, false),
@@ -98,7 +99,8 @@ fn keywords_beside_a_reference_count_unless_the_draft_ignores_them() {
 
 #[test]
 fn a_property_is_compared_with_the_patterns_that_match_its_name() {
-    let (named, pattern) = ("'properties':{'a1':{'type':'integer'}}", "'patternProperties':{'^a':{'type':'number'}}");
+    let named = "'properties':{'a1':{'type':'integer'}}";
+    let pattern = "'patternProperties':{'^a':{'type':'number'}}";
     let both = format!("{named},{pattern}");
     let cases = [
         (named, pattern, true, false),
@@ -197,7 +199,8 @@ fn a_damaged_schema_is_refused_or_reads_itself() {
         "9223372036854775808",
         "null",
     ];
-    let (mut rng, serialized) = (Rng::new(1), parse(Format::Protobuf, PROTO).render("serialized"));
+    let mut rng = Rng::new(1);
+    let serialized = parse(Format::Protobuf, PROTO).render("serialized");
     for (format, text) in
         [(Format::Avro, AVRO), (Format::Json, JSON), (Format::Protobuf, PROTO), (Format::Protobuf, &serialized)]
     {

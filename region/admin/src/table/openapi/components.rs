@@ -28,7 +28,8 @@ fn object(properties: &Value) -> Value {
 }
 
 pub(super) fn all() -> Value {
-    let (text, number) = (json!({ "type": "string" }), json!({ "type": "integer" }));
+    let text = json!({ "type": "string" });
+    let number = json!({ "type": "integer" });
     let error = |media_type: &str, properties: Value| {
         let description = "An error, such as 401 unauthenticated, 403 permission denied, 404 not found, 409 conflict, \
                            412 invalid name or value, or 429 and 503 retry later.";

@@ -55,7 +55,8 @@ impl Restore {
         require_persistent(&topic)?;
         let Body { mut ledgers, total_bytes, dry_run, allow_trim } = call.required("list of offloaded ledgers")?;
         let follows = |before: &Ledger, after: &Ledger| {
-            let (before, after) = (&before.description, &after.description);
+            let before = &before.description;
+            let after = &after.description;
             before.ledger < after.ledger && before.topic.created_ms == after.topic.created_ms
         };
         if !(1..=LEDGERS_MAX).contains(&ledgers.len()) || !ledgers.is_sorted_by(follows) || topic.is_coordinator() {
@@ -71,7 +72,8 @@ impl Restore {
             }
             let upload = &mut ledger.location.upload;
             *upload = offload_rules::restorable(options, topic.tenant(), upload).ok_or_else(|| {
-                let (directory, bucket) = (upload.directory(), &upload.bucket);
+                let directory = upload.directory();
+                let bucket = &upload.bucket;
                 ApiError::bad_value(format!(
                     "this region may not use {directory} in bucket {bucket}: add the bucket to [offload] allowed on every node"
                 ))
@@ -89,7 +91,9 @@ impl Restore {
 
     /// A dry run does not need the namespace or the partitioned topic to exist.
     pub(super) fn check_topic(&self, context: &Context<'_>) -> Result<(), ApiError> {
-        let (topic, directory, base) = (&self.topic, context.directory(), self.topic.partitioned());
+        let topic = &self.topic;
+        let directory = context.directory();
+        let base = self.topic.partitioned();
         let is_partition = topic.partition().is_some() && self.ledgers[0].description.topic.partitions > 0;
         let regions = directory.effective(topic).map(|policies| policies.replication_clusters).unwrap_or_default();
         let reason = if is_partition && directory.has_topic(&base) {
@@ -120,7 +124,8 @@ impl Restore {
     }
 
     pub(super) fn check_log(&self, log: &ManagedRecord) -> Result<(), ApiError> {
-        let (topic, created_ms) = (&self.topic, self.ledgers[0].description.topic.created_ms);
+        let topic = &self.topic;
+        let created_ms = self.ledgers[0].description.topic.created_ms;
         if log.has_own_ledgers() || log.restored().is_some_and(|restored| restored.created_ms != created_ms) {
             return Err(ApiError::new(
                 409,
@@ -177,7 +182,8 @@ impl Restore {
 }
 
 fn end_of(data: &EntryData) -> Option<RestoredEnd> {
-    let (head, view) = (StoredHead::decode(&data.head).ok()?, EntryView::of(data).ok()?);
+    let head = StoredHead::decode(&data.head).ok()?;
+    let view = EntryView::of(data).ok()?;
     let batch_index = if view.is_batch { i32::try_from(view.num_messages).ok()? - 1 } else { -1 };
     Some(RestoredEnd { next_index: head.index.checked_add(1)?, batch_index, broker_ms: head.broker_timestamp_ms })
 }
@@ -186,7 +192,8 @@ impl Ledger {
     /// Whether the location covers every entry, and lies in a directory of the topic's namespace.
     fn is_well_formed(&self, topic: &TopicName) -> bool {
         let Self { description, location } = self;
-        let (upload, entries) = (&location.upload, description.entries);
+        let upload = &location.upload;
+        let entries = description.entries;
         let end = location.extents.iter().try_fold(0_u64, |next, extent| {
             let is_ordered = extent.start < extent.index && extent.index < extent.end && extent.end <= u32::MAX.into();
             next.checked_add(extent.entries).filter(|_| extent.first_entry == next && is_ordered)

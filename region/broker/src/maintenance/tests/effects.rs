@@ -179,7 +179,8 @@ fn every_policy_applies_at_once_to_a_loaded_topic_and_after_a_restart() {
 fn region_settings_apply_where_no_policy_is_set() {
     let mut ignored = Vec::new();
     for (.., settings, probe) in CASES.iter().filter(|case| !case.3.is_empty()) {
-        let (mut defaults, mut later) = (BrokerDefaults::standalone(), Vec::new());
+        let mut defaults = BrokerDefaults::standalone();
+        let mut later = Vec::new();
         for (name, value) in settings.split_whitespace().map(|pair| pair.split_once('=').unwrap()) {
             let setting = RegionSetting::all().iter().find(|setting| setting.name == name).unwrap();
             match setting.scope {

@@ -18,7 +18,8 @@ fn attached(rate: &str) -> TestBroker {
 #[test]
 fn two_namespaces_get_half_of_the_rate_each_and_all_they_want_when_it_is_lifted() {
     for (rate, conns) in [("publishRateInMsgs", [1, 3]), ("dispatchRateInMsgs", [2, 4])] {
-        let (mut broker, topic) = (attached(rate), "persistent://acme/other/t".to_owned());
+        let mut broker = attached(rate);
+        let topic = "persistent://acme/other/t".to_owned();
         let other = keys::namespace_key(&NamespaceName::parse("acme/other").unwrap());
         broker.put(other, &json!({ "policies": { "resource_group_name": "gold" } }));
         broker.connect(4);

@@ -85,7 +85,8 @@ pub(super) fn add_is_cached(broker: &mut TestBroker) -> bool {
 }
 
 fn delay(broker: &mut TestBroker, ms: u64) {
-    let (publish_time, deliver_at_time) = (broker.now.wall_ms, i64::try_from(broker.now.wall_ms + ms).ok());
+    let publish_time = broker.now.wall_ms;
+    let deliver_at_time = i64::try_from(broker.now.wall_ms + ms).ok();
     broker.send(1, ms, MessageMetadata { publish_time, deliver_at_time, ..MessageMetadata::default() }, b"x");
 }
 

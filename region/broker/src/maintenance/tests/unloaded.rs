@@ -100,7 +100,8 @@ fn the_next_ledger_has_the_replicas_that_the_policies_require() {
 }
 
 fn produce(broker: &mut TestBroker, conn: u64, number: usize) {
-    let (topic, producer_id) = (format!("{TOPIC}-{number:03}"), number as u64 + 1);
+    let topic = format!("{TOPIC}-{number:03}");
+    let producer_id = number as u64 + 1;
     broker.produce(conn, CommandProducer { topic, producer_id, request_id: 7, ..CommandProducer::default() });
 }
 

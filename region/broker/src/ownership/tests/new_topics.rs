@@ -20,7 +20,8 @@ fn unaware_of_partitions(topic: &TopicName) -> TwoNodeBroker {
 }
 
 fn partition_count(fixture: &mut TwoNodeBroker, create: bool) -> Option<u32> {
-    let (topic, metadata_auto_creation_enabled) = (topic().to_string(), Some(create));
+    let topic = topic().to_string();
+    let metadata_auto_creation_enabled = Some(create);
     fixture.frame(CommandPartitionedTopicMetadata { topic, metadata_auto_creation_enabled, ..Default::default() });
     let Some(Command::PartitionMetadataResponse(response)) = fixture.responses.pop() else { panic!("no response") };
     response.partitions.filter(|_| response.error.is_none())

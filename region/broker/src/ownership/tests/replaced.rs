@@ -21,7 +21,8 @@ fn owner() -> TwoNodeBroker {
     fixture.handle(BrokerInput::Client(ClientInput::ApiClientOpened { conn: API_CONN, info }));
     request(&mut fixture, ClientRequest::Authenticate(Box::<Credentials>::default()));
     assert!(matches!((&fixture.responses[..], &fixture.events[..]), ([Command::Success(_)], [ClientEvent::Connected])));
-    (fixture.responses, fixture.events) = (Vec::new(), Vec::new());
+    fixture.responses = Vec::new();
+    fixture.events = Vec::new();
     fixture
 }
 

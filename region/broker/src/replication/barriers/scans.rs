@@ -64,7 +64,8 @@ impl Scans {
 
     /// Begins or prolongs a scan. Returns the request if it has passed.
     pub(super) fn request(&mut self, request: BarrierMessage, router: &mut TopicRouter<'_>) -> Option<BarrierMessage> {
-        let (now, key) = (router.now.mono, (request.scope.clone(), request.from));
+        let now = router.now.mono;
+        let key = (request.scope.clone(), request.from);
         let scopes = self.candidates.entry(request.scope.tenant.clone()).or_default();
         if let Some(scan) = self.running.get_mut(&key).filter(|scan| scan.request == request) {
             scan.expires_at = now + UNREQUESTED_MAX;
@@ -75,7 +76,8 @@ impl Scans {
         if let Some(known) = scopes.get_mut(&request.scope).filter(|known| known.owners == request.owners) {
             known.expires_at = now + UNUSED_MAX;
         } else if request.scope.owners(router.core).digest == request.owners {
-            let (unlisted, expires_at) = (request.scope.namespaces(router.core), now + UNUSED_MAX);
+            let unlisted = request.scope.namespaces(router.core);
+            let expires_at = now + UNUSED_MAX;
             let all = Candidates { owners: request.owners, topics: BTreeSet::new(), unlisted, after: None, expires_at };
             scopes.insert(request.scope.clone(), all);
         } else {
@@ -83,7 +85,8 @@ impl Scans {
         }
         self.running.remove(&key);
         self.add_changed(router);
-        let (stalled_at, expires_at) = (Some(now + STALL_TIME), now + UNREQUESTED_MAX);
+        let stalled_at = Some(now + STALL_TIME);
+        let expires_at = now + UNREQUESTED_MAX;
         self.advance(
             Scan { request, from: Some(Bound::Unbounded), behind: Vec::new(), loading: None, stalled_at, expires_at },
             router,
@@ -148,7 +151,8 @@ impl Candidates {
 impl Scan {
     /// Looks at the next candidates, and drops the topics that the region has caught up with. True once none is left.
     fn step(&mut self, candidates: &mut BTreeSet<TopicName>, router: &mut TopicRouter<'_>) -> bool {
-        let (scope, region) = (&self.request.scope, &self.request.scope.region);
+        let scope = &self.request.scope;
+        let region = &self.request.scope.region;
         if let Some(from) = self.from.take() {
             let page: Vec<_> = candidates.range((from, Bound::Unbounded)).take(TOPICS_PER_STEP).cloned().collect();
             self.from = page.get(TOPICS_PER_STEP - 1).cloned().map(Bound::Excluded);

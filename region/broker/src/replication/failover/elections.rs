@@ -48,8 +48,9 @@ impl Elections {
         transport: &mut Transport,
         env: &mut FailoverEnv<'_>,
     ) {
-        let (now, own, reported) =
-            (env.now.mono, env.core.options.region_name.clone(), std::mem::take(&mut env.core.failover.blocked));
+        let now = env.now.mono;
+        let own = env.core.options.region_name.clone();
+        let reported = std::mem::take(&mut env.core.failover.blocked);
         let Some(voter) = voter else { return self.campaigns.set([]) };
         self.yields_until.retain(|_, until| now < *until);
         let opposed = holder.claims().filter(|(namespace, _)| holder.is_opposed(now, namespace));
@@ -59,11 +60,13 @@ impl Elections {
         for (namespace, claim) in others.iter().filter(|(_, claim)| is_silent(claim)) {
             let heard_at =
                 voter.last_heard(&claim.holder).max(self.moved_at.get(namespace).copied().unwrap_or_default());
-            let (silence, timeout) = (now.since(heard_at), claim.timeout());
+            let silence = now.since(heard_at);
+            let timeout = claim.timeout();
             if silence < timeout / 2 || !claim.voters().contains(&own) {
                 continue;
             }
-            let (is_eligible, is_recent) = (claim.auto.is_eligible(&own), silence < timeout * TIMEOUTS_MAX);
+            let is_eligible = claim.auto.is_eligible(&own);
+            let is_recent = silence < timeout * TIMEOUTS_MAX;
             for rival in claim.eligible().filter(|rival| is_eligible && is_recent && **rival != own) {
                 standings
                     .entry(rival)
@@ -121,8 +124,9 @@ impl Elections {
     /// Makes this region the primary of the namespaces whose election it has won.
     pub(super) fn write_results(&self, voter: Option<&Voter>, decisions: &mut Decisions, env: &mut FailoverEnv<'_>) {
         for elected in self.campaigns.elected() {
-            let (base, from, to) =
-                (elected.base.record(), elected.base.holder.clone(), env.core.options.region_name.clone());
+            let base = elected.base.record();
+            let from = elected.base.holder.clone();
+            let to = env.core.options.region_name.clone();
             let Some(voter) = voter.filter(|_| env.core.primary_record(elected.namespace) == Some(&base)) else {
                 continue;
             };
@@ -178,7 +182,8 @@ fn report_blocked(
     reported: Option<&String>,
     env: &mut FailoverEnv<'_>,
 ) {
-    let (own, primary) = (&env.core.options.region_name, &claim.holder);
+    let own = &env.core.options.region_name;
+    let primary = &claim.holder;
     let reason = claim
         .auto
         .obstacle(own)

@@ -123,9 +123,10 @@ impl Leases {
     }
 
     fn review(&mut self, now: Mono, namespace: &NamespaceName, core: &mut BrokerContext) {
-        let (view, claim) = (&mut core.failover, self.holder.claim(namespace));
-        let (expiry, is_confirmed) =
-            (self.holder.expiry(namespace).filter(|at| now < *at), self.holder.is_confirmed(namespace));
+        let view = &mut core.failover;
+        let claim = self.holder.claim(namespace);
+        let expiry = self.holder.expiry(namespace).filter(|at| now < *at);
+        let is_confirmed = self.holder.is_confirmed(namespace);
         self.next_expiry = earliest(self.next_expiry, expiry);
         if claim.is_some() && (expiry.is_none() || !is_confirmed) {
             self.awaited.insert(namespace.clone());

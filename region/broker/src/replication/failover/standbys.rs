@@ -38,7 +38,8 @@ pub(super) struct Standbys {
 }
 
 pub(super) fn bar(topic: &TopicName, region: &RegionName, decisions: &mut Decisions, env: &mut FailoverEnv<'_>) {
-    let (namespace, reason) = (topic.namespace(), format!("it has fallen behind on {topic}"));
+    let namespace = topic.namespace();
+    let reason = format!("it has fallen behind on {topic}");
     let is_barred =
         env.core.own_failover(namespace).and_then(|auto| auto.standbys.get(region)).is_some_and(Standby::is_barred);
     if !is_barred {
@@ -122,7 +123,8 @@ impl Standbys {
         }
         progress.into_iter().for_each(|(region, times)| transport.send(&region, Body::Progress(times)));
         let turn_ticks = holder.claims().size_hint().0.div_ceil(REVIEWS_PER_TICK).clamp(1, TICKS_PER_TIMEOUT as usize);
-        let (quiet_ticks, witnesses) = (self.quiet_ticks, Vec::from_iter(env.core.witnesses().cloned()));
+        let quiet_ticks = self.quiet_ticks;
+        let witnesses = Vec::from_iter(env.core.witnesses().cloned());
         self.quiet_ticks += 1;
         let running = holder.claims().filter(|(_, claim)| claim.auto.state == AutoFailoverState::On);
         for (index, (namespace, claim)) in running.enumerate() {
@@ -154,7 +156,8 @@ impl Standbys {
         decisions: &mut Decisions,
         env: &mut FailoverEnv<'_>,
     ) -> bool {
-        let (now, state) = (env.now.mono, claim.auto.standbys.get(region));
+        let now = env.now.mono;
+        let state = claim.auto.standbys.get(region);
         let is_member =
             env.core.directory.namespace(namespace).is_some_and(|own| own.replication_clusters.contains(region));
         let next = match (state, silence, env.inventories.readiness(now, namespace, region)) {

@@ -106,7 +106,8 @@ impl Voting {
         let has_all = writes.len() < BALLOTS_PER_REQUEST as usize;
         running.storing =
             Some((if has_all { std::mem::take(&mut running.waiting) } else { Vec::new() }, !writes.is_empty()));
-        let (key, version) = (VOTER.to_owned(), running.registration);
+        let key = VOTER.to_owned();
+        let version = running.registration;
         let request = match writes.is_empty() {
             true => MetaRequest::Get { key },
             false => MetaRequest::Txn { compare: vec![Compare::Version { key, version }], writes },

@@ -60,7 +60,9 @@ impl Selection {
             self.stamps.retain(|namespace, _| core.directory.primary(namespace).is_some());
             self.requested.retain(|namespace| self.stamps.contains_key(namespace));
         }
-        (self.round, self.rounds, self.passed) = (self.round + 1, count.div_ceil(UNCHANGED_PER_ROUND).max(1), 0);
+        self.round = self.round + 1;
+        self.rounds = count.div_ceil(UNCHANGED_PER_ROUND).max(1);
+        self.passed = 0;
     }
 
     /// The rounds after which an unchanged inventory is repeated.
@@ -83,7 +85,8 @@ impl Selection {
     /// Called for each namespace of a round, in order. One that `differs` from another region's is announced in every round.
     pub(super) fn select(&mut self, namespace: &NamespaceName, differs: bool, core: &BrokerContext) -> Option<Reason> {
         self.passed += 1;
-        let (stamp, is_requested) = (core.inventory_stamp(namespace), self.requested.remove(namespace));
+        let stamp = core.inventory_stamp(namespace);
+        let is_requested = self.requested.remove(namespace);
         if differs || self.stamps.get(namespace) != Some(&stamp) {
             self.stamps.insert(namespace.clone(), stamp);
             return Some(Reason::Changed); // I1

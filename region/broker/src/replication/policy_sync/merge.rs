@@ -108,7 +108,8 @@ pub(super) fn merge(from: &RegionName, key: &Key, value: &[u8], core: &BrokerCon
 /// A standby follows only the primary, and the primary overrules every other region.
 fn merge_generation(from: &RegionName, topic: &TopicName, value: &[u8], core: &BrokerContext) -> Merged {
     let theirs: Generation = serde_json::from_slice(value).map_err(text_of)?;
-    let (directory, ours) = (&core.directory, core.directory.generations().of(topic));
+    let directory = &core.directory;
+    let ours = core.directory.generations().of(topic);
     let merged = match directory.protected_primary(topic.namespace()) {
         Some(primary) if primary == directory.cluster_name() => ours.overruling(theirs),
         Some(primary) if primary == from => {
@@ -148,7 +149,8 @@ fn merge_user(user: &auth::UserName, value: &[u8], core: &BrokerContext) -> Merg
 
 /// Treats old tombstones as [`merge_user`] does.
 fn merge_acl(namespace: &NamespaceName, acl: &Acl, value: &[u8], core: &BrokerContext) -> Merged {
-    let (theirs, acls): (AclRecord, _) = (serde_json::from_slice(value).map_err(text_of)?, core.directory.acls());
+    let theirs: AclRecord = serde_json::from_slice(value).map_err(text_of)?;
+    let acls = core.directory.acls();
     let mut kept = acls.tombstones(namespace.tenant());
     let is_too_old = kept.len() >= core.directory.acl_tombstones_max(namespace.tenant())
         && kept.next().is_some_and(|(at, ..)| theirs.changed_at <= *at);

@@ -131,7 +131,8 @@ impl Region {
 /// Exchanges frames until neither region sends any.
 fn exchange(one: &mut Region, two: &mut Region) {
     for _ in 0..100 {
-        let (from_one, from_two) = (std::mem::take(&mut one.sent), std::mem::take(&mut two.sent));
+        let from_one = std::mem::take(&mut one.sent);
+        let from_two = std::mem::take(&mut two.sent);
         if from_one.is_empty() && from_two.is_empty() {
             return;
         }

@@ -203,7 +203,8 @@ fn a_role_with_single_topics_uses_only_groups_that_list_it_and_only_its_topics()
 fn the_coordinators_topic_is_no_topic_for_clients_and_can_be_deleted() {
     let mut broker = prepared(TestBroker::new(options(), |_| ()));
     call(&mut broker, 1, commit(&[("t", 0)], 5));
-    let (topic, directory) = (system_topic(), &broker.broker.core().directory);
+    let topic = system_topic();
+    let directory = &broker.broker.core().directory;
     assert!(directory.has_topic(&topic) && topic.is_system());
     assert_eq!((directory.topic_count(&namespace()), directory.counted_topics_of_tenant(topic.tenant())), (1, 1));
     broker.connect(2);

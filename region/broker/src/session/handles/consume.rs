@@ -151,7 +151,8 @@ impl Consumers {
         open: usize,
         env: &mut SessionEnv<'_>,
     ) {
-        let (request_id, consumer_id) = (request.request_id, request.consumer_id);
+        let request_id = request.request_id;
+        let consumer_id = request.consumer_id;
         env.router.out.take_redirect(conn, consumer_id);
         let Err((code, text)) = self.begin_subscribe(conn, request, check, open, env) else { return };
         if self.get(conn, consumer_id).is_some() {
@@ -193,7 +194,8 @@ impl Consumers {
         // A host reads its state on the same terms as a backup.
         let is_backup = is_backup || (is_host && tenancy::ServiceTopic::is_internal(&name));
         if !is_backup && let Err((code, text)) = env.take_connection(conn, &name) {
-            let (request_id, consumer_id) = (request.request_id, request.consumer_id);
+            let request_id = request.request_id;
+            let consumer_id = request.consumer_id;
             env.reject_paced(conn, ClientEvent::ConsumerRejected { request_id, consumer_id, code, text });
             return Ok(());
         }
@@ -214,7 +216,8 @@ impl Consumers {
             }
             env.sessions.admit(conn, &env.router.core.directory, &name, Resource::Consumers)?;
         }
-        let (key, subscription) = (spec.consumer.key, spec.name.clone());
+        let key = spec.consumer.key;
+        let subscription = spec.name.clone();
         let metadata = charge_metadata(&spec.consumer.metadata, &name, env);
         let call = TopicCall::Subscribe(Box::new(spec));
         match schema {
@@ -307,7 +310,9 @@ impl Consumers {
             client_version: session.client_version.clone(),
             connected_since_ms: session.since_ms,
         };
-        let (durability, start, mut properties) = (request.durability, request.start, request.properties);
+        let durability = request.durability;
+        let start = request.start;
+        let mut properties = request.properties;
         properties.retain(|name, _| !is_own_property(name));
         // The property overrides the policy that replicates all subscriptions.
         let is_local = env.sessions.is_host(conn)
@@ -350,7 +355,8 @@ impl Consumers {
     pub(crate) fn ack(&self, conn: ConnId, request: AckRequest, env: &mut SessionEnv<'_>) {
         match self.by_conn.get(&conn).and_then(|own| own.redirected.get(&request.consumer_id)) {
             gone if request.txn.is_some() => {
-                let (role, key) = (env.txn_role(conn), ConsumerKey { conn, consumer_id: request.consumer_id });
+                let role = env.txn_role(conn);
+                let key = ConsumerKey { conn, consumer_id: request.consumer_id };
                 let open = || self.get(conn, key.consumer_id).map(|open| (open.slot, &open.subscription));
                 let Some((slot, name)) = gone.map(|gone| (gone.slot, &gone.subscription)).or_else(open) else { return };
                 env.router

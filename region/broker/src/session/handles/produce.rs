@@ -102,7 +102,8 @@ impl Producers {
     /// Generates a producer name (I1). It is short because it is in every message and counts towards the maximum size.
     fn name_producer(&mut self, options: &BrokerOptions) -> String {
         self.names_given += 1;
-        let (boot, count) = (base62(self.boot_id, BOOT_DIGITS), base62(self.names_given, 1));
+        let boot = base62(self.boot_id, BOOT_DIGITS);
+        let count = base62(self.names_given, 1);
         format!("{}-{}-{boot}{count}", options.region_name, options.node)
     }
 
@@ -166,7 +167,8 @@ impl Producers {
         env.require_schema(&name, schema.as_ref())?;
         let spec = self.producer_spec(conn, request, env)?;
         env.sessions.admit(conn, &env.router.core.directory, &name, Resource::Producers)?;
-        let (key, metadata) = (spec.key, charge_metadata(&spec.metadata, &name, env));
+        let key = spec.key;
+        let metadata = charge_metadata(&spec.metadata, &name, env);
         let call = TopicCall::Produce(Box::new(spec));
         match schema {
             Some(schema) => {

@@ -196,7 +196,8 @@ impl RecheckQueue {
         let Some(session) = env.sessions.get(&conn) else { return Recheck::Done };
         let Phase::Active(identity) = &session.phase else { return Recheck::Done };
         if let Err(error) = env.router.core.admit(identity.caller(), Interface::Binary, env.now.wall_ms) {
-            let (caller, text) = (audit_caller(Some(identity.caller())), error.to_string());
+            let caller = audit_caller(Some(identity.caller()));
+            let text = error.to_string();
             if !env.router.core.directory.users().has_expired(identity.caller().principal, env.now.wall_ms) {
                 env.notify_host_of_revocation(conn);
             }

@@ -46,7 +46,8 @@ impl NameScan {
         directory: &Directory,
         wanted: impl Fn(&str) -> bool,
     ) -> Option<(Vec<Arc<str>>, u64)> {
-        let (namespace, limit) = (&self.namespace, BATCH_NAMES as usize);
+        let namespace = &self.namespace;
+        let limit = BATCH_NAMES as usize;
         let (topics, seen) = match self.sources.pop()? {
             Source::Topics(domain, after) => {
                 let topics = directory.topics_of(namespace, domain, after.as_ref().map(TopicName::local), limit);

@@ -96,7 +96,9 @@ mod tests {
 
     #[test]
     fn tenants_take_turns_and_each_has_its_own_bound() {
-        let (mut queue, now, large) = (ListingQueue::default(), Mono(1), WAITING_BYTES_MAX / 2 - REQUEST_BYTES);
+        let mut queue = ListingQueue::default();
+        let now = Mono(1);
+        let large = WAITING_BYTES_MAX / 2 - REQUEST_BYTES;
         let pushed = [(1, "a1"), (1, "a2"), (1, "a3"), (2, "b1")]
             .map(|(class, job)| queue.push(now, SchedulingClass(class), job, large));
         assert_eq!(pushed, [true, true, false, true], "ListingQueue I1");

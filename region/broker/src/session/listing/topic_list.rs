@@ -49,7 +49,8 @@ impl TopicList {
     /// The changes that turn `self` into `later` (I1).
     pub(crate) fn difference(&self, later: &Self) -> Difference {
         let mut difference = Difference::default();
-        let (mut old, mut new) = (self.names.iter().peekable(), later.names.iter().peekable());
+        let mut old = self.names.iter().peekable();
+        let mut new = later.names.iter().peekable();
         loop {
             let order = match (old.peek(), new.peek()) {
                 (Some(a), Some(b)) if Arc::ptr_eq(a, b) => Ordering::Equal,
@@ -117,7 +118,8 @@ mod tests {
         for (old, later) in [("", ""), ("abc", "abc"), ("", "ab"), ("ab", ""), ("abd", "bce"), ("xyz", "abc")] {
             let [old, later] =
                 [old, later].map(|names| all.iter().filter(|name| names.contains(name.as_ref())).cloned().collect());
-            let (old, later) = (TopicList::new(old), TopicList::new(later));
+            let old = TopicList::new(old);
+            let later = TopicList::new(later);
             let difference = old.difference(&later);
             assert_eq!(difference.is_empty(), old == later);
             assert_eq!(old.changed(difference.new, &difference.deleted.into_iter().collect()), later);

@@ -23,7 +23,8 @@ const UPDATE_NAMES_MAX: usize = 4_000;
 impl Listings {
     pub(crate) fn add_watcher(&mut self, conn: ConnId, request: WatchTopicsRequest, env: &mut SessionEnv<'_>) {
         let bytes = request.pattern.len() + request.known_hash.as_ref().map_or(0, String::len);
-        let (request_id, namespace) = (request.request_id, parse_namespace(&request.namespace));
+        let request_id = request.request_id;
+        let namespace = parse_namespace(&request.namespace);
         let job = namespace.map(|namespace| ListingJob {
             conn,
             namespace,
@@ -46,7 +47,8 @@ impl Listings {
         let outcome = if is_closed || !env.router.out.is_open(conn) {
             Err((ErrorCode::NotAllowed, format!("watcher {} was closed before it was ready", request.watcher_id)))
         } else {
-            let (key, text) = ((conn, request.watcher_id), request.pattern.as_str());
+            let key = (conn, request.watcher_id);
+            let text = request.pattern.as_str();
             match self.watchers.prepare(key, namespace, text, &env.router.core.directory, &mut env.router.out.work) {
                 Ok(true) => self.start_watching(conn, namespace, request, env).map(Some),
                 Ok(false) => Ok(None),
@@ -74,7 +76,8 @@ impl Listings {
                 (ErrorCode::NotAllowed, format!("the pattern '{text}' cannot be watched: {reason}; {remedy}"))
             }
         })?;
-        let (key, directory) = ((conn, request.watcher_id), &env.router.core.directory);
+        let key = (conn, request.watcher_id);
+        let directory = &env.router.core.directory;
         let list = self.watchers.watch(key, namespace, (text, pattern), directory);
         let list = list.map_err(|limit| (ErrorCode::NotAllowed, limit))?;
         env.router.out.work.add(list.names().len() as u64);
@@ -84,7 +87,8 @@ impl Listings {
             self.watchers.close(key);
             return Err(broker_error);
         }
-        let (names, hash) = (names.iter().map(ToString::to_string).collect(), list.hash().to_owned());
+        let names = names.iter().map(ToString::to_string).collect();
+        let hash = list.hash().to_owned();
         Ok(ClientEvent::WatchStarted { request_id: request.request_id, watcher_id: request.watcher_id, names, hash })
     }
 

@@ -296,7 +296,8 @@ impl Watchers {
         let is_due = |due: Option<Mono>| due.is_some_and(|due| due <= now.mono);
         let is_regular = is_due(self.due);
         if is_regular {
-            (self.due, self.quiet_until) = (None, now.mono + ROUND_INTERVAL);
+            self.due = None;
+            self.quiet_until = now.mono + ROUND_INTERVAL;
         } else if !is_due(self.deletions_due) {
             return Vec::new();
         }
@@ -399,7 +400,8 @@ impl WatchedNamespace {
             let partitions = directory.partitions(&topic).unwrap_or(0);
             changed.extend((0..partitions).map(|index| topic.with_partition(index)));
         }
-        let (mut new, mut deleted) = (Vec::new(), BTreeSet::new());
+        let mut new = Vec::new();
+        let mut deleted = BTreeSet::new();
         for topic in changed {
             let name: Arc<str> = topic.to_string().into();
             let exists = is_listed(directory, &topic);

@@ -142,7 +142,8 @@ impl LayoutSessions {
     /// Replaces the time at which [`Self::pop_due`] returns the session.
     pub(super) fn set_due(&mut self, key: SessionKey, due: Option<Mono>) {
         let Some(session) = self.get_mut(key) else { return };
-        let (tenant, before) = (session.topic.tenant().clone(), std::mem::replace(&mut session.due, due));
+        let tenant = session.topic.tenant().clone();
+        let before = std::mem::replace(&mut session.due, due);
         if let Some(before) = before {
             remove_from(&mut self.scheduled, &tenant, &(before, key));
         }

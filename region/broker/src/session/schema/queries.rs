@@ -49,7 +49,8 @@ pub(crate) struct SchemaQueries {
 impl SchemaQueries {
     /// Holds a query for a version of a topic; returns false if too many are waiting.
     fn hold(&mut self, now: Now, conn: ConnId, (topic, version): (TopicName, u64), request: GetSchemaRequest) -> bool {
-        let (tenant, key) = (topic.tenant().clone(), keys::schema_version_key(&topic, version));
+        let tenant = topic.tenant().clone();
+        let key = keys::schema_version_key(&topic, version);
         let count = self.by_tenant.entry(tenant.clone()).or_default();
         if *count >= WAITING_MAX {
             return false;

@@ -148,7 +148,8 @@ impl Hosts {
         });
         env.router.out.effect(BrokerEffect::Client(ClientEffect::StartHost { conn, spec }));
         let backoff = self.restarts.remove(&id).map_or(BACKOFF_MIN, |(_, last)| BACKOFF_MAX.min(last * 2));
-        let (since, (clients, admin_requests)) = (env.now.mono, Default::default());
+        let since = env.now.mono;
+        let (clients, admin_requests) = Default::default();
         self.by_service.insert(id, conn);
         let mut host = Host {
             service,
@@ -359,7 +360,8 @@ impl Hosts {
         if self.due.is_none_or(|due| due > now) {
             return;
         }
-        (self.checked_at, self.due) = (now, (!self.is_empty()).then_some(now + CHECK_INTERVAL));
+        self.due = (!self.is_empty()).then_some(now + CHECK_INTERVAL);
+        self.checked_at = now;
         for (conn, host) in self.by_conn.iter_mut().filter(|(_, host)| !host.is_stopping) {
             host.update_role_quotas(*conn, env);
             let Host { service, topic, .. } = host;
@@ -392,7 +394,8 @@ impl Hosts {
 
     /// Starts services without a client, for their wills, expiry and dead-lettering, and because shards wait for each other.
     fn start_idle(&mut self, env: &mut SessionEnv<'_>) {
-        let (is_leader, mut wanted) = (env.router.core.leader == Some(env.router.core.options.node), Vec::new());
+        let is_leader = env.router.core.leader == Some(env.router.core.options.node);
+        let mut wanted = Vec::new();
         let mut services: Vec<_> = self.state_topics.keys().map(|(service, _)| service).collect();
         services.dedup();
         for service in services {

@@ -33,7 +33,8 @@ pub(super) fn missing(namespace: &NamespaceName) -> String {
 
 /// Whether this region serves the namespace now.
 pub(super) fn check_namespace(namespace: &NamespaceName, env: &SessionEnv<'_>) -> Result<(), NotHosted> {
-    let (directory, routing) = (&env.router.core.directory, env.router.core.consumer_routing(namespace));
+    let directory = &env.router.core.directory;
+    let routing = env.router.core.consumer_routing(namespace);
     let (refusal, reason) = match routing {
         _ if directory.namespace(namespace).is_none() => (Refusal::UnknownNamespace, missing(namespace)),
         _ if directory.tenant(namespace.tenant()).is_some_and(TenantInfo::is_suspended) => {

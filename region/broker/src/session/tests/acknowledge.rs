@@ -28,7 +28,8 @@ fn setup(kind: SubType) -> TestBroker {
 }
 
 fn up_to(fixture: &TestBroker, entry: u64) -> CommandAck {
-    let (ack_type, message_id) = (AckType::Cumulative as i32, vec![fixture.id(entry)]);
+    let ack_type = AckType::Cumulative as i32;
+    let message_id = vec![fixture.id(entry)];
     CommandAck { consumer_id: 1, ack_type, message_id, request_id: Some(9), ..CommandAck::default() }
 }
 
@@ -149,7 +150,8 @@ fn key_order_survives_a_negative_ack_if_the_feature_is_advertised() {
         fixture.subscribe(2, earliest(7, SubType::KeyShared));
         fixture.flow(2, 100);
         fixture.take_commands(2);
-        let (negative_acked, returned) = (vec![fixture.id(0)], vec![fixture.id(1)]);
+        let negative_acked = vec![fixture.id(0)];
+        let returned = vec![fixture.id(1)];
         fixture.send_command(2, CommandNegativeAck { consumer_id: 1, negative_acked, returned });
         let again = ["message 1 at 1 x"];
         assert_eq!(fixture.lines(2), if ordered_negative_ack { &[][..] } else { &again });

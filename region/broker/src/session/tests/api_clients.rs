@@ -176,7 +176,8 @@ fn a_returning_client_acknowledges_without_a_consumer() {
     open(&mut fixture, 3);
     let mut ack = |conn, subscription: &str| {
         let ids = vec![AckedId { position: sent[0].position, ack_set: Vec::new() }];
-        let (topic, subscription) = (TOPIC.to_owned(), subscription.to_owned());
+        let topic = TOPIC.to_owned();
+        let subscription = subscription.to_owned();
         request(
             &mut fixture,
             conn,
@@ -235,7 +236,8 @@ fn topics_are_listed_by_a_pattern_that_the_broker_can_evaluate() {
     let record = tenancy::PartitionedRecord { partitions: 2, properties: BTreeMap::new(), created_ms: None };
     fixture.put(tenancy::keys::partitioned_key(&parts), &record);
     let mut list = |namespace: &str, pattern: &str| {
-        let (namespace, domain) = (base::NamespaceName::parse(namespace).unwrap(), base::Domain::Persistent);
+        let namespace = base::NamespaceName::parse(namespace).unwrap();
+        let domain = base::Domain::Persistent;
         let topics = ListTopicsRequest { pattern: format!("{namespace}/{pattern}"), namespace, domain };
         match request(&mut fixture, 1, ClientRequest::ListTopics(Box::new(topics))).remove(0) {
             ClientEvent::Topics(outcome) => outcome.map_err(|(code, _)| code),
@@ -305,7 +307,8 @@ fn a_host_fences_earlier_hosts_and_its_own_lost_session_but_no_other_consumer() 
 
 #[test]
 fn topics_with_backlogs_fill_the_window_in_turn() {
-    let (mut fixture, text) = (opened(1), "x".repeat(1 << 20));
+    let mut fixture = opened(1);
+    let text = "x".repeat(1 << 20);
     let mut delivered = Vec::new();
     for id in 2..5 {
         let topic = format!("{TOPIC}-{id}");

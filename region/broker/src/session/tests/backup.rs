@@ -98,7 +98,8 @@ fn a_backup_does_not_count_against_the_tenant_and_outlasts_its_suspension() {
     let mut fixture = in_use();
     let limits = json!({ "maxConsumers": 2, "maxSubscriptionsPerTopic": 2, "maxConnections": 2 });
     set_limits(&mut fixture, limits, &json!({ "max_consumers_per_topic": 2 }));
-    let (backup, app) = (fixture.log_in("super"), fixture.log_in("boss"));
+    let backup = fixture.log_in("super");
+    let app = fixture.log_in("boss");
     fixture.subscribe(backup, backup_reader());
     assert_eq!(fixture.try_consume(app, 1, "second"), Ok(()));
     set_limits(&mut fixture, json!({ "suspended": true }), &json!({}));

@@ -47,7 +47,8 @@ fn clients_receive_the_same_with_and_without_batching() {
         fixture.flow(2, 10);
         fixture.take_commands(2);
         fixture.hold_storage = true;
-        let (good, cut) = (body(3), body(3).slice(..12));
+        let good = body(3);
+        let cut = body(3).slice(..12);
         let close = frame(CommandCloseProducer { producer_id: 1, request_id: 9, ..Default::default() }, None);
         let later = vec![send(2, &good), send(3, &cut), send(4, &good), close];
         send_frames(&mut fixture, vec![send(1, &good)]);
@@ -68,7 +69,9 @@ fn clients_receive_the_same_with_and_without_batching() {
 
 #[test]
 fn a_message_after_a_rejected_one_does_not_keep_its_buffer_alive() {
-    let (mut fixture, before, after) = (setup(), body(3), body(3));
+    let mut fixture = setup();
+    let before = body(3);
+    let after = body(3);
     send_frames(&mut fixture, vec![send(1, &before), send(2, &body(3).slice(..12)), send(3, &after)]);
     assert_eq!((before.is_unique(), after.is_unique()), (false, true));
     fixture.release_storage();
@@ -78,7 +81,8 @@ fn a_message_after_a_rejected_one_does_not_keep_its_buffer_alive() {
 #[test]
 fn a_producer_that_is_far_ahead_of_the_disk_is_slowed_and_gets_every_receipt() {
     for (count, bytes) in [(20_000, 10), (20, 4 << 20)] {
-        let (mut fixture, body) = (setup(), body(bytes));
+        let mut fixture = setup();
+        let body = body(bytes);
         send_frames(&mut fixture, (1..=count).map(|number| send(number, &body)).collect());
         fixture.advance(Duration::from_millis(20));
         assert!(fixture.lines(1).is_empty() && fixture.paused.contains(&1));

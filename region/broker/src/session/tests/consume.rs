@@ -23,7 +23,8 @@ fn setup(connections: u64, set: impl FnOnce(&mut Policies)) -> TestBroker {
 }
 
 fn to(request_id: u64, topic: &str, subscription: &str) -> CommandSubscribe {
-    let (topic, subscription) = (topic.to_owned(), subscription.to_owned());
+    let topic = topic.to_owned();
+    let subscription = subscription.to_owned();
     CommandSubscribe { topic, subscription, ..earliest(request_id, SubType::Shared) }
 }
 

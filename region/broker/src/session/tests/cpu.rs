@@ -30,7 +30,8 @@ fn time_on_any_thread_is_billed_to_the_tenant_of_its_connection() {
 #[test]
 fn a_long_conversion_pauses_its_subscription_for_the_other_tenants_share() {
     for (weight, pause_ms) in [(1, 40), (4, 10)] {
-        let (mut fixture, topic) = (two_tenants(), TopicName::parse(TOPIC).unwrap());
+        let mut fixture = two_tenants();
+        let topic = TopicName::parse(TOPIC).unwrap();
         fixture.put(keys::tenant_key(&acme()), &json!({ "shareWeight": weight }));
         fixture.subscribe(1, earliest(9, SubType::Exclusive));
         fixture.take_commands(1);

@@ -61,7 +61,8 @@ fn producers_and_consumers_stay_until_the_last_role_loses_its_grant() {
 #[test]
 fn revoking_the_tokens_of_a_further_role_ends_the_connection() {
     let mut fixture = TestBroker::with_auth();
-    let (with, without) = (working(&mut fixture, &["alice", "bob"]), working(&mut fixture, &["alice"]));
+    let with = working(&mut fixture, &["alice", "bob"]);
+    let without = working(&mut fixture, &["alice"]);
     fixture.revoke(&RevocationTarget::Subject("bob".to_owned()), &Revocation::default());
     fixture.advance(SOON);
     assert!(fixture.connect_error(with).1.contains("all tokens of 'bob' are revoked"));

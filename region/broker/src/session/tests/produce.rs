@@ -35,7 +35,8 @@ fn a_producer_has_the_name_that_it_gives_or_one_of_its_own() {
     assert_eq!(fixture.lines(1), ["producer 11 orders"]);
     fixture.produce(2, named(12, ""));
     fixture.produce(3, CommandProducer { request_id: 13, ..CommandProducer::default() });
-    let (second, third) = (fixture.lines(2).remove(0), fixture.lines(3).remove(0));
+    let second = fixture.lines(2).remove(0);
+    let third = fixture.lines(3).remove(0);
     assert!(second.starts_with("producer 12 east-"), "{second}");
     assert!(third.starts_with("producer 13 east-"), "{third}");
     assert_ne!(second.split(' ').next_back(), third.split(' ').next_back());
@@ -189,7 +190,8 @@ fn invalid_producer_requests_are_rejected() {
 #[test]
 fn of_a_partitioned_topic_only_the_partitions_take_producers() {
     let mut fixture = setup(1, |policies| {
-        let (topic_type, default_num_partitions) = (Some("partitioned".to_owned()), Some(2));
+        let topic_type = Some("partitioned".to_owned());
+        let default_num_partitions = Some(2);
         policies.auto_topic_creation =
             Some(AutoTopicCreation { allow_auto_topic_creation: true, topic_type, default_num_partitions });
     });

@@ -93,7 +93,8 @@ fn verified_original_credentials_override_the_principal_named_by_the_proxy() {
 #[test]
 fn the_client_behind_a_proxy_renews_its_credentials_and_the_proxy_need_not() {
     let mut fixture = TestBroker::with_proxies(true);
-    let (mut short, mut proxy) = (claims("alice"), claims("proxy"));
+    let mut short = claims("alice");
+    let mut proxy = claims("proxy");
     short["exp"] = (fixture.now.wall_ms / 1000 + 90).into();
     proxy["exp"] = (fixture.now.wall_ms / 1000 + 30).into();
     let conn = fixture.try_log_in(CommandConnect { auth_data: Some(token_of(&proxy)), ..forwarding("alice", &short) });

@@ -107,7 +107,8 @@ impl Scenario {
     fn send_random(&mut self) {
         let index = usize::try_from(self.rng.below(CLIENTS)).unwrap();
         self.requests += 1;
-        let (request_id, topic) = (self.requests, self.pick(&TOPICS));
+        let request_id = self.requests;
+        let topic = self.pick(&TOPICS);
         let client = &mut self.clients[index];
         let producer = self.rng.pick(&Vec::from_iter(client.producers.keys().copied())).copied();
         let consumer = self.rng.pick(&Vec::from_iter(client.consumers.iter().copied())).copied();
@@ -180,7 +181,8 @@ impl Scenario {
     fn acknowledge(&mut self, index: usize) {
         let Some((consumer_id, id)) = self.clients[index].received.pop() else { return };
         if self.clients[index].consumers.contains(&consumer_id) {
-            let (message_id, request_id) = (vec![id], Some(self.requests));
+            let message_id = vec![id];
+            let request_id = Some(self.requests);
             let ack_type = i32::from(self.rng.one_in(3));
             let ack = CommandAck { consumer_id, ack_type, message_id, request_id, ..CommandAck::default() };
             self.request(index, Awaited::Ack(consumer_id), ack);
@@ -245,7 +247,8 @@ impl Scenario {
     }
 
     fn change_policies(&mut self) {
-        let (deduplication, hard) = (self.rng.one_in(2), self.rng.below(4));
+        let deduplication = self.rng.one_in(2);
+        let hard = self.rng.below(4);
         self.fixture.set_policies(|policies| {
             policies.deduplication_enabled = Some(deduplication);
             match hard {
@@ -255,7 +258,8 @@ impl Scenario {
                     policies.namespace_publish_rate = Some(rate);
                 }
                 2 => {
-                    let (limit_bytes, policy) = (Some(200), BacklogPolicy::ProducerRequestHold);
+                    let limit_bytes = Some(200);
+                    let policy = BacklogPolicy::ProducerRequestHold;
                     let quota = BacklogQuota { limit_bytes, limit_s: None, policy };
                     policies.backlog_quotas.insert(BacklogQuotaType::DestinationStorage, quota);
                 }
@@ -381,7 +385,9 @@ impl Scenario {
                 assert!(sub.consumers.is_empty() && sub.is_durable, "{name}: {sub:?} {:#?}", self.log);
             }
         }
-        let (max_producers, max_consumers, max_connections) = (Some(1), Some(1), Some(1));
+        let max_producers = Some(1);
+        let max_consumers = Some(1);
+        let max_connections = Some(1);
         self.fixture.set_tenant(&TenantInfo { max_producers, max_consumers, max_connections, ..TenantInfo::default() });
         self.fixture.set_policies(|_| ());
         self.fixture.connect(99);

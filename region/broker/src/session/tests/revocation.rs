@@ -30,7 +30,8 @@ fn active_client(fixture: &mut TestBroker, role: &str) -> u64 {
 fn a_revoked_permission_closes_producers_and_consumers_with_a_reason() {
     let mut fixture = TestBroker::with_auth();
     fixture.grant(&["alice", "bob"]);
-    let (alice, bob) = (active_client(&mut fixture, "alice"), active_client(&mut fixture, "bob"));
+    let alice = active_client(&mut fixture, "alice");
+    let bob = active_client(&mut fixture, "bob");
     fixture.grant(&["bob"]);
     fixture.advance(SOON);
     let received = fixture.take_commands(alice);
@@ -55,7 +56,8 @@ fn a_waiting_producer_is_rejected_when_its_permission_is_revoked() {
     for access in [ProducerAccessMode::Shared, ProducerAccessMode::WaitForExclusive] {
         let mut fixture = TestBroker::with_auth();
         fixture.grant(&["alice", "bob"]);
-        let (alice, bob) = (fixture.log_in("alice"), fixture.log_in("bob"));
+        let alice = fixture.log_in("alice");
+        let bob = fixture.log_in("bob");
         fixture.dead.insert(alice); // Her liveness check is still undecided.
         for (conn, request_id, access) in [(alice, 70, ProducerAccessMode::Shared), (bob, 71, access)] {
             let command = CommandProducer {

@@ -212,7 +212,8 @@ fn layouts_wait_while_the_connection_is_full() {
     fixture.stuck.insert(1);
     (0..10).for_each(|id| fixture.send_command(1, lookup(id, TOPIC)));
     fixture.advance(SECOND);
-    let (conn, sent) = (ConnId(1), fixture.lines(1).len());
+    let conn = ConnId(1);
+    let sent = fixture.lines(1).len();
     let bytes = fixture.broker.out.outstanding(conn);
     assert!(sent < 10 && bytes < WINDOW_BYTES + (1 << 20), "{sent} layouts, {bytes} bytes");
     fixture.stuck.remove(&1);

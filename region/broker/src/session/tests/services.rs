@@ -67,7 +67,8 @@ fn with_client() -> TestBroker {
 }
 
 fn create(fixture: &mut TestBroker, topic: &str) -> bool {
-    let (topic, op) = (TopicName::parse(topic).unwrap(), TopicOp::Create { properties: [].into() });
+    let topic = TopicName::parse(topic).unwrap();
+    let op = TopicOp::Create { properties: [].into() };
     !matches!(fixture.command(AdminCommand::Topic { topic, op })[0], AdminReply::Failed(_))
 }
 
@@ -173,7 +174,8 @@ fn a_takeover_inherits_the_place_of_its_predecessor_in_the_quota() {
 #[test]
 fn only_a_token_of_the_same_role_extends_a_connection() {
     for (role, is_accepted) in [("alice", true), ("boss", false)] {
-        let (mut fixture, mut claims) = (with_client(), claims(role));
+        let mut fixture = with_client();
+        let mut claims = claims(role);
         claims["exp"] = (claims["exp"].as_u64().unwrap() + 100).into();
         let token = Credentials { data: token_of(&claims), ..Default::default() };
         send_from_host(&mut fixture, HostRequest::RenewCredentials(ConnId(1), Box::new(token)));

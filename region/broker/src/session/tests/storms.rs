@@ -53,7 +53,8 @@ fn a_retry_loop_gets_a_hundred_errors_a_second_and_other_tenants_are_not_delayed
         fixture.advance(Duration::from_millis(1));
     }
     assert!((398..=401).contains(&errors), "{errors}");
-    let (topic, producer_name) = (OTHER.to_owned(), Some("x".repeat(300)));
+    let topic = OTHER.to_owned();
+    let producer_name = Some("x".repeat(300));
     fixture.produce(2, CommandProducer { producer_id: 2, topic, producer_name, ..Default::default() });
     assert_eq!(count(&fixture.lines(2), "NotAllowed"), 1);
 }
@@ -106,7 +107,8 @@ fn concurrent_topic_creations_do_not_exceed_the_limit() {
 #[test]
 fn metadata_requests_create_no_more_partitioned_topics_than_the_limit() {
     let mut fixture = limited(&json!({ "maxTopics": 10 }));
-    let (topic_type, default_num_partitions) = (Some("partitioned".to_owned()), Some(2));
+    let topic_type = Some("partitioned".to_owned());
+    let default_num_partitions = Some(2);
     let creation = AutoTopicCreation { allow_auto_topic_creation: true, topic_type, default_num_partitions };
     fixture.set_policies(|policies| policies.auto_topic_creation = Some(creation));
     for number in 0..50 {
@@ -172,7 +174,8 @@ fn unsent_bytes_of_a_stuck_consumer_are_reported_for_its_tenant() {
 
 #[test]
 fn only_a_tenant_with_stuck_consumers_gets_narrow_windows() {
-    let (mut out, piece) = (Outbox::new(), bytes::Bytes::from(vec![0; GRAIN_BYTES as usize]));
+    let mut out = Outbox::new();
+    let piece = bytes::Bytes::from(vec![0; GRAIN_BYTES as usize]);
     let mut fill = |conn, class| {
         out.open_window(ConnId(conn), Protocol::plaintext(&pulsar_protocol::Pulsar, 21));
         out.set_class(ConnId(conn), SchedulingClass(class));

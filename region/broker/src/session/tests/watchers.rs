@@ -133,7 +133,8 @@ fn a_deletion_is_reported_before_the_client_reconnects() {
 fn the_hash_is_that_of_a_listing_and_a_list_that_the_client_has_is_not_sent_again() {
     let mut fixture = setup();
     let listed = |fixture: &mut TestBroker| {
-        let (namespace, topics_pattern) = ("acme/orders".to_owned(), Some("acme/orders/[ac]".to_owned()));
+        let namespace = "acme/orders".to_owned();
+        let topics_pattern = Some("acme/orders/[ac]".to_owned());
         fixture.send_command(1, CommandGetTopicsOfNamespace { namespace, topics_pattern, ..Default::default() });
         match &fixture.take_commands(1)[..] {
             [Command::GetTopicsOfNamespaceResponse(list)] => list.topics_hash.clone(),
@@ -178,7 +179,8 @@ fn a_thousand_new_topics_are_sent_in_one_update() {
 #[test]
 fn an_unauthorized_watcher_gets_an_error_and_no_updates_until_granted_again() {
     let mut fixture = TestBroker::with_auth();
-    let (alice, boss) = (fixture.log_in("alice"), fixture.log_in("boss"));
+    let alice = fixture.log_in("alice");
+    let boss = fixture.log_in("boss");
     for conn in [alice, boss] {
         fixture.send_command(conn, watch(7, ".*"));
         fixture.send_command(conn, watch(8, "a"));

@@ -71,7 +71,9 @@ fn log_entries(broker: &mut TestBroker) -> u64 {
 
 /// The number of entries that a new compacted reader gets.
 fn read_compacted(broker: &mut TestBroker, conn: u64) -> usize {
-    let (subscription, read_compacted, durable) = (format!("reader-{conn}"), Some(true), Some(false));
+    let subscription = format!("reader-{conn}");
+    let read_compacted = Some(true);
+    let durable = Some(false);
     broker.connect(conn);
     broker.subscribe(
         conn,
@@ -160,7 +162,8 @@ fn a_requested_run_of_a_compacted_topic_continues_after_a_restart() {
     let mut broker = fixture(|_| ());
     compact(&mut broker);
     put(&mut broker, "a=1 a=2 b=1");
-    let (others, now) = ([OwnerId(9_001), OwnerId(9_002)], broker.now.mono);
+    let others = [OwnerId(9_001), OwnerId(9_002)];
+    let now = broker.now.mono;
     others.into_iter().for_each(|other| broker.broker.limits.key_indexes.admit_run(now, other).unwrap());
     assert_eq!(compact(&mut broker), RunState::Running);
     broker.restart();
@@ -211,11 +214,13 @@ fn a_topic_with_the_cursor_of_an_earlier_version_migrates() {
     put(&mut broker, "a=1 a=2");
     let now = broker.now;
     let log = &mut loaded(&mut broker).path.log;
-    let (first, properties) = (log.chain().first(), BTreeMap::new());
+    let first = log.chain().first();
+    let properties = BTreeMap::new();
     log.create_cursor(topic::log::requests::Requester::Log, now, "__compaction", first, properties);
     put(&mut broker, "b=1 b=2");
     broker.restart();
-    let (others, now) = ([OwnerId(9_001), OwnerId(9_002)], broker.now.mono);
+    let others = [OwnerId(9_001), OwnerId(9_002)];
+    let now = broker.now.mono;
     others.into_iter().for_each(|other| broker.broker.limits.key_indexes.admit_run(now, other).unwrap());
     assert_eq!(status(&mut broker), RunState::Running);
     broker.advance(60 * SECOND);

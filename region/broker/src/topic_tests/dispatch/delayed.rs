@@ -178,7 +178,8 @@ fn changes_reach_the_other_region_in_both_directions_also_after_an_outage() {
     publish_after(&mut regions.brokers[EAST], 0, 20, "cancelled");
     publish_after(&mut regions.brokers[EAST], 1, 21, "moved");
     regions.settle();
-    let (east, west) = (ids(&mut regions.brokers[EAST]), ids(&mut regions.brokers[WEST]));
+    let east = ids(&mut regions.brokers[EAST]);
+    let west = ids(&mut regions.brokers[WEST]);
     reschedule(&mut regions.brokers[WEST], west[1], 40);
     regions.settle();
     assert_eq!(
@@ -235,7 +236,8 @@ fn a_node_that_was_suspended_waits_briefly_before_it_releases_messages() {
     let mut broker = fixture();
     consume(&mut broker, 2, "s");
     publish_after(&mut broker, 0, 5, "due");
-    (broker.now.mono, broker.now.wall_ms) = (broker.now.mono + 8 * SECOND, broker.now.wall_ms + 8_000);
+    broker.now.mono = broker.now.mono + 8 * SECOND;
+    broker.now.wall_ms = broker.now.wall_ms + 8_000;
     broker.advance(SECOND / 10);
     assert!(broker.lines(2).is_empty());
     broker.advance(SECOND / 5);

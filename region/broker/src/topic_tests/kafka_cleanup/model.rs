@@ -53,7 +53,8 @@ impl Model {
         let config = |name| partition.number(name).unwrap();
         let retention_ms = Some(config("retention.ms")).filter(|ms| *ms > 0 && partition.has_policy("delete"));
         for offset in 0..self.0.len() {
-            let (is_superseded, record) = (self.is_superseded(offset), &mut self.0[offset]);
+            let is_superseded = self.is_superseded(offset);
+            let record = &mut self.0[offset];
             record.may_be_removed |= retention_ms.is_some_and(|ms| now_ms - record.stored_ms >= ms);
             let cleanable_ms = record.stored_ms + config("min.compaction.lag.ms");
             if partition.has_policy("compact") && now_ms >= cleanable_ms {
@@ -81,7 +82,8 @@ impl Model {
 
 fn run_random(seed: u64) {
     let configs = "cleanup.policy=compact retention.ms=3600000 min.compaction.lag.ms=0 delete.retention.ms=1200000";
-    let (mut partition, mut model) = (Partition::new(seed.is_multiple_of(2), configs), Model::default());
+    let mut partition = Partition::new(seed.is_multiple_of(2), configs);
+    let mut model = Model::default();
     let mut rng = Rng::new(seed);
     model.produce(&mut partition, b'a', false);
     for _ in 0..120 {

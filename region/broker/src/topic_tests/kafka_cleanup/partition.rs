@@ -108,7 +108,8 @@ impl Partition {
     pub(super) fn produce(&mut self, record: &Record<'_>) -> Result<u64, ErrorCode> {
         let mut batch = Builder::default();
         batch.push(record);
-        let (format, body) = (EntryFormat::Kafka, batch.finish(None));
+        let format = EntryFormat::Kafka;
+        let body = batch.finish(None);
         let highest_sequence_id = record.key.is_none().then_some(HAS_KEYLESS_RECORD);
         let publish = PublishRequest { producer_id: 0, sequence_id: 0, highest_sequence_id, format, body, txn: None };
         match self.request(ClientRequest::Publish(publish))[..] {
@@ -137,7 +138,8 @@ impl Partition {
         let mut fetched = Vec::new();
         for event in self.request(ClientRequest::Flow { consumer_id: 9, messages: 1_000 }) {
             let ClientEvent::Stored(stored) = event else { panic!("{event:?}") };
-            let (offset, mut bytes) = (StoredHead::decode(&stored.data.head).unwrap().first_index(), BytesMut::new());
+            let offset = StoredHead::decode(&stored.data.head).unwrap().first_index();
+            let mut bytes = BytesMut::new();
             let rest = append_shared(&stored.data, &stored.live, stored.is_compacted, &mut bytes).unwrap();
             bytes.extend_from_slice(&rest);
             let batch = Batch::parse(&bytes).unwrap();

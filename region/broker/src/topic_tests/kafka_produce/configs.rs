@@ -37,7 +37,8 @@ fn an_idle_topic_deletes_its_records_soon_after_the_retention_time_and_never_bef
         [(2, None, 5), (90, None, 101), (90, Some("1000"), 92), (3_600, None, 3_901), (3_600, Some("1"), 3_602)];
     for (seconds, segment_ms, gone_after) in cases {
         for is_set_first in [true, false] {
-            let (mut broker, retention) = (fixture(false), Retention::exact(Some(u64::from(seconds) * 1_000), None));
+            let mut broker = fixture(false);
+            let retention = Retention::exact(Some(u64::from(seconds) * 1_000), None);
             let configs = Vec::from_iter(segment_ms.map(|ms| ("segment.ms", ms)));
             if is_set_first {
                 configure(&mut broker, retention, &configs);
@@ -70,7 +71,8 @@ fn retention_by_size_deletes_segments_of_the_configured_size() {
 
 /// Stores a batch whose timestamp is so many seconds in the future, and lets its ledger end.
 fn send_ahead(broker: &mut TestBroker, seconds: u64) {
-    let (mut batch, timestamp_ms) = (Builder::default(), (broker.now.wall_ms + 1_000 * seconds).cast_signed());
+    let mut batch = Builder::default();
+    let timestamp_ms = (broker.now.wall_ms + 1_000 * seconds).cast_signed();
     batch.push(&Record { timestamp_ms, key: Some(b"k"), value: Some(b"v"), ..Record::default() });
     send(broker, [batch.finish(None)]);
     broker.advance(20 * SECOND);
@@ -78,7 +80,8 @@ fn send_ahead(broker: &mut TestBroker, seconds: u64) {
 
 #[test]
 fn retention_by_time_counts_from_a_future_timestamp_also_after_a_restart() {
-    let (minute, by_size) = (Retention::exact(Some(60_000), None), Retention::exact(Some(60_000), Some(1)));
+    let minute = Retention::exact(Some(60_000), None);
+    let by_size = Retention::exact(Some(60_000), Some(1));
     let append_time = [("message.timestamp.type", "LogAppendTime")];
     for (retention, configs, first) in [(minute, &[][..], 1), (by_size, &[][..], 3), (minute, &append_time[..], 3)] {
         let mut broker = fixture(false);
@@ -96,7 +99,8 @@ fn retention_by_time_counts_from_a_future_timestamp_also_after_a_restart() {
 
 #[test]
 fn kafka_records_count_from_their_timestamps_in_any_topic_and_other_messages_only_with_kafka_configs() {
-    let (minute, compact) = (Retention::new(1, -1), [("cleanup.policy", "compact,delete")]);
+    let minute = Retention::new(1, -1);
+    let compact = [("cleanup.policy", "compact,delete")];
     // The configs are set afterwards. Then come the seconds ahead of a Kafka record and of a Pulsar batch, and the first offset.
     let cases =
         [(None, 3_000, 0, 0), (None, 0, 3_000, 4), (Some(&[][..]), 0, 3_000, 1), (Some(&compact[..]), 0, 3_000, 1)];
@@ -111,7 +115,8 @@ fn kafka_records_count_from_their_timestamps_in_any_topic_and_other_messages_onl
         if let Some(configs) = configs {
             configure(&mut broker, minute, configs);
             broker.set_policies(|policies| {
-                (policies.retention, policies.compaction_threshold_bytes) = (Some(minute), configs.first().map(|_| 1))
+                policies.retention = Some(minute);
+                policies.compaction_threshold_bytes = configs.first().map(|_| 1);
             });
         }
         [3_030, 60].map(|seconds| {
@@ -133,7 +138,8 @@ fn a_future_timestamp_counts_after_a_crash_just_behind_its_fsync() {
         super::publish_as_pulsar_client(&mut broker);
         // The topic has no cursor ledger yet, so it can store nothing but the batch.
         broker.hold_meta = true;
-        let (mut batch, timestamp_ms) = (Builder::default(), (broker.now.wall_ms + 3_000_000).cast_signed());
+        let mut batch = Builder::default();
+        let timestamp_ms = (broker.now.wall_ms + 3_000_000).cast_signed();
         batch.push(&Record { timestamp_ms, value: Some(b"v"), ..Record::default() });
         assert_eq!(send(&mut broker, [batch.finish(None)]), [Ok(Some(1))]);
         restart(&mut broker);

@@ -43,9 +43,12 @@ impl Frame {
 
     /// `None` if it is truncated or of an unknown kind.
     pub(super) fn decode(mut input: &[u8]) -> Option<Self> {
-        let (kind, batch, mut items) = (input.try_get_u8().ok()?, input.try_get_u64().ok()?, Vec::new());
+        let kind = input.try_get_u8().ok()?;
+        let batch = input.try_get_u64().ok()?;
+        let mut items = Vec::new();
         while !input.is_empty() {
-            let (key, value) = (take(&mut input)?.to_vec(), take(&mut input)?.to_vec());
+            let key = take(&mut input)?.to_vec();
+            let value = take(&mut input)?.to_vec();
             items.push(Item { key, value, time_ms: input.try_get_u64().ok()? });
         }
         match kind {

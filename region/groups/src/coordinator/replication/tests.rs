@@ -72,7 +72,8 @@ impl Pair {
 #[test]
 fn i1_a_region_that_is_not_behind_has_all_offsets_durably() {
     for seed in 0..100 {
-        let (mut rng, mut pair) = (Rng::new(seed), Pair::new());
+        let mut rng = Rng::new(seed);
+        let mut pair = Pair::new();
         for _ in 0..200 {
             let any = usize::try_from(rng.below(pair.network.len().max(1) as u64)).unwrap();
             match rng.below(14) {
@@ -80,7 +81,8 @@ fn i1_a_region_that_is_not_behind_has_all_offsets_durably() {
                 1 => pair.regions[1].0.is_stalled ^= true,
                 2 => pair.network.truncate(any),
                 3 => {
-                    let (topic, offset) = (*rng.pick(&["a", "b", "c"]).unwrap(), rng.below(99).cast_signed());
+                    let topic = *rng.pick(&["a", "b", "c"]).unwrap();
+                    let offset = rng.below(99).cast_signed();
                     pair.regions[0].0.call(commit(&Member::default(), -1, &[topic], offset)).unwrap();
                 }
                 _ if any < pair.network.len() => pair.deliver(any),

@@ -27,7 +27,8 @@ fn add(fixture: &mut Fixture, txns: &mut TxnOffsets, txn: TxnId, generation: i32
 
 #[test]
 fn a_former_member_commits_nothing() {
-    let (mut fixture, mut txns) = (Fixture::new(), TxnOffsets::default());
+    let mut fixture = Fixture::new();
+    let mut txns = TxnOffsets::default();
     assert_eq!(add(&mut fixture, &mut txns, TxnId::default(), 3, 1), Some(Err(GroupError::UnknownMember)));
     assert!(fixture.coordinator.are_stable("g", None));
 }
@@ -50,7 +51,8 @@ fn only_a_subscribed_group_keeps_the_partitions_in_which_it_has_no_offset() {
 
 #[test]
 fn i4_an_older_connection_is_refused() {
-    let (mut fixture, mut txns) = (Fixture::new(), TxnOffsets::default());
+    let mut fixture = Fixture::new();
+    let mut txns = TxnOffsets::default();
     add(&mut fixture, &mut txns, TxnId::default(), -1, 2).unwrap().unwrap();
     assert_eq!(add(&mut fixture, &mut txns, TxnId::default(), -1, 1), Some(Err(GroupError::Unavailable)));
 }
@@ -58,10 +60,14 @@ fn i4_an_older_connection_is_refused() {
 #[test]
 fn offsets_follow_the_outcome_through_crashes() {
     for seed in 0..30 {
-        let (mut fixture, mut txns, mut rng) = (Fixture::new(), TxnOffsets::default(), Rng::new(seed));
-        let (mut pending, mut committed) = (BTreeMap::new(), Vec::new());
+        let mut fixture = Fixture::new();
+        let mut txns = TxnOffsets::default();
+        let mut rng = Rng::new(seed);
+        let mut pending = BTreeMap::new();
+        let mut committed = Vec::new();
         for offset in 0..200 {
-            let (txn, is_lost) = (TxnId { coordinator: 1, sequence: rng.below(3) }, rng.one_in(4));
+            let txn = TxnId { coordinator: 1, sequence: rng.below(3) };
+            let is_lost = rng.one_in(4);
             fixture.is_stalled = is_lost;
             if !is_lost && rng.one_in(6) {
                 fixture.call(commit(-1, offset)).unwrap();
@@ -82,7 +88,8 @@ fn offsets_follow_the_outcome_through_crashes() {
             }
             if is_lost || rng.one_in(5) {
                 fixture.restart();
-                (txns, fixture.is_stalled) = (TxnOffsets::open(&fixture.coordinator), false);
+                txns = TxnOffsets::open(&fixture.coordinator);
+                fixture.is_stalled = false;
             }
             assert_eq!(fixture.offsets(), committed, "seed {seed}");
             let lowest = pending.values().chain(&committed).min().map(|offset| (None, offset.cast_unsigned()));
@@ -102,7 +109,8 @@ fn offsets_follow_the_outcome_through_crashes() {
 
 #[test]
 fn a_share_group_that_took_the_name_during_a_transaction_can_be_deleted() {
-    let (mut fixture, mut txns) = (Fixture::new(), TxnOffsets::default());
+    let mut fixture = Fixture::new();
+    let mut txns = TxnOffsets::default();
     add(&mut fixture, &mut txns, TxnId::default(), -1, 2).unwrap().unwrap();
     fixture.call(GroupOp::Share(ShareOp::AddTopics(["t".to_owned()].into()))).unwrap();
     txns.end(TxnId::default(), Decision::Commit, &mut fixture.coordinator, &fixture.topics, fixture.now);

@@ -52,7 +52,8 @@ pub(super) fn respond(
 
 impl World {
     fn lose(&mut self, node: u64, ledger: u64, entries: impl IntoIterator<Item = i64>) {
-        let (node, ledger) = (NodeId(node), LedgerId(ledger));
+        let node = NodeId(node);
+        let ledger = LedgerId(ledger);
         for entry in entries {
             self.bookies.get_mut(&node).unwrap().remove(&(ledger, EntryId(entry)));
         }

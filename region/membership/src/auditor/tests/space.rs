@@ -16,7 +16,10 @@ pub(super) fn refuse(
     match left.checked_sub(1) {
         Some(less) => *left = less,
         None => {
-            let (id, ledger, entry, outcome) = (*id, *ledger, *entry, AddOutcome::ReadOnly);
+            let id = *id;
+            let ledger = *ledger;
+            let entry = *entry;
+            let outcome = AddOutcome::ReadOnly;
             return Some(BookieResponse::Added { id, ledger, entry, outcome });
         }
     }

@@ -71,7 +71,8 @@ fn jobs_run_in_parallel_and_divide_a_set_rate() {
     [2, 3].into_iter().for_each(|node| world.start_worker(node, 1));
     world.ledger(100, &nodes([1, 2, 3]), 1);
     for (limit, jobs) in [(None, 2 * JOBS_PER_WORKER), (Some(60 << 20), 3), (Some(1_000), 1)] {
-        let (mut assignments, mut out) = (Assignments::default(), Outbox::new());
+        let mut assignments = Assignments::default();
+        let mut out = Outbox::new();
         for number in 0..20 {
             let work = Work::Refill { bookie: NodeId(2 + number / 10), loss: 1, missing: Vec::new() };
             let job = Job { ledger: LedgerId(number), metadata: world.metadata(100), version: 1, work };

@@ -50,7 +50,8 @@ impl World {
     /// A node dies, and the controller decides once, with no time passing.
     fn kill(&mut self, dead: u64) {
         self.set_alive(dead, false);
-        let (mut controller, mut fx) = (Controller::new(NodeId(1), OwnerId(9)), Effects::new());
+        let mut controller = Controller::new(NodeId(1), OwnerId(9));
+        let mut fx = Effects::new();
         let mut tell = |input| controller.handle(self.now, input, &self.view, &mut fx);
         for (node, ..) in self.view.nodes() {
             tell(ControllerInput::PeerUp { node, incarnation: 1 });
@@ -93,7 +94,8 @@ fn an_isolated_namespace_goes_to_its_secondary_and_comes_back_and_others_stay_of
 
 #[test]
 fn secondaries_join_while_fewer_primaries_have_room_than_the_policy_wants() {
-    let (mut world, vip) = (World::of_nodes(4), named("vip/a"));
+    let mut world = World::of_nodes(4);
+    let vip = named("vip/a");
     world.isolate(("n[34]", "n2:8080"), 2, "changed");
     assert_eq!(world.view.allowed(&vip), [3, 4].map(NodeId));
     world.read_only = Some(NodeId(4));

@@ -146,7 +146,8 @@ async fn write_everywhere(region: &Region, readers: RangeInclusive<u64>) {
     let mut writers = JoinSet::new();
     for first in 0..WRITERS {
         let node = 1 + first % 3;
-        let (handle, reads) = (region.node(node), readers.contains(&node));
+        let handle = region.node(node);
+        let reads = readers.contains(&node);
         writers.spawn(async move {
             for number in (first..WRITES).step_by(usize::try_from(WRITERS).unwrap()) {
                 let mut response = put(&handle, number).await;

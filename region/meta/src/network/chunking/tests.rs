@@ -22,7 +22,8 @@ fn i1_a_request_is_whole_or_nothing() {
 
 #[test]
 fn i2_the_oldest_unfinished_request_makes_way() {
-    let (reassembler, half) = (Reassembler::default(), PEER_MESSAGE_BYTES_MAX - 1);
+    let reassembler = Reassembler::default();
+    let half = PEER_MESSAGE_BYTES_MAX - 1;
     for number in 0..3 {
         assert_eq!(reassembler.push(&chunk(1, number, 0, PEER_MESSAGE_BYTES_MAX, half)), Ok(None));
     }

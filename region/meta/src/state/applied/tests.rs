@@ -75,7 +75,8 @@ fn increment(index: u64) -> Entry {
 #[test]
 fn i1_i3_raft_catches_up_with_entries_applied_ahead() {
     for snapshot_entries in 0..=4 {
-        let (mut applied, mut leader) = (Applied::default(), Applied::default());
+        let mut applied = Applied::default();
+        let mut leader = Applied::default();
         let watch = applied.watch(&["/"]).unwrap();
         for index in [0, 1, 1, 4, 2] {
             applied.apply_ahead(&increment(index));

@@ -86,7 +86,8 @@ async fn another_nodes_directory_is_refused() {
 
 #[tokio::test]
 async fn files_of_two_directories_do_not_mix() {
-    let ((_dir_a, a), (_dir_b, b)) = (used_directory().await, used_directory().await);
+    let (_dir_a, a) = used_directory().await;
+    let (_dir_b, b) = used_directory().await;
     std::fs::copy(a.join(LOG_FILE), b.join(LOG_FILE)).unwrap();
     assert!(open_error(&b).contains("not written by the same node"));
 }

@@ -71,7 +71,8 @@ async fn put(handle: &MetaHandle, number: u64) {
 
 #[tokio::test]
 async fn a_voter_that_lost_a_snapshot_while_it_installed_it_gets_the_metadata_from_the_others() {
-    let (dir, nodes) = (tempfile::tempdir().unwrap(), Nodes::default());
+    let dir = tempfile::tempdir().unwrap();
+    let nodes = Nodes::default();
     let seed = start(dir.path(), &nodes, 1, Start::Bootstrap).await;
     let mut others = BTreeMap::new();
     for node in [2, 3] {

@@ -247,7 +247,9 @@ impl LogFile {
         let tail = to_u64(FILE_HEADER_LEN);
         let durable_seq = header.first_seq - 1;
         let next_seq = header.first_seq;
-        let (allocated, durable_len, last_write) = (tail, 0, 0);
+        let allocated = tail;
+        let durable_len = 0;
+        let last_write = 0;
         let mut file = Self {
             path,
             file,

@@ -72,7 +72,8 @@ impl LogRecord {
     pub(crate) fn decode_all(mut body: &[u8]) -> Result<Vec<(Self, usize)>, RecordError> {
         let mut records = Vec::new();
         while !body.is_empty() {
-            let (index, before) = (records.len(), body.len());
+            let index = records.len();
+            let before = body.len();
             let record = decode(&mut body).map_err(|reason| RecordError { index, reason })?;
             records.push((record, before - body.len()));
         }
@@ -121,7 +122,8 @@ fn put_with_len(out: &mut BytesMut, put: impl FnOnce(&mut BytesMut)) {
 fn decode(body: &mut &[u8]) -> Result<LogRecord, String> {
     match take_u8(body)? {
         VOTE => {
-            let (term, node) = (take_u64(body)?, take_u64(body)?);
+            let term = take_u64(body)?;
+            let node = take_u64(body)?;
             let vote = if take_u8(body)? == 1 { Vote::new_committed(term, node) } else { Vote::new(term, node) };
             Ok(LogRecord::Vote(vote))
         }
@@ -167,7 +169,9 @@ fn put_log_id(out: &mut BytesMut, log_id: &LogId) {
 }
 
 fn take_log_id(body: &mut &[u8]) -> Result<LogId, String> {
-    let (term, node, index) = (take_u64(body)?, take_u64(body)?, take_u64(body)?);
+    let term = take_u64(body)?;
+    let node = take_u64(body)?;
+    let index = take_u64(body)?;
     Ok(LogId::new(CommittedLeaderId::new(term, node), index))
 }
 

@@ -189,7 +189,9 @@ fn a_flipped_bit_in_a_durable_group_is_damage_and_names_the_group() {
 fn a_durable_group_that_turned_to_zeros_or_moved_is_damage() {
     let written = write_log(&[b"first", b"other", b"third"]);
     let bytes = std::fs::read(&written.path).unwrap();
-    let (first, second, len) = (written.starts[0], written.starts[1], 56);
+    let first = written.starts[0];
+    let second = written.starts[1];
+    let len = 56;
     let mut zeroed = bytes.clone();
     zeroed[second..second + len].fill(0);
     assert_eq!(scan(&zeroed).unwrap_err().offset, second, "Wal I1");
@@ -246,7 +248,8 @@ fn a_file_that_was_cut_short_anywhere_is_refused_and_a_step_half_grown_is_not() 
     let vote = encoded(&LogRecord::Vote(Vote::new(1, 1)));
     let written = write_log(&vec![&vote[..]; 40]);
     let bytes = std::fs::read(&written.path).unwrap();
-    let (step, tail) = (usize::try_from(SMALL.ahead_bytes).unwrap(), scan(&bytes).unwrap().tail);
+    let step = usize::try_from(SMALL.ahead_bytes).unwrap();
+    let tail = scan(&bytes).unwrap().tail;
     assert!(tail > 3 * step, "cuts between two steps are among these");
     for cut in FILE_HEADER_LEN..tail + 8 {
         std::fs::write(&written.path, &bytes[..cut]).unwrap();
@@ -295,9 +298,11 @@ fn a_file_of_an_older_version_that_was_cut_short_is_refused_unless_it_ends_betwe
     let vote = encoded(&LogRecord::Vote(Vote::new(1, 1)));
     let written = write_log(&vec![&vote[..]; 40]);
     let bytes = as_older(&std::fs::read(&written.path).unwrap());
-    let (step, whole) = (usize::try_from(SMALL.ahead_bytes).unwrap(), scan(&bytes).unwrap());
+    let step = usize::try_from(SMALL.ahead_bytes).unwrap();
+    let whole = scan(&bytes).unwrap();
     assert!(bytes.len().is_multiple_of(step) && whole.tail > 3 * step, "Wal I5");
-    let (mut refused, mut opened) = (0, 0);
+    let mut refused = 0;
+    let mut opened = 0;
     for cut in FILE_HEADER_LEN..whole.tail {
         std::fs::write(&written.path, &bytes[..cut]).unwrap();
         match LogFile::open(&written.path, SMALL) {

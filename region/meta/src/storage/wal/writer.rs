@@ -131,7 +131,8 @@ impl WalSpace {
 }
 
 fn encode_all(records: &[LogRecord]) -> Vec<Bytes> {
-    let (mut bodies, mut body) = (Vec::new(), BytesMut::new());
+    let mut bodies = Vec::new();
+    let mut body = BytesMut::new();
     for record in records {
         record.encode(&mut body);
         if body.len() >= BODY_BYTES {

@@ -66,7 +66,8 @@ impl History {
 
     /// The highest id arrived after a producer had been told a lower one.
     pub(crate) fn record_late(&mut self) {
-        (self.local, self.late) = (None, true);
+        self.local = None;
+        self.late = true;
     }
 
     /// Whether a message is not a resend, and its producer may have started without knowing the highest id. `was_delayed` says

@@ -76,7 +76,8 @@ fn two_producers_of_one_name_in_two_regions_lose_nothing() {
 
 #[test]
 fn replaying_the_log_gives_the_same_results() {
-    let (mut live, mut replayed) = (Dedup::default(), Dedup::default());
+    let mut live = Dedup::default();
+    let mut replayed = Dedup::default();
     for seq in [message(3), chunk(4, 0), chunk(4, 1)] {
         live.push(seq);
         live.observe(seq, 0);

@@ -44,7 +44,8 @@ impl Publishing {
         {
             env.out.emit(key.conn, ClientEvent::StorageClass { producer_id: key.producer_id, is_object });
         }
-        let (rate, own) = (log.settings().policies.rates.producer_publish, &mut producer.limiter);
+        let rate = log.settings().policies.rates.producer_publish;
+        let own = &mut producer.limiter;
         let publish = PublishCharge { conn: key.conn, slot: log.slot(), topic: log.name(), rate, own, messages, bytes };
         if let Err(wait) = env.limits.charge_publish(env.now, publish, charge) {
             log.meters_mut().count_rate_limited(charge == Charge::Due);

@@ -356,7 +356,8 @@ impl Links {
             self.out.iter().filter(|(region, link)| link.is_catching_up || self.waits_for_operator(region))
         {
             if env.core.own_failover(log.name().namespace()).is_some_and(|auto| auto.is_eligible(region)) {
-                let (topic, region) = (log.name().clone(), region.clone());
+                let topic = log.name().clone();
+                let region = region.clone();
                 env.out.notify(TopicEvent::StandbyOverdue { topic, region, blocks_receipts: false });
             }
         }

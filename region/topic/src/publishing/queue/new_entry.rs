@@ -36,7 +36,8 @@ impl NewEntry {
         log: &TopicLog,
         core: &BrokerContext,
     ) -> Self {
-        let (batch_index, traced) = (batch_index(view), Traced::find(core, view, &body));
+        let batch_index = batch_index(view);
+        let traced = Traced::find(core, view, &body);
         let time_ms = time_index::latest_ms(view, &body, log);
         Self {
             format: view.format,

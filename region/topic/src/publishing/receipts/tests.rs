@@ -152,7 +152,8 @@ fn message_age_keeps_counting_across_a_restart() {
 fn unknown_progress_holds_receipts_without_an_alarm() {
     let mut model = Model::new(GeoDurability::Async, 1);
     model.publish(None);
-    (model.is_known, model.sent) = (false, vec![1]);
+    model.is_known = false;
+    model.sent = vec![1];
     model.set_policy(bounded());
     model.publish(None);
     assert_eq!((model.sent.len(), model.receipts.block_reason(model.now)), (1, None));
@@ -244,7 +245,8 @@ proptest! {
         first in policy(),
         steps in proptest::collection::vec(step(), 1..200),
     ) {
-        let (mut model, mut policy) = (Model::new(first, 3), first);
+        let mut model = Model::new(first, 3);
+        let mut policy = first;
         let mut is_coarse = false;
         for step in steps {
             let before = model.sent.len();

@@ -147,7 +147,8 @@ impl Links {
         env.out.notify(TopicEvent::LinkStarted { slot: log.slot(), number });
         let rng = log.fork_rng(&format!("{} of {}", key.to, key.origin.0));
         let resume = LinkResume::starting_after(Position::EARLIEST, 0);
-        let (name, view) = (log.name().clone(), origin_view(key.origin, log));
+        let name = log.name().clone();
+        let view = origin_view(key.origin, log);
         let sender = LinkSender::new(log.slot(), number, name, resume, view, LinkOptions::standard(), rng);
         let link = BackfillLink {
             sender: sender.for_backfill(key.origin),
@@ -213,7 +214,8 @@ impl Links {
         env: &mut TopicEnv<'_>,
     ) {
         let Some(link) = self.backfill.0.get_mut(key) else { return };
-        let (index, dropped) = (&log.state().origin_index, log.chain().dropped_up_to());
+        let index = &log.state().origin_index;
+        let dropped = log.chain().dropped_up_to();
         let is_in_ledgers = matches!(index.find(reading.from.previous()), OriginLookup::At(at) | OriginLookup::Within(at, _) if at >= dropped);
         let at = if values::can_copy(log) && !is_in_ledgers {
             Some(if reading.from >= link.last_read.0 { link.last_read.1 } else { Position::EARLIEST })
@@ -350,7 +352,8 @@ fn entries_of(
         let head = StoredHead::decode(&entry.data.head).ok()?;
         let name = head.origin.filter(|name| name.region == *origin && name.position >= from)?.position;
         let forward = forward_to(&entry, to);
-        let (messages_end, published_ms) = (head.index + 1, head.broker_timestamp_ms);
+        let messages_end = head.index + 1;
+        let published_ms = head.broker_timestamp_ms;
         Some((entry.position, LinkEntry { position: name, data: entry.data, forward, messages_end, published_ms }))
     });
     of_origin.collect()

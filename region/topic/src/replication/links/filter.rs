@@ -24,9 +24,11 @@ impl OutLink {
     ) -> Option<Vec<LinkEntry>> {
         self.order.iter().for_each(|order| order.cut(&mut entries));
         self.copying.iter_mut().for_each(|copying| copying.observe(&entries, env.core.region_number(region), log));
-        let (is_protected, remote) = (log.settings().policies.is_protected, env.core.region_number(region));
+        let is_protected = log.settings().policies.is_protected;
+        let remote = env.core.region_number(region);
         let keeps_order = has_one_order(log, env.core) && self.awaited.keeps_order(env.now.mono);
-        let (mut taken, mut is_blocked) = (Vec::<LinkEntry>::with_capacity(entries.len()), false);
+        let mut taken = Vec::<LinkEntry>::with_capacity(entries.len());
+        let mut is_blocked = false;
         let positions = remote.and_then(|number| log.state().remote_indexes.get(&number));
         let ended = log.ended_position();
         // A standby that catches up may lack the commit records, and one that confirms receipts must show what it has.

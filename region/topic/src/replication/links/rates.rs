@@ -47,7 +47,8 @@ fn step_bytes(burst: u64) -> u64 {
 
 fn replication_path(now: Mono, log: &mut TopicLog) -> PathRates {
     let rates = &log.settings().policies.rates;
-    let (path, rate) = (rates.replication_path(), rates.replicator_dispatch);
+    let path = rates.replication_path();
+    let rate = rates.replicator_dispatch;
     if !rate.relative_to_publish_rate {
         return path;
     }

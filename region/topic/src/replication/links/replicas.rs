@@ -77,7 +77,8 @@ pub(crate) fn mirrored_horizon(log: &TopicLog) -> Option<Position> {
 
 /// For each origin, the origin position up to which a protected topic's ledgers are deleted.
 fn dropped_floors(log: &TopicLog) -> Vec<Position> {
-    let (dropped, index) = (log.chain().dropped_up_to(), &log.state().origin_index);
+    let dropped = log.chain().dropped_up_to();
+    let index = &log.state().origin_index;
     if !log.settings().policies.is_protected || dropped == Position::EARLIEST {
         return Vec::new();
     }

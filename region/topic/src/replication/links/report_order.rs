@@ -61,7 +61,8 @@ impl ReportOrder {
         }
         self.request_at.take_if(|at| *at <= now)?;
         if self.requested.is_none() {
-            (self.requested, self.ticket) = (Some(wanted), next_ticket(self.ticket, now));
+            self.requested = Some(wanted);
+            self.ticket = next_ticket(self.ticket, now);
             self.decided_at = now + DECIDED_INTERVAL;
         }
         self.request_at = Some(now + BARRIER_RETRY_INTERVAL);
@@ -95,10 +96,12 @@ impl Links {
             let is_moving = matches!(env.core.producer_routing(log.name().namespace()), Routing::Switchover(..));
             if is_moving || !log.settings().is_protected_primary {
                 released.extend((order.released.deleted_before < wanted.deleted_before).then(|| region.clone()));
-                (order.released.deleted_before, order.requested, order.request_at) =
-                    (wanted.deleted_before, None, None);
+                order.released.deleted_before = wanted.deleted_before;
+                order.requested = None;
+                order.request_at = None;
             } else if !env.core.is_region_up(region) {
-                (order.requested, order.request_at) = (None, None);
+                order.requested = None;
+                order.request_at = None;
             } else if let Some(ticket) = order.poll(wanted, env.now.mono) {
                 env.out.request_barrier(log.name(), region, Progress::Report, ticket);
             }
@@ -111,7 +114,8 @@ impl Links {
     pub(crate) fn release_report(&mut self, region: &RegionName, ticket: u64, log: &TopicLog, env: &mut TopicEnv<'_>) {
         let order = self.out.get_mut(region).and_then(|link| link.report.as_mut());
         if let Some(order) = order.filter(|order| order.ticket == ticket) {
-            (order.released, order.request_at) = (order.requested.take().unwrap_or(order.released), None);
+            order.released = order.requested.take().unwrap_or(order.released);
+            order.request_at = None;
             self.report_replica_state(|to| to == region, env.out, log);
         }
     }

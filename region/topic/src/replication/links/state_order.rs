@@ -39,12 +39,14 @@ impl StateOrder {
         let order =
             order.get_or_insert_with(|| Box::new(Self { released: Position::EARLIEST, requested: None, ticket: 0 }));
         let after = |position| log.chain().entries_after(position);
-        let (unread, stable) = (after(from.previous()), log.ended_position());
+        let unread = after(from.previous());
+        let stable = log.ended_position();
         if unread > after(order.released) || unread <= after(stable) {
             return None;
         }
         if order.requested.is_none() {
-            (order.requested, order.ticket) = (Some(stable), next_ticket(order.ticket, env.now.mono));
+            order.requested = Some(stable);
+            order.ticket = next_ticket(order.ticket, env.now.mono);
         }
         env.out.request_barrier(log.name(), region, progress, order.ticket);
         Some(env.now.mono + BARRIER_RETRY_INTERVAL)

@@ -112,7 +112,8 @@ fn page(values: Vec<LiveEntry>, log: &TopicLog) -> Result<Vec<Entry>, ReadFailed
     let end = log.chain().dropped_up_to();
     let mut entries = Vec::new();
     for value in values.into_iter().take_while(|value| value.position <= end) {
-        let (position, data) = (value.position, only_live(value).map_err(|_| ReadFailed)?); // I1
+        let position = value.position;
+        let data = only_live(value).map_err(|_| ReadFailed)?; // I1
         entries.push(Entry { position, data });
     }
     if entries.is_empty() {

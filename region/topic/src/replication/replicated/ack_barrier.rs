@@ -52,7 +52,9 @@ mod tests {
 
     #[test]
     fn i1_a_barrier_ends_with_the_last_confirmation_or_at_its_deadline() {
-        let (mut barriers, west, now) = (AckBarriers::default(), RegionName::parse("west").unwrap(), Mono(1));
+        let mut barriers = AckBarriers::default();
+        let west = RegionName::parse("west").unwrap();
+        let now = Mono(1);
         barriers.raise(now, &west, [SubId(1), SubId(2)].into());
         assert!(!barriers.confirm(&west, SubId(1)) && !barriers.confirm(&west, SubId(1)));
         assert_eq!(barriers.blocks_until(now, &west), Some(now + WAIT_MAX));

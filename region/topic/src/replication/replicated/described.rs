@@ -24,7 +24,8 @@ impl ReplicatedSubs {
             for (position, left) in each.chain(cumulative.map(|ack| (ack.position, ack.left.as_ref()))) {
                 locals.insert_partial(position, left.map(AckSet::to_wire).unwrap_or_default());
             }
-            let (subscription, acked) = (sub.name().to_string(), log.state().origin_index.to_origin(&locals));
+            let subscription = sub.name().to_string();
+            let acked = log.state().origin_index.to_origin(&locals);
             Some(AckSync { subscription, epoch_state, seq: 0, wants_floors: false, up_to: None, acked }.encode())
         });
         described.collect()

@@ -56,7 +56,8 @@ impl ReplicatedSubs {
             StartAt::Time(ms) => InitialPosition::Time(ms),
             StartAt::Earliest | StartAt::Position(_) | StartAt::After(_) => InitialPosition::Earliest,
         };
-        let (name, properties) = (spec.name.to_string(), spec.properties.clone());
+        let name = spec.name.to_string();
+        let properties = spec.properties.clone();
         let subscription = NewSubscription { name, start, replicated: spec.replicated, properties };
         let deadline = env.now.mono + if has_replica { TIMEOUT_WITH_REPLICA } else { TIMEOUT };
         self.state.or_default().forwarder.add(env.now.mono, deadline, subscription, spec.clone());

@@ -49,7 +49,8 @@ impl ReplicatedSubs {
         state.by_sub.get_mut(&id)?.hold(region, sync); // I1
         state.last_ticket = next_ticket(state.last_ticket, env.now.mono);
         let held = state.held.entry(region.clone()).or_default();
-        (held.ticket, held.request_at) = (state.last_ticket, env.now.mono);
+        held.ticket = state.last_ticket;
+        held.request_at = env.now.mono;
         held.by_sub.insert(id, (held.ticket, env.now.mono));
         None
     }

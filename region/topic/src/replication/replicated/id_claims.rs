@@ -104,7 +104,8 @@ impl ReplicatedSubs {
         let term = env.core.directory.primary(log.name().namespace()).map_or(0, |home| home.term);
         let claim = id_claim(log).taken_by(env.core.options.region, term);
         self.store_id_claim(claim, log, env);
-        let (generation, is_stored) = (claim.range.generation, self.state.id_claims.unstored.is_none());
+        let generation = claim.range.generation;
+        let is_stored = self.state.id_claims.unstored.is_none();
         if subs.by_id.get(&id).is_none_or(|sub| sub.ids.generation == generation) {
             return;
         }

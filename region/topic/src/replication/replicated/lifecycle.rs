@@ -163,7 +163,8 @@ impl ReplicatedSubs {
         env: &mut TopicEnv<'_>,
     ) {
         let Some(sub) = subs.by_id.get(&id) else { return };
-        let (core, namespace) = (env.core, log.name().namespace());
+        let core = env.core;
+        let namespace = log.name().namespace();
         let is_primary = core.primary_record(namespace).is_some() && core.consumer_routing(namespace) == Routing::Local;
         let is_recreation = epoch_state.epoch == Epoch::first_of(epoch_state.epoch.generation());
         let is_queue =

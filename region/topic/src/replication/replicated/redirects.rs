@@ -65,7 +65,8 @@ pub fn redirect_if_remote(
     let Some((redirect, text)) = redirect_for(topic, core.producer_routing(topic.namespace()), env) else {
         return false;
     };
-    let (conn, producer_id) = (spec.key.conn, spec.key.producer_id);
+    let conn = spec.key.conn;
+    let producer_id = spec.key.producer_id;
     let is_accepted = match last {
         LastSequenceId::Known(last) if env.out.can_redirect(conn, &redirect) => {
             env.out.emit(conn, ClientEvent::ProducerReady(spec.ready(last, spec.topic_epoch))); // I7
@@ -138,7 +139,8 @@ impl ReplicatedSubs {
     pub(crate) fn settle_drain(&self, log: &mut TopicLog, subs: &mut Subscriptions, env: &mut TopicEnv<'_>) {
         let Some(until) = self.state.drain_until else { return };
         let all = until <= env.now.mono;
-        let (core, ledger) = (env.core, log.ledger());
+        let core = env.core;
+        let ledger = log.ledger();
         let is_done = |sub: &Subscription| sub.is_paused() && sub.is_active() && (all || sub.is_settled(ledger));
         let done: Vec<SubId> = subs.connected().filter(|sub| is_done(sub)).map(Subscription::id).collect();
         let to = core.primary_record(log.name().namespace()).and_then(|record| record.to.as_ref());
@@ -161,8 +163,9 @@ impl ReplicatedSubs {
 
 /// Confirms a subscribe request and redirects the consumer to the primary region.
 pub(crate) fn redirect_consumer(consumer: &ConsumerSpec, primary: &RegionName, log: &TopicLog, env: &mut TopicEnv<'_>) {
-    let (conn, consumer_id, urls) =
-        (consumer.key.conn, consumer.key.consumer_id, redirect_urls(log.name(), Some(primary), env));
+    let conn = consumer.key.conn;
+    let consumer_id = consumer.key.consumer_id;
+    let urls = redirect_urls(log.name(), Some(primary), env);
     env.out.emit(conn, ClientEvent::Success { request_id: consumer.request_id }); // I7
     env.out.redirect_new_consumer(conn, consumer_id, urls);
     env.out.notify(TopicEvent::ConsumerRedirected { conn, consumer_id });

@@ -86,7 +86,8 @@ impl ReplicatedSubs {
         if self.state.sequence_queries.waiting.is_empty() {
             return Vec::new();
         }
-        let (core, replicated) = (env.core, self.state.or_default());
+        let core = env.core;
+        let replicated = self.state.or_default();
         let Routing::Remote(primary) = core.producer_routing(log.name().namespace()) else {
             return std::mem::take(&mut replicated.sequence_queries.waiting)
                 .into_values()

@@ -35,7 +35,8 @@ impl CursorView for LocalCursor<'_> {
     }
 
     fn last_passed(&self) -> Position {
-        let (mark, chain) = (self.mark_delete(), self.ledger.chain());
+        let mark = self.mark_delete();
+        let chain = self.ledger.chain();
         let last = if mark.entry.0 < 0 { chain.clamp(mark) } else { mark };
         if last.entry.0 < 0 { self.ledger.store().trimmed_up_to().min(mark) } else { last }
     }

@@ -74,7 +74,8 @@ impl Fixture {
     }
 
     fn send(&mut self, request_id: u64, op: Op) {
-        (self.caller.reply_to.request_id, self.caller.op) = (request_id, op);
+        self.caller.reply_to.request_id = request_id;
+        self.caller.op = op;
         assert_eq!(self.producers.handle(&self.caller, &mut self.coordinator, self.now), None);
     }
 
@@ -164,7 +165,8 @@ fn i5_a_namespace_loses_its_ids_only_once_its_deletion_is_known() {
         fixture.settle();
         assert_eq!([fixture.producers.ids.rows().count(), fixture.open.len()], [left; 2]);
     }
-    (fixture.caller.transactional_id, fixture.caller.revision) = ("0".to_owned(), Some(12));
+    fixture.caller.transactional_id = "0".to_owned();
+    fixture.caller.revision = Some(12);
     assert_eq!(fixture.call(INIT).unwrap().epoch, 0);
     assert!(fixture.open.is_empty() && fixture.committed.is_empty());
     fixture.restart();
@@ -257,7 +259,8 @@ fn an_id_belongs_to_its_role_and_namespace() {
 #[test]
 fn idle_ids_are_evicted_from_the_largest_namespace_and_expire() {
     let mut fixture = Fixture::new();
-    let (producer, busy) = (fixture.begin(), fixture.caller.clone());
+    let producer = fixture.begin();
+    let busy = fixture.caller.clone();
     for (namespace, kept) in [("public/default", NAMESPACE_IDS_MAX), ("acme/orders", 7)] {
         fixture.caller.namespace = NamespaceName::parse(namespace).unwrap();
         for number in 0..30 {

@@ -72,7 +72,8 @@ impl World {
 
     /// Where a group resumes, and where a running consumer does.
     fn resume(&self, (from, to): (usize, usize), offset: u64, start: u64) -> [u64; 2] {
-        let (map, passed) = (&self.maps[to], self.maps[from].layout.sync_points.partition_point(|at| *at <= offset));
+        let map = &self.maps[to];
+        let passed = self.maps[from].layout.sync_points.partition_point(|at| *at <= offset);
         [map.translate(id(from), offset, start), map.divergence(id(from), passed, start).min(offset)]
     }
 
@@ -106,9 +107,11 @@ fn i2_a_translation_never_skips() {
                     }
                 }
             }
-            let (end, start) = (world.end(from), if rng.one_in(4) { rng.below(world.end(to) + 1) } else { 0 });
+            let end = world.end(from);
+            let start = if rng.one_in(4) { rng.below(world.end(to) + 1) } else { 0 };
             for offset in [end, end.saturating_sub(rng.below(10)), rng.below(end + 1)] {
-                let (resumed, unread) = (world.resume(pair, offset, start), world.first_unread(pair, offset, start));
+                let resumed = world.resume(pair, offset, start);
+                let unread = world.first_unread(pair, offset, start);
                 assert!(resumed.iter().all(|at| *at <= unread), "seed {seed}, step {step}: {resumed:?} > {unread}");
             }
             assert!(world.maps[to].layout.runs.values().all(|runs| runs.len() <= RUNS_MAX), "I3");
@@ -119,7 +122,9 @@ fn i2_a_translation_never_skips() {
 #[test]
 fn switchovers_keep_offsets_equal_and_repeat_nothing() {
     for seed in 0..100 {
-        let (mut rng, mut world, mut from) = (Rng::new(seed), World::new(3), 0);
+        let mut rng = Rng::new(seed);
+        let mut world = World::new(3);
+        let mut from = 0;
         for _ in 0..12 {
             (0..rng.below(4)).for_each(|_| world.publish(from, 1 + rng.below(3), rng.one_in(3)));
             world.catch_up();
@@ -150,11 +155,13 @@ fn a_failback_rewinds_only_consumers_that_have_not_passed_the_late_records() {
 
 #[test]
 fn offsets_among_records_that_may_have_lost_a_gap_are_unsafe() {
-    let (east, west) = (RegionId(1), RegionId(2));
+    let east = RegionId(1);
+    let west = RegionId(2);
     let refused = |map: &OffsetMap, start| (0..20).filter(|offset| map.may_skip_unknown(*offset, start, true)).max();
     // West has three of east's records at 0 to 2. In east they end at `end`.
     for (end, highest) in [(3, None), (8, Some(7))] {
-        let (silent, report) = (OffsetMap::new(west, 3, true), OffsetMap::new(east, end, false).layout);
+        let silent = OffsetMap::new(west, 3, true);
+        let report = OffsetMap::new(east, end, false).layout;
         assert_eq!(refused(&silent, 0), Some(19), "nothing is known");
         assert!(!silent.may_skip_unknown(0, 0, true) && !silent.may_skip_unknown(1, 0, false));
 

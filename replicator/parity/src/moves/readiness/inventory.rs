@@ -74,7 +74,8 @@ impl Inventory {
 
     /// The obstacles to a move from this region to `target`.
     pub fn obstacles(&self, target: &Self) -> Vec<Obstacle> {
-        let (from, to) = (&self.region.name, &target.region.name);
+        let from = &self.region.name;
+        let to = &target.region.name;
         let is_offered =
             |one: &&Capability| target.region.offers.contains(one) || target.namespace.offers.contains(one);
         let missing = self.namespace.needs.iter().filter(|one| !is_offered(one));
@@ -105,8 +106,11 @@ impl Inventory {
     }
 
     fn differs(&self, kind: StateKind, target: &Self) -> Obstacle {
-        let (from, to, namespace) = (&self.region.name, &target.region.name, &self.namespace.name);
-        let (tenant, is_protected) = (namespace.tenant(), self.namespace.is_protected);
+        let from = &self.region.name;
+        let to = &target.region.name;
+        let namespace = &self.namespace.name;
+        let tenant = namespace.tenant();
+        let is_protected = self.namespace.is_protected;
         let differ = |subject: &str| format!("{subject} differ between regions {from} and {to}");
         let by_hand = |command: &str| match is_protected {
             true => "run `meridian geo protect` again".to_owned(),

@@ -33,7 +33,8 @@ fn found(east: &Readiness, west: &Readiness) -> Vec<(StateKind, Severity)> {
 
 #[test]
 fn equal_regions_have_no_obstacle_even_with_some_lag() {
-    let (mut east, west) = (region("east"), region("west"));
+    let mut east = region("east");
+    let west = region("west");
     east.topics.behind.insert(name("west"), Backlog { messages: 100, bytes: 10_000 });
     east.topics.untold = 3;
     assert_eq!(found(&east, &west), []);
@@ -41,7 +42,8 @@ fn equal_regions_have_no_obstacle_even_with_some_lag() {
 
 #[test]
 fn every_difference_is_named_and_the_most_serious_comes_first() {
-    let (mut east, mut west) = (region("east"), region("west"));
+    let mut east = region("east");
+    let mut west = region("west");
     east.inventory.namespace.needs.insert(Capability(StateKind::Ports, "kafka".to_owned()));
     east.topics.blocked.insert(name("west"), BlockingTopics { topics: 1, first: "t: it differs".to_owned() });
     west.inventory.namespace.is_suspended = true;
@@ -65,7 +67,8 @@ fn every_difference_is_named_and_the_most_serious_comes_first() {
 
 #[test]
 fn r1_a_subscription_is_a_loss_if_its_backlog_would_be_skipped() {
-    let (mut east, mut west) = (region("east"), region("west"));
+    let mut east = region("east");
+    let mut west = region("west");
     let subscription = |name: &str, backlog, has_consumers| LocalSubscription {
         topic: "t".to_owned(),
         name: name.to_owned(),
@@ -102,7 +105,8 @@ fn the_kinds_of_a_later_version_are_read() {
 
 #[test]
 fn a_standby_without_amqp_policies_is_named_if_the_namespace_uses_amqp() {
-    let (mut east, mut west) = (region("east"), region("west"));
+    let mut east = region("east");
+    let mut west = region("west");
     east.inventory.region.offers.insert(Capability::amqp_policies());
     assert_eq!(found(&east, &west), []);
     let port = Capability(StateKind::Ports, "amqp".to_owned());

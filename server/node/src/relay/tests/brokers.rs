@@ -31,7 +31,8 @@ fn opened(client: AuthenticatedClient) -> (Pair, Broker, Vec<RemoteEvent>) {
     let authorization = Authorization::Enforced { super_users: ["admin".to_owned()].into() };
     let mut context = BrokerContext::new(options, BrokerDefaults::standalone(), authenticator, authorization);
     context.proxies.roles.insert("proxy".to_owned());
-    let (mut pair, mut broker) = (Pair { identity: Some(client), ..Pair::new() }, Broker::new(context, Rng::new(1)));
+    let mut pair = Pair { identity: Some(client), ..Pair::new() };
+    let mut broker = Broker::new(context, Rng::new(1));
     pair.send(1, RemoteInput::Open(super::OWNER));
     let events = settle(&mut pair, &mut broker);
     (pair, broker, events)

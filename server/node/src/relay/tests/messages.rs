@@ -26,7 +26,8 @@ fn messages_round_trip_and_truncated_ones_are_rejected() {
     proxy.original = Some(client("app").principal);
     proxy.principal.other_roles.insert("readers".to_owned());
     proxy.principal.internal = Some(Box::new(auth::InternalIdentity::Worker));
-    (proxy.principal.expires_at_ms, proxy.principal.token_id) = (Some(9), Some("jti".to_owned()));
+    proxy.principal.expires_at_ms = Some(9);
+    proxy.principal.token_id = Some("jti".to_owned());
     assert_round_trip(ToOwner::Open(Box::new(proxy)));
     let properties = vec![KeyValue { key: "k".to_owned(), value: "v".to_owned() }];
     assert_round_trip(ToOwner::Request(ClientRequest::Subscribe(Box::new(SubscribeRequest {

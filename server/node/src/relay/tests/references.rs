@@ -13,7 +13,8 @@ use api::request::{ClientRequest, SubscribeRequest};
 fn subscribed(version: u32, key: &str) -> (Pair, ConnId) {
     let mut pair = Pair::new();
     pair.input(OWNER, RelayInput::PeerUp { node: ORIGIN, version });
-    let (conn, metadata) = (pair.open(1), [(key.to_owned(), "a".to_owned())].into());
+    let conn = pair.open(1);
+    let metadata = [(key.to_owned(), "a".to_owned())].into();
     pair.request(1, ClientRequest::Subscribe(Box::new(SubscribeRequest { metadata, ..Default::default() })));
     pair.deliver();
     (pair, conn)

@@ -29,8 +29,10 @@ fn the_owner_handles_the_handshake_and_frames_wait_behind_a_missing_body() {
     };
     assert_eq!((info.listener.as_deref(), info.tls_common_name.as_deref()), (Some("a"), Some("app")));
 
-    let (conn, position, body, mut header) =
-        (*conn, Position::new(LedgerId(3), 4), Bytes::from(vec![7; 5_000]), BytesMut::new());
+    let conn = *conn;
+    let position = Position::new(LedgerId(3), 4);
+    let body = Bytes::from(vec![7; 5_000]);
+    let mut header = BytesMut::new();
     let command = commands::message(1, commands::message_id(position), 0, Vec::new(), None, 1);
     encode_message_start(&command, body.len(), &mut header);
     pair.broker(ClientEffect::Authenticated { conn });
@@ -40,7 +42,8 @@ fn the_owner_handles_the_handshake_and_frames_wait_behind_a_missing_body() {
     pair.deliver();
     assert!(matches!(pair.socket[..], [ClientEffect::Authenticated { conn: CLIENT }]));
 
-    let (reference, stored) = (pair.reads.remove(0), [&[1, 2][..], &body[..]].concat());
+    let reference = pair.reads.remove(0);
+    let stored = [&[1, 2][..], &body[..]].concat();
     assert_eq!((reference.position, reference.find_in(&stored)), (position, Some(&body[..])));
     pair.on(ORIGIN, |relay, fx| relay.handle_body(tunnel_of(CLIENT), reference.id, None, fx));
     pair.deliver();

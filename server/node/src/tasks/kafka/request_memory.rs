@@ -64,8 +64,10 @@ mod tests {
     #[test]
     fn large_requests_are_refused_on_a_full_node_or_when_they_stall() {
         let node = RequestMemoryPool::default();
-        let (mut first, mut second) = (RequestMemory::new(node.clone()), RequestMemory::new(node));
-        let (now, all) = (Mono(0), UNITS_MAX * UNIT_BYTES);
+        let mut first = RequestMemory::new(node.clone());
+        let mut second = RequestMemory::new(node);
+        let now = Mono(0);
+        let all = UNITS_MAX * UNIT_BYTES;
         assert_eq!(first.resize(now, all), Ok(()));
         assert_eq!([UNIT_BYTES - 1, UNIT_BYTES].map(|bytes| second.resize(now, bytes)), [Ok(()), Err(EXHAUSTED)]);
         assert_eq!([first.resize(now, 0), second.resize(now, all)], [Ok(()); 2]);

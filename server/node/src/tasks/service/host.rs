@@ -90,7 +90,8 @@ impl<S> HostTask<S> {
             Kind::Mqtt => mqtt::service(),
             Kind::Amqp => amqp::service(),
         };
-        let (host, clients) = (Box::new(Host::new(now, config, logic)), HostClients::new());
+        let host = Box::new(Host::new(now, config, logic));
+        let clients = HostClients::new();
         let (calls, requests, admin_requests, output) = Default::default();
         Self {
             conn,
@@ -245,7 +246,8 @@ impl<S> HostTask<S> {
     fn flush_requests(&mut self) {
         let mut rest = std::mem::take(&mut self.requests).into_iter();
         while rest.len() > 0 {
-            let (conn, requests) = (self.conn, rest.by_ref().take(REQUESTS_PER_STEP).collect());
+            let conn = self.conn;
+            let requests = rest.by_ref().take(REQUESTS_PER_STEP).collect();
             self.calls.push(ShardCall::Input(route::Input::Client(ClientInput::Requests { conn, requests })));
         }
     }

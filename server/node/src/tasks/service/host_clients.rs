@@ -67,7 +67,9 @@ impl<S> HostClients<S> {
     }
 
     pub(super) fn attach(&mut self, conn: ConnId, info: ClientInfo, local: Option<LocalClient<S>>) -> Input {
-        let (id, peer, role) = (ClientId(conn.0), info.peer.as_str().into(), info.role.as_str().into());
+        let id = ClientId(conn.0);
+        let peer = info.peer.as_str().into();
+        let role = info.role.as_str().into();
         self.by_id.insert(id, Client { peer, role, local });
         Input::Node(HostEvent::Attached(conn, info))
     }
@@ -129,7 +131,9 @@ impl<S> HostClients<S> {
     }
 
     pub(super) fn change(&self, id: ClientId, operation: &str, object: &str) -> AuditEvent {
-        let (kind, result, operation) = (auth::AuditKind::Change, auth::AuditResult::Allowed, operation.to_owned());
+        let kind = auth::AuditKind::Change;
+        let result = auth::AuditResult::Allowed;
+        let operation = operation.to_owned();
         AuditEvent { kind, result, operation, code: String::new(), ..self.denial(id, Action::Consume, object, "") }
     }
 

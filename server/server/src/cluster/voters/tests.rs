@@ -72,7 +72,9 @@ fn i3_a_voter_that_stays_down_gives_its_vote_to_a_live_node() {
 
 #[test]
 fn grace_runs_from_when_a_node_was_first_seen_down_and_anew_when_it_came_back() {
-    let (mut downs, start, grace) = (DownSince::default(), Instant::now(), Duration::from_secs(10));
+    let mut downs = DownSince::default();
+    let start = Instant::now();
+    let grace = Duration::from_secs(10);
     let known = set(&[1, 2]);
     downs.update(start, &known, &set(&[1]));
     downs.update(start + grace / 2, &known, &set(&[1]));

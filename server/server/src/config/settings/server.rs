@@ -82,7 +82,8 @@ fn ip_address(value: &str) -> Result<IpAddr, String> {
 }
 
 fn data_format(value: &str) -> Result<u32, String> {
-    let (oldest, newest) = (entry::DATA_FORMAT_DEFAULT, entry::DATA_FORMAT_MAX);
+    let oldest = entry::DATA_FORMAT_DEFAULT;
+    let newest = entry::DATA_FORMAT_MAX;
     let known = value.parse().ok().filter(|format| (oldest..=newest).contains(format));
     known.ok_or_else(|| format!("'{value}' is not a data format that this version writes: give {oldest} to {newest}"))
 }

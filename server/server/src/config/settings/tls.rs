@@ -82,7 +82,8 @@ fn names(value: &str) -> Vec<String> {
 fn enable_default_ports(settings: &mut Settings, value: &str) -> Result<(), String> {
     let tls = &mut settings.config.tls;
     if flag(value)? && !tls.has_pulsar_or_https_port() {
-        (tls.pulsar_port, tls.https_port) = (Some(PULSAR_TLS_PORT), Some(HTTPS_PORT));
+        tls.pulsar_port = Some(PULSAR_TLS_PORT);
+        tls.https_port = Some(HTTPS_PORT);
     }
     Ok(())
 }

@@ -121,7 +121,8 @@ async fn a_cancelled_flush_loses_no_call_to_the_shard() {
 #[tokio::test(start_paused = true)]
 async fn the_drain_times_out_while_the_shard_is_full_and_the_session_is_still_closed() {
     let (mut client, mut inputs) = blocked_consumer().await;
-    let ((to, _), (_, incoming)) = (mpsc::channel(1), mpsc::channel(1));
+    let (to, _) = mpsc::channel(1);
+    let (_, incoming) = mpsc::channel(1);
     timeout(2 * DRAIN_TIMEOUT, client.serve(to, incoming)).await.expect("the drain ends").unwrap();
     timeout(2 * DRAIN_TIMEOUT, client.close()).await.expect("closing ends");
     while !matches!(inputs.recv().await.expect("the session is closed"), ShardInput::ConnClosed { .. }) {}
@@ -130,7 +131,8 @@ async fn the_drain_times_out_while_the_shard_is_full_and_the_session_is_still_cl
 /// A fake remote node with one client. Returns the number of acknowledgements received until it disconnects.
 async fn other_node(listener: TcpListener) -> usize {
     let (mut stream, _) = listener.accept().await.unwrap();
-    let (mut splitter, mut buffer) = (FrameSplitter::new(FrameLimits::connected(1 << 20)), BytesMut::new());
+    let mut splitter = FrameSplitter::new(FrameLimits::connected(1 << 20));
+    let mut buffer = BytesMut::new();
     let mut acks = 0;
     while stream.read_buf(&mut buffer).await.expect("the connection is not cut") > 0 {
         while let Some(frame) = splitter.next(&mut buffer).unwrap() {
@@ -157,7 +159,8 @@ async fn send_command(stream: &mut TcpStream, command: &wire::pulsar::BaseComman
 }
 
 async fn send_message(stream: &mut TcpStream) {
-    let (id, mut out) = (commands::message_id(base::Position::new(base::LedgerId(7), 1)), Vec::new());
+    let id = commands::message_id(base::Position::new(base::LedgerId(7), 1));
+    let mut out = Vec::new();
     encode_message(&commands::message(0, id, 0, Vec::new(), None, 1), &vec![0; 1000].into(), &mut out);
     for piece in out {
         stream.write_all(&piece).await.unwrap();

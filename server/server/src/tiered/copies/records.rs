@@ -151,7 +151,8 @@ mod tests {
 
     #[test]
     fn another_mount_has_a_grace_period_until_it_is_recorded() {
-        let (mut meta, remounted) = (three_nodes(), Identity { inode: 8, mount: "second".to_owned(), ..directory(1) });
+        let mut meta = three_nodes();
+        let remounted = Identity { inode: 8, mount: "second".to_owned(), ..directory(1) };
         let Decision::Remounted(request) = start(&mut meta, NodeId(1), remounted.clone()) else {
             panic!("no grace period")
         };

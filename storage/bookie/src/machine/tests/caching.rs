@@ -5,7 +5,10 @@ use crate::layout::{SyncRule, WritePlan};
 
 /// Adds a cached entry to ledger 1, and reports it as written without storing it. Returns the response so far.
 fn write_cached(world: &mut TestBookie, entry: i64) -> (WritePlan, Option<AddOutcome>) {
-    let (id, data, ledger, entry) = (world.id(), data(1, entry, 100), LedgerId(1), EntryId(entry));
+    let id = world.id();
+    let data = data(1, entry, 100);
+    let ledger = LedgerId(1);
+    let entry = EntryId(entry);
     world.send(BookieRequest::Add { id, ledger, entry, lac: EntryId::NONE, recovery: false, cached: true, data });
     let plan = world.disk.next_plan().unwrap();
     world.event(Some(DiskEvent::Written { ids: plan.cached.clone() }));

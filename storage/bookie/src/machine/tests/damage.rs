@@ -60,7 +60,8 @@ fn a_misplaced_entry_is_not_returned() {
     let mut world = TestBookie::new();
     world.add(1, 0, 500);
     world.add(1, 1, 500);
-    let ((file, to), (_, from)) = (locate(&world, 1, 0, 500), locate(&world, 1, 1, 500));
+    let (file, to) = locate(&world, 1, 0, 500);
+    let (_, from) = locate(&world, 1, 1, 500);
     let content = world.disk.files.get_mut(&file).unwrap();
     let record = content[from.start - 48..from.end].to_vec();
     content[to.start - 48..to.end].copy_from_slice(&record);

@@ -33,7 +33,8 @@ fn catching_up_reads_at_most_three_times_the_backlog() {
                 }
             }
         }
-        let (read, backlog) = (world.disk.bytes_read, 2000 * len as u64);
+        let read = world.disk.bytes_read;
+        let backlog = 2000 * len as u64;
         assert!(read <= 3 * backlog, "{ledgers} ledgers, entries of {len} bytes: read {read} for {backlog}");
     }
 }

@@ -173,7 +173,9 @@ proptest! {
     fn b8_a_ledger_in_limbo_never_gets_a_negative_response(ops in vec(op(), 1..60)) {
         let layout = LayoutOptions { file_bytes: 64 << 10, group_bytes_max: 16 << 10 };
         let mut world = TestBookie::with(BookieOptions { entry_bytes_max: 30 << 10, ..options() }, layout, Files::new());
-        let (mut limbo, mut gone, mut whole) = (BTreeSet::new(), BTreeSet::new(), false);
+        let mut limbo = BTreeSet::new();
+        let mut gone = BTreeSet::new();
+        let mut whole = false;
         let mut next = 0;
         for op in ops {
             match op {

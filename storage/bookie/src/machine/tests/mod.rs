@@ -102,7 +102,8 @@ impl TestBookie {
     }
 
     fn send(&mut self, request: BookieRequest) -> RequestId {
-        let (id, mut fx) = (request.id(), Fx::new());
+        let id = request.id();
+        let mut fx = Fx::new();
         self.bookie.handle_request(self.now, CLIENT, request, &mut fx);
         self.perform(&mut fx);
         id
@@ -195,19 +196,27 @@ impl TestBookie {
     }
 
     fn send_add(&mut self, ledger: u64, entry: i64, len: usize) -> RequestId {
-        let (id, data) = (self.id(), data(ledger, entry, len));
-        let (ledger, entry, lac) = (LedgerId(ledger), EntryId(entry), EntryId(entry - 1));
+        let id = self.id();
+        let data = data(ledger, entry, len);
+        let ledger = LedgerId(ledger);
+        let lac = EntryId(entry - 1);
+        let entry = EntryId(entry);
         self.send(BookieRequest::Add { id, ledger, entry, lac, recovery: false, cached: false, data })
     }
 
     fn send_recovery_add(&mut self, ledger: u64, entry: i64, len: usize) -> RequestId {
-        let (id, data) = (self.id(), data(ledger, entry, len));
-        let (ledger, entry, lac) = (LedgerId(ledger), EntryId(entry), EntryId(entry - 1));
+        let id = self.id();
+        let data = data(ledger, entry, len);
+        let ledger = LedgerId(ledger);
+        let lac = EntryId(entry - 1);
+        let entry = EntryId(entry);
         self.send(BookieRequest::Add { id, ledger, entry, lac, recovery: true, cached: false, data })
     }
 
     fn send_read(&mut self, ledger: u64, from: i64, entries_max: u32, fence: bool) -> RequestId {
-        let (id, ledger, from) = (self.id(), LedgerId(ledger), EntryId(from));
+        let id = self.id();
+        let ledger = LedgerId(ledger);
+        let from = EntryId(from);
         self.send(BookieRequest::Read { id, ledger, from, entries_max, bytes_max: 1 << 20, fence })
     }
 
@@ -265,7 +274,8 @@ impl TestBookie {
 
     /// The ledgers that the bookie reports as in limbo; empty while the loss is unmeasured.
     fn limbo(&mut self) -> Vec<LimboLedger> {
-        let (mut all, mut after) = (Vec::new(), LedgerId(0));
+        let mut all = Vec::new();
+        let mut after = LedgerId(0);
         loop {
             let id = self.id();
             self.send(BookieRequest::Limbo { id, after });
@@ -285,7 +295,8 @@ impl TestBookie {
 
     /// The missing entries in `0..end`, and the entry id up to which the list is complete.
     fn missing(&mut self, ledger: u64, end: i64) -> (Vec<(i64, i64)>, i64) {
-        let (id, range) = (self.id(), EntryRange { first: EntryId(0), end: EntryId(end) });
+        let id = self.id();
+        let range = EntryRange { first: EntryId(0), end: EntryId(end) };
         self.send(BookieRequest::Missing { id, ledger: LedgerId(ledger), range });
         match self.response(id) {
             Some(BookieResponse::Missing { until, ranges, .. }) => {

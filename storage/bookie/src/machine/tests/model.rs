@@ -119,12 +119,14 @@ impl Model {
             }
             Op::Lac { ledger, fence } => {
                 let last = self.ledger_model(ledger).stored.keys().next_back().copied().unwrap_or(-1);
-                let (real, id) = (self.id_of(ledger), self.world.id());
+                let real = self.id_of(ledger);
+                let id = self.world.id();
                 self.sent.insert(id, SentRequest::Lac { ledger: real, fence, last });
                 self.world.send(BookieRequest::ReadLac { id, ledger: LedgerId(real), fence });
             }
             Op::Delete { ledger } => {
-                let (real, id) = (self.id_of(ledger), self.world.id());
+                let real = self.id_of(ledger);
+                let id = self.world.id();
                 self.sent.insert(id, SentRequest::Delete { ledger: real });
                 self.world.send(BookieRequest::Delete { id, ledger: LedgerId(real) });
                 let generation = self.ledger_model(ledger).generation + 1;

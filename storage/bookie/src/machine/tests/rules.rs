@@ -19,7 +19,8 @@ fn an_add_is_answered_only_after_its_record_is_durable() {
 #[test]
 fn a_repeated_add_is_written_once_and_answered_each_time() {
     let mut world = TestBookie::new();
-    let (first, second) = (world.send_add(1, 0, 100), world.send_add(1, 0, 100));
+    let first = world.send_add(1, 0, 100);
+    let second = world.send_add(1, 0, 100);
     assert_eq!(world.added(second), None);
     world.settle();
     let third = world.send_add(1, 0, 100);
@@ -79,7 +80,8 @@ fn a_fence_creates_a_ledger_that_was_never_seen() {
 #[test]
 fn two_fencing_requests_share_one_record() {
     let mut world = TestBookie::new();
-    let (first, second) = (world.send_read(1, 0, 1, true), world.send_read(1, 0, 1, true));
+    let first = world.send_read(1, 0, 1, true);
+    let second = world.send_read(1, 0, 1, true);
     world.settle();
     assert_eq!(world.read_outcome(first), Some(ReadOutcome::NoSuchEntry));
     assert_eq!(world.read_outcome(second), Some(ReadOutcome::NoSuchEntry));
@@ -117,7 +119,8 @@ fn reads_give_consecutive_entries_up_to_both_limits() {
     assert!(all.len() > 10 && all.iter().zip(7..).all(|(e, n)| *e == stored(1, n, 1000)), "{}", all.len());
     assert_eq!(world.read(1, 7, 2), ReadOutcome::Entries(vec![stored(1, 7, 1000), stored(1, 8, 1000)]));
     let id = world.id();
-    let (ledger, from) = (LedgerId(1), EntryId(7));
+    let ledger = LedgerId(1);
+    let from = EntryId(7);
     world.send(BookieRequest::Read { id, ledger, from, entries_max: 100, bytes_max: 2500, fence: false });
     world.settle();
     assert_eq!(world.read_outcome(id), Some(ReadOutcome::Entries(vec![stored(1, 7, 1000), stored(1, 8, 1000)])));
@@ -238,7 +241,8 @@ fn i7_a_ledger_deleted_before_a_restart_takes_no_entry_after_it() {
         world.bookie.options.deletes_unlisted = false;
         world.auto_lookup = false;
         world.retain(&[7]);
-        let (first, second) = (world.send_add(1, 1, 10), world.send_add(1, 2, 10));
+        let first = world.send_add(1, 1, 10);
+        let second = world.send_add(1, 2, 10);
         world.settle();
         assert_eq!((world.added(first), world.lookups.len()), (None, 1), "one lookup, and no response before it");
         assert!(world.complete_lookups(LedgerExistence::Gone));
@@ -255,7 +259,8 @@ fn a_ledger_that_is_newer_than_the_listing_is_taken_when_the_metadata_has_it() {
     let unanswered = world.send_add(5, 0, 10);
     assert!(world.complete_lookups(LedgerExistence::Unknown));
     assert_eq!(world.added(unanswered), Some(AddOutcome::Unknown));
-    let (first, second) = (world.send_add(5, 0, 10), world.send_add(5, 1, 10));
+    let first = world.send_add(5, 0, 10);
+    let second = world.send_add(5, 1, 10);
     assert!(world.complete_lookups(LedgerExistence::Exists));
     world.settle();
     assert_eq!([first, second].map(|id| world.added(id)), [Some(AddOutcome::Stored); 2], "in their order");

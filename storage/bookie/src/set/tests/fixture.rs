@@ -74,7 +74,8 @@ impl TestNode {
         }
         let options =
             BookieOptions { start: self.start, scrub_pass: None, reserve_bytes: 1, ..BookieOptions::standard() };
-        (self.set, self.is_stopped) = (DiskSet::new(NodeId(1), options, starts), false);
+        self.set = DiskSet::new(NodeId(1), options, starts);
+        self.is_stopped = false;
         let listing = LedgerListing { known: self.known.clone(), below: LedgerId(0) };
         self.run(|set, now, fx| set.retain_ledgers(now, &listing, fx));
         (0..self.disks.len()).for_each(|disk| self.set_free(disk, 1 << 30));
@@ -86,13 +87,15 @@ impl TestNode {
         if matches!(disk.health, Health::Online | Health::Failed) || !files.is_empty() {
             self.start = BookieStart::MayHaveLost;
         }
-        (disk.health, disk.has_failed) = (Health::Online, !files.is_empty());
+        disk.health = Health::Online;
+        disk.has_failed = !files.is_empty();
         disk.device.files = files;
     }
 
     pub(super) fn fail(&mut self, disk: usize) {
         if self.disks[disk].health == Health::Online {
-            (self.disks[disk].health, self.disks[disk].has_failed) = (Health::Failed, true);
+            self.disks[disk].health = Health::Failed;
+            self.disks[disk].has_failed = true;
         }
         self.run(|set, now, fx| set.handle_failure(now, DiskId(disk), fx));
     }
@@ -147,7 +150,8 @@ impl TestNode {
     }
 
     pub(super) fn send_add(&mut self, ledger: u64, entry: i64, recovery: bool) {
-        let (ledger, entry) = (LedgerId(ledger), EntryId(entry));
+        let ledger = LedgerId(ledger);
+        let entry = EntryId(entry);
         let data = EntryData::new(Bytes::new(), Bytes::from_static(&[7; 1000]));
         self.known.insert(ledger);
         self.send(BookieRequest::Add { id: ID, ledger, entry, lac: entry.previous(), recovery, cached: false, data });
@@ -159,7 +163,8 @@ impl TestNode {
     }
 
     pub(super) fn send_read(&mut self, ledger: u64, entry: i64) {
-        let (ledger, from) = (LedgerId(ledger), EntryId(entry));
+        let ledger = LedgerId(ledger);
+        let from = EntryId(entry);
         self.send(BookieRequest::Read { id: ID, ledger, from, entries_max: 1, bytes_max: 1 << 20, fence: false });
     }
 

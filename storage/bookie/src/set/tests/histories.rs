@@ -17,7 +17,8 @@ struct History {
 
 impl History {
     fn step(&mut self, step: i64, rng: &mut Rng) {
-        let (node, disk) = (&mut self.node, rng.below(DISKS as u64) as usize);
+        let node = &mut self.node;
+        let disk = rng.below(DISKS as u64) as usize;
         let ledger = 1 + step.unsigned_abs() / 20 + rng.below(3);
         match rng.below(40) {
             0..8 => node.send_add(ledger, step, rng.below(2) == 0),
@@ -109,7 +110,8 @@ impl History {
 #[test]
 fn no_entry_is_denied_and_no_fence_is_forgotten_whatever_happens_to_the_disks() {
     for seed in 0..500 {
-        let (mut rng, node) = (Rng::new(seed), TestNode::new(DISKS));
+        let mut rng = Rng::new(seed);
+        let node = TestNode::new(DISKS);
         let mut history =
             History { seed, node, stored: BTreeSet::new(), fenced: BTreeSet::new(), old_copy: Files::new() };
         for step in 0..STEPS {

@@ -71,7 +71,8 @@ fn messages_without_a_key_stay_if_the_topic_keeps_them() {
 
 #[test]
 fn a_value_has_the_properties_and_times_of_its_message() {
-    let (mut builder, properties) = (BatchBuilder::default(), vec![KeyValue { key: "p".into(), value: "q".into() }]);
+    let mut builder = BatchBuilder::default();
+    let properties = vec![KeyValue { key: "p".into(), value: "q".into() }];
     let partition_key = Some("k".to_owned());
     builder.push(SingleMessageMetadata { partition_key, properties, event_time: Some(5), ..Default::default() }, b"v");
     let schema_version = Some(Bytes::copy_from_slice(&3_u64.to_be_bytes()));
@@ -161,7 +162,8 @@ fn a_malformed_entry_stays_and_does_not_disturb_lookups() {
 #[test]
 fn a_kafka_batch_keeps_its_format_and_only_null_deletes() {
     let record = |offset_delta, key: &'static [u8], value: Option<&'static [u8]>| {
-        let (timestamp_ms, headers) = (50 + i64::from(offset_delta), vec![(&b"h"[..], Some(&b"\xff"[..]))]);
+        let timestamp_ms = 50 + i64::from(offset_delta);
+        let headers = vec![(&b"h"[..], Some(&b"\xff"[..]))];
         kafka::Record { offset_delta, timestamp_ms, key: Some(key), value, headers }
     };
     let records =
@@ -176,7 +178,8 @@ fn a_kafka_batch_keeps_its_format_and_only_null_deletes() {
     world.append(message("b=3"));
     assert_eq!(world.compact(), Ok(1));
     let data = world.compacted_entries().remove(0).data;
-    let (batch, mut kept) = (kafka::Batch::parse(&data.body).unwrap(), Vec::new());
+    let batch = kafka::Batch::parse(&data.body).unwrap();
+    let mut kept = Vec::new();
     let bytes = batch.decompress().unwrap();
     batch.for_each(&bytes, |record| kept.push(record)).unwrap();
     assert_eq!((&data.head, &kept[..]), (&original.head, &records[2..3]));
@@ -188,7 +191,8 @@ fn kafka_at(offset: u64, origin_offset: Option<u64>, timestamp_ms: i64, value: &
     batch.push(&kafka::Record { timestamp_ms, key: Some(b"k"), value: Some(value), ..Default::default() });
     let origin = origin_offset.map(|_| Origin { region: RegionId(2), position: Position::EARLIEST });
     let key = origin_offset.map(|highest_sequence_id| DedupKey { highest_sequence_id, producer: "" });
-    let (format, mut head) = (EntryFormat::Kafka, bytes::BytesMut::new());
+    let format = EntryFormat::Kafka;
+    let mut head = bytes::BytesMut::new();
     StoredHead { format, broker_timestamp_ms: 1, index: offset, messages: 1, origin }.encode_with(None, key, &mut head);
     EntryData::new(head.freeze(), batch.finish(None))
 }

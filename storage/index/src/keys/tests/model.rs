@@ -24,7 +24,8 @@ struct Model(Vec<Message>);
 impl Model {
     /// The index of each key's latest message up to a position.
     fn winners(&self, last: Position) -> BTreeMap<&str, usize> {
-        let (mut times, mut best) = (BTreeMap::new(), BTreeMap::new());
+        let mut times = BTreeMap::new();
+        let mut best = BTreeMap::new();
         for (index, message) in self.0.iter().enumerate().filter(|(_, message)| message.position <= last) {
             let time = times.entry((&message.key, message.region)).or_insert(0);
             *time = message.time.max(*time);
@@ -47,7 +48,8 @@ impl Model {
 
     fn publish(&mut self, world: &mut World, regions: u64) {
         let rng = &mut world.rng;
-        let (region, time) = (1 + rng.below(regions) as u8, 900_000 + self.0.len() as u64 / 8 + rng.below(12));
+        let region = 1 + rng.below(regions) as u8;
+        let time = 900_000 + self.0.len() as u64 / 8 + rng.below(12);
         let pair = |number| {
             let key = if rng.one_in(12) { String::new() } else { format!("k{}", rng.below(KEYS)) };
             (key, if rng.one_in(5) { String::new() } else { format!("v{}", self.0.len() + number) })
@@ -95,7 +97,8 @@ fn assert_no_leak(world: &mut World) {
 
 fn run_random(seed: u64) {
     let regions = 1 + seed % 3;
-    let (mut world, mut model) = (World::new(seed, 1_000), Model::default());
+    let mut world = World::new(seed, 1_000);
+    let mut model = Model::default();
     world.topic.is_replicated = regions > 1;
     // Each with the stable positions since it started.
     let mut lookups: BTreeMap<u64, (String, Vec<Position>)> = BTreeMap::new();
@@ -121,7 +124,8 @@ fn run_random(seed: u64) {
         }
         lookups.values_mut().for_each(|(_, positions)| positions.push(world.topic.stable()));
         for (id, result) in std::mem::take(&mut world.lookups) {
-            let ((key, positions), value) = (lookups.remove(&id).unwrap(), text_of(result.unwrap()));
+            let (key, positions) = lookups.remove(&id).unwrap();
+            let value = text_of(result.unwrap());
             let entries = model.0.iter().map(|message| message.position);
             let since = entries.filter(|position| (positions[0]..=world.topic.stable()).contains(position));
             assert!(since.chain([positions[0]]).any(|last| model.get(&key, last) == value), "engine I1: seed {seed}");
@@ -141,7 +145,8 @@ fn lookups_and_compactions_agree_with_the_model() {
 
 /// A topic with a compacted log, flushed runs and a tail, whose next compaction has just started.
 fn second_compaction() -> (World, Model) {
-    let (mut world, mut model) = (World::new(7, 2_000), Model::default());
+    let mut world = World::new(7, 2_000);
+    let mut model = Model::default();
     (0..12).for_each(|_| model.publish(&mut world, 1));
     world.compact().unwrap();
     (0..12).for_each(|_| model.publish(&mut world, 1));
@@ -226,7 +231,9 @@ fn a_lost_index_is_rebuilt_from_both_logs() {
 fn regions_agree_whatever_the_order_of_arrival() {
     let at = |region, publish_time, pair| single(region, MessageMetadata { publish_time, ..Default::default() }, pair);
     // The clock of region 1 steps back.
-    let (first, second, remote) = (at(1, 200, "k=first"), at(1, 50, "k=second"), at(2, 100, "k=remote"));
+    let first = at(1, 200, "k=first");
+    let second = at(1, 50, "k=second");
+    let remote = at(2, 100, "k=remote");
     for order in [[&first, &second, &remote], [&first, &remote, &second], [&remote, &first, &second]] {
         for compacted_after in 0..3 {
             let mut world = World::new(1, 1 << 20);

@@ -78,7 +78,8 @@ impl Host for Topic {
     fn adopt_compacted(&mut self) {
         let set = self.log().store().attached(SetName::Compacted).cloned();
         self.with_compacted(|compacted, submit| compacted.adopt(set.as_ref(), submit));
-        let (hold, fixture) = (self.compacted.horizon().unwrap_or(Position::EARLIEST), &mut self.fixture);
+        let hold = self.compacted.horizon().unwrap_or(Position::EARLIEST);
+        let fixture = &mut self.fixture;
         fixture.log.hold_trim(fixture.now, TrimHolder::Compaction, hold, &mut fixture.fx);
     }
 
@@ -155,8 +156,11 @@ impl World {
             aborted: BTreeSet::new(),
             jobs_run: 0,
         };
-        let (engine, rng) = (Engine::new(topic.log(), [seed, 0]), Rng::new(seed));
-        let (lookups, compactions, reads) = (BTreeMap::new(), Vec::new(), Vec::new());
+        let engine = Engine::new(topic.log(), [seed, 0]);
+        let rng = Rng::new(seed);
+        let lookups = BTreeMap::new();
+        let compactions = Vec::new();
+        let reads = Vec::new();
         let mut world = Self { topic, engine, rng, lookups, compactions, memory_max: 0, reads };
         world.start();
         world
@@ -170,7 +174,8 @@ impl World {
 
     pub(super) fn crash(&mut self) {
         self.topic.fixture.crash();
-        (self.topic.compacted, self.topic.jobs) = (CompactedLog::default(), Vec::new());
+        self.topic.compacted = CompactedLog::default();
+        self.topic.jobs = Vec::new();
         self.start();
     }
 
@@ -191,7 +196,8 @@ impl World {
         let mut is_busy = !prefers_job && self.topic.fixture.step();
         if !is_busy && !self.topic.jobs.is_empty() {
             let (ctx, work) = self.topic.jobs.swap_remove(self.rng.below(self.topic.jobs.len() as u64) as usize);
-            (is_busy, self.topic.jobs_run) = (true, self.topic.jobs_run + 1);
+            is_busy = true;
+            self.topic.jobs_run = self.topic.jobs_run + 1;
             self.complete(Ticket::Context(ctx), Completion::Job(work()));
         }
         for event in self.topic.fixture.take_events() {

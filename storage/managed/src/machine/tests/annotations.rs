@@ -10,8 +10,9 @@ fn an_annotation_is_as_durable_as_its_ack_across_summaries_and_snapshots() {
     let positions = rig.add(0..40);
     rig.cursor("s", Position::EARLIEST);
     for (number, position) in positions.iter().enumerate() {
-        let (id, ctx, before) =
-            (rig.by_name("s"), rig.next_ctx(), rig.log.cursors().durable_annotation().map(str::to_owned));
+        let id = rig.by_name("s");
+        let ctx = rig.next_ctx();
+        let before = rig.log.cursors().durable_annotation().map(str::to_owned);
         rig.log.hold_records();
         rig.log.ack_up_to(rig.now, id, *position, None, ctx, &mut rig.fx);
         rig.log.release_records(rig.now, Some(number.to_string()), &mut rig.fx);
@@ -32,7 +33,8 @@ fn an_annotation_is_as_durable_as_its_ack_across_summaries_and_snapshots() {
 fn unmetered_entries_are_not_trimmed() {
     let mut rig = TestLog::new(options());
     rig.log.hold_trim(rig.now, crate::TrimHolder::Usage, Position::EARLIEST, &mut rig.fx);
-    let (id, positions) = (rig.cursor("s", Position::EARLIEST), rig.add(0..10));
+    let id = rig.cursor("s", Position::EARLIEST);
+    let positions = rig.add(0..10);
     rig.ack_up_to(id, positions[9]).unwrap();
     assert_eq!(rig.log.chain().entries(), 10);
     rig.log.hold_trim(rig.now, crate::TrimHolder::Usage, positions[5], &mut rig.fx);

@@ -68,9 +68,11 @@ fn a_crash_at_any_point_leaves_the_old_or_the_new_sets_and_no_orphan() {
     // Attachments I1, I2
     for steps in 0.. {
         let mut t = Fixture::with_options(options());
-        let (kept, old) = (write(&mut t, SetName::Keys, 0..2), write(&mut t, SetName::Compacted, 0..3));
+        let kept = write(&mut t, SetName::Keys, 0..2);
+        let old = write(&mut t, SetName::Compacted, 0..3);
         t.request(commit(&[(SetName::Keys, &[kept], "k1"), (SetName::Compacted, &[old], "c1")])).unwrap();
-        let (run, new) = (LedgerId(old.0 + 1), LedgerId(old.0 + 2));
+        let run = LedgerId(old.0 + 1);
+        let new = LedgerId(old.0 + 2);
         let requests = [
             Create { set: SetName::Keys },
             Create { set: SetName::Compacted },
@@ -80,7 +82,9 @@ fn a_crash_at_any_point_leaves_the_old_or_the_new_sets_and_no_orphan() {
             Close { ledger: new },
             commit(&[(SetName::Keys, &[kept, run], "k2"), (SetName::Compacted, &[new], "c2")]),
         ];
-        let (mut left, mut requests, mut results) = (steps, requests.into_iter(), Vec::new());
+        let mut left = steps;
+        let mut requests = requests.into_iter();
+        let mut results = Vec::new();
         while left > 0 {
             if t.step() {
                 left -= 1;
@@ -111,7 +115,8 @@ fn a_crash_at_any_point_leaves_the_old_or_the_new_sets_and_no_orphan() {
 #[test]
 fn a_full_disk_or_silent_bookies_fail_the_ledger_and_not_the_log() {
     let mut t = Fixture::with_options(options());
-    let (full, silent) = (create(&mut t, SetName::Delay), create(&mut t, SetName::Delay));
+    let full = create(&mut t, SetName::Delay);
+    let silent = create(&mut t, SetName::Delay);
     t.storage.is_full = true;
     t.submit(1, Append { ledger: full, data: data(1) });
     t.submit(2, Close { ledger: full });
@@ -139,7 +144,8 @@ fn a_full_metadata_store_fails_only_the_request() {
 #[test]
 fn invalid_requests_are_rejected() {
     let mut t = Fixture::new();
-    let (closed, open) = (write(&mut t, SetName::Keys, 0..1), create(&mut t, SetName::Keys));
+    let closed = write(&mut t, SetName::Keys, 0..1);
+    let open = create(&mut t, SetName::Keys);
     (2..UNCOMMITTED_LEDGERS_MAX).for_each(|_| assert!(create(&mut t, SetName::Keys) > open));
     for request in [
         Create { set: SetName::Keys },

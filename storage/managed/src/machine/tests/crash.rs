@@ -22,7 +22,8 @@ impl World {
             0..3 => {
                 // A crash: its requests may still be executed, but it receives no more responses.
                 if let Some(owner) = self.owners.get_mut(&newest) {
-                    (owner.stopped, owner.dead) = (true, true);
+                    owner.stopped = true;
+                    owner.dead = true;
                 }
                 self.start_owner();
             }
@@ -57,7 +58,8 @@ impl World {
 
     /// Heals all faults and runs until the newest owner has nothing pending.
     fn heal(&mut self) -> Check {
-        (self.healing, self.down) = (true, None);
+        self.healing = true;
+        self.down = None;
         for _ in 0..400 {
             while !self.net.is_empty() {
                 self.deliver_one()?;
@@ -153,7 +155,8 @@ fn number_from(variable: &str, otherwise: u64) -> u64 {
 
 #[test]
 fn acknowledged_state_survives_any_crash_and_takeover() {
-    let (first, count) = (number_from("MANAGED_SEED", 0), number_from("MANAGED_SEEDS", 150));
+    let first = number_from("MANAGED_SEED", 0);
+    let count = number_from("MANAGED_SEEDS", 150);
     let mut events: BTreeMap<&str, u64> = BTreeMap::new();
     for seed in first..first + count {
         match run(seed) {

@@ -79,14 +79,17 @@ fn the_cursor_ledger_is_replaced_when_it_has_grown_and_the_old_one_goes() {
 fn read_at_takeover(writer: u32, reader: u32, checkpoint_bytes: usize) -> usize {
     let with = |summary_every| ManagedOptions { summary_every, ledger_entries_max: 1000, ..options() };
     let mut rig = TestLog::new(with(writer));
-    let (id, positions) = (rig.cursor("s", Position::EARLIEST), rig.add(0..200));
+    let id = rig.cursor("s", Position::EARLIEST);
+    let positions = rig.add(0..200);
     let checkpoint = Checkpoint { position: positions[0], bytes: vec![7; checkpoint_bytes].into() };
     rig.log.checkpoint(rig.now, checkpoint.clone(), 0, &mut rig.fx);
     rig.take();
     for position in positions.iter().step_by(2) {
         rig.ack(id, &[(*position, None)]).unwrap();
     }
-    let (ledger, nodes, mut read) = (rig.log.store().cursor_ledger(), rig.storage.nodes(), BTreeSet::new());
+    let ledger = rig.log.store().cursor_ledger();
+    let nodes = rig.storage.nodes();
+    let mut read = BTreeSet::new();
     rig.log =
         ManagedLedger::open(OwnerId(2), KEY.into(), OpenMode::MustExist, with(reader), nodes, rig.now, &mut rig.fx);
     while !rig.fx.is_empty() {

@@ -36,7 +36,8 @@ pub(super) fn data(n: u64) -> EntryData {
 impl TestLog {
     pub(super) fn new(options: ManagedOptions) -> Self {
         let mut storage = Storage::new(3);
-        let (mut fx, now) = (Effects::new(), Now { mono: Mono(0), wall_ms: 1_000_000 });
+        let mut fx = Effects::new();
+        let now = Now { mono: Mono(0), wall_ms: 1_000_000 };
         let nodes = storage.nodes();
         let mut log =
             ManagedLedger::open(OwnerId(1), KEY.into(), OpenMode::CreateIfAbsent, options, nodes, now, &mut fx);
@@ -57,7 +58,8 @@ impl TestLog {
     /// Crashes the owner and opens the log with a new one.
     pub(super) fn reopen(&mut self) -> Option<Checkpoint> {
         self.owner += 1;
-        let (options, nodes) = (self.log.options().clone(), self.storage.nodes());
+        let options = self.log.options().clone();
+        let nodes = self.storage.nodes();
         self.fx.take();
         self.events.clear();
         let owner = OwnerId(self.owner);
@@ -128,7 +130,8 @@ impl TestLog {
 
     /// Everything readable from `from` on, as numbers.
     pub(super) fn numbers(&mut self, from: Position) -> Vec<u64> {
-        let (mut next, mut numbers) = (from, Vec::new());
+        let mut next = from;
+        let mut numbers = Vec::new();
         loop {
             let entries = match self.log.read(self.now, next, 100, 1 << 20, &mut self.fx) {
                 Read::Ready(entries) => entries,

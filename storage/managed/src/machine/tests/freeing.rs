@@ -69,7 +69,8 @@ fn the_ledger_of_an_entry_that_stays_unacknowledged_is_rolled_over_as_early_as_a
 fn the_pinned_ledger_is_small_at_any_publish_rate() {
     let mut rig = TestLog::new(ManagedOptions { ledger_entries_max: 1000, ..options() });
     rig.log.context_mut().set_free_rule(FreeRule::Acknowledged);
-    let (id, body) = (rig.cursor("s", Position::EARLIEST), Bytes::from(vec![0; 1 << 20]));
+    let id = rig.cursor("s", Position::EARLIEST);
+    let body = Bytes::from(vec![0; 1 << 20]);
     rig.add(0..1);
     // No time passes.
     for number in 1..80 {
@@ -148,17 +149,20 @@ fn no_crash_loses_an_unacknowledged_entry_or_a_confirmed_acknowledgement() {
     for seed in 0..20 {
         let options = ManagedOptions { inline_growth_max: 1, page_ledgers: 2, cursor_plain_max: 0, ..options() };
         let mut t = Fixture::with_options(ManagedOptions { summary_every: 2, cursor_log_bytes_max: 200, ..options });
-        let (mut rng, names) = (Rng::new(seed), ["a", "b"]);
+        let mut rng = Rng::new(seed);
+        let names = ["a", "b"];
         for name in names {
             t.log.create_cursor(t.now, name, Position::EARLIEST, BTreeMap::new(), 0, &mut t.fx);
         }
         let positions: Vec<_> = (0..41).map(|n| t.append(data(n))).collect();
-        let (mut confirmed, mut pending) = (BTreeSet::new(), BTreeMap::new());
+        let mut confirmed = BTreeSet::new();
+        let mut pending = BTreeMap::new();
         for ctx in 1..200 {
             t.log.context_mut().set_free_rule(FreeRule::Acknowledged);
             t.log.context_mut().allow_dense_holes();
             let cursors: Vec<_> = t.log.cursors().iter().map(|(id, _)| id).collect();
-            let (cursor, position) = (ctx as usize % 2, *rng.pick(&positions[1..]).unwrap());
+            let cursor = ctx as usize % 2;
+            let position = *rng.pick(&positions[1..]).unwrap();
             let acks: Vec<_> =
                 [position, position.next()].into_iter().filter(|at| t.log.chain().contains(*at)).collect();
             t.log.ack_each(

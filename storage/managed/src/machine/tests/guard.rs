@@ -21,7 +21,8 @@ fn i4_an_owner_whose_guard_fails_changes_nothing_and_is_fenced() {
     let mut rig = TestLog::new(options());
     let (guarded, change) = guarded(&mut rig);
     let open = |rig: &mut TestLog| {
-        let (mut fx, nodes) = (Effects::new(), rig.storage.nodes());
+        let mut fx = Effects::new();
+        let nodes = rig.storage.nodes();
         let mode = OpenMode::CreateIfAbsent;
         let mut log =
             ManagedLedger::open(OwnerId(60), "/ml/guarded".into(), mode, guarded.clone(), nodes, rig.now, &mut fx);
@@ -45,7 +46,9 @@ fn i4_an_owner_whose_guard_fails_changes_nothing_and_is_fenced() {
 fn a_change_that_was_sent_with_a_replaced_guard_is_sent_again() {
     let mut rig = TestLog::new(options());
     let (before, _) = guarded(&mut rig);
-    let (mut fx, nodes, mode) = (Effects::new(), rig.storage.nodes(), OpenMode::CreateIfAbsent);
+    let mut fx = Effects::new();
+    let nodes = rig.storage.nodes();
+    let mode = OpenMode::CreateIfAbsent;
     let mut log = ManagedLedger::open(OwnerId(60), "/ml/guarded".into(), mode, before, nodes, rig.now, &mut fx);
     rig.storage.drive(rig.now, &mut log, &mut fx);
     log.add(rig.now, 1, data(1), &mut fx).unwrap();

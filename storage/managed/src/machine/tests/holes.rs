@@ -41,7 +41,8 @@ fn listed(cursor: &Cursor) -> Vec<CursorOp> {
 #[test]
 fn a_large_cursor_is_stored_packed_and_returns_to_the_plain_form_when_it_shrinks() {
     let mut rig = TestLog::new(ManagedOptions { cursor_plain_max: 1000, ledger_entries_max: 1500, ..options() });
-    let (id, positions) = (rig.cursor("s", Position::EARLIEST), rig.add(0..4000));
+    let id = rig.cursor("s", Position::EARLIEST);
+    let positions = rig.add(0..4000);
     let acks = with_holes(&positions);
     rig.ack(id, &acks[1..]).unwrap();
     rig.reopen();
@@ -54,8 +55,8 @@ fn a_large_cursor_is_stored_packed_and_returns_to_the_plain_form_when_it_shrinks
     assert_eq!(listed(rig.log.cursor(id).unwrap()), before);
 
     rig.ack(id, &[(positions[0], None)]).unwrap();
-    let (packed_ledger, filled) =
-        (rig.log.store().cursor_ledger().unwrap(), positions[..2000].iter().map(|at| (*at, None)));
+    let packed_ledger = rig.log.store().cursor_ledger().unwrap();
+    let filled = positions[..2000].iter().map(|at| (*at, None));
     let written = ack_and_measure(&mut rig, id, &filled.collect::<Acks>());
     let plain_ledger = rig.log.store().cursor_ledger().unwrap();
     let mut plain = RecordWriter::default();
@@ -67,10 +68,13 @@ fn a_large_cursor_is_stored_packed_and_returns_to_the_plain_form_when_it_shrinks
 #[test]
 fn the_packed_bytes_do_not_change() {
     let mut rig = TestLog::new(ManagedOptions { ledger_entries_max: 100, ..options() });
-    let (id, positions) = (rig.cursor("s", Position::EARLIEST), rig.add(0..9));
+    let id = rig.cursor("s", Position::EARLIEST);
+    let positions = rig.add(0..9);
     rig.ack(id, &with_holes(&positions)).unwrap();
     rig.ack(id, &[(positions[6], None)]).unwrap();
-    let (cursor, mut record, mut items) = (rig.log.cursor(id).unwrap(), RecordWriter::default(), Vec::new());
+    let cursor = rig.log.cursor(id).unwrap();
+    let mut record = RecordWriter::default();
+    let mut items = Vec::new();
     pack(0, cursor, false, |op| {
         record.push_encoded(op);
         items.push(op.to_vec());
@@ -83,11 +87,14 @@ fn the_packed_bytes_do_not_change() {
 #[test]
 fn pages_list_every_acknowledgement_once() {
     let mut rig = TestLog::new(ManagedOptions { ledger_entries_max: 30, ..options() });
-    let (id, positions) = (rig.cursor("s", Position::EARLIEST), rig.add(0..100));
+    let id = rig.cursor("s", Position::EARLIEST);
+    let positions = rig.add(0..100);
     rig.ack(id, &with_holes(&positions)).unwrap();
     let cursor = rig.log.cursor(id).unwrap();
     for size in [1, 7, 1000] {
-        let (mut from, mut ranges, mut batches) = (Position::EARLIEST, Vec::new(), Vec::new());
+        let mut from = Position::EARLIEST;
+        let mut ranges = Vec::new();
+        let mut batches = Vec::new();
         while from < Position::LATEST {
             let end = cursor.page_end(from, size);
             assert!(end > from && cursor.acked_within(from..end).count() <= size);

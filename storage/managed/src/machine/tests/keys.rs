@@ -11,7 +11,8 @@ use wire::bookie::BookieRequest;
 /// The first `versions` versions of the key derived from `seed`.
 pub(super) fn keys(seed: u8, versions: u32) -> Arc<LogKeys> {
     let secret = Secret::filled(|bytes| bytes.first_mut().map(|first| *first = seed).ok_or(())).unwrap();
-    let (masters, entropy) = ([MasterKey::new(secret.clone())], Entropy::new(secret));
+    let masters = [MasterKey::new(secret.clone())];
+    let entropy = Entropy::new(secret);
     let rotate = |record: KeyRecord, _| record.rotated("t", &masters, &masters[0], &entropy, 0).unwrap();
     Arc::new((0..versions).fold(KeyRecord::default(), rotate).unwrapped("t", &masters, 1).unwrap())
 }

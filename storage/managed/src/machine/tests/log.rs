@@ -57,8 +57,10 @@ fn a_closed_log_opens_without_recovery_and_a_missing_one_is_not_found() {
     assert_eq!(rig.log.cursor(cursor).unwrap().mark_delete(), positions[0]);
     assert_eq!(rig.log.cursor(cursor).unwrap().backlog_entries(&rig.log), 1);
 
-    let (nodes, mut fx) = (rig.storage.nodes(), Effects::new());
-    let (key, mode) = ("/ml/none".to_owned(), OpenMode::MustExist);
+    let nodes = rig.storage.nodes();
+    let mut fx = Effects::new();
+    let key = "/ml/none".to_owned();
+    let mode = OpenMode::MustExist;
     let mut log = ManagedLedger::open(OwnerId(9), key.clone(), mode, options(), nodes, rig.now, &mut fx);
     let events = rig.storage.drive(rig.now, &mut log, &mut fx);
     assert_eq!(events, [ManagedEvent::OpenFailed { error: OpenError::NotFound { name: key } }]);
@@ -146,7 +148,8 @@ fn retention_keeps_consumed_ledgers_by_size_and_time() {
 
 #[test]
 fn a_required_checkpoint_holds_trimming_back_and_survives() {
-    let (checkpoint, unsubscribed) = (CheckpointRule::Required, Retention::NONE);
+    let checkpoint = CheckpointRule::Required;
+    let unsubscribed = Retention::NONE;
     let mut rig = TestLog::new(ManagedOptions { checkpoint, unsubscribed, ..options() });
     let positions = rig.add(0..9);
     assert_eq!(rig.log.chain().entries(), 9, "no checkpoint yet");
@@ -344,7 +347,8 @@ fn a_damaged_record_is_fatal_and_named() {
     let mut rig = TestLog::new(options());
     let put = Write::Put { key: KEY.into(), value: Bytes::from_static(b"{}") };
     rig.storage.meta().apply(&MetaRequest::Txn { compare: Vec::new(), writes: vec![put] });
-    let (nodes, mut fx) = (rig.storage.nodes(), Effects::new());
+    let nodes = rig.storage.nodes();
+    let mut fx = Effects::new();
     let mut log = ManagedLedger::open(OwnerId(9), KEY.into(), OpenMode::MustExist, options(), nodes, rig.now, &mut fx);
     match rig.storage.drive(rig.now, &mut log, &mut fx).as_slice() {
         [ManagedEvent::OpenFailed { error: error @ OpenError::Damaged { name, .. } }] => {
@@ -420,7 +424,8 @@ fn closing_while_the_clock_is_due_does_not_spin() {
 #[test]
 fn a_log_created_with_its_topic_opens_without_requests_and_can_be_taken_over() {
     let mut rig = TestLog::new(options());
-    let (nodes, key) = (rig.storage.nodes(), "/ml/born".to_owned());
+    let nodes = rig.storage.nodes();
+    let key = "/ml/born".to_owned();
     let open = |owner, mode, now, fx: &mut Effects<ManagedEffect>| {
         ManagedLedger::open(OwnerId(owner), key.clone(), mode, options(), nodes.clone(), now, fx)
     };

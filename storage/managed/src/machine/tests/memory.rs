@@ -11,7 +11,8 @@ fn rig(cache_bytes_max: u64) -> TestLog {
 #[test]
 fn the_tail_keeps_what_the_slowest_cursor_still_needs_and_a_little_for_the_next() {
     let mut rig = rig(1 << 20);
-    let (slow, quick) = (rig.cursor("slow", Position::EARLIEST), rig.cursor("quick", Position::EARLIEST));
+    let slow = rig.cursor("slow", Position::EARLIEST);
+    let quick = rig.cursor("quick", Position::EARLIEST);
     let positions = rig.add(0..100);
     rig.ack_up_to(quick, positions[99]).unwrap();
     rig.ack_up_to(slow, positions[49]).unwrap();
@@ -63,7 +64,9 @@ fn more_is_read_ahead_for_a_reader_that_takes_more_within_the_budget() {
         }
         rig.log.read_path_mut().take_counts().miss_entries
     };
-    let (sipping, bounded, gulping) = (fetched(1, 1 << 20), fetched(10, 20_000), fetched(10, 1 << 20));
+    let sipping = fetched(1, 1 << 20);
+    let bounded = fetched(10, 20_000);
+    let gulping = fetched(10, 1 << 20);
     assert!(sipping < bounded && bounded < gulping && gulping <= 100, "{sipping} {bounded} {gulping}");
 }
 
@@ -72,7 +75,8 @@ fn prefetches_run_concurrently_and_fetch_nothing_twice() {
     let mut rig = rig(1 << 20);
     let positions = rig.add(0..300);
     rig.log.read_path_mut().evict_to(0);
-    let (mut next, mut in_flight_max) = (0, 0);
+    let mut next = 0;
+    let mut in_flight_max = 0;
     while next < positions.len() {
         let read = rig.log.read(rig.now, positions[next], 10, 1 << 20, &mut rig.fx);
         let requests = rig.fx.iter().filter(|effect| matches!(effect, ManagedEffect::Bookie { .. }));
@@ -107,7 +111,8 @@ fn a_log_that_keeps_losing_its_blocks_fetches_little_more_than_is_read() {
 #[test]
 fn blocks_that_every_cursor_has_acknowledged_are_evicted_during_a_catch_up() {
     let mut rig = rig(1 << 20);
-    let (id, positions) = (rig.cursor("s", Position::EARLIEST), rig.add(0..900));
+    let id = rig.cursor("s", Position::EARLIEST);
+    let positions = rig.add(0..900);
     rig.log.read_path_mut().evict_to(0);
     for position in positions {
         rig.log.read(rig.now, position, 1, 1 << 20, &mut rig.fx);

@@ -58,8 +58,10 @@ impl State {
             }
             let positions = positions(log);
             for position in &positions {
-                let (is, should) = (cursor.is_acked(*position), model.acked.contains(position));
-                let (left, should_left) = (cursor.batch_ack(*position), model.partial.get(position));
+                let is = cursor.is_acked(*position);
+                let should = model.acked.contains(position);
+                let left = cursor.batch_ack(*position);
+                let should_left = model.partial.get(position);
                 if is != should || left != should_left.map(|bits| AckSet::from_words(vec![*bits])).as_ref() {
                     let name = cursor.name();
                     return Some(format!("{name} at {position}: {is} {left:?} instead of {should} {should_left:?}"));

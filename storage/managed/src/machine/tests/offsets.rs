@@ -15,7 +15,8 @@ fn retained(ledger_entries_max: u64) -> ManagedOptions {
 fn add(rig: &mut TestLog, mut next: u64, sizes: impl IntoIterator<Item = u32>) -> Vec<Position> {
     let mut positions = Vec::new();
     for messages in sizes {
-        let (index, mut head) = (next + u64::from(messages) - 1, BytesMut::new());
+        let index = next + u64::from(messages) - 1;
+        let mut head = BytesMut::new();
         StoredHead { format: EntryFormat::Pulsar, broker_timestamp_ms: next, index, messages, origin: None }
             .encode(&mut head);
         rig.log.add(rig.now, next, EntryData::new(head.freeze(), "body".into()), &mut rig.fx).unwrap();
@@ -31,7 +32,9 @@ fn add(rig: &mut TestLog, mut next: u64, sizes: impl IntoIterator<Item = u32>) -
 
 /// The entry of a message, and the number of reads that found it.
 fn find(rig: &mut TestLog, index: u64) -> (Option<Position>, u32) {
-    let (mut search, mut read, mut reads) = (IndexSearch::new(index), Vec::new(), 0);
+    let mut search = IndexSearch::new(index);
+    let mut read = Vec::new();
+    let mut reads = 0;
     loop {
         let (from, entries) = match search.step(rig.log.chain(), rig.log.store().record(), &read) {
             IndexStep::Found(position) => return (Some(position), reads),
@@ -69,7 +72,8 @@ fn equal_batches_need_one_read_in_named_listed_and_paged_ledgers() {
 
 #[test]
 fn random_batches_need_two_reads() {
-    let (mut rig, mut rng) = (TestLog::new(retained(2_000)), Rng::new(1));
+    let mut rig = TestLog::new(retained(2_000));
+    let mut rng = Rng::new(1);
     let positions = add(&mut rig, 0, (0..3_000).map(|_| rng.range(1, 100) as u32));
     assert_eq!(most_reads(&mut rig, &positions, 397), 2, "offsets I2");
 }

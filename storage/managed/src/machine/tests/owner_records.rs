@@ -27,7 +27,8 @@ fn stored(rig: &TestLog) -> BTreeMap<Vec<u8>, Vec<u8>> {
 #[test]
 fn records_survive_summaries_snapshots_and_crashes() {
     let mut rig = TestLog::new(ManagedOptions { summary_every: 3, cursor_log_bytes_max: 300, ..options() });
-    let (mut rng, mut model) = (Rng::new(7), BTreeMap::<Vec<u8>, Vec<u8>>::new());
+    let mut rng = Rng::new(7);
+    let mut model = BTreeMap::<Vec<u8>, Vec<u8>>::new();
     for step in 0..250_u8 {
         let key = [rng.range(0, 3) as u8, rng.range(0, 3) as u8];
         let prefix = [rng.range(0, 8) as u8];

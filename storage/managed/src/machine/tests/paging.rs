@@ -48,7 +48,8 @@ fn read_as_old_version(rig: &mut TestLog) -> serde_json::Result<OldRecord> {
 
 /// Ledgers of 50,000 entries, with ids below those that the fixture allocates.
 fn closed_ledgers(count: u64) -> Vec<LedgerRecord> {
-    let (closed_ms, bookies) = (Some(1_800_000_000_000), [1, 2, 3].map(NodeId));
+    let closed_ms = Some(1_800_000_000_000);
+    let bookies = [1, 2, 3].map(NodeId);
     let ledger = |n| LedgerRecord {
         id: LedgerId((1 << 40) - count + n),
         entries: 50_000,
@@ -128,7 +129,8 @@ fn a_log_that_lacks_a_page_does_not_open() {
     rig.add(0..20);
     let key = rig.storage.meta().iter_prefix(PAGES_PREFIX).nth(1).unwrap().0.to_owned();
     write(&mut rig, vec![Write::Delete { key }]);
-    let (options, nodes) = (rig.log.options().clone(), rig.storage.nodes());
+    let options = rig.log.options().clone();
+    let nodes = rig.storage.nodes();
     rig.log = ManagedLedger::open(OwnerId(9), KEY.into(), OpenMode::MustExist, options, nodes, rig.now, &mut rig.fx);
     let events = rig.take();
     assert!(matches!(events[..], [ManagedEvent::OpenFailed { error: OpenError::Metadata { .. } }]), "{events:?}");
@@ -153,7 +155,8 @@ fn an_inherited_list_is_paged_only_near_the_limit_of_one_value() {
 fn a_million_ledgers_fit_and_a_rollover_writes_only_the_newest() {
     const LEDGERS: u64 = 1_000_000;
     let mut rig = TestLog::new(one_entry_per_ledger());
-    let (mut ledgers, mut record) = (closed_ledgers(LEDGERS), ManagedRecord::created());
+    let mut ledgers = closed_ledgers(LEDGERS);
+    let mut record = ManagedRecord::created();
     record.ledgers = ledgers.split_off(ledgers.len() - 64);
     for page in ledgers.chunks(rig.log.options().page_ledgers) {
         let mut writes = Vec::new();

@@ -42,7 +42,8 @@ impl World {
         let n = self.rng.below(20);
         let Some(owner) = self.owners.get_mut(&id) else { return Ok(()) };
         let from = owner.log.chain().position_at(Position::EARLIEST, n).unwrap_or(Position::EARLIEST);
-        let (entries_max, bytes_max) = (self.rng.range(1, 9) as u32, self.rng.range(1, 200));
+        let entries_max = self.rng.range(1, 9) as u32;
+        let bytes_max = self.rng.range(1, 200);
         match owner.log.read(self.now, from, entries_max, bytes_max, &mut owner.fx) {
             Read::Ready(entries) if entries.is_empty() => Err("an empty answer".to_owned()),
             Read::Ready(entries) => self.observe_all(&entries),
@@ -74,7 +75,8 @@ impl World {
     }
 
     pub(super) fn create(&mut self, id: u64) {
-        let (ctx, name) = (self.ctx(), (*self.rng.pick(&["a", "b", "c"]).unwrap()).to_owned());
+        let ctx = self.ctx();
+        let name = (*self.rng.pick(&["a", "b", "c"]).unwrap()).to_owned();
         let mark = if self.rng.one_in(2) { Position::EARLIEST } else { Position::LATEST };
         let Some(owner) = self.owners.get_mut(&id) else { return };
         let label = format!("l{ctx}");
@@ -132,7 +134,8 @@ impl World {
         let acked = positions_up_to(&owner.log, to).into_iter().collect();
         self.log_op(id, ctx, |state| {
             let model = state.cursors.get_mut(&name).unwrap();
-            (model.acked, model.partial) = (acked, BTreeMap::new());
+            model.acked = acked;
+            model.partial = BTreeMap::new();
         });
     }
 

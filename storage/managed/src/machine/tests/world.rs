@@ -110,9 +110,13 @@ impl World {
         let id = self.next_owner;
         self.next_owner += 1;
         let mut fx = Effects::new();
-        let (mode, options, nodes) = (OpenMode::CreateIfAbsent, self.options.clone(), self.storage.nodes());
+        let mode = OpenMode::CreateIfAbsent;
+        let options = self.options.clone();
+        let nodes = self.storage.nodes();
         let log = ManagedLedger::open(OwnerId(id), "/ml/t".into(), mode, options, nodes, self.now, &mut fx);
-        let (adds, reads, numbers) = (VecDeque::new(), BTreeSet::new(), BTreeSet::new());
+        let adds = VecDeque::new();
+        let reads = BTreeSet::new();
+        let numbers = BTreeSet::new();
         let owner = Owner {
             log,
             fx,
@@ -200,7 +204,8 @@ impl World {
         if self.latest.is_some_and(|latest| epoch(&latest) > epoch(&id)) {
             // Superseded while opening: it may consider itself the owner, but none of its writes may complete.
             if let Some(owner) = self.owners.get_mut(&id) {
-                (owner.opened, owner.overtaken) = (true, true);
+                owner.opened = true;
+                owner.overtaken = true;
             }
             return Ok(());
         }
@@ -264,7 +269,8 @@ impl World {
         match &effect {
             ManagedEffect::Bookie { to, .. } if self.down == Some(*to) || lossy => return,
             ManagedEffect::Meta { id: request, .. } if lossy => {
-                let (request, reason) = (*request, "no leader".to_owned());
+                let request = *request;
+                let reason = "no leader".to_owned();
                 if self.rng.one_in(2) {
                     self.storage.execute(effect);
                 }

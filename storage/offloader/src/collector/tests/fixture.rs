@@ -213,7 +213,8 @@ impl Fixture {
             StoreRequest::ReadStamp(stamp) | StoreRequest::WriteStamp(stamp) => (&stamp.bucket, &stamp.directory),
             _ => panic!("the collector neither reads nor writes ledgers: {request:?}"),
         };
-        let (path, failed) = (format!("{bucket}/{name}"), Err(StoreError::unavailable("down")));
+        let path = format!("{bucket}/{name}");
+        let failed = Err(StoreError::unavailable("down"));
         if self.hanging == Some(bucket) {
             self.schedule(1000, Event::Request(CollectorEffect::Store { id, request }));
         } else if self.failing.iter().any(|prefix| path.starts_with(prefix)) {

@@ -58,7 +58,8 @@ fn head(ledger: u64, entry: i64) -> Bytes {
 impl Region {
     /// With open ledgers from 1 on.
     pub(super) fn new(ledgers: u64) -> Self {
-        let (now, mut collector) = (Now::default(), Collector::new(OwnerId(2)));
+        let now = Now::default();
+        let mut collector = Collector::new(OwnerId(2));
         collector.set_leading(Some(directory()));
         let mut region = Self {
             now,
@@ -93,7 +94,8 @@ impl Region {
 
     pub(super) fn add(&mut self, ledger: u64, entry: i64, bytes: usize) {
         let data = EntryData::new(head(ledger, entry), vec![0; bytes].into());
-        let (ledger, entry) = (LedgerId(ledger), EntryId(entry));
+        let ledger = LedgerId(ledger);
+        let entry = EntryId(entry);
         self.request(
             WRITER,
             BookieRequest::Add { id: ID, ledger, entry, lac: EntryId::NONE, recovery: false, cached: false, data },
@@ -104,7 +106,9 @@ impl Region {
     pub(super) fn read_all(&mut self, ledger: u64) -> i64 {
         let mut next = 0;
         loop {
-            let (from, entries_max, bytes_max) = (EntryId(next), u32::MAX, 1 << 20);
+            let from = EntryId(next);
+            let entries_max = u32::MAX;
+            let bytes_max = 1 << 20;
             self.request(
                 OTHER,
                 BookieRequest::Read { id: ID, ledger: LedgerId(ledger), from, entries_max, bytes_max, fence: false },
@@ -123,7 +127,8 @@ impl Region {
 
     /// The entries of a ledger, and the GETs with which a node that has just started reads them.
     pub(super) fn cold_read(&mut self, ledger: u64) -> (i64, usize) {
-        (self.nodes[OTHER], self.gets) = (start(self.now, OTHER), 0);
+        self.nodes[OTHER] = start(self.now, OTHER);
+        self.gets = 0;
         (self.read_all(ledger), self.gets)
     }
 

@@ -90,8 +90,10 @@ fn a_ledger_with_a_missing_or_damaged_part_leaves_a_gap() {
 #[test]
 fn a_compacted_topic_without_its_first_ledger_lacks_values() {
     for (compacted, first_index, missing) in [(true, 10, 1), (true, 0, 0), (false, 10, 0)] {
-        let only =
-            changed(whole("t", 1), |own| (own.topic.compacted, own.first_index) = (compacted, Some(first_index)));
+        let only = changed(whole("t", 1), |own| {
+            own.topic.compacted = compacted;
+            own.first_index = Some(first_index);
+        });
         let plan = planner(vec![("a.0000", vec![only])]).finish(&OffloadRestoreOptions::default());
         assert_eq!(plan.missing.len(), missing, "{plan:?}");
     }
@@ -109,7 +111,10 @@ fn deleted_ledgers_of_a_shared_object_stay_deleted() {
 #[test]
 fn the_newest_incarnation_and_its_partitions_win() {
     let of = |topic, id, created_ms, partitions| {
-        changed(whole(topic, id), |one| (one.topic.created_ms, one.topic.partitions) = (created_ms, partitions))
+        changed(whole(topic, id), |one| {
+            one.topic.created_ms = created_ms;
+            one.topic.partitions = partitions;
+        })
     };
     let old = vec![of("t", 1, 1, 0), of("p", 2, 1, 0), of("p-partition-3", 3, 2, 4), of("q-partition-0", 4, 1, 1)];
     let new = vec![of("t", 5, 9, 0), of("p-partition-0", 6, 9, 2), of("p-partition-2", 7, 9, 3), of("q", 8, 9, 0)];

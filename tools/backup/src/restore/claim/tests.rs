@@ -58,7 +58,8 @@ fn the_same_restore_resumes_and_another_one_is_rejected() {
 
 #[test]
 fn an_existing_topic_is_a_conflict_and_a_namespace_in_use_is_unchanged() {
-    let (wanted, blank) = (wanted().settings, manifest(0, []).contents.settings);
+    let wanted = wanted().settings;
+    let blank = manifest(0, []).contents.settings;
     assert_eq!(claim(&blank, &[]).unwrap().of_others(&wanted), Settings::default());
     assert_eq!(claim(&blank, &["t"]).unwrap_err(), ["persistent://acme/orders/t exists"]);
     let guest = claim(&blank, &["other"]).unwrap();
@@ -73,7 +74,8 @@ fn an_existing_topic_is_a_conflict_and_a_namespace_in_use_is_unchanged() {
 
 #[test]
 fn a_replicated_namespace_is_named_and_never_blank() {
-    let (wanted, mut found) = (wanted().settings, manifest(0, []).contents.settings);
+    let wanted = wanted().settings;
+    let mut found = manifest(0, []).contents.settings;
     assert!(replicated(&wanted, &found).is_empty());
     found.namespaces.get_mut(&namespace()).unwrap().policies = keys(json!({ "replication": ["east", "west"] }));
     assert_eq!(replicated(&wanted, &found), ["acme/orders"]);

@@ -14,13 +14,11 @@ struct Indexes(BTreeMap<Position, Vec<Row>>);
 impl Indexes {
     /// Entries of ten records, each with its storage time and its transaction; 0 for none.
     fn segment(&mut self, ledger: u64, first: u32, entries: &[(u64, u64)]) -> Segment {
-        let (plain, mut builder) =
-            (segment(ledger, first.into(), entries.len().try_into().unwrap()), IndexBuilder::new());
+        let plain = segment(ledger, first.into(), entries.len().try_into().unwrap());
+        let mut builder = IndexBuilder::new();
         for (entry, &(stored_ms, sequence)) in (u64::from(first)..).zip(entries) {
-            let (position, txn) = (
-                Position::new(LedgerId(ledger), entry.cast_signed()),
-                (sequence > 0).then_some(TxnId { coordinator: 0, sequence }),
-            );
+            let position = Position::new(LedgerId(ledger), entry.cast_signed());
+            let txn = (sequence > 0).then_some(TxnId { coordinator: 0, sequence });
             let row = Row {
                 position,
                 stored_ms,
@@ -38,10 +36,11 @@ impl Indexes {
 
     /// The log `t` at that time, and the omissions.
     fn restore(&self, earlier: &Log, later: &[(&'static str, Log)], at_ms: u64) -> (Log, String) {
-        let (base, later) = (manifest(1_000, [("t", earlier.clone())]), manifest(2_000, later.to_vec()));
+        let base = manifest(1_000, [("t", earlier.clone())]);
+        let later = manifest(2_000, later.to_vec());
         let image = point_in_time::image(Some(base), vec![later], at_ms).unwrap();
-        let (mut logs, read) =
-            (image.contents.logs, async |_: &TopicName, segment: &Segment| Ok(self.0.get(&segment.start()).cloned()));
+        let mut logs = image.contents.logs;
+        let read = async |_: &TopicName, segment: &Segment| Ok(self.0.get(&segment.start()).cloned());
         let missing = image.timeline.unwrap().apply(&mut logs, &read).now_or_never().unwrap().unwrap();
         (logs.remove(&topic("t")).unwrap(), crate::missing::texts(&missing).concat())
     }
@@ -68,8 +67,10 @@ fn i1_a_transaction_is_restored_from_the_time_of_its_last_entry() {
 
 #[test]
 fn i2_an_absent_or_unreadable_index_is_reported_if_it_is_needed() {
-    let (old, mut indexes) = (segment(7, 0, 1), Indexes::default());
-    let (earlier, new) = (log(5, [old.clone()]), indexes.segment(7, 1, &[(1_100, 0), (1_900, 0)]));
+    let old = segment(7, 0, 1);
+    let mut indexes = Indexes::default();
+    let earlier = log(5, [old.clone()]);
+    let new = indexes.segment(7, 1, &[(1_100, 0), (1_900, 0)]);
     let restore = |indexes: &Indexes, new| indexes.restore(&earlier, &[("t", log(5, [old.clone(), new]))], 1_500);
     assert_eq!(restore(&indexes, new.clone()).1, "");
     for new in [Segment { index: None, ..new.clone() }, segment(7, 1, 2), new] {

@@ -57,7 +57,8 @@ impl Layout {
         if self.format == Format::Parquet {
             return self.parquet(messages).await;
         }
-        let (mut encoded, mut decoders) = (Encoded::default(), Decoders::new());
+        let mut encoded = Encoded::default();
+        let mut decoders = Decoders::new();
         while let Some(&message) = messages.get(encoded.count).filter(|_| encoded.content.len() < FILE_BYTES) {
             encoded.count += 1;
             match self.line(message, &mut decoders, &mut encoded.content) {
@@ -76,8 +77,10 @@ impl Layout {
         }
         let mut line = to_json(message, decoders)?;
         if self.with_metadata {
-            let (key, id, time, properties) =
-                (json!(message.key), message.id, message.publish_time_ms, properties(message));
+            let key = json!(message.key);
+            let id = message.id;
+            let time = message.publish_time_ms;
+            let properties = properties(message);
             line = format!(
                 r#"{{"key":{key},"messageId":"{id}","publishTime":{time},"properties":{properties},"value":{line}}}"#
             );
@@ -90,7 +93,8 @@ impl Layout {
     async fn parquet<'m>(self, messages: &[&'m Message]) -> Result<Encoded<'m>, Error> {
         let schema = messages.iter().find(|message| message.value.is_some()).and_then(|message| message.schema.clone());
         let mut decoder = Decoder::new(schema.as_deref()).and_then(|decoder| self.accept(decoder));
-        let (mut encoded, mut rows) = (Encoded::default(), Vec::new());
+        let mut encoded = Encoded::default();
+        let mut rows = Vec::new();
         for &message in messages {
             let is_full = decoder.as_ref().is_ok_and(|decoder| decoder.bytes() >= FILE_BYTES);
             if is_full || (message.value.is_some() && message.schema != schema) {

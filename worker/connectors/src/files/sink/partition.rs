@@ -49,7 +49,8 @@ impl Partition {
         let intent: Intent = serde_json::from_slice(&json).map_err(damaged)?;
         let path = partition.path(&intent);
         if intent.after.covers(first) && store.head(&path).await?.is_none() {
-            (partition.written, partition.abandoned) = (intent.before, Some((path, intent.after)));
+            partition.written = intent.before;
+            partition.abandoned = Some((path, intent.after));
         } else {
             partition.written = intent.after;
         }
@@ -72,7 +73,9 @@ impl Partition {
         content: Bytes,
     ) -> Result<(), Error> {
         let Some((first, last)) = messages.first().zip(messages.last()) else { return Ok(()) };
-        let (id, time_ms, count) = (first.id, first.publish_time_ms, messages.len());
+        let id = first.id;
+        let time_ms = first.publish_time_ms;
+        let count = messages.len();
         let mut intent = Intent {
             date: DateTime::from_timestamp_millis(time_ms.cast_signed()).unwrap_or_default().date_naive().to_string(),
             // Names sort in log order, and files with the same name have the same messages.

@@ -45,7 +45,8 @@ async fn in_parent<T: Send + 'static>(
     creates: bool,
     work: impl FnOnce(&Directory, &str) -> io::Result<T> + Send + 'static,
 ) -> Result<Option<T>, Error> {
-    let (root, owned) = (Arc::clone(root), path.to_owned());
+    let root = Arc::clone(root);
+    let owned = path.to_owned();
     match blocking(move || root.parent(&owned, creates).and_then(|(parent, name)| work(&parent, name))).await? {
         Ok(value) => Ok(Some(value)),
         Err(error) if error.kind() == ErrorKind::NotFound && !creates => Ok(None),

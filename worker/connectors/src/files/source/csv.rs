@@ -44,7 +44,8 @@ fn detect_delimiter(first: &Line<'_>, mut lines: Lines<'_>, has_quoting: bool) -
 impl<'o> Csv<'o> {
     /// `None` while the header is incomplete.
     pub(super) fn from_header(lines: &mut Lines<'_>, options: &'o Options) -> Option<Result<Self, String>> {
-        let (mut first, mut delimiter) = (lines.next_filled()?, options.delimiter);
+        let mut first = lines.next_filled()?;
+        let mut delimiter = options.delimiter;
         // Excel's declaration.
         if let [b's', b'e', b'p', b'=', declared] = first.text.trim_matches(['\r', '\n', '"']).as_bytes() {
             delimiter = Some(*declared);
@@ -93,7 +94,8 @@ impl<'o> Csv<'o> {
 
     /// Reads the record that starts with `first`. `None` while it is incomplete.
     pub(super) fn fields(&mut self, first: &Line<'_>, lines: &mut Lines<'_>) -> Option<Result<Fields, String>> {
-        let (text, after_first) = (&first.text, *lines);
+        let text = &first.text;
+        let after_first = *lines;
         let is_escape = |after: &str| after.starts_with(['N', 'n', 'r', 't', '"', self.dialect.delimiter]);
         if self.options.escape.is_none() && (text.contains(r"\\") || text.split('\\').skip(1).any(is_escape)) {
             self.assumptions.insert(BACKSLASHES);
@@ -111,7 +113,8 @@ impl<'o> Csv<'o> {
     }
 
     fn split(&self, first: &Line<'_>, lines: &mut Lines<'_>, dialect: Dialect) -> Option<Result<Fields, String>> {
-        let (mut splitter, mut is_invalid) = (Splitter::default(), first.is_invalid);
+        let mut splitter = Splitter::default();
+        let mut is_invalid = first.is_invalid;
         let mut is_complete = splitter.push_line(&first.text, dialect);
         let may_end_here =
             is_complete == Ok(false) && dialect.has_quoting && self.may_lack_quoting() && self.is_whole_row(first);
@@ -132,7 +135,8 @@ impl<'o> Csv<'o> {
 
     /// `None` for a row that is skipped.
     pub(super) fn row(&mut self, fields: Fields) -> Result<Option<Map<String, Value>>, String> {
-        let (found, expected) = (fields.len(), self.columns.len());
+        let found = fields.len();
+        let expected = self.columns.len();
         let are_empty = |fields: &[Option<String>]| fields.iter().all(|field| field.as_deref() == Some(""));
         if are_empty(&fields) && self.options.empty_rows != Some(EmptyRows::Keep) {
             self.assumptions.extend(self.options.empty_rows.is_none().then_some(EMPTY_ROWS));

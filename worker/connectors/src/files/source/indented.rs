@@ -49,7 +49,9 @@ impl Strings {
 
 /// Reads one value, and removes its indentation. `None` while it is incomplete.
 pub(super) fn value(lines: &mut Lines<'_>) -> Option<Result<String, String>> {
-    let (start, mut strings, mut depth) = (lines.rest, Strings::default(), 0);
+    let start = lines.rest;
+    let mut strings = Strings::default();
+    let mut depth = 0;
     loop {
         let before = lines.rest;
         let Some(next) = lines.next_unit() else {

@@ -42,7 +42,9 @@ pub(super) fn parse(
 ) -> Result<Batch, String> {
     let is_short = chunk.head.len() < HEAD_BYTES;
     let mut head = Lines::detect(&chunk.head, options.encoding, is_final && is_short)?;
-    let (mut batch, mut bytes, data) = (Batch::default(), 0, chunk.data());
+    let mut batch = Batch::default();
+    let mut bytes = 0;
+    let data = chunk.data();
     let Some(mut parser) = Parser::after_header(options, &mut head).transpose()? else {
         return if is_short && !is_final { Ok(batch) } else { Err("its first 64 KiB have no complete header".into()) };
     };
@@ -123,7 +125,8 @@ impl<'a> Parser<'a> {
     }
 
     fn text_record(&mut self, lines: &mut Lines<'_>) -> Option<Record> {
-        let (line, key_field) = (lines.next_line()?, self.options.key_field.as_deref());
+        let line = lines.next_line()?;
+        let key_field = self.options.key_field.as_deref();
         Some(match &mut self.csv {
             Some(csv) if !line.is_blank() || csv.is_whole_row(&line) => {
                 csv.fields(&line, lines)?.and_then(|fields| csv.row(fields)).map(|row| {
@@ -138,7 +141,8 @@ impl<'a> Parser<'a> {
     }
 
     fn json_record(&mut self, lines: &mut Lines<'_>) -> Option<Record> {
-        let (start, line) = (lines.rest, lines.next_line()?);
+        let start = lines.rest;
+        let line = lines.next_line()?;
         if line.is_blank() {
             return Some(Ok(None));
         }
@@ -153,7 +157,8 @@ impl<'a> Parser<'a> {
                 self.indented_value(lines)
             }
             Start::Array => {
-                (lines.rest, self.is_in_array) = (start, true);
+                lines.rest = start;
+                self.is_in_array = true;
                 while lines.next_unit()? != '[' {}
                 Some(Ok(None))
             }

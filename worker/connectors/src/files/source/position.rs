@@ -35,7 +35,8 @@ fn read(mut file: &File, offset: u64, length: u64) -> io::Result<Vec<u8>> {
 /// `None` if the file is shorter.
 fn checksums(file: &File, offset: u64) -> io::Result<Option<[u32; 2]>> {
     let length = offset.min(SAMPLE_BYTES);
-    let (head, tail) = (read(file, 0, length)?, read(file, offset - length, length)?);
+    let head = read(file, 0, length)?;
+    let tail = read(file, offset - length, length)?;
     Ok((tail.len() as u64 == length).then(|| [crc32c(&head), crc32c(&tail)]))
 }
 
@@ -54,7 +55,8 @@ impl Position {
         let size = copy.metadata()?.len();
         let found = checksums(copy, size)?.filter(|found| size < self.offset && found[0] == self.checksums[0]);
         if let Some(found) = found {
-            (self.offset, self.checksums) = (size, found);
+            self.offset = size;
+            self.checksums = found;
         }
         Ok(found.is_some())
     }
@@ -71,7 +73,8 @@ pub(super) struct Chunk {
 impl Chunk {
     /// `None` if the position is not in this file. That is verified after reading, because of concurrent truncations.
     pub(super) fn read(file: &File, position: &Position) -> io::Result<Option<Self>> {
-        let (offset, sample) = (position.offset, position.offset.min(SAMPLE_BYTES));
+        let offset = position.offset;
+        let sample = position.offset.min(SAMPLE_BYTES);
         let bytes = read(file, offset - sample, sample + CHUNK_BYTES as u64)?;
         let head = read(file, 0, (offset - sample + bytes.len() as u64).min(HEAD_BYTES as u64))?;
         let chunk = Self { head, offset, bytes };
@@ -96,7 +99,7 @@ impl Chunk {
     }
 
     pub(super) fn advance(&self, position: &mut Position, consumed: usize) {
-        (position.offset, position.checksums) =
-            (self.offset + consumed as u64, self.checksums(consumed).unwrap_or_default());
+        position.offset = self.offset + consumed as u64;
+        position.checksums = self.checksums(consumed).unwrap_or_default();
     }
 }

@@ -73,8 +73,8 @@ async fn every_form_of_a_csv_file_gives_the_same_rows_while_it_grows() {
         let text = start.to_owned() + &plain.replace(',', delimiter).replace('$', end);
         let utf16 = |bytes: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(bytes).collect();
         for bytes in [text.as_bytes().to_vec(), utf16(u16::to_le_bytes), utf16(u16::to_be_bytes)] {
-            let (fixture, mut rows) =
-                (Fixture::with("csv", &[("quoting", "double"), ("emptyRows", "skip")]), Vec::new());
+            let fixture = Fixture::with("csv", &[("quoting", "double"), ("emptyRows", "skip")]);
+            let mut rows = Vec::new();
             for byte in bytes {
                 rows.extend(fixture.append([byte]).read().await);
             }
@@ -149,7 +149,8 @@ async fn rows_of_empty_fields_are_kept_or_reported() {
 
 #[tokio::test]
 async fn indented_json_gives_the_records_of_json_lines_while_it_grows() {
-    let (a, b) = (json!({"a": [1, {"b": "} \" ]\\"}], "c": {}}), json!({"\u{17b}": "\u{7b00} x"}));
+    let a = json!({"a": [1, {"b": "} \" ]\\"}], "c": {}});
+    let b = json!({"\u{17b}": "\u{7b00} x"});
     let forms = [
         format!("{a:#}\n{b:#}\n"),
         format!("{a}\n{b:#}"),
@@ -161,7 +162,8 @@ async fn indented_json_gives_the_records_of_json_lines_while_it_grows() {
     for text in forms {
         let utf16 = |bytes: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(bytes).collect();
         for bytes in [text.as_bytes().to_vec(), utf16(u16::to_le_bytes), utf16(u16::to_be_bytes)] {
-            let (fixture, mut records) = (Fixture::new("json"), Vec::new());
+            let fixture = Fixture::new("json");
+            let mut records = Vec::new();
             for byte in bytes {
                 records.extend(fixture.append([byte]).read().await);
             }
@@ -236,14 +238,16 @@ async fn copying_and_truncating_repeats_nothing() {
 
 #[tokio::test]
 async fn a_symbolic_link_is_not_followed() {
-    let (fixture, other) = (Fixture::new("lines"), Fixture::new("lines"));
+    let fixture = Fixture::new("lines");
+    let other = Fixture::new("lines");
     std::os::unix::fs::symlink(other.append("private\n").path("log"), fixture.path("log")).unwrap();
     assert!(fixture.read().await.is_empty());
 }
 
 #[tokio::test]
 async fn positions_survive_a_volume_that_is_not_mounted() {
-    let (fixture, empty) = (Fixture::new("lines"), Fixture::new("lines"));
+    let fixture = Fixture::new("lines");
+    let empty = Fixture::new("lines");
     assert_eq!(fixture.append("1\n").read().await, ["1"]);
     let directory = Directory::at(File::open(empty.path("")).unwrap(), ".").unwrap();
     let mut tracker =

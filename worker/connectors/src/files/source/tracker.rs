@@ -111,7 +111,8 @@ impl Tracker {
             self.files.iter().enumerate().rev().map(|(index, file)| (file.position.name.clone(), index)).collect();
         self.files.iter_mut().for_each(|file| file.misses = if self.has_seen_files { file.misses + 1 } else { 1 });
         let reported = std::mem::take(&mut self.unreadable);
-        let (mut unknown, mut inodes) = (Vec::new(), BTreeSet::new());
+        let mut unknown = Vec::new();
+        let mut inodes = BTreeSet::new();
         for entry in self.directory.list()? {
             self.has_seen_files = true;
             if self.is_continued_backup(&entry) {
@@ -215,9 +216,12 @@ impl Tracker {
         }
         let name = entry.name.to_string_lossy();
         if file.position.inode != entry.inode || file.position.name != name {
-            (file.position.inode, file.position.name) = (entry.inode, name.into_owned());
+            file.position.inode = entry.inode;
+            file.position.name = name.into_owned();
             self.changes.push(file.saved());
         }
-        (file.entry, file.changed_at, file.stalled) = (Some(entry), Instant::now(), None);
+        file.entry = Some(entry);
+        file.changed_at = Instant::now();
+        file.stalled = None;
     }
 }

@@ -35,7 +35,8 @@ pub(super) async fn apply<'m>(
     settings: &SinkSettings,
     warnings: &mut BTreeSet<String>,
 ) -> Result<Rejected<'m>, Stop> {
-    let (mut parts, mut rejected) = (vec![operations], Vec::new());
+    let mut parts = vec![operations];
+    let mut rejected = Vec::new();
     while let Some(part) = parts.pop().filter(|part| !part.is_empty()) {
         let Some(failure) = attempt(database, table, part, warnings).await? else { continue };
         let [operation] = part else {

@@ -86,7 +86,8 @@ pub(super) fn filter<'m>(
     let mut applied = Vec::with_capacity(messages.len());
     for run in messages.chunk_by(|a, b| a.0.topic == b.0.topic) {
         let topic = &run[0].0.topic;
-        let (copy, mut is_probed) = (copies.entry(topic.to_string()).or_default(), false);
+        let copy = copies.entry(topic.to_string()).or_default();
+        let mut is_probed = false;
         for &(message, is_current) in run {
             let event = copy.sequences.check(message);
             if !is_current {
@@ -119,7 +120,8 @@ pub(super) fn filter<'m>(
 }
 
 fn check_numbered(copy: &mut CopyState, message: &Message, event: Numbered<'_>, probe: &mut Converter<'_>) {
-    let (mut lacks_start, mut is_other_publisher) = (event.is_partial, false);
+    let mut lacks_start = event.is_partial;
+    let mut is_other_publisher = false;
     match event.missed {
         Some(_) if copy.missed > 0 => (),
         Some(missed) => copy.missed = missed,

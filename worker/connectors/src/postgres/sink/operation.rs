@@ -164,7 +164,8 @@ impl<'a> Converter<'a> {
         messages: &mut &[&'a Message],
         rejected: &mut Rejected<'a>,
     ) -> Result<Vec<Operation<'a>>, Stop> {
-        let (mut operations, mut bytes) = (Vec::new(), 0);
+        let mut operations = Vec::new();
+        let mut bytes = 0;
         self.chunk_messages = (2 * self.chunk_messages).clamp(FIRST_CHUNK_MESSAGES, CHUNK_MESSAGES);
         for _ in 0..self.chunk_messages {
             let Some(&message) = messages.split_off_first() else { break };
@@ -251,7 +252,8 @@ impl<'a> Converter<'a> {
     fn read_schema(&mut self, message: &Message) {
         self.registered.clone_from(&message.schema);
         let source = message.schema.as_deref().and_then(changes::Table::from_schema);
-        (self.is_captured, self.has_chosen_key) = (source.is_some(), false);
+        self.is_captured = source.is_some();
+        self.has_chosen_key = false;
         let Some(source) = source.filter(|source| {
             self.settings.source_table.as_ref().is_none_or(|wanted| wanted.matches(&source.schema, &source.table))
         }) else {
@@ -273,7 +275,9 @@ impl<'a> Converter<'a> {
         if self.registered != message.schema {
             self.read_schema(message);
         }
-        (self.is_copy, self.is_snapshot, self.has_placeholder) = (self.is_captured, false, false);
+        self.is_copy = self.is_captured;
+        self.is_snapshot = false;
+        self.has_placeholder = false;
         let json = self.json(message)?;
         let Some(fields) = self.unwrap(&json)? else {
             // A tombstone names no table. The event before it has deleted the row.
@@ -344,14 +348,16 @@ impl<'a> Converter<'a> {
         let envelope = fields.as_ref().and_then(Fields::envelope).filter(|_| self.table.find("schema").is_none());
         let schema = envelope.map_or("", |(schema, _)| schema);
         if self.schema != schema {
-            (self.hints, self.schema) = (values::hints(schema)?, schema.to_owned());
+            self.hints = values::hints(schema)?;
+            self.schema = schema.to_owned();
         }
         envelope.map_or(Ok(fields), |(_, payload)| parse(payload))
     }
 
     fn row(&mut self, fields: &Fields<'_>) -> Result<Cells, Refusal> {
-        let (table, mut cells, mut unknown) =
-            (self.table, Vec::with_capacity(self.table.columns.len().min(fields.0.len())), None);
+        let table = self.table;
+        let mut cells = Vec::with_capacity(self.table.columns.len().min(fields.0.len()));
+        let mut unknown = None;
         for (name, json) in &fields.0 {
             match table.find(name) {
                 Some(_) if !self.is_snapshot && values::is_unavailable(json) => self.has_placeholder = true,
@@ -408,7 +414,8 @@ impl<'a> Converter<'a> {
     }
 
     fn key_of(&mut self, fields: &Fields<'_>) -> Result<Cells, Refusal> {
-        let (table, key) = (self.table, self.key);
+        let table = self.table;
+        let key = self.key;
         if key.is_empty() {
             return Err("a delete needs insertMode upsert and a table with a key".into());
         }

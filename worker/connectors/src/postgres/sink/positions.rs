@@ -117,7 +117,8 @@ impl PositionTable {
     /// Tells other sinks that this one writes the table, in a row with an empty region and topic. Returns whether the sink had
     /// positions before it had that row, which means that an earlier version has run it.
     pub(super) async fn register(&self, database: &Database, table: &str) -> Result<bool, Error> {
-        let (Self { name, shared, .. }, table) = (self, escape_literal(table));
+        let Self { name, shared, .. } = self;
+        let table = escape_literal(table);
         let register = format!(
             "INSERT INTO {name} AS stored VALUES ({shared}, '',
                jsonb_build_object('table', {table}, 'isUpgraded', EXISTS (SELECT FROM {name} WHERE (sink, '') = ({shared}))))

@@ -81,8 +81,9 @@ impl Precision {
 
     /// Likewise for each element of an array's text.
     pub(super) fn keeps_elements(self, array: &str, is_string: bool) -> bool {
-        let (mut rest, mut element, mut is_quoted) =
-            (array.chars().skip_while(|next| *next != '{'), String::new(), false);
+        let mut rest = array.chars().skip_while(|next| *next != '{');
+        let mut element = String::new();
+        let mut is_quoted = false;
         while let Some(next) = rest.next() {
             match next {
                 '\\' => element.extend(rest.next()),

@@ -113,7 +113,8 @@ impl Shape<'_> {
 
     /// A further item of WITH, if there is a column to update.
     fn update(&self, from: &str, condition: &str) -> String {
-        let (rows, assignments) = (self.table.rows(), self.assignments("input"));
+        let rows = self.table.rows();
+        let assignments = self.assignments("input");
         if assignments.is_empty() {
             return assignments;
         }
@@ -127,8 +128,10 @@ impl Shape<'_> {
     }
 
     fn statements(&self) -> Vec<Text> {
-        let (inputs, rows, insert, same_key) =
-            (self.inputs(), self.table.rows(), self.insert(), self.same_key("input"));
+        let inputs = self.inputs();
+        let rows = self.table.rows();
+        let insert = self.insert();
+        let same_key = self.same_key("input");
         let exists = format!("EXISTS (SELECT FROM {rows} stored WHERE {same_key})");
         let lacks = |index: usize| self.table.columns[index].is_required && self.columns.binary_search(&index).is_err();
         let sql = match self.change.action {
@@ -166,13 +169,16 @@ impl Shape<'_> {
     }
 
     fn missing_rows(&self) -> Text {
-        let (inputs, rows, same_key) = (self.inputs(), self.table.rows(), self.same_key("input"));
+        let inputs = self.inputs();
+        let rows = self.table.rows();
+        let same_key = self.same_key("input");
         let sql = format!("{inputs} SELECT FROM input WHERE NOT EXISTS (SELECT FROM {rows} stored WHERE {same_key})");
         (sql, Some(INCOMPLETE_ROW))
     }
 
     fn change_one(&self) -> String {
-        let (inputs, rows) = (self.inputs(), self.table.rows());
+        let inputs = self.inputs();
+        let rows = self.table.rows();
         let mut is_equal = self.same_values("prior", &Vec::from_iter(self.change.old.iter().map(|cell| cell.0)));
         // These are cheaper, and can use an index.
         for (index, _) in self.change.old.iter().filter(|cell| cell.1.is_some()) {
@@ -200,7 +206,8 @@ impl Shape<'_> {
         if fixed.is_empty() || self.key.is_empty() {
             return None;
         }
-        let (inputs, rows) = (self.inputs(), self.table.rows());
+        let inputs = self.inputs();
+        let rows = self.table.rows();
         let differs = format!("{} AND NOT {}", self.same_key("input"), self.same_values("input", &fixed));
         Some((format!("{inputs} SELECT FROM {rows} stored, input WHERE {differs}"), Some(GENERATED)))
     }

@@ -144,7 +144,8 @@ fn decimal(text: &str, scale: i32) -> Result<String, String> {
     for (factor, mut carry) in steps.chain([(1, is_negative.into())]) {
         for group in &mut groups {
             let sum = *group * factor + carry;
-            (carry, *group) = (sum / 10_u64.pow(15), sum % 10_u64.pow(15));
+            carry = sum / 10_u64.pow(15);
+            *group = sum % 10_u64.pow(15);
         }
     }
     let digits: String = groups.iter().rev().map(|group| format!("{group:015}")).collect();

@@ -123,7 +123,8 @@ impl<'a> Capture<'a> {
             }
             Message::Relation { oid, .. } => self.partition = Some(oid),
             Message::Change { lsn, change } => {
-                let (partition, is_new) = (self.partition.take(), self.advance(lsn, progress));
+                let partition = self.partition.take();
+                let is_new = self.advance(lsn, progress);
                 if is_new && self.covers(change.oid) {
                     self.record_deviations(change.oid, partition, progress)?;
                     return self.change(change, progress);
@@ -172,7 +173,8 @@ impl<'a> Capture<'a> {
     /// Whether the change is new.
     fn advance(&mut self, lsn: u64, progress: &mut Progress) -> bool {
         if lsn > self.current.change_lsn {
-            (self.current.change_lsn, self.current.ordinal) = (lsn, 0);
+            self.current.change_lsn = lsn;
+            self.current.ordinal = 0;
         }
         self.current.ordinal += 1;
         let is_new = self.current > progress.position;
@@ -184,10 +186,12 @@ impl<'a> Capture<'a> {
     }
 
     fn change<'m>(&self, change: Change<'m>, progress: &mut Progress) -> Result<Option<Row<'_, 'm>>, Error> {
-        let (entry, stamp) = (&self.tables[&change.oid], self.stamp.as_ref().ok_or_else(malformed)?);
+        let entry = &self.tables[&change.oid];
+        let stamp = self.stamp.as_ref().ok_or_else(malformed)?;
         let Relation { encoder, omitted, .. } = &self.relations[&change.oid];
         let mut op = if change.old.is_some() { "u" } else { "c" };
-        let (mut old, mut new) = (change.old.filter(|old| !old.is_empty()), change.new);
+        let mut old = change.old.filter(|old| !old.is_empty());
+        let mut new = change.new;
         if old.iter().chain(&new).any(|row| row.len() != encoder.columns.len() + omitted.len()) {
             return Err(malformed());
         }
@@ -207,7 +211,8 @@ impl<'a> Capture<'a> {
         let is_deleted =
             |old: &[Cell<'_>]| new.as_ref().is_none_or(|new| encoder.key.iter().any(|at| old[*at] != new[*at]));
         let deleted = old.take_if(|old| is_deleted(old));
-        let (new, mut old_key) = (new.filter(|new| is_covered(new)), None);
+        let new = new.filter(|new| is_covered(new));
+        let mut old_key = None;
         if deleted.is_some() {
             op = "c";
         }

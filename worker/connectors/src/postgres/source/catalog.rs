@@ -59,7 +59,8 @@ struct Candidate {
 
 impl Candidate {
     fn problem(&self, session: &Session<'_>) -> Option<&'static str> {
-        let (settings, table) = (session.settings, &self.table);
+        let settings = session.settings;
+        let table = &self.table;
         let stays_published = settings.is_upgraded && table.membership.is_some();
         let lacks_key =
             !self.has_identity || (table.key.is_empty() && (settings.mirror || settings.format == Format::Rows));
@@ -141,11 +142,10 @@ pub(super) struct Selection {
 
 fn query(session: &Session<'_>) -> String {
     let names: Vec<_> = session.settings.tables.iter().map(TableName::condition).collect();
-    let (names, publication) = (names.join(" OR "), escape_literal(&session.publication()));
-    let (has_descendants, is_own) = (
-        session.settings.topic_prefix.is_some() && !session.settings.is_upgraded,
-        session.settings.publication_name.is_none(),
-    );
+    let names = names.join(" OR ");
+    let publication = escape_literal(&session.publication());
+    let has_descendants = session.settings.topic_prefix.is_some() && !session.settings.is_upgraded;
+    let is_own = session.settings.publication_name.is_none();
     let is_omitted = is_omitted(session);
     let column = "SELECT FROM pg_attribute a WHERE attrelid = part.oid AND NOT attisdropped";
     // Events lack generated columns, so an index with one identifies no row.
@@ -159,7 +159,8 @@ fn query(session: &Session<'_>) -> String {
               ORDER BY array_position(indkey::int2[], attnum))"
         )
     };
-    let (key, part_key) = (key_of("c"), key_of("part"));
+    let key = key_of("c");
+    let part_key = key_of("part");
     format!(
         "WITH RECURSIVE selected(oid) AS (
            SELECT c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE relkind IN ('r', 'p') AND ({names})
@@ -198,7 +199,8 @@ fn query(session: &Session<'_>) -> String {
 
 pub(super) async fn select(session: &Session<'_>) -> Result<Selection, Error> {
     let mut candidates: Vec<Candidate> = session.database.query(&query(session)).await?;
-    let (mut selection, names) = (Selection::default(), &session.settings.tables);
+    let mut selection = Selection::default();
+    let names = &session.settings.tables;
     // Descendants come last. Those beyond the limit cause a warning about their parent.
     let is_selected = |table: &Table| names.iter().any(|name| name.matches(&table.schema, &table.name));
     if candidates.get(TABLES_MAX).is_some_and(|extra| is_selected(&extra.table)) {

@@ -83,7 +83,8 @@ pub(super) async fn layouts(session: &Session<'_>, oids: &[u32]) -> Result<BTree
 }
 
 fn layout_query(session: &Session<'_>, oids: &[u32]) -> String {
-    let (oids, is_omitted) = (list(oids.iter().map(u32::to_string)), is_omitted(session));
+    let oids = list(oids.iter().map(u32::to_string));
+    let is_omitted = is_omitted(session);
     let columns = "pg_attribute a WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped";
     let schema_membership = match &session.settings.publication_name {
         Some(name) if session.version >= 15 => format!(

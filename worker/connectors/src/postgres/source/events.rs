@@ -56,7 +56,9 @@ impl Encoder {
             let names = key.iter().map(|index| columns[*index].name.clone());
             schema::build(table, names.collect(), described.collect(), settings.format)
         });
-        let (database, schema, name) = (quote(&settings.database), quote(&table.schema), quote(&table.name));
+        let database = quote(&settings.database);
+        let schema = quote(&table.schema);
+        let name = quote(&table.name);
         Self {
             schema: registered,
             key,
@@ -111,7 +113,8 @@ impl Encoder {
     pub(super) fn truncate(&self, stamp: &Stamp, property: Option<(&str, &str)>, progress: &mut Progress) {
         let mut message = self.message("t", None, None, stamp);
         if self.format == Format::Rows {
-            (message.key, message.value) = (Some(ROWS_TRUNCATION.0.into()), Some(ROWS_TRUNCATION.1.into()));
+            message.key = Some(ROWS_TRUNCATION.0.into());
+            message.value = Some(ROWS_TRUNCATION.1.into());
             message.set_property(TRUNCATED, serde_json::json!([[self.table.schema, self.table.name]]).to_string());
         }
         if let Some((name, value)) = property {

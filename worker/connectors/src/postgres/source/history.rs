@@ -30,7 +30,8 @@ pub(super) struct History {
 
 impl History {
     pub(super) fn track_from(&mut self, lsn: u64) {
-        (self.last, self.base_lsn) = (None, lsn);
+        self.last = None;
+        self.base_lsn = lsn;
     }
 
     /// Takes the history file of a new timeline. Returns where it left the known one, if it has all that was published.

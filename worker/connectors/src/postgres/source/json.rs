@@ -48,7 +48,8 @@ fn write_scalar(out: &mut String, scalar: Scalar, text: &str) {
 }
 
 fn write_array(out: &mut String, scalar: Scalar, text: &str) {
-    let (mut rest, mut element) = (text.chars().peekable(), String::new());
+    let mut rest = text.chars().peekable();
+    let mut element = String::new();
     while let Some(next) = rest.next() {
         element.clear();
         match next {

@@ -55,11 +55,14 @@ pub(super) enum Message<'a> {
 /// Takes the body of a `CopyData` message.
 pub(super) fn parse(body: &[u8]) -> Result<Message<'_>, Error> {
     let mut fields = Fields(body);
-    let ([kind], lsn) = (fields.array()?, fields.u64()?);
+    let [kind] = fields.array()?;
+    let lsn = fields.u64()?;
     if kind == b'k' {
         return Ok(Message::KeepAlive { sent_lsn: lsn });
     }
-    let (_wal_end, _clock, [tag]) = (fields.u64()?, fields.u64()?, fields.array()?);
+    let _wal_end = fields.u64()?;
+    let _clock = fields.u64()?;
+    let [tag] = fields.array()?;
     Ok(match tag {
         b'B' => Message::Begin(Transaction {
             commit_lsn: fields.u64()?,
@@ -67,14 +70,21 @@ pub(super) fn parse(body: &[u8]) -> Result<Message<'_>, Error> {
             xid: fields.u32()?,
         }),
         b'C' => {
-            let ([_flags], _commit_lsn) = (fields.array()?, fields.u64()?);
+            let [_flags] = fields.array()?;
+            let _commit_lsn = fields.u64()?;
             Message::Commit { end_lsn: fields.u64()? }
         }
         b'R' => {
-            let (oid, _schema, _table, [identity]) = (fields.u32()?, fields.name()?, fields.name()?, fields.array()?);
+            let oid = fields.u32()?;
+            let _schema = fields.name()?;
+            let _table = fields.name()?;
+            let [identity] = fields.array()?;
             let columns = (0..fields.column_count()?).map(|_| {
-                let ([flags], name, type_oid) = (fields.array()?, fields.name()?.to_owned(), fields.u32()?);
-                let (modifier, is_key) = (fields.u32()?.cast_signed(), flags & 1 == 1 && identity != b'f');
+                let [flags] = fields.array()?;
+                let name = fields.name()?.to_owned();
+                let type_oid = fields.u32()?;
+                let modifier = fields.u32()?.cast_signed();
+                let is_key = flags & 1 == 1 && identity != b'f';
                 Ok(Column { name, kind: type_oid.into(), type_oid, modifier, is_key })
             });
             Message::Relation {
@@ -95,7 +105,8 @@ pub(super) fn parse(body: &[u8]) -> Result<Message<'_>, Error> {
             Message::Change { lsn, change }
         }
         b'T' => {
-            let (count, [_options]) = (fields.u32()?, fields.array()?);
+            let count = fields.u32()?;
+            let [_options] = fields.array()?;
             Message::Truncate { lsn, oids: (0..count).map(|_| fields.u32()).collect::<Result<_, _>>()? }
         }
         _ => Message::Other,

@@ -154,7 +154,9 @@ impl Progress {
                 if history.stored_lsn != position.commit_lsn {
                     history.track_from(position.commit_lsn);
                 }
-                (progress.origin, progress.position, progress.history) = (origin, position, history);
+                progress.origin = origin;
+                progress.position = position;
+                progress.history = history;
             } else if key != "region" && key != "failovers" {
                 progress.entries.insert(key.clone(), decode(json)?);
             }
@@ -180,13 +182,15 @@ impl Progress {
     pub(super) fn select_version(&mut self, version: u64) {
         if self.origin.as_ref().is_none_or(|origin| origin.version != version) {
             let is_from_start = self.origin.is_none() || self.history.is_from_start;
-            (self.origin, self.history) = (None, History { is_from_start, ..History::default() });
+            self.origin = None;
+            self.history = History { is_from_start, ..History::default() };
         }
     }
 
     /// Continues on a new slot.
     pub(super) fn restart(&mut self, origin: Origin, lsn: u64) {
-        (self.origin, self.position) = (Some(origin), Position::before(lsn));
+        self.origin = Some(origin);
+        self.position = Position::before(lsn);
         self.history.track_from(lsn);
         self.invalidate(|_, _| true);
     }
@@ -244,7 +248,8 @@ impl Progress {
         let mut warnings = Vec::new();
         self.has_deviation = false;
         for table in &published.tables {
-            let (key, layout) = (key_of(table), &published.layouts[&table.oid]);
+            let key = key_of(table);
+            let layout = &published.layouts[&table.oid];
             let Some(entry) = self.entries.get_mut(&key) else { continue };
             if entry.has_layout(layout) && entry.is_mirrored == settings.mirror {
                 continue;
@@ -313,7 +318,8 @@ impl Progress {
         let key = key_of(table);
         if self.entries.get(&key).is_none_or(|entry| entry.table != *table || entry.coverage != coverage) {
             let entry = self.entries.entry(key.clone()).or_default();
-            (entry.table, entry.coverage) = (table.clone(), coverage);
+            entry.table = table.clone();
+            entry.coverage = coverage;
             self.changed.insert(key);
         }
     }

@@ -103,7 +103,8 @@ impl<'a> Poller<'a> {
     /// Leaves out the tables whose topics are refused, because their first event would hold back all others.
     async fn create_topics(&self, selection: &mut Selection) -> Result<(), Error> {
         let mut topics = self.topics.lock().await;
-        let (mut known, mut refusals) = (std::mem::take(&mut *topics), 0);
+        let mut known = std::mem::take(&mut *topics);
+        let mut refusals = 0;
         for table in std::mem::take(&mut selection.tables) {
             let topic = topic_of(&table, self.session.settings).unwrap_or_default();
             let result = match known.remove(&topic) {
@@ -124,9 +125,11 @@ impl<'a> Poller<'a> {
     }
 
     async fn poll(&self) -> Result<Arc<Published>, Error> {
-        let (session, mut state) = (self.session, self.state.lock().await);
+        let session = self.session;
+        let mut state = self.state.lock().await;
         let (latest, reported) = &mut *state;
-        let (name, is_own) = (session.publication(), session.settings.publication_name.is_none());
+        let name = session.publication();
+        let is_own = session.settings.publication_name.is_none();
         let known = latest.publication.as_ref();
         let mut publication = find(session).await?;
         if known.is_some_and(|known| publication.as_ref().is_none_or(|found| !found.continues(known))) {
@@ -189,7 +192,8 @@ async fn set_options(session: &Session<'_>, exists: bool) -> Result<bool, Error>
 
 /// Returns whether it has altered the publication. A table that was given a filter is removed, and added by the next poll.
 async fn set_tables(session: &Session<'_>, tables: &[Table]) -> Result<bool, Error> {
-    let (name, oids) = (session.own_name(), list(tables.iter().map(|table| table.oid.to_string())));
+    let name = session.own_name();
+    let oids = list(tables.iter().map(|table| table.oid.to_string()));
     let removals = format!(
         "SELECT to_json('DROP TABLE ONLY ' || prrelid::regclass) FROM pg_publication_rel r JOIN pg_publication p ON p.oid = prpubid
          WHERE pubname = '{name}'

@@ -49,7 +49,8 @@ impl Replication {
     }
 
     async fn authenticate(&mut self, server: &Server) -> Result<(), Error> {
-        let (Self { receiver, sender }, password) = (self, server.password.as_bytes());
+        let Self { receiver, sender } = self;
+        let password = server.password.as_bytes();
         match receiver.challenge().await? {
             (0, _) => Ok(()),
             (3, _) => sender.send(|out| frontend::password_message(password, out)).await,

@@ -21,7 +21,8 @@ pub(super) fn describe(column: &Column, details: &Details) -> changes::Column {
     });
     let unknown = if is_enum { changes::ENUM } else { changes::OTHER };
     let (kind, modifier, is_array) = known.unwrap_or_else(|| (unknown.to_owned(), -1, false));
-    let (name, declared) = (column.name.clone(), details.declared.clone());
+    let name = column.name.clone();
+    let declared = details.declared.clone();
     changes::Column { name, id: details.id, kind, modifier, is_array, is_text, declared }
 }
 

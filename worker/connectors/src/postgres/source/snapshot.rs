@@ -63,7 +63,8 @@ impl<'a> Snapshot<'a> {
         let encoder = self.describe(table, progress).await?;
         publisher.use_schema(&encoder, progress).await?;
         progress.history.base_lsn = self.lsn;
-        let (coverage, refresh) = (progress.coverage(table), progress.refresh(table));
+        let coverage = progress.coverage(table);
+        let refresh = progress.refresh(table);
         let last = match (&coverage, &refresh) {
             (Coverage::UpTo(last), _) | (_, Some(Refresh::After(last))) => bound(&encoder, last),
             _ => None,
@@ -128,7 +129,8 @@ impl<'a> Snapshot<'a> {
 
     /// Returns an estimate of the rows. A table that was rewritten after the snapshot started would appear empty.
     async fn lock(&self, table: &Table) -> Result<u64, Error> {
-        let (oid, name) = (table.oid, table.quoted());
+        let oid = table.oid;
+        let name = table.quoted();
         let query = format!(
             "SAVEPOINT unlocked; LOCK {} IN ACCESS SHARE MODE;
              SELECT to_json(max(greatest(reltuples, 0))::int8) FROM pg_class

@@ -81,7 +81,9 @@ impl Stream<'_> {
         progress: &mut Progress,
     ) -> Result<(), Error> {
         let mut toast = ToastReader::new(self.session);
-        let (mut flushed, mut flushed_at, mut last_read) = (progress.position, Instant::now(), 0);
+        let mut flushed = progress.position;
+        let mut flushed_at = Instant::now();
+        let mut last_read = 0;
         while !replay.is_verified || !self.has_ended(progress) {
             let message = receiver.buffered().map_err(|error| self.classify(error))?;
             match &message {
@@ -109,7 +111,8 @@ impl Stream<'_> {
                 || (message.is_none() && progress.position != flushed && flushed_at.elapsed() >= interval)
             {
                 self.publisher.flush(progress).await?;
-                (flushed, flushed_at) = (progress.position, Instant::now());
+                flushed = progress.position;
+                flushed_at = Instant::now();
                 tokio::task::yield_now().await;
             } else if message.is_none() {
                 // The server sends each row by itself. Waking up for each would cost more than converting it.

@@ -83,7 +83,8 @@ fn a_table_without_a_position_is_stale_only_if_it_is_found_right_after_a_failove
         let mut progress = resumed(Progress::load(&[].into(), "east", failovers).unwrap(), failovers);
         progress.reconcile(&[table()], &settings());
         assert_eq!(progress.coverage(&table()), expected);
-        let (mut progress, added) = (resumed(progress, failovers), Table { oid: 2, name: "u".into(), ..table() });
+        let mut progress = resumed(progress, failovers);
+        let added = Table { oid: 2, name: "u".into(), ..table() };
         progress.reconcile(&[table(), added.clone()], &settings());
         assert_eq!(progress.coverage(&added), Coverage::Empty);
     }
@@ -191,7 +192,8 @@ impl SourceWriter for Writer {
 #[tokio::test]
 async fn only_durable_batches_are_confirmed() {
     let writer = Writer(1.into(), watch::Sender::new(0));
-    let (publisher, mut progress) = (Publisher::new(&writer), Progress::default());
+    let publisher = Publisher::new(&writer);
+    let mut progress = Progress::default();
     for lsn in [10, 20, 30] {
         progress.position = Position::before(lsn);
         publisher.flush(&mut progress).await.unwrap();

@@ -46,7 +46,8 @@ impl Current {
         });
         // If a type has changed meanwhile, the table is read again.
         let types = wanted.iter().map(|at| format!("pg_typeof({})::oid = {}", name(at), encoder.columns[*at].type_oid));
-        let (names, filter) = (list(wanted.iter().map(name)), key.chain(types).collect::<Vec<_>>().join(" AND "));
+        let names = list(wanted.iter().map(name));
+        let filter = key.chain(types).collect::<Vec<_>>().join(" AND ");
         let only = if encoder.table.is_partitioned { "" } else { "ONLY" };
         Some((wanted, format!("SELECT {names} FROM {only} {} WHERE {filter}", self.name)))
     }
@@ -71,7 +72,8 @@ impl<'a> ToastReader<'a> {
     /// Publishes the row. A placeholder remains if the row or its column no longer exists.
     pub(super) async fn complete(&mut self, row: Row<'_, '_>, progress: &mut Progress) -> Result<(), Error> {
         self.await_visible(row.stamp.transaction.xid).await?;
-        let (encoder, was_cached) = (row.encoder, self.tables.contains_key(&row.encoder.table.oid));
+        let encoder = row.encoder;
+        let was_cached = self.tables.contains_key(&row.encoder.table.oid);
         let (queried, found) = match self.fetch(&row).await {
             Err(_) if was_cached => self.fetch(&row).await?,
             result => result?,
@@ -94,7 +96,8 @@ impl<'a> ToastReader<'a> {
 
     /// An error removes the table from the cache.
     async fn fetch(&mut self, row: &Row<'_, '_>) -> Result<Found, Error> {
-        let (oid, database) = (row.encoder.table.oid, &self.session.database);
+        let oid = row.encoder.table.oid;
+        let database = &self.session.database;
         let table = match self.tables.remove(&oid) {
             Some(table) => table,
             None => Current {

@@ -129,7 +129,8 @@ fn positional(mut call: WindowFunction, schema: &DFSchema) -> Result<Expr> {
     }
     if let [value, _, default] = call.params.args.as_mut_slice() {
         let both = expressions(unified(Operand::all([&*value, &*default], schema)?)?);
-        (*value, *default) = (both[0].clone(), both[1].clone());
+        *value = both[0].clone();
+        *default = both[1].clone();
     }
     Ok(Operand::new(call.into(), schema)?.standardized().expr)
 }
@@ -163,7 +164,8 @@ fn percentile(values: Operand, fraction: Operand, descending: bool) -> Operand {
         vec![values, fraction],
         &DataType::Float64,
         move |arrays| {
-            let (lists, fractions) = (arrays[0].as_list::<i32>(), arrays[1].as_primitive::<Float64Type>());
+            let lists = arrays[0].as_list::<i32>();
+            let fractions = arrays[1].as_primitive::<Float64Type>();
             if fractions.iter().flatten().any(|fraction| !(0.0..=1.0).contains(&fraction)) {
                 return Err(invalid_argument("a percentile must be between 0 and 1"));
             }
@@ -192,7 +194,10 @@ impl Call<'_> {
     fn of(&self, function: Arc<AggregateUDF>, arguments: Vec<Operand>) -> Result<Operand> {
         let mut expr = self.template.clone();
         match &mut expr {
-            Expr::AggregateFunction(call) => (call.func, call.params.args) = (function, expressions(arguments)),
+            Expr::AggregateFunction(call) => {
+                call.func = function;
+                call.params.args = expressions(arguments);
+            }
             Expr::WindowFunction(call) => set_window_function(call, function, arguments)?,
             _ => (),
         }

@@ -109,7 +109,8 @@ pub(super) fn exact(left: Operand, operator: Operator, right: Operand) -> Operan
         let operands = vec![left.cast(&narrow[0]), right.cast(&narrow[1])];
         return per_batch(name(operator), operands, empty.data_type(), move |arrays| checked(operator, arrays));
     }
-    let (first, second) = (decimal::scale(&left.data_type), decimal::scale(&right.data_type));
+    let first = decimal::scale(&left.data_type);
+    let second = decimal::scale(&right.data_type);
     let scale = match operator {
         Multiply => (first + second).min(VARIABLE_SCALE).max(first).max(second),
         Divide => VARIABLE_SCALE,
@@ -121,7 +122,8 @@ pub(super) fn exact(left: Operand, operator: Operator, right: Operand) -> Operan
             || [&left, &right].iter().all(|side| decimal::is_inferred(&side.data_type) || side.kind() == Kind::Int);
     let returns = decimal::data_type(scale, is_inferred);
     narrow::per_row(name(operator), Operation::Arithmetic(operator), vec![left, right], &returns, move |row| {
-        let (left, right) = (row.numeric(0), row.numeric(1));
+        let left = row.numeric(0);
+        let right = row.numeric(1);
         let result = match operator {
             Plus => left.plus(right)?,
             Minus => left.plus(right.negated())?,
@@ -199,7 +201,8 @@ pub(super) fn bitwise(left: Operand, operator: Operator, right: Operand, is_int4
     let returns = wider(&left.data_type, &right.data_type).filter(DataType::is_integer)?;
     let name = format!("bits{}{operator}", if is_int4 { 32 } else { 64 });
     Some(per_row(&name, vec![left, right], &returns, move |row| {
-        let (value, count) = (row.int(0), row.int(1) as u32);
+        let value = row.int(0);
+        let count = row.int(1) as u32;
         let is_int4 = is_int4 && i32::try_from(value).is_ok();
         Ok(Value::Int(match operator {
             Operator::BitwiseShiftLeft if is_int4 => (value as i32).wrapping_shl(count).into(),

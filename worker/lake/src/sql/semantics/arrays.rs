@@ -56,7 +56,8 @@ pub(super) fn from_text(text: Operand) -> Operand {
 }
 
 fn parse(text: &str) -> Option<Vec<Option<String>>> {
-    let (mut rest, mut items) = (text.trim().strip_prefix('{')?.strip_suffix('}')?.trim(), Vec::new());
+    let mut rest = text.trim().strip_prefix('{')?.strip_suffix('}')?.trim();
+    let mut items = Vec::new();
     while !rest.is_empty() {
         if !items.is_empty() {
             rest = rest.strip_prefix(',')?.trim_start();
@@ -67,7 +68,8 @@ fn parse(text: &str) -> Option<Vec<Option<String>>> {
             items.push((!word.eq_ignore_ascii_case("null")).then(|| word.to_owned()));
             continue;
         };
-        let (mut item, mut chars) = (String::new(), quoted.chars());
+        let mut item = String::new();
+        let mut chars = quoted.chars();
         loop {
             match chars.next()? {
                 '"' => break,

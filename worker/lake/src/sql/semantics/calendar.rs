@@ -36,7 +36,8 @@ pub(super) fn date(year: i64, month: i64, day: i64) -> Result<i64> {
 
 pub(super) fn add(mut micros: i64, interval: Interval, sign: i64) -> Result<i64> {
     if interval.months != 0 {
-        let (time, months) = (civil(micros)?, Months::new(interval.months.unsigned_abs() as u32));
+        let time = civil(micros)?;
+        let months = Months::new(interval.months.unsigned_abs() as u32);
         let moved =
             if interval.months * sign > 0 { time.checked_add_months(months) } else { time.checked_sub_months(months) };
         micros = moved.ok_or_else(|| out_of_range("timestamp"))?.and_utc().timestamp_micros();
@@ -49,7 +50,9 @@ pub(super) fn age(end: i64, start: i64) -> Result<Interval> {
     if end < start {
         return Ok(Interval::default().plus(age(start, end)?, -1));
     }
-    let (last, first, micros) = (civil(end)?, civil(start)?, end.rem_euclid(DAY) - start.rem_euclid(DAY));
+    let last = civil(end)?;
+    let first = civil(start)?;
+    let micros = end.rem_euclid(DAY) - start.rem_euclid(DAY);
     let days = i64::from(last.day()) - i64::from(first.day()) - i64::from(micros < 0);
     let months = i64::from(last.year() - first.year()) * 12 + i64::from(last.month()) - i64::from(first.month());
     let borrowed = i64::from(days < 0);
@@ -63,8 +66,8 @@ pub(super) fn truncate(micros: i64, unit: Interval) -> Result<i64> {
     }
     let time = civil(micros)?;
     // Centuries and millennia start with their year 1.
-    let (months, first) =
-        (i64::from(time.year()) * 12 + i64::from(time.month0()), if unit.months > 120 { 12 } else { 0 });
+    let months = i64::from(time.year()) * 12 + i64::from(time.month0());
+    let first = if unit.months > 120 { 12 } else { 0 };
     let months = months - (months - first).rem_euclid(unit.months);
     date(months / 12, months % 12 + 1, 1)
 }

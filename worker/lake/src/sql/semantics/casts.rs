@@ -107,7 +107,8 @@ fn conversion(from: &DataType, to: &DataType) -> Option<Conversion> {
         (Kind::Numeric, Kind::Int) => |row| row.numeric(0).to_integer().map(Value::Int),
         (Kind::Float, Kind::Int) => |row| rounded(row.float(0)).map(Value::Int),
         (Kind::Numeric | Kind::Float, Kind::Float) if *to == DataType::Float32 => |row| {
-            let (wide, narrow) = (row.float(0), row.float(0) as f32);
+            let wide = row.float(0);
+            let narrow = row.float(0) as f32;
             let fits = wide.is_finite() == narrow.is_finite() && (wide == 0.0) == (narrow == 0.0);
             if fits { Ok(Value::Float(wide)) } else { Err(out_of_range("real")) }
         },

@@ -54,7 +54,8 @@ fn representatives(array: &ArrayRef) -> Result<ArrayRef> {
             Ok(Value::Interval(Interval::from_length(row.interval(0).length())))
         }),
         _ if has_equal_forms(array.data_type()) => {
-            let (data, mut parts) = (array.to_data(), Vec::new());
+            let data = array.to_data();
+            let mut parts = Vec::new();
             for part in data.child_data() {
                 parts.push(checked_cast(&representatives(&make_array(part.clone()))?, part.data_type())?.to_data());
             }
@@ -80,7 +81,8 @@ pub(super) fn plain_sides(left: Operand, operator: Operator, right: Operand) -> 
 
 /// The type in which values are compared. Unlike in a CASE, a `real` meets another number as a double.
 fn compared_type(operands: &[Operand]) -> Option<DataType> {
-    let (common, first) = (common_type(operands)?, &operands[0].data_type);
+    let common = common_type(operands)?;
+    let first = &operands[0].data_type;
     let has_type = |operand: &Operand| operand.is_untyped() || operand.data_type == common;
     // If the first operand's type holds the constants exactly, no row needs a conversion.
     let fits = |operand: &Operand| -> Option<bool> {
@@ -151,7 +153,8 @@ fn list_order(sides: Vec<Operand>) -> Operand {
     per_batch("array_order", sides, &DataType::Int32, |arrays| {
         let order = make_comparator(&arrays[0], &arrays[1], NULLS_LAST)?;
         let orders = (0..row_count(arrays)).map(|row| {
-            let (left, right) = (at(arrays[0].len(), row), at(arrays[1].len(), row));
+            let left = at(arrays[0].len(), row);
+            let right = at(arrays[1].len(), row);
             (arrays[0].is_valid(left) && arrays[1].is_valid(right)).then(|| order(left, right) as i32)
         });
         Ok(Arc::new(orders.collect::<datafusion::arrow::array::Int32Array>()))
@@ -217,7 +220,8 @@ pub(super) fn any_element(value: Operand, operator: Operator, mut list: Operand)
     }
     let (value, list) = plain_sides(value, operator, list)?;
     let common = member_type(&value, element(&list.data_type).unwrap_or(&DataType::Null))?;
-    let (value, list) = (key(value.to(&common)?), arrays::map(list, |item| item.to(&common).map(key))?);
+    let value = key(value.to(&common)?);
+    let list = arrays::map(list, |item| item.to(&common).map(key))?;
     // Scans prune by an IN list.
     if operator == Operator::Eq
         && let Some(items) = arrays::constants(&list.expr)
@@ -233,7 +237,8 @@ pub(super) fn any(value: Operand, operator: Operator, list: Operand, if_null: Op
     let first: OnceLock<(ArrayRef, ArrayRef)> = OnceLock::new();
     let name = format!("any_{}{operator}", if if_null.is_some() { "row" } else { "element" });
     let body = move |arrays: &[ArrayRef]| -> Result<ArrayRef> {
-        let (lists, mut results) = (arrays[1].as_list::<i32>(), Vec::new());
+        let lists = arrays[1].as_list::<i32>();
+        let mut results = Vec::new();
         for (index, items) in lists.iter().enumerate() {
             let values =
                 if lists.len() == 1 { Arc::clone(&arrays[0]) } else { arrays[0].slice(at(arrays[0].len(), index), 1) };
@@ -262,7 +267,8 @@ fn any_sorted(values: &ArrayRef, operator: Operator, sorted: &ArrayRef) -> Resul
     }
     let order = make_comparator(values, sorted, NULLS_LAST)?;
     let contains = |row: usize| {
-        let (mut low, mut high) = (0, count);
+        let mut low = 0;
+        let mut high = count;
         while low < high {
             let middle = usize::midpoint(low, high);
             match order(row, middle) {

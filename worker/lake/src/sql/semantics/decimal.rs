@@ -71,7 +71,8 @@ fn multiply_divide(left: i256, right: i256, divisor: i256, rounding: Rounding) -
         return Err(division_by_zero());
     }
     let narrow = || {
-        let (product, divisor) = (left.to_i128()?.checked_mul(right.to_i128()?)?, divisor.to_i128()?);
+        let product = left.to_i128()?.checked_mul(right.to_i128()?)?;
+        let divisor = divisor.to_i128()?;
         let quotient = product.checked_div(divisor)?;
         Some((i256::from_i128(quotient), i256::from_i128(product - quotient * divisor)))
     };
@@ -192,8 +193,10 @@ impl Decimal {
 
     /// Rounds where PostgreSQL does, which estimates the quotient's size in base 10,000.
     pub(super) fn divided_by(self, divisor: Self) -> Result<Self> {
-        let (dividend, divisor) = (self.trimmed(), divisor.trimmed());
-        let ((weight, digit), (divisor_weight, divisor_digit)) = (dividend.leading_digit()?, divisor.leading_digit()?);
+        let dividend = self.trimmed();
+        let divisor = divisor.trimmed();
+        let (weight, digit) = dividend.leading_digit()?;
+        let (divisor_weight, divisor_digit) = divisor.leading_digit()?;
         let scale = quotient_scale(
             weight - divisor_weight - i32::from(digit <= divisor_digit),
             dividend.scale.max(divisor.scale),
@@ -224,10 +227,12 @@ impl Decimal {
 impl fmt::Display for Decimal {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { units, scale } = self.trimmed();
-        let (decimals, zeros) = (scale.max(0) as usize, "0".repeat((-scale).max(0) as usize));
+        let decimals = scale.max(0) as usize;
+        let zeros = "0".repeat((-scale).max(0) as usize);
         let digits = format!("{:0>width$}", units.wrapping_abs().to_string(), width = decimals + 1);
         let (whole, fraction) = digits.split_at(digits.len() - decimals);
-        let (sign, point) = (if units.is_negative() { "-" } else { "" }, if decimals > 0 { "." } else { "" });
+        let sign = if units.is_negative() { "-" } else { "" };
+        let point = if decimals > 0 { "." } else { "" };
         write!(formatter, "{sign}{whole}{zeros}{point}{fraction}")
     }
 }

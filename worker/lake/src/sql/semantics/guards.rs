@@ -43,7 +43,8 @@ pub(super) fn add(node: LogicalPlan) -> Result<Transformed<LogicalPlan>> {
         if !can_fail(&root) || matches!(root, Expr::GroupingSet(_)) {
             return Ok(Transformed::no(root));
         }
-        let (name, is_condition) = (names.save(&root), condition.as_ref() == Some(&root));
+        let name = names.save(&root);
+        let is_condition = condition.as_ref() == Some(&root);
         Ok(Transformed::yes(name.restore(guarded(root, is_condition)?)))
     })
 }

@@ -120,7 +120,8 @@ impl Interval {
                 ("nanosecond" | "nanoseconds", _) => Self::new(0, 0, amount.parse::<i64>().ok()? / 1000),
                 (name, _) => Self::of(amount, name)?,
             };
-            (sum, rest) = (sum.plus(part, sign), rest.trim_start());
+            sum = sum.plus(part, sign);
+            rest = rest.trim_start();
             if rest.is_empty() {
                 return Some(sum);
             }
@@ -128,7 +129,8 @@ impl Interval {
     }
 
     fn of(amount: &str, name: &str) -> Option<Self> {
-        let (amount, (_, length)) = (amount.parse::<f64>().ok()?, unit(name)?);
+        let amount = amount.parse::<f64>().ok()?;
+        let (_, length) = unit(name)?;
         if length.months >= 12 {
             return Some(Self::new((amount * length.months as f64).round_ties_even() as i64, 0, 0));
         }
@@ -170,10 +172,12 @@ pub(super) fn clock_text(micros: i64) -> String {
 impl fmt::Display for Interval {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         // A positive field has a sign only after a negative one.
-        let (mut words, mut plus) = (Vec::new(), "");
+        let mut words = Vec::new();
+        let mut plus = "";
         for (count, name) in [(self.months / 12, "year"), (self.months % 12, "mon"), (self.days, "day")] {
             if count != 0 {
-                let (sign, plural) = (if count > 0 { plus } else { "" }, if count == 1 { "" } else { "s" });
+                let sign = if count > 0 { plus } else { "" };
+                let plural = if count == 1 { "" } else { "s" };
                 words.push(format!("{sign}{count} {name}{plural}"));
                 plus = if count < 0 { "+" } else { "" };
             }

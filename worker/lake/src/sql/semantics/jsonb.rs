@@ -58,7 +58,8 @@ pub(super) fn member_text(member: Operand) -> Operand {
 /// Bytes in the order of the values. After their last 0 comes the text of an equal value.
 pub(super) fn key(text: Operand) -> Operand {
     per_row("parse<jsonb>", vec![text], &DataType::Binary, |row| {
-        let (value, mut key) = (Json::parse(row.text(0)).ok_or_else(|| invalid_input(TAG, row.text(0)))?, Vec::new());
+        let value = Json::parse(row.text(0)).ok_or_else(|| invalid_input(TAG, row.text(0)))?;
+        let mut key = Vec::new();
         // Unless it is nested, an empty array comes before everything.
         if !matches!(&value, Json::Array(items) if items.is_empty()) {
             value.write_key(&mut key);
@@ -104,7 +105,8 @@ impl Json {
 
     /// `serde_json::Value` would round numbers.
     fn from_raw(raw: &RawValue, levels: usize) -> Option<Self> {
-        let (text, nested) = (raw.get(), |raw: &RawValue| Self::from_raw(raw, levels.checked_sub(1)?));
+        let text = raw.get();
+        let nested = |raw: &RawValue| Self::from_raw(raw, levels.checked_sub(1)?);
         Some(match text.bytes().next()? {
             b'n' => Self::Null,
             b't' | b'f' => Self::Bool(text == "true"),
@@ -183,7 +185,8 @@ impl Number {
         let (mantissa, exponent) = unsigned.split_once(['e', 'E']).unwrap_or((unsigned, "0"));
         let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
         let point = whole.len() as isize + isize::from(exponent.parse::<i16>().ok()?);
-        let (leading, point) = ("0".repeat(point.min(0).unsigned_abs()), point.max(0) as usize);
+        let leading = "0".repeat(point.min(0).unsigned_abs());
+        let point = point.max(0) as usize;
         let trailing = "0".repeat(point.saturating_sub(whole.len() + fraction.len()));
         let digits = format!("{leading}{whole}{fraction}{trailing}");
         Some(Self {
@@ -195,7 +198,8 @@ impl Number {
 
     fn text(&self, keeps_zeros: bool) -> String {
         let fraction = if keeps_zeros { self.fraction.as_str() } else { self.fraction.trim_end_matches('0') };
-        let (sign, point) = (if self.is_negative { "-" } else { "" }, if fraction.is_empty() { "" } else { "." });
+        let sign = if self.is_negative { "-" } else { "" };
+        let point = if fraction.is_empty() { "" } else { "." };
         format!("{sign}{:0>1}{point}{fraction}", self.whole)
     }
 }

@@ -154,7 +154,8 @@ enum Column {
 
 impl Column {
     fn new(array: &ArrayRef) -> Result<Self> {
-        let (array, scale) = (checked_cast(array, &standard(array.data_type()))?, decimal::scale(array.data_type()));
+        let scale = decimal::scale(array.data_type());
+        let array = checked_cast(array, &standard(array.data_type()))?;
         Ok(match Kind::of(array.data_type()) {
             Kind::Float => Self::Float(checked_cast(&array, &DataType::Float64)?.as_primitive().clone()),
             Kind::Numeric => match array.as_primitive_opt::<Decimal128Type>() {

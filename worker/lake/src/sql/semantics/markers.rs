@@ -174,10 +174,8 @@ fn interval_cast(interval: Interval) -> Result<Expr> {
         return Err(unsupported("an interval with TO or a precision", "write it as '1 day 02:03:04'"));
     }
     let quoted = first_string(&interval.value)?;
-    let (mut text, unit) = (
-        quoted.clone().unwrap_or_else(|| interval.value.to_string()),
-        interval.leading_field.map(|field| field.to_string()),
-    );
+    let mut text = quoted.clone().unwrap_or_else(|| interval.value.to_string());
+    let unit = interval.leading_field.map(|field| field.to_string());
     if let Some(unit) = unit.as_ref().filter(|_| text.trim().parse::<f64>().is_ok()) {
         text = format!("{text} {unit}");
     }
@@ -192,7 +190,8 @@ fn interval_cast(interval: Interval) -> Result<Expr> {
 
 /// The text of a literal that may have a marker.
 fn first_string(expr: &Expr) -> Result<Option<String>> {
-    let (mut found, mut is_literal) = (None, true);
+    let mut found = None;
+    let mut is_literal = true;
     syntax::rewrite(&mut expr.clone(), &mut |_| Ok(()), &mut |part| {
         match part {
             Expr::Value(value) if found.is_none() => found = value.clone().into_string(),
@@ -258,8 +257,8 @@ fn row_test(expr: &Expr) -> Option<Expr> {
         }
         Expr::IsNotDistinctFrom(left, right) => compare_rows(left, &BinaryOperator::Spaceship, right),
         Expr::Between { expr, negated, low, high } => {
-            let (low, high) =
-                (compare_rows(expr, &BinaryOperator::GtEq, low)?, compare_rows(expr, &BinaryOperator::LtEq, high)?);
+            let low = compare_rows(expr, &BinaryOperator::GtEq, low)?;
+            let high = compare_rows(expr, &BinaryOperator::LtEq, high)?;
             Some(negated_if(*negated, binary(low, BinaryOperator::And, high)))
         }
         Expr::InList { expr, list, negated } => Some(negated_if(*negated, equals_any_row(expr, list)?)),
@@ -294,7 +293,8 @@ fn equals_any_row(row: &Expr, list: &[Expr]) -> Option<Expr> {
 
 fn compare_rows(left: &Expr, operator: &BinaryOperator, right: &Expr) -> Option<Expr> {
     use BinaryOperator::{And, Eq, Gt, GtEq, Lt, LtEq, NotEq, Or, Spaceship};
-    let (left, right) = (row_fields(left)?, row_fields(right)?);
+    let left = row_fields(left)?;
+    let right = row_fields(right)?;
     let test = |index: usize, operator: &BinaryOperator| {
         marked(binary(left[index].clone(), operator.clone(), right[index].clone()))
     };

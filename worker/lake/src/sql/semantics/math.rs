@@ -17,7 +17,8 @@ pub(super) fn call(name: &str, arguments: &[Operand]) -> Result<Option<Operand>>
     let is_exact = arguments.iter().all(|argument| argument.kind() != Kind::Float);
     let is_inferred =
         arguments.first().is_some_and(|first| first.kind() != Kind::Numeric || decimal::is_inferred(&first.data_type));
-    let (all, whole) = (arguments.to_vec(), decimal::data_type(0, is_inferred));
+    let all = arguments.to_vec();
+    let whole = decimal::data_type(0, is_inferred);
     let rounding = match name {
         "round" => Rounding::Nearest,
         "floor" => Rounding::Floor,
@@ -46,7 +47,8 @@ pub(super) fn call(name: &str, arguments: &[Operand]) -> Result<Option<Operand>>
         ("round" | "trunc", [_, digits]) if is_exact => {
             let scale = digits.integer().map_or(VARIABLE_SCALE, |digits| digits.clamp(0, 38) as i32);
             per_row(name, all, &decimal::data_type(scale, is_inferred), move |row| {
-                let (value, digits) = (row.numeric(0), row.numeric(1).to_integer()?);
+                let value = row.numeric(0);
+                let digits = row.numeric(1).to_integer()?;
                 value.round(digits.clamp(-200, value.scale.into()) as i32, rounding).map(Value::Numeric)
             })
         }
@@ -107,7 +109,8 @@ fn floating(name: &str, arguments: Vec<Operand>) -> Option<Operand> {
     };
     let function = name.to_owned();
     Some(per_row(name, arguments, &DataType::Float64, move |row| {
-        let (x, y) = (row.float(0), if row.has(1) { row.float(1) } else { 0.0 });
+        let x = row.float(0);
+        let y = if row.has(1) { row.float(1) } else { 0.0 };
         match body(x, y) {
             result if result.is_finite() || x.is_nan() || y.is_nan() => Ok(Value::Float(result)),
             result if result.is_nan() || x == 0.0 => {

@@ -11,7 +11,8 @@ use datafusion::logical_expr::Operator;
 use std::sync::Arc;
 
 static POWERS: [i128; 39] = {
-    let (mut powers, mut exponent) = ([1; 39], 1);
+    let mut powers = [1; 39];
+    let mut exponent = 1;
     while exponent < powers.len() {
         powers[exponent] = powers[exponent - 1] * 10;
         exponent += 1;
@@ -42,7 +43,8 @@ pub(super) fn per_row(
 
 fn compute(operation: Operation, arrays: &[ArrayRef], to: &DataType) -> Option<ArrayRef> {
     let DataType::Decimal256(precision, _) = *to else { return None };
-    let (left, right) = (arrays.first()?, arrays.last()?);
+    let left = arrays.first()?;
+    let right = arrays.last()?;
     let [first, second, scale] = [left.data_type(), right.data_type(), to].map(decimal::scale);
     let batch = Batch { left: units(left)?, right: units(right)?, rows: row_count(arrays) };
     let results = match operation {
@@ -98,8 +100,10 @@ struct Batch {
 impl Batch {
     fn map(&self, operation: impl Fn(i128, i128) -> Option<i256>) -> Option<Decimal256Array> {
         let [left, right] = [&self.left, &self.right].map(|side| side.nulls().filter(|_| side.len() == self.rows));
-        let (nulls, mut results) = (NullBuffer::union(left, right), Vec::with_capacity(self.rows));
-        let (left, right): (&[i128], &[i128]) = (self.left.values(), self.right.values());
+        let nulls = NullBuffer::union(left, right);
+        let mut results = Vec::with_capacity(self.rows);
+        let left: &[i128] = self.left.values();
+        let right: &[i128] = self.right.values();
         for row in 0..self.rows {
             results.push(match operation(left[at(left.len(), row)], right[at(right.len(), row)]) {
                 Some(result) => result,
@@ -115,7 +119,8 @@ impl Batch {
         let divisor = (self.right.len() == 1).then(|| self.right.value(0))?;
         let zeros = POWERS.iter().position(|power| power.checked_rem(divisor) == Some(0))?;
         let padding = Some(VARIABLE_SCALE - scale - zeros as i32).and_then(ten_to).map(i256::from_i128)?;
-        let (factor, limit) = (POWERS[zeros] / divisor, ten_to(QUOTIENT_DIGITS)?.unsigned_abs());
+        let factor = POWERS[zeros] / divisor;
+        let limit = ten_to(QUOTIENT_DIGITS)?.unsigned_abs();
         self.map(|dividend, _| {
             let digits = product(dividend, factor).filter(|digits| digits.unsigned_abs() < limit)?;
             Some(i256::from_i128(digits).wrapping_mul(padding))
@@ -143,7 +148,8 @@ fn quotient(dividend: (i128, i32), divisor: (i128, i32)) -> Option<i256> {
     if dividend.0 == 0 && divisor.0 != 0 {
         return Some(i256::ZERO);
     }
-    let ((weight, digit), (divisor_weight, divisor_digit)) = (leading_digit(dividend)?, leading_digit(divisor)?);
+    let (weight, digit) = leading_digit(dividend)?;
+    let (divisor_weight, divisor_digit) = leading_digit(divisor)?;
     let scale =
         decimal::quotient_scale(weight - divisor_weight - i32::from(digit <= divisor_digit), dividend.1.max(divisor.1));
     let units = rounded_quotient(product(dividend.0, ten_to(scale + divisor.1 - dividend.1)?)?, divisor.0)?;

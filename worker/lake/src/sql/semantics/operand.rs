@@ -141,7 +141,8 @@ pub(super) fn standard(data_type: &DataType) -> DataType {
 }
 
 pub(super) fn wider(left: &DataType, right: &DataType) -> Option<DataType> {
-    let (left, right) = (standard(left), standard(right));
+    let left = standard(left);
+    let right = standard(right);
     Some(match (Kind::of(&left), Kind::of(&right)) {
         _ if left == right => left,
         (Kind::Int, Kind::Int) | (Kind::Float, Kind::Float) => {

@@ -33,7 +33,8 @@ pub(super) struct Pattern(Vec<Part>);
 
 impl Pattern {
     pub(super) fn new(mut rest: &str) -> Self {
-        let (mut parts, mut is_quoted) = (Vec::new(), false);
+        let mut parts = Vec::new();
+        let mut is_quoted = false;
         while let Some(first) = rest.chars().next() {
             if !is_quoted && let Some(field) = Field::take(&mut rest) {
                 parts.push(Part::Field(field));
@@ -63,7 +64,8 @@ impl Pattern {
 
     /// The local time, and its offset from UTC.
     pub(super) fn parse(&self, text: &str) -> Result<(i64, i64)> {
-        let (mut rest, mut parsed) = (text, Parsed { year: 0, month: 1, day: 1, ..Parsed::default() });
+        let mut rest = text;
+        let mut parsed = Parsed { year: 0, month: 1, day: 1, ..Parsed::default() };
         for (index, part) in self.0.iter().enumerate() {
             let next = if let Some(Part::Field(next)) = self.0.get(index + 1) { next.name } else { "" };
             match part {
@@ -112,7 +114,8 @@ impl Field {
     }
 
     fn format(&self, micros: i64, has_zone: bool) -> Result<String> {
-        let (date, clock) = (calendar::civil(micros)?, micros.rem_euclid(DAY));
+        let date = calendar::civil(micros)?;
+        let clock = micros.rem_euclid(DAY);
         if let Some(decimals) = self.decimals() {
             return Ok(format!("{:06}", clock % SECOND)[..decimals as usize].to_owned());
         }
@@ -212,7 +215,10 @@ impl Parsed {
             ("MM", _) => self.month = number,
             ("DD", _) => self.day = number,
             ("HH24", 0..24) => self.hour = number,
-            ("HH12" | "HH", 1..=12) => (self.hour, self.half_day) = (number, self.half_day.or(Some(0))),
+            ("HH12" | "HH", 1..=12) => {
+                self.hour = number;
+                self.half_day = self.half_day.or(Some(0));
+            }
             ("MI", 0..60) => self.micros += number * MINUTE,
             ("SS", 0..60) => self.micros += number * SECOND,
             ("TZH", 0..16) => self.offset += number * HOUR,

@@ -139,7 +139,8 @@ impl Planner {
                 compared_column(&binary.left).is_some_and(|column| Some(column) == compared_column(&binary.right));
             return Ok(is_list.then(|| comparison::shielded(Expr::BinaryExpr(binary.clone()))));
         }
-        let (left, right) = (Operand::new(*binary.left.clone(), schema)?, Operand::new(*binary.right.clone(), schema)?);
+        let left = Operand::new(*binary.left.clone(), schema)?;
+        let right = Operand::new(*binary.right.clone(), schema)?;
         Ok(match binary.op {
             Op::Plus | Op::Minus | Op::Multiply | Op::Divide | Op::Modulo => {
                 arithmetic::apply(left, binary.op, right)?.map(|result| result.expr)
@@ -196,7 +197,8 @@ fn explicit_cast(value: Operand, to: &DataType, schema: &DFSchema) -> Result<Exp
 fn with_backslashes(pattern: Operand, escape: char) -> Result<Expr> {
     let translated =
         per_row(&format!("like_escape{escape}"), vec![pattern.to(&DataType::Utf8)?], &DataType::Utf8, move |row| {
-            let (mut out, mut characters) = (String::new(), row.text(0).chars());
+            let mut out = String::new();
+            let mut characters = row.text(0).chars();
             while let Some(character) = characters.next() {
                 out.extend((character == escape || character == '\\').then_some('\\'));
                 out.extend(if character == escape { characters.next() } else { Some(character) });

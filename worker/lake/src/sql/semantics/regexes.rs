@@ -73,7 +73,9 @@ fn start(row: &Row) -> Result<usize> {
 
 fn replace(pattern: &Pattern, row: &Row) -> Result<Value> {
     warnings::DOLLAR_REFERENCE.raise_if(has_foreign_reference(row.text(2), pattern));
-    let (text, mut out, mut copied) = (row.text(0), String::new(), 0);
+    let text = row.text(0);
+    let mut out = String::new();
+    let mut copied = 0;
     for found in pattern.matches(text, 0).take(if pattern.flags.contains('g') { usize::MAX } else { 1 }) {
         let Some(whole) = found.get_match() else { break };
         let group = |index: usize| found.get_group(index).map_or("", |span| &text[span.range()]);
@@ -128,7 +130,8 @@ impl Pattern {
                 invalid_argument(error.syntax_error().map_or_else(|| error.to_string(), ToString::to_string))
             })
         };
-        let (first, mut longest) = (compile(&translated, MatchKind::LeftmostFirst)?, None);
+        let first = compile(&translated, MatchKind::LeftmostFirst)?;
+        let mut longest = None;
         if ["|", "*?", "+?", "??", "}?", ")?", ")*"].iter().any(|choice| source.contains(choice))
             && !flags.contains('U')
         {
@@ -178,7 +181,9 @@ impl Pattern {
 
 /// The first quantifier decides whether the whole match is the shortest, unless an alternative makes it the longest.
 fn is_lazy(source: &str) -> bool {
-    let (mut characters, mut depth, mut first) = (source.chars().peekable(), 0, None);
+    let mut characters = source.chars().peekable();
+    let mut depth = 0;
+    let mut first = None;
     while let Some(character) = characters.next() {
         match character {
             '\\' => _ = characters.next(),

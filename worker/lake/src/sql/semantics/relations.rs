@@ -61,7 +61,8 @@ pub(super) fn align(plan: LogicalPlan) -> Result<LogicalPlan> {
             }
             LogicalPlan::Join(mut join) if is_set_operation(&join) => {
                 let sides = with_common_types(vec![join.left, join.right])?;
-                (join.left, join.right) = (Arc::clone(&sides[0]), Arc::clone(&sides[1]));
+                join.left = Arc::clone(&sides[0]);
+                join.right = Arc::clone(&sides[1]);
                 LogicalPlan::Join(join).recompute_schema()?
             }
             LogicalPlan::Values(values) => align_values(values)?,
@@ -188,7 +189,8 @@ pub(super) fn correct(node: LogicalPlan) -> Result<LogicalPlan> {
                 ];
                 if sides.iter().any(|side| needs_key(&side.data_type) || mirrored::tag_of(&side.data_type).is_some()) {
                     let keys = expressions(comparable(sides)?);
-                    (*left, *right) = (keys[0].clone(), keys[1].clone());
+                    *left = keys[0].clone();
+                    *right = keys[1].clone();
                     join.join_constraint = datafusion::common::JoinConstraint::On;
                 }
             }
@@ -206,7 +208,9 @@ fn group(aggregate: Aggregate) -> Result<LogicalPlan> {
     if !values.iter().any(|value| needs_key(&value.data_type)) {
         return Ok(LogicalPlan::Aggregate(aggregate));
     }
-    let (mut keys, mut functions, mut outputs) = (Vec::new(), aggregate.aggr_expr, columns(&aggregate.schema));
+    let mut keys = Vec::new();
+    let mut functions = aggregate.aggr_expr;
+    let mut outputs = columns(&aggregate.schema);
     let mut seen = Vec::new();
     for value in values {
         if seen.contains(&value.expr) {
@@ -249,9 +253,10 @@ fn pair_duplicates(mut join: Join) -> Result<LogicalPlan> {
         let number = outputs.pop().map(|number| number.alias(name));
         LogicalPlanBuilder::from(window).project(outputs.into_iter().chain(number))?.build().map(Arc::new)
     };
-    let (outputs, (left_keys, right_keys)) = (columns(&join.schema), join.on.iter().cloned().unzip());
-    (join.left, join.right) =
-        (numbered(join.left, left_keys, "left copy")?, numbered(join.right, right_keys, "right copy")?);
+    let outputs = columns(&join.schema);
+    let (left_keys, right_keys) = join.on.iter().cloned().unzip();
+    join.left = numbered(join.left, left_keys, "left copy")?;
+    join.right = numbered(join.right, right_keys, "right copy")?;
     join.on.push((Column::from_name("left copy").into(), Column::from_name("right copy").into()));
     project(LogicalPlan::Join(join).recompute_schema()?, outputs)
 }
@@ -264,7 +269,8 @@ fn group_sets(aggregate: Aggregate) -> Result<LogicalPlan> {
     if members.is_empty() {
         return Ok(LogicalPlan::Aggregate(aggregate));
     }
-    let (members, mut inputs) = (expressions(members), columns(schema));
+    let members = expressions(members);
+    let mut inputs = columns(schema);
     let column = |member: &Expr| {
         let (table, name) = member.qualified_name();
         Column::new(table, name)

@@ -36,7 +36,8 @@ pub(super) fn once(
     if operands.iter().take(repeated).all(|operand| is_repeatable(&operand.expr)) {
         return build(operands);
     }
-    let (mut arguments, mut fields) = (Vec::new(), Vec::new());
+    let mut arguments = Vec::new();
+    let mut fields = Vec::new();
     for operand in operands.iter_mut().filter(|operand| operand.expr.as_literal().is_none()) {
         let field = Field::new(format!("${}", fields.len() + 1), operand.data_type.clone(), true);
         let column = Operand { expr: ident(field.name()), data_type: operand.data_type.clone() };
@@ -46,7 +47,8 @@ pub(super) fn once(
     let schema = Arc::new(DFSchema::try_from(Schema::new(fields))?);
     let simplifier = ExprSimplifier::new(SimplifyContext::builder().with_schema(Arc::clone(&schema)).build());
     let body = simplifier.coerce(build(operands)?, &schema)?;
-    let (name, returns) = (format!("{name}<{body}>"), body.get_type(&schema)?);
+    let name = format!("{name}<{body}>");
+    let returns = body.get_type(&schema)?;
     let physical = create_physical_expr(&simplifier.simplify(body)?, &schema, &ExecutionProps::new())?;
     let kernel = per_batch(&name, arguments, &returns, move |arrays| {
         let rows = row_count(arrays);

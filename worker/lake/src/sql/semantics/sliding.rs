@@ -49,7 +49,8 @@ impl WindowUDFImpl for Sliding {
                 *argument = Arc::new(Column::new(call.input_fields()[index].name(), index));
             }
         }
-        let (arity, schema) = (arguments.len(), Arc::new(Schema::new(call.input_fields().to_vec())));
+        let arity = arguments.len();
+        let schema = Arc::new(Schema::new(call.input_fields().to_vec()));
         let function =
             AggregateExprBuilder::new(Arc::clone(&self.0), arguments).schema(schema).alias(self.0.name()).build()?;
         Ok(Box::new(Queue { function, arity, older: Vec::new(), newer: 0..0, newer_state: None }))
@@ -103,7 +104,9 @@ impl PartitionEvaluator for Queue {
             return self.combine(None, columns, frame.clone(), None)?.evaluate();
         }
         if frame.start > self.newer.start {
-            (self.older, self.newer, self.newer_state) = (Vec::new(), frame.end..frame.end, None);
+            self.older = Vec::new();
+            self.newer = frame.end..frame.end;
+            self.newer_state = None;
             for row in frame.clone().rev() {
                 let state = state_of(self.combine(None, columns, row..row + 1, self.older.last())?)?;
                 self.older.push(state);

@@ -70,7 +70,9 @@ fn with_case(text: &str, is_upper: bool) -> String {
 }
 
 fn overlay(row: &Row) -> Result<Value> {
-    let (text, inserted, start) = (row.text(0), row.text(1), row.int(2));
+    let text = row.text(0);
+    let inserted = row.text(1);
+    let start = row.int(2);
     if start < 1 {
         return Err(invalid_argument("the position of overlay must be at least 1"));
     }

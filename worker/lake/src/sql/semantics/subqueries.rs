@@ -46,7 +46,8 @@ pub(super) fn correct(node: LogicalPlan) -> Result<LogicalPlan> {
             check_correlation(&lateral.subquery, Usage::Value)?;
         }
     }
-    let (schema, names) = (merge_schema(&node.inputs()), NamePreserver::new(&node));
+    let schema = merge_schema(&node.inputs());
+    let names = NamePreserver::new(&node);
     let is_filter = matches!(node, LogicalPlan::Filter(_));
     let corrected = node.map_expressions(|root| {
         if !root.exists(|expr| {
@@ -69,7 +70,8 @@ pub(super) fn correct(node: LogicalPlan) -> Result<LogicalPlan> {
 
 /// DataFusion decorrelates an aggregate only if the subquery's side of each equality is a column.
 fn with_key_columns(filter: Filter) -> Result<LogicalPlan> {
-    let (outputs, mut conditions) = (columns(filter.input.schema()), split_conjunction_owned(filter.predicate.clone()));
+    let outputs = columns(filter.input.schema());
+    let mut conditions = split_conjunction_owned(filter.predicate.clone());
     let mut inputs = outputs.clone();
     for condition in &mut conditions {
         if let Expr::BinaryExpr(BinaryExpr { left, op: Operator::Eq, right }) = condition
@@ -173,7 +175,8 @@ fn any(value: Operand, operator: Operator, rows: LogicalPlan, schema: &DFSchema,
         columns(rows.schema()).pop().ok_or_else(|| unsupported("a subquery without a column", "select one"))?;
     let (value, member) = comparison::plain_sides(value, operator, Operand::new(member, rows.schema())?)?;
     let common = member_type(&value, &member.data_type)?;
-    let (value, rows) = (key(value.to(&common)?), project(rows, vec![key(member.to(&common)?).expr.alias(MEMBER)])?);
+    let value = key(value.to(&common)?);
+    let rows = project(rows, vec![key(member.to(&common)?).expr.alias(MEMBER)])?;
     let member = Expr::Column(Column::from_name(MEMBER));
     if place == Place::Condition && operator == Operator::Eq {
         return Ok(in_subquery(value.expr, Arc::new(rows)));

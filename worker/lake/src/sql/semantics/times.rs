@@ -90,7 +90,8 @@ fn clock(row: &Row, first: usize) -> Result<i64> {
 }
 
 fn at_zone(zone: &Operand, time: Operand) -> Result<Operand> {
-    let (constant, time) = (zone.text().map(Zone::parse).transpose()?, instant(time)?);
+    let constant = zone.text().map(Zone::parse).transpose()?;
+    let time = instant(time)?;
     let has_zone = time.has_zone();
     let (name, returns) = if has_zone { ("local_time", TIMESTAMP) } else { ("from_local_time", timestamptz()) };
     // Scans prune through a cast.
@@ -112,7 +113,8 @@ fn truncate(unit: &Operand, value: Operand) -> Result<Operand> {
     };
     let constant = unit.text().map(parse).transpose()?;
     let value = if value.kind() == Kind::Date { instant(value)? } else { value };
-    let (returns, is_interval) = (standard(&value.data_type), value.kind() == Kind::Interval);
+    let returns = standard(&value.data_type);
+    let is_interval = value.kind() == Kind::Interval;
     Ok(per_row("date_trunc", vec![unit.clone(), value], &returns, move |row| {
         let unit = constant.map_or_else(|| parse(row.text(0)), Ok)?;
         if !is_interval {
@@ -150,7 +152,8 @@ fn bin(arguments: &[Operand]) -> Result<Option<Operand>> {
 
 /// A pattern with `%` is a strftime format, which DataFusion's functions take.
 fn with_pattern(name: &str, mut arguments: Vec<Operand>) -> Result<Option<Operand>> {
-    let (text, kind) = (arguments[1].text(), arguments[0].kind());
+    let text = arguments[1].text();
+    let kind = arguments[0].kind();
     if text.is_some_and(|text| text.contains('%') || ["pretty", "ISO8601"].contains(&text)) {
         warnings::STRFTIME.raise_if(text.is_some_and(|text| text.contains('%')));
         return Ok(None);
@@ -170,7 +173,8 @@ fn with_pattern(name: &str, mut arguments: Vec<Operand>) -> Result<Option<Operan
     if kind == Kind::Date {
         arguments[0] = instant(arguments[0].clone())?;
     }
-    let (has_zone, result) = (arguments[0].has_zone(), Kind::of(&returns));
+    let has_zone = arguments[0].has_zone();
+    let result = Kind::of(&returns);
     Ok(Some(per_row(name, arguments, &returns, move |row| {
         let pattern = match &constant {
             Some(pattern) => pattern,
@@ -195,7 +199,8 @@ fn extract(field: &str, value: Operand) -> Result<Operand> {
         "millisecond" => 3,
         _ => 0,
     };
-    let (name, kind) = (format!("extract_{field}"), value.kind());
+    let name = format!("extract_{field}");
+    let kind = value.kind();
     let returns = decimal::data_type(if kind == Kind::Date { 0 } else { scale }, true);
     let number = move |units: i128| Ok(Value::Numeric(Decimal::new(units, scale)));
     let source = describe(&value.data_type);

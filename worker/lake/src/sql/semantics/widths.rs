@@ -80,7 +80,9 @@ fn is_marked(field: &Field) -> bool {
 }
 
 fn implicit_columns(plan: &LogicalPlan) -> Vec<bool> {
-    let (inputs, empty, count) = (plan.inputs(), DFSchema::empty(), plan.schema().fields().len());
+    let inputs = plan.inputs();
+    let empty = DFSchema::empty();
+    let count = plan.schema().fields().len();
     let columns = inputs.iter().flat_map(|input| implicit_columns(input)).collect();
     let scope = Scope { schema: inputs.first().map_or(&empty, |input| input.schema().as_ref()), columns };
     let each = |exprs: &[Expr]| exprs.iter().map(|expr| scope.is_implicit(expr)).collect::<Vec<_>>();

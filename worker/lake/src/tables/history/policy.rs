@@ -54,10 +54,12 @@ impl Policy {
         if !allows_deletion(metadata) {
             return metadata.snapshots().map(|snapshot| snapshot.snapshot_id()).collect();
         }
-        let (expired, table_age_ms) = (self.expired_refs(metadata, now_ms), number(metadata, MAX_SNAPSHOT_AGE));
+        let expired = self.expired_refs(metadata, now_ms);
+        let table_age_ms = number(metadata, MAX_SNAPSHOT_AGE);
         let is_recent =
             |snapshot: &SnapshotRef, limit: Option<i64>| limit.is_some_and(|limit| age_ms(snapshot, now_ms) <= limit);
-        let (mut retained, mut in_branches) = (BTreeSet::from_iter(metadata.current_snapshot_id()), BTreeSet::new());
+        let mut retained = BTreeSet::from_iter(metadata.current_snapshot_id());
+        let mut in_branches = BTreeSet::new();
         for (name, reference) in self.refs.iter().filter(|(name, _)| !expired.contains(&name.as_str())) {
             retained.extend(metadata.snapshot_for_ref(name).map(|head| head.snapshot_id()));
             if reference.kind == "tag" {

@@ -20,7 +20,8 @@ fn event(offset: u64, op: &str, key: u64, kind: &str, value: &Value) -> Received
     received.message.schema =
         Some(Arc::new(Schema { kind: "JSON".into(), definition: json!({"postgres": table}).to_string() }));
     if op == "t" {
-        (received.message.key, received.message.properties) = (None, vec![(MIRROR.to_owned(), "[]".to_owned())]);
+        received.message.key = None;
+        received.message.properties = vec![(MIRROR.to_owned(), "[]".to_owned())];
     }
     received
 }
@@ -72,8 +73,9 @@ async fn a_truncation_removes_the_earlier_rows_of_its_partition() {
         received
     });
     let marker = &mut log[4].message;
-    (marker.key, marker.value, marker.properties) =
-        (Some("{}".into()), Some("null".into()), vec![(TRUNCATED.to_owned(), "[]".to_owned())]);
+    marker.key = Some("{}".into());
+    marker.value = Some("null".into());
+    marker.properties = vec![(TRUNCATED.to_owned(), "[]".to_owned())];
     let (mut writer, _) = fixture.open().await;
     write(&mut writer, &log[..2]).await.unwrap();
     write(&mut writer, &log[2..]).await.unwrap();

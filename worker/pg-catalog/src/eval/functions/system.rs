@@ -113,7 +113,8 @@ pub(super) const FUNCTIONS: &[Function] = &[
         has_privilege(context, args, Type::REGTYPE, "usage")
     }),
     Function("has_database_privilege", &[ANY; 3], 2, BOOL, |context, args| {
-        let ((database, is_granted), session) = (requested(context, args, "connect")?, context.session());
+        let (database, is_granted) = requested(context, args, "connect")?;
+        let session = context.session();
         let own = [
             Value::from(&session.tenant),
             Value::from(&session.database),

@@ -28,7 +28,8 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function("replace", &[TEXT, TEXT, TEXT], 3, TEXT, |_, args| Ok(split(args).join(args[2].str()).into())),
     Function("string_to_array", &[TEXT, TEXT], 2, Type::TEXTS, |_, args| Ok(split(args).into_iter().collect())),
     Function("split_part", &[TEXT, TEXT, INT4], 3, TEXT, |_, args| {
-        let (mut parts, position) = (split(args).into_iter(), args[2].integer());
+        let mut parts = split(args).into_iter();
+        let position = args[2].integer();
         let skipped = (position.unsigned_abs() as usize)
             .checked_sub(1)
             .ok_or_else(|| invalid("field position must not be zero"))?;
@@ -81,8 +82,8 @@ fn regexp_replace(context: &Context<'_>, arguments: &[Value]) -> Result<Value> {
     if flags.contains(|flag| !matches!(flag, 'g' | 'i')) {
         return unsupported(format!("regexp_replace with the flags \"{flags}\""));
     }
-    let (regex, reference) =
-        (context.regex(arguments[1].str(), flags.contains('i'))?, context.regex(r"\\([1-9&\\])", false)?);
+    let regex = context.regex(arguments[1].str(), flags.contains('i'))?;
+    let reference = context.regex(r"\\([1-9&\\])", false)?;
     let replacement = |groups: &regex::Captures<'_>| {
         let expand = |found: &regex::Captures<'_>| match &found[1] {
             "\\" => "\\".to_owned(),
@@ -103,7 +104,9 @@ pub(super) fn join(values: &[Value], separator: &str) -> String {
 }
 
 pub(super) fn format(template: &Value, arguments: &[Value]) -> Result<Value> {
-    let (mut characters, mut arguments, mut out) = (template.str().chars(), arguments.iter(), String::new());
+    let mut characters = template.str().chars();
+    let mut arguments = arguments.iter();
+    let mut out = String::new();
     while let Some(character) = characters.next() {
         let specifier = if character == '%' { characters.next() } else { Some('%') };
         if specifier == Some('%') {

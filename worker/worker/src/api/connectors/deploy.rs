@@ -20,7 +20,8 @@ use std::time::Duration;
 const TEST_TIMEOUT: Duration = Duration::from_secs(25);
 
 pub(super) async fn deploy(worker: &Worker, request: &Request, runtime: Runtime, name: &FunctionName) -> Reply {
-    let (form, kind) = (Form::parse(request).await?, runtime.kind());
+    let form = Form::parse(request).await?;
+    let kind = runtime.kind();
     let invalid = |reason| ApiError::invalid(format!("{kind} {name}: {reason}"));
     let old = previous(worker, request, name, kind).await?;
     let old = old.as_deref();
@@ -92,7 +93,8 @@ fn merge(builtin: Builtin, mut given: Value, old: Option<&Value>, replaces: bool
         }
     }
     secrets.retain(|_, value| *value != "");
-    (given["configs"], given["secrets"]) = (configs.into(), secrets.into());
+    given["configs"] = configs.into();
+    given["secrets"] = secrets.into();
     spec::restore_secrets(&mut given, old.unwrap_or(&Value::Null));
     Ok(given)
 }

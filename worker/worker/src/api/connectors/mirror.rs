@@ -65,7 +65,8 @@ fn add_defaults(config: &mut Value, name: &str, old: Option<&Value>, reloads: bo
     {
         config["mirror"] = true.into();
     }
-    let (own, old) = (&mut config["configs"], old.map(|old| &old["configs"]));
+    let own = &mut config["configs"];
+    let old = old.map(|old| &old["configs"]);
     own["mirror"] = true.into();
     if own["topicPrefix"].as_str().is_none_or(str::is_empty) {
         own["topicPrefix"] = old.and_then(|old| old["topicPrefix"].as_str()).unwrap_or(name).into();

@@ -32,7 +32,8 @@ pub(super) async fn show(catalog: &Catalog, source: &Function) -> Reply {
 }
 
 pub(super) async fn change(worker: &Worker, request: &Request, catalog: &Catalog, source: &Function) -> Reply {
-    let (region, name) = (&worker.region, &source.name);
+    let region = &worker.region;
+    let name = &source.name;
     // The lock keeps the source from being started.
     let _lock = catalog.lock(region).await?;
     if !catalog.function(name).is_some_and(|current| current.record.id == source.record.id && current.is_stopped()) {
@@ -40,12 +41,13 @@ pub(super) async fn change(worker: &Worker, request: &Request, catalog: &Catalog
     }
     let topic = SystemTopic::state(&name.namespace, &source.record.id);
     region.create_topic(&topic).await?;
-    let (follower, mut writer) =
-        (follow(catalog, source).await?, RowWriter::open(&catalog.client, &topic, None).await?);
+    let follower = follow(catalog, source).await?;
+    let mut writer = RowWriter::open(&catalog.client, &topic, None).await?;
     // This write also waits for the source's last transaction.
     let changes = region.position_writer(&name.namespace).take_over(&follower.rows.lock());
     writer.write(changes, &follower).await?;
-    let (mut warnings, mut wanted) = (Vec::new(), BTreeMap::<String, Option<String>>::new());
+    let mut warnings = Vec::new();
+    let mut wanted = BTreeMap::<String, Option<String>>::new();
     if request.method == "DELETE" {
         warnings.extend(clean_up(worker, source).await.err());
         for prefix in [COMMITTED, REPLICATED] {

@@ -25,7 +25,8 @@ async fn find(script: &Script, list: &str, field: &str, value: &str) -> Result<V
 }
 
 pub(super) async fn operator_declares_and_lists(script: &mut Script) -> Result {
-    let (name, arguments) = (&script.name.clone(), json!({ "x-max-length": 9 }));
+    let name = &script.name.clone();
+    let arguments = json!({ "x-max-length": 9 });
     script.admin(Method::Put, &format!("/exchanges/{name}"), json!({ "type": "topic" })).await?;
     script.admin(Method::Put, &format!("/queues/{name}"), json!({ "arguments": arguments })).await?;
     script
@@ -65,7 +66,8 @@ pub(super) async fn operator_inspects_purges_and_disconnects(script: &mut Script
 }
 
 pub(super) async fn policy_limits_an_existing_queue(script: &mut Script) -> Result {
-    let (name, route) = (&script.name.clone(), &format!("/policies/{}", script.name));
+    let name = &script.name.clone();
+    let route = &format!("/policies/{}", script.name);
     script.client.declare_queue(name, &json!({})).await?;
     script.client.fill(name, &["a", "b", "c"]).await?;
     script

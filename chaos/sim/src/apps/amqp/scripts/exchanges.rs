@@ -13,7 +13,8 @@ async fn is_routed(client: &mut Client, exchange: &str, key: &str) -> Result<boo
 }
 
 pub(super) async fn unbinding_and_deletion_end_routes(Script { client, name, .. }: &mut Script) -> Result {
-    let (name, queue) = (name.as_str(), &*client.temporary_queue(&json!({})).await?);
+    let name = name.as_str();
+    let queue = &*client.temporary_queue(&json!({})).await?;
     client.declare_exchange(name, "topic", &json!({})).await?;
     client.bind(queue, name, "a.*.c", &json!({})).await?;
     client.bind(queue, name, "a.b.#", &json!({})).await?;
@@ -31,7 +32,8 @@ pub(super) async fn unbinding_and_deletion_end_routes(Script { client, name, .. 
 }
 
 pub(super) async fn internal_exchange_ends_with_its_last_binding(Script { client, name, .. }: &mut Script) -> Result {
-    let (name, queue) = (name.as_str(), &client.temporary_queue(&json!({})).await?);
+    let name = name.as_str();
+    let queue = &client.temporary_queue(&json!({})).await?;
     client
         .call(method!(
             Exchange,
@@ -88,7 +90,8 @@ pub(super) async fn consistent_hash_keeps_a_key_in_one_queue(Script { client, na
     for body in ["a", "b", "c"] {
         client.store(name, "key", AMQPProperties::default(), body).await?;
     }
-    let (first, second) = (client.drain(&queues[0]).await?, client.drain(&queues[1]).await?);
+    let first = client.drain(&queues[0]).await?;
+    let second = client.drain(&queues[1]).await?;
     expect(first.is_empty() || second.is_empty(), true)?;
     expect([first, second].concat(), ["a", "b", "c"])
 }

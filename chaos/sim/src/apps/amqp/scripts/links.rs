@@ -50,7 +50,8 @@ pub(super) async fn group_stays_with_its_consumer(script: &mut Script) -> Result
         properties.push(text(&name[..1]));
         client.store(sender, &[composite(code::PROPERTIES, &properties), body(name)]).await?;
     }
-    let (first, second) = (client.receiver(Source::of(&queue)).await?, client.receiver(Source::of(&queue)).await?);
+    let first = client.receiver(Source::of(&queue)).await?;
+    let second = client.receiver(Source::of(&queue)).await?;
     expect(client.receive(first).await?.body(), "a1")?;
     expect(available(client, second).await?, ["b1", "b2"])?;
     client.detach(first, true).await?;
@@ -58,7 +59,8 @@ pub(super) async fn group_stays_with_its_consumer(script: &mut Script) -> Result
 }
 
 pub(super) async fn outcomes_count_failures_and_dead_letter(script: &mut Script) -> Result {
-    let (client, name) = (&mut script.v1().await?, script.name.as_str());
+    let client = &mut script.v1().await?;
+    let name = script.name.as_str();
     let sender = client.sender(Some(name)).await?;
     client.store(sender, &[composite(code::PROPERTIES, &[text(name)]), body(name)]).await?;
     let receiver = client.receiver(Source::of(name)).await?;
@@ -67,7 +69,8 @@ pub(super) async fn outcomes_count_failures_and_dead_letter(script: &mut Script)
         expect(received.failed_deliveries(), 0)?;
         client.dispose(received.id, outcome, true);
     }
-    let (received, transaction) = (client.receive(receiver).await?, client.declare().await?);
+    let received = client.receive(receiver).await?;
+    let transaction = client.declare().await?;
     client.dispose(received.id, in_transaction(Some(&transaction), composite(code::ACCEPTED, &[])), true);
     client.discharge(transaction, false).await?;
     let received = client.receive(receiver).await?;
@@ -92,10 +95,12 @@ pub(super) async fn subscribers_get_later_messages(script: &mut Script) -> Resul
 }
 
 pub(super) async fn durable_subscription_lasts_until_replaced(script: &mut Script) -> Result {
-    let (client, name) = (&mut script.v1().await?, script.name.as_str());
+    let client = &mut script.v1().await?;
+    let name = script.name.as_str();
     let topic = format!("/topics/{name}");
     let source = Source { subscription: Some(name), ..Source::of(&topic) };
-    let (sender, receiver) = (client.sender(Some(&topic)).await?, client.receiver(source).await?);
+    let sender = client.sender(Some(&topic)).await?;
+    let receiver = client.receiver(source).await?;
     client.detach(receiver, false).await?;
     fill(client, sender, &[1]).await?;
     let receiver = client.receiver(source).await?;

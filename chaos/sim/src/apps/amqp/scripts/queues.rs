@@ -11,7 +11,8 @@ use serde_json::json;
 pub(super) async fn requeued_messages_keep_their_place(Script { client, .. }: &mut Script) -> Result {
     let queue = &client.temporary_queue(&json!({})).await?;
     client.fill(queue, &["a", "b", "c"]).await?;
-    let (first, second) = (client.head(queue).await?, client.head(queue).await?);
+    let first = client.head(queue).await?;
+    let second = client.head(queue).await?;
     expect((first.is_redelivered, client.length(queue).await?), (false, 1))?;
     client.reject(second.tag, true);
     client.call(method!(Basic, basic::Recover, requeue = true)).await?;

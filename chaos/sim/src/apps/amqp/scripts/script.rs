@@ -27,7 +27,8 @@ impl Script {
     }
 
     pub(super) async fn start(endpoint: &Endpoint) -> Result<Self> {
-        let (app, region) = (endpoint.app.clone(), endpoint.region());
+        let app = endpoint.app.clone();
+        let region = endpoint.region();
         let client = endpoint.v091(region).await?;
         let name = format!("amqp-script-{}", app.step());
         Ok(Self { app, client, name, region, endpoint: endpoint.clone(), has_other_clients: Cell::new(false) })

@@ -59,14 +59,16 @@ impl Client {
         terminus: Value,
         settles_second: bool,
     ) -> Result<(u32, Value)> {
-        let (handle, is_receiver) = (self.links.len() as u32, role == RECEIVER);
+        let handle = self.links.len() as u32;
+        let is_receiver = role == RECEIVER;
         self.links.push(Link { is_receiver, ..Link::default() });
         let (source, target) = if is_receiver {
             (terminus, composite(code::TARGET, &[]))
         } else {
             (composite(code::SOURCE, &[]), terminus)
         };
-        let (name, mode) = (text(&format!("{name}|global{handle}")), Ubyte(settles_second.into()));
+        let name = text(&format!("{name}|global{handle}"));
+        let mode = Ubyte(settles_second.into());
         let fields = [name, Uint(handle), role, Null, mode, source, target, Null, Null, Uint(0)];
         let response = self.call(code::ATTACH, &fields).await?;
         Ok((handle, response.field(if is_receiver { 5 } else { 6 }).clone()))

@@ -32,7 +32,8 @@ const SESSION_MIN: Time = 4 * SECOND;
 
 pub(super) async fn life_cycle(script: &mut Script) -> Result<(), Failure> {
     join_and_leave(script).await?;
-    let (group, coordinator) = (script.name.clone(), &Route::GroupCoordinator(script.name.clone()));
+    let group = script.name.clone();
+    let coordinator = &Route::GroupCoordinator(script.name.clone());
     let offset = NewOffset { index: 0, position: Position { offset: 1, epoch: NO_EPOCH }, number: 0 };
     let committed = script.change(coordinator, &commit_request(&group, &[offset])).await?;
     script.maybe_crash(committed);
@@ -54,7 +55,8 @@ pub(super) async fn life_cycle(script: &mut Script) -> Result<(), Failure> {
 async fn join_and_leave(script: &mut Script) -> Result<(), Failure> {
     let context = script.context.clone();
     let protocol = context.pick(&[GroupProtocol::Classic, GroupProtocol::Classic, GroupProtocol::Consumer]);
-    let (mut member, start) = (Member::new(&context, &script.name, protocol, None), context.app.now());
+    let mut member = Member::new(&context, &script.name, protocol, None);
+    let start = context.app.now();
     let region = loop {
         if let Change::Assigned(_, trip) = member.heartbeat(&mut script.client).await? {
             break trip.region;
@@ -81,7 +83,8 @@ async fn join_and_leave(script: &mut Script) -> Result<(), Failure> {
 }
 
 async fn read_members(script: &mut Script, protocol: GroupProtocol) -> Result<Vec<StrBytes>, Failure> {
-    let (groups, coordinator) = (vec![text(&script.name)], &Route::GroupCoordinator(script.name.clone()));
+    let groups = vec![text(&script.name)];
+    let coordinator = &Route::GroupCoordinator(script.name.clone());
     Ok(match protocol {
         GroupProtocol::Classic => {
             let response = script.describe(coordinator, &DescribeGroupsRequest::default().with_groups(groups)).await?;
@@ -118,7 +121,8 @@ async fn wait_for_listing(script: &mut Script, is_listed: bool) -> Result<(), Fa
 }
 
 pub(super) async fn share_group_life_cycle(script: &mut Script) -> Result<(), Failure> {
-    let (group, coordinator) = (script.name.clone(), &Route::GroupCoordinator(script.name.clone()));
+    let group = script.name.clone();
+    let coordinator = &Route::GroupCoordinator(script.name.clone());
     script.change(coordinator, &heartbeat_request(&group, "member", 0)).await?;
     let request = ShareGroupDescribeRequest::default().with_group_ids(vec![text(&group)]);
     let described = script.describe(coordinator, &request).await?;

@@ -15,7 +15,8 @@ const TOPICS: usize = 5;
 
 /// The request creates its topics, and must eventually find a leader for each.
 pub(super) async fn look_up_over_quota(script: &mut Script) -> Result<(), Failure> {
-    let (admin, tenant) = (script.context.layout.admin(&script.context.app, 0), script.name.clone());
+    let admin = script.context.layout.admin(&script.context.app, 0);
+    let tenant = script.name.clone();
     let regions = admin.call(Method::Get, "/admin/v2/clusters", "").await;
     let settings = json!({ "allowedClusters": regions, "lookupRate": LOOKUPS_PER_SECOND }).to_string();
     for (path, body) in [(format!("tenants/{tenant}"), &*settings), (format!("namespaces/{tenant}/default"), "")] {

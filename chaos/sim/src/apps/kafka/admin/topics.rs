@@ -58,7 +58,8 @@ pub(crate) fn set_configs_request(
 }
 
 pub(super) async fn life_cycle(script: &mut Script) -> Result<(), Failure> {
-    let (name, controller) = (script.name.clone(), &Route::Controller);
+    let name = script.name.clone();
+    let controller = &Route::Controller;
     script.change(controller, &create_request(&name, 1)).await?;
     script.wait_for(vec![0], async |client| list_partitions(client, &name).await).await?;
     script.expect_refusal(controller, &create_request(&name, 1), Code::TopicAlreadyExists).await?;
@@ -91,7 +92,8 @@ pub(super) async fn life_cycle(script: &mut Script) -> Result<(), Failure> {
 }
 
 async fn delete_records(script: &mut Script, partition: &Partition) -> Result<(), Failure> {
-    let (app, leader) = (script.context.app.clone(), &Route::Leader(partition.clone()));
+    let app = script.context.app.clone();
+    let leader = &Route::Leader(partition.clone());
     let end = script.read(async |client| list_offset(client, leader, partition, OffsetQuery::Latest).await).await?;
     script.expect("the end of a new partition", end.offset, 0)?;
     let batch = records::encode(vec![records::plain_record("value".to_owned(), app.wall_ms().cast_signed()); 3]);

@@ -12,9 +12,11 @@ use kafka_protocol::messages::{DescribeProducersRequest, DescribeTransactionsReq
 const TIMEOUT_MS: i32 = 10_000;
 
 pub(super) async fn life_cycle(script: &mut Script) -> Result<(), Failure> {
-    let (id, partition) = (script.name.clone(), script.context.any_partition(RESULTS));
+    let id = script.name.clone();
+    let partition = script.context.any_partition(RESULTS);
     let mut producer = TxnProducer::initialize(script.client.successor(), TIMEOUT_MS).await;
-    let (txn, producer_id) = (producer.begin(), producer.producer.identity().id);
+    let txn = producer.begin();
+    let producer_id = producer.producer.identity().id;
     producer.send(txn, &partition, &[None, None]).await.map_err(|code| code.to_string())?;
 
     let request = DescribeTransactionsRequest::default().with_transactional_ids(vec![text(&id)]);

@@ -6,7 +6,8 @@ use crate::history::apps::kafka::Commit;
 /// A member cannot commit for a partition that has been assigned to another member since it got it.
 pub(super) fn check_single_owner(evidence: &Evidence<'_>) -> Vec<String> {
     let conflicts = evidence.history.commits.iter().filter_map(|commit| {
-        let (own, accepted) = (&commit.assignment, commit.accepted?);
+        let own = &commit.assignment;
+        let accepted = commit.accepted?;
         let other = evidence.history.assignments.iter().find(|other| {
             evidence.is_ordered(own.trip, other.trip)
                 && evidence.is_ordered(other.trip, accepted)

@@ -40,7 +40,8 @@ pub(super) fn check_idempotence(evidence: &Evidence<'_>) -> Vec<String> {
 pub(super) fn check_order(evidence: &Evidence<'_>) -> Vec<String> {
     let mut found = Vec::new();
     for (&(log_id, _), log) in &evidence.logs {
-        let (mut latest, mut seen) = (BTreeMap::new(), BTreeSet::new());
+        let mut latest = BTreeMap::new();
+        let mut seen = BTreeSet::new();
         for (offset, &number) in log {
             let record = &evidence.history.records[number];
             if !seen.insert(number) && evidence.may_be_copied(record) {

@@ -33,7 +33,8 @@ fn correct() -> KafkaHistory {
 }
 
 fn kinds(has_failover: bool, change: impl FnOnce(&mut KafkaHistory)) -> Vec<Kind> {
-    let (mut history, mut found) = (correct(), Vec::new());
+    let mut history = correct();
+    let mut found = Vec::new();
     change(&mut history);
     check(&history, has_failover, &mut found);
     found.iter().map(|violation| violation.kind).collect()
@@ -85,7 +86,8 @@ fn a_late_copy_is_out_of_order_only_if_its_original_is_known_to_be_absent() {
             history.is_protected = is_protected;
             history.records.push(history.records[2].clone());
             history.records[2].stored_at = Some((0, 2));
-            let (trip, records) = (RoundTrip { region: 1, ..at(70) }, [(3, 3), (4, 2)].into());
+            let trip = RoundTrip { region: 1, ..at(70) };
+            let records = [(3, 3), (4, 2)].into();
             history.fetches.push(Fetch { trip, offsets: fetched_from..5, records, ..Fetch::default() });
         });
         found.contains(&Kind::Order)

@@ -41,7 +41,8 @@ pub(super) fn check_exactly_once(evidence: &Evidence<'_>) -> Vec<String> {
     if evidence.has_failover {
         return Vec::new();
     }
-    let (records, mut results) = (&evidence.history.records, BTreeMap::new());
+    let records = &evidence.history.records;
+    let mut results = BTreeMap::new();
     let repeated = durable_records(evidence.history, u64::MAX).into_iter().filter_map(|result| {
         // Any other producer may have stored the input twice.
         let input = records[result].source.filter(|input| records[*input].producer_id.is_some())?;
@@ -64,13 +65,15 @@ fn shown_at_takeover(evidence: &Evidence<'_>) -> BTreeSet<TxnNumber> {
 
 /// Such a transaction is whole: none of its records is missing, or arrives late at another offset. And no two of them have the same input.
 pub(super) fn check_takeover(evidence: &Evidence<'_>) -> Vec<String> {
-    let (history, shown) = (evidence.history, shown_at_takeover(evidence));
+    let history = evidence.history;
+    let shown = shown_at_takeover(evidence);
     let Some(takeover) = history.takeover else { return Vec::new() };
     let is_within =
         |trip: RoundTrip| trip.region == takeover.by && takeover.from <= trip.sent && trip.received <= takeover.until;
     let listed = history.listed_offsets.iter().filter(|one| one.query == OffsetQuery::Latest && is_within(one.trip));
     let ends: BTreeMap<_, _> = listed.rev().map(|one| (&one.partition, one.offset)).collect();
-    let (mut found, mut results) = (Vec::new(), BTreeMap::new());
+    let mut found = Vec::new();
+    let mut results = BTreeMap::new();
     for (number, record) in history.records.iter().enumerate() {
         let Some(txn) = record.txn.filter(|txn| shown.contains(txn)) else { continue };
         let first = evidence.log(takeover.by, &record.partition).iter().find(|(_, stored)| **stored == number);

@@ -27,7 +27,8 @@ pub(super) fn missing_in_pulsar(run: &Run<'_>) -> Option<String> {
 
 /// Whether the first copy of one message is certainly before that of another in the topic `mqtt`.
 fn precedes(run: &Run<'_>, earlier: usize, later: usize) -> bool {
-    let (first, second) = (&run.history.messages[earlier], &run.history.messages[later]);
+    let first = &run.history.messages[earlier];
+    let second = &run.history.messages[later];
     if earlier >= later || (run.history.is_partitioned && first.topic != second.topic) {
         return false;
     }
@@ -49,7 +50,8 @@ pub(super) fn check_order(run: &Run<'_>) -> Vec<String> {
             let overtakes =
                 |one: &&Delivery| one.session == session && !one.retain && precedes(run, number, one.message);
             if let Some(Delivery { message: later, at, .. }) = before.iter().find(overtakes) {
-                let (client, relation) = (run.client_id(session), if first.is_some() { "before" } else { "without" });
+                let client = run.client_id(session);
+                let relation = if first.is_some() { "before" } else { "without" };
                 found.push(format!("{client} got MQTT message {later} at {at:?}, {relation} {number}: {message:?}"));
             }
         }
@@ -62,7 +64,8 @@ pub(super) fn check_exactly_once(run: &Run<'_>) -> Vec<String> {
     // A shared group counts as its first member.
     let receivers: BTreeMap<usize, usize> =
         history.subscriptions.iter().map(|one| (one.session, run.members(one)[0])).collect();
-    let (mut seen, mut found) = (BTreeMap::new(), Vec::new());
+    let mut seen = BTreeMap::new();
+    let mut found = Vec::new();
     // Each SUBSCRIBE sends the retained messages again.
     for delivery in history.deliveries.iter().filter(|delivery| delivery.qos == 2 && !delivery.retain) {
         let message = &history.messages[delivery.message];
@@ -70,7 +73,8 @@ pub(super) fn check_exactly_once(run: &Run<'_>) -> Vec<String> {
             && message.session.is_some_and(|publisher| history.sessions[publisher].is_persistent)
             && !may_repeat(run, message, delivery)
         {
-            let (client, number) = (run.client_id(delivery.session), delivery.message);
+            let client = run.client_id(delivery.session);
+            let number = delivery.message;
             found.push(format!(
                 "{client} got QoS 2 message {number} at {:?} and at {:?}: {message:?}",
                 earlier.at, delivery.at

@@ -72,7 +72,8 @@ pub(super) fn check_wills(run: &Run<'_>) -> Vec<String> {
 pub(super) fn missing_will(run: &Run<'_>) -> Option<String> {
     let history = run.history;
     history.wills.iter().filter(|will| will.outcome == WillOutcome::Due).find_map(|will| {
-        let (message, connection) = (&history.messages[will.message], &history.connections[will.connection]);
+        let message = &history.messages[will.message];
+        let connection = &history.connections[will.connection];
         // The old primary may have published it among the messages that a failover loses.
         if run.operations.failover_between(connection.connect.sent.step, u64::MAX) {
             return None;

@@ -70,7 +70,8 @@ fn correct() -> MqttHistory {
 
 #[track_caller]
 fn assert_rejects(check: fn(&Run<'_>) -> Vec<String>, change: fn(&mut MqttHistory)) {
-    let (mut history, operations) = (correct(), Operations::default());
+    let mut history = correct();
+    let operations = Operations::default();
     assert_eq!(check(&Run::new(&history, &operations)), Vec::<String>::new());
     change(&mut history);
     assert!(!check(&Run::new(&history, &operations)).is_empty());
@@ -108,7 +109,8 @@ fn only_a_repeated_message_that_a_quota_may_have_refused_can_be_overtaken() {
 
 #[test]
 fn a_failover_may_lose_only_what_was_not_replicated() {
-    let (mut history, failover) = (correct(), operation(Action::Failover { to: 1 }, 28));
+    let mut history = correct();
+    let failover = operation(Action::Failover { to: 1 }, 28);
     history.deliveries.remove(1);
     for (checked_at, is_owed) in [(15, false), (25, true)] {
         history.replication_checks.push(request(checked_at));

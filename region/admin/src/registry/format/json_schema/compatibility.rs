@@ -159,7 +159,8 @@ impl<'a> Checker<'a> {
             self.budget.spend(target.len() * schema.documents.len());
             schema.resolve(node.document, target)
         };
-        let (read, written) = (follow(self.reader, reader), follow(self.writer, writer));
+        let read = follow(self.reader, reader);
+        let written = follow(self.writer, writer);
         match (
             read.filter(|_| !reader.extends_reference(self.reader)),
             written.filter(|_| !writer.extends_reference(self.writer)),
@@ -169,8 +170,10 @@ impl<'a> Checker<'a> {
         }
         // A reference with other keywords counts as a member of `allOf`.
         let members = |node: Node<'a>, target: Option<Node<'a>>| [node.list("allOf"), Vec::from_iter(target)].concat();
-        let (conditions, parts) = (members(reader, read), members(writer, written));
-        let (options, cases) = (reader.alternatives(), writer.alternatives());
+        let conditions = members(reader, read);
+        let parts = members(writer, written);
+        let options = reader.alternatives();
+        let cases = writer.alternatives();
         self.budget.spend(options.len() + cases.len() + parts.len() + conditions.len());
         let own = self.keywords(reader, writer, only).and_then(|()| {
             let reference = &reader.value["$ref"];
@@ -201,7 +204,8 @@ impl<'a> Checker<'a> {
     fn keywords(&mut self, reader: Node<'a>, writer: Node<'a>, only: Option<&'static str>) -> Verdict {
         let writes = |name: &str| writer.has_type(name) && only.is_none_or(|only| only == name);
         require(TYPES.iter().all(|name| !writes(name) || reader.has_type(name)), "type")?;
-        let (read, written) = (reader.value, writer.value);
+        let read = reader.value;
+        let written = writer.value;
         bounds(read, written)?;
         for key in FIXED.into_iter().filter(|key| !read[key].is_null()) {
             self.budget.spend(read[key].to_string().len());
@@ -216,11 +220,12 @@ impl<'a> Checker<'a> {
             self.object(reader, writer)?;
         }
         if writes("array") {
-            let ((read, read_rest), (written, written_rest)) = (reader.tuple(), writer.tuple());
+            let (read, read_rest) = reader.tuple();
+            let (written, written_rest) = writer.tuple();
             self.budget.spend(read.len() + written.len());
             for index in 0..=read.len().max(written.len()) {
-                let (read, written) =
-                    (read.get(index).unwrap_or(&read_rest), written.get(index).unwrap_or(&written_rest));
+                let read = read.get(index).unwrap_or(&read_rest);
+                let written = written.get(index).unwrap_or(&written_rest);
                 self.accepts(*read, *written, None).map_err(|reason| format!("/items{reason}"))?;
             }
         }
@@ -235,7 +240,8 @@ impl<'a> Checker<'a> {
         let needed: Vec<Value> = needed.cloned().collect();
         require(self.is_subset(&needed, items(&writer.value["required"])), "required")?;
         if reader.keys("properties").chain(writer.keys("properties")).next().is_some() {
-            let (read, written) = (self.patterns(reader), self.patterns(writer));
+            let read = self.patterns(reader);
+            let written = self.patterns(writer);
             self.members("properties", (reader, &read), (writer, &written))?;
         }
         self.members("patternProperties", (reader, &[]), (writer, &[]))?;
@@ -243,7 +249,8 @@ impl<'a> Checker<'a> {
         for key in ["dependencies", "dependentRequired", "dependentSchemas"] {
             for name in reader.keys(key) {
                 self.budget.spend(PAIR_WORK + name.len());
-                let (read, written) = (reader.get(key).get(name), writer.get(key).get(name));
+                let read = reader.get(key).get(name);
+                let written = writer.get(key).get(name);
                 let holds = match read.value {
                     Value::Array(names) => self.is_subset(names, items(written.value)),
                     _ => self.accepts(read, written, None).is_ok(),
@@ -256,7 +263,8 @@ impl<'a> Checker<'a> {
 
     /// Compares each name under `key` that either object has.
     fn members(&mut self, key: &'static str, reader: Object<'a, '_>, writer: Object<'a, '_>) -> Verdict {
-        let ((reader, read_patterns), (writer, written_patterns)) = (reader, writer);
+        let (reader, read_patterns) = reader;
+        let (writer, written_patterns) = writer;
         let removed = writer.keys(key).filter(|name| reader.value[key].get(name).is_none());
         for name in reader.keys(key).chain(removed) {
             let patterns = read_patterns.len() + written_patterns.len();

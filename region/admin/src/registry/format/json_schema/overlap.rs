@@ -30,7 +30,8 @@ impl<'a> Patterns<'a> {
         let (Some(first), Some(second)) = (&self.0[first], &self.0[second]) else { return false };
         let start = |dfa: &Dfa| dfa.start_state(&start::Config::new().anchored(Anchored::Yes)).ok();
         let accepts = |dfa: &Dfa, state| dfa.is_match_state(dfa.next_eoi_state(state));
-        let (mut pending, mut seen) = (Vec::from_iter(start(first).zip(start(second))), BTreeSet::new());
+        let mut pending = Vec::from_iter(start(first).zip(start(second)));
+        let mut seen = BTreeSet::new();
         while let Some((left, right)) = pending.pop().filter(|_| !budget.is_spent()) {
             if accepts(first, left) && accepts(second, right) {
                 return true;

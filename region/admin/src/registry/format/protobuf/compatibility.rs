@@ -30,8 +30,10 @@ fn messages(reader: &Messages<'_>, writer: &Messages<'_>) -> Result<(), String> 
 }
 
 fn message(reader: &DescriptorProto, writer: &DescriptorProto) -> Result<(), String> {
-    let (read_fields, written_fields) = (by_number(reader), by_number(writer));
-    let (read_types, written_types) = (by_name(&reader.nested_type), by_name(&writer.nested_type));
+    let read_fields = by_number(reader);
+    let written_fields = by_number(writer);
+    let read_types = by_name(&reader.nested_type);
+    let written_types = by_name(&writer.nested_type);
     let read_oneofs: BTreeSet<&str> = reader.oneof_decl.iter().map(|oneof| oneof.name()).collect();
     let is_required =
         |field: Option<&&FieldDescriptorProto>| field.is_some_and(|field| field.label() == Label::Required);

@@ -14,8 +14,11 @@ struct Statement<'a> {
 
 /// An upper bound.
 pub(super) fn copied_bytes(text: &str) -> usize {
-    let (mut statement, mut enclosing) = (Statement::default(), Vec::new());
-    let (mut end, mut extendee_bytes, mut copied) = (0, 0, 0_usize);
+    let mut statement = Statement::default();
+    let mut enclosing = Vec::new();
+    let mut end = 0;
+    let mut extendee_bytes = 0;
+    let mut copied = 0_usize;
     while let Some(token) = first_token(&text[end..]) {
         let start = end;
         end += token.len();
@@ -41,7 +44,8 @@ pub(super) fn copied_bytes(text: &str) -> usize {
             "," if statement.options_start.is_none() => statement.commas += 1,
             "[" if statement.options_start.is_none() => statement.options_start = Some(start),
             _ if statement.keyword.is_empty() && token.starts_with(is_word) => {
-                (statement.keyword, statement.start) = (token, end);
+                statement.keyword = token;
+                statement.start = end;
             }
             _ => (),
         }

@@ -69,8 +69,8 @@ impl Linker {
 
     fn link_message(&self, scope: &str, message: &mut DescriptorProto) -> Result<(), String> {
         let scope = qualify(scope, message.name())?;
-        let (mut numbers, mut names) =
-            (BTreeSet::new(), message.reserved_name.iter().map(String::as_str).collect::<BTreeSet<_>>());
+        let mut numbers = BTreeSet::new();
+        let mut names = message.reserved_name.iter().map(String::as_str).collect::<BTreeSet<_>>();
         for field in &message.field {
             let has_oneof = |index| usize::try_from(index).is_ok_and(|index| index < message.oneof_decl.len());
             let is_valid = is_identifier(field.name())

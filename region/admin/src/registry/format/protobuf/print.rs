@@ -96,7 +96,8 @@ impl Printer {
     }
 
     fn message(&mut self, head: &str, message: &DescriptorProto) {
-        let (mut fields, mut nested) = (Vec::from_iter(&message.field), by_name(&message.nested_type));
+        let mut fields = Vec::from_iter(&message.field);
+        let mut nested = by_name(&message.nested_type);
         if self.is_sorted {
             fields.sort_by_key(|field| field.number());
         }
@@ -137,9 +138,10 @@ impl Printer {
         }));
         let json_name = field.json_name.as_ref().filter(|name| **name != camel_case(field.name()));
         options.extend(json_name.map(|name| format!("json_name = {}", quote(name))));
-        let (name, tail) = (field.name(), format!("= {}{}", field.number(), bracketed(&options)));
-        let (simple, is_group) =
-            (field.type_name().rsplit('.').next().unwrap_or_default(), field.r#type() == Type::Group);
+        let name = field.name();
+        let tail = format!("= {}{}", field.number(), bracketed(&options));
+        let simple = field.type_name().rsplit('.').next().unwrap_or_default();
+        let is_group = field.r#type() == Type::Group;
         let is_inline = nested.get(simple).is_some_and(|own| is_group || is_map_entry(own));
         match is_inline.then(|| nested.remove(simple)).flatten() {
             Some(group) if is_group => self.message(&format!("{label}group {simple} {tail}"), group),
@@ -168,10 +170,8 @@ impl Printer {
         let side = |is_stream, name: &str| format!("({}{name})", if is_stream { "stream " } else { "" });
         self.block(&format!("service {}", service.name()), |printer| {
             for method in &service.method {
-                let (input, output) = (
-                    side(method.client_streaming(), method.input_type()),
-                    side(method.server_streaming(), method.output_type()),
-                );
+                let input = side(method.client_streaming(), method.input_type());
+                let output = side(method.server_streaming(), method.output_type());
                 printer.line(&format!("rpc {}{input} returns {output};", method.name()));
             }
         });

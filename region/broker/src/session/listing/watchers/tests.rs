@@ -27,7 +27,8 @@ fn watch(watchers: &mut Watchers, key: WatcherKey, text: &str, directory: &Direc
 
 #[test]
 fn nothing_is_left_of_watchers_that_are_gone() {
-    let (mut watchers, directory) = (Watchers::default(), directory(&["a", "b"]));
+    let mut watchers = Watchers::default();
+    let directory = directory(&["a", "b"]);
     for (key, text) in [((CONN, 1), "a"), ((CONN, 2), ".*"), ((ConnId(2), 1), ".*"), ((CONN, 1), "b")] {
         watch(&mut watchers, key, text, &directory).unwrap();
     }
@@ -44,7 +45,8 @@ fn nothing_is_left_of_watchers_that_are_gone() {
 
 #[test]
 fn limits_apply_per_connection_and_tenant_but_not_to_repeated_watches() {
-    let (mut watchers, directory) = (Watchers::default(), directory(&["a"]));
+    let mut watchers = Watchers::default();
+    let directory = directory(&["a"]);
     for id in 0..1_000 {
         assert_eq!(watch(&mut watchers, (CONN, id), &format!("a|x{id}"), &directory), Ok(1));
     }
@@ -52,7 +54,8 @@ fn limits_apply_per_connection_and_tenant_but_not_to_repeated_watches() {
     assert!(watch(&mut watchers, (ConnId(2), 1), "a", &directory).unwrap_err().contains("this broker"));
     assert_eq!(watch(&mut watchers, (ConnId(2), 1), "a|x7", &directory), Ok(1), "others watch by it already");
     assert_eq!(watch(&mut watchers, (CONN, 999), "a|x999", &directory), Ok(1));
-    let (other, pattern) = (NamespaceName::parse("globex/events").unwrap(), "globex/events/.*");
+    let other = NamespaceName::parse("globex/events").unwrap();
+    let pattern = "globex/events/.*";
     watchers.prepare((ConnId(3), 1), &other, pattern, &directory, &mut WorkMeter::default()).unwrap();
     let pattern = (pattern, TopicPattern::parse(pattern).unwrap());
     assert!(watchers.watch((ConnId(3), 1), &other, pattern, &directory).is_ok(), "another tenant has its own share");
@@ -60,7 +63,8 @@ fn limits_apply_per_connection_and_tenant_but_not_to_repeated_watches() {
 
 #[test]
 fn rounds_are_spaced_and_an_unwatched_namespace_schedules_none() {
-    let (mut watchers, mut directory) = (Watchers::default(), directory(&[]));
+    let mut watchers = Watchers::default();
+    let mut directory = directory(&[]);
     let at = |ms: u64| Now { mono: Mono(ms * 1_000_000), wall_ms: ms };
     watchers.record_topic(at(500), &topic("a"));
     assert_eq!(watchers.next_deadline(), None);

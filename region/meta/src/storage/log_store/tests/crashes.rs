@@ -63,7 +63,8 @@ async fn restart_from(images: CrashImage, old_last: Option<LogId>, snapshot: &Sn
     let (mut log, mut machine) = open_covered(dir.path());
     let state = StorageHelper::new(&mut log, &mut machine).get_initial_state().await;
     state.unwrap_or_else(|error| panic!("{step}: {error}"));
-    let (applied, found) = (machine.applied_state().await.unwrap().0, log.get_log_state().await.unwrap());
+    let applied = machine.applied_state().await.unwrap().0;
+    let found = log.get_log_state().await.unwrap();
     let last = found.last_log_id;
     if applied == snapshot.meta.last_log_id {
         assert!(last >= applied, "{step}: the log goes on behind the snapshot");
@@ -100,7 +101,8 @@ async fn a_follower_that_dies_while_it_installs_a_snapshot_starts_again() {
         (20, 10, true, log_id(2, 15)),
         (20, 10, true, log_id(2, 40)),
     ] {
-        let (dir, mut images) = (tempfile::tempdir().unwrap(), Vec::new());
+        let dir = tempfile::tempdir().unwrap();
+        let mut images = Vec::new();
         let (mut log, mut machine) = follower(dir.path(), entries, applied, purged).await;
         let snapshot = leaders_snapshot(last).await;
         let mut lasts = BTreeSet::from([log.get_log_state().await.unwrap().last_log_id]);
@@ -132,7 +134,8 @@ async fn a_follower_that_dies_while_it_installs_a_snapshot_starts_again() {
 
 #[tokio::test]
 async fn a_node_that_dies_while_it_builds_a_snapshot_or_purges_behind_it_starts_again() {
-    let (dir, mut images) = (tempfile::tempdir().unwrap(), Vec::new());
+    let dir = tempfile::tempdir().unwrap();
+    let mut images = Vec::new();
     let (mut log, mut machine) = follower(dir.path(), 20, 10, true).await;
     log.save_committed(Some(log_id(1, 15))).await.unwrap();
     machine.apply((10..16).map(|index| entry(1, index, 20))).await.unwrap();

@@ -87,7 +87,9 @@ fn transactions_are_atomic_under_crashes_zombies_and_delays() {
     let mut commits = 0;
     for seed in 0..60 {
         let (batches, may_commit, confirmed) = Default::default();
-        let (fixture, rng, bumps) = (Fixture::new(), Rng::new(seed), seed % 3 > 0);
+        let fixture = Fixture::new();
+        let rng = Rng::new(seed);
+        let bumps = seed % 3 > 0;
         let mut world = World { fixture, rng, bumps, requests: vec![INIT; 2], batches, may_commit, confirmed };
         let mut clients = [0, 1].map(|request| Client { request, record: 0 });
         for _ in 0..3_000 {

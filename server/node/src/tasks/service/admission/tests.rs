@@ -56,7 +56,9 @@ fn a_connect_is_repeated_if_it_is_clean_or_has_not_reached_the_service() {
 #[test]
 fn a_login_that_the_shard_of_the_host_throttles_is_refused_at_once() {
     let info = ConnInfo { peer: "client:1".to_owned(), tls_common_name: None, tls: false, listener: None };
-    let (now, session, shards) = (Mono(0), Session::new(ConnId(1), 0), vec![NodeId(1), OWNER]);
+    let now = Mono(0);
+    let session = Session::new(ConnId(1), 0);
+    let shards = vec![NodeId(1), OWNER];
     let mut admission = Admission::new(now, Kind::Mqtt, session, shards, info, WebCredentials::default());
     admission.handle_data(now, CLEAN);
     let throttled = ClientEvent::ConnectionError { code: ErrorCode::NotReady, text: "throttled".to_owned() };

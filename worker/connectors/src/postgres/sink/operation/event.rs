@@ -23,7 +23,8 @@ impl Converter<'_> {
         }
         let source = event.object("source");
         let origin = |name| source.as_ref().and_then(|source| source.text(name));
-        (self.is_copy, self.is_snapshot) = (true, op == "r");
+        self.is_copy = true;
+        self.is_snapshot = op == "r";
         if !self.accepts(origin("schema").as_deref().unwrap_or("public"), &origin("table").unwrap_or_default())? {
             return Ok(None);
         }
@@ -53,7 +54,8 @@ impl Converter<'_> {
 
     /// With `is_reinserted`, a snapshot follows.
     pub(super) fn truncation(&mut self, message: &Message, is_reinserted: bool) -> Result<Change, Refusal> {
-        (self.is_copy, self.has_chosen_key) = (true, false);
+        self.is_copy = true;
+        self.has_chosen_key = false;
         if self.settings.insert_mode == InsertMode::Insert {
             return Err("insertMode insert does not apply a truncation".into());
         }
@@ -90,7 +92,8 @@ impl Converter<'_> {
 
     /// Identifies rows as the source does, if the table has that unique index. A source's key changes only with a truncation.
     pub(super) fn choose_key(&mut self, message: &Message) -> Result<(), Refusal> {
-        let (table, settings) = (self.table, self.settings);
+        let table = self.table;
+        let settings = self.settings;
         if self.has_chosen_key
             || !self.is_copy
             || !settings.key.is_empty()

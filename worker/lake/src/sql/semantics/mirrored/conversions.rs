@@ -64,7 +64,8 @@ fn parsed_uuid(text: Operand) -> Result<Operand> {
 
 /// Unlike a cast, it never rounds.
 fn parsed(value: Operand, to: &DataType) -> Operand {
-    let (name, parser) = (subject(&value), casts::parser(to));
+    let name = subject(&value);
+    let parser = casts::parser(to);
     let scale = (Kind::of(to) == Kind::Numeric).then(|| decimal::scale(to) as usize);
     per_row("parse<stored>", vec![untagged(value)], to, move |row| {
         let text = row.text(0);
@@ -101,7 +102,8 @@ pub(in crate::sql::semantics) fn key(value: Operand, usage: Usage) -> Result<Ope
 }
 
 fn row_key(row: &Operand, fields: &Fields, usage: Usage) -> Result<Operand> {
-    let (mut arguments, mut keyed) = (vec![row.clone()], Vec::new());
+    let mut arguments = vec![row.clone()];
+    let mut keyed = Vec::new();
     for (index, field) in fields.iter().enumerate() {
         let member = per_batch(&format!("field<{index}>"), vec![row.clone()], field.data_type(), move |arrays| {
             Ok(Arc::clone(arrays[0].as_struct().column(index)))
