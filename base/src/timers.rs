@@ -1,7 +1,36 @@
-//! A timer queue: the next deadline of each of many state machines, cheap to update.
+//! Timers: a queue for the deadlines of many state machines of one kind, and a table for a fixed set of components.
 
 use crate::{Mono, OwnerId};
 use std::collections::{BTreeMap, BTreeSet};
+
+/// Declares an enum with one variant for each timer of a state machine, in firing order, and generates the list of them.
+///
+/// The owner computes its next deadline with `earliest`, and fires the timers of `ALL`, each through an exhaustive `match`. So a
+/// new timer does not compile until it has both a deadline and an action.
+#[macro_export]
+macro_rules! timer_table {
+    ($(#[$doc:meta])* enum $name:ident { $($(#[$timer_doc:meta])* $timer:ident,)+ }) => {
+        $(#[$doc])*
+        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+        enum $name {
+            $($(#[$timer_doc])* $timer,)+
+        }
+
+        impl $name {
+            /// Every timer, in firing order.
+            const ALL: &'static [Self] = &[$(Self::$timer,)+];
+
+            /// The earliest deadline of all timers. This runs after every batch of inputs, so it is unrolled: with a constant
+            /// argument, the compiler removes the `match` in `deadline_of`.
+            #[inline]
+            fn earliest(deadline_of: impl Fn(Self) -> Option<$crate::Mono>) -> Option<$crate::Mono> {
+                let next = None;
+                $(let next = $crate::earliest(next, deadline_of(Self::$timer));)+
+                next
+            }
+        }
+    };
+}
 
 /// Deadlines by owner and by time.
 #[derive(Debug)]
@@ -65,6 +94,26 @@ impl<K: Copy + Ord> Timers<K> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    timer_table! {
+        enum Timer {
+            Idle,
+            Late,
+            Early,
+        }
+    }
+
+    #[test]
+    fn a_table_lists_its_timers_in_order_and_finds_the_earliest_deadline() {
+        assert_eq!(Timer::ALL, [Timer::Idle, Timer::Late, Timer::Early]);
+        let deadline_of = |timer| match timer {
+            Timer::Idle => None,
+            Timer::Late => Some(Mono(9)),
+            Timer::Early => Some(Mono(4)),
+        };
+        assert_eq!(Timer::earliest(deadline_of), Some(Mono(4)));
+        assert_eq!(Timer::earliest(|_| None), None);
+    }
 
     #[test]
     fn deadlines_come_in_order_and_can_be_moved() {

@@ -1,5 +1,8 @@
 //! The routing table between the state machines of a node.
 //!
+//! A step handles one input ([`Node::handle`]) or the timers that are due (`timers`). It calls state machines and queues their
+//! effects. Each effect then becomes an output, or an input of another state machine, whose effects join the queue.
+//!
 //! **Invariants**
 //! - I1  after each input every state machine's effects are routed; none stays queued.
 //! - I2  outputs are emitted in the order in which the state machines produced them.
@@ -16,6 +19,7 @@ mod offloading;
 mod peers;
 mod remote;
 mod shards;
+mod timers;
 mod transit;
 mod tunnels;
 mod zone_reads;
@@ -30,7 +34,7 @@ use crate::relay::{Relay, RelayEffect};
 use crate::zone_reader::{ZoneReadEffect, ZoneReadResponse, ZoneReader};
 use admin::{AdminApi, AdminEffect};
 use api::io::{BrokerEffect, BrokerInput};
-use base::{Effects, Mono, NodeId, Now, OwnerId, earliest};
+use base::{Effects, Mono, NodeId, Now, OwnerId};
 use bookie::{Bookie, BookieOptions, DiskSet, DiskSetEffect, LedgerListing};
 use broker::Broker;
 use context::owners::Component;
@@ -47,7 +51,7 @@ use wire::cluster::ClusterFrame;
 pub const ADMIN_OWNER: OwnerId = Component::Admin.id();
 
 /// An effect that waits to be routed.
-enum Step {
+enum Effect {
     Broker(BrokerEffect),
     Bookie(DiskSetEffect),
     Admin(AdminEffect),
@@ -84,7 +88,8 @@ pub struct Node {
     requests: PeerRequests,
     limiters: limiters::Limiters,
     shards: shards::Shards,
-    steps: VecDeque<Step>,
+    /// Empty between steps (I1).
+    effects: VecDeque<Effect>,
     /// Empty between calls; kept to reuse its allocation.
     bookie_fx: Effects<DiskSetEffect>,
 }
@@ -100,12 +105,13 @@ impl Node {
         listing: &LedgerListing,
         out: &mut Vec<Output>,
     ) -> Self {
-        let region = broker.core().options.region_name.clone();
-        let relay = Relay::new(broker.core().options.incarnation).with_own_node(id);
-        let uploader = Uploader::new(Component::Uploader.id(), id, broker.core().options.incarnation);
+        let options = &broker.core().options;
+        let journals = journals::start(now, options);
+        let relay = Relay::new(options.incarnation).with_own_node(id);
+        let transit = RelayRouter::new(options.region_name.clone());
+        let uploader = Uploader::new(Component::Uploader.id(), id, options.incarnation);
         let mut node = Self {
             id,
-            journals: journals::start(now, &broker.core().options),
             broker: broker.with_protocol(&pulsar_protocol::Pulsar),
             bookie: bookie.into(),
             admin,
@@ -114,29 +120,33 @@ impl Node {
             balancer: Balancer::new(Component::Balancer.id(), BalanceOptions::standard()),
             uploader,
             collector: Collector::new(Component::Collector.id()),
+            journals,
             orphans: Orphans::new(Component::Orphans.id(), listing.below.region()),
             gateway: Lanes::new(id),
             relay,
             client_zones: ClientZones::default(),
             zone_reader: ZoneReader::default(),
-            transit: RelayRouter::new(region),
+            transit,
             sole_view: None,
             requests: PeerRequests::default(),
             limiters: limiters::Limiters::new(),
             shards: shards::Shards::default(),
-            steps: VecDeque::new(),
+            effects: VecDeque::new(),
             bookie_fx: Effects::new(),
         };
+
+        // A standalone node has no elections, so it takes the leader's roles at once.
         if node.view().is_none() {
             node.with_gateway(|gateway, effects| gateway.set_gateways(&[id], effects));
             node.sole_view = Some(bookies::single_node_view(id));
-            node.audit(|auditor, view, _| auditor.set_single_node(now, view));
+            node.with_auditor(|auditor, view, _| auditor.set_single_node(now, view));
             node.set_collecting(true);
         }
+
         node.search_orphans_soon(now);
         let mut fx = Effects::new();
         node.bookie.retain_ledgers(now, listing, &mut fx);
-        node.steps.extend(fx.take().into_iter().map(Step::Bookie));
+        node.effects.extend(fx.drain().map(Effect::Bookie));
         node.route(now, out);
         node
     }
@@ -147,7 +157,8 @@ impl Node {
         let options = BookieOptions { scrub_pass: None, ..BookieOptions::standard() };
         let bookie = Bookie::new(id, options, bookie::RecoveredLog::default());
         let listing = LedgerListing { known: BTreeSet::new(), below: base::LedgerId(0) };
-        Self::new(Now { mono: Mono(0), wall_ms: 0 }, id, broker, bookie, admin, &listing, &mut Vec::new())
+        let now = Now { mono: Mono(0), wall_ms: 0 };
+        Self::new(now, id, broker, bookie, admin, &listing, &mut Vec::new())
     }
 
     /// Whether this shard may serve clients: shard 0 always, the others while every node of the region knows shards.
@@ -184,10 +195,24 @@ impl Node {
 
     /// Handles one input to completion.
     pub fn handle(&mut self, now: Now, input: Input, out: &mut Vec<Output>) {
-        let start = out.len();
+        let first_output = out.len();
         self.dispatch(now, input, out);
+        self.finish_step(now, first_output, out);
+    }
+
+    /// Ends a step whose outputs begin at `first_output`.
+    fn finish_step(&mut self, now: Now, first_output: usize, out: &mut Vec<Output>) {
         self.route(now, out);
-        shards::finish_step(self, now, start, out);
+        if self.has_sibling_shards() {
+            // Commands add outputs, so they run before the outputs are wrapped.
+            shards::deliver_commands(self, now, out);
+            shards::wrap_outputs(self.id, first_output, out);
+        }
+        debug_assert!(self.effects.is_empty(), "Node I1: an effect stays queued after a step");
+    }
+
+    fn has_sibling_shards(&self) -> bool {
+        self.broker.core().options.shard_count() > 1
     }
 
     fn dispatch(&mut self, now: Now, input: Input, out: &mut Vec<Output>) {
@@ -202,22 +227,11 @@ impl Node {
             Input::Relay(input) => self.handle_relay(now, input),
             Input::Disk(input) => disks::handle(self, now, input, out),
             Input::Meta { id, response } => self.dispatch_meta(now, id, response),
-            Input::MetaEvents(events) => {
-                // This node may have been taken for dead, or another may have died before it sent its delete requests.
-                if events.iter().any(|event| event.key.starts_with(tenancy::keys::ALIVE)) {
-                    self.search_orphans_soon(now);
-                }
-                journals::flush_for_moves(self, now, &events);
-                self.send_to_broker(now, BrokerInput::MetaEvents(events));
-                shards::refresh(self, now, out);
-                gateways::refresh(self, now);
-                self.with_admin(|admin, core, fx| admin.poll(now, core, fx));
-                self.handle_view_change(now);
-                self.audit(|auditor, view, _| auditor.handle_view(now, view));
-            }
+            Input::MetaEvents(events) => self.handle_meta_events(now, events),
             Input::Lane { lane, event } => self.handle_connection(now, lane, event, out),
             Input::RegionUnsent { to, frame } => self.handle_unsent(now, to, frame),
             Input::Http { id, request } => {
+                // The admin API reads the state of the disks from the broker's context.
                 self.broker.set_disks(disks::stats(self));
                 self.with_admin(|admin, core, fx| admin.handle_http(now, id, request, core, fx));
             }
@@ -235,24 +249,47 @@ impl Node {
             }
             Input::PeerResponse { from, response } => self.handle_peer_responses(now, vec![(from, response)]),
             Input::PeerResponses(responses) => self.handle_peer_responses(now, responses),
-            Input::PeerUnsent { .. }
-            | Input::Leadership { .. }
-            | Input::Members { .. }
-            | Input::PeerUp { .. }
-            | Input::PeerDown { .. }
-            | Input::PeerActivity { .. }
-            | Input::ClusterFrame { .. } => self.handle_peer(now, input, out),
+            Input::PeerUnsent { to, id } => self.handle_unsent_request(now, to, id),
+            Input::Leadership { leader, term, isolated } => self.handle_leadership(now, leader, term, isolated),
+            Input::Members { voters, learners } => {
+                self.broker.set_members(voters, learners);
+                gateways::refresh(self, now);
+            }
+            Input::PeerUp { node, incarnation } => self.handle_peer_up(now, node, incarnation),
+            Input::PeerDown { node, refused } => self.handle_peer_down(now, node, refused),
+            Input::PeerActivity { node } => self.send_to_controller(now, ControllerInput::PeerActivity { node }),
+            Input::ClusterFrame { from, frame } => self.handle_cluster_frame(now, from, frame),
         }
     }
 
+    fn handle_meta_events(&mut self, now: Now, events: Vec<meta_api::MetaEvent>) {
+        // This node may have been taken for dead, or another may have died before it sent its delete requests.
+        if events.iter().any(|event| event.key.starts_with(tenancy::keys::ALIVE)) {
+            self.search_orphans_soon(now);
+        }
+        journals::flush_for_moves(self, now, &events);
+
+        // The broker applies the events to the view of the metadata, which all the components below read.
+        self.send_to_broker(now, BrokerInput::MetaEvents(events));
+        shards::refresh(self, now);
+        gateways::refresh(self, now);
+        self.with_admin(|admin, core, fx| admin.poll(now, core, fx));
+        self.send_to_controller(now, ControllerInput::ViewChanged);
+        if let Some(view) = self.broker.core().cluster.view() {
+            self.balancer.handle_view(now, view);
+        }
+        self.with_auditor(|auditor, view, _| auditor.handle_view(now, view));
+    }
+
+    /// Passes a metadata response to the component that sent the request.
     fn dispatch_meta(&mut self, now: Now, id: base::RequestId, response: meta_api::MetaResponse) {
         match Component::of(id.owner) {
             Some(Component::Admin) => {
                 self.with_admin(|admin, core, fx| admin.handle_meta(now, id, response, core, fx));
             }
-            Some(Component::Controller) => self.control(now, ControllerInput::Meta { id, response }),
+            Some(Component::Controller) => self.send_to_controller(now, ControllerInput::Meta { id, response }),
             Some(Component::Auditor) => {
-                self.audit(|auditor, view, fx| auditor.handle_meta(now, id, response, view, fx))
+                self.with_auditor(|auditor, view, fx| auditor.handle_meta(now, id, response, view, fx))
             }
             Some(Component::ZoneReader) => self.handle_zone_read(now, id, ZoneReadResponse::Meta(response)),
             Some(Component::Bookie) => self.handle_ledger_check(id, &response),
@@ -261,6 +298,7 @@ impl Node {
             Some(Component::Collector) => self.collector.handle_meta(now, id, response),
             Some(Component::Journals) => journals::with(self, |journals| journals.handle_meta(now, id, response)),
             Some(Component::Uploader) => self.with_uploader(|uploader, fx| uploader.handle_meta(now, id, response, fx)),
+            // All other owners are the broker's, and only its writes go through the limiter.
             _ => {
                 self.limiters.writes.complete(id);
                 self.send_to_broker(now, BrokerInput::Meta { id, response });
@@ -268,67 +306,13 @@ impl Node {
         }
     }
 
-    pub fn next_deadline(&self) -> Option<Mono> {
-        let leader = earliest(self.controller.next_deadline(), self.auditor.next_deadline());
-        let leader = earliest(leader, earliest(self.balancer.next_deadline(), self.admin.next_deadline()));
-        let broker = earliest(self.broker.next_deadline(), self.broker.usage_report_due());
-        let broker = earliest(broker, earliest(self.limiters.next_deadline(), self.relay.next_deadline()));
-        let broker = earliest(broker, earliest(self.shards.commands.next_deadline(), self.zone_reader.next_deadline()));
-        let broker = earliest(broker, self.gateway.next_deadline());
-        let offloading = earliest(self.uploader.next_deadline(), self.collector.next_deadline());
-        let offloading = earliest(offloading, self.journals.as_ref().and_then(Journals::next_deadline));
-        let storage = earliest(earliest(self.bookie.next_deadline(), self.orphans.next_deadline()), offloading);
-        earliest(leader, earliest(broker, storage))
-    }
-
-    pub fn on_deadline(&mut self, now: Now, out: &mut Vec<Output>) {
-        let start = out.len();
-        if self.broker.next_deadline().is_some_and(|at| at <= now.mono) {
-            self.broker.on_deadline(now);
-            self.collect();
-        }
-        if self.bookie.next_deadline().is_some_and(|at| at <= now.mono) {
-            self.with_bookie(|bookie, fx| bookie.on_deadline(now, fx));
-        }
-        if self.admin.next_deadline().is_some_and(|at| at <= now.mono) {
-            self.with_admin(|admin, core, fx| admin.on_deadline(now, core, fx));
-        }
-        if self.zone_reader.next_deadline().is_some_and(|at| at <= now.mono) {
-            self.with_zone_reader(|reader, core, fx| reader.on_deadline(now.mono, core, fx));
-        }
-        if self.relay.next_deadline().is_some_and(|at| at <= now.mono) {
-            self.with_relay(|relay, _, fx| relay.on_deadline(now.mono, fx));
-        }
-        if self.uploader.next_deadline().is_some_and(|at| at <= now.mono) {
-            self.with_uploader(|uploader, fx| uploader.on_deadline(now, fx));
-        }
-        if self.collector.next_deadline().is_some_and(|at| at <= now.mono) {
-            self.collector.on_deadline(now);
-        }
-        if let Some((id, request)) = self.orphans.on_deadline(now.mono, || self.bookie.ledgers()) {
-            out.push(Output::Meta { id, request });
-        }
-        journals::on_deadline(self, now);
-        self.control_deadline(now);
-        self.report_load(now, out);
-        self.report_usage(now);
-        gateways::on_deadline(self, now, out);
-        self.on_limiters_deadline(now, out);
-        if self.auditor.next_deadline().is_some_and(|at| at <= now.mono) {
-            self.audit(|auditor, view, fx| auditor.on_deadline(now, view, fx));
-        }
-        self.route(now, out);
-        shards::finish_step(self, now, start, out);
-    }
-
     /// Starts a graceful shutdown by closing every topic; finished when [`Node::is_idle`].
     pub fn begin_shutdown(&mut self, now: Now, out: &mut Vec<Output>) {
-        let start = out.len();
+        let first_output = out.len();
         journals::flush_for_handover(self, now);
         self.broker.begin_shutdown(now);
-        self.collect();
-        self.route(now, out);
-        shards::finish_step(self, now, start, out);
+        self.queue_broker_effects();
+        self.finish_step(now, first_output, out);
     }
 
     pub fn is_idle(&self) -> bool {
@@ -337,26 +321,30 @@ impl Node {
 
     fn send_to_broker(&mut self, now: Now, input: BrokerInput) {
         self.broker.handle(now, input);
-        self.collect();
+        self.queue_broker_effects();
     }
 
-    fn collect(&mut self) {
-        self.steps.extend(self.broker.drain_effects().map(Step::Broker));
+    /// Must follow every call into the broker that can emit effects (I1).
+    fn queue_broker_effects(&mut self) {
+        self.effects.extend(self.broker.drain_effects().map(Effect::Broker));
     }
 
     fn with_bookie(&mut self, act: impl FnOnce(&mut DiskSet, &mut Effects<DiskSetEffect>)) {
         act(&mut self.bookie, &mut self.bookie_fx);
-        self.steps.extend(self.bookie_fx.drain().map(Step::Bookie));
-        if self.broker.set_log_full(self.bookie.is_read_only()) {
+        self.effects.extend(self.bookie_fx.drain().map(Effect::Bookie));
+
+        let has_changed = self.broker.set_log_full(self.bookie.is_read_only());
+        if has_changed {
+            // The other nodes learn from the load report whether this bookie accepts entries.
             self.balancer.report_now();
-            self.collect();
+            self.queue_broker_effects();
         }
     }
 
     fn with_gateway(&mut self, act: impl FnOnce(&mut Lanes, &mut Vec<LaneEffect>)) {
         let mut effects = Vec::new();
         act(&mut self.gateway, &mut effects);
-        self.steps.extend(effects.into_iter().map(Step::Gateway));
+        self.effects.extend(effects.into_iter().map(Effect::Gateway));
     }
 
     /// This node's view of its region; `None` on a standalone node with one shard.
@@ -366,31 +354,36 @@ impl Node {
 
     /// Routes effects in FIFO order until only outputs are left (I1, I2).
     fn route(&mut self, now: Now, out: &mut Vec<Output>) {
-        self.route_steps(now, out);
-        while self.drain_limiters(now, out) {
-            self.route_steps(now, out);
+        loop {
+            self.route_queued(now, out);
+
+            // Responses have made room in the limiters' windows. A read of the local bookie queues more effects.
+            self.send_admitted_writes(now, out);
+            let Some((to, read)) = self.limiters.reads.next(now.mono) else { break };
+            self.send_to_bookie(now, to, read, out);
         }
+        // The collector's effects are all outputs, so they need no place in the queue.
         self.route_collector(out);
     }
 
-    fn route_steps(&mut self, now: Now, out: &mut Vec<Output>) {
-        while let Some(step) = self.steps.pop_front() {
-            match step {
-                Step::Broker(effect) => self.route_broker(now, effect, out),
-                Step::Bookie(effect) => self.route_bookie(now, effect, out),
-                Step::Controller(ControllerEffect { id, request }) => out.push(Output::LeaderWrite { id, request }),
-                Step::Auditor(AuditorEffect::Meta { id, request }) => out.push(Output::Meta { id, request }),
-                Step::Auditor(AuditorEffect::Peer { to, content }) => {
+    fn route_queued(&mut self, now: Now, out: &mut Vec<Output>) {
+        while let Some(effect) = self.effects.pop_front() {
+            match effect {
+                Effect::Broker(effect) => self.route_broker(now, effect, out),
+                Effect::Bookie(effect) => self.route_bookie(now, effect, out),
+                Effect::Controller(ControllerEffect { id, request }) => out.push(Output::LeaderWrite { id, request }),
+                Effect::Auditor(AuditorEffect::Meta { id, request }) => out.push(Output::Meta { id, request }),
+                Effect::Auditor(AuditorEffect::Peer { to, content }) => {
                     out.push(Output::ClusterFrame { to, frame: ClusterFrame::Repair { content } });
                 }
-                Step::Auditor(AuditorEffect::Alarm { text }) => out.push(Output::Alarm { text }),
-                Step::Auditor(AuditorEffect::Bookie { to, request }) => self.send_to_bookie(now, to, request, out),
-                Step::Gateway(pass) => gateways::route(self, now, pass, out),
-                Step::ZoneRead(effect) => self.route_zone_read(now, effect, out),
-                Step::Relay(effect) => self.route_relay(now, effect, out),
-                Step::Admin(effect) => self.route_admin(now, effect, out),
-                Step::Journal(effect) => journals::route(self, now, effect, out),
-                Step::Uploader(effect) => self.route_uploader(now, effect, out),
+                Effect::Auditor(AuditorEffect::Alarm { text }) => out.push(Output::Alarm { text }),
+                Effect::Auditor(AuditorEffect::Bookie { to, request }) => self.send_to_bookie(now, to, request, out),
+                Effect::Gateway(effect) => gateways::route(self, now, effect, out),
+                Effect::ZoneRead(effect) => self.route_zone_read(now, effect, out),
+                Effect::Relay(effect) => self.route_relay(now, effect, out),
+                Effect::Admin(effect) => self.route_admin(now, effect, out),
+                Effect::Journal(effect) => journals::route(self, now, effect, out),
+                Effect::Uploader(effect) => self.route_uploader(now, effect, out),
             }
         }
     }
@@ -400,13 +393,15 @@ impl Node {
             BrokerEffect::Client(effect) => self.route_client(now, effect, out),
             BrokerEffect::Bookie { to, request } => self.schedule_bookie(now, to, request, out),
             BrokerEffect::Meta { id, request } => self.schedule_meta(now, id, request, out),
+            // A standalone node is its own gateway.
             BrokerEffect::Region { to, group, frame } if self.view().is_none() => {
                 self.send_region(now, (to, group), frame, out);
             }
             BrokerEffect::Region { to, group, frame } => {
                 self.with_gateway(|gateway, effects| gateway.send(to, group, frame, effects));
             }
-            BrokerEffect::Admin { id, reply } if self.broker.core().options.shard_count() > 1 => {
+            // The command may have come from the admin API of another shard.
+            BrokerEffect::Admin { id, reply } if self.has_sibling_shards() => {
                 let message = crate::shard_commands::reply(id, reply, self.broker.core());
                 shards::send_command(self, now, message, out);
             }

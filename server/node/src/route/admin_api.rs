@@ -1,12 +1,12 @@
 //! Routing between the admin API, the broker, and the admin APIs of the region's other nodes.
 
 use super::balance::parse_load;
-use super::{ADMIN_OWNER, Node, Output, Step, shards};
+use super::{Effect, Node, Output, shards};
 use admin::{AdminApi, AdminEffect, Requester};
 use api::admin_command::AdminCommand;
 use api::io::{AdminId, BrokerInput};
 use api::stats::OffloaderStats;
-use base::{Effects, NodeId, Now, RequestId};
+use base::{Effects, NodeId, Now};
 use context::BrokerContext;
 use wire::cluster::ClusterFrame;
 
@@ -14,7 +14,7 @@ impl Node {
     pub(super) fn with_admin(&mut self, act: impl FnOnce(&mut AdminApi, &BrokerContext, &mut Effects<AdminEffect>)) {
         let mut fx = Effects::new();
         act(&mut self.admin, self.broker.core(), &mut fx);
-        self.steps.extend(fx.take().into_iter().map(Step::Admin));
+        self.effects.extend(fx.drain().map(Effect::Admin));
     }
 
     pub(super) fn route_admin(&mut self, now: Now, effect: AdminEffect, out: &mut Vec<Output>) {
@@ -26,7 +26,7 @@ impl Node {
             AdminEffect::Warn { text } => out.push(Output::Alarm { text }),
             AdminEffect::Meta { id, request } => out.push(Output::Meta { id, request }),
             AdminEffect::Store { id, request } => out.push(Output::Store { id, request }),
-            AdminEffect::Broker { id, command } if self.broker.core().options.shard_count() > 1 => {
+            AdminEffect::Broker { id, command } if self.has_sibling_shards() => {
                 for message in self.shards.commands.send(id, command, self.broker.core()) {
                     shards::send_command(self, now, message, out);
                 }
@@ -43,10 +43,12 @@ impl Node {
     }
 
     pub(super) fn run_command(&mut self, now: Now, id: AdminId, command: AdminCommand) {
+        // The broker answers requests for stats, but these components are not its own.
         let uploader = self.uploader.stats();
         let collector = self.collector.stats();
         let journal = self.journals.as_ref().map(offloader::Journals::stats).unwrap_or_default();
         self.broker.set_offloader_stats(OffloaderStats { uploader, collector, journal, stalled_topics: 0 });
+
         self.send_to_broker(now, BrokerInput::Admin { id, command });
     }
 
@@ -58,8 +60,8 @@ impl Node {
                     self.broker.set_log_full(read_only); // Shard 0 has this node's bookie.
                 }
                 self.broker.set_load(now, from, parse_load(units, read_only, is_filling, bundles));
-                self.collect();
-                self.audit(|auditor, view, _| auditor.handle_view(now, view));
+                self.queue_broker_effects();
+                self.with_auditor(|auditor, view, _| auditor.handle_view(now, view));
             }
             ClusterFrame::QuotaUsage { quotas } => self.broker.handle_usage_report(now, from, &quotas),
             ClusterFrame::AdminRequest { incarnation, id, content } => {
@@ -73,20 +75,10 @@ impl Node {
                 }
             }
             ClusterFrame::Repair { content } => {
-                self.audit(|auditor, view, fx| auditor.handle_peer(now, &content, view, fx));
+                self.with_auditor(|auditor, view, fx| auditor.handle_peer(now, &content, view, fx));
             }
-            ClusterFrame::TxnMessages { content } => {
-                self.send_to_broker(now, api::io::BrokerInput::TxnMessages(content))
-            }
+            ClusterFrame::TxnMessages { content } => self.send_to_broker(now, BrokerInput::TxnMessages(content)),
             frame => self.with_gateway(|gateway, effects| gateway.handle_node_frame(from, frame, effects)),
         }
-    }
-
-    /// Fails an unsent request if it is the admin API's; returns whether it was.
-    pub(super) fn handle_unsent_admin(&mut self, now: Now, to: NodeId, id: RequestId) -> bool {
-        if id.owner == ADMIN_OWNER {
-            self.with_admin(|admin, core, fx| admin.handle_unsent(now, to, id.seq, core, fx));
-        }
-        id.owner == ADMIN_OWNER
     }
 }

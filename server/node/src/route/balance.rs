@@ -1,8 +1,8 @@
 //! Routing for the leader's controller and balancer, and the load and usage reports that nodes exchange.
 
-use super::{Node, Output, Step};
+use super::{Effect, Node, Output};
 use base::{Effects, Now};
-use membership::{BalanceEffect, BalanceOptions, ControllerInput, NodeLoad};
+use membership::{BalanceEffect, BalanceOptions, Controller, ControllerEffect, ControllerInput, NodeLoad, View};
 use tenancy::BundleRange;
 use wire::cluster::{BundleUnits, ClusterFrame, QUOTAS_MAX};
 
@@ -12,15 +12,15 @@ impl Node {
         self.balancer.set_options(options);
     }
 
-    /// Reports this node's usage of shared quotas when due.
+    /// Reports this node's usage of shared quotas to the other nodes and regions.
     pub(super) fn report_usage(&mut self, now: Now) {
-        if self.broker.usage_report_due().is_some_and(|at| at <= now.mono) {
-            for quotas in self.broker.take_usage_report(now).chunks(QUOTAS_MAX) {
-                let frame = ClusterFrame::QuotaUsage { quotas: quotas.to_vec() };
-                self.with_gateway(|gateway, effects| gateway.broadcast(&frame, effects));
-            }
-            self.collect();
+        let report = self.broker.take_usage_report(now);
+        for quotas in report.chunks(QUOTAS_MAX) {
+            let frame = ClusterFrame::QuotaUsage { quotas: quotas.to_vec() };
+            self.with_gateway(|gateway, effects| gateway.broadcast(&frame, effects));
         }
+        // The reports for other regions are effects of the broker.
+        self.queue_broker_effects();
     }
 
     /// Handles a metadata response for the balancer.
@@ -29,43 +29,38 @@ impl Node {
         self.broker.count_move(response);
     }
 
-    pub(super) fn handle_view_change(&mut self, now: Now) {
-        self.control(now, ControllerInput::ViewChanged);
-        if let Some(view) = self.broker.core().cluster.view() {
-            self.balancer.handle_view(now, view);
-        }
+    pub(super) fn send_to_controller(&mut self, now: Now, input: ControllerInput) {
+        self.with_controller(|controller, view, fx| controller.handle(now, input, view, fx));
     }
 
-    pub(super) fn control(&mut self, now: Now, input: ControllerInput) {
+    /// Does nothing on a standalone node with one shard, which has no view.
+    pub(super) fn with_controller(&mut self, act: impl FnOnce(&mut Controller, &View, &mut Effects<ControllerEffect>)) {
         let Some(view) = self.broker.core().cluster.view() else { return };
         let mut fx = Effects::new();
-        self.controller.handle(now, input, view, &mut fx);
-        self.steps.extend(fx.take().into_iter().map(Step::Controller));
+        act(&mut self.controller, view, &mut fx);
+        self.effects.extend(fx.drain().map(Effect::Controller));
     }
 
-    pub(super) fn control_deadline(&mut self, now: Now) {
-        if self.controller.next_deadline().is_some_and(|at| at <= now.mono)
-            && let Some(view) = self.broker.core().cluster.view()
-        {
-            let mut fx = Effects::new();
-            self.controller.on_deadline(now, view, &mut fx);
-            self.steps.extend(fx.take().into_iter().map(Step::Controller));
-        }
-    }
-
-    /// Reports this node's load and runs the balancer when due.
-    pub(super) fn report_load(&mut self, now: Now, out: &mut Vec<Output>) {
-        if self.view().is_none() || self.balancer.next_deadline().is_none_or(|at| at > now.mono) {
+    /// Reports this node's load, and runs the balancer.
+    pub(super) fn report_load_and_balance(&mut self, now: Now, out: &mut Vec<Output>) {
+        if self.view().is_none() {
             return;
         }
-        let own = NodeLoad { read_only: self.bookie.is_read_only(), ..self.broker.sample_load(now) };
-        self.collect();
+        let read_only = self.bookie.is_read_only();
+        let own = NodeLoad { read_only, ..self.broker.sample_load(now) };
+        self.queue_broker_effects();
+
+        // The balancer and the auditor read the loads of all nodes from the view, including this one's.
         self.broker.set_load(now, self.id, own.clone());
-        self.audit(|auditor, view, _| auditor.handle_view(now, view));
-        let balancing = &self.broker.core().directory.defaults().balancing;
+        self.with_auditor(|auditor, view, _| auditor.handle_view(now, view));
+
+        // These settings can change while the node runs.
+        let directory = &self.broker.core().directory;
+        let balancing = &directory.defaults().balancing;
         self.balancer.set_enabled(balancing.enabled && balancing.shedding);
         self.balancer.set_pinned(self.broker.bundles_with_services());
-        self.balancer.set_excluded(self.broker.core().directory.dynamic_config(membership::SHEDDING_EXCLUDED));
+        self.balancer.set_excluded(directory.dynamic_config(membership::SHEDDING_EXCLUDED));
+
         let Some(view) = self.broker.core().cluster.view() else { return };
         let mut fx = Effects::new();
         self.balancer.on_tick(now, own, view, &mut fx);

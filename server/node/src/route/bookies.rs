@@ -35,44 +35,51 @@ impl Node {
     /// The local id of a request sent to another node; `None` if an earlier incarnation sent it.
     pub(super) fn untag_id(&self, id: RequestId) -> Option<RequestId> {
         let OwnerId(owner) = id.owner;
-        (owner & INCARNATION_MASK == self.incarnation_tag())
-            .then_some(RequestId { owner: OwnerId(owner & !INCARNATION_MASK), ..id })
+        if owner & INCARNATION_MASK != self.incarnation_tag() {
+            return None;
+        }
+        Some(RequestId { owner: OwnerId(owner & !INCARNATION_MASK), ..id })
     }
 
     /// Handles responses from other nodes' bookies.
     pub(super) fn handle_peer_responses(&mut self, now: Now, mut responses: Vec<(NodeId, BookieResponse)>) {
-        responses.retain_mut(|(from, response)| {
-            let Some(id) = self.untag_id(response.id()) else { return false }; // I1
+        responses.retain(|(_, response)| self.untag_id(response.id()).is_some()); // I1
+        for (from, response) in &mut responses {
+            let Some(id) = self.untag_id(response.id()) else { continue };
             response.set_id(id);
             self.requests.record_response(*from, id);
-            true
-        });
+        }
         self.route_bookie_responses(now, responses);
     }
 
+    /// The broker gets its responses as one batch, so that it settles each topic once.
     pub(super) fn route_bookie_responses(&mut self, now: Now, mut responses: Vec<(NodeId, BookieResponse)>) {
         let others = [Component::Auditor.id(), Component::Uploader.id(), Component::ZoneReader.id()];
         for (from, response) in responses.extract_if(.., |(_, response)| others.contains(&response.id().owner)) {
             self.route_bookie_response(now, from, response);
         }
-        if !responses.is_empty() {
-            responses.iter().for_each(|(_, response)| self.complete_read(response));
-            self.send_to_broker(now, BrokerInput::Bookies(responses));
+        if responses.is_empty() {
+            return;
         }
+
+        for (_, response) in &responses {
+            self.complete_read(response);
+        }
+        self.send_to_broker(now, BrokerInput::Bookies(responses));
     }
 
-    pub(super) fn audit(&mut self, act: impl FnOnce(&mut Auditor, &View, &mut Effects<AuditorEffect>)) {
+    pub(super) fn with_auditor(&mut self, act: impl FnOnce(&mut Auditor, &View, &mut Effects<AuditorEffect>)) {
         let Some(view) = self.broker.core().cluster.view().or(self.sole_view.as_ref()) else { return };
         let mut fx = Effects::new();
         act(&mut self.auditor, view, &mut fx);
-        self.steps.extend(fx.take().into_iter().map(super::Step::Auditor));
+        self.effects.extend(fx.drain().map(super::Effect::Auditor));
         self.broker.set_audit(self.auditor.stats());
     }
 
     /// Routes a response to the auditor, the uploader, the zone reader or the broker.
     pub(super) fn route_bookie_response(&mut self, now: Now, from: NodeId, response: BookieResponse) {
         if response.id().owner == Component::Auditor.id() {
-            self.audit(|auditor, view, fx| auditor.handle_bookie(now, from, response, view, fx));
+            self.with_auditor(|auditor, view, fx| auditor.handle_bookie(now, from, response, view, fx));
         } else if response.id().owner == Component::Uploader.id() {
             self.with_uploader(|uploader, fx| uploader.handle_bookie(now, from, response, fx));
         } else if response.id().owner == Component::ZoneReader.id() {
@@ -132,6 +139,12 @@ impl Node {
     pub(super) fn search_orphans_soon(&mut self, now: Now) {
         if self.view().is_some() && self.id.shard_index() == 0 {
             self.orphans.search_soon(now.mono);
+        }
+    }
+
+    pub(super) fn continue_orphan_search(&mut self, now: Now, out: &mut Vec<Output>) {
+        if let Some((id, request)) = self.orphans.on_deadline(now.mono, || self.bookie.ledgers()) {
+            out.push(Output::Meta { id, request });
         }
     }
 

@@ -1,6 +1,6 @@
 //! Routing of the disks' completions and failures, and their state for the admin API.
 
-use super::{Node, Output, Step};
+use super::{Effect, Node, Output};
 use api::stats::{DiskState, DiskStats};
 use base::Now;
 use bookie::disk::{AppendId, DiskEvent, Placement};
@@ -33,11 +33,12 @@ pub(super) fn handle(node: &mut Node, now: Now, input: DiskInput, out: &mut Vec<
 fn handle_appended(node: &mut Node, now: Now, disk: DiskId, done: &[(AppendId, Placement)], out: &mut Vec<Output>) {
     for batch in done.chunks(BATCH_APPENDS_MAX) {
         node.bookie.handle_disk(now, disk, DiskEvent::Appended { done: batch.to_vec() }, &mut node.bookie_fx);
+        // This shard's own responses skip the queue of effects, which would pass them to the broker one by one.
         let mut own = Vec::with_capacity(batch.len());
         for effect in node.bookie_fx.drain() {
             match effect {
                 DiskSetEffect::Respond { to, response } if to == node.id => own.push((to, response)),
-                other => node.steps.push_back(Step::Bookie(other)),
+                other => node.effects.push_back(Effect::Bookie(other)),
             }
         }
         node.route_bookie_responses(now, own);
@@ -47,10 +48,11 @@ fn handle_appended(node: &mut Node, now: Now, disk: DiskId, done: &[(AppendId, P
 
 fn report_usage(node: &mut Node, now: Now) {
     let Some((used, capacity)) = node.bookie.usage() else { return };
-    if node.broker.set_disk_usage(now, used, capacity) {
+    let is_report_due = node.broker.set_disk_usage(now, used, capacity);
+    if is_report_due {
         node.balancer.report_now();
     }
-    node.collect();
+    node.queue_broker_effects();
 }
 
 pub(super) fn stats(node: &Node) -> Vec<DiskStats> {

@@ -1,6 +1,6 @@
 //! Routing between the broker, the lanes and this node's connections to other regions.
 
-use super::{Node, Output, Step};
+use super::{Effect, Node, Output};
 use crate::gateway::GatewayEffect;
 use crate::lanes::LaneEffect;
 use api::io::{BrokerInput, RegionEvent};
@@ -22,11 +22,13 @@ pub(super) fn refresh(node: &mut Node, now: Now) {
 /// Applies load reports to the choice of gateways, and records whether this node is partitioned from another.
 pub(super) fn on_deadline(node: &mut Node, now: Now, out: &mut Vec<Output>) {
     let core = node.broker.core();
-    let is_due = node.gateway.next_deadline().is_some_and(|at| at <= now.mono);
-    let Some(view) = core.cluster.view().filter(|_| is_due) else { return };
-    let partitioned = node.gateway.check_reach(now.mono, view.live_nodes().filter(|other| *other != node.id));
+    let Some(view) = core.cluster.view() else { return };
+    let others = view.live_nodes().filter(|other| *other != node.id);
+    let partitioned = node.gateway.check_reach(now.mono, others);
+
     // Without a leader, a dead node still counts as alive.
-    if let Some(partitioned) = partitioned.filter(|_| core.leader.is_some())
+    if core.leader.is_some()
+        && let Some(partitioned) = partitioned
         && let Some(request) = membership::set_partitioned(view, partitioned)
     {
         out.push(Output::Meta { id: RequestId::new(NO_REPLY, 0), request });
@@ -48,7 +50,7 @@ pub(super) fn handle_region(node: &mut Node, now: Now, lane: Lane, event: Region
         Owner::Unowned => None,
     };
     node.gateway.handle_region(lane, event, owner, &mut effects);
-    node.steps.extend(effects.into_iter().map(Step::Gateway));
+    node.effects.extend(effects.into_iter().map(Effect::Gateway));
 }
 
 pub(super) fn route(node: &mut Node, now: Now, (lane, effect): LaneEffect, out: &mut Vec<Output>) {

@@ -1,6 +1,6 @@
 //! Routing of the storage class `object`. Shard 0 serves the requests for all journals, so that a node's topics share its objects.
 
-use super::{Node, Output, Step};
+use super::{Effect, Node, Output};
 use crate::shard_message::{Content, ShardMessage};
 use base::{NodeId, Now};
 use context::BrokerOptions;
@@ -13,20 +13,24 @@ use wire::bookie::BookieRequest;
 
 /// `None` on a further shard, and without an object store.
 pub(super) fn start(now: Now, options: &BrokerOptions) -> Option<Journals> {
-    let store = options.offload.as_ref().filter(|_| options.node.shard_index() == 0)?;
-    let region = Destination::of_region(&store.bucket, &store.prefix, options.region_name.as_str());
-    let node = options.node;
-    let incarnation = options.incarnation;
-    let flush_interval = store.flush_interval;
-    let options =
-        JournalOptions { node, incarnation, region, flush_interval, unclean_recovery: store.unclean_recovery };
+    if options.node.shard_index() != 0 {
+        return None;
+    }
+    let store = options.offload.as_ref()?;
+    let options = JournalOptions {
+        node: options.node,
+        incarnation: options.incarnation,
+        region: Destination::of_region(&store.bucket, &store.prefix, options.region_name.as_str()),
+        flush_interval: store.flush_interval,
+        unclean_recovery: store.unclean_recovery,
+    };
     Some(Journals::new(now, Component::Journals.id(), options))
 }
 
 pub(super) fn with(node: &mut Node, act: impl FnOnce(&mut Journals)) {
     let Some(journals) = &mut node.journals else { return };
     act(journals);
-    node.steps.extend(journals.drain_effects().map(Step::Journal));
+    node.effects.extend(journals.drain_effects().map(Effect::Journal));
 }
 
 /// A broker's topics close without waiting for the flush interval, because their clients pause meanwhile.
@@ -38,7 +42,10 @@ pub(super) fn flush_for_handover(node: &mut Node, now: Now) {
 
 /// Flushes if a shard of this node is asked to hand over a bundle.
 pub(super) fn flush_for_moves(node: &mut Node, now: Now, events: &[MetaEvent]) {
-    let owners = events.iter().filter(|event| node.journals.is_some() && event.key.starts_with(tenancy::keys::OWNERS));
+    if node.journals.is_none() {
+        return;
+    }
+    let owners = events.iter().filter(|event| event.key.starts_with(tenancy::keys::OWNERS));
     let mut records = owners.filter_map(|event| OwnerRecord::decode(event.value.as_deref()?));
     if records.any(|record| record.moving_to.is_some() && record.node.node() == node.id) {
         flush_for_handover(node, now);
@@ -46,11 +53,14 @@ pub(super) fn flush_for_moves(node: &mut Node, now: Now, events: &[MetaEvent]) {
 }
 
 pub(super) fn send(node: &mut Node, now: Now, journal: NodeId, request: BookieRequest, out: &mut Vec<Output>) {
-    let is_read = matches!(request, BookieRequest::Read { .. });
-    let share = is_read.then(|| node.broker.share_of_request(now.mono, request.id().owner)).flatten();
+    let share = match &request {
+        BookieRequest::Read { id, .. } => node.broker.share_of_request(now.mono, id.owner),
+        _ => None,
+    };
     // Each shard numbers the tenants by itself.
     let account = share.map_or(0, |share| share.class.0) ^ (node.id.0 << 32);
     let from = Requester { shard: node.id, account };
+    // Consecutive requests of a further shard travel to shard 0 in one message.
     if node.id.shard_index() == 0 {
         with(node, |journals| journals.handle_request(now, from, journal, request));
     } else if let Some(Output::Shard { message: ShardMessage(Content::JournalRequests(batch)), .. }) = out.last_mut() {
@@ -74,12 +84,13 @@ pub(super) fn route(node: &mut Node, now: Now, effect: JournalEffect, out: &mut 
 }
 
 pub(super) fn on_deadline(node: &mut Node, now: Now) {
-    if node.journals.as_ref().and_then(Journals::next_deadline).is_some_and(|at| at <= now.mono) {
-        let live = || node.view().into_iter().flat_map(|view| view.live_nodes()).collect();
-        let live = node.collector.is_leading().then(live);
-        with(node, |journals| {
-            journals.set_leading(live);
-            journals.on_deadline(now);
-        });
+    // The metadata leader, which runs the collector, also maintains the journals of the other nodes.
+    let mut live_nodes = None;
+    if node.collector.is_leading() {
+        live_nodes = Some(node.view().into_iter().flat_map(|view| view.live_nodes()).collect());
     }
+    with(node, |journals| {
+        journals.set_leading(live_nodes);
+        journals.on_deadline(now);
+    });
 }

@@ -3,7 +3,8 @@
 use super::{Node, Output};
 use crate::fair_limiter::{FairLimiter, Ticket};
 use api::io::ConnId;
-use base::{Mono, NodeId, Now, RequestId, earliest};
+use base::{NodeId, Now, RequestId};
+use context::scheduling::Share;
 use meta_api::MetaRequest;
 use std::time::Duration;
 use wire::bookie::BookieRequest;
@@ -25,12 +26,10 @@ pub(super) struct Limiters {
 
 impl Limiters {
     pub(super) fn new() -> Self {
-        let reads = FairLimiter::new(READ_WINDOW_BYTES, READ_BYTES_MIN, READ_WAIT_MAX);
-        Self { reads, writes: FairLimiter::new(WRITES_MAX, 1, WRITE_WAIT_MAX) }
-    }
-
-    pub(super) fn next_deadline(&self) -> Option<Mono> {
-        earliest(self.reads.next_deadline(), self.writes.next_deadline())
+        Self {
+            reads: FairLimiter::new(READ_WINDOW_BYTES, READ_BYTES_MIN, READ_WAIT_MAX),
+            writes: FairLimiter::new(WRITES_MAX, 1, WRITE_WAIT_MAX),
+        }
     }
 }
 
@@ -42,11 +41,7 @@ impl Node {
             && !to.is_journal()
             && let Some(share) = self.broker.share_of_request(now.mono, id.owner)
         {
-            let cost = bytes_max.max(READ_BYTES_MIN).into();
-            let ticket = Ticket { id, cost, since: now.mono, request: (to, request) };
-            if let Some((to, request)) = self.limiters.reads.admit(share, ticket) {
-                self.send_to_bookie(now, to, request, out);
-            }
+            self.limit_read(now, share, bytes_max, to, request, out);
         } else {
             self.send_to_bookie(now, to, request, out);
         }
@@ -61,43 +56,62 @@ impl Node {
         request: BookieRequest,
         out: &mut Vec<Output>,
     ) {
-        let admitted = match request {
-            BookieRequest::Read { id, bytes_max, .. } if !to.is_journal() && self.broker.is_shared(now.mono) => {
-                let share = self.broker.share_of_connection(conn);
-                let cost = bytes_max.max(READ_BYTES_MIN).into();
-                self.limiters.reads.admit(share, Ticket { id, cost, since: now.mono, request: (to, request) })
-            }
-            _ => Some((to, request)),
-        };
-        if let Some((to, request)) = admitted {
+        if let BookieRequest::Read { bytes_max, .. } = request
+            && !to.is_journal()
+            && self.broker.is_shared(now.mono)
+        {
+            let share = self.broker.share_of_connection(conn);
+            self.limit_read(now, share, bytes_max, to, request, out);
+        } else {
             self.send_to_bookie(now, to, request, out);
         }
     }
 
-    pub(super) fn schedule_meta(&mut self, now: Now, id: RequestId, request: MetaRequest, out: &mut Vec<Output>) {
-        let admitted = match self.broker.share_of_request(now.mono, id.owner).filter(|_| request.is_write()) {
-            Some(share) => {
-                self.limiters.writes.admit(share, Ticket { id, cost: 1, since: now.mono, request: (id, request) })
-            }
-            None => Some((id, request)),
-        };
-        out.extend(admitted.map(|(id, request)| Output::Meta { id, request }));
+    /// Sends a read now, or queues it until its tenant's turn.
+    fn limit_read(
+        &mut self,
+        now: Now,
+        share: Share,
+        bytes_max: u32,
+        to: NodeId,
+        read: BookieRequest,
+        out: &mut Vec<Output>,
+    ) {
+        let cost = u64::from(bytes_max.max(READ_BYTES_MIN));
+        let ticket = Ticket { id: read.id(), cost, since: now.mono, request: (to, read) };
+        if let Some((to, read)) = self.limiters.reads.admit(share, ticket) {
+            self.send_to_bookie(now, to, read, out);
+        }
     }
 
-    /// Sends the requests that now fit the windows; returns true if that may have queued more steps.
-    pub(super) fn drain_limiters(&mut self, now: Now, out: &mut Vec<Output>) -> bool {
+    /// Sends a metadata request of the broker, with writes going through the limiter.
+    pub(super) fn schedule_meta(&mut self, now: Now, id: RequestId, request: MetaRequest, out: &mut Vec<Output>) {
+        if let Some(share) = self.broker.share_of_request(now.mono, id.owner)
+            && request.is_write()
+        {
+            let ticket = Ticket { id, cost: 1, since: now.mono, request: (id, request) };
+            if let Some((id, request)) = self.limiters.writes.admit(share, ticket) {
+                out.push(Output::Meta { id, request });
+            }
+        } else {
+            out.push(Output::Meta { id, request });
+        }
+    }
+
+    /// Sends the queued writes that fit the window.
+    pub(super) fn send_admitted_writes(&mut self, now: Now, out: &mut Vec<Output>) {
         while let Some((id, request)) = self.limiters.writes.next(now.mono) {
             out.push(Output::Meta { id, request });
         }
-        let Some((to, request)) = self.limiters.reads.next(now.mono) else { return false };
-        self.send_to_bookie(now, to, request, out);
-        true
     }
 
-    pub(super) fn on_limiters_deadline(&mut self, now: Now, out: &mut Vec<Output>) {
-        out.extend(
-            self.limiters.writes.on_deadline(now.mono).into_iter().map(|(id, request)| Output::Meta { id, request }),
-        );
+    pub(super) fn send_overdue_writes(&mut self, now: Now, out: &mut Vec<Output>) {
+        for (id, request) in self.limiters.writes.on_deadline(now.mono) {
+            out.push(Output::Meta { id, request });
+        }
+    }
+
+    pub(super) fn send_overdue_reads(&mut self, now: Now, out: &mut Vec<Output>) {
         for (to, request) in self.limiters.reads.on_deadline(now.mono) {
             self.send_to_bookie(now, to, request, out);
         }

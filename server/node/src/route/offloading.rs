@@ -1,6 +1,6 @@
 //! Routing of tiered storage, between the topics' logs, the uploader, the collector and the object store.
 
-use super::{Node, Output, Step};
+use super::{Effect, Node, Output};
 use crate::zone_reader::ZoneReadResponse;
 use api::io::BrokerInput;
 use base::{Effects, Now, RequestId};
@@ -12,9 +12,13 @@ impl Node {
     /// The collector runs on the metadata leader, if that has an object store.
     pub(super) fn set_collecting(&mut self, is_leader: bool) {
         let options = &self.broker.core().options;
-        let store = options.offload.as_ref().filter(|_| is_leader);
-        let region = options.region_name.as_str();
-        self.collector.set_leading(store.map(|store| Destination::of_region(&store.bucket, &store.prefix, region)));
+        let destination = match &options.offload {
+            Some(store) if is_leader => {
+                Some(Destination::of_region(&store.bucket, &store.prefix, options.region_name.as_str()))
+            }
+            Some(_) | None => None,
+        };
+        self.collector.set_leading(destination);
     }
 
     pub(super) fn route_collector(&mut self, out: &mut Vec<Output>) {
@@ -28,7 +32,7 @@ impl Node {
     pub(super) fn with_uploader(&mut self, act: impl FnOnce(&mut Uploader, &mut Effects<UploaderEffect>)) {
         let mut fx = Effects::new();
         act(&mut self.uploader, &mut fx);
-        self.steps.extend(fx.drain().map(Step::Uploader));
+        self.effects.extend(fx.drain().map(Effect::Uploader));
     }
 
     pub(super) fn route_offload(&mut self, now: Now, id: RequestId, request: OffloadRequest, out: &mut Vec<Output>) {
@@ -57,8 +61,10 @@ impl Node {
             Some(Component::Collector) => self.collector.handle_store(now, id, result),
             Some(Component::Admin) => self.with_admin(|admin, core, fx| admin.handle_store(now, id, result, core, fx)),
             Some(Component::ZoneReader) => self.handle_zone_read(now, id, ZoneReadResponse::Store(result)),
+            // All other owners are the logs of topics, which only read.
             _ => {
-                self.send_to_broker(now, BrokerInput::Offload { id, result: result.and_then(StoreResponse::into_read) })
+                let result = result.and_then(StoreResponse::into_read);
+                self.send_to_broker(now, BrokerInput::Offload { id, result });
             }
         }
     }

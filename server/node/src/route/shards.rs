@@ -22,24 +22,24 @@ pub(super) struct Shards {
 }
 
 pub(super) fn handle_message(node: &mut Node, now: Now, from: NodeId, message: ShardMessage, out: &mut Vec<Output>) {
-    let input = match message.0 {
+    match message.0 {
         Content::BookieRequests(requests) => {
-            return requests
-                .into_iter()
-                .for_each(|request| node.dispatch(now, Input::PeerRequest { from, request }, out));
+            for request in requests {
+                node.dispatch(now, Input::PeerRequest { from, request }, out);
+            }
         }
-        Content::BookieResponses(responses) => Input::PeerResponses(responses),
-        Content::JournalRequests(requests) => {
-            return super::journals::with(node, |journals| {
-                requests.into_iter().for_each(|(from, to, request)| journals.handle_request(now, from, to, request));
-            });
-        }
-        Content::JournalResponses(responses) => return node.route_bookie_responses(now, responses),
-        Content::Cluster(frame) => Input::ClusterFrame { from, frame: *frame },
-        Content::Relay(chunks) => Input::Relay(RelayInput::Frame { from, bytes: chunks.concat().into() }),
-        Content::Command(message) => return node.shards.commands.receive(now.mono, from, *message),
-    };
-    node.dispatch(now, input, out);
+        Content::BookieResponses(responses) => node.handle_peer_responses(now, responses),
+        Content::JournalRequests(requests) => super::journals::with(node, |journals| {
+            for (requester, journal, request) in requests {
+                journals.handle_request(now, requester, journal, request);
+            }
+        }),
+        // Requests for journals carry no incarnation tag, since they never leave this process.
+        Content::JournalResponses(responses) => node.route_bookie_responses(now, responses),
+        Content::Cluster(frame) => node.handle_cluster_frame(now, from, *frame),
+        Content::Relay(chunks) => node.handle_relay(now, RelayInput::Frame { from, bytes: chunks.concat().into() }),
+        Content::Command(message) => node.shards.commands.receive(now.mono, from, *message),
+    }
 }
 
 pub(super) fn send_command(node: &mut Node, now: Now, (to, message): (NodeId, CommandMessage), out: &mut Vec<Output>) {
@@ -51,36 +51,41 @@ pub(super) fn send_command(node: &mut Node, now: Now, (to, message): (NodeId, Co
 }
 
 /// Call after the view or a connection changed.
-pub(super) fn refresh(node: &mut Node, now: Now, out: &mut Vec<Output>) {
+pub(super) fn refresh(node: &mut Node, now: Now) {
     let Some(view) = node.view() else { return };
     let me = node.id;
-    let Shards { connected, reachable, .. } = &node.shards;
-    let remote = connected.iter().flat_map(|other| view.shards_of(*other).skip(1));
-    let current: BTreeSet<NodeId> = view.shards_of(me.node()).filter(|shard| *shard != me).chain(remote).collect();
-    if current == *reachable {
+    let siblings = view.shards_of(me.node()).filter(|shard| *shard != me);
+    let remote = node.shards.connected.iter().flat_map(|other| view.shards_of(*other).skip(1));
+    let current: BTreeSet<NodeId> = siblings.chain(remote).collect();
+    if current == node.shards.reachable {
         return;
     }
+
     let before = std::mem::take(&mut node.shards.reachable);
     node.with_gateway(|gateway, fx| {
-        before.difference(&current).for_each(|shard| gateway.handle_node_down(*shard, fx));
-        current.difference(&before).for_each(|shard| gateway.handle_node_up(*shard, fx));
+        for shard in before.difference(&current) {
+            gateway.handle_node_down(*shard, fx);
+        }
+        for shard in current.difference(&before) {
+            gateway.handle_node_up(*shard, fx);
+        }
     });
     node.shards.reachable = current;
     node.balancer.report_now();
+
+    // A standalone node has no elections. Its shards appear once, after the snapshot.
     if !node.broker.core().options.shared {
-        // A standalone node has no elections. Its shards appear once, after the snapshot.
         if me.shard_index() == 0 {
-            node.audit(|auditor, view, _| auditor.set_single_node(now, view));
+            node.with_auditor(|auditor, view, _| auditor.set_single_node(now, view));
         }
-        node.dispatch(now, Input::Leadership { leader: Some(me.node()), term: 1, isolated: false }, out);
+        let term = 1;
+        let isolated = false;
+        node.handle_leadership(now, Some(me.node()), term, isolated);
     }
 }
 
-/// Ends a step whose outputs begin at `start`.
-pub(super) fn finish_step(node: &mut Node, now: Now, start: usize, out: &mut Vec<Output>) {
-    if node.broker.core().options.shard_count() == 1 {
-        return;
-    }
+/// Delivers the admin commands and replies that need not wait for this shard's view of the metadata.
+pub(super) fn deliver_commands(node: &mut Node, now: Now, out: &mut Vec<Output>) {
     while let Some(delivery) = node.shards.commands.poll(now.mono, node.broker.core()) {
         match delivery {
             Delivery::Command(id, command) => node.run_command(now, id, command),
@@ -88,10 +93,8 @@ pub(super) fn finish_step(node: &mut Node, now: Now, start: usize, out: &mut Vec
                 node.with_admin(|admin, core, fx| admin.handle_broker(now, id, reply, core, fx))
             }
         }
+        // Routing can queue the next command or reply for this shard.
         node.route(now, out);
-    }
-    if let Some(first) = out[start..].iter().position(|output| sibling(node.id, output).is_some()) {
-        wrap(node.id, out.split_off(start + first), out);
     }
 }
 
@@ -106,15 +109,20 @@ fn sibling(me: NodeId, output: &Output) -> Option<NodeId> {
     }
 }
 
-/// Turns the outputs for sibling shards into messages (I1). Consecutive bookie requests or responses for one shard share one.
-fn wrap(me: NodeId, outputs: Vec<Output>, out: &mut Vec<Output>) {
-    let mut last_message = [usize::MAX; SHARDS_MAX];
+/// Turns the outputs for sibling shards into messages (I1), from `first_output` on. Consecutive bookie requests or responses for one
+/// shard share one message.
+pub(super) fn wrap_outputs(me: NodeId, first_output: usize, out: &mut Vec<Output>) {
+    let Some(offset) = out[first_output..].iter().position(|output| sibling(me, output).is_some()) else { return };
+    let outputs = out.split_off(first_output + offset);
+
+    // The index in `out` of the last message for each shard.
+    let mut last_message: [Option<usize>; SHARDS_MAX] = [None; SHARDS_MAX];
     for output in outputs {
         let Some(to) = sibling(me, &output) else {
             out.push(output);
             continue;
         };
-        let last = match out.get_mut(last_message[to.shard_index()]) {
+        let last = match last_message[to.shard_index()].and_then(|index| out.get_mut(index)) {
             Some(Output::Shard { message, .. }) => Some(&mut message.0),
             _ => None,
         };
@@ -133,7 +141,7 @@ fn wrap(me: NodeId, outputs: Vec<Output>, out: &mut Vec<Output>) {
             (Output::Relay(RelayOutput::Frame { chunks, .. }), _) => Content::Relay(chunks),
             _ => unreachable!("`sibling` accepts no other output"),
         };
-        last_message[to.shard_index()] = out.len();
+        last_message[to.shard_index()] = Some(out.len());
         out.push(Output::Shard { to, message: ShardMessage(content) });
     }
 }

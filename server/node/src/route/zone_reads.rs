@@ -1,6 +1,6 @@
 //! Routing between the relay, the zone reader and storage.
 
-use super::{Node, Output, Step};
+use super::{Effect, Node, Output};
 use crate::zone_reader::{ZoneReadEffect, ZoneReadResponse, ZoneReadStats, ZoneReader};
 use base::{Effects, Now, RequestId};
 use context::BrokerContext;
@@ -16,7 +16,7 @@ impl Node {
     ) {
         let mut fx = Effects::new();
         act(&mut self.zone_reader, self.broker.core(), &mut fx);
-        self.steps.extend(fx.drain().map(Step::ZoneRead));
+        self.effects.extend(fx.drain().map(Effect::ZoneRead));
     }
 
     pub(super) fn handle_zone_read(&mut self, now: Now, id: RequestId, response: ZoneReadResponse) {
