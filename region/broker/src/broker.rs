@@ -11,6 +11,7 @@
 mod admin;
 mod regions;
 mod reports;
+mod timers;
 mod watch;
 
 use crate::health::Health;
@@ -36,7 +37,7 @@ use crate::usage::sweep::Sweeper;
 use api::admin_command::{FailureKind, TopicScope};
 use api::io::{BrokerEffect, BrokerInput};
 use api::protocol::WireProtocol;
-use base::{Mono, NamespaceName, NodeId, Now, RequestId, Rng, earliest};
+use base::{NamespaceName, NodeId, Now, RequestId, Rng};
 use context::close_limiter::CloseLimiter;
 use context::ingress::Ingress;
 use context::limits::Limits;
@@ -141,13 +142,13 @@ impl Broker {
 
     /// Handles one input; effects are taken with [`Broker::take_effects`].
     pub fn handle(&mut self, now: Now, input: BrokerInput) {
-        self.limits.set_now(now.mono);
         self.out.wall_ms = now.wall_ms;
-        self.out.work.begin_step();
-        self.check_leases(now);
+        self.begin_step(now);
+        // The tracking of primaries starts from the snapshot of the metadata, which arrives as events before any other input.
         if !matches!(input, BrokerInput::MetaEvents(_)) {
             self.start_primaries(now);
         }
+
         match input {
             BrokerInput::Client(input) => self.handle_client(now, input),
             BrokerInput::Bookie { from, response } => self.handle_bookie_response(now, from, response),
@@ -173,24 +174,37 @@ impl Broker {
                 self.with_clients(now, |clients, env| clients.handle_keys(&issuer, fetched, env))
             }
         }
+        self.finish_step(now);
+    }
+
+    /// Prepares for an input or a round of timers.
+    #[inline]
+    fn begin_step(&mut self, now: Now) {
+        self.limits.set_now(now.mono);
+        self.out.work.begin_step();
+        // A lease can expire before its timer fires, and no request may be served under it from then on.
+        self.check_leases(now);
+    }
+
+    fn finish_step(&mut self, now: Now) {
         self.settle(now);
+        // Settling completes publishes, which frees the shares that these producers wait for.
         self.resume_waiting_producers(now);
     }
 
     /// Updates the membership of the metadata Raft group.
     pub fn set_members(&mut self, voters: Vec<NodeId>, learners: Vec<NodeId>) {
-        let voters = voters.into_iter().collect();
-        let learners = learners.into_iter().collect();
-        self.core.members = Members { voters, learners };
+        self.core.members = Members { voters: voters.into_iter().collect(), learners: learners.into_iter().collect() };
     }
 
-    /// Sets whether this node's bookie is full; returns true if that changed and an alarm was raised.
+    /// Sets whether this node's bookie is full; returns true if that changed.
     pub fn set_log_full(&mut self, full: bool) -> bool {
-        let alarm = self.core.set_log_full(full);
-        if let Some(text) = alarm.filter(|_| self.core.options.node.shard_index() == 0) {
-            self.out.alarm(text.to_owned());
+        let Some(alarm) = self.core.set_log_full(full) else { return false };
+        // Every shard learns of the change, and one alarm is enough.
+        if self.core.options.node.shard_index() == 0 {
+            self.out.alarm(alarm.to_owned());
         }
-        alarm.is_some()
+        true
     }
 
     /// Takes all pending effects, in order.
@@ -201,77 +215,6 @@ impl Broker {
     /// Like `take_effects`, but keeps the buffer's allocation.
     pub fn drain_effects(&mut self) -> impl Iterator<Item = BrokerEffect> {
         self.out.drain_effects()
-    }
-
-    pub fn next_deadline(&self) -> Option<Mono> {
-        let clients = earliest(self.sessions.next_deadline(), self.clients.next_deadline());
-        let clients = earliest(clients, self.limits.next_deadline());
-        let clients = earliest(clients, self.schemas.next_deadline());
-        let clients = earliest(clients, self.policy_sync.next_deadline());
-        let clients = earliest(clients, self.health.next_deadline());
-        let rest = earliest(self.topics.next_deadline(), self.bundles.next_deadline());
-        let rest = earliest(rest, self.maintenance.next_deadline(&self.topics));
-        let rest = earliest(rest, self.topics.accountant.next_deadline());
-        let rest = earliest(rest, self.out.handover_deadline());
-        let rest = earliest(rest, self.sweeper.next_deadline(&self.topics.sweep));
-        earliest(earliest(clients, self.next_regions_deadline()), rest)
-    }
-
-    pub fn on_deadline(&mut self, now: Now) {
-        self.limits.set_now(now.mono);
-        self.out.work.begin_step();
-        self.check_leases(now);
-        self.with_clients(now, |clients, env| clients.handles.continue_teardown(env));
-        self.out.work.begin_step(); // Each kind of job has its own budget, so that none starves another.
-        for key in self.clients.handles.producers.throttled.due(now.mono) {
-            self.drain_throttle_queue(now, key);
-        }
-        self.limits.shares.on_deadline(now.mono);
-        self.sessions.delayed_errors.send_due(now.mono, &mut self.out);
-        if self.sessions.are_due(now) {
-            self.with_clients(now, Clients::check_sessions);
-            crate::quotas::warn(now, &self.core, &mut self.limits, &mut self.sessions.usage, &mut self.out);
-            self.router(now).with_table(Topics::fail_overdue);
-        }
-        self.with_clients(now, Clients::run_due_checks);
-        self.out.work.begin_step();
-        self.policy_sync.on_deadline(now.mono, &self.core, &mut self.out);
-        self.with_clients(now, Clients::continue_queries);
-        self.run_background_jobs(now);
-        self.out.work.begin_step();
-        self.router(now).with_table(Topics::on_deadline);
-        self.settle(now);
-        self.resume_waiting_producers(now);
-    }
-
-    fn run_background_jobs(&mut self, now: Now) {
-        self.router(now).with_bundles(Bundles::on_deadline);
-        self.router(now).with_health(Health::on_deadline);
-        self.on_regions_deadline(now);
-        self.with_clients(now, |clients, env| clients.lookups.expire_parked(env));
-        if self.clients.services.next_deadline().is_some_and(|due| due <= now.mono) {
-            self.start_primaries(now);
-            self.with_clients(now, |clients, env| clients.services.on_deadline(env));
-        }
-        let RouterUsers { router, primaries, maintenance, .. } = &mut self.split(now);
-        router.refresh_step();
-        maintenance.keys.on_deadline(now, router.core, router.out);
-        // The loader and the sweep may load topics before any input has started the tracking of primaries.
-        if maintenance.loader.is_due(now.mono) {
-            primaries.start(router);
-            maintenance.loader.step(router);
-        }
-        router.with_table(|topics, env| topics.abandoned.on_deadline(&topics.by_slot, env));
-        while let RouterUsers { router, maintenance, .. } = &mut self.split(now)
-            && maintenance.inactive.expire_next(router)
-        {
-            self.settle(now); // Sets the topic's next deadline.
-        }
-        if self.sweeper.next_deadline(&self.topics.sweep).is_some_and(|due| due <= now.mono) {
-            let RouterUsers { router, primaries, sweeper, .. } = &mut self.split(now);
-            primaries.start(router);
-            sweeper.step(router);
-        }
     }
 
     /// Runs `act` on the components that serve clients.
@@ -332,32 +275,50 @@ impl Broker {
     pub(crate) fn settle(&mut self, now: Now) {
         loop {
             self.router(now).with_table(Topics::settle);
-            if self.bundles.confirmations.take_loss() {
+            let has_lost_confirmation = self.bundles.confirmations.take_loss();
+            if has_lost_confirmation {
                 self.discard_unconfirmed(now);
             }
+
+            // An event can touch a topic, and a topic that settles can raise an event.
             let events = self.out.take_topic_events();
-            if events.is_empty() && self.topics.touched.is_empty() {
-                self.router(now).with_bundles(Bundles::release);
-                if self.topics.touched.is_empty() {
-                    self.txn_routing.flush(&mut self.out);
-                    self.out.settle_handover(now.mono, !self.bundles.is_releasing());
-                    self.bundles.confirmations.settle(&self.core, &mut self.out);
-                    return self.topics.flush_usage(now, &self.core, &mut self.out);
+            if !events.is_empty() || !self.topics.touched.is_empty() {
+                for event in events {
+                    self.deliver_event(now, event);
                 }
+                continue;
             }
-            for event in events {
-                self.deliver_event(now, event);
+
+            // A bundle is released once its last topic has closed, which only settling shows.
+            self.router(now).with_bundles(Bundles::release);
+            if self.topics.touched.is_empty() {
+                break;
             }
         }
+
+        // These combine what all topics have produced in this step, so they come last.
+        self.txn_routing.flush(&mut self.out);
+        let is_handover_complete = !self.bundles.is_releasing();
+        self.out.settle_handover(now.mono, is_handover_complete);
+        self.bundles.confirmations.settle(&self.core, &mut self.out);
+        self.topics.flush_usage(now, &self.core, &mut self.out);
     }
 
     /// Ends the requests whose responses may be those of a former owner. Clients retry after a lost connection in every protocol.
     fn discard_unconfirmed(&mut self, now: Now) {
         let Discarded { conns, commands, closes } = self.out.discard_unconfirmed();
+        // This turns confirmations off on a node that no longer serves, so that the effects below are not held.
         self.bundles.confirmations.settle(&self.core, &mut self.out);
-        closes.into_iter().for_each(|close| self.out.effect(BrokerEffect::Client(close)));
+
+        for close in closes {
+            self.out.effect(BrokerEffect::Client(close));
+        }
         let reason = "another node may have taken over this node's topics; try again";
-        self.with_clients(now, |_, env| conns.into_iter().for_each(|conn| env.end_connection(conn, reason)));
+        self.with_clients(now, |_, env| {
+            for conn in conns {
+                env.end_connection(conn, reason);
+            }
+        });
         for id in commands {
             topic::call::reply::fail(&mut self.out, id, FailureKind::Unavailable, reason.to_owned());
         }

@@ -17,9 +17,7 @@ use crate::maintenance::keys::KeyMaintenance;
 use crate::maintenance::loader::BackgroundLoader;
 use crate::maintenance::offload::OffloadConditions;
 use crate::router::TopicRouter;
-use crate::topics::Topics;
 use api::admin_command::TopicScope;
-use base::{Mono, earliest};
 
 /// The background jobs that policies require.
 #[derive(Debug, Default)]
@@ -31,12 +29,6 @@ pub(crate) struct Maintenance {
 }
 
 impl Maintenance {
-    pub(crate) fn next_deadline(&self, topics: &Topics) -> Option<Mono> {
-        let changes = earliest(topics.refresh.next_deadline(), self.keys.next_deadline());
-        let changes = earliest(changes, topics.abandoned.next_deadline());
-        earliest(changes, earliest(self.loader.next_deadline(), self.inactive.next_deadline(&topics.idle)))
-    }
-
     /// Queues a policy change for loaded and unloaded topics. If few topics are loaded, they are refreshed before this returns.
     pub(crate) fn handle_policy_change(&mut self, scope: TopicScope, router: &mut TopicRouter<'_>) {
         self.loader.handle_policy_change(router.now.mono, &scope, router.core);

@@ -122,11 +122,6 @@ impl Limits {
         }
     }
 
-    pub fn next_deadline(&self) -> Option<Mono> {
-        let windows = base::earliest(self.shares.next_deadline(), self.journal.next_deadline());
-        base::earliest(windows, self.roles.next_wakeup())
-    }
-
     /// Registers a topic with the rates of its policies.
     pub fn attach(&mut self, slot: OwnerId, name: &TopicName, core: &BrokerContext) {
         let policies = core.directory.effective(name).unwrap_or_else(|| core.default_policies());

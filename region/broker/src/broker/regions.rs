@@ -12,7 +12,7 @@ use crate::replication::{kafka, policy_sync};
 use crate::usage::reports::{USAGE_KEY, UsageReports};
 use api::io::RegionEvent;
 use api::nodes::KAFKA_KEYS;
-use base::{NamespaceName, NodeId, Now, RegionName, earliest};
+use base::{NamespaceName, NodeId, Now, RegionName};
 use bytes::Bytes;
 use context::primary::Routing;
 use std::collections::BTreeSet;
@@ -110,30 +110,6 @@ impl Broker {
         }
     }
 
-    pub(super) fn next_regions_deadline(&self) -> Option<base::Mono> {
-        let announcements = earliest(self.announcer.next_deadline(), self.listeners.next_deadline(&self.core));
-        let mirror = earliest(self.inventories.next_deadline(), self.deletions.next_deadline());
-        let moves = earliest(self.primaries.next_deadline(), self.failover.next_deadline());
-        earliest(earliest(announcements, mirror), earliest(moves, self.barriers.next_deadline()))
-    }
-
-    pub(super) fn on_regions_deadline(&mut self, now: Now) {
-        for namespace in self.primaries.take_timed_out(now.mono, &mut self.core) {
-            self.apply_primary(now, &namespace);
-        }
-        self.announcer.on_deadline(now.mono, crate::session::nodes::live_nodes, &mut self.core, &mut self.out);
-        self.listeners.on_deadline(now.mono, &mut self.core, &mut self.out);
-        self.inventories.on_deadline(now, &mut self.core, &mut self.out);
-        self.primaries.roll_back_overdue(now, &self.core, &mut self.out);
-        self.with_failover(now, Failover::on_deadline);
-        let RouterUsers { router, primaries, deletions, barriers, .. } = &mut self.split(now);
-        if deletions.next_deadline().is_some_and(|due| due <= now.mono) {
-            primaries.start(router); // A deletion may load a topic before any input has started the tracking.
-            deletions.on_deadline(router);
-        }
-        barriers.on_deadline(router);
-    }
-
     pub(super) fn with_failover(&mut self, now: Now, act: impl FnOnce(&mut Failover, &mut FailoverEnv<'_>)) {
         let Self { failover, core, out, barriers, inventories, policy_sync, .. } = self;
         act(failover, &mut FailoverEnv { now, core, out, barriers, inventories, policy_sync });
@@ -150,7 +126,7 @@ impl Broker {
         }
     }
 
-    fn apply_primary(&mut self, now: Now, namespace: &NamespaceName) {
+    pub(super) fn apply_primary(&mut self, now: Now, namespace: &NamespaceName) {
         self.apply_primaries(now, &[namespace.clone()].into());
     }
 

@@ -77,14 +77,16 @@ impl Broker {
     pub(super) fn update_offload_conditions(&mut self, now: Now) {
         let wants_objects =
             |topic: &topic::Topic| topic.path.log.settings().policies.storage_class == tenancy::StorageClass::Object;
-        if self.maintenance.offload.update_object_class(&self.core)
-            && self.topics.by_slot.values().any(|topic| wants_objects(topic))
-        {
+        let has_class_changed = self.maintenance.offload.update_object_class(&self.core);
+        if has_class_changed && self.topics.by_slot.values().any(|topic| wants_objects(topic)) {
             self.handle_policy_change(now, TopicScope::Region);
             self.settle(now);
         }
+
         let Some(alarm) = self.maintenance.offload.update(&mut self.core) else { return };
-        alarm.into_iter().for_each(|text| self.out.alarm(text.to_owned()));
+        if let Some(text) = alarm {
+            self.out.alarm(text.to_owned());
+        }
         self.topics.sweep.schedule(now.mono);
         self.maintenance.loader.begin_by(now.mono + START_DELAY);
         self.handle_policy_change(now, TopicScope::Region);

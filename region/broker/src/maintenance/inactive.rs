@@ -37,7 +37,7 @@ pub(crate) struct InactiveCleanup {
 }
 
 impl InactiveCleanup {
-    pub(super) fn next_deadline(&self, idle: &IdleTracker) -> Option<Mono> {
+    pub(crate) fn next_deadline(&self, idle: &IdleTracker) -> Option<Mono> {
         idle.next_deadline().map(|due| due.max(self.paused_until))
     }
 

@@ -76,7 +76,7 @@ fn may_have_work(namespace: &NamespaceName, core: &BrokerContext) -> bool {
 }
 
 impl BackgroundLoader {
-    pub(super) fn next_deadline(&self) -> Option<Mono> {
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
         self.round.as_ref().map(|round| round.due).or(self.next)
     }
 

@@ -6,7 +6,7 @@
 
 use crate::router::TopicRouter;
 use api::admin_command::PrimaryStats;
-use base::{Mono, NamespaceName, Now, earliest};
+use base::{Mono, NamespaceName, Now};
 use context::BrokerContext;
 use context::outbox::Outbox;
 use context::primary::{CONFIRM_TIMEOUT, Routing};
@@ -33,8 +33,14 @@ pub(crate) struct PrimaryState {
 }
 
 impl PrimaryState {
-    pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        earliest(self.confirm_by, self.switchovers.values().min().copied())
+    /// When to call [`Self::take_timed_out`].
+    pub(crate) fn confirmation_deadline(&self) -> Option<Mono> {
+        self.confirm_by
+    }
+
+    /// When to call [`Self::roll_back_overdue`].
+    pub(crate) fn rollback_deadline(&self) -> Option<Mono> {
+        self.switchovers.values().min().copied()
     }
 
     /// Begins tracking on the first call, after the initial metadata is loaded; later calls do nothing.

@@ -3,6 +3,8 @@
 //! **Invariants**
 //! - I1  a connection that is closing has no watchers and no layout sessions once the current input has been handled.
 
+mod checks;
+
 use crate::ownership::check::{HeldRequest, OwnershipCheck};
 use crate::registrar::Registered;
 use crate::session::authentication::Authentication;
@@ -325,37 +327,15 @@ impl Clients {
 
     // ---- timers ----
 
-    pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        let checks = earliest(self.rechecks.next_deadline(), self.liveness.next_deadline());
-        let checks = earliest(checks, earliest(self.services.next_deadline(), self.users.next_deadline()));
-        let lookups = earliest(self.lookups.parked.next_deadline(), self.layouts.next_deadline());
-        let queries = earliest(self.listings.next_deadline(), self.schema_queries.next_deadline());
-        let queries = earliest(queries, self.transactions.next_deadline());
-        earliest(earliest(checks, self.handles.next_deadline()), earliest(lookups, queries))
-    }
-
     /// The periodic check of all connections.
     pub(crate) fn check_sessions(&mut self, env: &mut SessionEnv<'_>) {
         self.handles.expire(env.now.mono);
         Authentication::check_sessions(&mut self.rechecks, env);
     }
 
-    /// Continues schema checks, answers overdue schema requests, runs due permission and liveness checks, and updates watchers.
-    pub(crate) fn run_due_checks(&mut self, env: &mut SessionEnv<'_>) {
-        for registered in env.schemas.on_deadline(env.now, env.router.core, env.router.out) {
-            self.resume_after_schema(Some(registered), env);
-        }
-        self.schema_queries.finish_schema_queries(None, env);
-        self.transactions.retry(env);
-        if self.users.on_deadline(env.now, env.router.core, env.router.out) {
-            self.rechecks.recheck_affected(&RevocationScope { tokens: true, ..Default::default() }, &self.handles, env);
-        }
-        self.rechecks.run_rechecks(&self.handles, env);
-        self.liveness.close_unresponsive(&mut self.handles, env);
-        env.resume_throttled_roles();
-        self.release_closing(env.sessions);
-        env.router.out.work.begin_step();
-        self.listings.notify_watchers(env);
+    /// When to call [`Self::continue_queries`].
+    pub(crate) fn queries_deadline(&self) -> Option<Mono> {
+        earliest(self.layouts.next_deadline(), self.listings.queue_deadline())
     }
 
     /// Continues layouts and listings, each with a work budget of its own.

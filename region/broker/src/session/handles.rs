@@ -16,7 +16,7 @@ use crate::session::handles::teardown::Teardown;
 use api::client::HANDLES_MAX;
 use api::event::{BrokerError, ErrorCode};
 use api::io::ConnId;
-use base::{Mono, OwnerId, TopicName, earliest};
+use base::{Mono, OwnerId, TopicName};
 use std::collections::BTreeMap;
 use tenancy::Resource;
 use tenancy::accounts::{Charge, MemoryKind};
@@ -119,7 +119,8 @@ impl Handles {
         self.consumers.expire_redirected(now);
     }
 
-    pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        earliest(self.teardown.next_deadline(), self.producers.throttled.next_deadline())
+    /// When to call [`Self::continue_teardown`].
+    pub(crate) fn teardown_deadline(&self) -> Option<Mono> {
+        self.teardown.next_deadline()
     }
 }

@@ -16,7 +16,7 @@ use crate::session::listing::watchers::Watchers;
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::io::ConnId;
 use api::request::{ListNamespaceRequest, ListTopicsRequest, WatchTopicsRequest};
-use base::{Domain, Mono, NamespaceName, TopicName, earliest};
+use base::{Domain, Mono, NamespaceName, TopicName};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use tenancy::{Object, Operation};
@@ -151,8 +151,14 @@ pub(crate) struct Listings {
 }
 
 impl Listings {
-    pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        earliest(self.queue.next_deadline(), self.watchers.next_deadline())
+    /// When to continue the listings that are in progress.
+    pub(crate) fn queue_deadline(&self) -> Option<Mono> {
+        self.queue.next_deadline()
+    }
+
+    /// When to notify the watchers.
+    pub(crate) fn watchers_deadline(&self) -> Option<Mono> {
+        self.watchers.next_deadline()
     }
 
     pub(crate) fn list_matching_topics(&mut self, conn: ConnId, request: ListTopicsRequest, env: &mut SessionEnv<'_>) {

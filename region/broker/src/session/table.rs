@@ -11,7 +11,7 @@ use api::event::BrokerError;
 use api::io::ConnId;
 use api::protocol::WireProtocol;
 use auth::{AuditCaller, InternalIdentity};
-use base::{Mono, Now, TenantName, TopicName, earliest};
+use base::{Mono, Now, TenantName, TopicName};
 use context::BrokerOptions;
 use context::scheduling::SchedulingClass;
 use std::collections::{BTreeMap, BTreeSet};
@@ -206,14 +206,9 @@ impl Sessions {
         self.by_conn.remove(conn).inspect(|session| self.charged -= usize::from(session.memory.is_some()))
     }
 
-    pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        let housekeeping = if self.by_conn.is_empty() { None } else { Some(self.housekeeping) };
-        earliest(housekeeping, self.delayed_errors.next_deadline())
-    }
-
-    /// Whether the periodic check of all connections is due.
-    pub(crate) fn are_due(&self, now: Now) -> bool {
-        !self.by_conn.is_empty() && self.housekeeping <= now.mono
+    /// When the periodic check of all connections is due.
+    pub(crate) fn housekeeping_deadline(&self) -> Option<Mono> {
+        if self.by_conn.is_empty() { None } else { Some(self.housekeeping) }
     }
 
     /// Counts a producer or consumer for the tenant of its topic.

@@ -186,7 +186,8 @@ impl RolePools {
         is_paid
     }
 
-    pub(super) fn next_wakeup(&self) -> Option<Mono> {
+    /// When to call [`Self::take_wakeup`].
+    pub fn next_wakeup(&self) -> Option<Mono> {
         self.wakeups.first().map(|(at, _)| *at)
     }
 

@@ -40,7 +40,7 @@ fn a_topic_is_loaded_for_a_policy_of_its_own_also_after_an_unload_and_not_withou
     let mut broker = fixture(|_| ());
     publish(&mut broker, 10);
     broker.restart();
-    assert_eq!(broker.broker.maintenance.next_deadline(&broker.broker.topics), None, "loader I2");
+    assert_eq!(broker.broker.maintenance_deadline(), None, "loader I2");
     broker.put(keys::topic_policies_key(&topic()), &json!({ "policies": { "messageTtlS": 30 } }));
     broker.advance(3 * SECOND);
     assert!(!broker.broker.is_idle());
@@ -126,10 +126,7 @@ fn a_change_reaches_many_topics_in_steps_and_a_requested_one_at_once() {
     assert_eq!(broker.lines(2), ["error 7 ProducerBusy"], "refresh I2");
     broker.set_policies(|policies| policies.max_producers_per_topic = Some(2));
     broker.advance(std::time::Duration::ZERO);
-    assert_eq!(
-        (refreshed(&broker, 2), broker.broker.maintenance.next_deadline(&broker.broker.topics)),
-        (2 * REFRESHED_MAX + 1, None)
-    );
+    assert_eq!((refreshed(&broker, 2), broker.broker.maintenance_deadline()), (2 * REFRESHED_MAX + 1, None));
 }
 
 #[test]
