@@ -44,7 +44,7 @@ pub(crate) enum ShardInput {
     Frames {
         conn: ConnId,
         frames: Vec<RawFrame>,
-        /// Released once the node has handled the frames, which limits how far a reader can run ahead of a pause.
+        /// Released when the node starts to handle the frames, which limits how far a reader can run ahead of a pause.
         permit: OwnedSemaphorePermit,
     },
     ApiClientOpened {

@@ -90,6 +90,7 @@ pub(crate) struct Shard {
     outputs: Vec<Output>,
     /// The current batch's outgoing data, by connection.
     sends: FixedMap<ConnId, Vec<Outgoing>>,
+    /// The keys of `sends`, in the order of their first data.
     touched: Vec<ConnId>,
     /// Bytes written inline, reported to the node after the batch.
     written: Vec<(ConnId, u64)>,
@@ -148,52 +149,77 @@ impl Shard {
         self.meter.load()
     }
 
-    /// Runs until a shutdown is complete.
+    /// Runs until a shutdown is complete. Returns the disks, if this shard has them.
     pub(crate) async fn run(mut self, mut inputs: mpsc::Receiver<ShardInput>) -> Option<Disks> {
         let mut batch = Vec::with_capacity(BATCH_MAX);
-        let threads = Handle::current().metrics();
+        let runtime = Handle::current().metrics();
         let mut timer = DeadlineTimer::new(self.executors.clock);
+
+        // Startup has left effects.
         self.execute();
         loop {
+            // The wait below belongs to no step, so no tenant is charged for it.
             self.switch_step(None);
             self.siblings.set_active(self.node.is_active());
+
             let deadline = self.node.next_deadline();
             let has_work = !self.written.is_empty() || !self.fair_queue.is_empty();
             let is_due = has_work || deadline.is_some_and(|at| at <= self.executors.clock.mono());
             if is_due || !inputs.is_empty() {
-                tokio::task::yield_now().await; // Let the connections on this thread run.
+                // The `select!` will not wait, so the connections on this thread get their turn here.
+                tokio::task::yield_now().await;
             }
             tokio::select! {
+                // Inputs come first: the rest of the iteration does the other work, whichever branch is taken.
                 biased;
+                // While the fair queue is full, inputs stay in the channel, which holds their senders back.
                 count = inputs.recv_many(&mut batch, BATCH_MAX), if !self.fair_queue.is_full() => {
                     if count == 0 {
-                        return self.device;
+                        return self.device; // Every sender is gone.
                     }
                 }
                 () = std::future::ready(()), if is_due => (),
                 () = timer.wait(deadline) => (),
             }
             self.handle_batch(&mut batch);
+
             let now = self.switch_step(Some(Step::internal("timers")));
-            let worked = threads.worker_total_busy_duration(0);
-            self.meter.record(Duration::from_nanos(now.mono.0), worked);
-            self.metrics.busy_seconds.set(worked.as_secs_f64());
-            self.metrics.zones.sample(&self.node, self.executors.peers.as_ref().map(|peers| &peers.0));
-            self.metrics.connections.set((self.write_buffers.len() + self.inboxes.count()) as f64);
-            self.metrics.queued_inputs.set((inputs.len() + self.fair_queue.len()) as f64);
+            self.record_load(now, runtime.worker_total_busy_duration(0), inputs.len());
+            // The batch may have moved the deadline.
             if self.node.next_deadline().is_some_and(|at| at <= now.mono) {
                 self.node.on_deadline(now, &mut self.outputs);
             }
             self.execute();
-            for (conn, bytes) in std::mem::take(&mut self.written) {
-                let now = self.switch_step(Some(Step::written(conn)));
-                self.node.handle(now, Input::Client(ClientInput::Written { conn, bytes }), &mut self.outputs);
-            }
+
+            // Written bytes open the connections' windows, so the node dispatches more. What that writes is reported in the next
+            // iteration, so that a fast consumer cannot keep the thread from its inputs.
+            self.report_written();
             self.execute();
-            if self.stopping && self.siblings.may_exit(self.node.is_idle()) {
-                self.inboxes.close_all("the server is stopping: connect again");
-                return self.device;
+
+            if self.stopping {
+                self.siblings.set_idle(self.node.is_idle());
+                if self.siblings.may_exit() {
+                    self.inboxes.close_all("the server is stopping: connect again");
+                    return self.device;
+                }
             }
+        }
+    }
+
+    /// `worked` is the thread's total busy time, and `in_channel` the number of inputs that it has not received yet.
+    fn record_load(&mut self, now: Now, worked: Duration, in_channel: usize) {
+        self.meter.record(Duration::from_nanos(now.mono.0), worked);
+        self.metrics.busy_seconds.set(worked.as_secs_f64());
+        self.metrics.zones.sample(&self.node, self.executors.peers.as_ref().map(|peers| &peers.0));
+        self.metrics.connections.set((self.write_buffers.len() + self.inboxes.count()) as f64);
+        self.metrics.queued_inputs.set((in_channel + self.fair_queue.len()) as f64);
+    }
+
+    /// Tells the node how many bytes were written inline to each connection.
+    fn report_written(&mut self) {
+        for (conn, bytes) in std::mem::take(&mut self.written) {
+            let now = self.switch_step(Some(Step::written(conn)));
+            self.node.handle(now, Input::Client(ClientInput::Written { conn, bytes }), &mut self.outputs);
         }
     }
 
@@ -213,9 +239,12 @@ impl Shard {
         if let Some(slow) = self.steps.switch(now.mono, next) {
             slow.log(self.node.broker(), topic.as_ref());
         }
+
         let Some((conn, used)) = self.steps.ended.take() else { return (now, Duration::ZERO) };
         self.node.charge_cpu(now, CpuCharge::Step(conn, used));
-        conn.into_iter().for_each(|conn| self.settle_task(now, conn));
+        if let Some(conn) = conn {
+            self.settle_task(now, conn);
+        }
         (now, used)
     }
 
@@ -225,34 +254,47 @@ impl Shard {
     }
 
     fn handle_batch(&mut self, batch: &mut Vec<ShardInput>) {
-        while self.id.shard_index() == 0
-            && let Some(node) = self.executors.peers.as_ref().and_then(|(_, active)| active.pop())
-        {
-            self.handle_input(ShardInput::Node(Input::PeerActivity { node }));
+        // Only shard 0 has the controller, which decides whether a node is alive.
+        if self.id.shard_index() == 0 {
+            while let Some(node) = self.next_active_peer() {
+                self.handle_input(ShardInput::Node(Input::PeerActivity { node }));
+            }
         }
+
+        // A single tenant needs no scheduling. But no input may overtake one of its connection that is still queued.
         let is_fair = !self.fair_queue.is_empty() || self.node.broker().is_shared(self.executors.clock.mono());
         for input in batch.drain(..) {
-            let share_of = |conn| self.node.broker().share_of_connection(conn);
-            if let Some(input) = if is_fair { self.fair_queue.offer(input, share_of) } else { Some(input) } {
+            let unqueued = if is_fair {
+                self.fair_queue.offer(input, |conn| self.node.broker().share_of_connection(conn))
+            } else {
+                Some(input)
+            };
+            if let Some(input) = unqueued {
                 self.handle_input(input);
             }
         }
         self.handle_bookie_responses();
+
         if is_fair {
             self.run_time_slice();
         }
     }
 
+    fn next_active_peer(&self) -> Option<NodeId> {
+        let (_, active) = self.executors.peers.as_ref()?;
+        active.pop()
+    }
+
+    /// Handles queued inputs in the tenants' turns, for about [`SLICE`].
     fn run_time_slice(&mut self) {
-        let mut before = self.executors.clock.mono();
-        let end = before + SLICE;
-        while before < end
-            && let Some((class, input)) = self.fair_queue.pop()
-        {
+        let end = self.executors.clock.mono() + SLICE;
+        while let Some((class, input)) = self.fair_queue.pop() {
             self.handle_input(input);
-            let (after, used) = self.measure_step(None);
+            let (now, used) = self.measure_step(None);
             self.fair_queue.charge(class, used);
-            before = after.mono;
+            if now.mono >= end {
+                break;
+            }
         }
     }
 
@@ -266,50 +308,67 @@ impl Shard {
 
     fn handle_input(&mut self, input: ShardInput) {
         if let ShardInput::Peer(Input::PeerResponse { from, response }, _) = input {
-            return self.bookie_responses.push((from, response));
+            self.bookie_responses.push((from, response));
+            return;
         }
+        // The collected responses arrived before this input.
         self.handle_bookie_responses();
+
         let now = self.switch_step(Some(Step::of(&input, self.node.broker())));
-        let input = match input {
-            ShardInput::Node(Input::MetaEvents(events)) if self.id.shard_index() == 0 => {
-                self.executors.audit.follow_tenants(&events);
-                Input::MetaEvents(events)
+        match input {
+            ShardInput::Node(input) => {
+                // All shards get the same events, and share one audit log.
+                if let Input::MetaEvents(events) = &input
+                    && self.id.shard_index() == 0
+                {
+                    self.executors.audit.follow_tenants(events);
+                }
+                self.feed(now, input);
             }
-            ShardInput::Node(input) => input,
-            ShardInput::Region(input, _permit) => return self.node.handle(now, input, &mut self.outputs),
-            ShardInput::Peer(input, _permit) => return self.node.handle(now, input, &mut self.outputs),
+            ShardInput::Region(input, _permit) => self.feed(now, input),
+            ShardInput::Peer(input, _permit) => self.feed(now, input),
             ShardInput::ConnOpened { conn, info, write_buffer } => {
                 self.write_buffers.insert(conn, write_buffer);
-                Input::Client(ClientInput::Opened { conn, info })
+                self.feed(now, Input::Client(ClientInput::Opened { conn, info }));
             }
-            ShardInput::Frames { conn, frames, permit: _permit } => Input::Client(ClientInput::Frames { conn, frames }),
-            ShardInput::ApiClientOpened { conn, info, inbox } => self.inboxes.open(conn, info, inbox),
-            ShardInput::RemoteOpened { id, owner } => self.inboxes.open_remote(id, owner),
+            ShardInput::Frames { conn, frames, permit } => {
+                drop(permit);
+                self.feed(now, Input::Client(ClientInput::Frames { conn, frames }));
+            }
+            ShardInput::ApiClientOpened { conn, info, inbox } => {
+                let opened = self.inboxes.open(conn, info, inbox);
+                self.feed(now, opened);
+            }
+            ShardInput::RemoteOpened { id, owner } => {
+                let opened = self.inboxes.open_remote(id, owner);
+                self.feed(now, opened);
+            }
             ShardInput::Requests { conn, requests } => {
-                let handle = |input| self.node.handle(now, input, &mut self.outputs);
-                return ShardCall::for_each_input(conn, requests, handle);
+                ShardCall::for_each_input(conn, requests, |input| self.feed(now, input));
             }
             ShardInput::JobDone(done, charge) => {
-                charge.into_iter().for_each(|charge| self.node.charge_cpu(now, charge));
-                Input::JobDone(done)
+                if let Some(charge) = charge {
+                    self.node.charge_cpu(now, charge);
+                }
+                self.feed(now, Input::JobDone(done));
             }
             ShardInput::ConnClosed { conn } => {
+                // The task's CPU time can be charged only while the broker knows the connection's tenant.
                 self.settle_task(now, conn);
                 self.write_buffers.remove(&conn);
-                self.inboxes.close(conn)
+                let closed = self.inboxes.close(conn);
+                self.feed(now, closed);
             }
             ShardInput::Http { request, reply } => {
                 self.http_ids += 1;
                 let id = HttpId(self.http_ids);
                 self.replies.insert(id, reply);
-                Input::Http { id, request }
+                self.feed(now, Input::Http { id, request });
             }
             ShardInput::Mailbox => {
-                return self
-                    .siblings
-                    .receive()
-                    .into_iter()
-                    .for_each(|input| self.handle_input(ShardInput::Node(input)));
+                for input in self.siblings.receive() {
+                    self.handle_input(ShardInput::Node(input));
+                }
             }
             ShardInput::Shutdown => {
                 // Handle earlier acknowledgements while their topics are still open.
@@ -317,9 +376,13 @@ impl Shard {
                     self.handle_input(input);
                 }
                 self.stopping = true;
-                return self.node.begin_shutdown(self.executors.clock.now(), &mut self.outputs);
+                self.node.begin_shutdown(self.executors.clock.now(), &mut self.outputs);
             }
-        };
+        }
+    }
+
+    /// Passes an input to the node. Its outputs wait for [`Self::execute`].
+    fn feed(&mut self, now: Now, input: Input) {
         self.node.handle(now, input, &mut self.outputs);
     }
 
@@ -333,21 +396,27 @@ impl Shard {
             for output in outputs.drain(..) {
                 self.execute_one(output);
             }
+            // The node's reaction to a failed send has outputs too.
             let Some(unsent) = self.unsent.pop() else { break };
             let now = self.executors.clock.now();
             self.node.handle(now, unsent, &mut outputs);
         }
-        self.outputs = outputs;
+        self.outputs = outputs; // Keeps the allocation.
+
+        // Each disk, shard, node, task and connection gets all that the batch has for it at once, and so is woken only once.
         if let Some(device) = &mut self.device {
             device.submit_all(&mut self.disk_ops);
         }
         self.siblings.flush();
         self.flush_peers();
-        self.wakers.drain(..).for_each(Waker::wake);
+        for waker in self.wakers.drain(..) {
+            waker.wake();
+        }
         for conn in std::mem::take(&mut self.touched) {
             self.flush(conn);
             self.sends.remove(&conn);
         }
+        debug_assert!(self.sends.is_empty(), "`touched` lists every connection with outgoing data");
     }
 
     fn execute_one(&mut self, output: Output) {
@@ -381,7 +450,8 @@ impl Shard {
             Output::PeerRequest { to, request } => {
                 let mut chunks = Vec::new();
                 wire::bookie::encode_request(&request, &mut chunks);
-                if !self.send_to_node(to, FrameKind::BookieRequest, chunks) {
+                let is_queued = self.send_to_node(to, FrameKind::BookieRequest, chunks);
+                if !is_queued {
                     self.unsent.push(Input::PeerUnsent { to, id: request.id() });
                 }
             }
@@ -391,20 +461,7 @@ impl Shard {
                 // If this is lost, the requester retries or uses another replica.
                 self.send_to_node(to, FrameKind::BookieResponse, chunks);
             }
-            Output::ClusterFrame { to, frame } => {
-                let mut chunks = Vec::new();
-                wire::cluster::encode(&frame, &mut chunks);
-                // On failure, links detect the gap and rewind, admin requests are answered locally, and admin responses are lost.
-                if !self.send_to_node(to, FrameKind::Cluster, chunks) {
-                    match frame.split_lane().1 {
-                        ClusterFrame::AdminRequest { id, .. } => {
-                            self.unsent.push(Input::PeerUnsent { to, id: RequestId::new(ADMIN_OWNER, id) });
-                        }
-                        ClusterFrame::Outbound { to, frame, .. } => self.unsent.push(Input::RegionUnsent { to, frame }),
-                        _ => (),
-                    }
-                }
-            }
+            Output::ClusterFrame { to, frame } => self.send_cluster_frame(to, frame),
             Output::Store { id, request } => self.executors.store.submit(id, request, self.handle()),
             Output::Read(job) => self.execute_one(Output::Job(job.bind(Arc::clone(&self.executors.tenant_data)))),
             Output::Job(job) => {
@@ -414,7 +471,11 @@ impl Shard {
             Output::Alarm { text } => tracing::warn!("{text}"),
             Output::Log(record) => crate::debug_log::write(&record),
             Output::Audit(event) => self.executors.audit.write(event),
-            Output::Spans(spans) => self.executors.spans.as_ref().map_or((), |queue| queue.offer(spans)),
+            Output::Spans(spans) => {
+                if let Some(queue) = &self.executors.spans {
+                    queue.offer(spans);
+                }
+            }
             Output::Shard { to, message } => {
                 self.siblings.queue(to.shard_index(), Input::Shard { from: self.id, message })
             }
@@ -426,6 +487,7 @@ impl Shard {
         if let ClientEffect::Close { conn, reason } = &effect {
             tracing::debug!(conn = conn.0, "closing connection: {reason}");
         }
+        // The effects for tasks go to their inboxes. Only those for Pulsar's sockets and for hosts are left.
         let Some(effect) = self.inboxes.route(effect, |waker| self.wakers.push(waker)) else { return };
         match effect {
             ClientEffect::Send { conn, bytes } => {
@@ -438,11 +500,13 @@ impl Shard {
             ClientEffect::Emit { .. } => unreachable!("events are routed to inboxes"),
             ClientEffect::Authenticated { conn } => self.with_write_buffer(conn, WriteBuffer::set_authenticated),
             ClientEffect::Close { conn, .. } => {
+                // The client must get what this batch has sent before, such as the error.
                 self.flush(conn);
                 self.with_write_buffer(conn, WriteBuffer::close);
             }
             ClientEffect::StartHost { conn, spec } => {
-                self.executors.hosts.start(self.id.shard_index(), conn, *spec, self.inboxes.add_host(conn));
+                let inbox = self.inboxes.add_host(conn);
+                self.executors.hosts.start(self.id.shard_index(), conn, *spec, inbox);
             }
             ClientEffect::PauseReads { conn } => self.with_write_buffer(conn, WriteBuffer::pause),
             ClientEffect::ResumeReads { conn } => self.with_write_buffer(conn, WriteBuffer::resume),
@@ -463,6 +527,25 @@ impl Shard {
         });
     }
 
+    fn send_cluster_frame(&mut self, to: NodeId, frame: ClusterFrame) {
+        let mut chunks = Vec::new();
+        wire::cluster::encode(&frame, &mut chunks);
+        let is_queued = self.send_to_node(to, FrameKind::Cluster, chunks);
+        if is_queued {
+            return;
+        }
+
+        // Links detect the gap and rewind, admin requests are answered locally, and admin responses are lost.
+        let (_lane, frame) = frame.split_lane();
+        match frame {
+            ClusterFrame::AdminRequest { id, .. } => {
+                self.unsent.push(Input::PeerUnsent { to, id: RequestId::new(ADMIN_OWNER, id) });
+            }
+            ClusterFrame::Outbound { to, frame, .. } => self.unsent.push(Input::RegionUnsent { to, frame }),
+            _ => (),
+        }
+    }
+
     /// Returns whether the frame was queued.
     fn send_to_node(&mut self, to: NodeId, kind: FrameKind, chunks: Vec<Bytes>) -> bool {
         let Some((peers, _)) = &self.executors.peers else { return false };
@@ -481,14 +564,15 @@ impl Shard {
     }
 
     fn flush(&mut self, conn: ConnId) {
-        if let (Some(items), Some(write_buffer)) = (self.sends.get_mut(&conn), self.write_buffers.get(&conn)) {
-            if self.meter.load().is_busy() {
-                write_buffer.reclaim();
-            }
-            let bytes = write_buffer.push_all(items.drain(..));
-            if bytes > 0 {
-                self.written.push((conn, bytes));
-            }
+        let Some(items) = self.sends.get_mut(&conn) else { return };
+        let Some(write_buffer) = self.write_buffers.get(&conn) else { return };
+        // A busy thread leaves the writing to the pool (`load`).
+        if self.meter.load().is_busy() {
+            write_buffer.reclaim();
+        }
+        let bytes = write_buffer.push_all(items.drain(..));
+        if bytes > 0 {
+            self.written.push((conn, bytes));
         }
     }
 

@@ -73,17 +73,29 @@ impl Siblings {
     }
 
     pub(super) fn set_active(&mut self, is_active: bool) {
-        if std::mem::replace(&mut self.is_active, is_active) != is_active {
+        if self.is_active != is_active {
+            self.is_active = is_active;
             self.shards.set_active(self.index, is_active);
         }
     }
 
-    /// During a shutdown: whether every shard has been idle (I3).
-    pub(super) fn may_exit(&mut self, is_idle: bool) -> bool {
-        let finishes = is_idle && !std::mem::replace(&mut self.has_finished, true);
-        if finishes && self.running.fetch_sub(1, Ordering::SeqCst) == 1 {
-            (0..self.unsent.len()).for_each(|shard| self.notify(shard));
+    /// Called during a shutdown. A shard counts as finished from the first time that it is idle.
+    pub(super) fn set_idle(&mut self, is_idle: bool) {
+        if !is_idle || self.has_finished {
+            return;
         }
+        self.has_finished = true;
+        let was_last = self.running.fetch_sub(1, Ordering::SeqCst) == 1;
+        if was_last {
+            // The others may be waiting for an input.
+            for shard in 0..self.unsent.len() {
+                self.notify(shard);
+            }
+        }
+    }
+
+    /// Whether every shard has finished its shutdown (I3).
+    pub(super) fn may_exit(&self) -> bool {
         self.running.load(Ordering::SeqCst) == 0
     }
 
@@ -130,8 +142,11 @@ mod tests {
         let (shards, inputs) = ShardSet::channels(2);
         let mut siblings = Siblings::connect(&shards);
         for (shard, is_idle) in [(0, true), (0, true), (1, false)] {
-            assert!(!siblings[shard].may_exit(is_idle), "Siblings I3");
+            siblings[shard].set_idle(is_idle);
+            assert!(!siblings[shard].may_exit(), "Siblings I3");
         }
-        assert!(siblings[1].may_exit(true) && inputs[0].len() == 1 && siblings[0].may_exit(true));
+        siblings[1].set_idle(true);
+        assert!(siblings[1].may_exit() && siblings[0].may_exit());
+        assert_eq!(inputs[0].len(), 1);
     }
 }

@@ -116,58 +116,89 @@ pub(super) struct StepMonitor {
     metrics: Arc<ShardMetrics>,
     /// If it returns `None`, elapsed time is used.
     cpu_time: fn() -> Option<Duration>,
-    /// The last reading of the CPU time, and when the next one is due.
-    sample: (Option<Duration>, Mono),
+    /// The last reading of the CPU time.
+    sample: Option<Duration>,
+    sample_due: Mono,
     running: Option<(Mono, Step)>,
     /// The connection and the CPU time of the last step, until they are taken.
     pub(super) ended: Option<(Option<ConnId>, Duration)>,
     window_end: Mono,
-    /// In the previous window and in the current one.
-    longest: [Duration; 2],
+    /// The longest step of the previous window.
+    longest_before: Duration,
+    /// The longest step of the current window.
+    longest: Duration,
+    /// Slow steps logged in the current window.
     lines: u32,
     slow_total: u32,
 }
 
 impl StepMonitor {
     pub(super) fn new(metrics: Arc<ShardMetrics>, cpu_time: fn() -> Option<Duration>) -> Self {
-        let sample = (None, Mono(0));
-        let window_end = Mono(0);
-        let longest = [Duration::ZERO; 2];
-        Self { metrics, cpu_time, sample, running: None, ended: None, window_end, longest, lines: 0, slow_total: 0 }
+        Self {
+            metrics,
+            cpu_time,
+            sample: None,
+            sample_due: Mono(0),
+            running: None,
+            ended: None,
+            window_end: Mono(0),
+            longest_before: Duration::ZERO,
+            longest: Duration::ZERO,
+            lines: 0,
+            slow_total: 0,
+        }
     }
 
     /// Ends the running step, if any, and starts `next`. Returns the ended step if it is to be logged.
     pub(super) fn switch(&mut self, now: Mono, next: Option<Step>) -> Option<SlowStep> {
         if now >= self.window_end {
-            let previous = if now < self.window_end + WINDOW { self.longest[1] } else { Duration::ZERO };
-            self.longest = [previous, Duration::ZERO];
-            self.window_end = now + WINDOW;
-            self.lines = 0;
-            self.export();
+            self.begin_window(now);
         }
-        let before = self.sample.0;
-        if now >= self.sample.1 {
-            self.sample = ((self.cpu_time)(), now + SAMPLE_EVERY); // I1
+        let sample_before = self.sample;
+        if now >= self.sample_due {
+            self.sample = (self.cpu_time)();
+            self.sample_due = now + SAMPLE_EVERY; // I1
         }
-        let (start, step) = std::mem::replace(&mut self.running, next.map(|step| (now, step)))?;
+
+        let ended = self.running.take();
+        self.running = next.map(|step| (now, step));
+        let (start, step) = ended?;
+
         let elapsed = now.since(start);
-        // A step this long has outlasted the sampling interval, so the sample is fresh.
-        let used = self.sample.0.zip(before).filter(|_| elapsed >= SAMPLE_EVERY);
-        let cpu = used.map_or(elapsed, |(after, before)| elapsed.min(after.saturating_sub(before)));
-        self.ended = Some((if let Source::Connection(conn) = step.source { Some(conn) } else { None }, cpu));
-        if cpu > self.longest[1] || cpu > SLOW {
-            self.longest[1] = self.longest[1].max(cpu);
-            self.slow_total = self.slow_total.saturating_add(u32::from(cpu > SLOW));
+        let cpu = match (sample_before, self.sample) {
+            // A step this long has outlasted the sampling interval, so the sample is fresh.
+            (Some(before), Some(after)) if elapsed >= SAMPLE_EVERY => elapsed.min(after.saturating_sub(before)),
+            _ => elapsed,
+        };
+        let conn = if let Source::Connection(conn) = step.source { Some(conn) } else { None };
+        self.ended = Some((conn, cpu));
+
+        let is_slow = cpu > SLOW;
+        if is_slow {
+            self.slow_total = self.slow_total.saturating_add(1);
+        }
+        if is_slow || cpu > self.longest {
+            self.longest = self.longest.max(cpu);
             self.export();
         }
-        (cpu > SLOW && self.lines < LINES_MAX).then(|| {
-            self.lines += 1; // I2
-            SlowStep { step, cpu }
-        })
+        if !is_slow || self.lines >= LINES_MAX {
+            return None; // I2
+        }
+        self.lines += 1;
+        Some(SlowStep { step, cpu })
+    }
+
+    fn begin_window(&mut self, now: Mono) {
+        let has_skipped_a_window = now >= self.window_end + WINDOW;
+        self.longest_before = if has_skipped_a_window { Duration::ZERO } else { self.longest };
+        self.longest = Duration::ZERO;
+        self.window_end = now + WINDOW;
+        self.lines = 0;
+        self.export();
     }
 
     fn export(&self) {
-        self.metrics.longest_step_seconds.set(self.longest[0].max(self.longest[1]).as_secs_f64());
+        self.metrics.longest_step_seconds.set(self.longest_before.max(self.longest).as_secs_f64());
         self.metrics.slow_steps.set(f64::from(self.slow_total));
     }
 }
