@@ -11,6 +11,7 @@ mod shards;
 mod storage;
 mod supervisor;
 
+use crate::audit::AuditThread;
 use crate::boot_error::{BootError, io_error};
 use crate::certificates::Certificates;
 use crate::clock::Clock;
@@ -27,11 +28,11 @@ use crate::lock::DataLock;
 use crate::metrics::{ServerMetrics, metadata, saturation, volume};
 use crate::node_handle::ShardInput;
 use crate::node_identity::random_cookie;
-use crate::protocols::HandlerContext;
+use crate::protocols::{HandlerContext, ShardAccess};
 use crate::shard_set::ShardSet;
 use crate::urls::Urls;
 use crate::view_sync::ViewSync;
-use crate::watch::{ResponseQueue, feed_snapshot, watch};
+use crate::watch::{NodeWatchers, ResponseQueue, feed_snapshot, watch};
 use crate::{cluster, geo, memory, task, tiered};
 use base::{RegionId, RegionName};
 use executors::{Background, Parts};
@@ -51,6 +52,9 @@ use tokio::runtime::{Handle, Runtime};
 
 const STANDALONE: LocalNode =
     LocalNode { node: STANDALONE_NODE, incarnation: 0, shared: false, role: membership::NodeRole::All };
+
+/// How long a shutdown waits for the shards to close their topics, and for the audit log.
+const CLOSE_TIME_MAX: Duration = Duration::from_secs(8);
 
 /// A running server.
 #[derive(Debug)]
@@ -92,83 +96,133 @@ impl Server {
     /// # Errors
     /// [`BootError`] with its exit code.
     pub fn start_with(mut config: ServerConfig, pages: Option<Arc<dyn Pages>>) -> Result<Self, BootError> {
+        // 1. Configuration. These checks come before the data directory is created or changed.
         config.check()?;
         let secrets = shards::load_secrets(&config)?;
         let issuer_client = IssuerClient::of(&config)?;
         let offload = tiered::configure(&config)?;
-        let worker = supervisor::binary(&config)?;
-        let (_lock, dir_state) = lock_data_dir(&config)?;
+        let worker_binary = supervisor::binary(&config)?;
+
+        // 2. The data directory. The lock is declared before all that uses the directory, so a failed start releases it last.
+        let (lock, dir_state) = lock_data_dir(&config)?;
+
+        // 3. Addresses. The certificate names the host, so the host is resolved first. The ports are bound now and served last: a port
+        // that is in use fails the start before the node joins its region, and the URLs need the numbers of freely chosen ports.
         let pool = io_threads(&config).map_err(io_error("start threads"))?;
         let name_detected = complete_config(&mut config, &pool)?;
-        // The certificate needs the host name resolved above.
         let mut certificates = Certificates::open(&config)?;
         let clock = Clock::start();
         let listeners = pool.block_on(Listeners::open(&config))?;
+
+        // 4. The message log. Its events wait in the channel of shard 0 until that thread starts. It opens before the metadata, so that
+        // a standalone node notices missing metadata before it creates any (`data_dir` I2).
         let (shards, inputs) = ShardSet::channels(secrets.len());
-        let node = shards.first();
-        let (device, log) = open_log(&config, dir_state, node.clone())?;
+        let (disks, logs) = open_log(&config, dir_state, shards.first().clone())?;
+
+        // 5. Identity and membership. The nodes of a region authenticate each other with the region's certificate.
         let identity = load_identity(&config)?;
         certificates.add_region(identity.clone(), config.region.clone(), identity_dir(&config));
         let seed = seed_of(clock.now().wall_ms, std::process::id());
-        let join = || pool.block_on(ClusterStartup::start(&config, &identity, random_cookie(), dir_state));
-        let mut startup = config.node.is_multi_node().then(join).transpose()?;
-        let mut storage = pool.block_on(open_metadata(&config, &identity, startup.as_mut()))?;
-        if startup.is_none() {
+        let mut cluster = None;
+        if config.node.is_multi_node() {
+            let joining = ClusterStartup::start(&config, &identity, random_cookie(), dir_state);
+            cluster = Some(pool.block_on(joining)?);
+        }
+
+        // 6. The metadata store. In a multi-node region it needs the node id and the peer connections, and waits for a leader.
+        let mut storage = pool.block_on(open_metadata(&config, &identity, cluster.as_mut()))?;
+        if cluster.is_none() {
             dir_state.check_log_present(&config, storage.ledgers.known.len())?;
         }
+        let meta = storage.meta.handle();
+
+        // 7. Registration. QUIC needs the region's number from the metadata, the node's record needs all its URLs, and the region's
+        // record is built from the nodes' records.
         let (geo, geo_events) = pool.block_on(async { open_quic(&config, storage.number, identity, seed) })?;
         let urls = Urls::of(&config, listeners.ports.clone(), geo.local_addr());
-        let meta = storage.meta.handle();
-        let registered = startup.as_mut().map(|startup| pool.block_on(startup.register(&meta, &config, &urls)));
-        let me = registered.transpose()?.unwrap_or(STANDALONE);
+        let me = match &mut cluster {
+            Some(cluster) => pool.block_on(cluster.register(&meta, &config, &urls))?,
+            None => STANDALONE,
+        };
         pool.block_on(records::publish_own_cluster(&meta, &config, &urls, me.shared, &mut storage.watch.items))?;
 
-        let clock_sync = pool.block_on(ClockSync::start(startup.as_ref()));
+        // 8. The state machines. A wrong clock would expire messages early, so the clocks are compared before any topic can load.
+        // Each shard gets the snapshot of the metadata as its first input.
+        let clock_sync = pool.block_on(ClockSync::start(cluster.as_ref()));
         let options = broker_options(&config, &urls, storage.number, me, offload.as_ref());
         let (brokers, accounts) =
-            shards::brokers(&config, &options, (secrets, storage.internal_key.as_ref()), name_detected, seed);
-        let bookie = disk_set(&config, me, log);
+            shards::brokers(&config, &options, secrets, storage.internal_key.as_ref(), name_detected, seed);
+        let bookie = disk_set(&config, me, logs);
         let mut nodes = shards::nodes(&config, clock.now(), brokers, bookie, &storage);
-        let clusters = feed_snapshot(&mut nodes, clock, &storage.watch);
-        geo.set_peers(&config.region, &clusters);
+        let regions = feed_snapshot(&mut nodes, clock, &storage.watch);
+        geo.set_peers(&config.region, &regions);
 
+        // 9. The shards' threads, after all that executes their effects.
         let (meta_responses, responses) = ResponseQueue::channel();
         let parts =
             Parts { clock, me, shards: shards.clone(), geo: geo.clone(), meta_responses, issuer_client, offload };
-        let (executors, renderer, background) = executors::start(&config, &pool, &storage, startup.as_ref(), parts)?;
+        let (executors, renderer, background) = executors::start(&config, &pool, &storage, cluster.as_ref(), parts)?;
         let metrics = renderer.metrics.clone();
-        let (threads, connections) = ShardThreads::spawn(nodes, inputs, &executors, device, &metrics)?;
-        task::spawn(pool.handle(), "quic-events", geo::forward_events(geo_events, node.clone(), metrics.clone()));
+        let (threads, connections) = ShardThreads::spawn(nodes, inputs, &executors, disks, &metrics)?;
+
+        // 10. The tasks that feed the shards: events of other regions, changes of the metadata, and events of other nodes.
+        let quic_events = geo::forward_events(geo_events, shards.first().clone(), metrics.clone());
+        task::spawn(pool.handle(), "quic-events", quic_events);
         task::spawn(pool.handle(), "clock-sync", clock_sync.run(metrics.clone()));
-        let contacts = startup.as_ref().map(|own| (own.address_book.clone(), me, format::roles_hook(&config.data)));
-        let view = watch(storage.watch, responses, shards.clone(), geo, config.region.clone(), clusters, contacts);
-        task::spawn(pool.handle(), "meta-watch", view);
-        let stamped = startup.as_ref().filter(|_| config.node.role.stores());
-        let stamps = stamped.map(|startup| Stamps::start(&meta, &config.data, startup, pool.handle()));
-        if let Some(startup) = startup {
-            spawn_cluster_tasks(startup, &config, &meta, &shards, &connections, pool.handle());
+        let watchers = cluster.as_ref().map(|cluster| NodeWatchers {
+            address_book: cluster.address_book.clone(),
+            me,
+            on_role: format::roles_hook(&config.data),
+        });
+        let changes = watch(storage.watch, responses, shards.clone(), geo, config.region.clone(), regions, watchers);
+        task::spawn(pool.handle(), "meta-watch", changes);
+
+        let mut stamps = None;
+        let mut view = ViewSync::default();
+        if let Some(cluster) = cluster {
+            // Stamps reveal a stale copy of a disk. A broker stores nothing, and joins as a new node at each start.
+            if config.node.role.stores() {
+                stamps = Some(Stamps::start(&meta, &config.data, &cluster, pool.handle()));
+            }
+            let handler = Arc::clone(&cluster.handler);
+            spawn_cluster_tasks(cluster, &config, &meta, &shards, &connections, pool.handle());
+
+            // While founders are missing, ledgers would get too few replicas. So clients and joining brokers wait for the voters.
+            pool.block_on(cluster::voters::wait_for_voters(&meta, config.node.seed_nodes.len()));
+            handler.set_ready();
+            view = ViewSync::start(meta.clone(), executors.meta_responses.clone(), pool.handle());
         }
-        let view = me.shared.then(|| ViewSync::start(meta.clone(), executors.meta_responses.clone(), pool.handle()));
-        let served = (&shards, connections, &listeners.ports[..], view.unwrap_or_default());
-        let context = HandlerContext::new(served, pool.handle(), pages, renderer, &background.hosts, &config);
+
+        // 11. Clients.
+        let access = ShardAccess { shards: &shards, connections, ports: &listeners.ports, view };
+        let context = HandlerContext::new(access, pool.handle(), pages, renderer, &background.hosts, &config);
         let mut shard_ports = listeners.serve(certificates.ports().as_ref(), &context);
         let ports = shard_ports.remove(0);
+
+        // 12. Monitors and reloads, and the worker, which is a client of the ports above.
         spawn_size_monitors(&config, &shards, accounts, &meta, &metrics, pool.handle());
-        // A pipe can be read only once.
-        if let Some((path, loaded)) =
-            config.auth.basic_file.clone().filter(|path| path.is_file()).zip(config.auth.basic_users.clone())
-        {
-            task::spawn(pool.handle(), "passwords", crate::passwords::watch(path, loaded, shards.clone()));
-        }
+        spawn_password_reload(&config, &shards, pool.handle());
         task::spawn(pool.handle(), "certificates", certificates.watch(clock, metrics));
-        let worker = worker.map(|binary| supervisor::command(binary, &config, &urls, me.node));
-        let worker = worker.map(|command| Supervisor::start(command, storage.internal_key, clock, pool.handle()));
-        let region = config.region;
-        let data = config.data;
-        let quic = urls.quic;
-        let meta = storage.meta;
-        let tasks = Tasks { worker, stamps };
-        Ok(Self { region, ports, quic, data, shard_ports, shards, threads, meta, pool, tasks, background, _lock })
+        let mut worker = None;
+        if let Some(binary) = worker_binary {
+            let command = supervisor::command(binary, &config, &urls, me.node);
+            worker = Some(Supervisor::start(command, storage.internal_key, clock, pool.handle()));
+        }
+
+        Ok(Self {
+            region: config.region,
+            ports,
+            quic: urls.quic,
+            data: config.data,
+            shard_ports,
+            shards,
+            threads,
+            meta: storage.meta,
+            pool,
+            tasks: Tasks { worker, stamps },
+            background,
+            _lock: lock,
+        })
     }
 
     /// The line that reports readiness; scripts wait for it.
@@ -180,32 +234,48 @@ impl Server {
         format!("ready region={}{ports} quic={} data={}", self.region, self.quic, self.data.display())
     }
 
-    /// Closes topics, flushes queued writes and stops the threads; waits at most 8 s, after the worker and the hosts have stopped.
+    /// Closes topics, flushes queued writes and stops the threads.
     pub fn stop(self) {
+        // The worker and the hosts of MQTT and AMQP are clients of the shards, and finish their writes while the topics are open.
         if let Some(worker) = self.tasks.worker {
             self.pool.block_on(worker.stop());
         }
         self.pool.block_on(self.background.hosts.stop());
-        self.shards.all().iter().for_each(|shard| shard.send_blocking(ShardInput::Shutdown));
-        let (done, finished) = std::sync::mpsc::sync_channel(1);
-        let threads = self.threads;
-        let audit = self.background.audit;
-        let waiter = std::thread::Builder::new().name("meridian-stop".to_owned()).spawn(move || {
-            threads.join();
-            audit.finish();
-            // The receiver is gone if the wait below timed out.
-            let _ = done.send(());
-        });
-        if waiter.is_ok() && finished.recv_timeout(Duration::from_secs(8)).is_err() {
-            tracing::warn!("topics did not close within 8 s; exiting anyway: no acknowledged data is lost");
+
+        for shard in self.shards.all() {
+            shard.send_blocking(ShardInput::Shutdown);
         }
+        wait_for_shards(self.threads, self.background.audit);
+
+        // The last stamp must follow the node's last acknowledgement.
         if let Some(stamps) = self.tasks.stamps {
             self.pool.block_on(stamps.finish());
         }
         self.background.last_spans.wait();
+
+        // Closing topics and the stamp write to the metadata store, and all of the above runs tasks on the pool.
         drop(self.meta);
         self.background.hosts.stop_threads();
         self.pool.shutdown_timeout(Duration::from_secs(1));
+    }
+}
+
+/// Waits at most [`CLOSE_TIME_MAX`]. Joining a thread has no timeout, so another thread does it.
+fn wait_for_shards(threads: ShardThreads, audit: AuditThread) {
+    let (done, finished) = std::sync::mpsc::sync_channel(1);
+    let waiter = std::thread::Builder::new().name("meridian-stop".to_owned()).spawn(move || {
+        threads.join();
+        // The shards write audit events until they exit.
+        audit.finish();
+        // The receiver is gone if the wait below timed out.
+        let _ = done.send(());
+    });
+    if waiter.is_err() {
+        return;
+    }
+    if finished.recv_timeout(CLOSE_TIME_MAX).is_err() {
+        let seconds = CLOSE_TIME_MAX.as_secs();
+        tracing::warn!("topics did not close within {seconds} s; exiting anyway: no acknowledged data is lost");
     }
 }
 
@@ -213,7 +283,19 @@ impl Server {
 fn complete_config(config: &mut ServerConfig, pool: &Runtime) -> Result<bool, ConfigError> {
     config.clamp_message_size();
     let name_detected = config.detect_host(pool);
-    config.check().map(|()| name_detected) // The seed node list must contain the resolved name.
+    // The seed node list must contain the resolved name.
+    config.check()?;
+    Ok(name_detected)
+}
+
+/// Spawns the task that reloads the password file when it changes.
+fn spawn_password_reload(config: &ServerConfig, shards: &ShardSet, pool: &Handle) {
+    let Some(path) = &config.auth.basic_file else { return };
+    let Some(loaded) = &config.auth.basic_users else { return };
+    // A pipe can be read only once.
+    if path.is_file() {
+        task::spawn(pool, "passwords", crate::passwords::watch(path.clone(), loaded.clone(), shards.clone()));
+    }
 }
 
 /// Spawns the tasks that watch the shards' load and traffic, and the size of the process, of the metadata and of the data volume.
@@ -233,7 +315,7 @@ fn spawn_size_monitors(
     volume::spawn(config, metrics, pool);
 }
 
-/// Spawns the background tasks of a multi-node region, and waits for its voters.
+/// Spawns the background tasks of a multi-node region.
 fn spawn_cluster_tasks(
     startup: ClusterStartup,
     config: &ServerConfig,
@@ -242,21 +324,19 @@ fn spawn_cluster_tasks(
     connections: &[ConnContext],
     pool: &Handle,
 ) {
+    // While it is not busy, the thread of shard 0 reads the peer connections that carry few, small frames.
     let ConnContext { thread, load, .. } = connections[0].clone();
     startup.endpoint.set_owner_thread(OwnerThread::new(thread, move || load.is_busy()));
-    let mut reporter = Some(meta.clone());
-    for (events, shard) in startup.events.into_iter().zip(connections) {
-        task::spawn(
-            &shard.thread,
-            "peer-events",
-            cluster::events::forward(events, shard.node.clone(), reporter.take()),
-        );
+
+    for (index, (events, shard)) in startup.events.into_iter().zip(connections).enumerate() {
+        // All shards learn of a change of connectivity, and one reports it to the metadata store.
+        let reporter = if index == 0 { Some(meta.clone()) } else { None };
+        task::spawn(&shard.thread, "peer-events", cluster::events::forward(events, shard.node.clone(), reporter));
     }
+
     task::spawn(pool, "leadership", cluster::events::forward_leadership(meta.clone(), shards.clone()));
     let grace = Duration::from_secs(config.node.voter_grace_s);
     task::spawn(pool, "voters", cluster::voters::manage_voters(meta.clone(), shards.clone(), grace, config.node.role));
-    pool.block_on(cluster::voters::wait_for_voters(meta, config.node.seed_nodes.len()));
-    startup.handler.set_ready();
 }
 
 /// The directory of the region's identity: the configured one that all nodes share, or one in the data directory.

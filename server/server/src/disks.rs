@@ -94,30 +94,38 @@ impl Disks {
         let listed = monitor.manifest().disks.clone();
         let mut starts = Vec::new();
         for (disk, lock) in listed.into_iter().zip(locks) {
-            let opened = lock.ok_or_else(|| "it is not there".to_owned());
-            let opened = opened.and_then(|lock| disks.open_next(monitor, &disk, lock, options));
+            let opened = match lock {
+                Some(lock) => disks.open_next(monitor, &disk, lock, options),
+                None => Err("it is not there".to_owned()),
+            };
             let id = disk.id;
             let path = disk.path.display().to_string();
-            let (slot, log) = opened.or_else(|reason| {
-                let mut text = format!("disk {id} at {path} cannot be used: {reason}; repair it");
-                text.extend(
-                    (disk.role == Role::Log).then(|| format!(", or replace it and start with --lost-disk {id}")),
-                );
-                if disk.state == DiskState::Active {
-                    return Err(BootError::Storage(text));
+            let (slot, log) = match opened {
+                Ok(opened) => opened,
+                Err(reason) => {
+                    let mut text = format!("disk {id} at {path} cannot be used: {reason}; repair it");
+                    if disk.role == Role::Log {
+                        text += &format!(", or replace it and start with --lost-disk {id}");
+                    }
+                    if disk.state == DiskState::Active {
+                        return Err(BootError::Storage(text));
+                    }
+                    tracing::error!("{text}");
+                    // A disk's id is its index, so it keeps an empty slot.
+                    (Slot::default(), None)
                 }
-                tracing::error!("{text}");
-                Ok((Slot::default(), None))
-            })?;
+            };
             disks.slots.push(slot);
             if disk.role == Role::Log {
                 starts.push(DiskStart { id, path, log, has_failed: disk.has_failed });
             }
         }
+
         let online: Vec<bool> = starts.iter().map(|disk| disk.log.is_some()).collect();
         if !online.contains(&true) {
             return Err(BootError::Storage("every log directory has failed: add one to [storage] log_dirs".to_owned()));
         }
+
         let is_damaged = starts.iter().flat_map(|disk| &disk.log).any(|log| !log.lost.is_empty());
         let recorded = monitor.update(|manifest| manifest.begin_run(&online, is_damaged));
         recorded.map_err(io_error(format!("write {MANIFEST_FILE}")))?;
@@ -134,19 +142,25 @@ impl Disks {
         options: &DiskOptions,
     ) -> Result<(Slot, Option<RecoveredLog>), String> {
         let at = self.slots.len();
+        monitor.stamp(at).map_err(|error| error.to_string())?;
+
         let mut slot = Slot::default();
         let mut log = None;
-        let [events, failures, stamps] = [monitor; 3].map(Arc::clone);
-        monitor.stamp(at).map_err(|error| error.to_string())?;
         if disk.role == Role::Log {
+            let events = Arc::clone(monitor);
+            let failures = Arc::clone(monitor);
             let opened = LogDevice::open(
                 &disk.path,
                 DiskOptions { trusts_page_cache: !disk.has_failed, ..options.clone() },
                 move |event| (events.notify)(DiskInput::Event { disk: DiskId(at), event }),
                 move |error| failures.fail(at, &error),
             );
-            (slot.device, log) = Some(opened.map_err(|error| error.to_string())?).unzip();
+            let (device, recovered) = opened.map_err(|error| error.to_string())?;
+            slot.device = Some(device);
+            log = Some(recovered);
         }
+
+        let stamps = Arc::clone(monitor);
         let (watcher, stopped) = sync_channel(0);
         let thread = Builder::new().name("disk-stamps".to_owned()).spawn(move || {
             stamps.watch(at, &stopped);
@@ -184,7 +198,11 @@ impl Disks {
     /// Closes failed disks, so that they can be unmounted, and lets the next start do without them.
     fn retire(&mut self, failed: Vec<DiskId>) {
         let Some(monitor) = self.monitor.clone() else { return };
-        let closed: Vec<Slot> = failed.iter().map(|disk| std::mem::take(&mut self.slots[disk.0])).collect();
+        let mut closed = Vec::new();
+        for disk in &failed {
+            closed.push(std::mem::take(&mut self.slots[disk.0]));
+        }
+        // Writing the manifest and closing a device can block, which the node thread must not.
         let thread = Builder::new().name("disk-retire".to_owned()).spawn(move || {
             match monitor.update(|manifest| manifest.retire(&failed)) {
                 Ok(()) => tracing::info!("the ledgers of lost disks are marked for repair"),
@@ -194,7 +212,10 @@ impl Disks {
             }
             drop(closed);
         });
-        self.threads.extend(thread.inspect_err(|error| tracing::warn!("cannot update {MANIFEST_FILE}: {error}")));
+        match thread {
+            Ok(thread) => self.threads.push(thread),
+            Err(error) => tracing::warn!("cannot update {MANIFEST_FILE}: {error}"),
+        }
     }
 
     /// Flushes the queues and stops the threads. Dropping does the same.

@@ -58,15 +58,24 @@ pub(crate) struct HandlerContext {
     has_authentication: bool,
 }
 
+/// How connections reach the shards. The lists are indexed by shard.
+pub(crate) struct ShardAccess<'a> {
+    pub shards: &'a ShardSet,
+    pub connections: Vec<ConnContext>,
+    pub ports: &'a [Ports],
+    pub view: ViewSync,
+}
+
 impl HandlerContext {
     pub(crate) fn new(
-        (shards, connections, ports, view): (&ShardSet, Vec<ConnContext>, &[Ports], ViewSync),
+        access: ShardAccess<'_>,
         pool: &Handle,
         pages: Option<Arc<dyn Pages>>,
         renderer: Renderer,
         hosts: &Arc<Hosts>,
         config: &ServerConfig,
     ) -> Self {
+        let ShardAccess { shards, connections, ports, view } = access;
         let node_ports = ports[0].clone();
         let ports =
             ports.iter().enumerate().flat_map(|(shard, ports)| ports.0.iter().map(move |port| (port.1.port(), shard)));

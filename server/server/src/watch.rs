@@ -25,7 +25,11 @@ const RESPONSES_MAX: usize = 1_024;
 /// Called for each record of a broker or a storage node.
 pub(crate) type RolesHook = Box<dyn Fn() + Send + Sync>;
 /// What follows the node records in a multi-node region.
-type NodeWatchers = (AddressBook, LocalNode, RolesHook);
+pub(crate) struct NodeWatchers {
+    pub address_book: AddressBook,
+    pub me: LocalNode,
+    pub on_role: RolesHook,
+}
 
 /// Metadata responses on their way to the node.
 pub(crate) struct ResponseQueue<R> {
@@ -79,6 +83,7 @@ impl Changes for Watch {
     }
 }
 
+/// Returns whether the key is the record of a region.
 fn apply_cluster_change(clusters: &mut BTreeMap<RegionName, ClusterData>, key: &str, value: Option<&[u8]>) -> bool {
     let Some(Key::Cluster(name)) = Key::parse(key) else { return false };
     match value.and_then(|value| serde_json::from_slice(value).ok()) {
@@ -89,7 +94,8 @@ fn apply_cluster_change(clusters: &mut BTreeMap<RegionName, ClusterData>, key: &
 }
 
 /// Applies a node record change. Exits if this node was removed, or another process has started with its id.
-fn apply_node_change((address_book, me, on_role): &NodeWatchers, key: &str, value: Option<&[u8]>) {
+fn apply_node_change(watchers: &NodeWatchers, key: &str, value: Option<&[u8]>) {
+    let NodeWatchers { address_book, me, on_role } = watchers;
     let node = match Key::parse(key) {
         Some(Key::Node(node)) => node,
         Some(Key::Alive(node)) if value.is_none() => {
@@ -118,6 +124,7 @@ fn apply_node_change((address_book, me, on_role): &NodeWatchers, key: &str, valu
     address_book.set(node, record.map(|record| record.peer_address));
 }
 
+/// Passes the snapshot to every shard, and returns the records of the regions in it.
 pub(crate) fn feed_snapshot(
     shards: &mut [(Node, Vec<node::Output>)],
     clock: Clock,
@@ -147,8 +154,9 @@ pub(crate) async fn watch(
 ) {
     if let Some(watchers) = &watchers {
         // Nodes that joined while this one was starting appear only in the snapshot.
-        let known = watch.items.iter();
-        known.for_each(|(key, found)| apply_node_change(watchers, key, Some(&found.value)));
+        for (key, found) in &watch.items {
+            apply_node_change(watchers, key, Some(&found.value));
+        }
     }
     watch.items = Vec::new(); // Free the snapshot, which has a record for every topic.
     loop {
@@ -161,13 +169,14 @@ pub(crate) async fn watch(
                 continue;
             }
             Next::Change(Ok(events)) => {
-                let changed = events.iter().fold(false, |changed, event| {
-                    apply_cluster_change(&mut clusters, &event.key, event.value.as_deref()) | changed
-                });
-                if let Some(watchers) = &watchers {
-                    events.iter().for_each(|event| apply_node_change(watchers, &event.key, event.value.as_deref()));
+                let mut regions_changed = false;
+                for event in &events {
+                    regions_changed |= apply_cluster_change(&mut clusters, &event.key, event.value.as_deref());
+                    if let Some(watchers) = &watchers {
+                        apply_node_change(watchers, &event.key, event.value.as_deref());
+                    }
                 }
-                if changed {
+                if regions_changed {
                     geo.set_peers(&own, &clusters);
                 }
                 shards.broadcast(events, Input::MetaEvents).await

@@ -53,21 +53,27 @@ pub(super) fn start(
     let meta = storage.meta.handle();
     let pool = runtime.handle().clone();
     let metrics = ServerMetrics::new(&config.region).with_process(clock, config.network_gbps);
-    let started = AuditLog::start(config, clock, &metrics);
-    let (audit, thread) = started.map_err(io_error("start the audit log: set [audit] folder, or enabled = false"))?;
+
+    let (audit, audit_thread) = AuditLog::start(config, clock, &metrics)
+        .map_err(io_error("start the audit log: set [audit] folder, or enabled = false"))?;
+    // Shard 0 passes on the later changes of tenants.
     audit.load_tenants(&storage.watch.items);
     let tenant_data = Arc::new(TenantReader(audit.clone(), metrics.clone()));
+
     let (spans, last_spans) = spans::start(config, me.node, &metrics, &pool);
-    let (store, _store) = tiered::start(offload, config, (me.node, me.peer_id()), (&meta, &metrics, &pool))?;
+    let (store, store_threads) = tiered::start(offload, config, (me.node, me.peer_id()), (&meta, &metrics, &pool))?;
+
     let hub = Hub::new(config.worker.is_enabled(), clock.now().wall_ms);
     let workers = Arc::new(WorkerCalls::new(hub, spans.as_ref().map(FunctionSpans::of)));
-    let hosts =
-        Hosts::new(config, (me.node, &shards, runtime), clock, (&metrics, &audit), storage.internal_key.clone());
-    let hosts = hosts.map_err(io_error("start threads"))?;
+
+    let internal_key = storage.internal_key.clone();
+    let hosts = Hosts::new(config, (me.node, &shards, runtime), clock, (&metrics, &audit), internal_key)
+        .map_err(io_error("start threads"))?;
     let issuers = Issuers::start(issuer_client, config, &pool, &shards);
     let peers = cluster.map(|cluster| (Arc::clone(&cluster.endpoint), cluster.active.clone()));
+
     let renderer = Renderer { metrics, store: store.clone(), workers };
-    let background = Background { audit: thread, last_spans, hosts: Arc::clone(&hosts), _store };
+    let background = Background { audit: audit_thread, last_spans, hosts: Arc::clone(&hosts), _store: store_threads };
     let executors = Executors {
         clock,
         meta,

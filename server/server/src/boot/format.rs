@@ -88,7 +88,7 @@ pub(super) fn update(data: &Path, data_format: u32) -> Result<(), BootError> {
         return Ok(());
     }
     let draft = path.with_extension("new");
-    match write(&draft, &current).and_then(|()| fs::rename(&draft, &path)).and_then(|()| files::sync_dir(data)) {
+    match replace(data, &draft, &current) {
         Err(error) if files::is_full(&error) && !is_raised => {
             // The temporary file may not exist.
             let _ = fs::remove_file(draft);
@@ -121,10 +121,15 @@ pub(super) fn roles_hook(data: &Path) -> crate::watch::RolesHook {
     })
 }
 
-fn write(path: &Path, contents: &FormatFile) -> io::Result<()> {
-    let mut file = File::create(path)?;
-    file.write_all((serde_json::to_string(contents)? + "\n").as_bytes())?;
-    file.sync_all()
+/// Replaces the file atomically and durably, by way of `draft`.
+fn replace(data: &Path, draft: &Path, contents: &FormatFile) -> io::Result<()> {
+    let text = serde_json::to_string(contents)? + "\n";
+    let mut file = File::create(draft)?;
+    file.write_all(text.as_bytes())?;
+    // Otherwise a crash could leave an empty file under the final name.
+    file.sync_all()?;
+    fs::rename(draft, data.join(FILE))?;
+    files::sync_dir(data)
 }
 
 #[cfg(test)]

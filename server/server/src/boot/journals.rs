@@ -28,15 +28,18 @@ pub(super) async fn guard(config: &ServerConfig, meta: &MetaHandle) -> Result<()
 }
 
 async fn raise_format(mut watch: Watch, data: PathBuf) {
-    if watch.items.is_empty() && watch.events.next().await.is_err() {
-        return; // The node is stopping.
+    if watch.items.is_empty() {
+        let first_journal = watch.events.next().await;
+        if first_journal.is_err() {
+            return; // The node is stopping.
+        }
     }
     drop(watch);
+
     loop {
         let data = data.clone();
-        let Some(Err(error)) = task::run_blocking(move || format::require(&data, format::JOURNALS)).await else {
-            return;
-        };
+        let outcome = task::run_blocking(move || format::require(&data, format::JOURNALS)).await;
+        let Some(Err(error)) = outcome else { return };
         tracing::warn!("cannot record data format {}; retrying: {error}", format::JOURNALS);
         tokio::time::sleep(RETRY_DELAY).await;
     }

@@ -38,13 +38,17 @@ struct BoundPort {
 impl BoundPort {
     async fn open(address: SocketAddr, spec: &'static PortSpec, shard: usize, flag: &str) -> Result<Self, BootError> {
         let purpose = spec.purpose;
-        let text =
+        let action =
             format!("listen on {address} for {purpose} ({flag}); is another server running? choose another port");
-        let bound = TcpListener::bind(address).await.and_then(|socket| {
-            rustix::net::listen(&socket, BACKLOG)?;
-            Ok(Self { address: socket.local_addr()?, socket, spec, shard, listener: None })
-        });
-        bound.map_err(io_error(text))
+        Self::bind(address, spec, shard).await.map_err(io_error(action))
+    }
+
+    async fn bind(address: SocketAddr, spec: &'static PortSpec, shard: usize) -> std::io::Result<Self> {
+        let socket = TcpListener::bind(address).await?;
+        // The socket already listens, with a shorter backlog.
+        rustix::net::listen(&socket, BACKLOG)?;
+        let address = socket.local_addr()?;
+        Ok(Self { socket, address, spec, shard, listener: None })
     }
 }
 
@@ -54,21 +58,22 @@ impl Listeners {
     /// # Errors
     /// Names the port that is in use, and its flag.
     pub(super) async fn open(config: &ServerConfig) -> Result<Self, BootError> {
-        let mut sockets = Vec::new();
-        let mut ports = vec![Ports(Vec::new()); config.resources().shards];
+        let shard_count = config.resources().shards;
         let mut wanted: Vec<_> = enabled_ports(config).map(|(port, number)| (0, port, number, port.flag)).collect();
-        for shard in 1..ports.len() {
-            wanted.extend(
-                shard_ports(config, shard)?
-                    .into_iter()
-                    .map(|(port, number)| (shard, port, number, SHARD_PORTS_SETTING)),
-            );
+        for shard in 1..shard_count {
+            for (port, number) in shard_ports(config, shard)? {
+                wanted.push((shard, port, number, SHARD_PORTS_SETTING));
+            }
         }
-        // First, so that a free port that is picked below is none of them.
+
+        // The ports of advertised listeners come first, so that a free port that is picked below is none of them.
+        let mut sockets = Vec::new();
         for (address, port) in config.bound_listeners() {
             let bound = BoundPort::open(address, port.spec, port.shard, BIND_SETTING).await?;
             sockets.push(BoundPort { listener: Some(port.name.into()), ..bound });
         }
+
+        let mut ports = vec![Ports(Vec::new()); shard_count];
         for (shard, port, number, flag) in wanted {
             let bound = BoundPort::open(SocketAddr::new(config.bind, number), port, shard, flag).await?;
             ports[shard].0.push((port.ready_key, bound.address));
@@ -80,16 +85,25 @@ impl Listeners {
     /// Serves every port for the life of the process, and returns their addresses. `tls` is set if any port needs it.
     pub(super) fn serve(mut self, tls: Option<&ServerTls>, context: &HandlerContext) -> Vec<Ports> {
         // Half of the pool stays free for established connections.
-        let handshake_permits = Arc::new(Semaphore::new((context.pool.metrics().num_workers() / 2).max(1)));
+        let handshakes_max = (context.pool.metrics().num_workers() / 2).max(1);
+        let handshake_permits = Arc::new(Semaphore::new(handshakes_max));
+
         for Registration { protocol, handshake_limits, tls_config, handler } in PROTOCOLS {
+            // All ports of a protocol share its limiter and its handler.
             let limiter = HandshakeLimiter::new(protocol.plain.name, *handshake_limits);
             let handler = handler(context);
+            let pool = handler.pool().unwrap_or(&context.pool).clone();
             let negotiable_tls = tls.map(tls_config);
-            let encrypted = tls.map(|tls| (&protocol.tls, &protocol.plain, Some(tls_config(tls))));
-            for (own, other, tls) in [(&protocol.plain, &protocol.tls, None)].into_iter().chain(encrypted) {
+
+            let mut variants = vec![(&protocol.plain, &protocol.tls, None)];
+            if let Some(tls) = tls {
+                variants.push((&protocol.tls, &protocol.plain, Some(tls_config(tls))));
+            }
+            for (own, other, tls) in variants {
                 let sockets = self.sockets.extract_if(.., |port| port.spec.ready_key == own.ready_key);
                 for BoundPort { socket, address, shard, listener, .. } in sockets {
-                    let other_port = self.ports[shard].get(other.ready_key).filter(|_| listener.is_none());
+                    // Only an ordinary port has a counterpart in `self.ports`.
+                    let other_port = if listener.is_none() { self.ports[shard].get(other.ready_key) } else { None };
                     let acceptor = Arc::new(Acceptor {
                         protocol,
                         port: address.port(),
@@ -102,12 +116,15 @@ impl Listeners {
                         log_limiter: LogLimiter::default(),
                         clock: Clock::start(),
                     });
-                    let limiter = Arc::clone(&limiter);
-                    let handler = Arc::clone(&handler);
-                    let pool = handler.pool().unwrap_or(&context.pool).clone();
-                    let budget = FdBudget::new(own.name);
-                    let view = context.view.clone();
-                    let listener = Listener { socket, shard, acceptor, budget, limiter, handler, view };
+                    let listener = Listener {
+                        socket,
+                        shard,
+                        acceptor,
+                        budget: FdBudget::new(own.name),
+                        limiter: Arc::clone(&limiter),
+                        handler: Arc::clone(&handler),
+                        view: context.view.clone(),
+                    };
                     task::spawn(&pool, own.name, listener.run(pool.clone()));
                 }
             }

@@ -109,18 +109,32 @@ pub(super) async fn internal_key(meta: &MetaHandle, config: &ServerConfig) -> Op
         return None;
     }
     let fresh: [u8; 32] = ring::rand::generate(&ring::rand::SystemRandom::new()).ok()?.expose();
-    let stored = async {
-        put_if_absent(meta, keys::TOKEN_SECRET.to_owned(), &fresh).await?;
-        get::<[u8; 32]>(meta, keys::TOKEN_SECRET).await
+    let secret = match shared_secret(meta, fresh).await {
+        Ok(secret) => secret?,
+        Err(error) => {
+            tracing::warn!("functions cannot authenticate on this node until it restarts: {error}");
+            return None;
+        }
     };
-    let warn = |error| tracing::warn!("functions cannot authenticate on this node until it restarts: {error}");
-    let secret = stored.await.map_err(warn).ok()??.0;
+
+    // The first configured secret key signs, and all of them verify.
     let mut secrets = config.auth.token_keys.iter().filter_map(|key| match key {
         TokenKey::Hmac(configured) => Some([&secret[..], configured.trim_ascii()].concat()),
         TokenKey::Public { .. } => None,
     });
-    let key = InternalKey::new(&secrets.next().unwrap_or_else(|| secret.to_vec()));
-    Some(secrets.fold(key, |key, other| key.also_accepting(&other)))
+    let signing = secrets.next().unwrap_or_else(|| secret.to_vec());
+    let mut key = InternalKey::new(&signing);
+    for other in secrets {
+        key = key.also_accepting(&other);
+    }
+    Some(key)
+}
+
+/// Stores `fresh` unless the region has a secret. Reads it back, because another node may have stored its own first.
+async fn shared_secret(meta: &MetaHandle, fresh: [u8; 32]) -> Result<Option<[u8; 32]>, BootError> {
+    put_if_absent(meta, keys::TOKEN_SECRET.to_owned(), &fresh).await?;
+    let stored = get::<[u8; 32]>(meta, keys::TOKEN_SECRET).await?;
+    Ok(stored.map(|(secret, _version)| secret))
 }
 
 /// A number from 1 to 255, derived deterministically from the name.
@@ -162,21 +176,10 @@ pub(super) async fn publish_own_cluster(
     for _ in 0..PUBLISH_TRIES {
         let Some((mut data, version)) = get::<ClusterData>(meta, &key).await? else { return Ok(()) };
         let before = data.clone();
-        let nodes = if shared { all_nodes(meta).await? } else { BTreeMap::new() };
-        let all = |own: Option<String>, of: fn(&NodeRecord) -> Option<String>| {
-            if shared { join_urls(nodes.values().filter(|node| node.role.stores()).filter_map(of)) } else { own }
-        };
-        data.service_url = all(urls.http_url(), |node| node.plain_http_url().map(str::to_owned));
-        data.broker_service_url = all(urls.broker().plain, |node| node.broker_urls().plain);
-        data.replicator_url = all(Some(urls.quic_url()), |node| Some(node.quic_url.clone()));
-        // Without a TLS port, keep the URL that an operator set: a proxy may terminate TLS.
-        let kept = |written: Option<String>| written.filter(|written| !urls.is_ours(written));
-        let tls = all(urls.https_url(), |node| node.https_url.clone());
-        data.service_url_tls = tls.or_else(|| kept(data.service_url_tls.take()));
-        let tls = all(urls.broker().tls, |node| node.broker_urls().tls);
-        data.broker_service_url_tls = tls.or_else(|| kept(data.broker_service_url_tls.take()));
+        let nodes = if shared { Some(all_nodes(meta).await?) } else { None };
+        set_urls(&mut data, urls, nodes.as_ref());
         if data == before {
-            return Ok(());
+            return Ok(()); // I1
         }
         let value = serde_json::to_vec(&data).map_err(|error| BootError::Storage(error.to_string()))?;
         let value = bytes::Bytes::from(value);
@@ -202,6 +205,24 @@ pub(super) async fn publish_own_cluster(
     )))
 }
 
+/// `nodes` is `None` on a standalone node, whose own `urls` are the region's.
+fn set_urls(data: &mut ClusterData, urls: &Urls, nodes: Option<&BTreeMap<NodeId, NodeRecord>>) {
+    let all = |own: Option<String>, of: fn(&NodeRecord) -> Option<String>| match nodes {
+        Some(nodes) => join_urls(nodes.values().filter(|node| node.role.stores()).filter_map(of)),
+        None => own,
+    };
+    data.service_url = all(urls.http_url(), |node| node.plain_http_url().map(str::to_owned));
+    data.broker_service_url = all(urls.broker().plain, |node| node.broker_urls().plain);
+    data.replicator_url = all(Some(urls.quic_url()), |node| Some(node.quic_url.clone()));
+
+    // Without a TLS port, keep the URL that an operator set: a proxy may terminate TLS.
+    let set_by_operator = |written: &Option<String>| written.clone().filter(|written| !urls.is_ours(written));
+    let https = all(urls.https_url(), |node| node.https_url.clone());
+    data.service_url_tls = https.or_else(|| set_by_operator(&data.service_url_tls));
+    let broker_tls = all(urls.broker().tls, |node| node.broker_urls().tls);
+    data.broker_service_url_tls = broker_tls.or_else(|| set_by_operator(&data.broker_service_url_tls));
+}
+
 async fn all_nodes(meta: &MetaHandle) -> Result<BTreeMap<NodeId, NodeRecord>, BootError> {
     for _ in 1..REQUEST_TRIES {
         match list_nodes(meta).await {
@@ -223,14 +244,17 @@ fn join_urls(urls: impl Iterator<Item = String>) -> Option<String> {
 /// Lists all ledgers in the metadata, with the next id to reserve as upper bound: all lower ids were reserved before.
 pub(super) async fn list_ledgers(meta: &MetaHandle, region: RegionId) -> Result<LedgerListing, BootError> {
     // I1: read the counter instead of reserving an id.
-    let counter = read(meta, keys::LEDGER_COUNTER).await?.map_or(Some(0), |found| decimal(&found));
-    let Some(next) = counter else {
-        return Err(BootError::Storage(format!(
-            "metadata record {} is damaged: it holds no number",
-            keys::LEDGER_COUNTER
-        )));
+    let next = match read(meta, keys::LEDGER_COUNTER).await? {
+        Some(found) => decimal(&found),
+        None => Some(0),
     };
-    Ok(LedgerListing { known: known_ledgers(meta).await?, below: LedgerId::compose(region, next) })
+    let Some(next) = next else {
+        let text = format!("metadata record {} is damaged: it holds no number", keys::LEDGER_COUNTER);
+        return Err(BootError::Storage(text));
+    };
+
+    let known = known_ledgers(meta).await?;
+    Ok(LedgerListing { known, below: LedgerId::compose(region, next) })
 }
 
 fn decimal(found: &Versioned) -> Option<u64> {

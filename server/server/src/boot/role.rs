@@ -14,12 +14,10 @@ pub(super) fn prepare(config: &ServerConfig) -> Result<(), BootError> {
     let identity = NodeIdentity::load(&config.data).map_err(io_error("read node.json"))?;
     let before = identity.as_ref().map_or(NodeRole::All, |identity| identity.role);
     let role = config.node.role;
+
     if before == NodeRole::Broker {
-        let meta = config.data.join("meta");
-        if meta.exists() {
-            let removed = std::fs::remove_dir_all(&meta).and_then(|()| files::sync_dir(&config.data));
-            removed.map_err(io_error(format!("delete {}", meta.display())))?;
-        }
+        // Before `node.json` is replaced: after a crash in between, it must still name the role that allows this (I1).
+        delete_metadata(config)?;
     } else if before == role {
         return Ok(());
     } else if has_data(config, identity.as_ref())? {
@@ -30,8 +28,19 @@ pub(super) fn prepare(config: &ServerConfig) -> Result<(), BootError> {
         );
         return Err(ConfigError::new("--node-role", rule).into());
     }
+
     let fresh = NodeIdentity { role, ..NodeIdentity::fresh(config.region.clone(), random_cookie()) };
     fresh.store(&config.data).map_err(io_error("write node.json"))
+}
+
+fn delete_metadata(config: &ServerConfig) -> Result<(), BootError> {
+    let meta = config.data.join("meta");
+    if !meta.exists() {
+        return Ok(());
+    }
+    let action = format!("delete {}", meta.display());
+    std::fs::remove_dir_all(&meta).map_err(io_error(action.clone()))?;
+    files::sync_dir(&config.data).map_err(io_error(action))
 }
 
 fn has_data(config: &ServerConfig, identity: Option<&NodeIdentity>) -> Result<bool, BootError> {

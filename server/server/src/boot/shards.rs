@@ -31,33 +31,52 @@ const SHUTDOWN_YIELDS: u32 = 64;
 pub(super) type Secrets = Vec<(Authenticator, Keyring)>;
 
 pub(super) fn load_secrets(config: &ServerConfig) -> Result<Secrets, ConfigError> {
-    (0..config.resources().shards).map(|_| Ok((config.authenticator()?, crate::master_key::keyring(config)?))).collect()
+    let mut secrets = Vec::new();
+    for _ in 0..config.resources().shards {
+        let authenticator = config.authenticator()?;
+        let keyring = crate::master_key::keyring(config)?;
+        secrets.push((authenticator, keyring));
+    }
+    Ok(secrets)
 }
 
+/// Returns the broker of each shard, and the tenants' memory accounts, which all of them share.
 pub(super) fn brokers(
     config: &ServerConfig,
     options: &BrokerOptions,
-    (secrets, internal_key): (Secrets, Option<&InternalKey>),
+    secrets: Secrets,
+    internal_key: Option<&InternalKey>,
     name_detected: bool,
     seed: u64,
 ) -> (Vec<Broker>, Accounts) {
     let accounts = Accounts::new(config.resources().memory_limit_bytes);
-    let build = |(index, (mut authenticator, keyring))| {
+    let mut brokers = Vec::new();
+    for (index, (mut authenticator, keyring)) in secrets.into_iter().enumerate() {
         if let Authenticator::On(providers) = &mut authenticator {
             providers.internal = internal_key.cloned();
         }
         let defaults = BrokerDefaults { max_message_bytes: config.message_bytes_max, ..config.topics.clone() };
+
         let mut core = BrokerContext::new(options.for_shard(index), defaults, authenticator, config.authorization());
         core.proxies = config.auth.proxies.clone();
         core.keyring = keyring;
         core.accounts = accounts.clone();
-        let user_seed =
-            ring::rand::generate(&ring::rand::SystemRandom::new()).ok().filter(|_| config.accepts_user_secrets());
-        core.user_logins = user_seed.map(|seed| UserLogins::new(seed.expose()));
+        core.user_logins = user_logins(config);
         core.keep_client_address = name_detected && !options.shared;
-        Broker::new(core, Rng::new(seed).fork(&format!("broker {index}")))
-    };
-    (secrets.into_iter().enumerate().map(build).collect(), accounts)
+
+        let rng = Rng::new(seed).fork(&format!("broker {index}"));
+        brokers.push(Broker::new(core, rng));
+    }
+    (brokers, accounts)
+}
+
+/// `None` if users cannot log in with their secrets.
+fn user_logins(config: &ServerConfig) -> Option<UserLogins> {
+    if !config.accepts_user_secrets() {
+        return None;
+    }
+    let seed = ring::rand::generate(&ring::rand::SystemRandom::new()).ok()?;
+    Some(UserLogins::new(seed.expose()))
 }
 
 /// Returns each shard with its initial effects. Shard 0 gets the bookie.
@@ -68,56 +87,65 @@ pub(super) fn nodes(
     bookie: DiskSet,
     storage: &Storage,
 ) -> Vec<(Node, Vec<Output>)> {
-    let ledgers = &storage.ledgers;
-    let mut bookie = Some(bookie);
     let options = AdminOptions { owner: ADMIN_OWNER, metrics: config.auth.metrics_access(storage.has_private_metrics) };
     if config.auth.authentication_enabled && options.metrics == MetricsAccess::Open {
         tracing::warn!(
             "/metrics needs no credentials and names all tenants' topics: set authenticate_metrics_endpoint"
         );
     }
-    let build = |broker: Broker| {
+
+    let mut bookie = Some(bookie);
+    let mut nodes = Vec::new();
+    for broker in brokers {
+        let id = broker.core().options.node;
         let admin = AdminApi::new(options.clone());
-        let mut first = Vec::new();
+        let mut outputs = Vec::new();
         let mut node = match bookie.take() {
-            Some(bookie) => Node::new(now, broker.core().options.node, broker, bookie, admin, ledgers, &mut first),
+            Some(bookie) => Node::new(now, id, broker, bookie, admin, &storage.ledgers, &mut outputs),
             None => Node::new_shard(broker, admin),
         };
         set_cluster_options(&mut node, config);
-        (node, first)
-    };
-    brokers.into_iter().map(build).collect()
+        nodes.push((node, outputs));
+    }
+    nodes
 }
 
 #[derive(Debug)]
 pub(super) struct ShardThreads(Vec<JoinHandle<()>>);
 
 impl ShardThreads {
-    /// Starts a thread for each shard, whose runtime can also serve connections.
+    /// Starts a thread for each shard, whose runtime can also serve connections. Shard 0 gets the disks.
     pub(super) fn spawn(
         nodes: Vec<(Node, Vec<Output>)>,
         inputs: Vec<mpsc::Receiver<ShardInput>>,
         executors: &Executors,
-        device: Disks,
+        disks: Disks,
         metrics: &ServerMetrics,
     ) -> Result<(Self, Vec<ConnContext>), BootError> {
+        debug_assert_eq!(nodes.len(), inputs.len(), "every shard has one input channel");
         let mut threads = Vec::new();
         let mut contexts = Vec::new();
-        let mut device = Some(device);
+        let mut disks = Some(disks);
+
         let parts = nodes.into_iter().zip(inputs).zip(Siblings::connect(&executors.shards));
-        for (index, (((node, first), inputs), siblings)) in parts.enumerate() {
+        for (index, (((node, outputs), inputs), siblings)) in parts.enumerate() {
             let message_bytes_max = node.broker().core().options.message_bytes_max;
-            let shard = Shard::new(node, first, executors.clone(), device.take(), siblings, metrics.add_shard());
+            let shard = Shard::new(node, outputs, executors.clone(), disks.take(), siblings, metrics.add_shard());
             let runtime = Builder::new_current_thread().enable_all().build().map_err(io_error("start a shard"))?;
-            let node = executors.shards.all()[index].clone();
-            let thread = runtime.handle().clone();
-            contexts.push(ConnContext { node, thread, load: shard.load(), message_bytes_max });
+            contexts.push(ConnContext {
+                node: executors.shards.all()[index].clone(),
+                thread: runtime.handle().clone(),
+                load: shard.load(),
+                message_bytes_max,
+            });
+
             // Linux shows 15 characters.
             let name = if index == 0 { "meridian-node".to_owned() } else { format!("meridian-sh{index}") };
             let thread = std::thread::Builder::new().name(name).spawn(move || {
-                if let Some(device) = runtime.block_on(run(Box::new(shard), inputs)) {
-                    drop(runtime);
-                    device.close();
+                let disks = runtime.block_on(run(Box::new(shard), inputs));
+                drop(runtime);
+                if let Some(disks) = disks {
+                    disks.close();
                 }
             });
             threads.push(thread.map_err(io_error("start a shard"))?);
@@ -127,8 +155,10 @@ impl ShardThreads {
 
     /// Waits until the shards have stopped and the message log is closed.
     pub(super) fn join(self) {
-        // A panic aborts the process.
-        self.0.into_iter().for_each(|thread| drop(thread.join()));
+        for thread in self.0 {
+            // A panic aborts the process.
+            let _ = thread.join();
+        }
     }
 }
 

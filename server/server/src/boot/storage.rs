@@ -25,10 +25,13 @@ const FIRST_LOG_FILE_POLL: Duration = Duration::from_millis(10);
 /// A full disk gets no log file, and must not prevent the start.
 const FIRST_LOG_FILE_WAIT_MAX: Duration = Duration::from_secs(10);
 
+/// The metadata store, and what startup has read from it.
 pub(super) struct Storage {
     pub(super) meta: MetaStore,
+    /// The region's number.
     pub(super) number: RegionId,
     pub(super) ledgers: LedgerListing,
+    /// The snapshot of the records that the brokers follow, and all changes after it.
     pub(super) watch: Watch,
     pub(super) internal_key: Option<InternalKey>,
     pub(super) has_private_metrics: bool,
@@ -39,15 +42,22 @@ pub(super) fn lock_data_dir(config: &ServerConfig) -> Result<(DataLock, DataDirS
     let data = config.data.display();
     files::create_dir_durable(&config.data).map_err(io_error(format!("create the data directory {data}")))?;
     let lock = DataLock::try_acquire(&config.data).map_err(io_error(format!("lock the data directory {data}")))?;
-    let lock = lock.ok_or_else(|| BootError::Busy(config.data.clone()))?;
+    let Some(lock) = lock else { return Err(BootError::Busy(config.data.clone())) };
+
+    // A directory of a later format must stay unchanged (`format` I1), and preparing the role can write to it.
     format::check(&config.data)?;
     role::prepare(config)?;
+
+    // The state is read after `prepare`, which deletes the metadata of a broker.
     let dir_state = Layout::check(config)?.state();
     dir_state.check(config)?;
+
+    // Last, so that a rejected directory does not get a higher format.
     format::update(&config.data, config.data_format)?;
     Ok((lock, dir_state))
 }
 
+/// Opens the disks of the message log, and recovers their contents. Their events go to `node`.
 pub(super) fn open_log(
     config: &ServerConfig,
     dir_state: DataDirState,
@@ -56,6 +66,8 @@ pub(super) fn open_log(
     if !config.node.role.stores() {
         return Ok(Disks::none());
     }
+
+    // Each format is raised before the first write that needs it, so that an older binary refuses the directory.
     let layout = Layout::check(config)?;
     if layout.is_labelled() {
         format::update(&config.data, format::LABELLED_DISKS)?;
@@ -64,12 +76,14 @@ pub(super) fn open_log(
     let (disks, logs) = Disks::open(config, layout, notify)?;
     let data = config.data.clone();
     disks.before_caching(move || format::require_write_caching(&data));
+
+    // A standalone node deletes the ledgers that its metadata does not list (`data_dir` I2).
     if !config.node.is_multi_node() {
         let ledgers = match &logs {
             Logs::Default(log) => data_dir::count_ledgers(log),
             Logs::Labelled(all, _) => all.iter().flat_map(|disk| &disk.log).map(data_dir::count_ledgers).sum(),
         };
-        dir_state.check_meta_present(config, ledgers)?; // DataDirState I3
+        dir_state.check_meta_present(config, ledgers)?;
     }
     Ok((disks, logs))
 }
@@ -94,25 +108,29 @@ async fn first_log_file(config: &ServerConfig) {
     }
 }
 
+/// Opens the metadata store, waits until it can be read, and creates the records of a new region.
 pub(super) async fn open_metadata(
     config: &ServerConfig,
     identity: &Identity,
-    mut startup: Option<&mut ClusterStartup>,
+    startup: Option<&mut ClusterStartup>,
 ) -> Result<Storage, BootError> {
-    let fatal = |error: meta::MetaFatal| stop::storage_failed("the metadata log", &error);
-    let mut options =
-        startup.as_ref().map_or_else(|| MetaOptions::single(STANDALONE_NODE), |startup| startup.meta_options());
+    let mut options = match &startup {
+        Some(startup) => startup.meta_options(),
+        None => MetaOptions::single(STANDALONE_NODE),
+    };
     options.admission.growth_prefixes = &tenancy::keys::GROWTH_PREFIXES;
-    let meta = MetaStore::open(&config.metadata_dir(), options, fatal)
-        .await
-        .map_err(|error| BootError::Storage(error.to_string()))?;
+    let fatal = |error: meta::MetaFatal| stop::storage_failed("the metadata log", &error);
+    let opened = MetaStore::open(&config.metadata_dir(), options, fatal).await;
+    let meta = opened.map_err(|error| BootError::Storage(error.to_string()))?;
     let handle = meta.handle();
-    if let Some(startup) = &mut startup {
+
+    if let Some(startup) = startup {
         startup.wait_for_metadata(config, &handle).await?;
         if config.node.role.stores() && !startup.membership.identity.has_started() {
             let _ = tokio::time::timeout(FIRST_LOG_FILE_WAIT_MAX, first_log_file(config)).await;
         }
     }
+
     let number = records::region_number(&handle, config, identity).await?;
     super::journals::guard(config, &handle).await?;
     if config.create_defaults {
@@ -121,6 +139,8 @@ pub(super) async fn open_metadata(
     let ledgers = records::list_ledgers(&handle, number).await?;
     let internal_key = records::internal_key(&handle, config).await;
     let has_private_metrics = records::get::<bool>(&handle, tenancy::keys::PRIVATE_METRICS).await?.is_some();
+
+    // Last, so that the snapshot has the records that were created above.
     let prefixes = Broker::watched_prefixes();
     let watch = handle.watch(&prefixes).await.map_err(|error| BootError::Storage(error.to_string()))?;
     Ok(Storage { meta, number, ledgers, watch, internal_key, has_private_metrics })

@@ -38,7 +38,9 @@ pub(crate) struct AddressBook {
 impl AddressBook {
     fn new(endpoint: Arc<PeerEndpoint>, own: NodeId, known: BTreeMap<NodeId, String>) -> Self {
         let book = Self { endpoint, own, known: Arc::new(Mutex::new(BTreeMap::new())) };
-        known.into_iter().for_each(|(node, address)| book.set(node, Some(address)));
+        for (node, address) in known {
+            book.set(node, Some(address));
+        }
         book
     }
 
@@ -48,13 +50,14 @@ impl AddressBook {
             return;
         }
         let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
-        let changed = match address {
-            Some(address) => known.insert(node, address.clone()) != Some(address),
-            None => known.remove(&node).is_some(),
-        };
-        if changed {
-            self.endpoint.set_nodes(known.clone());
+        if known.get(&node) == address.as_ref() {
+            return;
         }
+        match address {
+            Some(address) => known.insert(node, address),
+            None => known.remove(&node),
+        };
+        self.endpoint.set_nodes(known.clone());
     }
 
     pub(crate) fn own(&self) -> NodeId {
@@ -139,10 +142,14 @@ impl ClusterStartup {
             events::enqueue(&senders, event, relays);
         });
         let endpoint = Arc::new(endpoint.map_err(|error| BootError::Storage(error.to_string()))?);
+
+        // Joining needs the endpoint, which greets its peers without a node id until then.
         let membership = joining::load_or_join(config, &endpoint, &handler, cookie, folders).await?;
         let incarnation = membership.identity.expected_incarnation();
         let hello = Hello { node: Some(membership.node), incarnation, cookie: membership.identity.cookie, ..hello };
         endpoint.set_hello(hello.clone());
+
+        // The metadata cannot be read before the members are reached, so their addresses come from `node.json` and from joining.
         let mut known = membership.identity.members.clone();
         known.extend(membership.members.clone());
         let address_book = AddressBook::new(Arc::clone(&endpoint), membership.node, known);
@@ -190,8 +197,13 @@ impl ClusterStartup {
             }
             tokio::time::sleep(RETRY_DELAY).await;
         };
-        let gone = self.address_book.addresses().into_keys().filter(|node| !known.contains_key(node));
-        gone.for_each(|node| self.address_book.set(node, None));
+
+        // The metadata replaces the addresses that were remembered or discovered.
+        for node in self.address_book.addresses().into_keys() {
+            if !known.contains_key(&node) {
+                self.address_book.set(node, None);
+            }
+        }
         for (node, record) in known {
             self.address_book.set(node, Some(record.peer_address));
             self.address_book.expect_cookie(node, record.cookie);
@@ -252,7 +264,9 @@ impl ClusterStartup {
     /// node ids: after a restart of all nodes there is no other source.
     async fn discover_members(&self, config: &ServerConfig) {
         let inbound = self.endpoint.inbound_peers();
-        inbound.iter().for_each(|(node, address)| self.address_book.set(*node, Some(address.clone())));
+        for (node, address) in &inbound {
+            self.address_book.set(*node, Some(address.clone()));
+        }
         let own = config.peer_address();
         let known = self.address_book.addresses();
         let configured = config.node.seed_nodes.iter().chain(&config.node.join);
