@@ -86,7 +86,7 @@ impl Environment {
             definition.ok_or_else(|| format!("this worker has no connector {}; upgrade it", self.builtin))?;
         connectors::framework::validate(definition.settings, &self.settings)
             .and_then(definition.configure)
-            .map_err(|error| self.redact(&error.0))
+            .map_err(|error| self.redact(&error.text))
     }
 
     /// Every text of a connector passes through here before it is shown.
@@ -97,7 +97,7 @@ impl Environment {
 
     /// Counts an error of the connector that ends the session.
     pub(crate) fn failure(&self, error: &Error) -> ClientError {
-        let reason = self.redact(&error.0);
+        let reason = self.redact(&error.text);
         self.stats.report().record_user_error(&reason);
         reason.into()
     }
@@ -154,7 +154,7 @@ impl Context for Environment {
             std::io::Result::Ok(stream)
         };
         connect.await.map_err(|error| {
-            Error(format!("cannot connect to {host}:{port}: {error}; check the address, and that the server runs"))
+            Error::new(format!("cannot connect to {host}:{port}: {error}; check the address, and that the server runs"))
         })
     }
 

@@ -167,13 +167,13 @@ impl Settings {
     pub(crate) fn check_grants(&self, tenant: &str, limits: &Limits) -> Result<(), String> {
         let grants = self.grants(tenant);
         if let Some(path) = limits.directories.iter().find(|path| !grants.directories.contains(path)) {
-            return Err(grants.refusal("dir", &path.to_string_lossy()).0);
+            return Err(grants.refusal("dir", &path.to_string_lossy()).text);
         }
         limits
             .network
             .iter()
             .try_for_each(|to| grants.check_host(&to.ip().to_string(), to.port()))
-            .map_err(|error| error.0)
+            .map_err(|error| error.text)
     }
 
     pub(crate) fn grants(&self, tenant: &str) -> Grants {

@@ -22,7 +22,7 @@ pub(crate) async fn clean_up(worker: &Worker, source: &Function) -> Result<(), S
         connector
             .clean_up(Arc::clone(&environment) as Arc<dyn Context>)
             .await
-            .map_err(|error| environment.redact(&error.0))
+            .map_err(|error| environment.redact(&error.text))
     };
     let result =
         tokio::time::timeout(CLEAN_UP_TIMEOUT, attempt).await.unwrap_or_else(|_| Err("no response".to_owned()));

@@ -31,7 +31,7 @@ pub(crate) async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send 
 
 impl Directory {
     pub(crate) fn granted(context: &dyn Context, path: &str) -> Result<Self, Error> {
-        Self::at(context.open_directory(path)?, ".").map_err(|error| Error(format!("cannot open {path}: {error}")))
+        Self::at(context.open_directory(path)?, ".").map_err(|error| Error::new(format!("cannot open {path}: {error}")))
     }
 
     pub(crate) fn at(parent: impl AsFd, name: &str) -> io::Result<Self> {

@@ -65,7 +65,7 @@ impl Source for FileSource {
 impl FileSource {
     async fn scan(&self, mut tracker: Tracker) -> Result<Tracker, Error> {
         let scanned = blocking(move || tracker.scan().map(|()| tracker)).await?;
-        scanned.map_err(|error| Error(format!("cannot scan {}: {error}", self.0.input_directory)))
+        scanned.map_err(|error| Error::new(format!("cannot scan {}: {error}", self.0.input_directory)))
     }
 
     /// Reads every file up to its size at the scan, the oldest first.

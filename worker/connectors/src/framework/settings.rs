@@ -174,7 +174,7 @@ mod tests {
             (json!({"url": "a", "port": "sesame"}), "from 1 to 9"),
             (json!({"url": "a", "Url": "sesame"}), "given twice"),
         ] {
-            let Error(error) = read(given).unwrap_err();
+            let error = read(given).unwrap_err().text;
             assert!(error.contains(expected) && !error.contains("sesame"), "{error}");
         }
     }

@@ -50,7 +50,7 @@ pub fn config(trusted: Option<&str>, identity: Option<(&str, &str)>) -> Result<A
     let mut path_of = |title: &'static str, text: Option<&str>| {
         let Some(text) = text else { return Ok(None) };
         if !text.contains("-----BEGIN ") {
-            return Err(Error(format!("{title} must be PEM text: give the content of the file, not its name")));
+            return Err(Error::new(format!("{title} must be PEM text: give the content of the file, not its name")));
         }
         let mut file = File::from(memfd_create("pem", MemfdFlags::CLOEXEC).map_err(Error::new)?);
         file.write_all(text.as_bytes()).map_err(Error::new)?;
@@ -67,7 +67,9 @@ pub fn config(trusted: Option<&str>, identity: Option<(&str, &str)>) -> Result<A
     };
     let access = client::access::ClientConfig::of(vec![ClientSettings { auth, ..ClientSettings::default() }]);
     let loaded = access.map_err(|failure| Error::new(failure.reason()))?.caller.tls();
-    loaded.map_err(|reason| Error(files.iter().rfold(reason, |reason, (title, path, _)| reason.replace(path, title))))
+    loaded.map_err(|reason| {
+        Error::new(files.iter().rfold(reason, |reason, (title, path, _)| reason.replace(path, title)))
+    })
 }
 
 /// Names the settings that fix an error.
@@ -85,6 +87,6 @@ pub async fn handshake(
     let name = ServerName::try_from(host.trim_matches(['[', ']']).to_owned()).map_err(Error::new)?;
     Box::pin(TlsConnector::from(config).connect(name, stream)).await.map_err(|error| {
         let cause = error.get_ref().and_then(|inner| inner.downcast_ref()).map_or_else(|| error.to_string(), explain);
-        Error(format!("TLS with {host} failed: {cause}"))
+        Error::new(format!("TLS with {host} failed: {cause}"))
     })
 }

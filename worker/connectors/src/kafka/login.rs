@@ -47,7 +47,7 @@ impl Sasl {
         let owner = Arc::clone(context);
         let trusted = self.oauth_trust_certs.clone();
         let endpoint = self.endpoint(Tls {
-            config: Arc::new(move || owner.tls(trusted.as_deref(), None).map_err(|error| error.0)),
+            config: Arc::new(move || owner.tls(trusted.as_deref(), None).map_err(|error| error.text)),
             explain: |error| format!("{}; check oauthTrustCerts", net::tls::explain_server(error)),
         })?;
         if let Some(Address { host, port }) = endpoint.as_ref().map(TokenEndpoint::address) {
@@ -105,7 +105,7 @@ impl Sasl {
             return Err(Error::new("AWS keys and awsRegion need saslMechanism AWS_MSK_IAM"));
         }
         if any_set(&[&self.sasl_username, &self.sasl_password]) && (is_oauth || is_iam) {
-            return Err(Error(format!("{} takes no saslUsername or saslPassword; remove them", mechanism.name())));
+            return Err(Error::new(format!("{} takes no saslUsername or saslPassword; remove them", mechanism.name())));
         }
         Ok(())
     }

@@ -83,7 +83,7 @@ impl Access {
 
     fn bootstrap(&self) -> Result<Vec<Address>, Error> {
         let addresses: Result<_, _> = self.bootstrap_servers.iter().map(|text| Address::parse(text)).collect();
-        addresses.map_err(|error| Error(format!("bootstrapServers: {error}")))
+        addresses.map_err(|error| Error::new(format!("bootstrapServers: {error}")))
     }
 
     /// A client whose every connection passes the tenant's grants.
@@ -95,7 +95,7 @@ impl Access {
         let context = Arc::clone(context);
         let dialer: Dialer = Box::new(move |to| {
             let context = Arc::clone(&context);
-            Box::pin(async move { context.connect(&to.host, to.port).await.map_err(|error| error.0) })
+            Box::pin(async move { context.connect(&to.host, to.port).await.map_err(|error| error.text) })
         });
         Ok(Cluster::new(Config { bootstrap, dialer, tls, login }))
     }
@@ -114,8 +114,8 @@ pub(crate) async fn metadata(cluster: &Cluster, topics: &[String]) -> Result<Met
     let metadata = admin::metadata(cluster, Some(topics)).await.map_err(Error::new)?;
     match metadata.partitions.len() {
         1..=PARTITIONS_MAX => Ok(metadata),
-        count => {
-            Err(Error(format!("the setting topic selects {count} partitions; it must select 1 to {PARTITIONS_MAX}")))
-        }
+        count => Err(Error::new(format!(
+            "the setting topic selects {count} partitions; it must select 1 to {PARTITIONS_MAX}"
+        ))),
     }
 }

@@ -135,7 +135,7 @@ impl<'a> Session<'a> {
         let has_offset = self.next.contains_key(partition) || self.stored.contains_key(&key);
         let id_key = key + "/id";
         if self.stored.insert(id_key.clone(), id.to_owned()).is_some_and(|old| has_offset && old != id) {
-            return Err(Error(format!(
+            return Err(Error::new(format!(
                 "topic {topic} has a new ID: it was recreated, or this is another cluster. To read it from its start, stop \
                  the source and remove the positions that begin with {topic}/"
             )));
@@ -152,7 +152,7 @@ impl<'a> Session<'a> {
         let start = offset(Bound::Start).await.map_err(Error::new)?;
         let end = offset(Bound::HighWatermark).await.map_err(Error::new)?;
         text.trim().parse().ok().filter(|next| (start..=end).contains(next)).ok_or_else(|| {
-            Error(format!(
+            Error::new(format!(
                 "position {key} is {text:.40}, but Kafka has the offsets {start} to {end}: it has deleted unread records, or the \
                  topic was recreated. To continue, stop the source and set that position to {start}"
             ))

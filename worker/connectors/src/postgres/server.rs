@@ -72,7 +72,7 @@ pub(crate) async fn with_login_timeout<T>(login: impl Future<Output = Result<T, 
 }
 
 pub(crate) fn disconnected(cause: impl std::fmt::Display) -> Error {
-    Error(format!("the connection to PostgreSQL failed: {cause}"))
+    Error::new(format!("the connection to PostgreSQL failed: {cause}"))
 }
 
 pub(crate) fn malformed() -> Error {
@@ -90,5 +90,6 @@ pub(crate) fn refused(code: &str, message: &str, detail: Option<&str>, hint: Opt
         _ => None,
     });
     let notes: String = detail.into_iter().chain(remedy).map(|note| format!("; {note:.300}")).collect();
-    Error(format!("PostgreSQL: {message:.400} (SQLSTATE {code:.5}){notes}"))
+    let text = format!("PostgreSQL: {message:.400} (SQLSTATE {code:.5}){notes}");
+    Error { text, sql_state: Some(code.to_owned()) }
 }

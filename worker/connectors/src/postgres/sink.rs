@@ -31,7 +31,7 @@ use table::Table;
 const SESSION: &str = "SET idle_in_transaction_session_timeout = '2min'; SET quote_all_identifiers = off; \
     SELECT set_config('synchronous_commit', 'on', false) WHERE current_setting('synchronous_commit') = 'off'";
 const EXACT_MODES: (InsertMode, UnknownFields) = (InsertMode::Upsert, UnknownFields::Wait);
-const MISSING_PARENT: &str = "(SQLSTATE 23503)";
+const MISSING_PARENT: &str = "23503";
 /// The number of different warnings in one session.
 const WARNINGS_MAX: usize = 100;
 
@@ -133,10 +133,10 @@ impl SinkWriter for Writer {
         while let Err(Stop { mut error, message }) = self.transact(messages, dead_letters).await {
             // The row may refer to the one that must wait, whose remedy then helps both.
             if let Err(later) = &result
-                && error.0.contains(MISSING_PARENT)
+                && error.has_sql_state(MISSING_PARENT)
                 && self.table.is_referenced
             {
-                error = Error(later.0.clone());
+                error = later.clone();
             }
             let index =
                 message.and_then(|(topic, id)| messages.iter().position(|one| one.id == id && one.topic == topic));

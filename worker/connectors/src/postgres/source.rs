@@ -51,7 +51,7 @@ struct PostgresSource {
 pub(crate) fn configure(settings: Settings) -> Result<Box<dyn Source>, Error> {
     let (server, settings) = settings::parse::<SourceSettings>(settings)?;
     if !(1..=catalog::TABLES_MAX).contains(&settings.tables.len()) {
-        return Err(Error(format!("tables must have 1 to {} names", catalog::TABLES_MAX)));
+        return Err(Error::new(format!("tables must have 1 to {} names", catalog::TABLES_MAX)));
     }
     let is_short_name = |prefix: &String| {
         prefix.len() <= 100
@@ -100,7 +100,7 @@ impl Source for PostgresSource {
         Replication::connect(&self.server, &*context).await?;
         let mut selection = catalog::select(&session).await?;
         selection.warnings.extend(slot::server_warning(&session).await?);
-        selection.errors.into_iter().next().map_or(Ok(selection.warnings), |error| Err(Error(error)))
+        selection.errors.into_iter().next().map_or(Ok(selection.warnings), |error| Err(Error::new(error)))
     }
 
     async fn run(

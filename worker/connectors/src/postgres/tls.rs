@@ -62,7 +62,7 @@ impl TlsSettings {
 pub(crate) fn handshake_error(error: &std::io::Error) -> Error {
     let cause = error.get_ref().and_then(|inner| inner.downcast_ref());
     let cause = cause.map_or_else(|| error.to_string(), net::tls::explain_server);
-    Error(format!("TLS with PostgreSQL failed: {cause}; check sslRootCert and sslMode"))
+    Error::new(format!("TLS with PostgreSQL failed: {cause}; check sslRootCert and sslMode"))
 }
 
 /// Ignores the host's name, and verifies the chain only if there are roots.

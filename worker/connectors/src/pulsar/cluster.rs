@@ -29,7 +29,7 @@ impl Cluster {
     pub(crate) fn url(&self) -> Result<ServiceUrl, Error> {
         let url =
             ServiceUrl::parse(&self.service_url).ok().filter(|url| url.each().all(|node| address(&node).is_some()));
-        url.ok_or_else(|| Error(format!("serviceUrl must be {}", SERVICE_URL.help)))
+        url.ok_or_else(|| Error::new(format!("serviceUrl must be {}", SERVICE_URL.help)))
     }
 
     pub(crate) fn client(&self, context: &Arc<dyn Context>) -> Result<Client, Error> {
@@ -74,7 +74,7 @@ pub(crate) fn persistent_topic(name: &str) -> Result<TopicName, Error> {
 }
 
 pub(crate) fn failed(error: ClientError) -> Error {
-    Error(format!("the other cluster: {error}"))
+    Error::new(format!("the other cluster: {error}"))
 }
 
 pub(crate) fn copy(message: Message) -> Output {

@@ -200,7 +200,7 @@ impl Source for PulsarSource {
             if let Some(name) = reader.replaced.take() {
                 batch.positions.push((name.to_string(), None));
                 writer.write(batch).await?;
-                return Err(Error(format!("{name} has been replaced; copying its unacknowledged messages")));
+                return Err(Error::new(format!("{name} has been replaced; copying its unacknowledged messages")));
             }
             if !tickets.is_empty() {
                 let number = writer.write(batch).await?;

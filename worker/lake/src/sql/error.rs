@@ -1,6 +1,9 @@
 //! Carries errors with their SQLSTATE through DataFusion, and assigns one to DataFusion's own.
+//!
+//! DataFusion and its parser have only a text for most errors. No other module reads it.
 
 use datafusion::error::DataFusionError;
+use datafusion::sql::sqlparser::parser::ParserError;
 use postgres_wire::{Error, sql_state};
 use std::fmt::Display;
 
@@ -64,6 +67,13 @@ pub(crate) fn for_client(error: &DataFusionError) -> Error {
         _ => sql_state::DATA_EXCEPTION,
     };
     Error::new(state, root.message())
+}
+
+pub(crate) fn syntax_error(error: &ParserError) -> DataFusionError {
+    let reason = error.to_string().replacen("sql parser", "syntax", 1);
+    let is_name = ["found: -", "found: /", "found: :", "found: `"].iter().any(|part| reason.contains(part));
+    let hint = if is_name { r#"; write a topic as tenant.namespace."my-topic""# } else { "" };
+    failed(sql_state::SYNTAX_ERROR, reason + hint)
 }
 
 pub(crate) fn unsupported(what: impl Display, remedy: &str) -> DataFusionError {

@@ -1,6 +1,6 @@
 //! Parses SQL, and builds pieces of syntax trees. A client's text enters a tree only as a node, never as SQL.
 
-use crate::sql::error::failed;
+use crate::sql::error::{failed, syntax_error};
 use crate::sql::grammar::Grammar;
 use datafusion::error::{DataFusionError, Result};
 use datafusion::sql::sqlparser::ast::{
@@ -23,12 +23,10 @@ fn flow(result: Result<()>) -> Flow {
 }
 
 fn parse<T>(text: &str, part: impl FnOnce(&mut Parser<'_>) -> Result<T, ParserError>) -> Result<T> {
-    Parser::new(&Grammar).try_with_sql(text).and_then(|mut parser| part(&mut parser)).map_err(|error| {
-        let reason = error.to_string().replacen("sql parser", "syntax", 1);
-        let is_name = ["found: -", "found: /", "found: :", "found: `"].iter().any(|part| reason.contains(part));
-        let hint = if is_name { r#"; write a topic as tenant.namespace."my-topic""# } else { "" };
-        failed(sql_state::SYNTAX_ERROR, reason + hint)
-    })
+    Parser::new(&Grammar)
+        .try_with_sql(text)
+        .and_then(|mut parser| part(&mut parser))
+        .map_err(|error| syntax_error(&error))
 }
 
 pub(crate) fn statement(text: &str) -> Result<Statement> {

@@ -266,7 +266,7 @@ impl Reader<'_> {
 impl DeadLetters for Destinations<'_> {
     async fn send(&mut self, rejected: Vec<(&Message, String)>) -> Result<(), connectors::framework::Error> {
         let failed =
-            |error: ClientError| connectors::framework::Error(format!("cannot publish a dead letter: {error}"));
+            |error: ClientError| connectors::framework::Error::new(format!("cannot publish a dead letter: {error}"));
         self.prune().await.map_err(failed)?;
         for (message, cause) in rejected {
             let mut letter = Output { topic: Some(message.topic.to_string()), ..Output::copy_of(message) };

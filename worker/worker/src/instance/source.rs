@@ -121,7 +121,7 @@ impl SourceWriter for Queue<'_> {
             Err(error) => return Ok(Err(error.to_string())),
         };
         match mirror::create_topic(&worker.region, &topic).await {
-            Err(error) if !matches!(error.status, 403 | 412) => Err(connectors::framework::Error(error.reason)),
+            Err(error) if !matches!(error.status, 403 | 412) => Err(connectors::framework::Error::new(error.reason)),
             result => Ok(result.map_err(|error| error.reason)),
         }
     }

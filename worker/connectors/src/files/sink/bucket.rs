@@ -59,7 +59,7 @@ impl BucketOptions {
     /// Amazon's Object Lock needs the header, and some other stores reject it.
     fn checksum(&self, host: &str) -> Result<Checksum, Error> {
         match &self.checksum {
-            Some(kind) => kind.parse().map_err(Error),
+            Some(kind) => kind.parse().map_err(Error::new),
             None if host.trim_end_matches(".cn").ends_with(".amazonaws.com") => Ok(Checksum::Sha256),
             None => Ok(Checksum::Off),
         }
@@ -115,7 +115,7 @@ impl BucketStore {
             object::Error::Rejected(rejection) if rejection.status < 500 => "; check endpoint and region",
             _ => "",
         };
-        Error(format!("bucket {}: {error}{remedy}", self.name))
+        Error::new(format!("bucket {}: {error}{remedy}", self.name))
     }
 }
 

@@ -45,7 +45,8 @@ impl Partition {
         let mut partition = Self { directory, owner: owner.to_owned(), written: Watermark::default(), abandoned: None };
         let path = partition.intent_path();
         let Some(json) = store.head(&path).await? else { return Ok(partition) };
-        let damaged = |_| Error(format!("{path} is damaged or archived; delete it, which may repeat the last batch"));
+        let damaged =
+            |_| Error::new(format!("{path} is damaged or archived; delete it, which may repeat the last batch"));
         let intent: Intent = serde_json::from_slice(&json).map_err(damaged)?;
         let path = partition.path(&intent);
         if intent.after.covers(first) && store.head(&path).await?.is_none() {

@@ -51,7 +51,7 @@ async fn in_parent<T: Send + 'static>(
         Ok(value) => Ok(Some(value)),
         Err(error) if error.kind() == ErrorKind::NotFound && !creates => Ok(None),
         Err(error) => {
-            Err(Error(format!("cannot access {path}: {error}; check the directory's permissions and free space")))
+            Err(Error::new(format!("cannot access {path}: {error}; check the directory's permissions and free space")))
         }
     }
 }

@@ -83,7 +83,7 @@ impl Tracker {
         let files = positions.iter().map(|(key, json)| {
             let parsed = key.parse().ok().filter(|number: &u64| *number < 1 << 62).zip(serde_json::from_str(json).ok());
             let (number, position) =
-                parsed.ok_or_else(|| Error(format!("position {key} is not that of a file; remove it")))?;
+                parsed.ok_or_else(|| Error::new(format!("position {key} is not that of a file; remove it")))?;
             Ok(Tracked::new(number, position))
         });
         let mut files = files.collect::<Result<Vec<_>, Error>>()?;

@@ -44,9 +44,13 @@ pub(super) async fn apply<'m>(
             parts.extend([second, first]);
             continue;
         };
+        let sql_state = match &failure {
+            Failure::Database(error) => error.as_db_error().map(|error| error.code().code().to_owned()),
+            Failure::Problem(_) | Failure::Cascade(_) => None,
+        };
         let (cause, remedy) = match failure {
             Failure::Database(error) => (
-                database.explain(&error).0,
+                database.explain(&error).text,
                 error.as_db_error().and_then(|error| reason_to_wait(table, operation, error, settings)),
             ),
             Failure::Problem(problem) => {
@@ -66,7 +70,11 @@ pub(super) async fn apply<'m>(
             ),
         };
         match remedy {
-            Some(remedy) => return Err(Stop::at(operation.message, &format!("{cause}; {remedy}"))),
+            Some(remedy) => {
+                let mut stop = Stop::at(operation.message, &format!("{cause}; {remedy}"));
+                stop.error.sql_state = sql_state;
+                return Err(stop);
+            }
             None => rejected.push((operation.message, cause)),
         }
     }

@@ -61,7 +61,7 @@ pub(super) async fn check_start(
         && !has_started(&positions.copies(database).await?)
     {
         if exactness == Exactness::Explicit {
-            return Err(Error(format!(
+            return Err(Error::new(format!(
                 "table {} has rows that topic {topic} may lack; empty it, or remove exactCopy",
                 table.name
             )));

@@ -81,7 +81,7 @@ pub(super) struct Stop {
 
 impl Stop {
     pub(super) fn at(Message { topic, id, .. }: &Message, cause: &str) -> Self {
-        Self { error: Error(format!("message {id} of {topic}: {cause}")), message: Some((Arc::clone(topic), *id)) }
+        Self { error: Error::new(format!("message {id} of {topic}: {cause}")), message: Some((Arc::clone(topic), *id)) }
     }
 }
 

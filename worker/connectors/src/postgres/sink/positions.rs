@@ -59,7 +59,7 @@ impl PositionTable {
              CREATE TABLE IF NOT EXISTS {name} (sink text, region text, topic text, watermark jsonb, PRIMARY KEY (sink, region, topic));
              {end}"
         );
-        database.execute(&create).await.map_err(|error| Error(format!("cannot create the table {name}: {error}")))
+        database.execute(&create).await.map_err(|error| Error::new(format!("cannot create the table {name}: {error}")))
     }
 
     /// Moves the positions past `messages` in the open transaction, and returns those that are not written yet, each with

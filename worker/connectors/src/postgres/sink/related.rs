@@ -57,7 +57,7 @@ pub(super) async fn changed_rows(database: &Database, tables: &[&Related]) -> Re
     );
     let counts = database.query(&query).await?;
     if counts.is_empty() {
-        return Err(Error(format!(
+        return Err(Error::new(format!(
             "a foreign key can change table {} unnoticed; turn on track_counts, {REMEDY}",
             first.name
         )));

@@ -105,7 +105,7 @@ impl Table {
             settings.table_name.condition()
         );
         let missing =
-            || Error(format!("table {} does not exist; create it, or correct tableName", settings.table_name));
+            || Error::new(format!("table {} does not exist; create it, or correct tableName", settings.table_name));
         let mut table = database.query::<Self>(&query).await?.pop().ok_or_else(missing)?.indexed(settings)?;
         if table.is_referenced || table.has_children {
             table.related = related::find(database, &table).await?;
@@ -164,7 +164,7 @@ impl Table {
         self.by_name.extend(names.clone().map(|(name, index)| (name.to_lowercase(), index)).chain(names));
         let find = |name: &String| {
             self.find(name)
-                .ok_or_else(|| Error(format!("table {} has no column {name}; correct the setting key", self.name)))
+                .ok_or_else(|| Error::new(format!("table {} has no column {name}; correct the setting key", self.name)))
         };
         self.key = match settings.insert_mode {
             InsertMode::Insert => Vec::new(),

@@ -204,7 +204,7 @@ pub(super) async fn select(session: &Session<'_>) -> Result<Selection, Error> {
     // Descendants come last. Those beyond the limit cause a warning about their parent.
     let is_selected = |table: &Table| names.iter().any(|name| name.matches(&table.schema, &table.name));
     if candidates.get(TABLES_MAX).is_some_and(|extra| is_selected(&extra.table)) {
-        return Err(Error(format!("more than {TABLES_MAX} tables match; divide them among several sources")));
+        return Err(Error::new(format!("more than {TABLES_MAX} tables match; divide them among several sources")));
     }
     candidates.truncate(TABLES_MAX);
     for name in names {

@@ -139,7 +139,7 @@ impl<'a> Poller<'a> {
             publication = find(session).await?;
         }
         if publication.is_none() {
-            return Err(Error(format!("publication {name} does not exist; create it")));
+            return Err(Error::new(format!("publication {name} does not exist; create it")));
         }
         let mut selection = catalog::select(session).await?;
         if is_own && set_tables(session, &selection.tables).await? {

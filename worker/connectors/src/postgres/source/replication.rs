@@ -93,10 +93,10 @@ impl Replication {
 }
 
 fn explain_permission(error: Error) -> Error {
-    if !error.0.contains("(SQLSTATE 42501)") {
+    if !error.has_sql_state("42501") {
         return error;
     }
-    Error(format!("{error}: ALTER ROLE ... REPLICATION, or on Amazon RDS and Aurora, GRANT rds_replication"))
+    Error::new(format!("{error}: ALTER ROLE ... REPLICATION, or on Amazon RDS and Aurora, GRANT rds_replication"))
 }
 
 impl Receiver {

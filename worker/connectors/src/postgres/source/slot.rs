@@ -34,7 +34,7 @@ pub(super) async fn check_server(session: &Session<'_>) -> Result<(), Error> {
          WHEN {creates_publication} AND NOT has_database_privilege(current_database(), 'CREATE')
            THEN 'the role cannot create a publication; grant CREATE on the database, or set publicationName' END"
     );
-    session.database.value::<Option<String>>(&problem).await?.map_or(Ok(()), |problem| Err(Error(problem)))
+    session.database.value::<Option<String>>(&problem).await?.map_or(Ok(()), |problem| Err(Error::new(problem)))
 }
 
 /// PostgreSQL gives a replication client no way to decline the role of a synchronous standby.
@@ -67,7 +67,7 @@ pub(super) async fn identify(session: &Session<'_>, progress: &mut Progress) -> 
     };
     if progress.origin.as_ref().is_some_and(|known| known.version == origin.version && *known != origin) {
         // Correcting the address is a remedy too.
-        return Err(Error(session.with_remedy("this is another database than the one that the source has read")));
+        return Err(Error::new(session.with_remedy("this is another database than the one that the source has read")));
     }
     if let Some(known) = progress.history.timeline.filter(|known| *known != timeline) {
         let file = if timeline > known {
@@ -152,7 +152,7 @@ async fn release(session: &Session<'_>, name: &str) -> Result<(), Error> {
         }
         tokio::time::sleep(Backoff::from_millis(25, 50).delay(attempt)).await;
     }
-    Err(Error(format!("replication slot {name} is in use; stop its other client")))
+    Err(Error::new(format!("replication slot {name} is in use; stop its other client")))
 }
 
 /// Drops the slot of a source that has stopped at a gap, before its WAL fills the disk. It never ends another client.

@@ -141,7 +141,7 @@ impl<'a> Snapshot<'a> {
         );
         let rows = self.session.database.query(&query).await?.pop();
         rows.ok_or_else(|| {
-            Error(format!("table {name} was rewritten during the snapshot; the source resumes with a new one"))
+            Error::new(format!("table {name} was rewritten during the snapshot; the source resumes with a new one"))
         })
     }
 }

@@ -22,7 +22,7 @@ const CONFIRM_INTERVAL: Duration = Duration::from_millis(500);
 /// For positions without messages, and the lag.
 const IDLE_INTERVAL: Duration = Duration::from_secs(2);
 /// Decoding never passes a change that was made while the publication did not exist, or whose text has no form in UTF-8.
-const PERMANENT_ERRORS: [&str; 3] = ["(SQLSTATE 42704)", "(SQLSTATE 22021)", "(SQLSTATE 22P05)"];
+const PERMANENT_ERRORS: [&str; 3] = ["42704", "22021", "22P05"];
 
 #[derive(Clone, Copy)]
 pub(super) enum Until<'a> {
@@ -143,7 +143,11 @@ impl Stream<'_> {
     }
 
     fn classify(&self, error: Error) -> Error {
-        if PERMANENT_ERRORS.iter().any(|code| error.0.contains(code)) { self.session.gap(&error.0) } else { error }
+        if PERMANENT_ERRORS.iter().any(|code| error.has_sql_state(code)) {
+            self.session.gap(&error.text)
+        } else {
+            error
+        }
     }
 
     /// Also serves as the keep-alive. A confirmation during the replay would discard the evidence of a restore.

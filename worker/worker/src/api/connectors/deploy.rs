@@ -83,7 +83,7 @@ fn merge(builtin: Builtin, mut given: Value, old: Option<&Value>, replaces: bool
     };
     let (mut configs, mut secrets) =
         connectors::framework::separate_secrets(builtin.settings, take("configs")?, take("secrets")?)
-            .map_err(|error| error.0)?;
+            .map_err(|error| error.text)?;
     if let Some(old) = old.filter(|_| !replaces) {
         given = spec::merge(old, &given);
         let stored = |field: &str| old[field].as_object().cloned().unwrap_or_default().into_iter();
@@ -156,9 +156,9 @@ async fn check(worker: &Worker, new: &mut Function, skips_test: bool) -> Result<
     if skips_test {
         return Ok(Vec::new());
     }
-    let late = |_| Err(connectors::framework::Error(format!("no response within {} s", TEST_TIMEOUT.as_secs())));
+    let late = |_| Err(connectors::framework::Error::new(format!("no response within {} s", TEST_TIMEOUT.as_secs())));
     match tokio::time::timeout(TEST_TIMEOUT, test).await.unwrap_or_else(late) {
         Ok(warnings) => Ok(warnings.iter().map(|warning| environment.redact(warning)).collect()),
-        Err(error) => Err(format!("the connection test failed: {}", environment.redact(&error.0))),
+        Err(error) => Err(format!("the connection test failed: {}", environment.redact(&error.text))),
     }
 }
