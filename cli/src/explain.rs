@@ -75,7 +75,7 @@ async fn query_nodes(args: &ThrottleArgs) -> Result<Vec<Value>, Failure> {
     let path = format!("/admin/v2/tenants/{}/throttling", encode(&args.tenant));
     let query = async |url: WebUrl| {
         let response = Box::pin(HttpClient::new(url, caller.clone()).send("GET", &path, None)).await?;
-        if response.is_success() { Ok(response.json()) } else { Err(Failure::refused(response.reason())) }
+        if response.is_success() { Ok(response.json()) } else { Err(response.failure()) }
     };
     let first = query(access.web.clone()).await?;
     let mut nodes = vec![first.clone()];

@@ -84,10 +84,10 @@ async fn fetch(args: &GetArgs, topic: &TopicName) -> Result<HttpResponse, Failur
     let path = format!("/topics/{}/keys?key={}", topic_path(topic), encode_bytes(&key));
     match args.region.node()?.request(&path).await? {
         response if response.is_success() => Ok(response),
-        response if response.reason().starts_with("no such path") => {
+        response if response.is_unknown_path() => {
             Err(Failure::refused("the node is of an older version, which has no key lookup: upgrade it"))
         }
-        response => Err(Failure::refused(response.reason())),
+        response => Err(response.failure()),
     }
 }
 

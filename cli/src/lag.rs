@@ -25,7 +25,7 @@ pub(crate) async fn fetch(
             query.iter().filter_map(|(key, value)| Some(format!("{key}={}", encode((*value)?)))).collect();
         let path = format!("/admin/v2/meridian/groups/{tenant}/{local}?{}", query.join("&"));
         let response = api.request("GET", &path, None).await?;
-        if response.status == 404 && response.reason().starts_with("no such path") {
+        if response.is_unknown_path() {
             return Err(Failure::refused("the node is of an older version, which does not list groups: upgrade it"));
         }
         let page: GroupList = client::node::read(ensure_success(response)?)?;

@@ -49,7 +49,7 @@ impl NamespaceArgs {
 
     /// Adds the remedy to an error about the namespace.
     pub(crate) fn hint(failure: Failure, namespace: &NamespaceName) -> Failure {
-        let is_denied = failure.reason().contains("(HTTP 403)");
+        let is_denied = failure.status() == Some(403);
         match is_denied && namespace.to_string() == "public/default" {
             true => failure.hint("for another namespace than public/default, add --namespace TENANT/NAMESPACE"),
             false => crate::admin::name_missing(failure, &namespace.to_string()),

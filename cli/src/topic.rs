@@ -10,6 +10,7 @@ use base::{Domain, NamespaceName, TopicName};
 use client::admin::api::{Api, ensure_success, strings};
 use client::admin::request::Request;
 use client::admin::value::suggestion;
+use client::cause::Cause;
 use client::exit::Failure;
 use client::node::topic_path;
 use client::runtime::block_on;
@@ -246,7 +247,7 @@ pub(crate) async fn require_existing(api: &Api, topic: &TopicName) -> Result<u64
     let known = topics_of(api, topic.namespace()).await;
     let similar = suggestion(topic.local(), known.iter().flat_map(BTreeMap::keys).map(TopicName::local));
     match known {
-        Err(failure) if failure.reason().contains("does not exist") => Err(failure),
+        Err(failure) if failure.status() == Some(404) => Err(failure),
         _ => Err(Failure::refused(format!("there is no topic {} in {namespace}{similar}", quoted(&topic.local())))
             .hint(&format!("`meridian topic list {namespace}` lists its topics"))),
     }
@@ -287,7 +288,7 @@ async fn delete(common: &NamespaceArgs, names: &[String], force: bool) -> Result
         }
         let route = if require_existing(api, topic).await? > 0 { "/partitions" } else { "" };
         let deleted = api.send(&Request::new("DELETE", format!("{}{route}?force={force}", path_of(topic)), None)).await;
-        deleted.map_err(|failure| match failure.reason().contains("active producers") {
+        deleted.map_err(|failure| match failure.cause() == Some(Cause::TopicInUse) {
             true => failure.hint(&format!(
                 "`meridian topic describe {}` shows them; add --force, or delete a queue with `meridian group delete`",
                 quoted(&topic)

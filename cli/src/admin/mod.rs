@@ -36,6 +36,7 @@ pub(crate) use completions::with_verbs;
 use client::access::ClientSettings;
 use client::admin::api::Api;
 use client::admin::request::Request;
+use client::cause::Cause;
 use client::clock;
 use client::exit::Failure;
 use client::http::HttpClient;
@@ -85,11 +86,12 @@ fn execute(CommandLine { common, format, invocation }: CommandLine) -> Result<()
 
 /// Pulsar's verbs for a partitioned topic differ, which those of `meridian topic` do not.
 fn refer_to_topic(failure: Failure, topic: &str) -> Failure {
-    let verbs = [("is a partitioned topic: delete it", "delete"), ("not found: it is partitioned", "describe")];
-    match verbs.into_iter().find(|(reason, _)| failure.reason().contains(reason)) {
-        Some((_, verb)) => failure.hint(&format!("`meridian topic {verb} {topic}` covers all its partitions")),
-        None => failure,
-    }
+    let verb = match failure.cause() {
+        Some(Cause::DeletionOfPartitionedTopic) => "delete",
+        Some(Cause::QueryOfPartitionedTopic) => "describe",
+        _ => return failure,
+    };
+    failure.hint(&format!("`meridian topic {verb} {topic}` covers all its partitions"))
 }
 
 /// `TENANT/NAMESPACE`, or only the tenant, that a request addresses; empty if it has neither.
@@ -102,11 +104,11 @@ fn namespace_of(request: &Request) -> String {
 /// The server omits the name from these two errors, because Pulsar's clients compare their text.
 pub(crate) fn name_missing(failure: Failure, namespace: &str) -> Failure {
     let tenant = namespace.split('/').next().unwrap_or_default();
-    match failure.reason().lines().next() {
-        Some("Tenant does not exist (HTTP 404)") if !tenant.is_empty() => {
+    match failure.cause() {
+        Some(Cause::TenantMissing) if !tenant.is_empty() => {
             failure.hint(&format!("there is no tenant '{tenant}'; `meridian admin tenants list` lists them"))
         }
-        Some("Namespace does not exist (HTTP 404)") if namespace.contains('/') => failure.hint(&format!(
+        Some(Cause::NamespaceMissing) if namespace.contains('/') => failure.hint(&format!(
             "there is no namespace '{namespace}'; `meridian admin namespaces list {tenant}` lists them"
         )),
         _ => failure,

@@ -105,7 +105,7 @@ pub(super) fn run_named(args: &group::GroupArgs) -> Result<(), Failure> {
             let findings = block_on(async { Ok(group::findings(&node, &namespace, &found, &rows).await) })?;
             return group::print(args, &found, rows.first(), &findings);
         }
-        Err(failure) if failure.reason().contains("(HTTP 404)") => failure,
+        Err(failure) if failure.status() == Some(404) => failure,
         Err(failure) => return Err(failure),
     };
     match block_on(fetch(&args.region, &namespace, None, Some(&args.group))) {

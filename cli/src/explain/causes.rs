@@ -15,6 +15,7 @@ use crate::finding::{Finding, Level, quoted, short_list};
 use api::insight::DispatchStatus;
 use api::stats::{SubscriptionStats, TopicStats};
 use base::TopicName;
+use client::cause::Cause;
 use parity::{format_bytes, format_duration, pluralize};
 use selector::{RULE_PROPERTY, active_selector};
 use serde::Deserialize;
@@ -88,7 +89,7 @@ impl Evidence<'_> {
 /// The finding for a failed stats request; `None` if the error says nothing about the subscription.
 pub(super) fn of_error(topic: &TopicName, status: u16, reason: &str) -> Option<Finding> {
     Some(match status {
-        403 if reason.contains("is suspended") => suspended(topic),
+        403 if Cause::of_http(status, reason) == Some(Cause::TenantSuspended) => suspended(topic),
         403 => no_permission(Problem, reason),
         404 => Problem.of("no-topic", reason).remedy(format!(
             "see how producers spell it, and in which region: meridian admin topics list {}",

@@ -7,6 +7,7 @@ use super::causes::{ConsumePermissions, DispatchState, Evidence};
 use crate::finding::{Finding, Level, one_line, print_json};
 use api::stats::TopicStats;
 use base::{SubscriptionName, TopicName};
+use client::cause::Cause;
 use client::clock;
 use client::exit::Failure;
 use client::http::{HttpResponse, encode};
@@ -146,7 +147,7 @@ async fn stats(
     if response.is_success() {
         return Ok(Ok(BTreeMap::from([(topic.clone(), read(response)?)])));
     }
-    if response.status != 404 || !response.reason().contains("it is partitioned") {
+    if response.cause() != Some(Cause::QueryOfPartitionedTopic) {
         return Ok(Err(response));
     }
     let response = node.request(&format!("{path}/partitioned-stats")).await?;

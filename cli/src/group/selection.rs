@@ -8,6 +8,7 @@ use base::NamespaceName;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use client::admin::api::Api;
 use client::admin::value::suggestion;
+use client::cause::Cause;
 use client::exit::Failure;
 use std::collections::BTreeSet;
 
@@ -54,7 +55,7 @@ impl Filter {
         }
         let mut list = match (lag::fetch(api, namespace, topic.as_ref(), name).await, &topic) {
             (Ok(list), _) => list,
-            (Err(failure), Some(topic)) if failure.reason().contains("not found") => {
+            (Err(failure), Some(topic)) if is_topic_missing(&failure) => {
                 return Err(topic::require_existing(api, topic).await.err().unwrap_or(failure));
             }
             (Err(failure), _) => return Err(NamespaceArgs::hint(failure, namespace)),
@@ -62,6 +63,10 @@ impl Filter {
         list.groups.retain(|group| self.kind.is_none_or(|kind| kind == group.kind));
         Ok(list)
     }
+}
+
+fn is_topic_missing(failure: &Failure) -> bool {
+    failure.status() == Some(404) && !matches!(failure.cause(), Some(Cause::TenantMissing | Cause::NamespaceMissing))
 }
 
 impl Named {

@@ -1,5 +1,6 @@
 //! Errors of the Pulsar client, and their exit codes.
 
+use crate::cause::Cause;
 use crate::exit::Failure;
 use wire::pulsar::ServerError;
 
@@ -56,9 +57,16 @@ impl ClientError {
         self.is(ServerError::ServiceNotReady) || self.is(ServerError::TooManyRequests)
     }
 
-    /// Whether a lookup has exceeded the tenant's `lookups` quota. The protocol has no error code for that alone.
+    /// What a rejection says beyond its error code.
+    pub fn cause(&self) -> Option<Cause> {
+        match self {
+            Self::Refused(code, message) => Cause::of_pulsar(*code, message),
+            _ => None,
+        }
+    }
+
     pub(crate) fn is_over_lookup_quota(&self) -> bool {
-        matches!(self, Self::Refused(ServerError::MetadataError, message) if message.contains("limit lookupRate"))
+        self.cause() == Some(Cause::LookupQuota)
     }
 
     /// Whether a connection, producer or consumer was lost, or the server could not be reached.
@@ -117,7 +125,7 @@ impl From<ClientError> for Failure {
             ClientError::Unsupported(what) => Self::unsupported(&what),
             ClientError::Config(_) => Self::config(error),
             _ if error.is_disconnect() => Self::unreachable(error.describe()),
-            _ => Self::refused(error.describe()),
+            _ => Self::refused(error.describe()).with_cause(error.cause()),
         }
     }
 }

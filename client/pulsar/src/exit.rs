@@ -1,5 +1,6 @@
 //! Command failures: the exit codes of docs/reference/exit-codes.md, each with a message.
 
+use crate::cause::Cause;
 use std::fmt::Display;
 use std::process::ExitCode;
 
@@ -7,28 +8,36 @@ use std::process::ExitCode;
 #[derive(Debug)]
 pub struct Failure {
     code: u8,
+    /// Only for people.
     reason: String,
+    /// Of the admin API's response, if the failure is one.
+    status: Option<u16>,
+    cause: Option<Cause>,
 }
 
 impl Failure {
+    fn new(code: u8, reason: String) -> Self {
+        Self { code, reason, status: None, cause: None }
+    }
+
     /// The server rejected the request.
     pub fn refused(reason: impl Display) -> Self {
-        Self { code: 1, reason: reason.to_string() }
+        Self::new(1, reason.to_string())
     }
 
     /// The arguments parse but are invalid.
     pub fn usage(reason: impl Display) -> Self {
-        Self { code: 2, reason: reason.to_string() }
+        Self::new(2, reason.to_string())
     }
 
     /// The command exists but is not implemented in this version.
     pub fn unsupported(what: &str) -> Self {
-        Self { code: 64, reason: format!("{what}: not built yet") }
+        Self::new(64, format!("{what}: not built yet"))
     }
 
     /// The server cannot be reached.
     pub fn unreachable(reason: impl Display) -> Self {
-        Self { code: 69, reason: reason.to_string() }
+        Self::new(69, reason.to_string())
     }
 
     pub fn is_unreachable(&self) -> bool {
@@ -37,17 +46,17 @@ impl Failure {
 
     /// Files or sockets of this machine failed.
     pub fn io(what: impl Display, error: impl Display) -> Self {
-        Self { code: 70, reason: format!("{what}: {error}") }
+        Self::new(70, format!("{what}: {error}"))
     }
 
     /// A setting cannot be used.
     pub fn config(reason: impl Display) -> Self {
-        Self { code: 78, reason: reason.to_string() }
+        Self::new(78, reason.to_string())
     }
 
     /// A documented exit code chosen by a library.
     pub fn with_code(code: i32, reason: impl Display) -> Self {
-        Self { code: u8::try_from(code).unwrap_or(70), reason: reason.to_string() }
+        Self::new(u8::try_from(code).unwrap_or(70), reason.to_string())
     }
 
     /// Appends a line of advice.
@@ -59,6 +68,23 @@ impl Failure {
     /// Rewrites the message and keeps the code.
     pub fn map_reason(self, rewrite: impl FnOnce(&str) -> String) -> Self {
         Self { reason: rewrite(&self.reason), ..self }
+    }
+
+    pub(crate) fn with_status(self, status: u16) -> Self {
+        Self { status: Some(status), ..self }
+    }
+
+    pub fn with_cause(self, cause: Option<Cause>) -> Self {
+        Self { cause, ..self }
+    }
+
+    /// The HTTP status, if the admin API has rejected the request.
+    pub fn status(&self) -> Option<u16> {
+        self.status
+    }
+
+    pub fn cause(&self) -> Option<Cause> {
+        self.cause
     }
 
     /// The exit code of the process.

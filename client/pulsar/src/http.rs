@@ -8,6 +8,7 @@ mod warning;
 pub use form::Form;
 
 use crate::access::{Caller, Security, WebUrl};
+use crate::cause::Cause;
 use crate::exit::Failure;
 use crate::stream::explain_tls;
 use bytes::Bytes;
@@ -67,6 +68,21 @@ impl HttpResponse {
             Some(reason) => format!("{} (HTTP {})", reason, self.status),
             None => format!("HTTP {} {}", self.status, String::from_utf8_lossy(&self.body)),
         }
+    }
+
+    /// What a failed response says beyond its status.
+    pub fn cause(&self) -> Option<Cause> {
+        Cause::of_http(self.status, self.json().get("reason")?.as_str()?)
+    }
+
+    /// Whether the server lacks the route, and not only the object.
+    pub fn is_unknown_path(&self) -> bool {
+        matches!(self.cause(), Some(Cause::UnknownPath | Cause::UnknownMeridianPath))
+    }
+
+    /// A failed response as the failure of a command.
+    pub fn failure(&self) -> Failure {
+        Failure::refused(self.reason()).with_status(self.status).with_cause(self.cause())
     }
 }
 

@@ -8,6 +8,7 @@
 
 pub mod access;
 pub mod admin;
+pub mod cause;
 pub mod clock;
 pub mod error;
 pub mod exit;

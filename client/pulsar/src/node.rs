@@ -4,6 +4,7 @@
 //! - I1  credentials used over TLS are never sent in plaintext to an address that a server supplied.
 
 use crate::access::{Caller, Security, WebUrl};
+use crate::cause::Cause;
 use crate::exit::Failure;
 use crate::http::{HttpClient, HttpResponse, encode};
 use base::TopicName;
@@ -50,11 +51,11 @@ fn ensure_success(response: HttpResponse) -> Result<HttpResponse, Failure> {
     if response.is_success() {
         return Ok(response);
     }
-    match response.reason() {
-        reason if response.status == 404 && reason.starts_with("no such path: /admin/v2/meridian/") => {
+    match response.cause() {
+        Some(Cause::UnknownMeridianPath) => {
             Err(Failure::refused("the node is of an older version, which does not support this request: upgrade it"))
         }
-        reason => Err(Failure::refused(reason)),
+        _ => Err(response.failure()),
     }
 }
 

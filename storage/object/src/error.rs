@@ -52,6 +52,11 @@ pub struct Rejection {
 }
 
 impl Rejection {
+    /// Whether the store does not support S3's checksum headers. Stores use various codes for that, and only the text names the header.
+    pub fn is_about_checksum_header(&self) -> bool {
+        self.message.contains("x-amz-checksum")
+    }
+
     /// A 404 without an error code comes from a proxy that has no route to the store, or from another server.
     pub(crate) fn is_misrouted(&self) -> bool {
         self.status == 404 && self.code.is_empty()

@@ -12,6 +12,7 @@ use super::segment::EntrySummary;
 use api::request::{BACKUP_READER, STORED_FORMAT};
 use base::{Position, TopicName};
 use bytes::Bytes;
+use client::cause::Cause;
 use client::clock;
 use client::error::ClientError;
 use client::exit::Failure;
@@ -181,7 +182,7 @@ pub async fn join(connection: &Arc<Connection>, command: CommandSubscribe) -> Re
         let command = CommandSubscribe { sub_type: kind as i32, force_topic_creation: Some(false), ..command.clone() };
         EntryConsumer::subscribe(connection, command)
     };
-    let is_disabled = |error: &ClientError| error.to_string().contains("is not enabled");
+    let is_disabled = |error: &ClientError| error.cause() == Some(Cause::SubscriptionTypeDisabled);
     let response = match subscribe_as(SubType::Exclusive).await {
         Err(error) if is_disabled(&error) => subscribe_as(SubType::Failover).await,
         response => response,

@@ -9,6 +9,7 @@ use client::access::{Caller, Security, ServiceUrl};
 use client::admin::api::{Api, entries, strings};
 use client::admin::manifest::setup;
 use client::admin::request::argument;
+use client::cause::Cause;
 use client::clock;
 use client::error::ClientError;
 use client::exit::Failure;
@@ -264,13 +265,6 @@ pub(super) async fn subscriptions(
 
 const FEWER_JOBS: &str = "Each job needs a consumer and up to two connections: raise the limit, or lower --jobs";
 
-/// Whether a tenant limit is reached that other jobs may be using up, and no inner retry loop has given up on it.
-fn awaits_other_jobs(failure: &Failure) -> bool {
-    let reason = failure.reason();
-    ["its limit maxConnections is", "its limit maxConsumers is"].iter().any(|limit| reason.contains(limit))
-        && !reason.contains(FEWER_JOBS)
-}
-
 /// Consecutive failures to reach the region, or to connect within the tenant's limits.
 #[derive(Default)]
 pub(super) struct Outage {
@@ -281,10 +275,12 @@ pub(super) struct Outage {
 impl Outage {
     /// Waits before the next attempt. Returns the failure if it is final, or if the outage has lasted too long.
     pub(super) async fn back_off(&mut self, failure: Failure) -> Result<(), Failure> {
-        let is_limited = awaits_other_jobs(&failure);
+        // Other jobs may be using up the quota.
+        let is_limited = failure.cause() == Some(Cause::ClientQuota);
         let is_transient = is_limited || failure.is_unreachable();
         if !is_transient || self.started.get_or_insert_with(clock::now).elapsed() >= RETRY_TIMEOUT {
-            return Err(if is_limited { failure.hint(FEWER_JOBS) } else { failure });
+            // Without its cause, an outer loop does not wait for the quota again.
+            return Err(if is_limited { failure.hint(FEWER_JOBS).with_cause(None) } else { failure });
         }
         tokio::time::sleep(BACKOFF.record_failure(&mut self.failures)).await;
         Ok(())
@@ -310,7 +306,7 @@ pub(super) async fn with_retry<T>(mut work: impl AsyncFnMut() -> Result<T, Failu
 
 /// The usual conversion, except that a transient rejection counts as unreachable and is thus retried.
 pub fn classify_error(error: ClientError) -> Failure {
-    if error.is_throttled() { Failure::unreachable(error.describe()) } else { error.into() }
+    if error.is_throttled() { Failure::unreachable(error.describe()).with_cause(error.cause()) } else { error.into() }
 }
 
 /// Prefixes a failure with the topic's name.

@@ -5,6 +5,7 @@ use crate::follower::{Follower, RowWriter};
 use crate::region::Region;
 use base::{Backoff, NamespaceName};
 use bytes::Bytes;
+use client::cause::Cause;
 use client::error::ClientError;
 use client::pulsar::{Client, Receipt};
 use client::task::{Task, lock};
@@ -18,7 +19,6 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio::sync::watch;
-use wire::pulsar::ServerError;
 
 const RECORD_BYTES_MAX: u64 = 16 << 20;
 const LOCK_TIMEOUT: Duration = Duration::from_secs(60);
@@ -186,7 +186,7 @@ impl Catalog {
             let mut failures = 0;
             loop {
                 match RowWriter::open(&self.client, &SystemTopic::catalog(&self.namespace), Some("catalog")).await {
-                    Err(error) if error.is(ServerError::ProducerBusy) && error.to_string().contains("'catalog'") => {
+                    Err(error) if error.cause() == Some(Cause::ProducerNameTaken) => {
                         tokio::time::sleep(LOCK_BACKOFF.record_failure(&mut failures)).await;
                     }
                     opened => return opened.map(|writer| (turn, writer)),

@@ -82,7 +82,7 @@ impl Api {
         match self.request("GET", path, None).await? {
             response if response.status == 404 => Ok(Value::Null),
             response if response.is_success() => Ok(value(&response)),
-            response => Err(Failure::refused(format!("GET {path}: {}", response.reason()))),
+            response => Err(response.failure().map_reason(|reason| format!("GET {path}: {reason}"))),
         }
     }
 
@@ -125,7 +125,7 @@ fn emit_warnings(response: &HttpResponse) {
 }
 
 pub fn ensure_success(response: HttpResponse) -> Result<HttpResponse, Failure> {
-    if response.is_success() { Ok(response) } else { Err(Failure::refused(response.reason())) }
+    if response.is_success() { Ok(response) } else { Err(response.failure()) }
 }
 
 /// A body that is not JSON becomes a string. So does a bare `1.10`, which parsing as a number would change.

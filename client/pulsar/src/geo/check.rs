@@ -146,9 +146,7 @@ pub(super) async fn readiness(
     match response.status {
         200 => serde_json::from_slice(&response.body)
             .map_err(|error| rejected(format!("cannot parse its response: {error}"))),
-        404 if response.reason().contains("geo/check") => {
-            Err(rejected("it runs an older version, which has no check".to_owned()))
-        }
+        404 if response.is_unknown_path() => Err(rejected("it runs an older version, which has no check".to_owned())),
         _ => Err(rejected(response.reason())),
     }
 }

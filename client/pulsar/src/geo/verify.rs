@@ -126,7 +126,7 @@ async fn compare_acks(clients: &RegionClients, topic: &TopicName) -> Result<Opti
             let Some((name, http)) = clients.get(query.region) else { continue };
             let response = send_with_retry(http, "POST", &path, Some(&json!(query.request))).await?;
             let response = match response.status {
-                404 if response.reason().contains("no such path") => return Ok(None),
+                404 if response.is_unknown_path() => return Ok(None),
                 404 => None,
                 _ => Some(parse_response(name, topic, &response)?),
             };
@@ -157,7 +157,7 @@ async fn fetch_digest(
 ) -> Result<(usize, Option<DigestPage>), Failure> {
     let path = format!("/admin/v2/meridian/geo/digest/{}", topic_path(&topic));
     let response = send_with_retry(&http, "POST", &path, Some(&json!(request.request))).await?;
-    if response.status == 404 && !response.reason().contains("no such path") {
+    if response.status == 404 && !response.is_unknown_path() {
         return Ok((request.region, None));
     }
     let digest: DigestPage = parse_response(&name, &topic, &response)?;

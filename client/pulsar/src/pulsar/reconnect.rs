@@ -1,5 +1,6 @@
 //! When and for how long a producer or consumer reconnects.
 
+use crate::cause::Cause;
 use crate::clock;
 use crate::error::ClientError;
 use crate::notice::Notice;
@@ -97,6 +98,6 @@ fn is_transient_on_reconnect(error: &ClientError) -> bool {
     let codes =
         [ServerError::ConsumerBusy, ServerError::PersistenceError, ServerError::ProducerBlockedQuotaExceededError];
     // A producer that an exclusive one has fenced gets `ProducerBusy` too.
-    let is_name_taken = error.is(ServerError::ProducerBusy) && error.to_string().contains("already connected");
+    let is_name_taken = error.cause() == Some(Cause::ProducerNameTaken);
     is_name_taken || codes.into_iter().any(|code| error.is(code))
 }

@@ -132,7 +132,7 @@ fn explain(error: &Error) -> String {
             (_, "ExpiredToken", _) => {
                 "renew the credentials, or use a role or a credentials file, which renew themselves"
             }
-            _ if rejection.message.contains("x-amz-checksum") => "set [offload] s3_checksum to off",
+            _ if rejection.is_about_checksum_header() => "set [offload] s3_checksum to off",
             (401 | 403, ..) => {
                 "check the node's credentials, their permissions, the node's clock, and that the bucket exists"
             }

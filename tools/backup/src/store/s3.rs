@@ -86,7 +86,7 @@ impl S3 {
                 (_, "ExpiredToken") => {
                     failure.hint("renew AWS_SESSION_TOKEN, or use a web identity, which renews itself")
                 }
-                _ if rejection.message.contains("x-amz-checksum") => failure.hint("try --s3-checksum off"),
+                _ if rejection.is_about_checksum_header() => failure.hint("try --s3-checksum off"),
                 _ if rejection.status == 403 => failure
                     .hint("check the access key, its secret, its permissions on the bucket, and this machine's clock"),
                 _ => failure,

@@ -53,7 +53,7 @@ impl Operation {
 fn check(response: &HttpResponse, already_done: Option<u16>) -> Result<(), Failure> {
     match response.status {
         status if response.is_success() || Some(status) == already_done => Ok(()),
-        status if status < 500 || status == 501 => Err(Failure::refused(response.reason())),
+        status if status < 500 || status == 501 => Err(response.failure()),
         _ => Err(Failure::unreachable(response.reason())),
     }
 }
