@@ -10,6 +10,7 @@ mod checksum;
 mod effects;
 mod entry;
 mod error;
+pub mod error_text;
 mod ids;
 mod interval;
 pub mod json;

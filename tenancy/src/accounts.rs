@@ -96,6 +96,13 @@ impl StateLimit {
     }
 }
 
+/// A limit that forbids growth now, and the text for the client.
+#[derive(Clone, Debug)]
+pub struct GrowthRefusal {
+    pub limit: StateLimit,
+    pub text: String,
+}
+
 /// The refusals by one limit.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Refusals {
@@ -233,6 +240,14 @@ impl Account {
     /// # Errors
     /// The text for the client.
     pub fn check(&self, growth: Growth, now: Mono) -> Result<(), String> {
+        self.admit(growth, now).map_err(|refusal| refusal.text)
+    }
+
+    /// Like [`Self::check`], for a caller that treats the limits differently.
+    ///
+    /// # Errors
+    /// The limit that is reached.
+    pub fn admit(&self, growth: Growth, now: Mono) -> Result<(), GrowthRefusal> {
         let Some((limit, bytes)) = self.exceeded(growth) else { return Ok(()) };
         let mut all = lock(&self.0.refusals);
         let own = all.entry(limit).or_default();
@@ -247,7 +262,8 @@ impl Account {
             StateLimit::Pressure => "is among the largest on a node that is at its memory limit".to_owned(),
             _ => format!("has reached its limit {} of {bytes} bytes", limit.name()),
         };
-        Err(format!("tenant {} {rule}: {}", self.0.tenant, limit.remedy(&self.0.tenant)))
+        let text = format!("tenant {} {rule}: {}", self.0.tenant, limit.remedy(&self.0.tenant));
+        Err(GrowthRefusal { limit, text })
     }
 
     /// Like [`Self::check`], for a series of changes that needs about `bytes` of memory.

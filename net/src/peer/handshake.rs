@@ -9,6 +9,7 @@ use crate::peer::frame::Header;
 use crate::peer::reader::{FrameReader, ReadError};
 use crate::transport::Socket;
 use base::NodeId;
+use base::error_text::STILL_JOINING;
 use bytes::{Bytes, BytesMut};
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
@@ -18,8 +19,6 @@ use std::io;
 const VERSION: u32 = 1;
 /// Maximum size of a handshake request, response or rejection.
 const HANDSHAKE_BYTES_MAX: usize = 64 * 1024;
-/// Ends the rejection by a node that has no id yet.
-const STILL_JOINING: &str = "it is still joining; the connection is retried";
 
 /// The purpose of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -186,12 +185,6 @@ pub(crate) fn check_target(own: &Hello, wanted: Option<NodeId>) -> Result<(), St
     Err(format!("node {node} was dialled and {} answered: {remedy}", describe(own)))
 }
 
-/// Whether a connection failed only because the listener has no id yet. Members see a new node's record, and dial it, before
-/// that node learns its id.
-pub(crate) fn is_still_joining(reason: &str) -> bool {
-    reason.ends_with(STILL_JOINING)
-}
-
 /// Describes a node for error messages.
 fn describe(hello: &Hello) -> String {
     match hello.node {
@@ -268,7 +261,9 @@ mod tests {
             reason.contains("node 3 was dialled and a node at 10.0.0.1:6650 that has not joined answered"),
             "{reason}"
         );
-        assert!(super::is_still_joining(&reason) && !reason.contains("correct the address"), "{reason}");
-        assert!(!super::is_still_joining(&check_target(&hello("eu", Some(1), 1), Some(NodeId(3))).unwrap_err()));
+        assert!(base::error_text::is_still_joining(&reason) && !reason.contains("correct the address"), "{reason}");
+        assert!(!base::error_text::is_still_joining(
+            &check_target(&hello("eu", Some(1), 1), Some(NodeId(3))).unwrap_err()
+        ));
     }
 }

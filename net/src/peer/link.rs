@@ -274,7 +274,7 @@ impl Link {
         let Disconnect { reason, refused } = disconnect;
         let changed = lock(&self.state.reason).replace(reason.clone()).is_none_or(|before| before != reason);
         let node = self.state.node;
-        if changed && crate::peer::handshake::is_still_joining(&reason) {
+        if changed && base::error_text::is_still_joining(&reason) {
             tracing::info!(node = node.0, reason, "node not connected yet");
         } else if changed {
             tracing::warn!(node = node.0, refused, reason, "node disconnected");

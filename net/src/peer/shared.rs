@@ -142,7 +142,7 @@ impl Shared {
 
     /// Logs a rejected connection, rate-limited.
     pub(crate) fn log_rejection(&self, from: SocketAddr, reason: &str) {
-        if handshake::is_still_joining(reason) {
+        if base::error_text::is_still_joining(reason) {
             return tracing::debug!(%from, reason, "peer: a connection was refused");
         }
         let now = Instant::now();

@@ -2,7 +2,7 @@
 
 use crate::context::{Context, Ids, OPERATION_TIMEOUT, RETRY, Reply};
 use crate::io::Effect;
-use api::admin_command::Method;
+use api::admin_command::{FailureCause, Method};
 use base::Mono;
 use serde_json::Value;
 use service::{Error, ErrorKind};
@@ -54,7 +54,7 @@ impl Call {
 
     /// The outcome, if this reply ends the call. Creating what exists and deleting what is missing succeed.
     pub(crate) fn handle_reply(&mut self, id: u64, reply: &Reply, cx: &Context) -> Option<Result<Value, Error>> {
-        let Reply::Http(status, body) = reply else { return None };
+        let Reply::Http(status, body, cause) = reply else { return None };
         self.id.take_if(|own| *own == id)?;
         let body: Value = serde_json::from_slice(body).unwrap_or_default();
         let kind = match (self.method, status) {
@@ -65,7 +65,7 @@ impl Call {
                 return None;
             }
             (_, 307 | 409 | 429 | 500..) => ErrorKind::Unavailable,
-            _ if body["reason"].as_str().is_some_and(|text| text.contains(" its limit ")) => ErrorKind::QuotaExceeded,
+            _ if *cause == FailureCause::LimitReached => ErrorKind::QuotaExceeded,
             _ => ErrorKind::NotAllowed,
         };
         let text = body["reason"].as_str().map_or_else(|| format!("{} failed with {status}", self.path), str::to_owned);

@@ -1,7 +1,8 @@
 //! What the components of a host share: the time, its sessions, and the queues of effects and events.
 
 use crate::io::{Effect, HostConfig, LOCAL};
-use api::event::{BrokerError, ClientEvent, ErrorCode};
+use api::admin_command::FailureCause;
+use api::event::{BrokerError, ClientEvent, ErrorCode, Limit};
 use api::hosted::HostRequest;
 use api::request::ClientRequest;
 use base::{Backoff, Mono, NodeId, Now};
@@ -49,7 +50,7 @@ impl Ids {
 
 pub(crate) enum Reply {
     Event(ClientEvent),
-    Http(u16, Bytes),
+    Http(u16, Bytes, FailureCause),
 }
 
 /// For all requests to brokers and the admin API.
@@ -191,26 +192,109 @@ impl Context {
 pub(crate) fn error_of((code, text): BrokerError) -> Error {
     let kind = match code {
         ErrorCode::TopicNotFound | ErrorCode::SubscriptionNotFound => ErrorKind::NotFound,
-        ErrorCode::TooLarge => ErrorKind::TooLarge,
-        // These limits share their codes with other errors, as in Pulsar.
-        ErrorCode::NotAllowed if text.contains(" exceeds the maximum message size") => ErrorKind::TooLarge,
-        ErrorCode::NotAllowed if text.contains(" its limit of ") && text.ends_with(" subscriptions") => {
+        ErrorCode::TooLarge | ErrorCode::LimitReached(Limit::MessageSize) => ErrorKind::TooLarge,
+        ErrorCode::BacklogQuotaExceeded
+        | ErrorCode::TooMany
+        | ErrorCode::LimitReached(Limit::Subscriptions | Limit::Producers | Limit::Consumers) => {
             ErrorKind::QuotaExceeded
         }
-        ErrorCode::ProducerBusy | ErrorCode::ConsumerBusy if text.contains(" limit") => ErrorKind::QuotaExceeded,
-        ErrorCode::TooMany | ErrorCode::BacklogQuotaExceeded => ErrorKind::QuotaExceeded,
         ErrorCode::NotAllowed
         | ErrorCode::Invalid
         | ErrorCode::InvalidName
         | ErrorCode::Unauthorized
-        | ErrorCode::Terminated
         | ErrorCode::ProducerFenced
+        | ErrorCode::Terminated
         | ErrorCode::IncompatibleSchema => ErrorKind::NotAllowed,
-        _ => ErrorKind::Unavailable,
+        ErrorCode::NotReady
+        | ErrorCode::NodeUnavailable
+        | ErrorCode::Storage
+        | ErrorCode::Checksum
+        | ErrorCode::Unauthenticated
+        | ErrorCode::ConsumerNotFound
+        | ErrorCode::ProducerBusy
+        | ErrorCode::BacklogQuotaHold
+        | ErrorCode::ConsumerBusy
+        | ErrorCode::HashRangeConflict
+        | ErrorCode::CoordinatorNotFound
+        | ErrorCode::TxnNotFound
+        | ErrorCode::InvalidTxnStatus
+        | ErrorCode::TxnConflict
+        | ErrorCode::OutOfOrderSequence
+        | ErrorCode::InvalidTimestamp
+        | ErrorCode::NotEnoughReplicas
+        | ErrorCode::Failed
+        | ErrorCode::NotOwned
+        | ErrorCode::LookupThrottled
+        | ErrorCode::StorageSlow => ErrorKind::Unavailable,
     };
     Error { kind, text }
 }
 
 pub(crate) fn unavailable(topic: &str) -> Error {
     Error { kind: ErrorKind::Unavailable, text: format!("topic {topic} is unavailable; try again later") }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_error_has_its_kind_for_services() {
+        let table: &[(ErrorKind, &[ErrorCode])] = &[
+            (ErrorKind::NotFound, &[ErrorCode::TopicNotFound, ErrorCode::SubscriptionNotFound]),
+            (ErrorKind::TooLarge, &[ErrorCode::TooLarge, ErrorCode::LimitReached(Limit::MessageSize)]),
+            (
+                ErrorKind::QuotaExceeded,
+                &[
+                    ErrorCode::BacklogQuotaExceeded,
+                    ErrorCode::TooMany,
+                    ErrorCode::LimitReached(Limit::Subscriptions),
+                    ErrorCode::LimitReached(Limit::Producers),
+                    ErrorCode::LimitReached(Limit::Consumers),
+                ],
+            ),
+            (
+                ErrorKind::NotAllowed,
+                &[
+                    ErrorCode::NotAllowed,
+                    ErrorCode::Invalid,
+                    ErrorCode::InvalidName,
+                    ErrorCode::Unauthorized,
+                    ErrorCode::ProducerFenced,
+                    ErrorCode::Terminated,
+                    ErrorCode::IncompatibleSchema,
+                ],
+            ),
+            (
+                ErrorKind::Unavailable,
+                &[
+                    ErrorCode::NotReady,
+                    ErrorCode::NodeUnavailable,
+                    ErrorCode::Storage,
+                    ErrorCode::Checksum,
+                    ErrorCode::Unauthenticated,
+                    ErrorCode::ConsumerNotFound,
+                    ErrorCode::ProducerBusy,
+                    ErrorCode::BacklogQuotaHold,
+                    ErrorCode::ConsumerBusy,
+                    ErrorCode::HashRangeConflict,
+                    ErrorCode::CoordinatorNotFound,
+                    ErrorCode::TxnNotFound,
+                    ErrorCode::InvalidTxnStatus,
+                    ErrorCode::TxnConflict,
+                    ErrorCode::OutOfOrderSequence,
+                    ErrorCode::InvalidTimestamp,
+                    ErrorCode::NotEnoughReplicas,
+                    ErrorCode::Failed,
+                    ErrorCode::NotOwned,
+                    ErrorCode::LookupThrottled,
+                    ErrorCode::StorageSlow,
+                ],
+            ),
+        ];
+        for code in ErrorCode::ALL {
+            let (expected, _) = table.iter().find(|(_, codes)| codes.contains(&code)).unwrap();
+            assert_eq!(error_of((code, String::new())).kind, *expected, "{code:?}");
+        }
+    }
 }

@@ -131,7 +131,9 @@ impl Host {
             Input::SessionEnded(session) => self.from_broker.push_back((session, None)),
             Input::Paused(session) => drop(cx.paused_sessions.insert(session)),
             Input::Resumed(session) => drop(cx.paused_sessions.remove(&session)),
-            Input::HttpResponse(id, status, body) => topics.handle_reply(id, Reply::Http(status, body), cx),
+            Input::HttpResponse(id, status, body, cause) => {
+                topics.handle_reply(id, Reply::Http(status, body, cause), cx)
+            }
             Input::Node(HostEvent::Admin(id, request)) => self.admin_requests.push_back((id, request)),
             Input::Node(HostEvent::Regions(replication)) if replication == cx.config.replication => (),
             Input::Node(HostEvent::Regions(replication)) => {

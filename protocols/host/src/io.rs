@@ -1,6 +1,6 @@
 //! The inputs and effects of a host.
 
-use api::admin_command::Method;
+use api::admin_command::{FailureCause, Method};
 use api::event::ClientEvent;
 use api::hosted::{HostEvent, NamespaceRegions, ServiceInput};
 use api::request::ClientRequest;
@@ -36,7 +36,7 @@ pub enum Input {
     /// A remote session has ended.
     SessionEnded(usize),
     /// The id of an [`Effect::Http`], a status and a body.
-    HttpResponse(u64, u16, Bytes),
+    HttpResponse(u64, u16, Bytes, FailureCause),
 }
 
 impl Input {

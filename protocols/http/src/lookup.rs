@@ -4,7 +4,7 @@ use crate::handler::HandlerAction;
 use crate::response::WebError;
 use crate::route::{Request, RequestParams};
 use crate::target::{PARTITIONS_MAX, Target, check_count};
-use api::event::{ClientEvent, ErrorCode, LookupResult};
+use api::event::{ClientEvent, LookupResult};
 use api::request::{ClientRequest, Credentials};
 use base::{Effects, Mono, NodeId, TopicName};
 use std::collections::{BTreeMap, BTreeSet};
@@ -130,9 +130,9 @@ impl TopicLookup {
                     return self.find_owners(pattern.topics(&outcome?)?, fx);
                 }
             }
-            ClientEvent::Partitions { request_id, outcome: Err((ErrorCode::NotReady, _)), .. }
-            | ClientEvent::Lookup { request_id, outcome: Err((ErrorCode::NotReady, _)) }
-                if self.retries_left > 0 =>
+            ClientEvent::Partitions { request_id, outcome: Err((code, _)), .. }
+            | ClientEvent::Lookup { request_id, outcome: Err((code, _)) }
+                if code.is_not_ready() && self.retries_left > 0 =>
             {
                 self.throttled.push(request_id);
                 self.retry_at.get_or_insert(now + RETRY_EVERY);

@@ -13,7 +13,7 @@ use crate::handler::{Handler, HandlerAction, HandlerResult, Transition};
 use crate::json::{ProducerAck, ProducerAcks};
 use crate::outgoing::OutgoingMessage;
 use crate::publish::Publisher;
-use crate::response::{JsonResponse, WebError, is_retryable};
+use crate::response::{JsonResponse, WebError};
 use api::event::ClientEvent;
 use base::{Effects, Now, TopicName};
 
@@ -101,7 +101,7 @@ impl Handler for PostHandler {
             ClientEvent::SendError { code, text, .. } if self.is_raw_body => return Err((code, text).into()),
             ClientEvent::SendError { producer_id, sequence_id, code, text } => {
                 if let Some(index) = self.publisher.complete(producer_id, sequence_id) {
-                    let error_code = if is_retryable(code) { ERROR_RETRY } else { ERROR_CHANGE_REQUEST };
+                    let error_code = if code.is_retriable() { ERROR_RETRY } else { ERROR_CHANGE_REQUEST };
                     return self.record_result(
                         index,
                         ProducerAck { error_msg: Some(text), error_code, ..ProducerAck::default() },

@@ -148,7 +148,7 @@ impl Relay {
                 None => ClientEvent::Success { request_id: done.request_id },
             },
             Command::Error(error) => {
-                let code = error_code(error.error());
+                let code = error_code(error.error(), &error.message);
                 let request_id = error.request_id;
                 ClientEvent::Rejected { request_id, code, text: error.message }
             }
@@ -173,7 +173,7 @@ impl Relay {
                 ClientEvent::SendError {
                     producer_id,
                     sequence_id,
-                    code: error_code(error.error()),
+                    code: error_code(error.error(), &error.message),
                     text: error.message,
                 }
             }
@@ -192,7 +192,7 @@ impl Relay {
             Command::GetLastMessageIdResponse(response) => last_message(&response),
             Command::AckResponse(acked) => {
                 let request_id = acked.request_id();
-                let code = error_code(acked.error());
+                let code = error_code(acked.error(), acked.message());
                 match acked.error {
                     Some(_) => ClientEvent::Rejected { request_id, code, text: acked.message.unwrap_or_default() },
                     None => ClientEvent::Success { request_id },
@@ -286,9 +286,9 @@ fn ack(request: AckRequest) -> CommandAck {
     }
 }
 
-/// Maps a Pulsar error code to the broker's.
-fn error_code(code: ServerError) -> ErrorCode {
-    match code {
+/// The kind of an error that an older node has sent in Pulsar's protocol.
+fn error_code(code: ServerError, text: &str) -> ErrorCode {
+    let general = match code {
         ServerError::ServiceNotReady => ErrorCode::NotReady,
         ServerError::PersistenceError => ErrorCode::Storage,
         ServerError::NotAllowedError => ErrorCode::NotAllowed,
@@ -310,5 +310,6 @@ fn error_code(code: ServerError) -> ErrorCode {
         ServerError::TooManyRequests => ErrorCode::TooMany,
         ServerError::IncompatibleSchema => ErrorCode::IncompatibleSchema,
         _ => ErrorCode::Failed,
-    }
+    };
+    ErrorCode::from_older_node(general, text)
 }

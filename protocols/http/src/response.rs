@@ -1,7 +1,7 @@
 //! HTTP responses and errors: a status with a reason, as Pulsar's clients expect.
 
-use api::event::ErrorCode;
-use base::NameError;
+use api::event::{BrokerError, ErrorCode, Limit};
+use base::{NameError, error_text};
 use serde::Serialize;
 use serde_json::json;
 
@@ -84,14 +84,16 @@ impl From<NameError> for WebError {
     }
 }
 
-impl From<(ErrorCode, String)> for WebError {
-    fn from((code, reason): (ErrorCode, String)) -> Self {
+impl From<BrokerError> for WebError {
+    fn from((code, text): BrokerError) -> Self {
+        let status = status_of(code);
+        if code != ErrorCode::NotOwned {
+            return Self::new(status, text);
+        }
+
         // Pulsar's text continues with a request to redo the lookup, which HTTP clients do not make.
-        let reason = match reason.split_once(" not served by this instance.") {
-            Some((bundle, _)) => format!("{bundle} is moving to another node: try again"),
-            None => reason,
-        };
-        Self { status: status_of(code), reason }
+        let subject = error_text::not_owned_subject(&text).unwrap_or("the topic");
+        Self::new(status, format!("{subject} is moving to another node: try again"))
     }
 }
 
@@ -108,27 +110,106 @@ fn status_of(code: ErrorCode) -> u16 {
         | ErrorCode::ProducerFenced
         | ErrorCode::ConsumerBusy
         | ErrorCode::HashRangeConflict
+        | ErrorCode::Terminated
         | ErrorCode::IncompatibleSchema
         | ErrorCode::InvalidTxnStatus
         | ErrorCode::TxnConflict
         | ErrorCode::OutOfOrderSequence
         | ErrorCode::InvalidTimestamp
-        | ErrorCode::Terminated => 409,
-        ErrorCode::NotAllowed | ErrorCode::InvalidName => 412,
+        | ErrorCode::LimitReached(Limit::Producers | Limit::Consumers) => 409,
+        ErrorCode::NotAllowed
+        | ErrorCode::InvalidName
+        | ErrorCode::LimitReached(Limit::MessageSize | Limit::Subscriptions) => 412,
         ErrorCode::TooLarge => 413,
         ErrorCode::TooMany => 429,
         ErrorCode::Failed => 500,
         ErrorCode::NotReady
         | ErrorCode::NodeUnavailable
-        | ErrorCode::CoordinatorNotFound
         | ErrorCode::Storage
-        | ErrorCode::NotEnoughReplicas
         | ErrorCode::BacklogQuotaHold
-        | ErrorCode::BacklogQuotaExceeded => 503,
+        | ErrorCode::BacklogQuotaExceeded
+        | ErrorCode::CoordinatorNotFound
+        | ErrorCode::NotEnoughReplicas
+        | ErrorCode::NotOwned
+        | ErrorCode::LookupThrottled
+        | ErrorCode::StorageSlow => 503,
     }
 }
 
-/// Whether the same message may succeed later.
-pub(crate) fn is_retryable(code: ErrorCode) -> bool {
-    matches!(status_of(code), 429 | 503)
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_error_has_its_status() {
+        let table: &[(u16, &[ErrorCode])] = &[
+            (400, &[ErrorCode::Invalid, ErrorCode::Checksum]),
+            (401, &[ErrorCode::Unauthenticated]),
+            (403, &[ErrorCode::Unauthorized]),
+            (
+                404,
+                &[
+                    ErrorCode::TopicNotFound,
+                    ErrorCode::SubscriptionNotFound,
+                    ErrorCode::ConsumerNotFound,
+                    ErrorCode::TxnNotFound,
+                ],
+            ),
+            (
+                409,
+                &[
+                    ErrorCode::ProducerBusy,
+                    ErrorCode::ProducerFenced,
+                    ErrorCode::ConsumerBusy,
+                    ErrorCode::HashRangeConflict,
+                    ErrorCode::Terminated,
+                    ErrorCode::IncompatibleSchema,
+                    ErrorCode::InvalidTxnStatus,
+                    ErrorCode::TxnConflict,
+                    ErrorCode::OutOfOrderSequence,
+                    ErrorCode::InvalidTimestamp,
+                    ErrorCode::LimitReached(Limit::Producers),
+                    ErrorCode::LimitReached(Limit::Consumers),
+                ],
+            ),
+            (
+                412,
+                &[
+                    ErrorCode::NotAllowed,
+                    ErrorCode::InvalidName,
+                    ErrorCode::LimitReached(Limit::MessageSize),
+                    ErrorCode::LimitReached(Limit::Subscriptions),
+                ],
+            ),
+            (413, &[ErrorCode::TooLarge]),
+            (429, &[ErrorCode::TooMany]),
+            (500, &[ErrorCode::Failed]),
+            (
+                503,
+                &[
+                    ErrorCode::NotReady,
+                    ErrorCode::NodeUnavailable,
+                    ErrorCode::Storage,
+                    ErrorCode::BacklogQuotaHold,
+                    ErrorCode::BacklogQuotaExceeded,
+                    ErrorCode::CoordinatorNotFound,
+                    ErrorCode::NotEnoughReplicas,
+                    ErrorCode::NotOwned,
+                    ErrorCode::LookupThrottled,
+                    ErrorCode::StorageSlow,
+                ],
+            ),
+        ];
+        for code in ErrorCode::ALL {
+            let (expected, _) = table.iter().find(|(_, codes)| codes.contains(&code)).unwrap();
+            assert_eq!(status_of(code), *expected, "{code:?}");
+        }
+    }
+
+    #[test]
+    fn exactly_the_retriable_errors_ask_for_a_retry() {
+        for code in ErrorCode::ALL {
+            assert_eq!(matches!(status_of(code), 429 | 503), code.is_retriable(), "{code:?}");
+        }
+    }
 }

@@ -144,13 +144,9 @@ fn pages(scope: Scope, query: String, after: &str, mut found: Vec<Acl>) -> Falli
 fn change(scope: &Scope, verb: &str, acls: &[Acl]) -> Task<Vec<Result<(), Error>>> {
     let batches = acls.chunks(CHANGES_MAX).map(|batch| {
         let count = batch.len();
-        scope.cluster_admin(AdminMethod::Post, path(scope), json!({ verb: batch })).map(move |outcome| {
-            let outcome = outcome.map(drop).map_err(|error| match error.text.starts_with("this server enforces no") {
-                true => Error { kind: Code::SecurityDisabled, ..error },
-                false => error,
-            });
-            vec![outcome; count]
-        })
+        scope
+            .cluster_admin(AdminMethod::Post, path(scope), json!({ verb: batch }))
+            .map(move |outcome| vec![outcome.map(drop); count])
     });
     Task::in_order(Vec::from_iter(batches).into_iter(), Vec::new()).map(|outcomes| outcomes.concat())
 }

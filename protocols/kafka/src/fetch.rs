@@ -13,13 +13,14 @@ mod session;
 mod turns;
 mod zones;
 
-use crate::errors::Error;
+use crate::errors::{Error, Origin};
 use crate::frame::{Header, Response};
 use crate::metadata::Cluster;
 use crate::scope::{Scope, is_name_byte};
 use crate::task::{Effect, LOCAL, Output, Task, Tasks};
 use crate::throttle::ThrottleTime;
-use api::offsets::{LogBounds, SLOW_STORAGE, StoredDelivery};
+use api::event::ErrorCode;
+use api::offsets::{LogBounds, StoredDelivery};
 use base::{FixedMap, Mono, NodeId, earliest};
 use bytes::Bytes;
 use kafka_protocol::ResponseError as Code;
@@ -322,7 +323,7 @@ impl Fetcher {
                 }
                 Some(State::Open(reader)) => available += reader.buffered_bytes + u64::from(reader.has_data()),
                 // Some clients repeat a failed fetch without a backoff.
-                Some(State::Failed(error)) if error.text.ends_with(SLOW_STORAGE) => (),
+                Some(State::Failed(error)) if error.origin == Origin::Broker(ErrorCode::StorageSlow) => (),
                 Some(State::Failed(_) | State::Redirected(..)) | None => is_due = true,
             }
         }

@@ -60,5 +60,5 @@ mod transactions;
 
 pub use forwarded::{ForwardedAck, ShareSessionKey};
 pub use login::{DEFAULT_NAMESPACE, Login};
-pub use session::{Connection, IDLE, Session};
+pub use session::{Connection, Session};
 pub use task::{AdminMethod, AdminReply, AdminRequest, Effect, LOCAL};

@@ -344,7 +344,7 @@ fn txn_coordinators(scope: &Scope) -> Task<Vec<Result<MetadataResponseBroker, Er
     let groups = coordinator_topic(&scope.namespace).map(|topic| topic.to_string()).unwrap_or_default();
     let scope = scope.clone();
     scope::lookup(groups).then(move |found| match found {
-        Err(Error { kind: Code::TopicAuthorizationFailed, text }) => {
+        Err(Error { kind: Code::TopicAuthorizationFailed, text, .. }) => {
             Task::Done(vec![Err(Error::new(Code::TransactionalIdAuthorizationFailed, text))])
         }
         Ok(found) if found.region.is_some() => group_coordinator(&scope).map(|found| vec![found]),
@@ -368,7 +368,7 @@ fn group_coordinator(scope: &Scope) -> Fallible<MetadataResponseBroker> {
     let owner = scope::lookup(topic.clone())
         .and_then(|found| cluster.map(move |cluster| cluster.owner(&topic, &found).cloned()));
     owner.map(|owner| {
-        owner.map_err(|Error { kind, text }| match kind {
+        owner.map_err(|Error { kind, text, .. }| match kind {
             Code::TopicAuthorizationFailed => Error::new(Code::GroupAuthorizationFailed, text),
             _ => Error::new(Code::CoordinatorNotAvailable, text),
         })

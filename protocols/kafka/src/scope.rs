@@ -1,7 +1,8 @@
 //! A connection's namespace, and the calls that handlers make to the node within it.
 
-use crate::errors::{self, Error};
+use crate::errors::{self, Error, Origin};
 use crate::task::{AdminMethod, AdminRequest, Call, Reply, Task};
+use api::admin_command::FailureCause;
 use api::event::{ClientEvent, ErrorCode, LookupResult};
 use api::group::{GroupError, GroupOp, GroupReply, GroupRequest, Isolation, coordinator_topic};
 use api::nodes::NodeList;
@@ -170,18 +171,19 @@ impl Scope {
 
     fn cluster_admin_with(self, retries: u32, method: AdminMethod, target: String, body: Value) -> Fallible<Value> {
         self.admin_at(method, &target, &body, Code::InvalidRequest).then(move |outcome| {
-            let Err(Error { kind, text }) = outcome else { return Task::Done(outcome) };
-            let kind = match kind {
+            let Err(error) = outcome else { return Task::Done(outcome) };
+            let kind = match error.kind {
                 Code::RequestTimedOut if retries > 0 => {
                     return Task::call(Call::Sleep(RETRY_DELAY), drop)
                         .then(move |()| self.cluster_admin_with(retries - 1, method, target, body));
                 }
                 Code::TopicAuthorizationFailed => Code::ClusterAuthorizationFailed,
                 Code::UnknownTopicOrPartition => Code::ResourceNotFound,
-                _ if text.contains("has reached its limit") => Code::PolicyViolation,
+                _ if error.origin == Origin::Admin(FailureCause::LimitReached) => Code::PolicyViolation,
+                _ if error.origin == Origin::Admin(FailureCause::AuthorizationDisabled) => Code::SecurityDisabled,
                 other => other,
             };
-            Task::Done(Err(Error { kind, text }))
+            Task::Done(Err(Error { kind, ..error }))
         })
     }
 
@@ -200,7 +202,12 @@ impl Scope {
             let value: Value = serde_json::from_slice(&reply.body).unwrap_or_default();
             match reply.status {
                 200..300 => Ok(value),
-                status => Err(errors::of_status(status, invalid, value["reason"].as_str().unwrap_or("").to_owned())),
+                status => Err(errors::of_status(
+                    status,
+                    reply.cause,
+                    invalid,
+                    value["reason"].as_str().unwrap_or("").to_owned(),
+                )),
             }
         })
     }
@@ -257,8 +264,7 @@ fn throttled(
             Some(ClientEvent::Offsets(response)) => response.outcome.as_ref().err(),
             _ => None,
         };
-        // The code is also that of a topic on another node, which the client must hear of at once.
-        let is_throttled = matches!(error, Some((ErrorCode::NotReady, text)) if text.contains("limit lookupRate"));
+        let is_throttled = matches!(error, Some((ErrorCode::LookupThrottled, _)));
         if retries == 0 || !is_throttled || base::seeded::is_active("KafkaLookupQuotaNotAwaited") {
             return Task::Done(event);
         }

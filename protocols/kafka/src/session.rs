@@ -41,9 +41,6 @@ const FIRST_REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// Kafka's default for `connections.max.idle.ms`.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(600);
 
-/// The reason for closing an idle connection, which is routine.
-pub const IDLE: &str = "the client is idle";
-
 /// What a session knows of its connection.
 #[derive(Clone, Debug)]
 pub struct Connection {
@@ -251,7 +248,7 @@ impl Session {
         if self.idle_at <= now {
             self.idle_at = now + IDLE_TIMEOUT;
             if !matches!(&self.phase, Phase::Active(dispatcher) if !dispatcher.is_idle()) {
-                self.close(IDLE.to_owned());
+                self.end(None);
             }
         }
         let is_ready = self.coalescer.deadline().is_none()
@@ -261,6 +258,10 @@ impl Session {
 
     /// Closes the connection after the responses so far.
     pub fn close(&mut self, reason: String) {
+        self.end(Some(reason));
+    }
+
+    fn end(&mut self, reason: Option<String>) {
         if let Phase::Active(dispatcher) = &mut self.phase {
             dispatcher.share.close(&mut self.out);
         }

@@ -4,6 +4,7 @@
 //! - I1  a task has at most [`CALLS_MAX`] calls in flight, however many topics a request names.
 
 use crate::forwarded::{ForwardedAck, ShareSessionKey};
+use api::admin_command::FailureCause;
 pub use api::admin_command::Method as AdminMethod;
 use api::event::ClientEvent;
 use api::remote::RemoteInput;
@@ -38,8 +39,8 @@ pub enum Effect {
     /// Returns this many bytes of events to the connection's window.
     Consumed(u64),
     Write(Bytes),
-    /// Closes the connection after the earlier writes, for this reason.
-    Close(String),
+    /// Closes the connection after the earlier writes, for this reason. `None` if the client is idle.
+    Close(Option<String>),
 }
 
 /// A request to the admin API, which authorizes and audits it like any other.
@@ -56,6 +57,7 @@ pub struct AdminRequest {
 pub struct AdminReply {
     pub status: u16,
     pub body: Bytes,
+    pub cause: FailureCause,
 }
 
 pub(crate) enum Call {

@@ -2,9 +2,10 @@
 
 use crate::configs::settings::Changes;
 use crate::configs::store;
-use crate::errors::{self, Error};
+use crate::errors::{self, Error, Origin};
 use crate::scope::{self, Fallible, Scope};
 use crate::task::{AdminMethod, Task};
+use api::admin_command::FailureCause;
 use api::offsets::KAFKA_TOPIC;
 use base::TopicName;
 use kafka_protocol::ResponseError as Code;
@@ -91,18 +92,20 @@ fn create_topic(scope: Scope, topic: TopicName, partitions: i32, changes: Change
     })
 }
 
-/// The admin API has one status for all of these refusals.
+/// Gives its own code to each refusal whose status has only selected `INVALID_PARTITIONS`.
 fn classify(error: Error) -> Error {
-    let causes = [
-        ("already exists", Code::TopicAlreadyExists),
-        ("limit maxTopics", Code::PolicyViolation),
-        ("limit maxMemoryBytes", Code::PolicyViolation),
-        ("at its memory limit", Code::PolicyViolation),
-        ("maxMessageSize", Code::InvalidConfig),
-        ("storage class", Code::InvalidConfig),
-    ];
-    let cause = causes.into_iter().find(|(text, _)| error.kind == Code::InvalidPartitions && error.text.contains(text));
-    Error { kind: cause.map_or(error.kind, |(_, kind)| kind), ..error }
+    let (Code::InvalidPartitions, Origin::Admin(cause)) = (error.kind, error.origin) else { return error };
+    let kind = match cause {
+        FailureCause::TopicExists => Code::TopicAlreadyExists,
+        FailureCause::LimitReached | FailureCause::MemoryPressure => Code::PolicyViolation,
+        FailureCause::UnsupportedPolicy => Code::InvalidConfig,
+        FailureCause::AuthorizationDisabled
+        | FailureCause::TenantSuspended
+        | FailureCause::PrimaryElsewhere
+        | FailureCause::ResponseTooLarge
+        | FailureCause::Other => Code::InvalidPartitions,
+    };
+    Error { kind, ..error }
 }
 
 pub(crate) fn add_partitions(scope: &Scope, request: CreatePartitionsRequest) -> Task<CreatePartitionsResponse> {

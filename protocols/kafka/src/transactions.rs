@@ -7,12 +7,12 @@ pub(crate) mod listing;
 pub(crate) mod producers;
 
 use crate::commits::partition;
-use crate::errors::Error;
+use crate::errors::{Error, of_txn_coordinator};
 use crate::frame::{Header, Response};
 use crate::groups::{item_codes, member};
 use crate::scope::{Fallible, Scope};
 use crate::task::{Call, Reply, Task};
-use api::event::{BrokerError, ClientEvent, ErrorCode};
+use api::event::{ClientEvent, ErrorCode};
 use api::group::{CommittedOffset, GroupOp, Isolation};
 use api::producer_txn::{Addition, ProducerEpoch, ProducerOp, ProducerOutcome, ProducerReply, ProducerTxnRequest};
 use api::request::ClientRequest;
@@ -53,28 +53,12 @@ fn epoch_of(id: ProducerId, epoch: i16) -> ProducerEpoch {
     ProducerEpoch { id: id.0.cast_unsigned(), epoch: epoch.cast_unsigned() }
 }
 
-/// Older versions of each request lack `PRODUCER_FENCED`.
-fn error_of((code, text): BrokerError, knows_fenced: bool) -> Error {
-    let kind = match code {
-        ErrorCode::ProducerFenced if knows_fenced => Code::ProducerFenced,
-        ErrorCode::ProducerFenced => Code::InvalidProducerEpoch,
-        ErrorCode::TxnNotFound => Code::InvalidProducerIdMapping,
-        ErrorCode::InvalidTxnStatus => Code::InvalidTxnState,
-        ErrorCode::Unauthorized => Code::TransactionalIdAuthorizationFailed,
-        ErrorCode::Invalid => Code::InvalidRequest,
-        ErrorCode::NotAllowed | ErrorCode::BacklogQuotaExceeded => Code::PolicyViolation,
-        ErrorCode::CoordinatorNotFound => Code::NotCoordinator,
-        _ => Code::CoordinatorLoadInProgress,
-    };
-    Error { kind, text }
-}
-
 /// The error code, producer id and epoch of a response.
 fn epoch_fields(outcome: ProducerOutcome, knows_fenced: bool) -> (i16, ProducerId, i16) {
     match outcome {
         Ok(ProducerReply::Done(next)) => (0, ProducerId(next.id.cast_signed()), next.epoch.cast_signed()),
         Ok(_) => (Code::UnknownServerError.code(), ProducerId(-1), -1),
-        Err(error) => (error_of(error, knows_fenced).code(), ProducerId(-1), -1),
+        Err(error) => (of_txn_coordinator(error, knows_fenced).code(), ProducerId(-1), -1),
     }
 }
 
@@ -113,9 +97,9 @@ fn added(outcome: &ProducerOutcome, index: usize, knows_fenced: bool) -> Result<
         Ok(_) => Ok(()),
         // The transaction was aborted while the request waited.
         Err((ErrorCode::InvalidTxnStatus, text)) => {
-            Err(error_of((ErrorCode::ProducerFenced, text.clone()), knows_fenced))
+            Err(of_txn_coordinator((ErrorCode::ProducerFenced, text.clone()), knows_fenced))
         }
-        Err(error) => Err(error_of(error.clone(), knows_fenced)),
+        Err(error) => Err(of_txn_coordinator(error.clone(), knows_fenced)),
     }
 }
 

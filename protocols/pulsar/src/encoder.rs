@@ -56,8 +56,8 @@ pub(crate) fn encode(event: ClientEvent, client: ClientProfile, wall_ms: u64, mu
             send(&commands::send_error(producer_id, sequence_id, server_error(code), &text));
         }
         ClientEvent::Success { request_id } => send(&commands::success(request_id)),
-        ClientEvent::ConsumerRejected { request_id, consumer_id, code: code @ ErrorCode::NotReady, text }
-            if client.library == ClientLibrary::Cpp =>
+        ClientEvent::ConsumerRejected { request_id, consumer_id, code, text }
+            if code.is_not_ready() && client.library == ClientLibrary::Cpp =>
         {
             send(&commands::error(request_id, server_error(code), &text));
             send(&commands::close_consumer(consumer_id));
@@ -217,10 +217,7 @@ fn stats_response(request_id: u64, report: ConsumerReport) -> CommandConsumerSta
 ///
 /// So a problem with one topic is `MetadataError` in a lookup, as in Pulsar, and `ServiceNotReady` elsewhere.
 fn lookup_error(code: ErrorCode) -> ServerError {
-    match code {
-        ErrorCode::NotReady => ServerError::MetadataError,
-        other => server_error(other),
-    }
+    if code.is_not_ready() { ServerError::MetadataError } else { server_error(code) }
 }
 
 fn producer_ready(ready: &ProducerReady) -> BaseCommand {

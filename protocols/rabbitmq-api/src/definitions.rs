@@ -5,6 +5,7 @@ use crate::listing::{BYTES_MAX, too_long};
 use crate::overview::RABBITMQ_VERSION;
 use crate::session::{Session, Vhost, check_size, visible};
 use crate::{permissions, render, users, vhosts};
+use api::admin_command::FailureCause;
 use base::{NamespaceName, TenantName};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
@@ -75,7 +76,7 @@ pub(crate) async fn export(session: &Session, only: Option<Vhost>) -> Result<Res
         users::list(session, &mut |user| file.push("users", &user)).await?;
         for vhost in session.vhosts().await? {
             match file.add(session, &vhost, true).await {
-                Err(Error { status: 503, reason }) if reason.contains("is suspended") => {
+                Err(Error { cause: FailureCause::TenantSuspended, .. }) => {
                     file.push(SUSPENDED, &json!(vhost.name))?;
                 }
                 other => other?,
@@ -318,7 +319,7 @@ pub(crate) async fn import(session: &Session, file: &Value, is_dry_run: bool) ->
     if !import.causes.is_empty() {
         return Err(Error::invalid(Vec::from_iter(import.causes).join("\n")));
     }
-    if !is_dry_run && let Err(Error { status, reason }) = import.apply(session).await {
+    if !is_dry_run && let Err(Error { status, reason, .. }) = import.apply(session).await {
         return Err(Error::new(
             status,
             format!("the import has stopped partway; remove the cause and repeat it: {reason}"),

@@ -1,5 +1,6 @@
 //! Requests, responses and errors, and the lenient reading of their JSON.
 
+use api::admin_command::FailureCause;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value, json};
 
@@ -27,6 +28,7 @@ pub struct Response {
 pub struct Error {
     pub status: u16,
     pub reason: String,
+    pub cause: FailureCause,
 }
 
 pub(crate) type Result<T> = std::result::Result<T, Error>;
@@ -94,7 +96,7 @@ impl Response {
 
 impl Error {
     pub fn new(status: u16, reason: impl Into<String>) -> Self {
-        Self { status, reason: reason.into() }
+        Self { status, reason: reason.into(), cause: FailureCause::Other }
     }
 
     pub(crate) fn invalid(reason: impl Into<String>) -> Self {
@@ -108,7 +110,7 @@ impl Error {
 
 impl From<Error> for Response {
     /// RabbitMQ's clients expect 401 for a missing permission, and 400 for every invalid request.
-    fn from(Error { status, reason }: Error) -> Self {
+    fn from(Error { status, reason, .. }: Error) -> Self {
         let (status, error) = match status {
             401 | 403 => (401, "not_authorised"),
             404 => (404, "Object Not Found"),

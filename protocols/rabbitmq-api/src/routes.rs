@@ -26,7 +26,7 @@ pub fn respond<'a>(session: &'a Session, request: &'a Request) -> Pending<'a, Re
     Box::pin(async move {
         match route(session, request).await {
             // Clients compare this reason.
-            Err(Error { status: 404, reason }) if request.method == "GET" => {
+            Err(Error { status: 404, reason, .. }) if request.method == "GET" => {
                 let body = json!({ "error": "Object Not Found", "reason": "Not Found", "detail": reason });
                 Response { status: 404, ..Response::json(body) }
             }

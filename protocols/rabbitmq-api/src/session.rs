@@ -1,6 +1,7 @@
 //! The caller of one request: its admin requests, and the virtual hosts that it sees.
 
 use crate::http::{Error, Result, encode, items, text};
+use api::admin_command::FailureCause;
 use base::{NamespaceName, TenantName};
 use core::net::SocketAddr;
 use serde_json::Value;
@@ -19,8 +20,9 @@ pub type Pending<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 
 /// The node that has received the request.
 pub trait Backend: Send + Sync {
-    /// Sends an admin request with the caller's credentials, and returns its status and JSON. `target` may have a query.
-    fn call(&self, method: &'static str, target: String, body: String) -> Pending<'_, (u16, Value)>;
+    /// Sends an admin request with the caller's credentials, and returns its status, its JSON and the cause of an error.
+    /// `target` may have a query.
+    fn call(&self, method: &'static str, target: String, body: String) -> Pending<'_, (u16, Value, FailureCause)>;
     fn sleep(&self, time: Duration) -> Pending<'_, ()>;
     /// Its open ports, under their names in the ready line.
     fn ports(&self) -> &[(&'static str, SocketAddr)];
@@ -88,11 +90,15 @@ impl Session {
         check_size(&body)?;
         let mut retries = 0;
         loop {
-            let (status, response) = self.backend.call(method, format!("/admin/v2/{path}"), body.clone()).await;
+            let (status, response, cause) = self.backend.call(method, format!("/admin/v2/{path}"), body.clone()).await;
             let is_starting = response["state"] == "starting"
                 || items(&response["items"]).iter().any(|one| one["state"] == "starting");
             if retries == RETRIES_MAX || !(status == 429 || is_starting) {
-                return if status < 300 { Ok(response) } else { Err(failure(method, path, status, &response)) };
+                return if status < 300 {
+                    Ok(response)
+                } else {
+                    Err(Error { cause, ..failure(method, path, status, &response) })
+                };
             }
             retries += 1;
             self.backend.sleep(RETRY_PAUSE).await;
@@ -190,11 +196,7 @@ fn failure(method: &str, path: &str, status: u16, response: &Value) -> Error {
 pub(crate) fn visible<T: Default>(result: Result<T>) -> Result<T> {
     match result {
         Err(Error { status: 403 | 404, .. }) => Ok(T::default()),
-        Err(Error { status: 503, reason })
-            if reason.contains("has its primary in region") || reason.contains("is suspended") =>
-        {
-            Ok(T::default())
-        }
+        Err(Error { cause: FailureCause::PrimaryElsewhere | FailureCause::TenantSuspended, .. }) => Ok(T::default()),
         other => other,
     }
 }

@@ -9,6 +9,7 @@ pub(crate) mod worker_call;
 
 use crate::http::report::Report;
 use crate::metrics::MetricsPage;
+use api::admin_command::FailureCause;
 use bytes::Bytes;
 
 /// Identifies a request; echoed in its response.
@@ -60,6 +61,8 @@ pub struct HttpResponse {
     pub headers: Vec<(String, String)>,
     pub content_type: &'static str,
     pub body: HttpBody,
+    /// Of an error response, for callers inside the node. It is not sent to HTTP clients.
+    pub cause: FailureCause,
 }
 
 /// A response body.

@@ -31,7 +31,7 @@ use crate::router::dispatch::{self, KeyFetch};
 use crate::router::tenant_limiter::TenantLimiter;
 use crate::state_machine::peer_requests::PeerRequests;
 use crate::{HttpId, HttpRequest, HttpResponse, Method, Scheme};
-use api::admin_command::{AdminCommand, AdminReply};
+use api::admin_command::{AdminCommand, AdminFailure, AdminReply};
 use api::io::AdminId;
 use api::job::{Job, JobDone};
 use api::tenant_view::ReadJob;
@@ -458,7 +458,7 @@ impl AdminApi {
                 let id = self.await_response(now, number, http, State::Meta { then, reserved });
                 fx.push(AdminEffect::Meta { id, request });
             }
-            Err(text) => self.reply(http, ApiError::new(412, text).into(), fx),
+            Err(refusal) => self.reply(http, ApiError::from(AdminFailure::from(refusal)).into(), fx),
         }
     }
 

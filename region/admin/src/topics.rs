@@ -38,7 +38,7 @@ use crate::handler::topic::{exists, is_partition, not_found};
 use crate::http::response::{ApiError, json, no_content};
 use crate::policies::permissions::remove_grants;
 use crate::topics::auto_create::Kind;
-use api::admin_command::{AdminFailure, AdminReply, FailureKind, Force, TopicOp};
+use api::admin_command::{AdminFailure, AdminReply, FailureCause, FailureKind, Force, TopicOp};
 use base::TopicName;
 use meta_api::{Compare, MetaRequest, MetaResponse, Write};
 use serde_json::{Value, json as object};
@@ -65,7 +65,8 @@ fn properties(call: &Call, value: Value) -> Result<BTreeMap<String, String>, Api
 pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
     let topic = call.topic_in_known_namespace(context)?;
     if context.directory().partitions(&topic).is_some() {
-        return Err(ApiError::new(409, format!("This topic already exists: {topic} is partitioned")));
+        let reason = format!("This topic already exists: {topic} is partitioned");
+        return Err(ApiError::new(409, reason).with_cause(FailureCause::TopicExists));
     }
     if topic.partition().is_none() && context.directory().has_topic(&topic.with_partition(0)) {
         let text = format!(
@@ -91,7 +92,7 @@ pub(crate) fn check_limits(context: &Context<'_>, topic: &TopicName, count: usiz
     if tenancy::ServiceTopic::is_internal(topic) {
         return Ok(());
     }
-    let more = context.core.check_topic_quota(context.now.mono, topic, count).map_err(ApiError::bad_value)?;
+    let more = context.core.check_topic_quota(context.now.mono, topic, count)?;
     if more > 0 {
         context.core.new_topics.hold_briefly(context.now.mono, topic.tenant(), topic.clone(), more);
     }
@@ -134,7 +135,8 @@ pub(crate) fn create_partitioned(context: &Context<'_>, call: Call) -> Next {
     let policies = crate::policies::topic_policies::initial(context, &call, &topic)?;
     let key = keys::partitioned_key(&topic);
     edit_record(key.clone(), move |context, found| {
-        let exists = || ApiError::new(409, format!("This topic already exists: {topic}"));
+        let exists =
+            || ApiError::new(409, format!("This topic already exists: {topic}")).with_cause(FailureCause::TopicExists);
         if found.is_some() || context.directory().has_topic(&topic) {
             return Err(exists());
         }

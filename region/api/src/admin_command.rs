@@ -2,6 +2,7 @@
 //!
 //! Used by the admin REST API and the CLI; independent of HTTP. The caller has already authorized the command.
 
+pub use crate::admin_failure::{AdminFailure, FailureCause, FailureKind};
 use crate::delayed::{DelayedOp, DelayedPage};
 use crate::insight::{DispatchStatus, MessageTrace};
 use crate::key_lookup::KeyValue;
@@ -391,48 +392,6 @@ pub struct LocatedEntry {
     pub position: Position,
     pub head: StoredHead,
     pub body: Bytes,
-}
-
-/// Why a command failed, with a message for the operator.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct AdminFailure {
-    pub kind: FailureKind,
-    pub reason: String,
-}
-
-/// The class of a failure; the HTTP side gives it a status code.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum FailureKind {
-    NotFound,
-    AlreadyExists,
-    /// A precondition failed, for example because consumers are connected.
-    Precondition,
-    /// Not possible for this kind of topic.
-    NotAllowed,
-    /// Over a limit.
-    TooMany,
-    /// Try again.
-    Unavailable,
-    /// Nothing was done: another node owns the topic as of this metadata revision.
-    Moved {
-        revision: u64,
-    },
-    Internal,
-}
-
-impl AdminFailure {
-    pub fn new(kind: FailureKind, reason: impl Into<String>) -> Self {
-        Self { kind, reason: reason.into() }
-    }
-
-    /// Rejects an unforced deletion because another region would never receive these messages.
-    pub fn not_replicated(topic: &TopicName, region: &str, messages: u64) -> Self {
-        let reason = format!(
-            "Delete forbidden: region {region} lacks {messages} messages of topic {topic}; wait for it, take it out of the \
-             replication clusters, or use force"
-        );
-        Self::new(FailureKind::Precondition, reason)
-    }
 }
 
 /// The result of a check.

@@ -12,7 +12,10 @@ use crate::producer_txn::{ProducerOutcome, ProducerReply};
 
 impl ErrorCode {
     fn needs_confirmation(self) -> bool {
-        !matches!(self, Self::NotReady | Self::NodeUnavailable | Self::CoordinatorNotFound | Self::Unauthenticated)
+        !matches!(
+            self.general(),
+            Self::NotReady | Self::NodeUnavailable | Self::CoordinatorNotFound | Self::Unauthenticated
+        )
     }
 }
 

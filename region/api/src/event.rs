@@ -5,7 +5,7 @@
 //!
 //! **Out of scope**  Client requests ([`crate::request`]), wire formats.
 
-pub use crate::error::{BrokerError, ErrorCode};
+pub use crate::error::{BrokerError, ErrorCode, Limit};
 use crate::position::MessageIdView;
 use crate::stats::ConsumerStats;
 use crate::txn::TxnActionKind;

@@ -1,6 +1,7 @@
 //! Requests, events, errors and stats types: all that a protocol may know of the broker.
 
 pub mod admin_command;
+mod admin_failure;
 pub mod budget;
 pub mod client;
 pub mod client_library;

@@ -3,7 +3,7 @@
 //! Content is counted as it is stored: compressed if the producer compressed it, without metadata. The messages of a batch count
 //! individually; if the broker does not see them (compression, end-to-end encryption, Kafka's format), their average counts.
 
-use crate::event::{BrokerError, ErrorCode};
+use crate::event::{BrokerError, ErrorCode, Limit};
 use bytes::Bytes;
 use entry::{EntryFormat, EntryView, plain};
 use wire::payload::{BatchView, PayloadError, PayloadView};
@@ -32,7 +32,12 @@ pub fn check(body: &Bytes, hints: &EntryView, limit: u32) -> Result<(), BrokerEr
         "message of {largest} bytes exceeds the maximum message size: maxMessageSize of the broker, the tenant or the topic is \
          {limit}; send smaller messages or raise it"
     );
-    Err((if hints.format == EntryFormat::Kafka { ErrorCode::TooLarge } else { ErrorCode::NotAllowed }, text))
+    Err((too_large(hints.format), text))
+}
+
+/// The kind of the error for a message above the maximum message size.
+pub fn too_large(format: EntryFormat) -> ErrorCode {
+    if format == EntryFormat::Kafka { ErrorCode::TooLarge } else { ErrorCode::LimitReached(Limit::MessageSize) }
 }
 
 fn largest_value(body: &[u8]) -> Result<usize, PayloadError> {

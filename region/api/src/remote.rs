@@ -14,6 +14,7 @@ use crate::event::ClientEvent;
 use crate::request::ClientRequest;
 use auth::Principal;
 use base::NodeId;
+use std::fmt;
 
 /// One remote session of a connection. The protocol chooses `index`, and never reuses it on that connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -41,8 +42,26 @@ pub enum RemoteEvent {
     /// The owner is not keeping up: stop reading from the client until `Resumed`.
     Paused,
     Resumed,
-    /// The last event of every session, with the reason. Requests without a response may or may not have taken effect.
-    Ended(String),
+    /// The last event of every session.
+    Ended(SessionEnd),
+}
+
+/// Why a session has ended.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum SessionEnd {
+    /// This node has no connection to the owner, so none of the session's requests has left it.
+    NotConnected(NodeId),
+    /// Requests without a response may or may not have taken effect.
+    Other(String),
+}
+
+impl fmt::Display for SessionEnd {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::NotConnected(owner) => write!(f, "node {} is not connected", owner.node()),
+            Self::Other(reason) => f.write_str(reason),
+        }
+    }
 }
 
 /// A client as the node that it connected to has authenticated it. Contains no secret.

@@ -110,14 +110,14 @@ fn not_owned(topic: &TopicName) -> BrokerError {
          namespace={}",
         topic.namespace()
     );
-    (ErrorCode::NotReady, text)
+    (ErrorCode::NotOwned, text)
 }
 
 impl Bundles {
     /// Whether a topic may be loaded here (I1).
     ///
     /// # Errors
-    /// `NotReady`: the client looks the topic up again.
+    /// `NotOwned` or `NotReady`: the client looks the topic up again.
     pub(crate) fn require_owned(&self, core: &BrokerContext, topic: &TopicName) -> Result<(), BrokerError> {
         let view = match &core.cluster {
             _ if self.draining && !core.options.shared => {

@@ -1,6 +1,6 @@
 //! Each tenant's open producers, consumers and connections on this broker.
 
-use api::event::{BrokerError, ErrorCode};
+use api::event::{BrokerError, ErrorCode, Limit};
 use base::{TenantName, TopicName};
 use context::remote_counts::RemoteCounts;
 use std::collections::{BTreeMap, BTreeSet};
@@ -64,8 +64,8 @@ impl ResourceUsage {
         is_host: bool,
     ) -> Result<(), BrokerError> {
         let code = match resource {
-            Resource::Producers => ErrorCode::ProducerBusy,
-            Resource::Consumers => ErrorCode::ConsumerBusy,
+            Resource::Producers => ErrorCode::LimitReached(Limit::Producers),
+            Resource::Consumers => ErrorCode::LimitReached(Limit::Consumers),
             Resource::Connections | Resource::Topics => ErrorCode::NotAllowed,
         };
         self.take(directory, topic, resource, is_host).map_err(|limit| (code, limit.to_string()))

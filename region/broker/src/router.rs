@@ -127,7 +127,7 @@ impl TopicRouter<'_> {
         self.core
             .check_topic_quota(self.now.mono, name, more)
             .map(drop)
-            .map_err(|text| (api::event::ErrorCode::NotAllowed, text))
+            .map_err(|failure| (api::event::ErrorCode::NotAllowed, failure.reason))
     }
 
     /// Applies the oldest queued policy change to the next few loaded topics.

@@ -194,32 +194,39 @@ impl Limits {
     /// Counts a lookup or a partition metadata request.
     ///
     /// # Errors
-    /// `NotReady` if the tenant's rate is exceeded, so clients back off and retry; `TooMany` would make some disconnect.
+    /// `LookupThrottled` if the tenant's rate is exceeded, so clients back off and retry; `TooMany` would make some disconnect.
     pub fn take_lookup(&mut self, now: Now, name: &TopicName, directory: &Directory) -> Result<(), BrokerError> {
         let taken = self.lookups.try_take(now.mono, name.tenant(), directory);
-        taken.map_err(|rate| self.reject_over_rate(now, name, ThrottleReason::Lookups, ("lookupRate", rate)))
+        taken.map_err(|rate| {
+            (
+                ErrorCode::LookupThrottled,
+                self.record_over_rate(now, name, ThrottleReason::Lookups, ("lookupRate", rate)),
+            )
+        })
     }
 
     /// Like `take_lookup`, for a new connection.
     pub fn take_connection(&mut self, now: Now, name: &TopicName, directory: &Directory) -> Result<(), BrokerError> {
         let taken = self.connections.try_take(now.mono, name.tenant(), directory);
-        taken.map_err(|rate| self.reject_over_rate(now, name, ThrottleReason::Connects, ("connectionRate", rate)))
+        taken.map_err(|rate| {
+            (ErrorCode::NotReady, self.record_over_rate(now, name, ThrottleReason::Connects, ("connectionRate", rate)))
+        })
     }
 
-    fn reject_over_rate(
+    /// Returns the text for the client.
+    fn record_over_rate(
         &mut self,
         now: Now,
         name: &TopicName,
         reason: ThrottleReason,
         (limit, rate): (&str, u32),
-    ) -> BrokerError {
+    ) -> String {
         self.throttles.record(now, name, reason, now.mono);
-        let text = format!(
+        format!(
             "tenant {} has reached its limit {limit} of {rate} a second: try again, keep producers and consumers open, or have \
              a super user raise it",
             name.tenant()
-        );
-        (ErrorCode::NotReady, text)
+        )
     }
 
     /// Records that a rate limit throttles a subscription. `own`: when the subscription's own limit ends.

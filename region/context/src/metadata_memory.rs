@@ -6,7 +6,7 @@ use base::{FixedMap, Mono, TenantName};
 use meta_api::{MetaEvent, Write};
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
-use tenancy::accounts::{Accounts, Charge, Growth, MemoryKind};
+use tenancy::accounts::{Accounts, Charge, Growth, GrowthRefusal, MemoryKind};
 use tenancy::keys::{ACLS, NAMESPACES, PARTITIONED, SCHEMAS, TOPIC_POLICIES, TOPICS, USERS};
 
 /// Roughly the memory of a record besides its bytes, and of each string in a parsed one.
@@ -78,8 +78,8 @@ impl MetadataMemory {
     /// Asks for the growth that a transaction causes. The caller holds the charges while it is in flight.
     ///
     /// # Errors
-    /// The text for the client.
-    pub fn reserve(&self, now: Mono, writes: &[Write], accounts: &Accounts) -> Result<Vec<Charge>, String> {
+    /// The limit that is reached.
+    pub fn reserve(&self, now: Mono, writes: &[Write], accounts: &Accounts) -> Result<Vec<Charge>, GrowthRefusal> {
         let mut growth = BTreeMap::<TenantName, usize>::new();
         for write in writes {
             let Write::Put { key, value } = write else { continue };
@@ -95,7 +95,7 @@ impl MetadataMemory {
         }
         let reserve = |(tenant, bytes): (TenantName, usize)| {
             let account = accounts.of(&tenant);
-            account.check(Growth::Memory, now).map(|()| account.charge(MemoryKind::Metadata, bytes))
+            account.admit(Growth::Memory, now).map(|()| account.charge(MemoryKind::Metadata, bytes))
         };
         growth.into_iter().map(reserve).collect()
     }

@@ -3,6 +3,7 @@
 //! **Tests**  `region/broker/src/session/tests/storms.rs`, `region/admin/src/tests/quotas.rs`.
 
 use crate::BrokerContext;
+use api::admin_command::AdminFailure;
 use base::{Mono, TopicName};
 use tenancy::accounts::Growth;
 
@@ -12,15 +13,15 @@ impl BrokerContext {
     ///
     /// # Errors
     /// The limit that it would exceed.
-    pub fn check_topic_quota(&self, now: Mono, name: &TopicName, count: usize) -> Result<usize, String> {
+    pub fn check_topic_quota(&self, now: Mono, name: &TopicName, count: usize) -> Result<usize, AdminFailure> {
         let directory = &self.directory;
         let namespace = name.namespace();
         let tenant = name.tenant();
         let more = count.saturating_sub(directory.counted_as(name));
         if more > 0 {
-            self.check_growth(now, name, Growth::Memory)?;
+            self.admit_growth(now, name, Growth::Memory)?;
         } else if name.partition().is_some() && !directory.has_topic(name) {
-            self.check_growth(now, name, Growth::Traffic)?;
+            self.admit_growth(now, name, Growth::Traffic)?;
         }
         let of_namespace = directory.effective_of_namespace(namespace).and_then(|own| own.limits.topics_per_namespace);
         let of_tenant = directory.tenant(tenant).and_then(|record| record.max_topics);
@@ -31,16 +32,16 @@ impl BrokerContext {
         if let Some(max) =
             of_namespace.filter(|max| directory.counted_topics(namespace) + pending + more > *max as usize)
         {
-            return Err(format!(
+            return Err(AdminFailure::limit_reached(format!(
                 "Exceed maximum number of topics in namespace {namespace}: its limit maxTopicsPerNamespace is {max}"
-            ));
+            )));
         }
         let used = directory.counted_topics_of_tenant(tenant) + self.new_topics.sum(now, tenant, |other| other != name);
         match of_tenant.filter(|max| used + more > *max as usize) {
-            Some(max) => Err(format!(
+            Some(max) => Err(AdminFailure::limit_reached(format!(
                 "tenant {tenant} has reached its limit maxTopics of {max}: delete topics or raise it. Each partition counts: \
                  it has {used}, and {name} needs {more} more"
-            )),
+            ))),
             None => Ok(more),
         }
     }

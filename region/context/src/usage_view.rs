@@ -5,7 +5,7 @@ use api::usage::Usage;
 use base::{LedgerId, Mono, NamespaceName, NodeId, TenantName, TopicName};
 use meta_api::MetaEvent;
 use std::collections::{BTreeMap, BTreeSet};
-use tenancy::accounts::{AccountQuotas, Growth};
+use tenancy::accounts::{AccountQuotas, Growth, GrowthRefusal};
 use tenancy::keys;
 
 type Properties = BTreeMap<String, String>;
@@ -80,8 +80,12 @@ impl BrokerContext {
     /// # Errors
     /// The text for the client.
     pub fn check_growth(&self, now: Mono, topic: &TopicName, growth: Growth) -> Result<(), String> {
+        self.admit_growth(now, topic, growth).map_err(|refusal| refusal.text)
+    }
+
+    pub(crate) fn admit_growth(&self, now: Mono, topic: &TopicName, growth: Growth) -> Result<(), GrowthRefusal> {
         let is_exempt = tenancy::ServiceTopic::is_internal(topic) || tenancy::FunctionTopic::of(topic).is_some();
-        if is_exempt { Ok(()) } else { self.accounts.of(topic.tenant()).check(growth, now) }
+        if is_exempt { Ok(()) } else { self.accounts.of(topic.tenant()).admit(growth, now) }
     }
 
     /// Like [`Self::check_growth`], for a change of the properties of a topic or subscription. A few are always allowed.

@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 impl Subscription {
     /// The consumers that caused a rejection; empty if it would be rejected regardless of them.
     pub fn conflicting_consumers(&self, spec: &ConsumerSpec, code: ErrorCode) -> BTreeSet<ConsumerKey> {
-        match (code, self.dispatcher.by_key(), spec.key_shared.as_ref().map(|key_shared| &key_shared.mode)) {
+        match (code.general(), self.dispatcher.by_key(), spec.key_shared.as_ref().map(|key_shared| &key_shared.mode)) {
             (ErrorCode::ConsumerBusy, _, _) => self.consumers.one_per_connection().collect(),
             (ErrorCode::HashRangeConflict, Some(by_key), Some(KeySharedMode::Sticky(named))) => {
                 by_key.ranges().owners_within(named)

@@ -125,7 +125,7 @@ impl NonPersistentSubscription {
 
     /// The consumers that caused a rejection; empty if it would be rejected regardless of them.
     pub fn conflicting_consumers(&self, spec: &ConsumerSpec, code: ErrorCode) -> BTreeSet<ConsumerKey> {
-        match (code, &self.routing, spec.key_shared.as_ref().map(|key_shared| &key_shared.mode)) {
+        match (code.general(), &self.routing, spec.key_shared.as_ref().map(|key_shared| &key_shared.mode)) {
             (ErrorCode::ConsumerBusy, _, _) => self.consumers.one_per_connection().collect(),
             (ErrorCode::HashRangeConflict, Routing::ByKey { ranges, .. }, Some(KeySharedMode::Sticky(named))) => {
                 ranges.owners_within(named)

@@ -9,7 +9,7 @@ pub mod takeover;
 pub mod txn;
 
 use crate::call::spec::{ProducerSpec, SubscribeSpec};
-use api::admin_command::{FailureKind, TopicOp};
+use api::admin_command::TopicOp;
 use api::client::{ConsumerKey, ProducerKey};
 use api::event::ErrorCode;
 use api::io::{AdminId, BrokerEffect, ConnId};
@@ -110,7 +110,7 @@ impl TopicCall {
             }
             Self::GroupSync(..) => (),
             Self::Offsets(call) => call.respond(Err((code, reason.to_owned())), out),
-            Self::Admin { id, .. } => reply::fail(out, id, failure_kind(code), reason),
+            Self::Admin { id, .. } => reply::fail(out, id, code.into(), reason),
             Self::Coordinator(request) => txn::respond_moved(request.call.requester, request.txn, reason, out),
             Self::Group(call) => call.fail(api::group::GroupError::NotCoordinator, out),
             // After any other error the sender repeats the message.
@@ -128,19 +128,5 @@ impl TopicCall {
                 out.effect(BrokerEffect::Region { to: from, group: link, frame });
             }
         }
-    }
-}
-
-/// Maps a client error code to an admin failure kind.
-pub fn failure_kind(code: ErrorCode) -> FailureKind {
-    match code {
-        ErrorCode::TopicNotFound | ErrorCode::SubscriptionNotFound | ErrorCode::ConsumerNotFound => {
-            FailureKind::NotFound
-        }
-        ErrorCode::NotReady | ErrorCode::NodeUnavailable | ErrorCode::Storage => FailureKind::Unavailable,
-        ErrorCode::NotAllowed => FailureKind::NotAllowed,
-        ErrorCode::ConsumerBusy | ErrorCode::ProducerBusy | ErrorCode::Terminated => FailureKind::Precondition,
-        ErrorCode::TooMany => FailureKind::TooMany,
-        _ => FailureKind::Internal,
     }
 }

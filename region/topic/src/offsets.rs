@@ -292,7 +292,7 @@ impl Query {
 
     fn time_out(&mut self, log: &TopicLog, env: &mut TopicEnv<'_>) {
         self.respond(
-            Err((ErrorCode::NotReady, format!("topic {} cannot be read now: {SLOW_STORAGE}", log.name()))),
+            Err((ErrorCode::StorageSlow, format!("topic {} cannot be read now: {SLOW_STORAGE}", log.name()))),
             env,
         );
         self.deadline = None;

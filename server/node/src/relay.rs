@@ -20,6 +20,7 @@
 
 mod codec;
 mod effect;
+mod error_code;
 mod link;
 mod message;
 mod origin;
@@ -36,7 +37,7 @@ pub(crate) use references::Reference;
 
 use api::client::{ConnInfo, ConsumerKey};
 use api::io::{ClientEffect, ConnId};
-use api::remote::{AuthenticatedClient, RemoteEvent, RemoteId, RemoteInput};
+use api::remote::{AuthenticatedClient, RemoteEvent, RemoteId, RemoteInput, SessionEnd};
 use base::{Effects, Mono, NodeId, Position};
 use broker::EntrySource;
 use bytes::Bytes;
@@ -55,11 +56,6 @@ const ZONE_READS_VERSION: u32 = 2;
 /// The version that a node announces. Without zone reads it is an older one, so that other nodes send it no clients or references.
 pub fn relay_version(has_zone_reads: bool) -> u32 {
     if has_zone_reads { RELAY_VERSION } else { ZONE_READS_VERSION - 1 }
-}
-
-/// The reason that ends a session which could not be opened. None of its requests has left this node.
-pub(crate) fn not_connected(owner: NodeId) -> String {
-    format!("node {} is not connected", owner.node())
 }
 
 /// An input of the relay.
@@ -132,7 +128,7 @@ impl Relay {
         fx: &mut Effects<RelayEffect>,
     ) {
         if !self.has_zone_reads(owner) {
-            return fx.push(RelayEffect::client(tunnel_of(conn), RemoteEvent::Ended(not_connected(owner)))); // I2, I3
+            return fx.push(RelayEffect::client(tunnel_of(conn), RemoteEvent::Ended(SessionEnd::NotConnected(owner)))); // I2, I3
         }
         let listener = info.listener.take().as_deref().map(str::to_owned);
         self.links.connect(now, owner);
@@ -190,9 +186,11 @@ impl Relay {
         fx: &mut Effects<RelayEffect>,
     ) {
         let reason = match (client, self.versions.get(&node.node())) {
-            (None, _) => "the client is not authenticated".to_owned(),
-            (_, None) => not_connected(node),
-            (_, Some(0)) => format!("node {} runs an older version without remote sessions", node.0), // I3
+            (None, _) => SessionEnd::Other("the client is not authenticated".to_owned()),
+            (_, None) => SessionEnd::NotConnected(node),
+            (_, Some(0)) => {
+                SessionEnd::Other(format!("node {} runs an older version without remote sessions", node.0)) // I3
+            }
             (Some(client), Some(_)) => {
                 self.links.connect(now, node);
                 return self.origin.open(id, node, &ToOwner::Open(Box::new(client)), &mut self.links, fx);

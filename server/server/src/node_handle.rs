@@ -5,6 +5,7 @@ use crate::metrics::{Encoding, ServerMetrics};
 use crate::task;
 use crate::write_buffer::WriteBuffer;
 use admin::{HttpBody, HttpRequest, HttpResponse};
+use api::admin_command::FailureCause;
 use api::client::ConnInfo;
 use api::io::ConnId;
 use api::remote::RemoteId;
@@ -87,8 +88,9 @@ impl ShardInput {
                 let (reply, response) = oneshot::channel();
                 let renderer = renderer.cloned();
                 task::spawn_unnamed(&Handle::current(), async move {
-                    let (status, body) = receive(response, renderer).await.unwrap_or_else(|| (503, Bytes::new()));
-                    inbox.push(InboxItem::AdminResponse { id, status, body });
+                    let received = receive(response, renderer).await;
+                    let (status, body, cause) = received.unwrap_or_else(|| (503, Bytes::new(), FailureCause::Other));
+                    inbox.push(InboxItem::AdminResponse { id, status, body, cause });
                 });
                 Self::Http { request: *request, reply }
             }
@@ -96,14 +98,17 @@ impl ShardInput {
     }
 }
 
-/// The status and body of a response of the admin API.
-async fn receive(response: oneshot::Receiver<HttpResponse>, renderer: Option<ServerMetrics>) -> Option<(u16, Bytes)> {
-    let HttpResponse { status, body, .. } = response.await.ok()?;
+/// The status, body and cause of a response of the admin API.
+async fn receive(
+    response: oneshot::Receiver<HttpResponse>,
+    renderer: Option<ServerMetrics>,
+) -> Option<(u16, Bytes, FailureCause)> {
+    let HttpResponse { status, body, cause, .. } = response.await.ok()?;
     let Some(renderer) = renderer.filter(|_| matches!(body, HttpBody::Report(_))) else {
-        return Some((status, Bytes::copy_from_slice(body.whole())));
+        return Some((status, Bytes::copy_from_slice(body.whole()), cause));
     };
     let rendered = renderer.body(body, Encoding::Identity).await?;
-    Some((status, axum::body::to_bytes(rendered, usize::MAX).await.ok()?))
+    Some((status, axum::body::to_bytes(rendered, usize::MAX).await.ok()?, cause))
 }
 
 /// Sent through the metadata watch, so that it does not overtake the changes that the store has already applied.

@@ -120,6 +120,7 @@ impl Tasks {
                 id,
                 status: response.status,
                 body: render_body(response.body.clone()),
+                cause: response.cause,
             });
         }
     }

@@ -160,7 +160,12 @@ mod tests {
             let mut handle = Handle::new(Role::Consumer, "q".to_owned(), Ids::new(1, 0));
             assert!(!backlog.is_complete(&spec, false, &mut handle, cx));
             let Some(Effect::Http { id, .. }) = cx.effects.pop() else { panic!("no request") };
-            backlog.handle_reply(id, &Reply::Http(200, status.into()), &spec, cx);
+            backlog.handle_reply(
+                id,
+                &Reply::Http(200, status.into(), api::admin_command::FailureCause::Other),
+                &spec,
+                cx,
+            );
             assert_eq!(backlog.blocker(false), expected, "{status}");
         }
     }

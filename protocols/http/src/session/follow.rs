@@ -28,7 +28,7 @@ impl Session {
     }
 
     fn is_transient(&self, id: u64, code: ErrorCode) -> bool {
-        match code {
+        match code.general() {
             ErrorCode::NotReady | ErrorCode::NodeUnavailable | ErrorCode::Storage => true,
             // The owner may still have the producer or consumer of a connection that has failed.
             ErrorCode::ProducerBusy | ErrorCode::ConsumerBusy => {

@@ -75,7 +75,7 @@ fn the_error_of_a_single_message_becomes_the_http_status() {
 fn a_publisher_to_a_moving_topic_is_told_to_try_again() {
     let mut client = Client::resolved(&request(Verb::Post, TOPIC), "hello", 0);
     let text = "Namespace bundle for topic (t) not served by this instance. Please redo the lookup.".to_owned();
-    client.handle_event(ClientEvent::Rejected { request_id: 0, code: ErrorCode::NotReady, text });
+    client.handle_event(ClientEvent::Rejected { request_id: 0, code: ErrorCode::NotOwned, text });
     let reason = "Namespace bundle for topic (t) is moving to another node: try again";
     assert_eq!(client.response(), (503, json!({ "reason": reason })));
 }

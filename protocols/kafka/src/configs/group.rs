@@ -72,7 +72,7 @@ pub(super) fn apply(scope: &Scope, group: &str, changes: Changes) -> Fallible<()
         before.and_then(|_| next)
     });
     applied.map(|applied| match applied {
-        Err(Error { kind: Code::TopicAuthorizationFailed, text }) => {
+        Err(Error { kind: Code::TopicAuthorizationFailed, text, .. }) => {
             Err(Error::new(Code::GroupAuthorizationFailed, text))
         }
         other => other.map(drop),

@@ -129,7 +129,11 @@ fn refuse_all(session: &mut Session, mut effects: Vec<Effect>) -> Effect {
                 effects.extend(event(session, ClientEvent::Rejected { request_id, code, text }));
             }
             Effect::Admin(id, _) => {
-                session.handle_admin_reply(NOW, id, AdminReply { status: 403, body: Bytes::new() });
+                session.handle_admin_reply(
+                    NOW,
+                    id,
+                    AdminReply { status: 403, body: Bytes::new(), cause: api::admin_command::FailureCause::Other },
+                );
                 effects.extend(run(session));
             }
             last => return last,
@@ -179,7 +183,7 @@ fn a_request_with_too_many_items_closes_the_connection() {
     body.put_u32(u32::try_from(ITEMS_MAX + 1).unwrap());
     body.put_bytes(0, 2 * (ITEMS_MAX + 1));
     let effects = send(&mut active(), &frame(ApiKey::DeleteGroups, 0, &body));
-    assert!(matches!(&effects[..], [Effect::Close(reason)] if reason.contains("50000 items")), "{effects:?}");
+    assert!(matches!(&effects[..], [Effect::Close(Some(reason))] if reason.contains("50000 items")), "{effects:?}");
 }
 
 #[test]

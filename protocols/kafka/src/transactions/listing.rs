@@ -1,6 +1,7 @@
 //! DescribeTransactions and ListTransactions.
 
-use super::{call, error_of};
+use super::call;
+use crate::errors::of_txn_coordinator;
 use crate::scope::{self, Scope};
 use crate::task::Task;
 use api::event::ErrorCode;
@@ -40,7 +41,7 @@ pub(crate) fn describe(scope: &Scope, request: DescribeTransactionsRequest) -> T
                 Ok(None) | Err((ErrorCode::TxnNotFound, _)) => {
                     Described::default().with_error_code(Code::TransactionalIdNotFound.code())
                 }
-                Err(error) => Described::default().with_error_code(error_of(error, true).code()),
+                Err(error) => Described::default().with_error_code(of_txn_coordinator(error, true).code()),
             };
             state.with_transactional_id(id)
         })

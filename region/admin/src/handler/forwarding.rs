@@ -24,9 +24,6 @@ use tenancy::Directory;
 /// Maximum retry rounds for topics that have moved.
 pub(crate) const ROUNDS_MAX: u32 = 4;
 
-/// In the reason of a failure that replaces a response that is too large for a peer.
-pub(crate) const TOO_LARGE: &str = "above the forwarding limit";
-
 /// Where a command runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Destination {

@@ -5,7 +5,7 @@
 //! **Out of scope**  Storing steps and matching outcomes to them (`state_machine`).
 
 use crate::http::report::{Measure, Report};
-use crate::http::response::ApiError;
+use crate::http::response::{ApiError, ok};
 use crate::metrics::console::Snapshot;
 use crate::metrics::history::History;
 use crate::registry::Registry;
@@ -139,7 +139,7 @@ impl Step {
     /// Responds 200 with the output of `write`, which runs off the node thread.
     pub(crate) fn report(write: impl Fn(Measure<'_>) -> serde_json::Result<Vec<u8>> + Send + Sync + 'static) -> Next {
         let body = HttpBody::Report(Report::new(write));
-        Ok(Self::Reply(HttpResponse { status: 200, headers: Vec::new(), content_type: "application/json", body }))
+        Ok(Self::Reply(ok("application/json", body)))
     }
 
     /// Forwards the commands of this step and of later ones to their owners, instead of redirecting the client.

@@ -1,7 +1,7 @@
 //! HTTP response builders: successes in the form Pulsar clients expect, errors as a status and a reason.
 
 use crate::{HttpBody, HttpResponse};
-use api::admin_command::{AdminFailure, FailureKind};
+use api::admin_command::{AdminFailure, FailureCause, FailureKind};
 use base::NameError;
 use bytes::Bytes;
 use serde::Serialize;
@@ -12,9 +12,14 @@ use tenancy::PolicyError;
 const JSON: &str = "application/json";
 const TEXT: &str = "text/plain; charset=utf-8";
 
+/// 200 with any body.
+pub(crate) fn ok(content_type: &'static str, body: HttpBody) -> HttpResponse {
+    HttpResponse { status: 200, headers: Vec::new(), content_type, body, cause: FailureCause::Other }
+}
+
 /// 204 without a body: a write is done.
 pub(crate) fn no_content() -> HttpResponse {
-    HttpResponse { status: 204, headers: Vec::new(), content_type: JSON, body: Bytes::new().into() }
+    HttpResponse { status: 204, ..ok(JSON, Bytes::new().into()) }
 }
 
 /// 200 without a body: Pulsar's response for most unset values.
@@ -30,16 +35,14 @@ pub(crate) fn bare(name: String) -> HttpResponse {
 /// 200 with JSON.
 pub(crate) fn json(value: &impl Serialize) -> HttpResponse {
     match serde_json::to_vec(value) {
-        Ok(body) => {
-            HttpResponse { status: 200, headers: Vec::new(), content_type: JSON, body: Bytes::from(body).into() }
-        }
+        Ok(body) => ok(JSON, Bytes::from(body).into()),
         Err(error) => ApiError::new(500, format!("the response cannot be encoded as JSON: {error}")).into(),
     }
 }
 
 /// 200 with plain text.
 pub(crate) fn text(body: impl Into<Bytes>) -> HttpResponse {
-    HttpResponse { status: 200, headers: Vec::new(), content_type: TEXT, body: HttpBody::Whole(body.into()) }
+    ok(TEXT, HttpBody::Whole(body.into()))
 }
 
 /// An error status and the reason that the client displays.
@@ -49,11 +52,21 @@ pub(crate) struct ApiError {
     pub reason: String,
     /// The `Retry-After` delay, if known.
     pub retry_after: Option<Duration>,
+    pub cause: FailureCause,
 }
 
 impl ApiError {
     pub(crate) fn new(status: u16, reason: impl Into<String>) -> Self {
-        Self { status, reason: reason.into(), retry_after: None }
+        Self { status, reason: reason.into(), retry_after: None, cause: FailureCause::Other }
+    }
+
+    pub(crate) fn with_cause(self, cause: FailureCause) -> Self {
+        Self { cause, ..self }
+    }
+
+    /// 412 for a limit of the tenant, a namespace or a role.
+    pub(crate) fn limit_reached(reason: String) -> Self {
+        Self::bad_value(reason).with_cause(FailureCause::LimitReached)
     }
 
     /// 503: a later retry may succeed.
@@ -73,7 +86,7 @@ impl From<ApiError> for HttpResponse {
         let challenge = (error.status == 401).then(|| ("WWW-Authenticate".to_owned(), "Bearer".to_owned()));
         let retry = error.retry_after.map(|after| ("Retry-After".to_owned(), after.as_secs().max(1).to_string()));
         let headers = challenge.into_iter().chain(retry).collect();
-        Self { status: error.status, headers, content_type: JSON, body: Bytes::from(body).into() }
+        Self { status: error.status, headers, content_type: JSON, body: Bytes::from(body).into(), cause: error.cause }
     }
 }
 
@@ -100,7 +113,7 @@ impl From<AdminFailure> for ApiError {
             FailureKind::Unavailable | FailureKind::Moved { .. } => 503,
             FailureKind::Internal => 500,
         };
-        Self::new(status, failure.reason)
+        Self::new(status, failure.reason).with_cause(failure.cause)
     }
 }
 

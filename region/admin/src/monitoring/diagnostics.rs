@@ -8,8 +8,8 @@ use crate::handler::commands::{command, unexpected};
 use crate::handler::record::{meta_error, policies, require_namespace};
 use crate::handler::step::{Context, Next, Step};
 use crate::handler::topic::{require_persistent, single};
-use crate::http::response::{ApiError, json};
-use crate::http::{HttpBody, HttpResponse};
+use crate::http::HttpBody;
+use crate::http::response::{ApiError, json, ok};
 use api::admin_command::{AdminReply, TopicOp};
 use api::log_command::LogOp;
 use api::throttling::ThrottleInfo;
@@ -29,7 +29,7 @@ const PAGE: u32 = 256;
 /// Has the I/O layer write, read, list and delete an object in this node's bucket.
 pub(crate) fn offload_store(_context: &Context<'_>, _call: Call) -> Next {
     let body = HttpBody::StoreCheck;
-    Ok(Step::Reply(HttpResponse { status: 200, headers: Vec::new(), content_type: "application/json", body }))
+    Ok(Step::Reply(ok("application/json", body)))
 }
 
 fn persistent_topic(context: &Context<'_>, call: &Call) -> Result<TopicName, ApiError> {

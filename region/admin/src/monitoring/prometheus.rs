@@ -4,12 +4,12 @@ use crate::groups::local::{self, Backlogs};
 use crate::handler::access::is_operator;
 use crate::handler::call::{Call, Identity};
 use crate::handler::step::{Context, Next, Step};
-use crate::http::response::ApiError;
+use crate::http::response::{ApiError, ok};
 use crate::metrics::groups::GroupMetrics;
 use crate::metrics::snapshot::MetricsSnapshot;
 use crate::metrics::{MetricsPage, TenantSeries};
 use crate::monitoring::collect;
-use crate::{HttpBody, HttpResponse, ProcessUsage};
+use crate::{HttpBody, ProcessUsage};
 use std::collections::BTreeSet;
 
 pub(super) const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
@@ -59,7 +59,7 @@ fn render(tenants: TenantSeries, with_standbys: bool) -> Next {
         let respond = move |snapshot| {
             let page = MetricsPage { census: Some(snapshot), tenants, groups, usage: ProcessUsage::default() };
             let body = HttpBody::Metrics(Box::new(page));
-            Ok(Step::Reply(HttpResponse { status: 200, headers: Vec::new(), content_type: CONTENT_TYPE, body }))
+            Ok(Step::Reply(ok(CONTENT_TYPE, body)))
         };
         if with_standbys {
             collect::add_obstacles(context, snapshot, None, Box::new(respond))

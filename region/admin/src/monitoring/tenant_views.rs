@@ -71,7 +71,7 @@ fn gather(
     let then: Then<Vec<AdminReply>> = Box::new(move |context, replies| {
         parts.extend(peers.into_iter().zip(replies.into_iter().map(|reply| match reply {
             AdminReply::TenantView(part) => Ok(part),
-            AdminReply::Failed(AdminFailure { kind: FailureKind::Precondition, reason }) => Err(reason),
+            AdminReply::Failed(AdminFailure { kind: FailureKind::Precondition, reason, .. }) => Err(reason),
             _ => Err("it did not respond, or runs an older version".to_owned()),
         })));
         let finish: Then<Part> = Box::new(move |_, own| {

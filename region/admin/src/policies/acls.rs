@@ -7,6 +7,7 @@ use crate::handler::call::{Call, read};
 use crate::handler::record::{TRIES_MAX, get_record, meta_error, put_json, require_namespace};
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::{ApiError, json};
+use api::admin_command::FailureCause;
 use base::NamespaceName;
 use meta_api::{Compare, MetaRequest, MetaResponse};
 use serde::{Deserialize, Serialize};
@@ -108,9 +109,9 @@ pub(crate) fn change(context: &Context<'_>, call: Call) -> Next {
         });
     }
     for acl in &changes.create {
-        match reason_without_effect(context, &namespace, acl) {
-            Some(reason) if call.flag("restore") => call.warnings.add("ACL without effect", reason),
-            Some(reason) => return Err(ApiError::bad_value(reason)),
+        match error_without_effect(context, &namespace, acl) {
+            Some(error) if call.flag("restore") => call.warnings.add("ACL without effect", error.reason),
+            Some(error) => return Err(error),
             None => (),
         }
     }
@@ -135,14 +136,17 @@ fn counts(context: &Context<'_>, namespace: &NamespaceName, changes: &Changes) -
     )
 }
 
-fn reason_without_effect(context: &Context<'_>, namespace: &NamespaceName, acl: &Acl) -> Option<String> {
+fn error_without_effect(context: &Context<'_>, namespace: &NamespaceName, acl: &Acl) -> Option<ApiError> {
     let Authorization::Enforced { super_users } = &context.core.authorization else {
-        return Some("this server enforces no ACLs: set authentication_enabled and authorization_enabled".to_owned());
+        let reason = "this server enforces no ACLs: set authentication_enabled and authorization_enabled";
+        return Some(ApiError::bad_value(reason).with_cause(FailureCause::AuthorizationDisabled));
     };
     let is_exempt = super_users.contains(&acl.role)
         || context.directory().tenant(namespace.tenant())?.admin_roles.contains(&acl.role);
     (is_exempt && acl.effect == Effect::Deny).then(|| {
-        format!("the ACL \"{acl}\" has no effect, because that role administers the tenant: give the application another role")
+        ApiError::bad_value(format!(
+            "the ACL \"{acl}\" has no effect, because that role administers the tenant: give the application another role"
+        ))
     })
 }
 
@@ -167,7 +171,7 @@ fn reserve(context: &Context<'_>, namespace: &NamespaceName, changes: &Changes) 
         *count += 1;
         if *count > ROLE_ACLS_MAX {
             let role = &acl.role;
-            return Err(ApiError::bad_value(format!(
+            return Err(ApiError::limit_reached(format!(
                 "role '{role}' has reached its limit of {ROLE_ACLS_MAX} ACLs in {namespace}: use prefixes"
             )));
         }
@@ -175,7 +179,7 @@ fn reserve(context: &Context<'_>, namespace: &NamespaceName, changes: &Changes) 
     }
     let freed = changes.delete.iter().filter(|acl| exists(context, namespace, acl)).count();
     if !new.is_empty() && acls.count(tenant) + pending.sum(now, tenant, |_| true) + new.len() > max + freed {
-        return Err(ApiError::bad_value(format!(
+        return Err(ApiError::limit_reached(format!(
             "tenant {tenant} has reached its limit maxAcls of {max}: use prefixes, or a super user raises it with `meridian \
              admin tenants update {tenant} --quota acls=N`"
         )));

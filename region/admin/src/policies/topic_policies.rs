@@ -13,6 +13,7 @@ use crate::policies::policy::{Location, Policy, Setter, Shape, unknown};
 use crate::policies::replication::check_replication;
 use crate::policies::rules::warn_of_negatives;
 use crate::policies::scope::Scope;
+use api::admin_command::FailureCause;
 use api::topic_configs::ChangedConfigs;
 use base::TopicName;
 use meta_api::{Compare, Write};
@@ -256,7 +257,12 @@ pub(crate) fn initial(context: &Context<'_>, call: &Call, topic: &TopicName) -> 
     let mut record = None;
     for TopicPolicy { policy, .. } in TABLE.iter().filter(|own| ALLOWED.contains(&own.policy.path)) {
         let Some(value) = body["policies"].get(policy.path) else { continue };
-        let value = policy.validated::<TopicPolicies>(context, call, value.clone())?;
+        let cause = match policy.path {
+            "maxMessageSize" | "storageClass" => FailureCause::UnsupportedPolicy,
+            _ => FailureCause::Other,
+        };
+        let validated = policy.validated::<TopicPolicies>(context, call, value.clone());
+        let value = validated.map_err(|error| error.with_cause(cause))?;
         for part in Scope::Plain.parts(record.get_or_insert_with(|| before.clone())) {
             *part = policy.replaced(part, "", value.as_ref())?;
             check(context, topic, policy, part)?;

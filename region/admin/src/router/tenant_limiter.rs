@@ -7,6 +7,7 @@ use crate::HttpId;
 use crate::handler::step::Context;
 use crate::http::response::ApiError;
 use crate::monitoring::tenant_views::VIEWS_MAX;
+use api::admin_command::FailureCause;
 use base::TenantName;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -56,6 +57,7 @@ impl TenantLimiter {
                 "tenant {tenant} has reached its limit adminRate of {rate} requests a second: try again, or have a super \
                  user raise it"
             ))
+            .with_cause(FailureCause::LimitReached)
         })?;
         self.holders.insert(id, tenant);
         Ok(())

@@ -17,8 +17,7 @@
 //! (`peer`). Choosing the destination (`forwarding`).
 
 use super::effect::{AdminEffect, Requester};
-use crate::handler::forwarding::TOO_LARGE;
-use api::admin_command::{AdminCommand, AdminFailure, AdminReply, FailureKind, TopicOp};
+use api::admin_command::{AdminCommand, AdminFailure, AdminReply, FailureCause, FailureKind, TopicOp};
 use api::io::AdminId;
 use base::{Mono, NodeId, Now, TopicName, earliest};
 use bytes::Bytes;
@@ -262,21 +261,20 @@ fn respond(requester: Requester, reply: &AdminReply) -> AdminEffect {
         Ok(content) if content.len() <= bytes_max => content,
         Ok(content) => {
             let reason = format!(
-                "the response has {} bytes, {TOO_LARGE} of {bytes_max}: query this topic \
-                 separately",
+                "the response has {} bytes, above the forwarding limit of {bytes_max}: query this topic separately",
                 content.len()
             );
-            encode_failure(FailureKind::TooMany, reason) // I3
+            encode_failure(AdminFailure::new(FailureKind::TooMany, reason).with_cause(FailureCause::ResponseTooLarge)) // I3
         }
-        Err(error) => encode_failure(
-            FailureKind::Internal,
-            format!("the response cannot be forwarded ({error}): query this topic separately"),
-        ),
+        Err(error) => {
+            let reason = format!("the response cannot be forwarded ({error}): query this topic separately");
+            encode_failure(AdminFailure::new(FailureKind::Internal, reason))
+        }
     };
     AdminEffect::PeerResponse { to: requester, content: content.into() }
 }
 
-fn encode_failure(kind: FailureKind, reason: String) -> Vec<u8> {
+fn encode_failure(failure: AdminFailure) -> Vec<u8> {
     // Encoding a string as JSON cannot fail.
-    serde_json::to_vec(&failed(kind, reason)).unwrap_or_default()
+    serde_json::to_vec(&AdminReply::Failed(failure)).unwrap_or_default()
 }

@@ -117,7 +117,7 @@ fn reserve(context: &Context<'_>, tenant: &TenantName, new: Vec<UserName>) -> Re
     let pending = &context.core.require_users().map_err(ApiError::bad_value)?.pending;
     let more = new.iter().filter(|user| pending.amount(now, tenant, user) == 0).count();
     if users.count(tenant) + pending.sum(now, tenant, |_| true) + more > max as usize {
-        return Err(ApiError::bad_value(format!(
+        return Err(ApiError::limit_reached(format!(
             "tenant {tenant} has reached its limit maxUsers of {max}: delete users, or a super user raises it with `meridian \
              admin tenants update {tenant} --quota users=N`"
         )));

@@ -2,8 +2,7 @@
 
 use super::scripted::{get, header, remote_topics};
 use crate::Method::{Get, Post};
-use crate::handler::forwarding::TOO_LARGE;
-use api::admin_command::{AdminFailure, AdminReply, FailureKind, MessageIdView, TopicOp};
+use api::admin_command::{AdminFailure, AdminReply, FailureCause, FailureKind, MessageIdView, TopicOp};
 use api::key_lookup::{KEY_BYTES_MAX, KeyValue};
 use base::{LedgerId, Position};
 use serde_json::json;
@@ -108,7 +107,11 @@ fn i1_the_latest_publish_time_of_all_used_partitions_wins_and_a_tombstone_counts
 
 #[test]
 fn a_value_that_is_too_large_to_forward_is_fetched_from_its_owner() {
-    let too_large = |_: &str, _| AdminReply::Failed(AdminFailure::new(FailureKind::TooMany, TOO_LARGE));
+    let too_large = |_: &str, _| {
+        AdminReply::Failed(
+            AdminFailure::new(FailureKind::TooMany, "too large").with_cause(FailureCause::ResponseTooLarge),
+        )
+    };
     let moved = get(&mut remote_topics(), &format!("{ORDERS}/t/keys/a/b"), too_large);
     let location = format!("http://10.0.0.2:8080{ORDERS}/t/keys?key=a%2Fb");
     assert_eq!((moved.status, header(&moved, "Location")), (307, Some(location.as_str())));

@@ -6,7 +6,7 @@ use crate::handler::commands::{command, unexpected};
 use crate::handler::step::{Context, Next, Step};
 use crate::handler::topic::single;
 use crate::http::compressed::CompressedPayload;
-use crate::http::response::ApiError;
+use crate::http::response::{ApiError, ok};
 use crate::{HttpBody, HttpResponse};
 use api::admin_command::{AdminReply, FailureKind, LocatedEntry, StartAt, TopicOp};
 use api::log_command::{LogEnd, LogOp};
@@ -107,7 +107,7 @@ fn render(context: &Context<'_>, found: &LocatedEntry) -> Result<HttpResponse, A
         true => view.payload.into(),
         false => HttpBody::Compressed(Box::new(CompressedPayload { position, kind, size, bytes: view.payload })),
     };
-    Ok(HttpResponse { status: 200, headers: headers.0, content_type: "application/octet-stream", body })
+    Ok(HttpResponse { headers: headers.0, ..ok("application/octet-stream", body) })
 }
 
 #[derive(Default)]

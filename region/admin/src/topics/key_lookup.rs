@@ -13,14 +13,14 @@
 
 use crate::handler::call::Call;
 use crate::handler::commands::{command, failure_of, for_each};
-use crate::handler::forwarding::{self, Destination, TOO_LARGE};
+use crate::handler::forwarding::{self, Destination};
 use crate::handler::step::{Context, Next, Step};
 use crate::handler::topic::{require_persistent, stored_parts, when_visible};
-use crate::http::response::ApiError;
+use crate::http::response::{ApiError, ok};
 use crate::topics::entry::{Headers, ascii_json};
 use crate::topics::message_id::id_text;
 use crate::{HttpBody, HttpResponse};
-use api::admin_command::{AdminCommand, AdminReply, FailureKind, TopicOp};
+use api::admin_command::{AdminCommand, AdminReply, FailureCause, FailureKind, TopicOp};
 use api::key_lookup::{KEY_BYTES_MAX, KeyValue};
 use api::stats::iso_time;
 use base::TopicName;
@@ -71,7 +71,7 @@ fn find_in_parts(
     let parts = stored_parts(context, &call)?;
     Step::commands(for_each(&parts, &TopicOp::GetKey { key: key.clone() }), move |context, replies| {
         if let [AdminReply::Failed(failure)] = &replies[..]
-            && failure.reason.contains(TOO_LARGE)
+            && failure.cause == FailureCause::ResponseTooLarge
             && let Some(redirect) = redirect_to_owner(context, &call, &parts[0], &key)
         {
             return Ok(Step::Reply(redirect));
@@ -110,7 +110,7 @@ fn latest(replies: Vec<AdminReply>) -> Result<Option<(usize, Box<KeyValue>)>, Ap
         match reply {
             AdminReply::Key(value) => found.extend(value.map(|value| (index, value))),
             AdminReply::Failed(failure)
-                if failure.kind == FailureKind::TooMany && !failure.reason.contains(TOO_LARGE) =>
+                if failure.kind == FailureKind::TooMany && failure.cause != FailureCause::ResponseTooLarge =>
             {
                 return Err(ApiError {
                     retry_after: Some(Duration::from_secs(1)),
@@ -174,5 +174,5 @@ fn render(found: KeyValue) -> HttpResponse {
     let properties = found.properties.iter().map(|(name, value)| (name.as_str(), value.as_str()));
     headers.add("PROPERTY", [ascii_json(&properties.collect())]);
     let body = HttpBody::Whole(found.payload.unwrap_or_default().into());
-    HttpResponse { status: 200, headers: headers.0, content_type: "application/octet-stream", body }
+    HttpResponse { headers: headers.0, ..ok("application/octet-stream", body) }
 }

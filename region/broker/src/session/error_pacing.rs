@@ -55,7 +55,7 @@ impl DelayedErrors {
 
 /// Whether an immediate retry cannot succeed.
 pub(crate) fn is_final(code: ErrorCode) -> bool {
-    matches!(code, ErrorCode::NotAllowed | ErrorCode::ProducerBusy | ErrorCode::ConsumerBusy)
+    matches!(code.general(), ErrorCode::NotAllowed | ErrorCode::ProducerBusy | ErrorCode::ConsumerBusy)
 }
 
 impl SessionEnv<'_> {

@@ -11,7 +11,7 @@ use base::OwnerId;
 use base::TopicName;
 use context::schema::{NO_STRUCTURE, is_registrable};
 use tenancy::{Object, Operation};
-use topic::call::{ClientHandle, TopicCall, failure_kind, reply};
+use topic::call::{ClientHandle, TopicCall, reply};
 use wire::pulsar::Schema;
 
 impl SessionEnv<'_> {
@@ -53,7 +53,7 @@ impl SessionEnv<'_> {
                 Err((ErrorCode::BacklogQuotaExceeded, text)) => {
                     reply::fail(self.router.out, id, FailureKind::TooMany, text)
                 }
-                Err((code, text)) => reply::fail(self.router.out, id, failure_kind(code), text),
+                Err((code, text)) => reply::fail(self.router.out, id, code.into(), text),
             },
             (SchemaWait::Call { create, mut call }, Ok(version)) => {
                 if let TopicCall::Produce(spec) = &mut call {

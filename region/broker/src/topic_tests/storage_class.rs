@@ -170,8 +170,8 @@ fn assert_times_out(broker: &mut TestBroker, query: OffsetQuery, seconds: u32) {
     broker.advance((seconds - 1) * SECOND);
     assert!(!broker.events.contains_key(&API));
     broker.advance(SECOND);
-    assert_eq!(outcome(&broker.events.remove(&API).unwrap()).err(), Some(ErrorCode::NotReady));
-    assert_eq!(ask(broker, TOPIC, query, false).err(), Some(ErrorCode::NotReady), "a retry does not wait");
+    assert_eq!(outcome(&broker.events.remove(&API).unwrap()).err(), Some(ErrorCode::StorageSlow));
+    assert_eq!(ask(broker, TOPIC, query, false).err(), Some(ErrorCode::StorageSlow), "a retry does not wait");
 }
 
 #[test]
@@ -184,7 +184,7 @@ fn only_kafka_clients_stop_waiting_for_a_slow_load() {
         assert_times_out(&mut broker, OffsetQuery::Bounds, seconds);
         let create = CreateProducer { topic: TOPIC.to_owned(), ..CreateProducer::default() };
         let events = request(&mut broker, ClientRequest::CreateProducer(Box::new(create.clone())));
-        assert!(matches!(events[..], [ClientEvent::Rejected { code: ErrorCode::NotReady, .. }]), "{events:?}");
+        assert!(matches!(events[..], [ClientEvent::Rejected { code: ErrorCode::StorageSlow, .. }]), "{events:?}");
         open_as(&mut broker, Credentials::default());
         assert!(request(&mut broker, ClientRequest::CreateProducer(Box::new(create))).is_empty());
         assert!(broker.lines(1).is_empty());

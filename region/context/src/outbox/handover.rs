@@ -6,7 +6,7 @@
 //! **Tests**  `region/broker/src/ownership/tests/handover.rs`.
 
 use super::Outbox;
-use api::event::{ClientEvent, ErrorCode};
+use api::event::ClientEvent;
 use api::io::ConnId;
 use base::Mono;
 
@@ -21,8 +21,12 @@ pub(super) struct Handover {
 
 impl Handover {
     pub(super) fn holds(&self, event: &ClientEvent) -> bool {
-        matches!(event, ClientEvent::ProducerClosed { .. } | ClientEvent::Rejected { code: ErrorCode::NotReady, .. })
-            && self.held.len() < HELD_MAX
+        let causes_lookup = match event {
+            ClientEvent::ProducerClosed { .. } => true,
+            ClientEvent::Rejected { code, .. } => code.is_not_ready(),
+            _ => false,
+        };
+        causes_lookup && self.held.len() < HELD_MAX
     }
 }
 

@@ -1,6 +1,5 @@
 //! Replies to the admin commands that run as requests for groups or offsets.
 
-use super::failure_kind;
 use super::reply::{fail, reply};
 use api::admin_command::{AdminReply, FailureKind};
 use api::event::BrokerError;
@@ -21,7 +20,7 @@ pub(super) fn reply_with_offsets(id: u64, outcome: Result<Offsets, BrokerError>,
                 AdminReply::Kafka(KafkaReply::Offsets { start: bounds.start, end: bounds.end, at_time }),
             );
         }
-        Err((code, reason)) => fail(out, AdminId(id), failure_kind(code), reason),
+        Err((code, reason)) => fail(out, AdminId(id), code.into(), reason),
     }
 }
 

@@ -3,7 +3,7 @@
 use crate::TopicEnv;
 use api::admin_command::StartAt;
 use api::client::{ConsumerKey, ConsumerSpec, Durability, ProducerKey};
-use api::event::{BrokerError, ClientEvent, ErrorCode, ProducerReady};
+use api::event::{BrokerError, ClientEvent, ErrorCode, Limit, ProducerReady};
 use api::io::ConnId;
 use api::request::{AWAITS_FSYNC, AccessMode, WORKER_CLIENT};
 use base::{SubscriptionName, TopicName};
@@ -41,7 +41,10 @@ impl ProducerSpec {
         connected: usize,
     ) -> Result<(), BrokerError> {
         if let Some(max) = policies.limits.producers_per_topic.filter(|max| connected >= *max as usize) {
-            return Err((ErrorCode::ProducerBusy, format!("topic {topic} has reached its limit of {max} producers")));
+            return Err((
+                ErrorCode::LimitReached(Limit::Producers),
+                format!("topic {topic} has reached its limit of {max} producers"),
+            ));
         }
         if policies.encryption_required && !self.encrypted {
             let text = format!("namespace {} requires encryption; use an encrypting producer", topic.namespace());

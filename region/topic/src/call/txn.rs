@@ -1,6 +1,5 @@
 //! A client's request to a transaction coordinator, and the responses to it.
 
-use crate::call::failure_kind;
 use crate::call::reply::{fail, reply};
 pub use ::txn::coordinator::{Call, Member, Requester};
 use api::admin_command::{AdminReply, FailureKind};
@@ -36,7 +35,7 @@ pub fn respond(to: Requester, txn: TxnId, result: Result<(), BrokerError>, out: 
                 ErrorCode::TxnNotFound => FailureKind::NotFound,
                 ErrorCode::InvalidTxnStatus => FailureKind::Precondition,
                 ErrorCode::CoordinatorNotFound => FailureKind::Unavailable,
-                other => failure_kind(other),
+                other => other.into(),
             };
             fail(out, id, kind, text);
         }

@@ -7,7 +7,7 @@ use crate::call::{ClientHandle, TopicCall};
 use crate::non_persistent::NonPersistentTopic;
 use crate::subscriptions::consume::no_consumer;
 use api::client::ConsumerKey;
-use api::event::{BrokerError, ClientEvent, ErrorCode};
+use api::event::{BrokerError, ClientEvent, ErrorCode, Limit};
 use base::SubscriptionName;
 use context::outbox::TopicEvent;
 use subscription::NonPersistentSubscription;
@@ -50,15 +50,21 @@ impl NonPersistentTopic {
         let over = |max: Option<u32>, count: usize| max.is_some_and(|max| count >= max as usize);
         let sub = self.subs.get(&spec.name);
         if sub.is_none() && over(limits.subscriptions_per_topic, self.subs.len()) {
-            return Err((ErrorCode::NotAllowed, format!("topic {} has reached its limit of subscriptions", self.name)));
+            return Err((
+                ErrorCode::LimitReached(Limit::Subscriptions),
+                format!("topic {} has reached its limit of subscriptions", self.name),
+            ));
         }
         let all = || self.subs.values().map(|sub| sub.consumers.len()).sum::<usize>();
         if limits.consumers_per_topic.is_some_and(|max| all() >= max as usize) {
-            return Err((ErrorCode::ConsumerBusy, format!("topic {} has reached its limit of consumers", self.name)));
+            return Err((
+                ErrorCode::LimitReached(Limit::Consumers),
+                format!("topic {} has reached its limit of consumers", self.name),
+            ));
         }
         if over(limits.consumers_per_subscription, sub.map_or(0, |sub| sub.consumers.len())) {
             return Err((
-                ErrorCode::ConsumerBusy,
+                ErrorCode::LimitReached(Limit::Consumers),
                 format!("subscription {} has reached its limit of consumers", spec.name),
             ));
         }

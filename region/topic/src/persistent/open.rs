@@ -81,7 +81,7 @@ impl Topic {
         let reason = format!("topic {} is still loading: {SLOW_STORAGE}", self.path.log.name());
         for call in std::mem::take(&mut self.clients.waiters) {
             if call.delays_connection(env.out) {
-                call.reject(ErrorCode::NotReady, &reason, env.out);
+                call.reject(ErrorCode::StorageSlow, &reason, env.out);
             } else {
                 self.clients.waiters.push(call);
             }

@@ -6,7 +6,7 @@ use crate::log::TopicLog;
 use crate::subscriptions::Subscriptions;
 use api::admin_command::StartAt;
 use api::client::ConsumerKey;
-use api::event::{BrokerError, ErrorCode};
+use api::event::{BrokerError, ErrorCode, Limit};
 use api::io::ConnId;
 use api::request::AckedId;
 use base::{Position, SubscriptionName};
@@ -72,11 +72,14 @@ impl Subscriptions {
         let limits = &log.settings().policies.limits;
         let is_exempt = spec.consumer.is_backup || spec.consumer.mqtt_shards().is_some();
         if !is_exempt && self.is_at_limit(limits.consumers_per_topic, self.index.consumers()) {
-            return Err((ErrorCode::ConsumerBusy, format!("topic {} has reached its limit of consumers", log.name())));
+            return Err((
+                ErrorCode::LimitReached(Limit::Consumers),
+                format!("topic {} has reached its limit of consumers", log.name()),
+            ));
         }
         if limits.consumers_per_subscription.is_some_and(|max| sub.consumers.len() >= max as usize) {
             return Err((
-                ErrorCode::ConsumerBusy,
+                ErrorCode::LimitReached(Limit::Consumers),
                 format!("subscription {} has reached its limit of consumers", spec.name),
             ));
         }

@@ -5,7 +5,6 @@
 //! **Tests**  `region/broker/src/topic_tests/scale.rs`.
 
 use crate::TopicEnv;
-use crate::call::failure_kind;
 use crate::call::reply::fail;
 use crate::call::spec::{SubscribeSpec, reject_consumer};
 use crate::log::requests::Requester;
@@ -14,7 +13,7 @@ use crate::subscriptions::Subscriptions;
 use crate::subscriptions::time_search::{SearchOutcome, SearchPurpose, StartTarget};
 use api::admin_command::{FailureKind, StartAt};
 use api::client::{ConsumerKey, Durability};
-use api::event::{BrokerError, ErrorCode};
+use api::event::{BrokerError, ErrorCode, Limit};
 use api::io::AdminId;
 use api::properties::{COMPACTED_POSITION, EPOCH_START, REPLICATED, UNCONFIRMED, is_internal_property};
 use api::share_group::SHARE_CONSUMER;
@@ -107,7 +106,7 @@ impl CreationWaiter {
     fn reject(self, code: ErrorCode, reason: &str, out: &mut Outbox) {
         match self {
             Self::Consumer(spec) => reject_consumer(&spec.consumer, code, reason, out),
-            Self::Admin(id) => fail(out, id, failure_kind(code), reason),
+            Self::Admin(id) => fail(out, id, code.into(), reason),
             Self::Internal => (),
         }
     }
@@ -179,7 +178,7 @@ impl Subscriptions {
         let count = self.by_id.len() + self.creating.len();
         if self.is_at_limit(limit, count) {
             let text = format!("topic {} has reached its limit of {} subscriptions", log.name(), limit.unwrap_or(0));
-            return Err((ErrorCode::NotAllowed, text));
+            return Err((ErrorCode::LimitReached(Limit::Subscriptions), text));
         }
         Ok(())
     }

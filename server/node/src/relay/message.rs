@@ -8,8 +8,7 @@ use super::references::{Reference, ToClient};
 use api::admin_command::{Force, MessageIdView, StartAt};
 use api::client::{ConnInfo, Durability, KeyOrder, KeySharedMode, KeySharedSpec, SubType};
 use api::event::{
-    BrokerUrls, ClientEvent, ConsumerReport, ErrorCode, LookupResult, OwnedDelivery, ProducerReady, Redirected,
-    RelayTarget,
+    BrokerUrls, ClientEvent, ConsumerReport, LookupResult, OwnedDelivery, ProducerReady, Redirected, RelayTarget,
 };
 use api::hosted::{ServiceEvent, ServiceId, ServiceInput, ServiceRequest};
 use api::io::{ConnId, Outgoing};
@@ -173,12 +172,6 @@ variants! {
     }
     Refusal { 1 Unauthenticated, 2 Unauthorized, 3 UnknownNamespace, 4 QuotaExceeded, 5 OtherRegion, 6 Unavailable, }
     Kind { 1 Mqtt, 2 Amqp, }
-    ErrorCode {
-        1 NotReady, 2 NodeUnavailable, 3 Storage, 4 NotAllowed, 5 Invalid, 6 InvalidName, 7 Checksum, 8 Unauthenticated,
-        9 Unauthorized, 10 TopicNotFound, 11 SubscriptionNotFound, 12 ConsumerNotFound, 13 ProducerBusy, 14 ProducerFenced,
-        15 BacklogQuotaHold, 16 BacklogQuotaExceeded, 17 ConsumerBusy, 18 HashRangeConflict, 19 Terminated, 20 TooMany,
-        21 IncompatibleSchema, 22 Failed, 23 TooLarge, 24 TxnConflict,
-    }
     AccessMode { 1 Shared, 2 Exclusive, 3 WaitForExclusive, 4 ExclusiveWithFencing, }
     AckedIds { 1 Individual(ids), 2 Cumulative(id), }
     AuthMethod { 1 Token, 2 Basic, 3 Tls, 4 Anonymous, }

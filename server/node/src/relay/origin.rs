@@ -13,7 +13,7 @@ use super::link::Links;
 use super::message::{self, REQUEST_WINDOW_BYTES, ToOrigin, ToOwner};
 use super::references::{HeldEvents, ToClient};
 use api::io::{ClientEffect, ConnId};
-use api::remote::{RemoteEvent, RemoteId};
+use api::remote::{RemoteEvent, RemoteId, SessionEnd};
 use base::{Effects, NodeId};
 use bytes::Bytes;
 use context::tenant_memory::GRAIN_BYTES;
@@ -136,7 +136,7 @@ impl OriginSessions {
             Ok(ToOrigin::Closed(reason)) => {
                 let reason = session.closing.map_or(reason, str::to_owned);
                 self.0.remove(&id);
-                fx.push(RelayEffect::client(id, RemoteEvent::Ended(reason)));
+                fx.push(RelayEffect::client(id, RemoteEvent::Ended(SessionEnd::Other(reason))));
             }
             _ if session.closing.is_some() => (),
             Ok(ToOrigin::Referenced { output, reference }) => {
@@ -189,7 +189,7 @@ impl OriginSessions {
     pub(super) fn end_all_on(&mut self, owner: NodeId, reason: &str, fx: &mut Effects<RelayEffect>) {
         for (id, _) in self.0.extract_if(.., |_, session| session.owner == owner) {
             let reason = format!("node {}, which serves a part of the topic, is lost: {reason}", owner.0);
-            fx.push(RelayEffect::client(id, RemoteEvent::Ended(reason)));
+            fx.push(RelayEffect::client(id, RemoteEvent::Ended(SessionEnd::Other(reason))));
         }
     }
 }

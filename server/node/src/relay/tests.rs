@@ -178,7 +178,10 @@ impl Pair {
     #[track_caller]
     fn assert_ended(&mut self, text: &str) {
         let events = self.take_events();
-        assert!(matches!(&events[..], [RemoteEvent::Ended(reason)] if reason.contains(text)), "Relay I2: {events:?}");
+        assert!(
+            matches!(&events[..], [RemoteEvent::Ended(reason)] if reason.to_string().contains(text)),
+            "Relay I2: {events:?}"
+        );
     }
 }
 

@@ -47,7 +47,7 @@ pub(super) fn socket_effect(conn: ConnId, event: RemoteEvent) -> Option<ClientEf
     match event {
         RemoteEvent::Paused => Some(ClientEffect::PauseReads { conn }),
         RemoteEvent::Resumed => Some(ClientEffect::ResumeReads { conn }),
-        RemoteEvent::Ended(reason) => Some(ClientEffect::Close { conn, reason }),
+        RemoteEvent::Ended(end) => Some(ClientEffect::Close { conn, reason: end.to_string() }),
         RemoteEvent::Event(_) => None,
     }
 }

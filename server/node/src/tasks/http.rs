@@ -115,7 +115,9 @@ impl HttpTask {
             InboxItem::Event(index, event) => self.session.handle_event(now, index, event, &mut self.fx),
             InboxItem::Paused(index) => _ = self.paused_by.insert(index),
             InboxItem::Resumed(index) => _ = self.paused_by.remove(&index),
-            InboxItem::SessionEnded(index, reason) => self.session.handle_node_lost(now, index, &reason, &mut self.fx),
+            InboxItem::SessionEnded(index, reason) => {
+                self.session.handle_node_lost(now, index, &reason.to_string(), &mut self.fx)
+            }
             InboxItem::Closed(reason) => self.session.abort(&reason, &mut self.fx),
             InboxItem::AdminResponse { .. } | InboxItem::ShareAck(..) | InboxItem::ShareAckResponse { .. } => (),
         }

@@ -3,7 +3,9 @@
 //! **Invariants**
 //! - I1  queued events are limited to [`QUEUED_BYTES_MAX`] per session; a task that exceeds it is closed.
 
+use api::admin_command::FailureCause;
 use api::event::ClientEvent;
+use api::remote::SessionEnd;
 use bytes::Bytes;
 use context::scheduling::Share;
 use kafka::ForwardedAck;
@@ -28,13 +30,14 @@ pub enum InboxItem {
     /// The node accepts requests again.
     Resumed(usize),
     /// A remote session has ended. This is the only item that can follow `Closed`.
-    SessionEnded(usize, String),
+    SessionEnded(usize, SessionEnd),
     /// The broker closed the connection.
     Closed(String),
     AdminResponse {
         id: u64,
         status: u16,
         body: Bytes,
+        cause: FailureCause,
     },
     /// Another Kafka connection's request for the share session of this one.
     ShareAck(Box<ForwardedAck>, ShareAckReply),
@@ -224,9 +227,9 @@ mod tests {
     #[test]
     fn a_closed_inbox_still_reports_the_end_of_remote_sessions() {
         let inbox = Inbox::new();
-        inbox.push(InboxItem::SessionEnded(1, String::new()));
+        inbox.push(InboxItem::SessionEnded(1, SessionEnd::Other(String::new())));
         (0..20).for_each(|_| inbox.push(entry()));
-        inbox.push(InboxItem::SessionEnded(2, String::new()));
+        inbox.push(InboxItem::SessionEnded(2, SessionEnd::Other(String::new())));
         let items: Vec<_> = std::iter::from_fn(|| inbox.take()).collect();
         assert!(matches!(
             items[..],

@@ -5,7 +5,7 @@ use crate::relay::RelayInput;
 use crate::route::Input;
 use api::client::ConnInfo;
 use api::io::{ClientEffect, ClientInput, ConnId};
-use api::remote::{RemoteEvent, RemoteId, RemoteInput};
+use api::remote::{RemoteEvent, RemoteId, RemoteInput, SessionEnd};
 use base::{FixedMap, NodeId};
 use std::sync::Arc;
 use std::task::Waker;
@@ -79,6 +79,8 @@ impl Inboxes {
     /// The shard exits.
     pub fn close_all(&self, reason: &str) {
         self.local.values().for_each(|inbox| inbox.push(InboxItem::Closed(reason.to_owned())));
-        self.remote.iter().for_each(|(id, inbox)| inbox.push(InboxItem::SessionEnded(id.index, reason.to_owned())));
+        self.remote.iter().for_each(|(id, inbox)| {
+            inbox.push(InboxItem::SessionEnded(id.index, SessionEnd::Other(reason.to_owned())))
+        });
     }
 }

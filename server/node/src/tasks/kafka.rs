@@ -162,8 +162,8 @@ impl KafkaTask {
             InboxItem::Paused(_) | InboxItem::Resumed(_) => (),
             InboxItem::SessionEnded(index, _) => self.session.handle_remote_ended(index),
             InboxItem::Closed(reason) => self.session.close(reason),
-            InboxItem::AdminResponse { id, status, body } => {
-                self.session.handle_admin_reply(now, id, AdminReply { status, body })
+            InboxItem::AdminResponse { id, status, body, cause } => {
+                self.session.handle_admin_reply(now, id, AdminReply { status, body, cause })
             }
             InboxItem::ShareAck(request, reply) => self.share.receive(request, reply),
             InboxItem::ShareAckResponse { id, response } => self.session.handle_forwarded_response(now, id, response),
@@ -188,9 +188,8 @@ impl KafkaTask {
         }
         let (effects, has_more) = self.session.advance(now, !self.is_writing && !self.is_paused);
         for effect in effects {
-            if let Some(reason) = self.route(now, effect) {
-                let is_routine = self.drain.is_some() || reason == kafka::IDLE;
-                return Progress::Closed((!is_routine).then_some(reason));
+            if let Some(closed) = self.route(now, effect) {
+                return closed;
             }
         }
         if has_more {
@@ -228,8 +227,8 @@ impl KafkaTask {
         (!has_work || drain.until <= now).then_some("the client has disconnected")
     }
 
-    /// Returns the reason if the session closes.
-    fn route(&mut self, now: Mono, effect: Effect) -> Option<String> {
+    /// Returns [`Progress::Closed`] if the session closes.
+    fn route(&mut self, now: Mono, effect: Effect) -> Option<Progress> {
         match effect {
             Effect::Open => {
                 self.is_open = true;
@@ -259,7 +258,8 @@ impl KafkaTask {
                 self.output.push_back(frame);
                 self.is_writing = true;
             }
-            Effect::Close(reason) => return Some(reason),
+            Effect::Close(_) if self.drain.is_some() => return Some(Progress::Closed(None)),
+            Effect::Close(reason) => return Some(Progress::Closed(reason)),
         }
         None
     }

@@ -3,6 +3,7 @@
 //! A call is a tag byte followed by either a metadata message as `meta` encodes it, or JSON.
 
 use super::bootstrap::JoinStatus;
+use base::error_text::NOT_UNDERSTOOD;
 use base::{NodeId, RegionName};
 use bytes::{BufMut, Bytes, BytesMut};
 use membership::NodeRole;
@@ -12,9 +13,6 @@ use std::collections::BTreeMap;
 /// First byte of a call.
 const META: u8 = 1;
 const CLUSTER: u8 = 2;
-
-/// How every version begins its error for an unknown [`ClusterCall`].
-pub(super) const NOT_UNDERSTOOD: &str = "this node does not understand the request";
 
 /// A decoded call.
 #[derive(Debug)]

@@ -5,16 +5,14 @@
 //! **Out of scope**  Which node may bootstrap (`bootstrap`), which disk may participate (`node_identity`).
 
 use super::bootstrap::{BootstrapAction, JoinStatus, ProbeError, ProbeResult, decide};
-use super::calls::{
-    ClusterCall, ClusterResponse, JoinRequest, NOT_UNDERSTOOD, RegisteredNode, decode_response, encode,
-};
+use super::calls::{ClusterCall, ClusterResponse, JoinRequest, RegisteredNode, decode_response, encode};
 use super::handler::{ClusterHandler, create_node_txn, too_old_for_roles};
 use super::stamps;
 use crate::boot_error::BootError;
 use crate::config::{ConfigError, ServerConfig};
 use crate::data_dir::DataDirState;
 use crate::node_identity::{DiskVersion, IdentityMismatch, NodeIdentity};
-use base::{NodeId, RegionName};
+use base::{NodeId, RegionName, error_text};
 use bytes::Bytes;
 use membership::NodeRecord;
 use meta::MetaHandle;
@@ -266,7 +264,9 @@ fn join_request(config: &ServerConfig, cookie: u64) -> JoinRequest {
 async fn join(peers: &PeerEndpoint, address: &str, request: JoinRequest) -> Result<ClusterResponse, ProbeError> {
     let call = if request.role.is_all() { ClusterCall::Join(request) } else { ClusterCall::JoinWithRole(request) };
     match call_peer(peers, address, &call, CALL_TIMEOUT).await {
-        Err(error) if error.reason.contains(NOT_UNDERSTOOD) => Ok(ClusterResponse::Refused(too_old_for_roles(address))),
+        Err(error) if error_text::is_not_understood(&error.reason) => {
+            Ok(ClusterResponse::Refused(too_old_for_roles(address)))
+        }
         response => response,
     }
 }

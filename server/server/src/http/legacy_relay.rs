@@ -10,6 +10,7 @@
 
 use super::sessions::enable_keepalive;
 use crate::task;
+use api::remote::SessionEnd;
 use bytes::{Bytes, BytesMut};
 use http_protocol::Relay;
 use node::tasks::http::RelayCommand;
@@ -60,10 +61,8 @@ impl LegacyRelays {
         let splitter = FrameSplitter::new(self.limits);
         task::spawn_in_set(&mut self.tasks, &Handle::current(), "http-relay", async move {
             if let Err(error) = run_relay((node, &url), splitter, &inbox, commands).await {
-                inbox.push(InboxItem::SessionEnded(
-                    node,
-                    format!("the node at {url}, which serves a part of the topic, is lost: {error}"),
-                ));
+                let reason = format!("the node at {url}, which serves a part of the topic, is lost: {error}");
+                inbox.push(InboxItem::SessionEnded(node, SessionEnd::Other(reason)));
             }
         });
     }

@@ -5,6 +5,7 @@ use super::{BODY_TIME_MAX, ConnState, RESPONSE_TIMEOUT, method_of, text_of};
 use crate::listener::Ports;
 use crate::node_handle::ShardInput;
 use admin::HttpRequest;
+use api::admin_command::FailureCause;
 use axum::body::to_bytes;
 use axum::extract::Request;
 use axum::http::{HeaderValue, StatusCode, header};
@@ -43,7 +44,7 @@ struct Caller {
 }
 
 impl Caller {
-    async fn send(&self, method: &str, target: &str, body: String) -> Option<(u16, Value)> {
+    async fn send(&self, method: &str, target: &str, body: String) -> Option<(u16, Value, FailureCause)> {
         let (path, query) = target.split_once('?').unwrap_or((target, ""));
         let request = HttpRequest {
             scheme: self.state.scheme,
@@ -62,13 +63,14 @@ impl Caller {
         let (reply, response) = oneshot::channel();
         self.state.handler.node.send(ShardInput::Http { request, reply }).await.ok()?;
         let response = timeout(RESPONSE_TIMEOUT, response).await.ok()?.ok()?;
-        Some((response.status, serde_json::from_slice(response.body.whole()).unwrap_or_default()))
+        Some((response.status, serde_json::from_slice(response.body.whole()).unwrap_or_default(), response.cause))
     }
 }
 
 impl Backend for Caller {
-    fn call(&self, method: &'static str, target: String, body: String) -> Pending<'_, (u16, Value)> {
-        let lost = || (504, json!({ "reason": "the node has not responded; the outcome is unknown" }));
+    fn call(&self, method: &'static str, target: String, body: String) -> Pending<'_, (u16, Value, FailureCause)> {
+        let lost =
+            || (504, json!({ "reason": "the node has not responded; the outcome is unknown" }), FailureCause::Other);
         Box::pin(async move { self.send(method, &target, body).await.unwrap_or_else(lost) })
     }
 

@@ -3,6 +3,7 @@
 use crate::endpoint::Endpoint;
 use crate::options::RabbitOptions;
 use crate::source::Context;
+use api::admin_command::FailureCause;
 use client::exit::Failure;
 use rabbitmq_api::{Backend, Error, MigratedUser, Pending, Session};
 use serde_json::{Value, json};
@@ -10,12 +11,12 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 impl Backend for Endpoint {
-    fn call(&self, method: &'static str, target: String, body: String) -> Pending<'_, (u16, Value)> {
+    fn call(&self, method: &'static str, target: String, body: String) -> Pending<'_, (u16, Value, FailureCause)> {
         Box::pin(async move {
             let body: Option<Value> = serde_json::from_str(&body).ok();
             match self.api.request(method, &target, body.as_ref()).await {
-                Ok(response) => (response.status, response.json()),
-                Err(failure) => (503, json!({ "reason": failure.to_string() })),
+                Ok(response) => (response.status, response.json(), FailureCause::Other),
+                Err(failure) => (503, json!({ "reason": failure.to_string() }), FailureCause::Other),
             }
         })
     }
@@ -34,7 +35,7 @@ fn left_out(name: &str, error: &Error) -> String {
     format!("user '{name}': {cause}. Remove the cause and run the command again, or use `meridian user create`")
 }
 
-fn failure(Error { status, reason }: Error) -> Failure {
+fn failure(Error { status, reason, .. }: Error) -> Failure {
     let reason = format!("cannot copy the users: {reason}");
     if matches!(status, 401 | 403) { Failure::refused(reason) } else { Failure::unreachable(reason) }
 }

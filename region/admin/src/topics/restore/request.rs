@@ -106,7 +106,7 @@ impl Restore {
             return Ok(());
         } else if self.is_dry_run && !topic.is_system() && !is_partition {
             // Reserves nothing.
-            return context.core.check_topic_quota(context.now.mono, topic, 1).map(drop).map_err(ApiError::bad_value);
+            return context.core.check_topic_quota(context.now.mono, topic, 1).map(drop).map_err(ApiError::from);
         } else {
             return crate::topics::check_limits(context, topic, usize::from(!is_partition));
         };

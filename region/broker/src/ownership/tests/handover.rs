@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::ownership::release::HANDOVER_MAX;
-use api::event::{ClientEvent, ErrorCode};
+use api::event::ClientEvent;
 use api::request::{ClientRequest, CreateProducer, Credentials};
 use membership::{NodeRole, OwnerRecord};
 
@@ -45,7 +45,7 @@ fn a_kafka_producer_is_refused_once_the_handover_is_complete_or_overdue() {
             pass_limit(&mut fixture);
         }
         let events = &fixture.events[1..];
-        assert!(matches!(events, [ClientEvent::Rejected { code: ErrorCode::NotReady, .. }]), "{events:?}");
+        assert!(matches!(events, [ClientEvent::Rejected { code, .. }] if code.is_not_ready()), "{events:?}");
     }
 }
 

@@ -272,11 +272,8 @@ impl Hosts {
                 emit(conn, HostEvent::Admin(id.0, request), env);
             }
             Err(error) => {
-                let kind = match error {
-                    NotHosted::Elsewhere(_) => FailureKind::Moved { revision: env.router.core.known_revision() },
-                    NotHosted::Refused(..) => FailureKind::Unavailable,
-                };
-                reply::fail(env.router.out, id, kind, error.reason(&service));
+                let failure = error.into_failure(&service, env.router.core.known_revision());
+                reply::reply(env.router.out, id, AdminReply::Failed(failure));
             }
         }
     }

@@ -1,6 +1,7 @@
 //! Whether a service may run on this node now.
 
 use crate::session::env::SessionEnv;
+use api::admin_command::{AdminFailure, FailureCause, FailureKind};
 use api::hosted::ServiceId;
 use base::{NamespaceName, NodeId, TenantName, TopicName};
 use context::primary::Routing;
@@ -20,6 +21,18 @@ impl NotHosted {
             Self::Elsewhere(node) => format!("{service} has moved to node {node}; try again"),
             Self::Refused(_, reason) => reason,
         }
+    }
+
+    /// The reply to an admin request, for which the host could not be started. `revision` is that of this node's metadata.
+    pub(super) fn into_failure(self, service: &ServiceId, revision: u64) -> AdminFailure {
+        let (kind, cause) = match self {
+            Self::Elsewhere(_) => (FailureKind::Moved { revision }, FailureCause::Other),
+            // The admin API has authorized the caller, so only `check_namespace` refuses it.
+            Self::Refused(Refusal::Unauthorized, _) => (FailureKind::Unavailable, FailureCause::TenantSuspended),
+            Self::Refused(Refusal::OtherRegion, _) => (FailureKind::Unavailable, FailureCause::PrimaryElsewhere),
+            Self::Refused(..) => (FailureKind::Unavailable, FailureCause::Other),
+        };
+        AdminFailure::new(kind, self.reason(service)).with_cause(cause)
     }
 }
 

@@ -23,7 +23,7 @@ pub fn check(request: &PublishRequest, message_bytes_max: u32) -> Result<EntryVi
              {message_bytes_max}, and with metadata {most} bytes are taken; send smaller messages, enable chunking or raise it",
             body.len()
         );
-        return Err((too_large, text));
+        return Err((api::message_size::too_large(request.format), text));
     }
     entry::verify_checksum(request.format, body).map_err(|error| (ErrorCode::Checksum, error.to_string()))?;
     let view = EntryView::validate(request.format, body)

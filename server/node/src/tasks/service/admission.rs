@@ -8,12 +8,12 @@ mod tests;
 
 use super::login::{self, WebCredentials};
 use super::session::{CHUNK_BYTES, Session, SessionEffect};
-use crate::relay;
 use crate::tasks::inbox::{Inbox, InboxItem};
 use api::client::ConnInfo;
-use api::event::{ClientEvent, ErrorCode};
+use api::event::{ClientEvent, ErrorCode, Limit};
 use api::hosted::{ServiceEvent, ServiceId, ServiceInput, ServiceRequest};
 use api::io::ConnId;
+use api::remote::SessionEnd;
 use api::request::ClientRequest;
 use base::{Backoff, Mono, NamespaceName, NodeId};
 use bytes::{Bytes, BytesMut};
@@ -260,9 +260,10 @@ impl Admission {
     }
 
     /// A forwarded request without a response may have reached the service, so it is repeated only if that is harmless.
-    fn handle_session_end(&mut self, now: Mono, reason: String) {
-        let may_have_arrived =
-            matches!(self.state, State::Attaching(Some(owner)) if reason != relay::not_connected(owner));
+    fn handle_session_end(&mut self, now: Mono, end: SessionEnd) {
+        let is_forwarded = matches!(self.state, State::Attaching(Some(_)));
+        let may_have_arrived = is_forwarded && !matches!(end, SessionEnd::NotConnected(_));
+        let reason = end.to_string();
         let is_repeatable = |target: &Target| match self.kind {
             Kind::Mqtt => mqtt::is_connect_repeatable(&target.hello),
             Kind::Amqp => true,
@@ -316,6 +317,38 @@ fn refusal_of(code: ErrorCode) -> Refusal {
         ErrorCode::Unauthenticated => Refusal::Unauthenticated,
         ErrorCode::Unauthorized => Refusal::Unauthorized,
         ErrorCode::TooMany => Refusal::QuotaExceeded,
-        _ => Refusal::Unavailable,
+        ErrorCode::NotReady
+        | ErrorCode::NodeUnavailable
+        | ErrorCode::Storage
+        | ErrorCode::NotAllowed
+        | ErrorCode::Invalid
+        | ErrorCode::InvalidName
+        | ErrorCode::Checksum
+        | ErrorCode::TopicNotFound
+        | ErrorCode::SubscriptionNotFound
+        | ErrorCode::ConsumerNotFound
+        | ErrorCode::ProducerBusy
+        | ErrorCode::ProducerFenced
+        | ErrorCode::BacklogQuotaHold
+        | ErrorCode::BacklogQuotaExceeded
+        | ErrorCode::ConsumerBusy
+        | ErrorCode::HashRangeConflict
+        | ErrorCode::Terminated
+        | ErrorCode::IncompatibleSchema
+        | ErrorCode::CoordinatorNotFound
+        | ErrorCode::TxnNotFound
+        | ErrorCode::InvalidTxnStatus
+        | ErrorCode::TxnConflict
+        | ErrorCode::OutOfOrderSequence
+        | ErrorCode::TooLarge
+        | ErrorCode::InvalidTimestamp
+        | ErrorCode::NotEnoughReplicas
+        | ErrorCode::Failed
+        | ErrorCode::NotOwned
+        | ErrorCode::LookupThrottled
+        | ErrorCode::StorageSlow
+        | ErrorCode::LimitReached(Limit::MessageSize | Limit::Subscriptions | Limit::Producers | Limit::Consumers) => {
+            Refusal::Unavailable
+        }
     }
 }

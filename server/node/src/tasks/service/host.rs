@@ -8,6 +8,7 @@ use crate::route;
 use crate::tasks::calls::ShardCall;
 use crate::tasks::inbox::{Inbox, InboxItem, LOCAL};
 use admin::{HttpRequest, Method, Scheme};
+use api::admin_command::FailureCause;
 use api::event::ClientEvent;
 use api::hosted::{HostEvent, HostSpec, ServiceEvent, ServiceId};
 use api::io::{ClientInput, ConnId};
@@ -144,10 +145,10 @@ impl<S> HostTask<S> {
             InboxItem::Resumed(index) => Input::Resumed(index),
             InboxItem::SessionEnded(index, _) => Input::SessionEnded(index),
             InboxItem::Closed(reason) => Input::Node(HostEvent::Stop(reason.into())),
-            InboxItem::AdminResponse { id, status, body } => {
+            InboxItem::AdminResponse { id, status, body, cause } => {
                 let Some(place) = self.admin_requests.iter().position(|(_, pending)| *pending == id) else { return };
                 self.admin_requests.remove(place);
-                Input::HttpResponse(id, status, body)
+                Input::HttpResponse(id, status, body, cause)
             }
             InboxItem::ShareAck(..) | InboxItem::ShareAckResponse { .. } => return,
         };
@@ -171,7 +172,10 @@ impl<S> HostTask<S> {
         while let Some(&(deadline, id)) = self.admin_requests.front()
             && deadline <= now.mono
         {
-            self.handle_item(now, InboxItem::AdminResponse { id, status: 503, body: Bytes::new() });
+            self.handle_item(
+                now,
+                InboxItem::AdminResponse { id, status: 503, body: Bytes::new(), cause: FailureCause::Other },
+            );
         }
         self.has_input = false;
         self.host.advance(now).into_iter().filter_map(|effect| self.route(now, effect)).collect()

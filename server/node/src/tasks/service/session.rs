@@ -10,7 +10,7 @@ use api::client::ConnInfo;
 use api::event::ClientEvent;
 use api::hosted::{ServiceEvent, ServiceInput, ServiceRequest};
 use api::io::ConnId;
-use api::remote::RemoteId;
+use api::remote::{RemoteId, SessionEnd};
 use api::request::ClientRequest;
 use base::NodeId;
 use bytes::Bytes;
@@ -79,7 +79,7 @@ impl Session {
         let event = match self.event_of(item)? {
             Ok(ClientEvent::Service(event)) => event,
             Ok(_) => return None,
-            Err(reason) => return Some(SessionEffect::Close(Some(reason))),
+            Err(end) => return Some(SessionEffect::Close(Some(end.to_string()))),
         };
         match event {
             ServiceEvent::Write(bytes) => Some(SessionEffect::Write(bytes)),
@@ -136,11 +136,11 @@ impl Session {
     }
 
     /// The event in an item, or the reason why the session in use has ended.
-    pub(super) fn event_of(&self, item: InboxItem) -> Option<Result<ClientEvent, String>> {
+    pub(super) fn event_of(&self, item: InboxItem) -> Option<Result<ClientEvent, SessionEnd>> {
         match item {
             InboxItem::Event(index, event) if index == self.index || index == LOCAL => Some(Ok(event)),
             InboxItem::SessionEnded(index, reason) if index == self.index => Some(Err(reason)),
-            InboxItem::Closed(reason) => Some(Err(reason)),
+            InboxItem::Closed(reason) => Some(Err(SessionEnd::Other(reason))),
             // The client's window is smaller than that of a remote session, so it is never paused for long.
             _ => None,
         }

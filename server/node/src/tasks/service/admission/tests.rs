@@ -26,7 +26,7 @@ fn forwarded(connect: &[u8], outcome: InboxItem) -> Admission {
 }
 
 fn lost() -> InboxItem {
-    InboxItem::SessionEnded(REMOTE, "the connection was lost".to_owned())
+    InboxItem::SessionEnded(REMOTE, SessionEnd::Other("the connection was lost".to_owned()))
 }
 
 #[test]
@@ -44,7 +44,7 @@ fn a_connect_that_may_have_left_a_session_or_a_will_is_not_repeated() {
 
 #[test]
 fn a_connect_is_repeated_if_it_is_clean_or_has_not_reached_the_service() {
-    let unsent = InboxItem::SessionEnded(REMOTE, relay::not_connected(OWNER));
+    let unsent = InboxItem::SessionEnded(REMOTE, SessionEnd::NotConnected(OWNER));
     let refusal = ServiceEvent::Refused { refusal: Refusal::Unavailable, reason: String::new() };
     let refused = InboxItem::Event(REMOTE, ClientEvent::Service(refusal));
     for (connect, outcome) in [(CLEAN, lost()), (PERSISTENT, unsent), (PERSISTENT, refused)] {
@@ -70,4 +70,56 @@ fn a_login_that_the_shard_of_the_host_throttles_is_refused_at_once() {
         matches!(&last, Some(AdmissionEffect::Session(SessionEffect::Close(Some(why)))) if why == "throttled"),
         "{last:?}"
     );
+}
+
+#[test]
+fn each_error_has_its_refusal() {
+    let table: &[(Refusal, &[ErrorCode])] = &[
+        (Refusal::Unauthenticated, &[ErrorCode::Unauthenticated]),
+        (Refusal::Unauthorized, &[ErrorCode::Unauthorized]),
+        (Refusal::QuotaExceeded, &[ErrorCode::TooMany]),
+        (
+            Refusal::Unavailable,
+            &[
+                ErrorCode::NotReady,
+                ErrorCode::NodeUnavailable,
+                ErrorCode::Storage,
+                ErrorCode::NotAllowed,
+                ErrorCode::Invalid,
+                ErrorCode::InvalidName,
+                ErrorCode::Checksum,
+                ErrorCode::TopicNotFound,
+                ErrorCode::SubscriptionNotFound,
+                ErrorCode::ConsumerNotFound,
+                ErrorCode::ProducerBusy,
+                ErrorCode::ProducerFenced,
+                ErrorCode::BacklogQuotaHold,
+                ErrorCode::BacklogQuotaExceeded,
+                ErrorCode::ConsumerBusy,
+                ErrorCode::HashRangeConflict,
+                ErrorCode::Terminated,
+                ErrorCode::IncompatibleSchema,
+                ErrorCode::CoordinatorNotFound,
+                ErrorCode::TxnNotFound,
+                ErrorCode::InvalidTxnStatus,
+                ErrorCode::TxnConflict,
+                ErrorCode::OutOfOrderSequence,
+                ErrorCode::TooLarge,
+                ErrorCode::InvalidTimestamp,
+                ErrorCode::NotEnoughReplicas,
+                ErrorCode::Failed,
+                ErrorCode::NotOwned,
+                ErrorCode::LookupThrottled,
+                ErrorCode::StorageSlow,
+                ErrorCode::LimitReached(Limit::MessageSize),
+                ErrorCode::LimitReached(Limit::Subscriptions),
+                ErrorCode::LimitReached(Limit::Producers),
+                ErrorCode::LimitReached(Limit::Consumers),
+            ],
+        ),
+    ];
+    for code in ErrorCode::ALL {
+        let (expected, _) = table.iter().find(|(_, codes)| codes.contains(&code)).unwrap();
+        assert_eq!(refusal_of(code), *expected, "{code:?}");
+    }
 }
