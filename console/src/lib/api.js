@@ -16,12 +16,23 @@ const NODES_TTL_MS = 1_500;
 /** Emits "offline", "online", and "expired" with the reason as its detail. */
 export const server = new EventTarget();
 
+/**
+ * The only place that reads an error's text. The API has one status for several causes.
+ * @param {number} status @param {string} reason
+ */
+function kindOf(status, reason) {
+  if (status === 404 && /^no such path/.test(reason)) return "unknownPath";
+  if (/SchemaValidationEnforced/.test(reason)) return "schemaRequired";
+  return "other";
+}
+
 /** `status` is 0 if there was no response. */
 export class ApiError extends Error {
   /** @param {number} status @param {string} reason */
   constructor(status, reason) {
     super(reason);
     this.status = status;
+    this.kind = kindOf(status, reason);
   }
 }
 

@@ -50,8 +50,7 @@ async function publish(topic, schema, message) {
   const valueSchema = declares ? { type: schema.type, schema: definition, properties: schema.properties } : undefined;
   const body = { valueSchema, schemaVersion: schema?.version, messages: [message] };
   const response = await request(`topics/${topicPath(topic)}`, { method: "POST", body }).catch((error) => {
-    if (!(error instanceof ApiError && schema && !declares && /SchemaValidationEnforced/.test(error.message)))
-      throw error;
+    if (!(error instanceof ApiError && schema && !declares && error.kind === "schemaRequired")) throw error;
     throw new Error(
       `This topic enforces its schema, and the HTTP API cannot declare one of type ${schema.type}. Use a Pulsar client. The server said: ${error.message}`,
     );

@@ -158,7 +158,7 @@ export function UsersPanel({ tenant, callerRole, after }) {
   const path = `admin/v2/meridian/users/${encodeURIComponent(tenant)}`;
   const load = () =>
     request(`${path}?limit=${PAGE}&after=${encodeURIComponent(after)}`).catch((error) => {
-      if (error instanceof ApiError && error.status === 404 && error.message.startsWith("no such path")) return null;
+      if (error instanceof ApiError && error.kind === "unknownPath") return null;
       throw error;
     });
   const page = useLoad(load, [path, after], SLOW_POLL_MS);
