@@ -51,23 +51,38 @@ impl Acknowledger {
     /// Checks an individual acknowledgement (I1) and queues it.
     pub(crate) fn queue_one(&mut self, id: &AckedId, env: &Env<'_>) -> Result<AckOutcome, BrokerError> {
         let position = id.position;
-        if let Some(compacted) = self.ops.compacted.if_used()
-            && compacted.ack_one(position, ack_set(id)?, env.compacted)?
-            && !env.ledger.chain().contains(position)
-        {
-            return Ok(AckOutcome::Queued { entries: 1 });
+        if let Some(compacted) = self.ops.compacted.if_used() {
+            let is_compacted = compacted.ack_one(position, ack_set(id)?, env.compacted)?;
+            // An entry that the log has too is acknowledged in both.
+            if is_compacted && !env.ledger.chain().contains(position) {
+                return Ok(AckOutcome::Queued { entries: 1 });
+            }
         }
+
         if position <= mark_delete(env, self.target.cursor) || env.ledger.chain().is_dropped(position) {
             return Ok(AckOutcome::AlreadyAcked);
         }
         if !env.ledger.chain().contains(position) {
             return Err(unknown_entry(position, env));
         }
+
         let left = ack_set(id)?;
-        holes::admit(env.ledger, self.target.cursor, &self.ops, position, left.is_some())
-            .and_then(|()| self.ops.add_each(position, left).map_err(|full| (ErrorCode::TooMany, full.to_string())))
-            .inspect_err(|rejection| self.warnings.get_or_insert_default().record_rejected(rejection))?;
+        if let Err(rejection) = self.queue_within_limits(position, left, env) {
+            self.warnings.get_or_insert_default().record_rejected(&rejection);
+            return Err(rejection);
+        }
         Ok(AckOutcome::Queued { entries: 1 })
+    }
+
+    /// Fails if the cursor has too many holes, or too many acknowledgements wait for storage.
+    fn queue_within_limits(
+        &mut self,
+        position: Position,
+        left: Option<AckSet>,
+        env: &Env<'_>,
+    ) -> Result<(), BrokerError> {
+        holes::admit(env.ledger, self.target.cursor, &self.ops, position, left.is_some())?;
+        self.ops.add_each(position, left).map_err(|full| (ErrorCode::TooMany, full.to_string()))
     }
 
     /// Checks a cumulative acknowledgement (I1) and queues it.
@@ -79,9 +94,11 @@ impl Acknowledger {
         {
             compacted.ack_up_to(position, ack_set(id)?);
         }
-        let (up_to, left) = if position <= before {
+        if position <= before {
             return Ok(AckOutcome::AlreadyAcked);
-        } else if env.ledger.chain().contains(position) {
+        }
+
+        let (up_to, left) = if env.ledger.chain().contains(position) {
             (position, ack_set(id)?)
         } else if position < env.ledger.chain().last_confirmed() {
             (env.ledger.chain().previous(position), None) // Between two ledgers: the last entry before it.
@@ -141,8 +158,12 @@ impl Acknowledger {
 
     /// The mark-delete position, if it has moved since the last call.
     pub(crate) fn take_moved_mark_delete(&mut self, env: &Env<'_>) -> Option<Position> {
-        let now_at = mark_delete(env, self.target.cursor);
-        (std::mem::replace(&mut self.mark_delete_seen, now_at) != now_at).then_some(now_at)
+        let current = mark_delete(env, self.target.cursor);
+        if current == self.mark_delete_seen {
+            return None;
+        }
+        self.mark_delete_seen = current;
+        Some(current)
     }
 
     /// A warning for the log about a pause or about rejected acknowledgements, if one is due.

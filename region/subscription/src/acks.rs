@@ -61,15 +61,13 @@ impl Subscription {
                 outcome
             }
             AckedIds::Cumulative(id) if matches!(self.kind, Some(SubType::Exclusive | SubType::Failover)) => {
-                self.acks.queue_up_to(id, env).map(|outcome| {
-                    if let AckOutcome::Queued { entries } = outcome {
-                        self.credit_entries(key, entries, env);
-                    }
-                })
+                self.ack_up_to(key, id, env)
             }
             // On Shared and Key_Shared it changes nothing and succeeds, as in Pulsar.
             AckedIds::Cumulative(_) => Ok(()),
         };
+
+        // Even an acknowledgement that changes nothing waits: the one that covers it may not be durable yet (`cursor_ops` I1).
         match (outcome, &ack.acked) {
             (Ok(()), AckedIds::Individual(_)) => self.acks.ops.wait_each(reply),
             (Ok(()), AckedIds::Cumulative(_)) => self.acks.ops.wait_up_to(reply),
@@ -86,7 +84,8 @@ impl Subscription {
     /// Acknowledges individual entries for a client without a consumer, and responds once that is durable.
     pub fn handle_ack_for(&mut self, ids: &[AckedId], reply: MoveReply, env: &mut Env<'_>) {
         self.meters.or_default().traffic.last_acked_ms = env.now.wall_ms;
-        match self.ack_each(ids, env).1 {
+        let (_, outcome) = self.ack_each(ids, env);
+        match outcome {
             Ok(()) => self.acks.ops.wait_each_for(reply),
             Err(error) => reply.reject(error, env),
         }
@@ -108,6 +107,14 @@ impl Subscription {
         (entries, outcome)
     }
 
+    fn ack_up_to(&mut self, key: ConsumerKey, id: &AckedId, env: &Env<'_>) -> Result<(), BrokerError> {
+        let outcome = self.acks.queue_up_to(id, env)?;
+        if let AckOutcome::Queued { entries } = outcome {
+            self.credit_entries(key, entries, env);
+        }
+        Ok(())
+    }
+
     /// Counts acks for Exclusive and Failover, which track no pending entries. Other types count them in `settle`.
     fn credit_entries(&mut self, key: ConsumerKey, entries: u64, env: &Env<'_>) {
         if let (Dispatcher::Single(_), Some(consumer)) = (&self.dispatcher, self.consumers.get_mut(key)) {
@@ -119,45 +126,73 @@ impl Subscription {
 
     /// Handles the completion of a cursor operation that this subscription started.
     pub fn handle_cursor_done(&mut self, ctx: u64, result: Result<(), CursorError>, env: &mut Env<'_>) {
-        let finished = self.acks.ops.finish(ctx, result, env.now.mono);
-        if let Some((op, Ok(()))) = &finished {
-            self.merger.record_new_acks(op);
+        match self.acks.ops.finish(ctx, result, env.now.mono) {
+            Some((op, Ok(()))) => self.handle_durable(ctx, op, env),
+            Some((op, Err(_))) => self.handle_failed_op(ctx, op, env),
+            None => (),
         }
-        match finished {
-            Some((Op::AckEach(acks), Ok(()))) => self.settle(&acks, env),
-            Some((Op::Merge(acks), Ok(()))) => {
+        self.record_mark_delete(env);
+
+        // A reset that continues has taken its waiters along by now, so they are not answered early.
+        self.acks.ops.respond_finished(env);
+        // The operation has made room for the next one.
+        self.acks.submit(env);
+
+        self.notify_end_of_topic(env);
+        // Consumers may be below their limits of unacknowledged messages again, and keys may be free.
+        self.dispatch(env);
+    }
+
+    fn handle_durable(&mut self, ctx: u64, op: Op, env: &mut Env<'_>) {
+        self.merger.record_new_acks(&op);
+        match op {
+            Op::AckEach(acks) => self.settle(&acks, env),
+            // Only Exclusive and Failover acknowledge cumulatively, and they track no pending entries.
+            Op::AckUpTo(..) => (),
+            Op::Merge(acks) => {
                 self.merger.record_merged(None, self.cursor(), env);
                 self.settle(&acks, env);
             }
-            Some((Op::MergeUpTo(up_to), Ok(()))) => {
-                self.acks.ops.compacted.if_used().into_iter().for_each(|acks| acks.ack_up_to(up_to, None));
+            Op::MergeUpTo(up_to) => {
+                if let Some(compacted) = self.acks.ops.compacted.if_used() {
+                    compacted.ack_up_to(up_to, None);
+                }
                 self.merger.record_merged(None, self.cursor(), env);
                 self.handle_advanced(0, env);
             }
-            Some((op @ (Op::Merge(_) | Op::MergeUpTo(_)), Err(_))) => {
-                self.merger.record_merged(Some(op), self.cursor(), env)
+            Op::Advance { expired, .. } => self.handle_advanced(expired, env),
+            Op::Reset { partial, .. } => {
+                let progress = self.reset.handle_moved(ctx, partial, &mut self.acks, env);
+                self.follow_reset(progress, env);
             }
-            Some((Op::Advance { expired, .. }, Ok(()))) => self.handle_advanced(expired, env),
-            Some((Op::Reset { partial, .. }, Ok(()))) => {
-                match self.reset.handle_moved(ctx, partial, &mut self.acks, env) {
-                    ResetProgress::Continues => {}
-                    ResetProgress::Done => self.end_reset(env),
-                }
+            Op::ResetPartial { .. } => {
+                let progress = self.reset.store_properties(ctx, &mut self.acks, env);
+                self.follow_reset(progress, env);
             }
-            Some((Op::ResetPartial { .. }, _)) => match self.reset.store_properties(ctx, &mut self.acks, env) {
-                ResetProgress::Continues => {}
-                ResetProgress::Done => self.end_reset(env),
-            },
-            Some((Op::Reset { .. }, Err(_)) | (Op::SetProperties(_), _)) => self.end_reset(env),
-            Some((Op::StoreCompacted, _)) => {}
-            Some((Op::AckUpTo(..), Ok(())) | (Op::AckEach(_) | Op::AckUpTo(..) | Op::Advance { .. }, Err(_)))
-            | None => {}
+            Op::SetProperties(_) => self.end_reset(env),
+            Op::StoreCompacted => (),
         }
-        self.record_mark_delete(env);
-        self.acks.ops.respond_finished(env);
-        self.acks.submit(env);
-        self.notify_end_of_topic(env);
-        self.dispatch(env);
+    }
+
+    fn handle_failed_op(&mut self, ctx: u64, op: Op, env: &mut Env<'_>) {
+        match op {
+            Op::Merge(_) | Op::MergeUpTo(_) => self.merger.record_merged(Some(op), self.cursor(), env),
+            // The first half has moved the cursor, so the reset goes on.
+            Op::ResetPartial { .. } => {
+                let progress = self.reset.store_properties(ctx, &mut self.acks, env);
+                self.follow_reset(progress, env);
+            }
+            Op::Reset { .. } | Op::SetProperties(_) => self.end_reset(env),
+            // The entries stay pending (I1), and the waiters get the error.
+            Op::AckEach(_) | Op::AckUpTo(..) | Op::Advance { .. } | Op::StoreCompacted => (),
+        }
+    }
+
+    fn follow_reset(&mut self, progress: ResetProgress, env: &mut Env<'_>) {
+        match progress {
+            ResetProgress::Continues => (),
+            ResetProgress::Done => self.end_reset(env),
+        }
     }
 
     /// Releases durably acknowledged entries (I1).
@@ -181,9 +216,10 @@ impl Subscription {
 
     /// Notifies consumers once a terminated topic has no backlog left.
     pub(super) fn notify_end_of_topic(&mut self, env: &mut Env<'_>) {
-        let Some(cursor) = cursor(env, self.cursor()).filter(|_| self.terminated && !self.consumers.is_empty()) else {
+        if !self.terminated || self.consumers.is_empty() {
             return;
-        };
+        }
+        let Some(cursor) = cursor(env, self.cursor()) else { return };
         if cursor.backlog_entries(env.ledger) > 0
             || self.acks.ops.compacted.is_behind(cursor.mark_delete(), env.compacted)
         {
@@ -197,7 +233,8 @@ impl Subscription {
     /// Ends a call: charges the filter's work and submits the acks of dropped and aborted entries.
     pub(super) fn acknowledge_dropped(&mut self, env: &mut Env<'_>) {
         self.filter.charge(&mut env.out.work);
-        if self.filter.take_dropped() {
+        let has_dropped = self.filter.take_dropped();
+        if has_dropped {
             self.acks.submit(env);
         }
         if env.txns.as_used().is_some() {

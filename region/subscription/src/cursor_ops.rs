@@ -251,38 +251,38 @@ impl CursorOps {
     /// Begins an operation.
     pub(super) fn start(&mut self, at: OpTarget, op: Op, waiters: Vec<Waiter>, env: &mut Env<'_>) {
         let ctx = env.requests.context(at.sub);
-        let above = self.in_flight.last_key_value().is_none_or(|(last, _)| *last < ctx);
-        assert!(above, "CursorOps I1: contexts increase");
-        let now = env.now;
+        let is_newest = self.in_flight.last_key_value().is_none_or(|(last, _)| *last < ctx);
+        assert!(is_newest, "CursorOps I1: contexts increase");
+
+        // An acknowledgement counts its entries as usage, so those that no consumer received get the size zero before it.
         let cursor = at.cursor;
-        let log = &mut *env.ledger;
+        for position in std::mem::take(&mut self.dropped) {
+            env.outflow.or_default().record_dropped(cursor, position);
+        }
+
+        let now = env.now;
+        let ledger = &mut *env.ledger;
         let fx = &mut *env.ledger_fx;
         let mut outcome = None;
-        std::mem::take(&mut self.dropped)
-            .into_iter()
-            .for_each(|position| env.outflow.or_default().record_dropped(cursor, position));
         match &op {
+            // It needs no write, but its waiters queue behind the earlier operations (I1).
             Op::AckEach(acks) if acks.is_empty() => outcome = Some(Ok(())),
-            Op::AckEach(acks) => {
-                env.outflow.or_default().ack_each(LogAccess { now, ledger: log, fx }, cursor, acks, ctx)
+            // Only the acknowledgements of this region's clients count as usage.
+            Op::AckEach(acks) => env.outflow.or_default().ack_each(LogAccess { now, ledger, fx }, cursor, acks, ctx),
+            Op::AckUpTo(position, left) => {
+                let log = LogAccess { now, ledger, fx };
+                env.outflow.or_default().ack_up_to(log, cursor, *position, left.clone(), ctx);
             }
-            Op::AckUpTo(position, left) => env.outflow.or_default().ack_up_to(
-                LogAccess { now, ledger: log, fx },
-                cursor,
-                *position,
-                left.clone(),
-                ctx,
-            ),
-            Op::Advance { up_to, .. } => log.ack_up_to(now, cursor, *up_to, None, ctx, fx),
-            Op::Reset { to, .. } => log.reset_cursor(now, cursor, *to, ctx, fx),
-            Op::ResetPartial { next, left } => log.ack_each(now, cursor, &[(*next, left.clone())], ctx, fx),
-            Op::SetProperties(all) => log.set_cursor_properties(now, cursor, self.compacted.added_to(all), ctx, fx),
+            Op::Advance { up_to, .. } => ledger.ack_up_to(now, cursor, *up_to, None, ctx, fx),
+            Op::Reset { to, .. } => ledger.reset_cursor(now, cursor, *to, ctx, fx),
+            Op::ResetPartial { next, left } => ledger.ack_each(now, cursor, &[(*next, left.clone())], ctx, fx),
+            Op::SetProperties(all) => ledger.set_cursor_properties(now, cursor, self.compacted.added_to(all), ctx, fx),
             Op::StoreCompacted => {
-                let all = log.cursor(cursor).map(|cursor| self.compacted.added_to(cursor.properties()));
-                log.set_cursor_properties(now, cursor, all.unwrap_or_default(), ctx, fx);
+                let all = ledger.cursor(cursor).map(|cursor| self.compacted.added_to(cursor.properties()));
+                ledger.set_cursor_properties(now, cursor, all.unwrap_or_default(), ctx, fx);
             }
-            Op::Merge(acks) => log.ack_each(now, cursor, acks, ctx, fx),
-            Op::MergeUpTo(position) => log.ack_up_to(now, cursor, *position, None, ctx, fx),
+            Op::Merge(acks) => ledger.ack_each(now, cursor, acks, ctx, fx),
+            Op::MergeUpTo(position) => ledger.ack_up_to(now, cursor, *position, None, ctx, fx),
         }
         self.in_flight.insert(ctx, InFlight { op, waiters, outcome });
     }
@@ -306,11 +306,15 @@ impl CursorOps {
             return;
         }
         self.retry_at = None;
+
+        // Moves that a busy log has rejected go first, in their order (I4).
         for (op, waiters) in std::mem::take(&mut self.deferred) {
             self.start(at, op, waiters, env);
         }
+
         if self.compacted.as_used().is_some() && self.unfinished() < ACK_OPS_MAX {
-            for write in self.compacted.or_default().settle(at.sub, at.cursor, env).into_iter().flatten() {
+            let writes = self.compacted.or_default().settle(at.sub, at.cursor, env);
+            for write in writes.into_iter().flatten() {
                 let op = match write {
                     CursorWrite::Property => Op::StoreCompacted,
                     CursorWrite::Advance(up_to) => Op::Advance { up_to, expired: 0 },
@@ -318,6 +322,8 @@ impl CursorOps {
                 self.start(at, op, Vec::new(), env);
             }
         }
+
+        // The cumulative acknowledgement goes before the individual ones, because `submit_each` drops those that it has passed.
         if !self.queued.up_to_is_empty() && self.unfinished() < ACK_OPS_MAX {
             self.submit_up_to(at, env);
         }
@@ -328,20 +334,20 @@ impl CursorOps {
 
     /// Starts the queued cumulative acknowledgement, or its first part if it passes many holes.
     fn submit_up_to(&mut self, at: OpTarget, env: &mut Env<'_>) {
-        let part = self.queued.up_to.as_ref().and_then(|(last, _)| {
-            let cursor = cursor(env, at.cursor).filter(|cursor| cursor.holes() > OP_COST_MAX)?;
-            let first = cursor.mark_delete();
-            let passed =
-                env.ledger.chain().entries_after(first).saturating_sub(env.ledger.chain().entries_after(*last));
-            let end = (passed > OP_COST_MAX as u64).then(|| cursor.page_end(first, OP_COST_MAX))?;
-            (end < *last).then(|| env.ledger.chain().previous(end))
-        });
-        if let Some(part) = part {
-            return self.start(at, Op::AckUpTo(part, None), Vec::new(), env);
+        if let Some((last, _)) = &self.queued.up_to
+            && let Some(part) = first_part(*last, at.cursor, env)
+        {
+            // The acknowledgement stays queued with its waiters, until its last part starts.
+            self.start(at, Op::AckUpTo(part, None), Vec::new(), env);
+            return;
         }
+
         let waiters = std::mem::take(&mut self.queued.up_to_waiters);
-        let op = self.queued.up_to.take().map(|(position, left)| Op::AckUpTo(position, left));
-        self.start(at, op.unwrap_or(NOOP), waiters, env);
+        let op = match self.queued.up_to.take() {
+            Some((position, left)) => Op::AckUpTo(position, left),
+            None => NOOP,
+        };
+        self.start(at, op, waiters, env);
     }
 
     /// Starts one operation with the lowest queued positions. Waiters attach to the operation that empties the queue.
@@ -373,14 +379,23 @@ impl CursorOps {
         result: Result<(), CursorError>,
         now: Mono,
     ) -> Option<(Op, Result<(), CursorError>)> {
-        let in_flight = self.in_flight.get_mut(&ctx).filter(|in_flight| in_flight.outcome.is_none())?;
+        let in_flight = self.in_flight.get_mut(&ctx)?;
+        if in_flight.outcome.is_some() {
+            return None;
+        }
         let op = std::mem::replace(&mut in_flight.op, NOOP);
+
+        // Acknowledgements merge into the queue, which has its own limit (I2). Other operations need a place among the deferred.
         let is_ack = matches!(op, Op::AckEach(_) | Op::AckUpTo(..));
-        if matches!(result, Err(CursorError::Busy { .. })) && (is_ack || self.deferred.len() < DEFERRED_MAX) {
-            let waiters = self.in_flight.remove(&ctx).map(|in_flight| in_flight.waiters).unwrap_or_default();
+        let can_retry = is_ack || self.deferred.len() < DEFERRED_MAX;
+        if matches!(result, Err(CursorError::Busy { .. })) && can_retry {
+            let waiters = std::mem::take(&mut in_flight.waiters);
+            self.in_flight.remove(&ctx);
             self.requeue(op, waiters, now);
             return None;
         }
+
+        // It stays in `in_flight` until the earlier operations have finished too (I1).
         in_flight.outcome = Some(result.clone());
         self.cost -= op.cost();
         Some((op, result))
@@ -392,7 +407,9 @@ impl CursorOps {
         self.cost -= op.cost();
         match op {
             Op::AckEach(acks) => {
-                acks.into_iter().for_each(|(position, left)| self.merge_each(position, left));
+                for (position, left) in acks {
+                    self.merge_each(position, left);
+                }
                 self.queued.each_waiters.extend(waiters);
             }
             Op::AckUpTo(position, left) => {
@@ -473,6 +490,22 @@ impl CursorOps {
     fn unfinished(&self) -> usize {
         self.in_flight.values().filter(|in_flight| in_flight.outcome.is_none()).count()
     }
+}
+
+/// Where to split a cumulative acknowledgement up to `last`, so that one operation passes at most [`OP_COST_MAX`] holes.
+fn first_part(last: Position, id: CursorId, env: &Env<'_>) -> Option<Position> {
+    let cursor = cursor(env, id)?;
+    if cursor.holes() <= OP_COST_MAX {
+        return None;
+    }
+    let chain = env.ledger.chain();
+    let first = cursor.mark_delete();
+    let passed = chain.entries_after(first).saturating_sub(chain.entries_after(last));
+    if passed <= OP_COST_MAX as u64 {
+        return None;
+    }
+    let end = cursor.page_end(first, OP_COST_MAX);
+    if end < last { Some(chain.previous(end)) } else { None }
 }
 
 impl AckReply {

@@ -95,11 +95,15 @@ impl DispatchCtx<'_> {
     }
 
     /// The part of `entry` to send; `None` if it is fully acknowledged (I3), filtered out (I4), or outside the key ranges of an
-    /// Exclusive consumer.
+    /// Exclusive consumer. Queues the acknowledgement of an entry that is filtered out or aborted.
     pub(super) fn unacked(&mut self, env: &Env<'_>, entry: &Entry) -> Option<Unacked> {
-        if env.txns.as_used().is_some_and(|txns| self.is_withheld(txns, env, entry)) {
-            return None; // I5
+        if let Some(txns) = env.txns.as_used() {
+            let is_withheld = self.withhold_for_txn(txns, env, entry);
+            if is_withheld {
+                return None; // I5
+            }
         }
+
         let messages = messages_of(entry);
         let unacked = match self.remaining(env, entry.position) {
             Remaining::Nothing => return None,
@@ -109,17 +113,19 @@ impl DispatchCtx<'_> {
         if self.filter.is_out_of_range(entry) {
             return None;
         }
+
         // A client's ack set may leave only indexes that the batch does not have.
         let is_wanted = unacked.messages > 0 && self.filter.accepts(entry);
         if !is_wanted {
-            self.ops.drop_entry(entry.position);
+            self.ops.drop_entry(entry.position); // I4
             self.filter.record_dropped(unacked.messages);
+            return None;
         }
-        is_wanted.then_some(unacked)
+        Some(unacked)
     }
 
-    /// Whether the entry is aborted, or acknowledged only thanks to open transactions.
-    fn is_withheld(&mut self, txns: &Participant, env: &Env<'_>, entry: &Entry) -> bool {
+    /// Drops an aborted entry, or records one that is acknowledged only thanks to open transactions. Returns whether it is either.
+    fn withhold_for_txn(&mut self, txns: &Participant, env: &Env<'_>, entry: &Entry) -> bool {
         let Some(cursor) = cursor(env, self.cursor) else { return false };
         let position = entry.position;
         if txns.is_aborted(entry) {
@@ -184,87 +190,111 @@ impl DispatchCtx<'_> {
             SubType::Shared | SubType::KeyShared => self.redeliveries.count(entry.position),
             SubType::Exclusive | SubType::Failover => 0,
         };
+
         consumer.permits -= i64::from(unacked.messages); // I2
-        self.filter.record_sent(unacked.messages);
         let sent = Sent { messages: unacked.messages, bytes: entry.data.body.len() as u64, redeliveries };
+        self.filter.record_sent(unacked.messages);
         consumer.meters.record_sent(env.now, sent);
         self.meters.or_default().traffic.record_sent(env.now, sent);
+
         // Consumers that read by offset get the entry as stored. Only the internal API can carry its head.
-        let by_offset = consumer.spec.metadata.contains_key(BY_OFFSET) && env.out.wire_protocol(key.conn).is_none();
-        let mut converted = if by_offset { None } else { converted_for(&consumer.spec, entry, self.filter) };
-        let bytes = match by_offset && EntryFormat::of_head(&entry.data.head) != EntryFormat::Pulsar {
-            true => sent.bytes,
-            false => self.filter.delivered_bytes(converted.as_ref().unwrap_or(entry), &consumer.spec, env.out),
+        let spec = &consumer.spec;
+        let by_offset = spec.metadata.contains_key(BY_OFFSET) && env.out.wire_protocol(key.conn).is_none();
+        let converted = if by_offset { None } else { converted_for(spec, entry, self.filter) };
+
+        // Rate limits apply to the size that the client gets, so the conversion comes first.
+        let bytes = if by_offset && EntryFormat::of_head(&entry.data.head) != EntryFormat::Pulsar {
+            sent.bytes
+        } else {
+            self.filter.delivered_bytes(converted.as_ref().unwrap_or(entry), spec, env.out)
         };
         env.limit.charge(env.now.mono, sent.messages, bytes);
         env.limit.charge_role(env.now.mono, key.conn, sent.messages, bytes);
-        if consumer.spec.mqtt_shards().is_some() {
-            env.outflow.or_default().record_dropped(self.cursor, entry.position);
-        } else if !consumer.spec.is_backup {
-            let outflow = env.outflow.or_default();
-            let kind = consumer.spec.sub_type;
-            outflow.count_delivery(env.ledger, self.cursor, kind, entry, sent.messages, env.is_short_of_memory);
-            outflow.delivered += Amount(sent.messages.into(), bytes);
-        }
-        crate::spans::delivered(env, &consumer.spec, entry, &unacked.left, redeliveries);
-        let may_mark =
-            env.late.is_some() && !consumer.spec.is_backup && !consumer.spec.metadata.contains_key(STORED_FORMAT);
+        count_usage(env, self.cursor, spec, entry, sent.messages, bytes);
+        crate::spans::delivered(env, spec, entry, &unacked.left, redeliveries);
+
+        // Backups and readers of the stored format get a late entry without the mark.
+        let may_mark_late = env.late.is_some() && !spec.is_backup && !spec.metadata.contains_key(STORED_FORMAT);
         if by_offset {
-            let marked = may_mark
-                .then(|| late::marked(&entry.data, env, |from, cost| entry::late::mark(&entry.data, from, cost)));
-            let stored =
-                Entry { position: entry.position, data: marked.flatten().unwrap_or_else(|| entry.data.clone()) };
-            return self.send_stored(env, key, stored, unacked, redeliveries);
+            let mark = |origin: &str, cost: &mut usize| entry::late::mark(&entry.data, origin, cost);
+            let marked = if may_mark_late { late::marked(&entry.data, env, mark) } else { None };
+            let data = marked.unwrap_or_else(|| entry.data.clone());
+            self.send_stored(env, key, Entry { position: entry.position, data }, unacked, redeliveries);
+            return;
         }
+
+        // `rewritten` is `None` as long as the consumer can get the stored bytes without a copy.
         let origin = origin_of(entry, env);
-        if may_mark {
-            let body = &converted.as_ref().unwrap_or(entry).data.body;
-            let mark = |from: &str, cost: &mut usize| {
-                Some(EntryData::with_checksum(Default::default(), entry::late::mark_pulsar(body, from, cost)?, 0))
-            };
-            converted =
-                late::marked(&entry.data, env, mark).map(|data| Entry { position: entry.position, data }).or(converted);
-        }
-        if with_head::is_requested(&entry.data.head, |key| consumer.spec.metadata.contains_key(key)) {
-            let body = &converted.as_ref().unwrap_or(entry).data.body;
-            if let Some(body) = with_head::join(&entry.data.head, origin.map_or("", RegionName::as_str), body) {
-                let data = EntryData::with_checksum(Default::default(), body, 0);
-                converted = Some(Entry { position: entry.position, data });
+        let mut rewritten = converted;
+        if may_mark_late {
+            let body = &rewritten.as_ref().unwrap_or(entry).data.body;
+            let mark = |origin: &str, cost: &mut usize| entry::late::mark_pulsar(body, origin, cost).map(unstored);
+            if let Some(data) = late::marked(&entry.data, env, mark) {
+                rewritten = Some(Entry { position: entry.position, data });
             }
         }
+        if with_head::is_requested(&entry.data.head, |key| spec.metadata.contains_key(key)) {
+            let body = &rewritten.as_ref().unwrap_or(entry).data.body;
+            if let Some(body) = with_head::join(&entry.data.head, origin.map_or("", RegionName::as_str), body) {
+                rewritten = Some(Entry { position: entry.position, data: unstored(body) });
+            }
+        }
+
         let delivery = Delivery {
             consumer_id: key.consumer_id,
-            entry: converted.as_ref().unwrap_or(entry),
+            entry: rewritten.as_ref().unwrap_or(entry),
             id: self.ids.id_of(entry.position),
             partition: env.partition,
             redeliveries,
             permits: unacked.messages,
             ack_set: unacked.left,
-            epoch: consumer.spec.epoch,
+            epoch: spec.epoch,
             origin,
         };
         env.out.deliver(key.conn, delivery);
     }
 
     fn send_stored(&self, env: &mut Env<'_>, key: ConsumerKey, entry: Entry, unacked: Unacked, redeliveries: u32) {
-        let Entry { position, data } = entry;
-        let Unacked { messages: permits, left: live } = unacked;
         let is_whole = env.ledger.chain().dropped_up_to() == Position::EARLIEST;
         let log_start = match cursor(env, self.cursor).map(Cursor::kind) {
             Some(CursorKind::Durable) => log_start::deleted_before(env.ledger),
             _ => log_start::start_offset(env.ledger, env.compacted, is_whole),
         };
-        let consumer_id = key.consumer_id;
-        let is_compacted = self.options.is_kafka_compacted;
-        let delivery =
-            StoredDelivery { consumer_id, position, data, permits, redeliveries, live, log_start, is_compacted };
-        if let Some(until) =
-            env.limit.blocked_until(env.now.mono).max(env.limit.role_blocked_until(env.now.mono, key.conn))
-        {
-            env.out.emit(key.conn, api::event::ClientEvent::DispatchThrottled(until.since(env.now.mono)));
+        let delivery = StoredDelivery {
+            consumer_id: key.consumer_id,
+            position: entry.position,
+            data: entry.data,
+            permits: unacked.messages,
+            redeliveries,
+            live: unacked.left,
+            log_start,
+            is_compacted: self.options.is_kafka_compacted,
+        };
+
+        // The entry is charged already, so this is the wait that it causes.
+        let now = env.now.mono;
+        let blocked_until = env.limit.blocked_until(now).max(env.limit.role_blocked_until(now, key.conn));
+        if let Some(until) = blocked_until {
+            env.out.emit(key.conn, api::event::ClientEvent::DispatchThrottled(until.since(now)));
         }
         env.out.deliver_stored(key.conn, delivery);
     }
+}
+
+/// Counts a delivery of `bytes` as the tenant's usage. What MQTT shards and backups read is not counted.
+fn count_usage(env: &mut Env<'_>, cursor: CursorId, consumer: &ConsumerSpec, entry: &Entry, messages: u32, bytes: u64) {
+    if consumer.mqtt_shards().is_some() {
+        env.outflow.or_default().record_dropped(cursor, entry.position);
+    } else if !consumer.is_backup {
+        let outflow = env.outflow.or_default();
+        outflow.count_delivery(env.ledger, cursor, consumer.sub_type, entry, messages, env.is_short_of_memory);
+        outflow.delivered += Amount(messages.into(), bytes);
+    }
+}
+
+/// A body that is only sent, and so needs neither a head nor a checksum.
+fn unstored(body: bytes::Bytes) -> EntryData {
+    EntryData::with_checksum(Default::default(), body, 0)
 }
 
 /// An entry of another format than Pulsar's as the consumer gets it: converted, or tagged if it reads the stored format.
@@ -276,8 +306,7 @@ fn converted_for(consumer: &ConsumerSpec, entry: &Entry, filter: &mut Filter) ->
         }
         _ => filter.convert(entry).into_owned(),
     };
-    // The copy is not stored, so it needs neither a head nor a checksum.
-    Some(Entry { position: entry.position, data: EntryData::with_checksum(Default::default(), body, 0) })
+    Some(Entry { position: entry.position, data: unstored(body) })
 }
 
 /// The number of messages in `left` that exist in a batch of `messages`.

@@ -95,13 +95,16 @@ impl Env<'_> {
 
     /// Reads from the topic's log, up to the stable position; a pending read is routed back to `sub`.
     pub fn read(&mut self, sub: SubId, from: Position, mut entries_max: u32, bytes_max: u64) -> Read {
-        if let Some(first) = self.txns.as_used().and_then(txn::participant::Participant::first_unstable) {
-            let after = |position: Position| self.ledger.chain().entries_after(position.previous());
-            entries_max = entries_max.min(u32::try_from(after(from).saturating_sub(after(first))).unwrap_or(u32::MAX));
+        // The entries from the first open transaction on are not visible yet.
+        if let Some(first_unstable) = self.txns.as_used().and_then(txn::participant::Participant::first_unstable) {
+            let entries_from = |position: Position| self.ledger.chain().entries_after(position.previous());
+            let stable = entries_from(from).saturating_sub(entries_from(first_unstable));
+            entries_max = entries_max.min(u32::try_from(stable).unwrap_or(u32::MAX));
             if entries_max == 0 {
                 return Read::AtTail;
             }
         }
+
         let read = self.ledger.read(self.now, from, entries_max, bytes_max, self.ledger_fx);
         if let Read::Pending(id) = &read {
             self.requests.expect_read(*id, sub);

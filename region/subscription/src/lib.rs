@@ -7,6 +7,13 @@
 //! [`Subscription`] routes inputs between components that own their state: [`Consumers`], the dispatcher (`dispatcher`), the
 //! entry filter (`filter`), [`Acknowledger`], [`CursorReset`], [`AckMerger`], [`SubscriptionMeters`] and [`LimiterSlot`].
 //!
+//! **A dispatch**  New entries ([`Subscription::wake`]), permits ([`Subscription::handle_flow`]), a finished read or a durable
+//! acknowledgement call the dispatcher (`single_active` or `shared`). It reads the log, chooses a consumer for each entry, and sends
+//! it (`deliver`), until permits, a connection's window, a rate limit or the entries run out.
+//!
+//! **An acknowledgement**  [`Subscription::handle_ack`] validates it (`acknowledger`) and queues it for the cursor (`cursor_ops`).
+//! Once that is durable, [`Subscription::handle_cursor_done`] releases the entry, responds, and dispatches again.
+//!
 //! **States**  Idle (no consumers, no dispatcher, minimal memory) ⇄ Serving;  either → Resetting (consumers disconnected, the
 //! cursor moves) → back.
 //!
@@ -237,16 +244,24 @@ impl Subscription {
     /// [`BrokerError`]: nothing changed.
     pub fn add_consumer(&mut self, spec: ConsumerSpec, env: &mut Env<'_>) -> Result<(), BrokerError> {
         self.consumers.check_joining(&spec, self.kind, &self.name)?; // I7
-        self.dispatcher.by_key().map_or(Ok(()), |by_key| by_key.mode.check_joining(&spec, &self.name))?; // I7
+        if let Some(by_key) = self.dispatcher.by_key() {
+            by_key.mode.check_joining(&spec, &self.name)?; // I7
+        }
         self.filter.set_key_ranges(&spec)?;
         self.reload_filter(env);
         let key = spec.key;
         let kind = spec.sub_type;
+
+        // The first consumer chooses the dispatcher.
         if self.consumers.is_empty() {
-            self.acks.ops.compacted.if_used().into_iter().for_each(|acks| acks.set_read(spec.read_compacted));
+            if let Some(compacted) = self.acks.ops.compacted.if_used() {
+                compacted.set_read(spec.read_compacted);
+            }
             let (dispatcher, cx) = self.split();
             *dispatcher = Dispatcher::new(&spec, &cx, env);
         }
+
+        // Key_Shared can refuse the consumer, so it is asked before the consumer is added. An election needs it added.
         let read_from = self.read_position().unwrap_or_else(|| mark_delete(env, self.cursor()).next());
         let taken = match &mut self.dispatcher {
             Dispatcher::Idle | Dispatcher::Single(_) => Ok(()),
@@ -292,9 +307,12 @@ impl Subscription {
     /// [`FlowError`]: nothing changed.
     pub fn handle_flow(&mut self, key: ConsumerKey, permits: u32, env: &mut Env<'_>) -> Result<(), FlowError> {
         let Some(consumer) = self.consumers.get_mut(key) else { return Ok(()) };
+        // The permits of a share group's member replace those that it holds.
         let held = if consumer.is_share_member() { 0 } else { consumer.permits };
         consumer.grant(held, permits, env.now)?;
         self.meters.or_default().traffic.last_flow_ms = env.now.wall_ms;
+
+        // A consumer without permits was taken out of the rotation.
         if let Dispatcher::Shared(shared) = &mut self.dispatcher {
             shared.resume(key);
         }
@@ -348,7 +366,8 @@ impl Subscription {
     /// When to call [`Self::on_deadline`].
     pub fn next_deadline(&self) -> Option<Mono> {
         let dispatch = match &self.dispatcher {
-            _ if self.reset.is_running() || self.paused || self.awaits_ids => None,
+            // A paused dispatcher does not clear its deadlines, which would then fire in a loop.
+            _ if self.is_dispatch_paused() => None,
             Dispatcher::Idle => None,
             Dispatcher::Single(single) => single.next_deadline(),
             Dispatcher::Shared(shared) => shared.next_deadline(),
@@ -452,14 +471,18 @@ impl Subscription {
         self.acknowledge_dropped(env);
     }
 
-    /// Splits the borrow into the dispatcher and its context.
+    fn is_dispatch_paused(&self) -> bool {
+        self.reset.is_running() || self.paused || self.awaits_ids
+    }
+
+    /// Splits the borrow into the dispatcher and its context, and gives the filter a new work budget.
     fn split(&mut self) -> (&mut Dispatcher, DispatchCtx<'_>) {
         self.filter.begin();
         let cx = DispatchCtx {
             id: self.id(),
             cursor: self.cursor(),
             options: self.options.applied_to(&self.consumers),
-            paused: self.reset.is_running() || self.paused || self.awaits_ids,
+            paused: self.is_dispatch_paused(),
             ids: &self.ids,
             merged_up_to: self.merger.merged_up_to(),
             consumers: &mut self.consumers,

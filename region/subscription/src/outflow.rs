@@ -260,7 +260,8 @@ impl Outflow {
         }
         forget_acked(sizes, ledger.cursor(id));
         assert!(self.record.owed.len() <= OWED_MAX, "Outflow I3");
-        let note = (!spans.is_empty()).then(|| self.encode_record(ledger));
+        // The totals go into the same cursor record as the acknowledgement, so a crash keeps both or neither.
+        let note = if spans.is_empty() { None } else { Some(self.encode_record(ledger)) };
         log.ledger.release_records(log.now, note, log.fx);
     }
 
@@ -281,7 +282,8 @@ impl Outflow {
         }
         // The record grows with the number of owed ranges, so writing it every time would be quadratic.
         let owed = self.record.owed.len();
-        let note = (owed < SAVE_EVERY || owed.is_multiple_of(SAVE_EVERY)).then(|| self.encode_record(log.ledger));
+        let is_save_due = owed < SAVE_EVERY || owed.is_multiple_of(SAVE_EVERY);
+        let note = if is_save_due { Some(self.encode_record(log.ledger)) } else { None };
         log.ledger.release_records(log.now, note, log.fx);
     }
 
@@ -325,11 +327,17 @@ fn unacked_up_to(cursor: &Cursor, last: Position, ledger: &ManagedLedger) -> Vec
     let mut spans = Vec::new();
     let mut next = ledger.chain().next(cursor.mark_delete());
     for (start, end) in acked.take_while(|(start, _)| *start <= last) {
-        spans.extend((next < start).then(|| (next, ledger.chain().previous(start))));
+        if next < start {
+            spans.push((next, ledger.chain().previous(start)));
+        }
         next = ledger.chain().next(end);
     }
-    spans.extend((next < last).then(|| (next, ledger.chain().previous(last))));
-    spans.extend((next <= last).then_some((last, last)));
+    if next < last {
+        spans.push((next, ledger.chain().previous(last)));
+    }
+    if next <= last {
+        spans.push((last, last));
+    }
     spans
 }
 

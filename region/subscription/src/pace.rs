@@ -50,13 +50,14 @@ impl Pace {
         self.retry_at = self.retry_at.filter(|at| *at > now);
     }
 
-    /// Whether dispatch may continue now; if it is throttled, records when to resume.
-    pub(super) fn may_continue(&mut self, env: &mut Env<'_>) -> bool {
+    /// Returns whether dispatch may continue now. If a rate limit forbids it, reports the throttling and records when to resume.
+    pub(super) fn check_limit(&mut self, env: &mut Env<'_>) -> bool {
         self.resume_at = env.limit.blocked_until(env.now.mono);
         if self.resume_at.is_some() {
             env.limit.record_throttled();
+            return false;
         }
-        self.resume_at.is_none() && self.retry_at.is_none()
+        self.retry_at.is_none()
     }
 
     /// Entries to read when `permits` messages may be sent.
@@ -93,6 +94,11 @@ impl Pace {
     pub(super) fn yield_now(&mut self, now: Mono) {
         self.resume_at = Some(now);
     }
+}
+
+/// Takes `entries` from the number that the current call may still handle (I2).
+pub(crate) fn spend(left: &mut u32, entries: usize) {
+    *left = left.saturating_sub(u32::try_from(entries).unwrap_or(u32::MAX));
 }
 
 /// Bytes that fit into the window of a connection, for the size of a read.

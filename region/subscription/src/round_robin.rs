@@ -68,11 +68,12 @@ impl RoundRobin {
 
     pub(super) fn remove(&mut self, consumer: ConsumerKey) {
         let Some(rank @ (priority, number)) = self.ranks.remove(&consumer) else { return };
-        let is_known =
-            self.ready.remove(&rank).is_some() || self.exhausted.remove(&consumer) || self.blocked.remove(&consumer);
-        let Some(level) = self.levels.get_mut(&priority).filter(|_| is_known) else {
-            panic!("RoundRobin I1: {consumer:?} has a level and a state")
-        };
+        let was_ready = self.ready.remove(&rank).is_some();
+        let was_exhausted = self.exhausted.remove(&consumer);
+        let was_blocked = self.blocked.remove(&consumer);
+        assert!(was_ready || was_exhausted || was_blocked, "RoundRobin I1: {consumer:?} has a state");
+
+        let Some(level) = self.levels.get_mut(&priority) else { panic!("RoundRobin I1: {consumer:?} has a level") };
         level.members.remove(&number);
         if level.members.is_empty() {
             self.levels.remove(&priority);
@@ -131,15 +132,24 @@ impl RoundRobin {
             Readiness::Exhausted => &mut self.exhausted,
             Readiness::Blocked => &mut self.blocked,
         };
-        if self.ranks.get(&consumer).and_then(|rank| self.ready.remove(rank)).is_some() {
+        let Some(rank) = self.ranks.get(&consumer) else { return };
+        let was_ready = self.ready.remove(rank).is_some();
+        if was_ready {
             parked.insert(consumer);
         }
     }
 
     /// The consumer has more permits, fewer unacknowledged messages or a higher limit.
     pub(super) fn resume(&mut self, consumer: ConsumerKey) {
-        if self.exhausted.remove(&consumer) {
-            self.ready.extend(self.ranks.get(&consumer).map(|rank| (*rank, consumer)));
+        let was_exhausted = self.exhausted.remove(&consumer);
+        if was_exhausted {
+            self.make_ready(consumer);
+        }
+    }
+
+    fn make_ready(&mut self, consumer: ConsumerKey) {
+        if let Some(&rank) = self.ranks.get(&consumer) {
+            self.ready.insert(rank, consumer);
         }
     }
 
@@ -161,7 +171,7 @@ impl RoundRobin {
         }
         for consumer in &resumed {
             self.blocked.remove(consumer);
-            self.ready.extend(self.ranks.get(consumer).map(|rank| (*rank, *consumer)));
+            self.make_ready(*consumer);
         }
         resumed
     }
@@ -174,7 +184,11 @@ impl RoundRobin {
     /// Ends the current turn: the next entry goes to the next consumer.
     pub(super) fn end_turn(&mut self) {
         while let Some(priority) = self.serving.pop() {
-            self.levels.get_mut(&priority).filter(|level| level.given > 0).into_iter().for_each(Level::rotate);
+            if let Some(level) = self.levels.get_mut(&priority)
+                && level.given > 0
+            {
+                level.rotate();
+            }
         }
     }
 }

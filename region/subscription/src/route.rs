@@ -14,6 +14,7 @@ use super::chunks;
 use super::chunks::Chunks;
 use super::draining::SlotHolders;
 use super::key_shared::{KeyRanges, MovedRanges, RangeError};
+use super::pace::READ_ENTRIES_MAX;
 use super::replay::Replay;
 use super::retrying::Retrying;
 use super::round_robin::{Readiness, RoundRobin};
@@ -211,7 +212,9 @@ impl Route {
     /// Like [`Self::resolve`], for all entries up to `position`.
     pub(super) fn resolve_up_to(&mut self, position: Position, replay: &Replay) {
         let tracked = self.by_key().map(|by_key| by_key.retrying.up_to(position)).unwrap_or_default();
-        tracked.into_iter().for_each(|position| self.resolve(position, replay));
+        for position in tracked {
+            self.resolve(position, replay);
+        }
     }
 
     /// Updates `ready` after the replay queue changed for `slot`.
@@ -230,20 +233,26 @@ impl Route {
         }
     }
 
-    /// Up to `count` waiting entries that could be sent now, ascending. `permits` is the total of all consumers. The entries up to
-    /// `after` cannot be read.
+    /// As many waiting entries as one read fetches that could be sent now, ascending. `permits` is the total of all consumers. The
+    /// entries up to `after` cannot be read.
     pub(super) fn candidates(
         &mut self,
-        (replay, after): (&Replay, Position),
-        (count, permits): (usize, usize),
+        replay: &Replay,
+        after: Position,
+        permits: usize,
         rotation: &mut RoundRobin,
         capacity: &Capacity<'_, '_>,
     ) -> Vec<Position> {
+        if replay.len() == 0 {
+            return Vec::new();
+        }
+        let count = READ_ENTRIES_MAX as usize;
         match self {
-            _ if replay.len() == 0 => Vec::new(),
-            Self::RoundRobin(chunks) => chunks
-                .candidates((replay, after), count.min(permits), |key| capacity.readiness(key) == Readiness::Ready),
-            Self::ByKey(by_key) => by_key.candidates((replay, after), count, rotation, capacity),
+            Self::RoundRobin(chunks) => {
+                let can_take = |key| capacity.readiness(key) == Readiness::Ready;
+                chunks.candidates((replay, after), count.min(permits), can_take)
+            }
+            Self::ByKey(by_key) => by_key.candidates(replay, after, count, rotation, capacity),
         }
     }
 }
@@ -306,7 +315,9 @@ impl ByKey {
     }
 
     fn remove_ready(&mut self, owner: ConsumerKey, slot: u16) {
-        if self.ready.get_mut(&owner).is_some_and(|ready| ready.remove(&slot) && ready.is_empty()) {
+        let Some(slots) = self.ready.get_mut(&owner) else { return };
+        let was_ready = slots.remove(&slot);
+        if was_ready && slots.is_empty() {
             self.ready.remove(&owner);
             self.awake.remove(&owner);
         }
@@ -355,12 +366,14 @@ impl ByKey {
 
     fn candidates(
         &mut self,
-        (replay, after): (&Replay, Position),
+        replay: &Replay,
+        after: Position,
         count: usize,
         rotation: &mut RoundRobin,
         capacity: &Capacity<'_, '_>,
     ) -> Vec<Position> {
         let able = self.ready_owners(count, rotation, capacity);
+        // The owners divide the read, so that one with many waiting entries does not starve the others.
         let share = count / able.len().max(1);
         let mut found = Vec::new();
         for (owner, slots) in able.iter().filter_map(|owner| self.ready.get_key_value(owner)) {

@@ -27,7 +27,7 @@ use super::consumer::Consumers;
 use super::deliver::{DispatchCtx, Unacked, skip_acked};
 use super::due::{self, DueQueue};
 use super::key_shared::RangeError;
-use super::pace::{CALL_ENTRIES_MAX, Pace, READ_ENTRIES_MAX};
+use super::pace::{CALL_ENTRIES_MAX, Pace, spend};
 use super::pending::{ENTRIES_MAX, HOST_ENTRIES_MAX, Pending, PendingEntry};
 use super::replay::Replay;
 use super::round_robin::{Readiness, RoundRobin};
@@ -71,6 +71,23 @@ pub(crate) enum ActiveRead {
     Log(ReadId),
     /// With the replay positions that it fetches.
     Replay(ReadId, Vec<Position>),
+}
+
+impl ActiveRead {
+    fn id(&self) -> ReadId {
+        match self {
+            Self::Log(id) | Self::Replay(id, _) => *id,
+        }
+    }
+}
+
+/// The outcome of one step of a dispatch.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Progress {
+    /// Another step may be able to send more.
+    Continue,
+    /// Nothing more can be sent until an input or a deadline.
+    Wait,
 }
 
 /// The outcome of offering an entry.
@@ -124,7 +141,10 @@ impl Shared {
 
     /// The limit on unacknowledged messages may be higher.
     pub(super) fn resume_all(&mut self) {
-        self.rotation.exhausted().collect::<Vec<_>>().into_iter().for_each(|key| self.resume(key));
+        let exhausted: Vec<ConsumerKey> = self.rotation.exhausted().collect();
+        for key in exhausted {
+            self.resume(key);
+        }
     }
 
     /// Requeues the pending entries of a consumer that was removed from `cx.consumers`.
@@ -165,18 +185,22 @@ impl Shared {
     ) -> Option<(ConsumerKey, u64)> {
         let cursor = cursor(env, cx.cursor)?;
         if cursor.is_acked(position) || env.ledger.chain().is_dropped(position) {
+            // The acknowledgement may come after the entry was returned, so it can be in the replay queue instead of pending.
             cx.redeliveries.forget(position);
             self.dequeue(position);
             self.route.resolve(position, &self.replay);
+
             let (key, entry) = self.pending.remove(position)?;
             self.route.release(entry.slot, key, &self.replay);
             self.resume(key);
             return Some((key, u64::from(entry.messages)));
         }
+
+        // Part of a batch is left. The entry stays pending, and counts for fewer messages against the limits (I3).
         let left = cursor.batch_ack(position)?.unacked();
-        let (key, less) = self.pending.shrink(position, left)?;
+        let (key, acked) = self.pending.shrink(position, left)?;
         self.resume(key);
-        Some((key, u64::from(less)))
+        Some((key, u64::from(acked)))
     }
 
     /// Everything up to `mark_delete` was acknowledged at once.
@@ -205,17 +229,25 @@ impl Shared {
         self.pace.begin(env.now.mono);
         self.check_store(cx, env);
         self.starved = false;
-        self.rotation.unblock(|conn| env.may_send_to(conn)).into_iter().for_each(|key| self.route.resume(key));
+
+        // A wake-up does not say which connection has become writable, so all that were full are checked.
+        let unblocked = self.rotation.unblock(|conn| env.may_send_to(conn));
+        for key in unblocked {
+            self.route.resume(key);
+        }
+
         let mut left = CALL_ENTRIES_MAX;
-        while self.step(cx, env, &mut left) {
+        while self.step(cx, env, &mut left) == Progress::Continue {
             if left == 0 {
                 self.pace.yield_now(env.now.mono);
                 break;
             }
         }
+        // No completion follows when only the filter's work budget has ended the loop.
         if cx.filter.is_exhausted() {
             self.pace.yield_now(env.now.mono);
         }
+
         self.rotation.end_turn();
         self.watch_store(env);
     }
@@ -228,112 +260,150 @@ impl Shared {
         cx: &mut DispatchCtx<'_>,
         env: &mut Env<'_>,
     ) {
-        if self.handle_store_read(read, result.is_err(), cx, env) {
-            return self.dispatch(cx, env);
+        let is_consumed_by_outage = self.handle_store_read(read, result.is_err(), cx, env);
+        if is_consumed_by_outage {
+            self.dispatch(cx, env);
+            return;
         }
+
         if self.due.awaits(read) {
             self.due.handle_read(read, result.as_deref().ok());
             if let Err(error) = result {
                 self.pace.wait_after(&error, env.now.mono);
             }
-            return self.dispatch(cx, env);
+            self.dispatch(cx, env);
+            return;
         }
-        match (self.reading.take(), result) {
-            (Some(ActiveRead::Log(id)), Ok(entries)) if id == read => _ = self.offer_new(&entries, cx, env),
-            (Some(ActiveRead::Replay(id, group)), Ok(entries)) if id == read => {
-                self.offer_group(&group, &entries, cx, env)
+
+        // Any other read was given up, by a restart or an outage.
+        let Some(active) = self.reading.take_if(|active| active.id() == read) else { return };
+        match (active, result) {
+            (ActiveRead::Log(_), Ok(entries)) => {
+                self.offer_new(&entries, cx, env);
             }
-            (Some(ActiveRead::Log(id) | ActiveRead::Replay(id, _)), Err(error)) if id == read => {
-                self.pace.wait_after(&error, env.now.mono);
-            }
-            (other, _) => {
-                self.reading = other;
-                return;
-            }
+            (ActiveRead::Replay(_, group), Ok(entries)) => self.offer_group(&group, &entries, cx, env),
+            (_, Err(error)) => self.pace.wait_after(&error, env.now.mono),
         }
         self.dispatch(cx, env);
     }
 
-    /// Performs one read and dispatches it; false if nothing more can be done now. `left` counts the entries that this call of
-    /// `dispatch` may still handle.
-    fn step(&mut self, cx: &mut DispatchCtx<'_>, env: &mut Env<'_>, left: &mut u32) -> bool {
-        let is_held = cx.is_filter_busy() || cx.awaits_merge(env) || !self.pace.may_continue(env);
-        if self.reading.is_some() || self.is_full(cx.options, cx.consumers) || is_held {
-            // I4
-            return false;
+    /// Reads from one source and offers its entries. `left` counts the entries that this call of `dispatch` may still handle.
+    fn step(&mut self, cx: &mut DispatchCtx<'_>, env: &mut Env<'_>, left: &mut u32) -> Progress {
+        if cx.is_filter_busy() || cx.awaits_merge(env) {
+            return Progress::Wait;
         }
+        let may_continue = self.pace.check_limit(env);
+        if !may_continue {
+            return Progress::Wait;
+        }
+        if self.reading.is_some() || self.is_full(cx.options, cx.consumers) {
+            return Progress::Wait; // I4, I3
+        }
+
         let capacity = Capacity::new(cx, &self.pending, env);
         debug_assert!(self.rotation.exhausted().take(4).all(|key| capacity.readiness(key) == Readiness::Exhausted));
         let Some(budget) = capacity.read_budget(&mut self.rotation) else {
+            // Permits and acknowledgements dispatch by themselves, but a writable connection arrives as a wake-up.
             self.starved = !self.rotation.has_blocked();
-            return false;
+            return Progress::Wait;
         };
-        let most = (READ_ENTRIES_MAX as usize, usize::try_from(budget.permits).unwrap_or(usize::MAX));
+
+        // 1. The entries that wait in the replay queue.
+        let permits = usize::try_from(budget.permits).unwrap_or(usize::MAX);
         let after = self.outage.unreadable_up_to(env).unwrap_or(Position::EARLIEST);
-        let waiting = self.route.candidates((&self.replay, after), most, &mut self.rotation, &capacity);
+        let waiting = self.route.candidates(&self.replay, after, permits, &mut self.rotation, &capacity);
         if !waiting.is_empty() {
             return self.send_waiting(waiting, budget, cx, env, left);
         }
+
+        // These hold back only the entries that were never sent (I5).
         if self.replay.len() >= look_ahead(cx) || env.delays.is_loading() || self.awaits_memory(cx, env) {
-            return false;
+            return Progress::Wait;
         }
-        if env.delays.as_used().is_none() && !self.outage.has_set_aside {
-            self.read_from = skip_acked(self.read_from, cx.cursor, env);
-        } else if self.send_due(budget, cx, env, left) {
-            return true;
-        } else {
+
+        // 2. The entries that are due. Most topics have neither delayed entries nor any that an outage has set aside.
+        if env.delays.as_used().is_some() || self.outage.has_set_aside {
+            let has_advanced = self.send_due(budget, cx, env, left);
+            if has_advanced {
+                return Progress::Continue;
+            }
             self.read_from = due::skip_held(self.read_from, cx, env, left);
+        } else {
+            self.read_from = skip_acked(self.read_from, cx.cursor, env);
         }
-        *left == 0 || self.send_new(budget, cx, env, left)
+        if *left == 0 {
+            return Progress::Continue; // Skipping has spent the budget, so `dispatch` yields.
+        }
+
+        // 3. New entries.
+        self.send_new(budget, cx, env, left)
     }
 
-    /// Reads and offers the next entries of the log; false if nothing more can be done now.
-    fn send_new(&mut self, budget: ReadBudget, cx: &mut DispatchCtx<'_>, env: &mut Env<'_>, left: &mut u32) -> bool {
-        if !self.pass_unreadable(cx, env) || cx.waits_for_holes(env, self.read_from) {
-            return false;
+    /// Reads and offers the next entries of the log.
+    fn send_new(
+        &mut self,
+        budget: ReadBudget,
+        cx: &mut DispatchCtx<'_>,
+        env: &mut Env<'_>,
+        left: &mut u32,
+    ) -> Progress {
+        // This can move `read_from`, so it precedes the test for holes.
+        let is_readable = self.pass_unreadable(cx, env);
+        if !is_readable || cx.waits_for_holes(env, self.read_from) {
+            return Progress::Wait;
         }
+
         let read = match due::sparse_run(self.read_from, cx, env) {
             Some(entries) => due::read_sparse(self.read_from, entries, cx, env),
             None => env.read(cx.id, self.read_from, self.pace.entries(budget.permits), budget.bytes),
         };
         match read {
             Read::Ready(entries) => {
-                *left = left.saturating_sub(u32::try_from(entries.len()).unwrap_or(u32::MAX));
+                spend(left, entries.len());
                 let used = self.offer_new(&entries, cx, env);
                 // An entry that waits for the due queue is offered again when that has read its own.
-                !entries.is_empty() && (used > 0 || self.due.is_caught_up(env))
+                let awaits_due_queue = used == 0 && !self.due.is_caught_up(env);
+                if entries.is_empty() || awaits_due_queue { Progress::Wait } else { Progress::Continue }
             }
             Read::Pending(read) => {
+                debug_assert!(self.reading.is_none(), "Shared I4: a second read in flight");
                 self.reading = Some(ActiveRead::Log(read));
-                false
+                Progress::Wait
             }
-            Read::AtTail => false,
+            Read::AtTail => Progress::Wait,
             Read::Busy => {
                 self.pace.wait_for_log(env.now.mono);
-                false
+                Progress::Wait
             }
         }
     }
 
-    /// Offers the delayed entries that are due and read; false if there are none. New entries do not wait for their reads.
+    /// Offers the delayed entries that are due and read. Returns false if there was nothing to do, so that new entries go next: they
+    /// do not wait for the reads of due ones.
     fn send_due(&mut self, budget: ReadBudget, cx: &mut DispatchCtx<'_>, env: &mut Env<'_>, left: &mut u32) -> bool {
-        let before = *left;
-        let is_taken = |position| is_taken(&self.pending, &self.replay, position);
-        self.due.fill(self.read_from, budget.permits, is_taken, cx, env, left);
+        let left_before = *left;
+        let is_known = |position| is_taken(&self.pending, &self.replay, position);
+        self.due.fill(self.read_from, budget.permits, is_known, cx, env, left);
         self.set_aside_due(env);
-        if !self.due.read(self.outage.unreadable_up_to(env), cx, env) {
+
+        let is_log_available = self.due.read(self.outage.unreadable_up_to(env), cx, env);
+        if !is_log_available {
+            // The next step sees the wait, and ends the dispatch.
             self.pace.wait_for_log(env.now.mono);
             return true;
         }
+
         while let Some(entry) = self.due.pop() {
-            *left = left.saturating_sub(1);
-            let is_new = !self::is_taken(&self.pending, &self.replay, entry.position);
-            if is_new && self.offer(&entry, Lane::Due, cx, env) == Offer::Hold {
+            spend(left, 1);
+            if is_taken(&self.pending, &self.replay, entry.position) {
+                continue; // I1
+            }
+            if self.offer(&entry, Lane::Due, cx, env) == Offer::Hold {
                 self.due.put_back(entry);
                 break;
             }
         }
-        *left < before
+        *left < left_before
     }
 
     /// Offers entries that come next in the log and returns how many were used; the rest is read again later.
@@ -351,33 +421,43 @@ impl Shared {
         used
     }
 
+    /// Sends, queues or skips an entry that was never sent.
     fn offer(&mut self, entry: &Entry, lane: Lane, cx: &mut DispatchCtx<'_>, env: &mut Env<'_>) -> Offer {
+        // The index of delayed messages releases it to the due queue later.
         if due::is_held(entry.position, cx, env) {
             return Offer::Done;
         }
-        if cx.is_filter_busy()
-            || self.awaits_memory(cx, env)
-            || (lane == Lane::Log && cx.waits_for_holes(env, entry.position))
-        {
+        if cx.is_filter_busy() || self.awaits_memory(cx, env) {
             return Offer::Hold;
         }
+        // A due entry lies behind the reader, and its acknowledgement fills a hole.
+        if lane == Lane::Log && cx.waits_for_holes(env, entry.position) {
+            return Offer::Hold;
+        }
+
         let Some(unacked) = cx.unacked(env, entry) else { return Offer::Done };
         let view = EntryView::of(&entry.data).unwrap_or_default();
         let slot = self.route.slot_of(&view);
+
         if let Some(chunk) = &view.chunk {
             self.chunks = usize::try_from(chunk.count).unwrap_or(0).clamp(self.chunks, CHUNKS_MAX);
-        }
-        if view.chunk.is_some() && self.outage.has_set_aside {
-            // Outage I2. The search after the outage finds a due entry again.
-            self.outage.holds_reader |= lane == Lane::Log;
-            match lane {
-                Lane::Log => return Offer::Hold,
-                Lane::Due if self.outage.is_down() => return Offer::Done,
-                Lane::Due => (),
+            // Outage I2.
+            if self.outage.has_set_aside {
+                match lane {
+                    Lane::Log => {
+                        self.outage.holds_reader = true;
+                        return Offer::Hold;
+                    }
+                    // The search after the outage finds it again.
+                    Lane::Due if self.outage.is_down() => return Offer::Done,
+                    Lane::Due => (),
+                }
             }
         }
+
         if view.deliver_at_ms.is_some() {
-            if due::withhold(entry.position, view.deliver_at_ms, cx, env) {
+            let is_withheld = due::withhold(entry.position, view.deliver_at_ms, cx, env);
+            if is_withheld {
                 return Offer::Done;
             }
             // Related messages with the same delivery time keep their order.
@@ -386,16 +466,31 @@ impl Shared {
                 return Offer::Hold;
             }
         }
-        if let Some(key) = self.choose(slot, Source::Log(entry.position), cx, env) {
-            self.send_to(key, slot, entry, unacked, cx, env);
-            return Offer::Done;
+
+        match self.choose(slot, Source::Log(entry.position), cx, env) {
+            Some(key) => {
+                self.send_to(key, slot, entry, unacked, cx, env);
+                Offer::Done
+            }
+            None => self.queue_or_hold(entry.position, slot, cx, env),
         }
-        // No consumer can take this entry. Queue it and read on, if later entries could go to other consumers.
-        let can_read_on = self.route.may_wait(slot) && self.may_send(cx, env) && self.has_ready_consumer(cx, env);
-        if !can_read_on || self.replay.len() >= look_ahead(cx) {
+    }
+
+    /// Queues an entry that no consumer can take now, if that lets later entries go to other consumers.
+    fn queue_or_hold(&mut self, position: Position, slot: u16, cx: &DispatchCtx<'_>, env: &mut Env<'_>) -> Offer {
+        if !self.route.may_wait(slot) {
             return Offer::Hold;
         }
-        self.enqueue(entry.position, slot);
+        if !self.may_send(cx, env) {
+            return Offer::Hold;
+        }
+        if !self.has_ready_consumer(cx, env) {
+            return Offer::Hold;
+        }
+        if self.replay.len() >= look_ahead(cx) {
+            return Offer::Hold; // I5
+        }
+        self.enqueue(position, slot);
         Offer::Done
     }
 
@@ -404,7 +499,8 @@ impl Shared {
         if !self.may_send(cx, env) {
             return None;
         }
-        self.route.choose(slot, source, &self.replay, &mut self.rotation, &Capacity::new(cx, &self.pending, env))
+        let capacity = Capacity::new(cx, &self.pending, env);
+        self.route.choose(slot, source, &self.replay, &mut self.rotation, &capacity)
     }
 
     fn has_ready_consumer(&mut self, cx: &DispatchCtx<'_>, env: &Env<'_>) -> bool {
@@ -447,8 +543,12 @@ impl Shared {
         Some(slot)
     }
 
+    /// Whether any entry may be sent now. A completed read is offered without a `dispatch`, so this repeats its conditions.
     fn may_send(&mut self, cx: &DispatchCtx<'_>, env: &mut Env<'_>) -> bool {
-        !cx.paused && !cx.awaits_merge(env) && !self.is_full(cx.options, cx.consumers) && self.pace.may_continue(env)
+        if cx.paused || cx.awaits_merge(env) || self.is_full(cx.options, cx.consumers) {
+            return false;
+        }
+        self.pace.check_limit(env)
     }
 
     /// Whether entries that were never sent must wait. Redeliveries go on, and a consumer can complete a chunked message.

@@ -19,9 +19,9 @@
 //! **Tests**  `tests_single.rs`, `tests_model.rs`.
 
 use super::consumer::Consumer;
-use super::deliver::{DispatchCtx, skip_acked};
+use super::deliver::{DispatchCtx, Unacked, skip_acked};
 use super::elect::{Candidates, record_change};
-use super::pace::{CALL_ENTRIES_MAX, Pace, window};
+use super::pace::{CALL_ENTRIES_MAX, Pace, spend, window};
 use crate::compacted_reads::{CompactedReader, Source, hiding_cursor};
 use crate::env::{Env, mark_delete};
 use api::client::{ConsumerKey, SubType};
@@ -87,7 +87,10 @@ impl SingleActive {
         let key = consumer.spec.key;
         self.candidates.remove(consumer, env.partition);
         self.unannounced.retain(|waiting| *waiting != key);
-        self.handover = self.handover.filter(|handover| handover.from != key);
+        // A consumer that has left acknowledges nothing more, so its successor need not wait.
+        if self.handover.is_some_and(|handover| handover.from == key) {
+            self.handover = None;
+        }
         self.elect(cx, env);
         self.announce(cx, env);
         self.dispatch(cx, env);
@@ -148,14 +151,18 @@ impl SingleActive {
         }
         self.pace.begin(env.now.mono);
         self.check_handover(cx, env);
+
         let mut left = CALL_ENTRIES_MAX;
         while let Some(active) = self.ready(cx, env) {
+            // An exhausted filter also counts as busy, but no completion would resume the dispatch, so it is tested first.
             if left == 0 || cx.filter.is_exhausted() {
-                return self.pace.yield_now(env.now.mono);
+                self.pace.yield_now(env.now.mono);
+                return;
             }
             if cx.is_filter_busy() {
                 return; // Until storage has caught up.
             }
+
             match self.next_source(cx, env) {
                 Source::Compacted(entry) => {
                     self.send_live(active, entry, cx, env);
@@ -165,39 +172,60 @@ impl SingleActive {
                 Source::Pending => return,
                 Source::Log => (),
             }
-            self.read_from = skip_acked(self.read_from, cx.cursor, env);
-            if let Some(hidden) = hiding_cursor(env).filter(|_| self.compacted.is_some()) {
-                self.read_from = skip_acked(self.read_from, hidden, env);
-            }
+
+            self.skip_unwanted(cx, env);
             if cx.waits_for_holes(env, self.read_from) {
                 return;
             }
+
+            // Nothing is buffered (`pace` I1), so a read asks for no more than can be sent.
             let permits = cx.consumers.get(active).map_or(0, |consumer| consumer.permits);
             let entries_max = self.pace.entries(permits);
             let bytes_max = window(env, active.conn);
             match env.read(cx.id, self.read_from, entries_max, bytes_max) {
                 Read::Ready(entries) if entries.is_empty() => return,
                 Read::Ready(entries) => {
-                    left = left.saturating_sub(u32::try_from(entries.len()).unwrap_or(u32::MAX));
+                    spend(&mut left, entries.len());
                     self.send_all(&entries, cx, env);
                 }
+                // `ready` ends the loop, and `handle_read` resumes it.
                 Read::Pending(read) => self.reading = Some(read),
                 Read::AtTail => return,
-                Read::Busy => return self.pace.wait_for_log(env.now.mono),
+                Read::Busy => {
+                    self.pace.wait_for_log(env.now.mono);
+                    return;
+                }
             }
         }
     }
 
+    /// Moves the read position past the entries that need no read: acknowledged ones, and those that compaction hides.
+    fn skip_unwanted(&mut self, cx: &DispatchCtx<'_>, env: &Env<'_>) {
+        self.read_from = skip_acked(self.read_from, cx.cursor, env);
+        if self.compacted.is_some()
+            && let Some(hidden) = hiding_cursor(env)
+        {
+            self.read_from = skip_acked(self.read_from, hidden, env);
+        }
+    }
+
+    /// Whether the next entry comes from the log or from the compacted log.
     fn next_source(&mut self, cx: &mut DispatchCtx<'_>, env: &mut Env<'_>) -> Source {
         if !self.reads_compacted(cx) {
-            cx.ops.compacted.if_used().into_iter().for_each(|compacted| compacted.set_read(false));
+            if let Some(compacted) = cx.ops.compacted.if_used() {
+                compacted.set_read(false);
+            }
             return Source::Log;
         }
-        let reader = self.compacted.get_or_insert_with(|| {
-            let (reader, from) = CompactedReader::new(cx, env);
-            self.read_from = from;
-            Box::new(reader)
-        });
+
+        let reader = match &mut self.compacted {
+            Some(reader) => reader,
+            None => {
+                let (reader, from) = CompactedReader::new(cx, env);
+                self.read_from = from;
+                self.compacted.insert(Box::new(reader))
+            }
+        };
         reader.next(&mut self.read_from, cx, env)
     }
 
@@ -205,8 +233,22 @@ impl SingleActive {
     fn send_live(&mut self, active: ConsumerKey, entry: LiveEntry, cx: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
         self.read_from = entry.position.next();
         if let Some((entry, unacked)) = cx.unacked_live(env, entry) {
-            cx.send(env, active, &entry, unacked);
-            self.compacted.iter_mut().for_each(|reader| reader.record_sent(env));
+            self.send(active, &entry, unacked, cx, env);
+        }
+    }
+
+    fn send(
+        &mut self,
+        active: ConsumerKey,
+        entry: &Entry,
+        unacked: Unacked,
+        cx: &mut DispatchCtx<'_>,
+        env: &mut Env<'_>,
+    ) {
+        debug_assert_eq!(self.active, Some(active), "SingleActive I2: sent to an inactive consumer");
+        cx.send(env, active, entry, unacked);
+        if let Some(reader) = &mut self.compacted {
+            reader.record_sent(env);
         }
     }
 
@@ -249,11 +291,21 @@ impl SingleActive {
         self.dispatch(cx, env);
     }
 
-    /// The active consumer, if a read may be started for it now.
+    /// The active consumer, if a read may be started for it or an entry sent to it now.
     fn ready(&mut self, cx: &DispatchCtx<'_>, env: &mut Env<'_>) -> Option<ConsumerKey> {
-        let active = self.active.filter(|active| cx.can_take(env, *active))?; // I2
-        let free = self.reading.is_none() && self.handover.is_none() && !self.awaits_transaction(cx.cursor, env);
-        (free && !self.function_awaits_predecessor(active, cx, env) && self.pace.may_continue(env)).then_some(active)
+        let active = self.active?; // I2
+        if !cx.can_take(env, active) {
+            return None;
+        }
+        if self.reading.is_some() || self.handover.is_some() {
+            return None;
+        }
+        if self.awaits_transaction(cx.cursor, env) || self.function_awaits_predecessor(active, cx, env) {
+            return None; // I4
+        }
+        // Last, so that the subscription counts as throttled only if nothing else holds it back.
+        let may_continue = self.pace.check_limit(env);
+        may_continue.then_some(active)
     }
 
     /// Whether a function's consumer waits for the individual acknowledgements of an open transaction (I4).
@@ -284,14 +336,16 @@ impl SingleActive {
             if cx.is_filter_busy() || cx.waits_for_holes(env, entry.position) {
                 break;
             }
+
             let mut unacked = cx.unacked(env, entry);
             if self.compacted.is_some() {
                 unacked = unacked.and_then(|unacked| unacked.compacted(entry.position, env));
             }
+            // An entry with nothing to send is passed even without permits.
             if let Some(unacked) = unacked {
+                // Each entry uses up permits, window and rate, so they are checked again for each.
                 let Some(active) = self.ready(cx, env) else { break };
-                cx.send(env, active, entry, unacked);
-                self.compacted.iter_mut().for_each(|reader| reader.record_sent(env));
+                self.send(active, entry, unacked, cx, env);
             }
             self.read_from = entry.position.next();
             used += 1;
@@ -310,11 +364,16 @@ impl SingleActive {
         if elected == self.active {
             return;
         }
+
+        // Nothing is sent during a handover, so one that is running already names the last consumer that got entries.
         let former = self.active.filter(|former| cx.consumers.contains(*former));
-        if let Some(from) = former.filter(|_| self.handover.is_none()) {
+        if let Some(from) = former
+            && self.handover.is_none()
+        {
             let sent = self.read_from.previous();
             self.handover = Some(Handover { from, until: env.now.mono + HANDOVER_WAIT, sent });
         }
+
         self.active = elected;
         record_change(&mut self.unannounced, cx.consumers, [former, elected]);
         self.rewind(cx, env);
@@ -326,6 +385,7 @@ impl SingleActive {
         let acked = env.ledger.chain().next(mark_delete(env, cx.cursor)) > handover.sent;
         if acked || env.now.mono >= handover.until {
             self.handover = None;
+            // The mark-delete may have moved since the election.
             self.rewind(cx, env);
         }
     }

@@ -197,11 +197,17 @@ impl AnyTopic<'_> {
         permits: u32,
         env: &mut TopicEnv<'_>,
     ) -> Result<(), FlowError> {
-        let outcome = match self {
-            Self::Persistent(topic) => topic.path.with_named(name, env, |sub, env| sub.handle_flow(key, permits, env)),
-            Self::NonPersistent(topic) => topic.subs.get_mut(name).map(|sub| sub.handle_flow(key, permits, env.now)),
-        };
-        outcome.unwrap_or(Ok(()))
+        // Permits for a subscription that is gone are ignored.
+        match self {
+            Self::Persistent(topic) => {
+                let outcome = topic.path.with_named(name, env, |sub, env| sub.handle_flow(key, permits, env));
+                outcome.unwrap_or(Ok(()))
+            }
+            Self::NonPersistent(topic) => match topic.subs.get_mut(name) {
+                Some(sub) => sub.handle_flow(key, permits, env.now),
+                None => Ok(()),
+            },
+        }
     }
 
     /// A non-persistent topic delivers at most once, so it only confirms the acknowledgement.

@@ -24,7 +24,7 @@ use managed::{Cursor, ManagedLedger};
 use std::collections::{BTreeMap, BTreeSet};
 use subscription::env::{Env, SubId};
 use subscription::{CALL_ENTRIES_MAX, MoveReply, Subscription};
-use tenancy::PublishRates;
+use tenancy::{PublishRates, Rate};
 
 /// All subscriptions of a topic. Consumers and deadlines change only within [`Subscriptions::with_sub`], which updates the index.
 #[derive(Debug, Default)]
@@ -125,60 +125,62 @@ impl Subscriptions {
         act: impl FnOnce(&mut Subscription, &mut Env<'_>) -> R,
     ) -> Option<R> {
         let sub = self.by_id.get_mut(&id)?;
-        let is_shard = sub.mqtt_shards().is_some();
-        let name = if is_shard { tenancy::service::MQTT_TOPIC } else { sub.name().as_str() };
-        let rate = log.settings().rate_of_subscription(name);
-        let mut published = PublishRates::default();
-        if log.settings().has_relative_rate(rate) {
-            published = log.sample_publish_rate(env.now.mono);
-            log.settings().apply_relative_rate(log.slot(), published, env.limits);
-        }
-        let mut rate = rate.rate_above(published);
-        if is_shard {
-            // All MQTT shards read the same messages, so each has the topic's whole rate.
-            rate = rate.stricter(log.settings().policies.rates.topic_dispatch.rate_above(published));
-        }
-        let mut own = sub.limiter.take(env.now.mono, rate);
+        let now = env.now.mono;
         let key = (log.slot(), id.0);
-        let decoded = env.out.work.decoding;
-        let mut limit = env.limits.subscription_dispatch(key, log.name().tenant(), own.as_deref_mut());
+
+        // The dispatch limits. The subscription's own limiter is taken out, because `act` borrows all of the subscription.
+        let is_shard = sub.mqtt_shards().is_some();
+        let rate = refresh_dispatch_rate(sub, is_shard, log, env);
+        let mut own_limiter = sub.limiter.take(now, rate);
+        let mut limit = env.limits.subscription_dispatch(key, log.name().tenant(), own_limiter.as_deref_mut());
         if is_shard {
             limit.exempt_from_shared_rates();
         }
         let applied: &mut dyn DispatchLimit = if sub.is_backup() { &mut Unlimited } else { &mut limit };
+
         let index = self.index.or_default();
-        let is_short_of_memory = sub.is_active() && index.meter(log, env.core).is_short(env.now.mono);
+        let is_short_of_memory = sub.is_active() && index.meter(log, env.core).is_short(now);
+        let consumers_before = sub.consumers.len();
+        let decoding_before = env.out.work.decoding;
+
         let mut sub_env = log.subscription_env(sub.name(), env.now, env.core, env.out, applied);
         sub_env.is_short_of_memory = is_short_of_memory;
-        let before = sub.consumers.len();
         let done = act(sub, &mut sub_env);
+
+        // A limit counts as throttling only if there were entries to send.
         let has_unread = |next| log.chain().entries_after(log.chain().previous(next)) > 0;
         let was_throttled = limit.was_throttled;
-        let throttled_roles = limit.throttled_roles.into_inner();
-        for role in throttled_roles {
+        for role in limit.throttled_roles.into_inner() {
             env.limits.await_role(env.now, log.name(), key, &role, sub.read_position().is_some_and(has_unread));
         }
-        env.limits.cpu.record_decoding(key, log.name(), env.out.work.decoding - decoded);
+        env.limits.cpu.record_decoding(key, log.name(), env.out.work.decoding - decoding_before);
         if was_throttled && sub.read_position().is_some_and(has_unread) {
-            let until = own.as_ref().map(|own| own.wait_until(env.now.mono));
+            let until = own_limiter.as_ref().map(|limiter| limiter.wait_until(now));
             env.limits.record_dispatch_throttled(env.now, log.slot(), log.name(), until);
         }
-        sub.limiter.restore(own);
-        if let Some(warning) = sub.acks.take_warning(env.now.mono, log.ledger()) {
+        sub.limiter.restore(own_limiter);
+
+        if let Some(warning) = sub.acks.take_warning(now, log.ledger()) {
             let text = format!("subscription '{}' of topic {} {warning}", sub.name(), log.name());
             env.out.alarm(text);
         }
+
+        // Any call can change the consumers, the deadline and the memory (`index` I1).
         if sub.merger.is_replicated() {
             self.active.insert(id);
         }
-        index.update(sub, before);
+        index.update(sub, consumers_before);
         index.charge(sub, log, env.core);
         if is_short_of_memory {
-            index.poll_for_memory(sub, env.now.mono);
+            index.poll_for_memory(sub, now);
         }
-        let has_yielded = sub.next_deadline() == Some(env.now.mono);
+        if sub.consumers.len() < consumers_before {
+            self.has_departure = true;
+        }
+
+        // A dispatcher that asks to continue at once has spent the budget of a whole call.
+        let has_yielded = sub.next_deadline() == Some(now);
         env.out.work.add(if has_yielded { CALL_ENTRIES_MAX.into() } else { SUBSCRIPTION_UNITS });
-        self.has_departure |= sub.consumers.len() < before;
         Some(done)
     }
 
@@ -234,8 +236,11 @@ impl Subscriptions {
 
     /// Wakes at least one subscription, and more while the step's budget lasts.
     pub(crate) fn continue_waking(&mut self, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
-        while let Some(id) = self.index.if_used().and_then(|index| index.next_to_wake(env.now.mono)) {
+        loop {
+            let Some(index) = self.index.if_used() else { return };
+            let Some(id) = index.next_to_wake(env.now.mono) else { return };
             self.with_sub(id, log, env, |sub, sub_env| sub.wake(sub_env));
+            // The rest of the round has an immediate deadline.
             if env.out.work.is_spent() {
                 return;
             }
@@ -263,6 +268,24 @@ impl Subscriptions {
             log.delete_cursor(Requester::Log, env.now, sub.cursor());
         }
     }
+}
+
+/// The subscription's own dispatch rate. Rates that are relative to the publish rate follow a new sample of it, also the topic's.
+fn refresh_dispatch_rate(sub: &Subscription, is_mqtt_shard: bool, log: &mut TopicLog, env: &mut TopicEnv<'_>) -> Rate {
+    let name = if is_mqtt_shard { tenancy::service::MQTT_TOPIC } else { sub.name().as_str() };
+    let configured = log.settings().rate_of_subscription(name);
+    let mut published = PublishRates::default();
+    if log.settings().has_relative_rate(configured) {
+        published = log.sample_publish_rate(env.now.mono);
+        log.settings().apply_relative_rate(log.slot(), published, env.limits);
+    }
+
+    let rate = configured.rate_above(published);
+    if is_mqtt_shard {
+        // All MQTT shards read the same messages, so each has the topic's whole rate.
+        return rate.stricter(log.settings().policies.rates.topic_dispatch.rate_above(published));
+    }
+    rate
 }
 
 /// Responds with an error if an operation could not start because the subscription was deleted meanwhile.

@@ -1,17 +1,17 @@
 //! Reads and sends the entries of the replay queue.
 
-use super::{ActiveRead, Shared};
+use super::{ActiveRead, Progress, Shared};
 use crate::capacity::ReadBudget;
 use crate::chunks::Source;
 use crate::deliver::DispatchCtx;
 use crate::due;
 use crate::env::Env;
-use crate::pace::READ_ENTRIES_MAX;
+use crate::pace::{READ_ENTRIES_MAX, spend};
 use base::Position;
 use managed::{Entry, Read};
 
 impl Shared {
-    /// Reads and offers waiting entries group by group; false if a read is in flight or the log is busy.
+    /// Reads and offers waiting entries group by group.
     pub(super) fn send_waiting(
         &mut self,
         waiting: Vec<Position>,
@@ -19,12 +19,18 @@ impl Shared {
         cx: &mut DispatchCtx<'_>,
         env: &mut Env<'_>,
         left: &mut u32,
-    ) -> bool {
+    ) -> Progress {
         for group in read_groups(&waiting) {
-            if *left == 0 || self.is_full(cx.options, cx.consumers) || !self.pace.may_continue(env) {
-                return true; // The next step, or the end of the call, handles the cause.
+            // The next step, or the end of the call, handles each of these causes.
+            if *left == 0 || self.is_full(cx.options, cx.consumers) {
+                return Progress::Continue;
             }
-            *left = left.saturating_sub(u32::try_from(group.len()).unwrap_or(u32::MAX));
+            let may_continue = self.pace.check_limit(env);
+            if !may_continue {
+                return Progress::Continue;
+            }
+
+            spend(left, group.len());
             let (Some(first), Some(last)) = (group.first(), group.last()) else { continue };
             let span = u32::try_from(last.entry.0 - first.entry.0 + 1).unwrap_or(u32::MAX);
             let entries_max = span.min(READ_ENTRIES_MAX);
@@ -33,21 +39,22 @@ impl Shared {
                     self.offer_group(group, &entries, cx, env);
                     // After a short read, later groups must not overtake the rest of this one.
                     if entries.last().is_some_and(|entry| entry.position < *last) {
-                        return true;
+                        return Progress::Continue;
                     }
                 }
                 Read::Pending(read) => {
+                    debug_assert!(self.reading.is_none(), "Shared I4: a second read in flight");
                     self.reading = Some(ActiveRead::Replay(read, group.to_vec()));
-                    return false;
+                    return Progress::Wait;
                 }
                 Read::AtTail => self.offer_group(group, &[], cx, env),
                 Read::Busy => {
                     self.pace.wait_for_log(env.now.mono);
-                    return false;
+                    return Progress::Wait;
                 }
             }
         }
-        true
+        Progress::Continue
     }
 
     /// Offers the entries read for the positions in `group`. Positions that the read skipped are no longer in the log.
@@ -76,12 +83,17 @@ impl Shared {
 
     /// Sends one waiting entry if it may go now.
     fn offer_waiting(&mut self, entry: &Entry, cx: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
-        let Some(slot) = self.replay.slot(entry.position).filter(|_| !cx.is_filter_busy()) else { return };
+        // It may have been acknowledged while the read was in flight.
+        let Some(slot) = self.replay.slot(entry.position) else { return };
+        if cx.is_filter_busy() {
+            return;
+        }
         let Some(unacked) = cx.unacked(env, entry) else {
             self.dequeue(entry.position);
             return;
         };
         if let Some(key) = self.choose(slot, Source::Replay(entry.position), cx, env) {
+            // An entry is never both waiting and pending (`shared` I1).
             self.dequeue(entry.position);
             self.send_to(key, slot, entry, unacked, cx, env);
         }

@@ -26,7 +26,9 @@ impl TopicLog {
 
     /// Removes the entries after the stable position from the result of a read.
     pub(crate) fn cut_unstable(&self, mut entries: Vec<Entry>) -> Vec<Entry> {
-        self.txns.as_used().into_iter().for_each(|txns| txns.cut_unstable(&mut entries));
+        if let Some(txns) = self.txns.as_used() {
+            txns.cut_unstable(&mut entries);
+        }
         entries
     }
 

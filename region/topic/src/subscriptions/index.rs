@@ -150,12 +150,14 @@ impl SubscriptionIndex {
         }
     }
 
-    /// The next subscription to wake.
+    /// Returns the next subscription to wake, and advances the round past it.
     pub(crate) fn next_to_wake(&mut self, now: Mono) -> Option<SubId> {
         let round = self.round.take()?;
-        let id = self.connected.range(round.next..).next().copied();
-        match id.and_then(|id| self.connected.range(id..).nth(1)) {
-            Some(next) => self.round = Some(WakeRound { since: now, next: *next, ..round }),
+        let mut rest = self.connected.range(round.next..).copied();
+        let id = rest.next();
+        // The round ends with its last subscription, so that it leaves no deadline behind.
+        match rest.next() {
+            Some(next) => self.round = Some(WakeRound { since: now, next, ..round }),
             None if round.repeats => self.request_round(now),
             None => (),
         }
