@@ -93,7 +93,8 @@ impl Grants {
 
     /// Removes `role` from the grants of `topic` itself; returns whether it had any there.
     pub fn revoke_topic(&mut self, topic: &TopicName, role: &str) -> bool {
-        let had = self.topics.get_mut(topic).is_some_and(|roles| roles.remove(role).is_some());
+        let Some(roles) = self.topics.get_mut(topic) else { return false };
+        let had = roles.remove(role).is_some();
         self.remove_topic_if_empty(topic);
         had
     }
@@ -114,7 +115,8 @@ impl Grants {
 
     /// Removes `role` from the list of `subscription`; an empty list stays (I2). Returns whether it was listed.
     pub fn revoke_subscription(&mut self, subscription: &SubscriptionName, role: &str) -> bool {
-        self.subscriptions.get_mut(subscription.as_str()).is_some_and(|roles| roles.remove(role))
+        let Some(roles) = self.subscriptions.get_mut(subscription.as_str()) else { return false };
+        roles.remove(role)
     }
 
     /// Role → actions of the whole namespace.

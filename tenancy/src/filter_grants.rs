@@ -42,7 +42,10 @@ impl FilterGrants {
     /// Removes one rule of `role`, or all of them; returns whether there was any.
     pub fn revoke(&mut self, role: &str, filter: Option<&str>) -> bool {
         let Some(filters) = self.0.get_mut(role) else { return false };
-        let had = filter.is_none_or(|filter| filters.remove(filter).is_some());
+        let had = match filter {
+            Some(filter) => filters.remove(filter).is_some(),
+            None => true,
+        };
         if filter.is_none() || filters.is_empty() {
             self.0.remove(role);
         }

@@ -73,7 +73,8 @@ impl Connections {
     fn change(&mut self, id: ClientId, change: impl FnOnce(&mut Client)) {
         let Some(client) = self.all.get_mut(&id) else { return };
         change(client);
-        if !client.input.is_empty() && !std::mem::replace(&mut client.is_scheduled, true) {
+        if !client.input.is_empty() && !client.is_scheduled {
+            client.is_scheduled = true;
             self.scheduled.push_back(id);
         }
     }
@@ -216,7 +217,10 @@ impl Connections {
         client.overrun = client.overrun.saturating_sub(bytes);
         self.unwritten -= bytes;
         let max = if self.unwritten >= ALL_WRITABLE_BYTES { WRITABLE_BYTES_MIN } else { WRITABLE_BYTES / 2 }; // I2
-        client.unwritten <= max && std::mem::take(&mut client.is_full)
+        if client.unwritten > max {
+            return false;
+        }
+        std::mem::take(&mut client.is_full)
     }
 
     fn remove(&mut self, id: ClientId) -> Option<Bytes> {

@@ -136,10 +136,11 @@ impl StateLog {
         let (version, ends_snapshot) = record.completes?;
         self.table.confirm(version);
         self.new_epoch.take_if(|start| ends_snapshot && *start < record.ticket);
-        self.new_epoch.is_none().then(|| {
-            self.durable = version;
-            Event::Durable(version)
-        })
+        if self.new_epoch.is_some() {
+            return None;
+        }
+        self.durable = version;
+        Some(Event::Durable(version))
     }
 
     fn load(&mut self, replay: Replay, service: &dyn Service, topics: &mut TopicTasks, cx: &Context) {

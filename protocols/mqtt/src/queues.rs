@@ -377,9 +377,9 @@ impl Queues {
 
     /// An entry in a window stays, because its client may have got it.
     fn expire(&mut self, id: u64) {
-        if let Some(queue) = self.entries.get(&id).and_then(|entry| self.holders.get_mut(entry.holder))
-            && queue.waiting.remove(&id)
-        {
+        let Some(queue) = self.entries.get(&id).and_then(|entry| self.holders.get_mut(entry.holder)) else { return };
+        let was_waiting = queue.waiting.remove(&id);
+        if was_waiting {
             queue.expired += 1;
             self.expired += 1;
             self.remove(id, false);

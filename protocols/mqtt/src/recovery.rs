@@ -143,7 +143,11 @@ impl Recovery {
     fn load_loan(&self, ns: &mut Namespace, session: u64, lent: &[u8], entry: u64) -> Option<()> {
         let id = LoanId { session, entry: u64::from_be_bytes(lent.try_into().ok()?) };
         let is_committed = entry < self.next_id && !base::seeded::is_active("MqttLoansNotRestored");
-        is_committed.then(|| _ = ns.borrower.loans.insert(id, Borrowed { entry, is_stored: true, is_listed: false }))
+        if !is_committed {
+            return None;
+        }
+        ns.borrower.loans.insert(id, Borrowed { entry, is_stored: true, is_listed: false });
+        Some(())
     }
 
     fn load_scan(&self, ns: &mut Namespace, id: u64, name: Arc<str>, mut cursor: Cursor) -> Option<()> {

@@ -63,7 +63,9 @@ impl System {
     }
 
     pub(crate) fn pop(&mut self) -> Option<Publication> {
-        self.queue.pop_front().inspect(|message| self.queue_bytes -= message.size())
+        let message = self.queue.pop_front()?;
+        self.queue_bytes -= message.size();
+        Some(message)
     }
 
     fn figures(&self, own: Figures, now: Mono) -> Vec<Publication> {

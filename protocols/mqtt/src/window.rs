@@ -119,8 +119,11 @@ impl Window {
 
     /// Removes some messages, sent or not, and returns their entries.
     pub(crate) fn take_if(&mut self, is_taken: impl Fn(&Flight) -> bool) -> Vec<u64> {
-        let taken = self.flights.extract_if(.., |_, flight| is_taken(flight)).map(|(_, flight)| flight);
-        let entries = taken.inspect(|flight| self.bytes -= flight.bytes).map(|flight| flight.entry).collect();
+        let mut entries = Vec::new();
+        for (_, flight) in self.flights.extract_if(.., |_, flight| is_taken(flight)) {
+            self.bytes -= flight.bytes;
+            entries.push(flight.entry);
+        }
         self.unsent.retain(|id| self.flights.contains_key(id));
         entries
     }

@@ -46,7 +46,9 @@ impl<N: Ord> Reservations<N> {
 
     pub fn release(&self, tenant: &TenantName, name: &N) {
         let mut all = self.0.borrow_mut();
-        if all.get_mut(tenant).is_some_and(|own| own.remove(name).is_some() && own.is_empty()) {
+        let Some(own) = all.get_mut(tenant) else { return };
+        let removed = own.remove(name);
+        if removed.is_some() && own.is_empty() {
             all.remove(tenant);
         }
     }

@@ -267,9 +267,11 @@ impl Balancer {
         let mut seen = BTreeSet::new();
         view.bundles().filter(|(bundle, _)| !self.excluded.contains(&bundle.0)).find_map(|(bundle, _)| {
             let may_leave = |from: &NodeId| !self.pinned.contains(bundle) || view.is_misplaced(&bundle.0, *from); // I7
-            let from = view
-                .served_by(bundle)
-                .filter(|from| gives(from) && may_leave(from) && seen.insert((&bundle.0, *from)))?;
+            let from = view.served_by(bundle).filter(|from| gives(from) && may_leave(from))?;
+            let is_new = seen.insert((&bundle.0, from));
+            if !is_new {
+                return None;
+            }
             let candidates = chooser.candidates(&bundle.0, Some(from));
             let lingers = || view.may_stay(&bundle.0, from) && !view.allowed(&bundle.0).contains(&from.node());
             if candidates.contains(&from) || lingers() {

@@ -96,7 +96,9 @@ impl Parser<'_> {
     /// Consumes `token` if it comes next.
     fn accept(&mut self, token: char) -> Result<bool, Problem> {
         self.skip()?;
-        Ok(self.rest.strip_prefix(token).map(|after| self.rest = after).is_some())
+        let Some(after) = self.rest.strip_prefix(token) else { return Ok(false) };
+        self.rest = after;
+        Ok(true)
     }
 
     fn expect(&mut self, token: char, problem: Problem) -> Result<(), Problem> {

@@ -32,9 +32,11 @@ impl Retrying {
     /// Stops tracking an acknowledged entry; returns its slot if it was tracked.
     pub(super) fn remove(&mut self, position: Position) -> Option<u16> {
         let slot = self.slots.remove(&position)?;
-        let of_slot = self.by_slot.get_mut(&slot);
-        assert!(of_slot.is_some(), "Retrying I1: {position} of slot {slot} is in one index only");
-        if of_slot.is_some_and(|of_slot| of_slot.remove(&position) && of_slot.is_empty()) {
+        let Some(of_slot) = self.by_slot.get_mut(&slot) else {
+            panic!("Retrying I1: {position} of slot {slot} is in one index only")
+        };
+        let was_tracked = of_slot.remove(&position);
+        if was_tracked && of_slot.is_empty() {
             self.by_slot.remove(&slot);
         }
         Some(slot)

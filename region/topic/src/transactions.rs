@@ -223,7 +223,8 @@ impl State {
         let stable = first_unstable(log);
         let state =
             Some(((log.txns().totals().aborted, last), stable.filter(|first| *first <= last), subs.by_id.len()));
-        if self.to_wake.is_empty() && std::mem::replace(&mut self.swept_for, state) != state {
+        if self.to_wake.is_empty() && self.swept_for != state {
+            self.swept_for = state;
             self.to_wake = subs.by_id.values().filter(|sub| !sub.is_active()).map(|sub| sub.id()).collect();
         }
         while let Some(id) = self.to_wake.pop_if(|_| !env.out.work.is_spent()) {

@@ -93,7 +93,14 @@ pub fn ports(config: &ServerConfig) -> Vec<Port> {
     let ordinary = wanted.into_iter().map(|(setting, port)| (setting, SocketAddr::new(config.bind, port)));
     let of_listeners = config.bound_listeners().into_iter().map(|(address, _)| (crate::config::BIND_SETTING, address));
     for (setting, address) in ordinary.chain(of_listeners) {
-        ports.push(Port { setting, address, bound: TcpListener::bind(address).map(|listener| held.push(listener)) });
+        let bound = match TcpListener::bind(address) {
+            Ok(listener) => {
+                held.push(listener);
+                Ok(())
+            }
+            Err(error) => Err(error),
+        };
+        ports.push(Port { setting, address, bound });
     }
     let address = SocketAddr::new(config.bind, config.quic_port);
     ports.push(Port { setting: "--quic-port", address, bound: UdpSocket::bind(address).map(drop) });

@@ -97,13 +97,20 @@ impl<K: Ord, E> Joiner<K, E> {
     }
 
     pub fn remove(&mut self, key: &K) -> Option<ChunkedMessage<E>> {
-        self.incomplete.remove(key).inspect(|message| self.bytes -= message.bytes())
+        let message = self.incomplete.remove(key)?;
+        self.bytes -= message.bytes();
+        Some(message)
     }
 
     /// Gives up the messages whose latest entry `is_stale`, and returns their entries.
     pub fn expire(&mut self, is_stale: impl Fn(&E) -> bool) -> Vec<E> {
         let expired = self.incomplete.extract_if(.., |_, message| message.entries.last().is_some_and(&is_stale));
-        expired.inspect(|(_, message)| self.bytes -= message.bytes()).flat_map(|(_, message)| message.entries).collect()
+        let mut entries = Vec::new();
+        for (_, message) in expired {
+            self.bytes -= message.bytes();
+            entries.extend(message.entries);
+        }
+        entries
     }
 
     pub fn incomplete(&self) -> &BTreeMap<K, ChunkedMessage<E>> {

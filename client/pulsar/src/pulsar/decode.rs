@@ -381,7 +381,10 @@ impl Decoder {
             }
             dropped[0].note_skipped("too many chunked messages are incomplete");
         }
-        Ok(whole.inspect(|_| self.completed.insert(key, entry.position)))
+        if whole.is_some() {
+            self.completed.insert(key, entry.position);
+        }
+        Ok(whole)
     }
 
     pub(super) fn bytes(&self) -> usize {

@@ -141,7 +141,9 @@ impl Client {
                 Err(_) => (),
             }
         }
-        result.inspect(|connection| pool.connections.push(Arc::clone(connection)))
+        let connection = result?;
+        pool.connections.push(Arc::clone(&connection));
+        Ok(connection)
     }
 
     /// A connection for requests that any node can serve.
@@ -208,7 +210,11 @@ impl Client {
                 Err(error) if error.is_over_lookup_quota() && waited < connection.timeout() => {
                     wait.notice.call_once(|| Notice::Note(&format!("waiting for the lookup quota: {error}")).emit());
                 }
-                response => return response.inspect(|_| *lock(&wait.last_admitted) = clock::now()),
+                Err(error) => return Err(error),
+                Ok(response) => {
+                    *lock(&wait.last_admitted) = clock::now();
+                    return Ok(response);
+                }
             }
             tokio::time::sleep(THROTTLED_BACKOFF.record_failure(&mut failures)).await;
         }
@@ -380,7 +386,11 @@ async fn retry_throttled<T, F: Future<Output = Result<T, ClientError>>>(
     loop {
         match request().await {
             Err(error) if error.is_throttled() && lock(last_success).elapsed() < THROTTLED_TIME_MAX => (),
-            result => return result.inspect(|_| *lock(last_success) = clock::now()),
+            Err(error) => return Err(error),
+            Ok(response) => {
+                *lock(last_success) = clock::now();
+                return Ok(response);
+            }
         }
         tokio::time::sleep(THROTTLED_BACKOFF.record_failure(&mut failures)).await;
     }

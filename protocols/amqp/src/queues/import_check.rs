@@ -95,7 +95,10 @@ impl<'a> ImportCheck<'a> {
         let bytes = policy.as_ref().map_or(INVALID_POLICY_BYTES, |policy| policy.memory_bytes);
         self.policy_bytes += bytes;
         self.policy_growth += bytes.saturating_sub(existing.get(name).map_or(0, |old| old.memory_bytes));
-        policy.inspect(|policy| self.warnings.extend(policy.warnings())).or_else(invalid)
+        if let Ok(policy) = &policy {
+            self.warnings.extend(policy.warnings());
+        }
+        policy.or_else(invalid)
     }
 
     fn queue(&mut self, spec: &QueueSpec) -> Result<bool> {

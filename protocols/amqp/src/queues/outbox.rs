@@ -149,14 +149,18 @@ impl Outbox {
 
     /// If there is no room for a write, `pop_unblocked` returns the queue when there is.
     pub(crate) fn admit(&mut self, queue: QueueId) -> bool {
-        if !self.has_room() && self.blocked_set.insert(queue) {
+        if !self.has_room() && !self.blocked_set.contains(&queue) {
+            self.blocked_set.insert(queue);
             self.blocked.push_back(queue);
         }
         self.has_room()
     }
 
     pub(crate) fn pop_unblocked(&mut self) -> Option<QueueId> {
-        let queue = self.has_room().then(|| self.blocked.pop_front())??;
+        if !self.has_room() {
+            return None;
+        }
+        let queue = self.blocked.pop_front()?;
         self.blocked_set.take(&queue)
     }
 

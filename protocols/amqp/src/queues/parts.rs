@@ -57,10 +57,9 @@ impl Parts {
 
     /// Makes the channel's next `FlushAcks` cover the queue.
     pub(crate) fn note_settlement(&mut self, channel: ChannelId, queue: QueueId) {
-        if let Some(channel) = self.channels.by_id.get_mut(&channel)
-            && channel.settled_in.insert(queue)
-            && channel.settled_in.len().is_power_of_two()
-        {
+        let Some(channel) = self.channels.by_id.get_mut(&channel) else { return };
+        let is_new = channel.settled_in.insert(queue);
+        if is_new && channel.settled_in.len().is_power_of_two() {
             channel.settled_in.retain(|queue| self.queues.get(*queue).is_some());
         }
     }

@@ -294,7 +294,8 @@ fn prepare_for_queues(parts: &mut Parts, queues: &[QueueId], message: &mut Messa
         needs_keys |= settings.dead_letter_exchange.is_some() && settings.dead_letter_key.is_none();
         if settings.max_priority.is_some() {
             message.priority = message.priority.or(message.default_priority);
-        } else if settings.rank(message.priority) > 0 && !std::mem::replace(has_priorities, true) {
+        } else if settings.rank(message.priority) > 0 && !*has_priorities {
+            *has_priorities = true;
             queue.record(&mut parts.store, env);
         }
     }

@@ -297,7 +297,8 @@ impl Queue {
         purge.read.resize(purge.read.len().max(partition + 1), Position::EARLIEST);
         purge.read[partition] = purge.read[partition].max(id.position);
         let pending = self.definition.pending_purge.as_ref().filter(|range| range.end.covers(id));
-        if pending.is_none() && std::mem::take(&mut purge.is_resuming) {
+        if pending.is_none() && purge.is_resuming {
+            purge.is_resuming = false;
             self.barrier.needs_count = true;
         }
         is_through(id, &purge.ends)

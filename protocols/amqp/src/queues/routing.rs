@@ -83,7 +83,11 @@ impl<'a> Router<'a> {
         let has_delay = delay_ms(self.message).is_some();
         while let Some(name) = self.next_exchanges.pop() {
             let found = exchanges.by_name.get_key_value(&*exchanges.resolve(name));
-            let Some((name, exchange)) = found.filter(|(name, _)| visited.insert(*name)) else { continue };
+            let Some((name, exchange)) = found else { continue };
+            let is_first_visit = visited.insert(name);
+            if !is_first_visit {
+                continue;
+            }
             if exchange.settings.is_delayed && has_delay {
                 self.route.delayed_by.push(name);
                 continue;

@@ -243,8 +243,11 @@ impl Window {
         if message.is_none() && self.reloading.get(&first.id) != Some(&key) {
             let mut bytes = 0;
             for (key, entry) in entries.range(key..).take(RELOAD_MESSAGES) {
-                if cache.get(entry.slot).is_none() && self.reloading.insert(entry.id, *key).is_none() {
-                    env.reload(entry.reader, entry.id);
+                if cache.get(entry.slot).is_none() {
+                    let was_reloading = self.reloading.insert(entry.id, *key).is_some();
+                    if !was_reloading {
+                        env.reload(entry.reader, entry.id);
+                    }
                 }
                 bytes += entry.size;
                 if bytes > RELOAD_BYTES {

@@ -128,9 +128,13 @@ pub(crate) fn plan(file: &Value, host: &VirtualHost, namespace: &NamespaceName) 
                 "exchanges" if own["name"] == "" || name.starts_with("amq.rabbitmq.") => Ok(()),
                 "bindings" => declare(&[list]),
                 _ if name.is_empty() => Err("it needs a name".to_owned()),
-                "policies" => {
-                    check.policy(name, &body).map(|policy| plan.policies.push(policy)).map_err(|error| error.text)
-                }
+                "policies" => match check.policy(name, &body) {
+                    Ok(policy) => {
+                        plan.policies.push(policy);
+                        Ok(())
+                    }
+                    Err(error) => Err(error.text),
+                },
                 _ => declare(&[list, name]),
             };
             causes.extend(result.err().map(|text| format!("{}: {text:.1000}", label(list, own)).replace('\n', " ")));

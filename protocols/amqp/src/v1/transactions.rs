@@ -242,7 +242,12 @@ impl Transactions {
         for channel in &transaction.channels {
             let Some(hold) = self.holds.get_mut(channel) else { continue };
             hold.transactions -= 1;
-            if hold.transactions == 0 && self.holds.remove(channel).is_some_and(|hold| hold.is_detached) {
+            if hold.transactions > 0 {
+                continue;
+            }
+            let is_detached = hold.is_detached;
+            self.holds.remove(channel);
+            if is_detached {
                 context.vhost.close_channel(*channel, context.env);
             }
         }

@@ -34,8 +34,12 @@ pub(super) struct Reloads {
 impl Reloads {
     pub(super) fn add(&mut self, position: Position, index: u32, held: &Held) {
         if !self.wanted.contains_key(&position) {
-            let all = held.chunks_of(position).iter().chain([&position]);
-            self.unsent.extend(all.filter(|position| self.expected.insert(**position)));
+            for &part in held.chunks_of(position).iter().chain([&position]) {
+                let is_new = self.expected.insert(part);
+                if is_new {
+                    self.unsent.push(part);
+                }
+            }
         }
         self.wanted.entry(position).or_default().insert(index);
     }

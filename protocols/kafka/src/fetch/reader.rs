@@ -344,7 +344,12 @@ impl Reader {
     /// Like [`Self::refresh`], before a fetch gets entries that have waited: they may have been deleted meanwhile (I3).
     pub(super) fn check_start(&mut self, now: Mono) -> Option<Fallible<Refreshed>> {
         let has_waited = self.has_data() && now.since(self.start_seen_at) >= ACTIVE_REFRESH;
-        has_waited.then(|| self.refresh(now, 1))?.inspect(|_| self.is_checking_start = true)
+        if !has_waited {
+            return None;
+        }
+        let refresh = self.refresh(now, 1)?;
+        self.is_checking_start = true;
+        Some(refresh)
     }
 
     pub(super) fn handle_refreshed(&mut self, now: Mono, refreshed: Option<Refreshed>, out: &mut Output) {

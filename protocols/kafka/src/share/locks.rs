@@ -162,7 +162,14 @@ impl Locks {
 
     /// Removes the locks that have timed out, and returns their entries.
     pub(super) fn expire(&mut self, now: Mono) -> Vec<Position> {
-        std::iter::from_fn(|| self.remove(self.expiry.first().filter(|(at, _)| *at <= now)?.1)).collect()
+        let mut entries = Vec::new();
+        while let Some(&(at, offset)) = self.expiry.first()
+            && at <= now
+        {
+            let Some(entry) = self.remove(offset) else { break };
+            entries.push(entry);
+        }
+        entries
     }
 }
 

@@ -109,7 +109,10 @@ impl PageReader {
     fn advance(mut self) -> Next {
         let bytes: usize = self.read.iter().flat_map(|(_, entry)| entry).map(|entry| entry.body.len()).sum();
         let has_room = self.read.len() < self.limit && bytes < BYTES_MAX; // I1
-        let Some(op) = has_room.then(|| self.remaining.pop_front()).flatten() else { return self.respond() };
+        if !has_room {
+            return self.respond();
+        }
+        let Some(op) = self.remaining.pop_front() else { return self.respond() };
         let position = if let TopicOp::Entry { position } = op { Some(position) } else { None };
         Step::commands(vec![command(self.topic.clone(), op)], move |_, mut replies| {
             match replies.pop() {

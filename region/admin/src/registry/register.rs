@@ -75,7 +75,9 @@ impl Submission {
     fn renumber(&mut self, number: u32) -> bool {
         let properties = self.metadata.as_mut().and_then(|metadata| metadata.get_mut("properties"));
         let version = properties.and_then(|properties| properties.get_mut(VERSION_PROPERTY));
-        version.map(|version| *version = number.to_string().into()).is_some()
+        let Some(version) = version else { return false };
+        *version = number.to_string().into();
+        true
     }
 
     /// Validates the schema, and converts it to the form that is stored.

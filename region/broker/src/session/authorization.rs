@@ -103,7 +103,8 @@ impl SessionEnv<'_> {
         if self.router.core.directory.namespace(topic.namespace()).is_some() {
             session.topic = Some(topic.clone());
         }
-        if class != SchedulingClass::UNASSIGNED && std::mem::replace(&mut session.class, class) != class {
+        if class != SchedulingClass::UNASSIGNED && session.class != class {
+            session.class = class;
             self.router.out.set_class(conn, class);
             self.router.ingress.set_class(conn, class);
             self.sessions.charge_to(conn, topic.tenant());

@@ -203,7 +203,11 @@ impl Sessions {
     pub(crate) fn remove(&mut self, conn: &ConnId) -> Option<Session> {
         self.polled.remove(conn);
         self.tunnels.remove(conn);
-        self.by_conn.remove(conn).inspect(|session| self.charged -= usize::from(session.memory.is_some()))
+        let session = self.by_conn.remove(conn)?;
+        if session.memory.is_some() {
+            self.charged -= 1;
+        }
+        Some(session)
     }
 
     /// When the periodic check of all connections is due.

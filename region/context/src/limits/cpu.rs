@@ -67,7 +67,10 @@ impl CpuShares {
             None => self.unbilled.entry(namespace.clone()).or_default(),
         };
         *sums = [sums[0] + on_shard + in_pools, sums[1] + in_pools];
-        let [all, pooled] = (sums[0] >= BILLED_MIN).then(|| std::mem::take(sums))?;
+        if sums[0] < BILLED_MIN {
+            return None;
+        }
+        let [all, pooled] = std::mem::take(sums);
         Some(Amount(all.as_micros() as u64, pooled.as_micros() as u64))
     }
 

@@ -121,7 +121,8 @@ impl JournalWindow {
         self.check_at = (!self.flights.is_empty()).then_some(now + CHECK_INTERVAL);
         for (slot, flight) in &mut self.flights {
             let waited = now.since(flight.progress_at);
-            if waited >= STALL_TIMEOUT && !std::mem::replace(&mut flight.is_stalled, true) {
+            if waited >= STALL_TIMEOUT && !flight.is_stalled {
+                flight.is_stalled = true;
                 self.stalled_bytes += flight.bytes;
                 self.shares.observe(now, &flight.tenant, *slot, 0); // I2
             }

@@ -166,7 +166,12 @@ impl Consumer {
             return true;
         }
         let before = (self.epoch, self.assigned.len());
-        self.assigned.extend(self.target.iter().filter(|one| held.insert(**one)));
+        for &one in &self.target {
+            let was_free = held.insert(one);
+            if was_free {
+                self.assigned.insert(one);
+            }
+        }
         self.epoch = group_epoch;
         self.commit_epoch_min.get_or_insert(group_epoch);
         before != (self.epoch, self.assigned.len())

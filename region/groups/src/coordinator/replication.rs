@@ -207,7 +207,10 @@ impl GroupReplication {
                 self.last_batch = self.last_batch.wrapping_add(1);
                 let items = Export { own: self.own, to: *region, coordinator, catalog, now }.next_batch(peer);
                 // The barrier begins after every change so far, so it covers the later batches of those changes too.
-                peer.awaits_barrier = !items.is_empty() && !std::mem::replace(&mut peer.is_ordered, true); // I6
+                peer.awaits_barrier = !items.is_empty() && !peer.is_ordered; // I6
+                if peer.awaits_barrier {
+                    peer.is_ordered = true;
+                }
                 peer.batch_since = now.mono;
                 peer.probe_at = now.mono + PROBE_INTERVAL;
                 peer.in_flight = Some((self.last_batch, Frame::Batch(self.last_batch, items).encode()));

@@ -74,7 +74,8 @@ impl Group {
             .filter(|_| join.protocol_type == PROTOCOL_TYPE)
             .ok_or(GroupError::InconsistentProtocol)?;
         if !member.id.is_empty() {
-            let is_new = member.instance_id.is_none() && self.pending.remove(&member.id).is_some();
+            let pending = if member.instance_id.is_none() { self.pending.remove(&member.id) } else { None };
+            let is_new = pending.is_some();
             return own.classic_join(member, is_new, state, env);
         }
         if !env.catalog.allows_mixed_groups() {

@@ -105,9 +105,13 @@ impl Assignments {
                 one.worker = view.me();
             }
             let jobs = jobs.entry(one.worker).or_default();
-            let starts = *jobs < JOBS_PER_WORKER && (ledgers.len() as u64) < jobs_max && ledgers.insert(one.ledger); // I1
-            *jobs += usize::from(starts);
-            starts
+            let has_room = *jobs < JOBS_PER_WORKER && (ledgers.len() as u64) < jobs_max;
+            if !has_room || ledgers.contains(&one.ledger) {
+                return false; // I1
+            }
+            ledgers.insert(one.ledger);
+            *jobs += 1;
+            true
         };
         self.waiting.extract_if(.., starts).collect()
     }

@@ -68,9 +68,12 @@ impl View {
     pub fn set_namespace(&mut self, namespace: &NamespaceName, local: &LocalPolicies) -> bool {
         let rules = &mut self.rules;
         if let Some(left) = rules.groups.remove(namespace)
-            && rules.members.get_mut(&left).is_some_and(|members| members.remove(namespace) && members.is_empty())
+            && let Some(members) = rules.members.get_mut(&left)
         {
-            rules.members.remove(&left);
+            let was_member = members.remove(namespace);
+            if was_member && members.is_empty() {
+                rules.members.remove(&left);
+            }
         }
         if let Some(name) = &local.anti_affinity_group {
             let group = (namespace.tenant().clone(), name.to_lowercase());

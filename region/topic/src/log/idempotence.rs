@@ -201,7 +201,10 @@ impl Idempotence {
 
     /// Whether a checkpoint is needed now, so that the next owner does not apply the same failover again.
     pub(crate) fn take_unsaved_failover(&mut self) -> bool {
-        !self.is_empty() && std::mem::take(&mut self.is_failover_unsaved)
+        if self.is_empty() {
+            return false;
+        }
+        std::mem::take(&mut self.is_failover_unsaved)
     }
 
     /// Whether the batches that are missing before this one may be in another region.

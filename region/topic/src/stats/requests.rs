@@ -209,7 +209,8 @@ impl StatsRequests {
 
 impl AgeRequest {
     fn next_unread(&mut self) -> Option<Position> {
-        if self.unread.is_empty() && std::mem::take(&mut self.needs_more) {
+        if self.unread.is_empty() && self.needs_more {
+            self.needs_more = false;
             let wanted = self.backlogs.iter().flat_map(|backlog| backlog.wanted(&self.read));
             self.unread.extend(wanted.filter(|position| !self.read.contains_key(position)));
         }

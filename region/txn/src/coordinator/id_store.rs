@@ -140,8 +140,9 @@ impl IdStore {
     fn take(&mut self, key: &Key) {
         let Some(row) = self.rows.remove(key) else { return };
         self.by_age.remove(&(row.used_ms, key.clone()));
-        let own = self.by_namespace.get_mut(&key.0);
-        if own.is_some_and(|ids| ids.remove(&(row.used_ms, Arc::clone(&key.1))) && ids.is_empty()) {
+        let Some(ids) = self.by_namespace.get_mut(&key.0) else { return };
+        let was_listed = ids.remove(&(row.used_ms, Arc::clone(&key.1)));
+        if was_listed && ids.is_empty() {
             self.by_namespace.remove(&key.0);
         }
     }

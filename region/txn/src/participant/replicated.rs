@@ -108,8 +108,12 @@ impl Replicated {
 
     /// The change for the topic's first transaction with a record. `last_finished` is the last entry of the earlier ones.
     pub(super) fn begin_recording(&mut self, last_finished: Option<Position>) -> Option<RecordChange> {
+        if self.recorded_after.is_some() {
+            return None;
+        }
         let after = last_finished.unwrap_or(Position::EARLIEST);
-        self.recorded_after.is_none().then(|| put(RECORDED_AFTER, self.recorded_after.insert(after)))
+        self.recorded_after = Some(after);
+        Some(put(RECORDED_AFTER, &after))
     }
 
     /// The change for a transaction that is committed without a record, and has this last entry.

@@ -242,8 +242,11 @@ impl Links {
         let Header { receiver, link: id, is_reset, offset, .. } = frame.header;
         let key = (from, receiver);
         let mut received = Received::default();
-        if receiver == Role::Owner && offset == 0 && !is_reset && self.insert(now, key, id) {
-            received.ended = Some("it has started a new link");
+        if receiver == Role::Owner && offset == 0 && !is_reset {
+            let has_replaced = self.insert(now, key, id);
+            if has_replaced {
+                received.ended = Some("it has started a new link");
+            }
         }
         match self.by_key.get_mut(&key).filter(|link| link.id == id) {
             Some(link) if !is_reset && offset == link.received => {

@@ -51,7 +51,8 @@ impl Session {
     /// Asks for a turn, if there is work that the broker may take (I1, I2).
     fn schedule(&mut self, conn: ConnId, fx: &mut Effects<RelayEffect>) {
         let has_requests = !self.is_paused && (self.is_closing || !self.held.is_empty());
-        if (has_requests || self.consumed > 0) && !std::mem::replace(&mut self.is_scheduled, true) {
+        if (has_requests || self.consumed > 0) && !self.is_scheduled {
+            self.is_scheduled = true;
             fx.push(RelayEffect::Output(RelayOutput::Ready { conn }));
         }
     }

@@ -34,7 +34,11 @@ impl Monitor {
         change(&mut next);
         match next.store(&self.data) {
             Err(error) if !state_file::is_transient(&error) => stop::storage_failed(MANIFEST_FILE, &error),
-            stored => stored.map(|()| *current = next),
+            Err(error) => Err(error),
+            Ok(()) => {
+                *current = next;
+                Ok(())
+            }
         }
     }
 

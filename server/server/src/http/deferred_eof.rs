@@ -25,7 +25,8 @@ impl<S: AsyncRead + Unpin> AsyncRead for DeferredEof<S> {
         let before = buf.filled().len();
         let read = ready!(Pin::new(&mut self.stream).poll_read(cx, buf));
         let is_end = read.is_err() || buf.filled().len() == before;
-        if is_end && !std::mem::replace(&mut self.has_ended, true) {
+        if is_end && !self.has_ended {
+            self.has_ended = true;
             cx.waker().wake_by_ref();
             return Poll::Pending;
         }

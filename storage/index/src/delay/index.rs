@@ -117,8 +117,12 @@ impl DelayIndex {
 
     /// Holds an entry until `due_ms`, unless it is held already or cancelled.
     pub fn hold(&mut self, position: Position, due_ms: u64, now_ms: u64) {
-        if self.is_cancelled(position) || !self.held.insert(position) {
+        if self.is_cancelled(position) {
             return; // I3
+        }
+        let is_new = self.held.insert(position);
+        if !is_new {
+            return;
         }
         self.changes += 1;
         if !self.is_full {

@@ -165,7 +165,9 @@ impl Reader {
         let bytes = match lookup {
             Lookup::Hit(bytes) => bytes,
             Lookup::Load => {
-                self.read_direct(extent).inspect(|bytes| self.caches.extents.lock().insert(id, bytes.clone()))?
+                let bytes = self.read_direct(extent)?;
+                self.caches.extents.lock().insert(id, bytes.clone());
+                bytes
             }
             Lookup::Miss => return None,
         };

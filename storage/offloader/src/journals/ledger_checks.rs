@@ -56,6 +56,9 @@ impl LedgerChecks {
                 self.sent.insert(env.send_meta(MetaRequest::Get { key: ledger.key() }).seq, ledger);
             }
         }
-        self.sent.is_empty().then(|| std::mem::take(&mut self.found))
+        if !self.sent.is_empty() {
+            return None;
+        }
+        Some(std::mem::take(&mut self.found))
     }
 }

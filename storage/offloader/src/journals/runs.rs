@@ -34,7 +34,8 @@ impl LoadedRun {
 
     fn delete_ledger(&mut self, now: Mono, ledger: LedgerId) {
         let rows = self.run.rows_of(ledger);
-        if !rows.is_empty() && self.deleted.insert(ledger) {
+        if !rows.is_empty() && !self.deleted.contains(&ledger) {
+            self.deleted.insert(ledger);
             self.live_bytes -= rows.iter().map(|row| row.extent.bytes()).sum::<u64>();
             self.deleted_since.get_or_insert(now);
         }

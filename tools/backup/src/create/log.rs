@@ -225,11 +225,9 @@ impl BackupJob<'_> {
         let Some(start) = next.as_ref().map(|entry| entry.position) else { return Ok(None) };
         let mut builder = Builders::new(self.start_segment(start, spare), reader.snapshot);
         // Drop each entry before reading the next, so that the socket buffer is reused.
-        while next
-            .take_if(|entry| builder.segment.accepts(entry.position))
-            .map(|entry| builder.push(&entry, &[]))
-            .is_some()
-        {
+        while let Some(entry) = next.take_if(|entry| builder.segment.accepts(entry.position)) {
+            builder.push(&entry, &[]);
+            drop(entry);
             self.meter.advance(1);
             *next = reader.next().await.map_err(unreadable)?;
         }

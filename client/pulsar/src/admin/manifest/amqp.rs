@@ -129,7 +129,11 @@ pub(super) fn plan(plan: &mut Plan, namespace: &str, wanted: &Value, actual: &Va
         of["bindings"].as_array().into_iter().flatten().map(|one| BINDING.normalize(one)).collect::<Vec<_>>()
     };
     let mut known: BTreeSet<String> = bindings(actual).iter().map(Value::to_string).collect();
-    for to in bindings(wanted).into_iter().filter(|binding| known.insert(binding.to_string())) {
+    for to in bindings(wanted) {
+        let is_new = known.insert(to.to_string());
+        if !is_new {
+            continue;
+        }
         let post = Request::new("POST", format!("{path}/bindings"), Some(to.clone()));
         plan.change(format!("namespace {namespace} AMQP binding"), Value::Null, to, vec![post]);
     }

@@ -255,8 +255,12 @@ impl Watchers {
     /// Records that the permission to list this tenant's topics may have changed.
     pub(crate) fn record_permission_change(&mut self, now: Now, tenant: &TenantName) {
         let own = self.namespaces.iter_mut().filter(|(namespace, _)| namespace.tenant() == tenant);
-        let visited = own.map(|(_, watched)| watched.visit = Visit::All).count();
-        if visited > 0 {
+        let mut is_watched = false;
+        for (_, watched) in own {
+            watched.visit = Visit::All;
+            is_watched = true;
+        }
+        if is_watched {
             self.schedule_round(now);
         }
     }

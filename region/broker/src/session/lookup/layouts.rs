@@ -162,10 +162,10 @@ impl LayoutSessions {
     /// The record of a partitioned topic was written or deleted. Only a new number of partitions restarts the delay.
     pub(crate) fn record_partitioned(&mut self, now: Mono, topic: &TopicName, partitions: Option<u32>) {
         for key in self.by_topic.get(topic).cloned().unwrap_or_default() {
-            if let Some(session) = self.get_mut(key)
-                && std::mem::replace(&mut session.last_partitions, partitions) != partitions
-                && matches!(session.stage, LayoutStage::Sent { .. })
-            {
+            let Some(session) = self.get_mut(key) else { continue };
+            let has_changed = session.last_partitions != partitions;
+            session.last_partitions = partitions;
+            if has_changed && matches!(session.stage, LayoutStage::Sent { .. }) {
                 self.set_due(key, Some(now + UPDATE_DELAY));
             }
         }
@@ -205,7 +205,9 @@ impl LayoutSessions {
 
 /// Removes a value from a multimap, and its key with the last value.
 fn remove_from<K: Ord, V: Ord>(map: &mut BTreeMap<K, BTreeSet<V>>, key: &K, value: &V) {
-    if map.get_mut(key).is_some_and(|values| values.remove(value) && values.is_empty()) {
+    let Some(values) = map.get_mut(key) else { return };
+    let was_present = values.remove(value);
+    if was_present && values.is_empty() {
         map.remove(key);
     }
 }

@@ -126,7 +126,10 @@ impl<S> HostClients<S> {
             local.queued += rest.len();
             local.send(ServiceEvent::Write(rest));
         }
-        let written = (local.unreported >= WRITTEN_STEP_BYTES).then(|| std::mem::take(&mut local.unreported))?;
+        if local.unreported < WRITTEN_STEP_BYTES {
+            return None;
+        }
+        let written = std::mem::take(&mut local.unreported);
         Some(Input::Node(HostEvent::Client(ConnId(id.0), ServiceInput::Written(written))))
     }
 

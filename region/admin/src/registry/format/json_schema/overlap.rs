@@ -38,7 +38,12 @@ impl<'a> Patterns<'a> {
             }
             budget.spend(STATE_WORK);
             let next = (0..=u8::MAX).map(|byte| (first.next_state(left, byte), second.next_state(right, byte)));
-            pending.extend(next.filter(|pair| seen.insert(*pair)));
+            for pair in next {
+                let is_new = seen.insert(pair);
+                if is_new {
+                    pending.push(pair);
+                }
+            }
         }
         false
     }

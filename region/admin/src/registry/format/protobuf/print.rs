@@ -143,7 +143,8 @@ impl Printer {
         let simple = field.type_name().rsplit('.').next().unwrap_or_default();
         let is_group = field.r#type() == Type::Group;
         let is_inline = nested.get(simple).is_some_and(|own| is_group || is_map_entry(own));
-        match is_inline.then(|| nested.remove(simple)).flatten() {
+        let inline = if is_inline { nested.remove(simple) } else { None };
+        match inline {
             Some(group) if is_group => self.message(&format!("{label}group {simple} {tail}"), group),
             Some(entry) => self
                 .line(&format!("map<{}> {name} {tail};", Vec::from_iter(entry.field.iter().map(type_of)).join(", "))),
