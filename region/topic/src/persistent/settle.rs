@@ -51,8 +51,12 @@ impl Topic {
         }
         loop {
             let effects = self.path.log.take_effects();
-            if effects.is_empty() && !self.settle_components(env) {
-                return settled;
+            // The components wait until the log has no effects left, so that a batch of durable entries wakes each of them once.
+            if effects.is_empty() {
+                let must_repeat = self.settle_components(env);
+                if !must_repeat {
+                    return settled;
+                }
             }
             // I2
             for effect in effects {
@@ -80,28 +84,40 @@ impl Topic {
 
     /// Lets the components react once the log has no effects left. True if the loop must run again.
     fn settle_components(&mut self, env: &mut TopicEnv<'_>) -> bool {
-        if self.path.publishing.queue.settle_receipts(&self.path.log, &self.path.replication.links, env) {
+        let may_close = self.path.publishing.queue.settle_receipts(&self.path.log, &self.path.replication.links, env);
+        if may_close {
             self.close_log(env);
             return true;
         }
+
         // Each step can end the topic, so each checks the phase again.
         if self.is_ready() {
             self.settle_features(env);
             let DataPath { log, subs, replication, .. } = &mut self.path;
             replication.replicated.settle_id_claims(log, subs, &replication.links, env);
         }
-        if self.is_ready()
-            && (self.clients.settle_takeovers(&mut self.path, &self.backlog, env) || self.settle_replicated(env))
-        {
-            return true;
+        if self.is_ready() {
+            let has_progressed = self.clients.settle_takeovers(&mut self.path, &self.backlog, env);
+            if has_progressed {
+                return true;
+            }
+            let has_effects = self.settle_replicated(env);
+            if has_effects {
+                return true;
+            }
         }
-        // I1: only entries that become readable request another wake-up.
-        if self.is_ready() && self.path.log.take_wake_request() {
-            self.wake_all(env);
-            self.path.log.evict_consumed();
-            return true;
+        if self.is_ready() {
+            // I1: only entries that become readable request another wake-up.
+            let has_new_entries = self.path.log.take_wake_request();
+            if has_new_entries {
+                self.wake_all(env);
+                self.path.log.evict_consumed();
+                return true;
+            }
         }
-        if self.account.settle_account(&mut self.path.log, env) {
+
+        let must_close = self.account.settle_account(&mut self.path.log, env);
+        if must_close {
             self.begin_close(env);
         }
         if self.path.log.has_effects() {
@@ -163,6 +179,7 @@ impl Topic {
 
     /// Wakes subscriptions and links after new entries, a writable connection or a raised limit.
     pub fn wake_all(&mut self, env: &mut TopicEnv<'_>) {
+        // A round wakes as many subscriptions as this step's budget allows, and the rest in later steps.
         if self.path.subs.index.consumers() > 0 {
             self.path.subs.index.or_default().request_round(env.now.mono);
             self.path.subs.continue_waking(&mut self.path.log, env);
