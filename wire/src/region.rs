@@ -7,9 +7,13 @@
 
 mod codec;
 mod compressed;
+mod generation;
+mod message;
 
 pub use codec::{RegionFrameSplitter, decode, encode};
 pub use compressed::encode_compressed;
+pub use generation::StatedGeneration;
+pub use message::{RawRecord, RegionMessage};
 
 use base::{EntryData, Position, RegionId, RegionName, TopicName};
 use bytes::Bytes;
@@ -30,12 +34,11 @@ pub enum RegionFrame {
     /// First frame in each direction. A wrong name or number ends the connection.
     Hello { version: u16, region: RegionName, number: RegionId },
     /// Opens a link for `topic`; `link` is the sender's number for it, unique within the sender's process.
-    /// `generation` counts the deletions of the name in a protected namespace; 0 is not encoded, so older versions read the frame.
-    Open { link: u64, topic: TopicName, generation: u64 },
+    Open { link: u64, topic: TopicName, generation: StatedGeneration },
     /// The receiver is ready: its watermark for this origin (`None`: it has no such entries), the incarnation of its replica, and
     /// how many unacknowledged bytes may be in flight.
     Opened { link: u64, incarnation: u64, watermark: Option<Position>, credit_bytes: u64 },
-    /// The receiver rejects the topic; `retry` says whether the error is retryable.
+    /// The receiver rejects the topic; `retry` says whether the error is retryable. `link::reason` decodes the text.
     Refused { link: u64, retry: bool, reason: String },
     /// One entry, its stored head and body as the origin's log holds them.
     Entry { link: u64, previous: Position, position: Position, data: EntryData },
@@ -50,12 +53,14 @@ pub enum RegionFrame {
     /// Region-internal: the gateway notifies the node that sends on this link that this many entry bytes have left its send
     /// queue.
     Dequeued { link: u64, bytes: u64 },
-    /// Either side ends the link.
+    /// The sender ends the link. `link::reason` decodes the text.
     Close { link: u64, reason: String },
-    /// A replicated policy record (namespace or topic), last writer wins by `(version, region number)`.
+    /// A metadata record. The receiver merges it by the versions inside `value`; `version` and `writer` are only for diagnosis.
     Policy { key: String, version: u64, writer: RegionId, value: Option<Bytes> },
+    /// A message that belongs to no link and is never stored.
+    Message { sender: RegionId, message: RegionMessage },
     /// Like `Open`, for a third region's entries that the sender has replicated; positions are origin positions.
-    OpenBackfill { link: u64, topic: TopicName, origin: RegionId, generation: u64 },
+    OpenBackfill { link: u64, topic: TopicName, origin: RegionId, generation: StatedGeneration },
     /// Route advertisement: each route lists its regions, nearest first, and ends with a region that the sender reaches. It
     /// replaces the previous advertisement.
     Routes { routes: Vec<Vec<RegionName>> },
@@ -118,6 +123,7 @@ impl RegionFrame {
             Self::Relay { frame, .. } => frame.link(),
             Self::Hello { .. }
             | Self::Policy { .. }
+            | Self::Message { .. }
             | Self::Routes { .. }
             | Self::NonPersistent { .. }
             | Self::Dropped { .. } => None,

@@ -10,6 +10,7 @@ mod conformance;
 mod corpus;
 mod peers;
 mod properties;
+mod region_messages;
 mod responses;
 mod strategies;
 mod support;

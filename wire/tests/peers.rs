@@ -8,7 +8,7 @@ use wire::bookie::{
     AddOutcome, BookieFrameSplitter, BookieRequest, BookieResponse, EntryRange, LacOutcome, LimboLedger, LimboStatus,
     ReadOutcome, StoredEntry, decode_request, decode_response, encode_request, encode_response,
 };
-use wire::region::{REGION_PROTOCOL_VERSION, RegionFrame, RegionFrameSplitter, encode};
+use wire::region::{REGION_PROTOCOL_VERSION, RegionFrame, RegionFrameSplitter, StatedGeneration, encode};
 use wire::stored::{DedupKey, EntryFormat, Origin, StoredError, StoredHead};
 
 /// Takes the golden bytes of `name` out of its table.
@@ -103,7 +103,7 @@ fn region_frames() -> Vec<(&'static str, RegionFrame)> {
                 number: RegionId(2),
             },
         ),
-        ("open", RegionFrame::Open { link: 9, topic: topic.clone(), generation: 0 }),
+        ("open", RegionFrame::Open { link: 9, topic: topic.clone(), generation: StatedGeneration::FIRST }),
         ("opened empty", opened(None)),
         ("opened with a watermark", opened(Some(at(12, 34)))),
         ("refused for good", refused(false, "no such tenant")),
@@ -124,7 +124,10 @@ fn region_frames() -> Vec<(&'static str, RegionFrame)> {
         ("close", RegionFrame::Close { link: 9, reason: "deleted".to_owned() }),
         ("policy", policy(5, Some("{}"))),
         ("policy removed", policy(6, None)),
-        ("carry", RegionFrame::OpenBackfill { link: 9, topic, origin: RegionId(3), generation: 0 }),
+        (
+            "carry",
+            RegionFrame::OpenBackfill { link: 9, topic, origin: RegionId(3), generation: StatedGeneration::FIRST },
+        ),
         ("ways", RegionFrame::Routes { routes: vec![vec![region("north")], vec![region("north"), region("west")]] }),
         ("again", RegionFrame::EntryRef { link: 9, previous: at(12, 0), position: at(12, 5) }),
         (

@@ -7,12 +7,6 @@ use std::time::Duration;
 use tenancy::{BundleRange, topic_hash};
 use wire::commands::BrokerUrls;
 
-/// Prefix of the records that regions exchange for Kafka clients and never store.
-pub const KAFKA_KEYS: &str = "kafka/";
-pub const KAFKA_NODES_KEY: &str = "kafka/nodes";
-/// A namespace follows.
-pub const KAFKA_GROUPS_KEY: &str = "kafka/groups/";
-
 /// The response to [`crate::request::ClientRequest::ListNodes`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeList {

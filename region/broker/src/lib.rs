@@ -52,10 +52,7 @@ mod txn_routing;
 mod usage;
 mod zone_proxy;
 
-pub use crate::usage::reports::USAGE_KEY;
 pub use broker::Broker;
 pub use cpu::CpuCharge;
 pub use entry_source::EntrySource;
 pub use memory::MemoryBudgets;
-pub use replication::inventories::INVENTORY_KEY;
-pub use replication::listeners::LISTENERS_KEY;

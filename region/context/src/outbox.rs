@@ -31,7 +31,7 @@ use effect_queue::EffectQueue;
 use meta_api::MetaRequest;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use wire::region::RegionFrame;
+use wire::region::{RegionFrame, RegionMessage};
 
 /// Unwritten bytes of one connection at which dispatch to it pauses. Far below the limit at which the server closes a slow
 /// socket, so that responses fit beside the messages.
@@ -406,9 +406,14 @@ impl Outbox {
         self.effect(BrokerEffect::Meta { id: RequestId::new(NO_REPLY, 0), request });
     }
 
-    /// Sends a record to another region, outside the topics' links.
+    /// Sends a metadata record to another region, outside the topics' links.
     pub fn send_record(&mut self, to: RegionName, key: String, version: u64, writer: RegionId, value: Option<Bytes>) {
         self.effect(BrokerEffect::Region { to, group: 0, frame: RegionFrame::Policy { key, version, writer, value } });
+    }
+
+    /// Sends a message to another region. It stays in order with the metadata records.
+    pub fn send_message(&mut self, to: RegionName, sender: RegionId, message: RegionMessage) {
+        self.effect(BrokerEffect::Region { to, group: 0, frame: RegionFrame::Message { sender, message } });
     }
 
     pub fn notify(&mut self, event: TopicEvent) {

@@ -14,6 +14,7 @@ use base::{NamespaceName, Now, RegionId, RegionName, TopicName};
 use meta_api::Compare;
 use meta_api::Write;
 use tenancy::{Generation, Policies, Tombstone, keys};
+use wire::region::StatedGeneration;
 
 pub fn delete(keys: impl IntoIterator<Item = String>) -> Vec<Write> {
     keys.into_iter().map(|key| Write::Delete { key }).collect()
@@ -76,12 +77,14 @@ impl BrokerContext {
         writes
     }
 
-    /// The generation that this region states for a topic's links and records. No region accepts that of a deleted replica.
-    pub fn stated_generation(&self, topic: &TopicName) -> u64 {
+    /// The generation that this region states for a topic's links and records.
+    pub fn stated_generation(&self, topic: &TopicName) -> StatedGeneration {
         match self.directory.generations().of(topic) {
-            Generation { is_pending: true, .. } => u64::MAX,
-            Generation { number, .. } if self.directory.is_protected(topic.namespace()) => number,
-            Generation { .. } => 0,
+            Generation { is_pending: true, .. } => StatedGeneration::Deleting,
+            Generation { number, .. } if self.directory.is_protected(topic.namespace()) => {
+                StatedGeneration::Live(number)
+            }
+            Generation { .. } => StatedGeneration::FIRST,
         }
     }
 

@@ -24,6 +24,7 @@ mod effect;
 mod formats;
 mod link_id;
 mod options;
+pub mod reason;
 mod receiver;
 mod relay;
 mod relay_cache;

@@ -83,14 +83,18 @@ impl SilenceDetector {
 mod tests {
     use super::*;
     use base::Position;
+    use wire::region::StatedGeneration;
 
     #[test]
     fn one_response_resets_the_timer_which_runs_from_the_first_request() {
         let timer = ResponseTimer::default();
         let start = Instant::now();
         let after = |seconds| start + Duration::from_secs(seconds);
-        let open =
-            RegionFrame::Open { link: 1, topic: base::TopicName::parse("persistent://a/b/c").unwrap(), generation: 0 };
+        let open = RegionFrame::Open {
+            link: 1,
+            topic: base::TopicName::parse("persistent://a/b/c").unwrap(),
+            generation: StatedGeneration::FIRST,
+        };
         timer.record_sent(start, &open);
         timer.record_sent(after(6), &open);
         assert_eq!((timer.is_hung(after(9)), timer.is_hung(after(11))), (None, Some(Duration::from_secs(11))));

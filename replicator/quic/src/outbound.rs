@@ -175,7 +175,8 @@ fn class_of(frame: &RegionFrame) -> TrafficClass {
         | RegionFrame::Dequeued { .. }
         | RegionFrame::Dropped { .. }
         | RegionFrame::Routes { .. }
-        | RegionFrame::Policy { .. } => TrafficClass::Control,
+        | RegionFrame::Policy { .. }
+        | RegionFrame::Message { .. } => TrafficClass::Control,
         RegionFrame::Open { .. }
         | RegionFrame::OpenBackfill { .. }
         | RegionFrame::Entry { .. }
@@ -205,6 +206,10 @@ pub(crate) fn frame_cost(frame: &RegionFrame) -> u64 {
         RegionFrame::Entry { data, .. } => data.len(),
         RegionFrame::NonPersistent { body, .. } => body.len(),
         RegionFrame::Policy { key, value, .. } => key.len() + value.as_ref().map_or(0, bytes::Bytes::len),
+        RegionFrame::Message { message, .. } => {
+            let record = message.to_record();
+            record.key.len() + record.value.map_or(0, |value| value.len())
+        }
         RegionFrame::Refused { reason, .. } | RegionFrame::Close { reason, .. } => reason.len(),
         RegionFrame::AckSync { payload, .. } | RegionFrame::AckSyncReply { payload, .. } => payload.len(),
         RegionFrame::Open { topic, .. } | RegionFrame::OpenBackfill { topic, .. } => {

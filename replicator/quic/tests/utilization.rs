@@ -6,7 +6,7 @@ use base::{Position, TopicName};
 use quic::{Congestion, QuicEvent, QuicLimits, SendStatus};
 use std::time::Duration;
 use tokio::time::Instant;
-use wire::region::RegionFrame;
+use wire::region::{RegionFrame, StatedGeneration};
 
 const A: &str = "10.0.0.1:6660";
 const B: &str = "10.0.0.2:6660";
@@ -46,7 +46,7 @@ fn open(link: u64, tenant: &str) -> RegionFrame {
     RegionFrame::Open {
         link,
         topic: TopicName::parse(&format!("persistent://{tenant}/n/t{link}")).unwrap(),
-        generation: 0,
+        generation: StatedGeneration::FIRST,
     }
 }
 

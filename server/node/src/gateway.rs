@@ -20,7 +20,7 @@ use link::link_number;
 use std::collections::{BTreeMap, BTreeSet};
 use tenancy::keys::PRIMARIES;
 use wire::cluster::ClusterFrame;
-use wire::region::RegionFrame;
+use wire::region::{RegionFrame, RegionMessage};
 
 /// Maximum number of link routes per direction; a further `Open` is rejected and retried later.
 const ROUTES_MAX: usize = 1_000_000;
@@ -190,13 +190,16 @@ impl Gateway {
             | RegionFrame::EntryRef { .. }
             | RegionFrame::Routes { .. }
             | RegionFrame::Relay { .. } => return,
-            // Records go into the metadata, which every node sees.
             RegionFrame::Policy { key, .. } => {
-                // A newly started node acts as a namespace's primary only after another region has confirmed it.
-                if key.starts_with(PRIMARIES)
-                    || [broker::USAGE_KEY, broker::INVENTORY_KEY, broker::LISTENERS_KEY].contains(&key.as_str())
-                    || key.starts_with(api::nodes::KAFKA_KEYS)
-                {
+                // Records go into the metadata, which every node sees. But a newly started node acts as a namespace's primary only
+                // after another region has confirmed it, and a record that changes nothing is not stored.
+                if key.starts_with(PRIMARIES) {
+                    self.broadcast(&ClusterFrame::Inbound { from: from.clone(), frame: frame.clone() }, out);
+                }
+                Some(self.me)
+            }
+            RegionFrame::Message { message, .. } => {
+                if is_for_every_node(message) {
                     self.broadcast(&ClusterFrame::Inbound { from: from.clone(), frame: frame.clone() }, out);
                 }
                 Some(self.me)
@@ -345,6 +348,24 @@ impl Gateway {
 
 const MOVED: &str = "the region's gateway has moved to another node";
 const LOST: &str = "the node that served this link is gone";
+
+/// Otherwise only the gateway's own broker gets the message.
+fn is_for_every_node(message: &RegionMessage) -> bool {
+    match message {
+        // Each node keeps these in memory.
+        RegionMessage::Inventory { .. }
+        | RegionMessage::Listeners { .. }
+        | RegionMessage::QuotaUsage { .. }
+        | RegionMessage::KafkaNodes { .. }
+        | RegionMessage::NoKafkaPort => true,
+        // All nodes but the one that the message is for drop it.
+        RegionMessage::KafkaGroups { .. } | RegionMessage::UnknownKafka(_) => true,
+        // The broker forwards it to the voter, or to the shard that awaits the response.
+        RegionMessage::Failover { .. } => false,
+        // Only the gateway sends records.
+        RegionMessage::UsersRequest { .. } | RegionMessage::AclsRequest { .. } => false,
+    }
+}
 
 fn reject_link(to: &RegionName, link: u64, reason: &str, out: &mut Vec<GatewayEffect>) {
     let frame = RegionFrame::Refused { link, retry: true, reason: reason.to_owned() };

@@ -2,7 +2,7 @@
 //!
 //! The envelope of `peer` around the fields of each [`RegionFrame`], in declaration order.
 
-use super::RegionFrame;
+use super::{RawRecord, RegionFrame, StatedGeneration};
 use crate::peer::{self, FrameReader, FrameWriter, PeerFrameError};
 use base::{EntryData, RegionId, RegionName, TopicName};
 use bytes::{Buf, Bytes, BytesMut};
@@ -17,6 +17,7 @@ pub(super) mod kind {
     pub(super) const ACK: u8 = 6;
     pub(super) const REWIND: u8 = 7;
     pub(super) const CLOSE: u8 = 8;
+    /// Also the kind of every `RegionMessage`.
     pub(super) const POLICY: u8 = 9;
     pub(super) const ACK_SYNC: u8 = 10;
     pub(super) const ACK_SYNC_REPLY: u8 = 11;
@@ -42,14 +43,31 @@ pub fn encode(frame: &RegionFrame, out: &mut Vec<Bytes>) {
     writer.finish();
 }
 
-fn put_generation(generation: u64, writer: &mut FrameWriter<'_>) {
-    if generation > 0 {
-        writer.put_u64(generation);
+fn put_generation(generation: StatedGeneration, writer: &mut FrameWriter<'_>) {
+    if let Some(number) = generation.encode() {
+        writer.put_u64(number);
     }
 }
 
-fn take_generation(fields: &mut impl Buf) -> Result<u64, PeerFrameError> {
-    Ok(if fields.has_remaining() { fields.try_get_u64()? } else { 0 })
+fn take_generation(fields: &mut impl Buf) -> Result<StatedGeneration, PeerFrameError> {
+    let number = if fields.has_remaining() { Some(fields.try_get_u64()?) } else { None };
+    Ok(StatedGeneration::decode(number))
+}
+
+fn put_record(key: &str, version: u64, region: RegionId, value: Option<&[u8]>, writer: &mut FrameWriter<'_>) {
+    writer.put_blob(key.as_bytes());
+    writer.put_u64(version);
+    writer.put_u8(region.0);
+    writer.put_flag(value.is_some());
+    writer.put_blob(value.unwrap_or_default());
+}
+
+fn take_record(fields: &mut Bytes) -> Result<RegionFrame, PeerFrameError> {
+    let key = peer::take_text(fields)?;
+    let version = fields.try_get_u64()?;
+    let region = RegionId(fields.try_get_u8()?);
+    let value = take_value(fields)?;
+    Ok(RawRecord { key, version, value }.into_frame(region))
 }
 
 fn put_fields(frame: &RegionFrame, writer: &mut FrameWriter<'_>) {
@@ -108,29 +126,17 @@ fn put_fields(frame: &RegionFrame, writer: &mut FrameWriter<'_>) {
             writer.put_u64(*link);
             writer.put_blob(reason.as_bytes());
         }
-        RegionFrame::Hello { .. }
-        | RegionFrame::Policy { .. }
-        | RegionFrame::Routes { .. }
-        | RegionFrame::Relay { .. }
-        | RegionFrame::NonPersistent { .. }
-        | RegionFrame::Dropped { .. } => put_non_link_fields(frame, writer),
-    }
-}
-
-/// Writes the fields of frames that belong to no link.
-fn put_non_link_fields(frame: &RegionFrame, writer: &mut FrameWriter<'_>) {
-    match frame {
         RegionFrame::Hello { version, region, number } => {
             writer.put_u16(*version);
             writer.put_blob(region.as_str().as_bytes());
             writer.put_u8(number.0);
         }
         RegionFrame::Policy { key, version, writer: author, value } => {
-            writer.put_blob(key.as_bytes());
-            writer.put_u64(*version);
-            writer.put_u8(author.0);
-            writer.put_flag(value.is_some());
-            writer.put_blob(value.as_deref().unwrap_or_default());
+            put_record(key, *version, *author, value.as_deref(), writer);
+        }
+        RegionFrame::Message { sender, message } => {
+            let RawRecord { key, version, value } = message.to_record();
+            put_record(&key, version, *sender, value.as_deref(), writer);
         }
         RegionFrame::Routes { routes } => {
             writer.put_u8(count(routes));
@@ -156,7 +162,6 @@ fn put_non_link_fields(frame: &RegionFrame, writer: &mut FrameWriter<'_>) {
             writer.put_blob(topic.to_string().as_bytes());
             writer.put_u32(*messages);
         }
-        _ => (), // Link frames are written by `put_fields`.
     }
 }
 
@@ -177,7 +182,7 @@ fn kind_of(frame: &RegionFrame) -> u8 {
         RegionFrame::AckSyncReply { .. } => kind::ACK_SYNC_REPLY,
         RegionFrame::Dequeued { .. } => kind::DEQUEUED,
         RegionFrame::Close { .. } => kind::CLOSE,
-        RegionFrame::Policy { .. } => kind::POLICY,
+        RegionFrame::Policy { .. } | RegionFrame::Message { .. } => kind::POLICY,
         RegionFrame::OpenBackfill { .. } => kind::OPEN_BACKFILL,
         RegionFrame::EntryRef { .. } => kind::ENTRY_REF,
         RegionFrame::Routes { .. } => kind::ROUTES,
@@ -248,25 +253,12 @@ fn read(kind: u8, rest: &mut FrameReader) -> Result<RegionFrame, PeerFrameError>
         kind::COMPRESSED => return super::compressed::read(rest),
         kind::DEQUEUED => RegionFrame::Dequeued { link: fields.try_get_u64()?, bytes: fields.try_get_u64()? },
         kind::CLOSE => RegionFrame::Close { link: fields.try_get_u64()?, reason: peer::take_text(fields)? },
-        kind => return read_non_link(kind, rest),
-    })
-}
-
-/// Reads frames that belong to no link.
-fn read_non_link(kind: u8, rest: &mut FrameReader) -> Result<RegionFrame, PeerFrameError> {
-    let fields = &mut rest.fields;
-    Ok(match kind {
         kind::HELLO => RegionFrame::Hello {
             version: fields.try_get_u16()?,
             region: RegionName::parse(&peer::take_text(fields)?)?,
             number: RegionId(fields.try_get_u8()?),
         },
-        kind::POLICY => RegionFrame::Policy {
-            key: peer::take_text(fields)?,
-            version: fields.try_get_u64()?,
-            writer: RegionId(fields.try_get_u8()?),
-            value: take_value(fields)?,
-        },
+        kind::POLICY => take_record(fields)?,
         kind::ROUTES => RegionFrame::Routes { routes: take_list(fields, |fields| take_list(fields, take_region))? },
         kind::RELAY => {
             let from = take_region(fields)?;

@@ -10,7 +10,7 @@ use wire::bookie::{
     StoredEntry,
 };
 use wire::pulsar::{EncryptionKeys, KeyValue, MessageMetadata, SingleMessageMetadata};
-use wire::region::RegionFrame;
+use wire::region::{RegionFrame, StatedGeneration};
 use wire::stored::{EntryFormat, Origin, StoredHead};
 
 pub(crate) fn body_bytes() -> impl Strategy<Value = Bytes> {
@@ -99,7 +99,7 @@ pub(crate) fn region_frame() -> impl Strategy<Value = RegionFrame> {
         1 => (any::<u64>(), "[a-z]{1,9}", any::<u8>()).prop_map(|(link, name, origin)| RegionFrame::OpenBackfill {
             link,
             topic: TopicName::parse(&name).unwrap(),
-            origin: RegionId(origin), generation: 0 }),
+            origin: RegionId(origin), generation: StatedGeneration::FIRST }),
         1 => (any::<u64>(), position(), position())
             .prop_map(|(link, previous, position)| RegionFrame::EntryRef { link, previous, position }),
         1 => routes.prop_map(|routes| RegionFrame::Routes { routes }),
@@ -131,7 +131,7 @@ fn direct_frame() -> impl Strategy<Value = RegionFrame> {
         (link, "[a-z]{1,9}").prop_map(|(link, name)| RegionFrame::Open {
             link,
             topic: TopicName::parse(&name).unwrap(),
-            generation: 0
+            generation: StatedGeneration::FIRST
         }),
         (link, any::<u64>(), option::of(position()), any::<u64>()).prop_map(
             |(link, incarnation, watermark, credit_bytes)| RegionFrame::Opened {

@@ -338,12 +338,26 @@ fn describe_output(output: &Output) -> String {
 }
 
 fn describe_frame(frame: &RegionFrame) -> String {
-    match frame {
+    match as_on_the_wire(frame.clone()) {
         RegionFrame::Entry { link, previous, position, data } => {
             format!("entry link {link} {previous} -> {position}, {} bytes {:x}", data.len(), digest(&data.head))
         }
         RegionFrame::Policy { key, version, .. } => format!("policy {key} {version}"),
         other => format!("{other:?}"),
+    }
+}
+
+/// Shows a message as the record that carries it, so that the traces of two versions can be compared.
+fn as_on_the_wire(frame: RegionFrame) -> RegionFrame {
+    match frame {
+        RegionFrame::Message { sender, message } => {
+            let wire::region::RawRecord { key, version, value } = message.to_record();
+            RegionFrame::Policy { key, version, writer: sender, value }
+        }
+        RegionFrame::Relay { from, to, hops, group, frame } => {
+            RegionFrame::Relay { from, to, hops, group, frame: Box::new(as_on_the_wire(*frame)) }
+        }
+        other => other,
     }
 }
 

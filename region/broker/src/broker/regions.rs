@@ -1,23 +1,20 @@
 //! Routing of events from other regions, and of changes of a namespace's primary region.
 
 use crate::broker::{Broker, RouterUsers};
-use crate::replication::accept::open_link;
-use crate::replication::failover::{FAILOVER_KEY, Failover, FailoverEnv};
-use crate::replication::inventories::INVENTORY_KEY;
-use crate::replication::listeners::LISTENERS_KEY;
-use crate::replication::policy_sync::paged::RECORDS_REQUEST_KEY;
+use crate::replication::accept::{OpenRequest, open_link};
+use crate::replication::failover::{Failover, FailoverEnv};
+use crate::replication::policy_sync::paged::RecordSet;
 use crate::replication::policy_sync::schemas::is_known_version;
 use crate::replication::switchover::confirm_by_record;
 use crate::replication::{kafka, policy_sync};
-use crate::usage::reports::{USAGE_KEY, UsageReports};
+use crate::usage::reports::UsageReports;
 use api::io::RegionEvent;
-use api::nodes::KAFKA_KEYS;
-use base::{NamespaceName, NodeId, Now, RegionName};
+use base::{NamespaceName, Now, RegionName};
 use bytes::Bytes;
 use context::primary::Routing;
 use std::collections::BTreeSet;
 use topic::replication::links::RegionState;
-use wire::region::RegionFrame;
+use wire::region::{RegionFrame, RegionMessage};
 
 impl Broker {
     pub(super) fn handle_primary_change(&mut self, now: Now, namespace: &NamespaceName) {
@@ -64,49 +61,69 @@ impl Broker {
             }
             RegionEvent::Routed { region, via } => self.core.record_region_routed(region, via),
             RegionEvent::Unreachable { region, reason } => self.core.record_region_unreachable(region, reason),
-            RegionEvent::Frame { from, frame: RegionFrame::Policy { key, value, version, .. } } => {
-                self.handle_region_record(now, from, key, version, value);
-            }
-            RegionEvent::Frame { from, frame: RegionFrame::Open { link, topic, generation } } => {
-                open_link(from, link, None, (&topic, generation), &mut self.router(now));
-            }
-            RegionEvent::Frame { from, frame: RegionFrame::OpenBackfill { link, topic, origin, generation } } => {
-                open_link(from, link, Some(origin), (&topic, generation), &mut self.router(now));
-            }
-            RegionEvent::Frame { from, frame } => {
-                self.router(now).with_table(|topics, env| topics.handle_link_frame(&from, frame, env));
-            }
+            RegionEvent::Frame { from, frame } => self.handle_region_frame(now, from, frame),
         }
     }
 
-    /// Some keys name messages to a component, which are never stored.
-    fn handle_region_record(&mut self, now: Now, from: RegionName, key: String, version: u64, value: Option<Bytes>) {
-        let content = value.as_deref().unwrap_or_default();
-        match key.as_str() {
-            USAGE_KEY => {
-                let mut reports = UsageReports::new(&self.core, &mut self.limits, &mut self.sessions.usage);
-                reports.handle_from_region(now, &from, NodeId(version), content);
+    fn handle_region_frame(&mut self, now: Now, from: RegionName, frame: RegionFrame) {
+        match frame {
+            RegionFrame::Policy { key, value, .. } => self.handle_region_record(now, &from, key, value),
+            RegionFrame::Message { message, .. } => self.handle_region_message(now, from, message),
+            RegionFrame::Open { link, topic, generation } => {
+                let request = OpenRequest { link, topic, origin: None, generation };
+                open_link(from, request, &mut self.router(now));
             }
-            LISTENERS_KEY => self.listeners.receive(from, content, &mut self.core, &mut self.out),
-            FAILOVER_KEY => self.with_failover(now, |failover, env| failover.receive_from_region(from, content, env)),
-            INVENTORY_KEY => {
-                for (namespace, kind) in self.inventories.receive(now, &from, content, &mut self.core) {
+            RegionFrame::OpenBackfill { link, topic, origin, generation } => {
+                let request = OpenRequest { link, topic, origin: Some(origin), generation };
+                open_link(from, request, &mut self.router(now));
+            }
+            frame => self.router(now).with_table(|topics, env| topics.handle_link_frame(&from, frame, env)),
+        }
+    }
+
+    fn handle_region_record(&mut self, now: Now, from: &RegionName, key: String, value: Option<Bytes>) {
+        // This comes before the record is stored, because one that changes nothing causes no later event.
+        if let Some(namespace) = confirm_by_record(&key, value.as_deref(), &mut self.core) {
+            self.apply_primary(now, &namespace);
+        }
+        if is_known_version(from, &key, value.as_deref(), &self.core, &mut self.out) {
+            return;
+        }
+        self.policy_sync.receive_record(from, key, value, &self.core, &mut self.out);
+    }
+
+    fn handle_region_message(&mut self, now: Now, from: RegionName, message: RegionMessage) {
+        match message {
+            RegionMessage::Failover { message } => {
+                self.with_failover(now, |failover, env| failover.receive_from_region(from, &message, env));
+            }
+            RegionMessage::Inventory { announcement } => {
+                let differences = self.inventories.receive(now, &from, &announcement, &mut self.core);
+                for (namespace, kind) in differences {
                     self.policy_sync.resend(now.mono, (&namespace, kind), &from, &self.core, &mut self.out);
                 }
             }
-            RECORDS_REQUEST_KEY => self.policy_sync.paged.handle_request(now.mono, &from, content, &self.core),
-            _ if key.starts_with(KAFKA_KEYS) => {
-                self.announcer.handle_record(&from, &key);
-                kafka::receive(from, &key, value.unwrap_or_default(), &mut self.router(now));
+            RegionMessage::Listeners { announcement } => {
+                self.listeners.receive(from, &announcement, &mut self.core, &mut self.out);
             }
-            _ => {
-                if let Some(namespace) = confirm_by_record(&key, value.as_deref(), &mut self.core) {
-                    self.apply_primary(now, &namespace);
-                }
-                if !is_known_version(&from, &key, value.as_deref(), &self.core, &mut self.out) {
-                    self.policy_sync.receive_record(&from, key, value, &self.core, &mut self.out);
-                }
+            RegionMessage::QuotaUsage { node, report } => {
+                let mut reports = UsageReports::new(&self.core, &mut self.limits, &mut self.sessions.usage);
+                reports.handle_from_region(now, &from, node, &report);
             }
+            RegionMessage::UsersRequest { tenant } => {
+                self.policy_sync.paged.start(now.mono, RecordSet::Users(&tenant), &from, &self.core);
+            }
+            RegionMessage::AclsRequest { namespace } => {
+                self.policy_sync.paged.start(now.mono, RecordSet::Acls(&namespace), &from, &self.core);
+            }
+            RegionMessage::KafkaNodes { announcement } => {
+                self.announcer.receive(now.mono, from, &announcement, &mut self.core, &mut self.out);
+            }
+            RegionMessage::NoKafkaPort => kafka::record_no_port(from, &mut self.core),
+            RegionMessage::KafkaGroups { namespace, frame } => {
+                kafka::pass_to_coordinator(&from, &namespace, frame, &mut self.router(now));
+            }
+            RegionMessage::UnknownKafka(_) => (),
         }
     }
 

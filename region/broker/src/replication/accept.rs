@@ -7,52 +7,62 @@
 use crate::replication::policy_sync;
 use crate::router::TopicRouter;
 use crate::topics::Topics;
-use api::io::BrokerEffect;
 use base::{RegionId, RegionName, TopicName};
 use context::BrokerContext;
-use link::link_number;
+use link::reason;
 use membership::Owner;
 use parity::Divergence;
 use std::collections::BTreeMap;
 use topic::call::TopicCall;
 use topic::log::replay::CreateTopic;
-use topic::replication::links::replicas::{CONFLICT, NO_OWNER, NOT_REPLICATED};
-use wire::region::RegionFrame;
+use topic::replication::links::send;
+use wire::region::{RegionFrame, StatedGeneration};
+
+/// The fields of an `Open` or `OpenBackfill` frame.
+pub(crate) struct OpenRequest {
+    pub link: u64,
+    pub topic: TopicName,
+    /// For a backfill, the third region whose entries are sent.
+    pub origin: Option<RegionId>,
+    pub generation: StatedGeneration,
+}
 
 /// Handles a remote region's request to replicate a topic here. If replication is allowed, the topic decides.
-pub(crate) fn open_link(
-    from: RegionName,
-    link: u64,
-    origin: Option<RegionId>,
-    (topic, generation): (&TopicName, u64),
-    router: &mut TopicRouter<'_>,
-) {
-    let own = router.core.stated_generation(topic);
-    if (generation != own && router.core.shares_generations(topic, &from)) || own == u64::MAX {
-        policy_sync::send_generation(topic, &from, router.core, router.out); // I2
+pub(crate) fn open_link(from: RegionName, request: OpenRequest, router: &mut TopicRouter<'_>) {
+    let OpenRequest { link, topic, origin, generation } = request;
+
+    // I2
+    let own = router.core.stated_generation(&topic);
+    let differs = generation != own && router.core.shares_generations(&topic, &from);
+    if differs || own == StatedGeneration::Deleting {
+        // The sender may be the region that has missed the deletion.
+        policy_sync::send_generation(&topic, &from, router.core, router.out);
         let reason = format!("{topic} was deleted in one of the two regions, and the other has not followed yet");
-        let frame = RegionFrame::Refused { link, retry: true, reason };
-        return router.out.effect(BrokerEffect::Region { to: from, group: link_number(link), frame });
+        return send(router.out, &from, RegionFrame::Refused { link, retry: true, reason });
     }
-    let is_absent = !router.topics.has(topic) && partitioning_conflict(topic, &from, router.core).is_none();
-    if let Some(reason) = router.core.deletion_reason(topic).filter(|_| is_absent) {
-        let frame = RegionFrame::Refused { link, retry: false, reason };
-        return router.out.effect(BrokerEffect::Region { to: from, group: link_number(link), frame });
+
+    // After a final refusal the sender stops retaining entries. In a conflict it must keep them, even if the name was once deleted.
+    let is_absent = !router.topics.has(&topic) && partitioning_conflict(&topic, &from, router.core).is_none();
+    if is_absent && let Some(reason) = router.core.deletion_reason(&topic) {
+        return send(router.out, &from, RegionFrame::Refused { link, retry: false, reason });
     }
-    let reason = match creation_rule(topic, &from, router.topics, router.core) {
-        Ok(_) if router.core.owner_of(topic) == Owner::Unowned => {
-            // The sender retries and then reaches the owner assigned here.
-            let bundle = router.core.bundle_of(topic);
-            let assigned =
-                bundle.is_some_and(|bundle| router.with_bundles(|bundles, env| bundles.assign(&bundle, env)));
-            let found = if assigned { "is being found" } else { "cannot be found: no node takes topics" };
-            format!("{NO_OWNER} {topic} {found}")
-        }
-        Ok(create) => return router.call(topic, create, TopicCall::LinkOpen { from, link, origin }),
-        Err(reason) => reason,
+
+    let create = match creation_rule(&topic, &from, router.topics, router.core) {
+        Ok(create) => create,
+        Err(reason) => return send(router.out, &from, RegionFrame::Refused { link, retry: true, reason }),
     };
-    let frame = RegionFrame::Refused { link, retry: true, reason };
-    router.out.effect(BrokerEffect::Region { to: from, group: link_number(link), frame });
+
+    if router.core.owner_of(&topic) == Owner::Unowned {
+        // The sender retries and then reaches the owner assigned here.
+        let is_assigned = match router.core.bundle_of(&topic) {
+            Some(bundle) => router.with_bundles(|bundles, env| bundles.assign(&bundle, env)),
+            None => false,
+        };
+        let reason = reason::no_owner(&topic, is_assigned);
+        return send(router.out, &from, RegionFrame::Refused { link, retry: true, reason });
+    }
+
+    router.call(&topic, create, TopicCall::LinkOpen { from, link, origin });
 }
 
 /// A remote region may create the topics of a namespace that replicates with it.
@@ -62,17 +72,12 @@ fn creation_rule(
     topics: &Topics,
     core: &BrokerContext,
 ) -> Result<CreateTopic, String> {
-    let policies = core.directory.effective(topic).filter(|p| p.replication_clusters.contains(from)); // I1
-    if policies.is_none() {
-        return Err(format!(
-            "namespace {} does not exist here or {NOT_REPLICATED} {from}, and neither does the topic: in region {}, add \
-             {from} with `meridian admin namespaces set-clusters`, or create the topic and use `topics set-replication-clusters`",
-            topic.namespace(),
-            core.options.region_name
-        ));
+    let policies = core.directory.effective(topic);
+    if !policies.is_some_and(|policies| policies.replication_clusters.contains(from)) {
+        return Err(reason::not_replicated(topic.namespace(), from, &core.options.region_name)); // I1
     }
     if let Some(conflict) = partitioning_conflict(topic, from, core) {
-        return Err(format!("{CONFLICT}{}", conflict.explain(topic)));
+        return Err(reason::conflict(&conflict.explain(topic)));
     }
     if core.directory.has_topic(topic) || topics.has(topic) {
         return Ok(CreateTopic::Never);

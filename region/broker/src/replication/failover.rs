@@ -17,7 +17,7 @@ mod standbys;
 mod transport;
 mod voting;
 
-pub(crate) use transport::{FAILOVER_KEY, Message};
+pub(crate) use transport::Message;
 
 use crate::replication::barriers::Barriers;
 use crate::replication::inventories::Inventories;
@@ -204,7 +204,7 @@ impl Failover {
         }
     }
 
-    /// Handles the value of a [`FAILOVER_KEY`] record.
+    /// Handles the content of a [`wire::region::RegionMessage::Failover`].
     pub(crate) fn receive_from_region(&mut self, from: RegionName, value: &[u8], env: &mut FailoverEnv<'_>) {
         self.transport.receive(from, value);
         self.deliver(env);

@@ -12,7 +12,6 @@
 mod selection;
 
 use base::{Mono, NamespaceName, Now, RegionName};
-use bytes::Bytes;
 use context::BrokerContext;
 use context::inventory::ANNOUNCE_INTERVAL;
 use context::outbox::Outbox;
@@ -21,9 +20,8 @@ use selection::{Reason, Selection};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::time::Duration;
+use wire::region::RegionMessage;
 
-/// The key of a record that is never stored. Older versions ignore it.
-pub const INVENTORY_KEY: &str = "inventory";
 /// Lets the records of a change or a connect arrive first.
 const FIRST_DELAY: Duration = Duration::from_secs(1);
 /// Namespaces that a step announces in one frame, those that it may pass over, and the pause between steps.
@@ -205,7 +203,9 @@ fn announce(now: Now, page: &[(&NamespaceName, Reason)], core: &BrokerContext, o
         }
     }
     for (to, (namespaces, requests)) in by_region {
-        let value = serde_json::to_vec(&Announcement { region: core.region_inventory(now), namespaces, requests });
-        out.send_record(to.clone(), INVENTORY_KEY.to_owned(), 0, core.options.region, value.ok().map(Bytes::from));
+        let announcement = Announcement { region: core.region_inventory(now), namespaces, requests };
+        // Names and numbers always serialise.
+        let announcement = serde_json::to_vec(&announcement).unwrap_or_default().into();
+        out.send_message(to.clone(), core.options.region, RegionMessage::Inventory { announcement });
     }
 }

@@ -1,13 +1,13 @@
 //! What regions exchange for Kafka clients: the addresses and bundles of their nodes, and the frames of their group coordinators.
 //!
-//! Both travel as records that are never stored and that reach every node. Older versions ignore their keys.
+//! Both are [`RegionMessage`]s that reach every node.
 //!
 //! **Tests**  `topic_tests/kafka_regions.rs`, `chaos/live/python/kafka/regions.py`.
 
 use crate::router::TopicRouter;
 use api::group::coordinator_topic;
 use api::io::ConnId;
-use api::nodes::{BundleOwners, KAFKA_GROUPS_KEY, KAFKA_NODES_KEY, NodeAddresses, RegionNodes};
+use api::nodes::{BundleOwners, NodeAddresses, RegionNodes};
 use base::{Mono, NamespaceName, RegionName};
 use bytes::Bytes;
 use context::BrokerContext;
@@ -18,13 +18,12 @@ use std::time::Duration;
 use topic::call::TopicCall;
 use topic::group_host::peer_regions;
 use topic::log::replay::CreateTopic;
+use wire::region::RegionMessage;
 
-/// A region without a Kafka port responds to each announcement with this record, so that a switchover need not wait for it.
-const NO_PORT_KEY: &str = "kafka/no-port";
 const ANNOUNCE_INTERVAL: Duration = Duration::from_secs(1);
 /// A connected region that misses this many announcements was rolled back, or has closed its Kafka port.
 const MISSED_MAX: u32 = 30;
-/// The same for a region of an older version, which has sent neither record since this node started. A stalled connection times
+/// The same for a region of an older version, which has sent neither message since this node started. A stalled connection times
 /// out sooner.
 const FIRST_MISSED_MAX: u32 = 12;
 /// The bundles in an announcement. A standby region guesses the owners of any others.
@@ -47,11 +46,30 @@ impl NodeAnnouncer {
         self.due = core.options.has_kafka_port().then_some(now);
     }
 
-    /// Called with the key of each record for [`receive`].
-    pub(crate) fn handle_record(&mut self, from: &RegionName, key: &str) {
-        if key == KAFKA_NODES_KEY {
-            self.missed.remove(from);
+    /// Keeps another region's announcement.
+    pub(crate) fn receive(
+        &mut self,
+        now: Mono,
+        from: RegionName,
+        announcement: &[u8],
+        core: &mut BrokerContext,
+        out: &mut Outbox,
+    ) {
+        self.missed.remove(&from);
+        let Ok(mut region) = serde_json::from_slice::<RegionNodes>(announcement) else { return };
+        if region.is_host_detected {
+            for node in &mut region.nodes {
+                for address in [&mut node.kafka, &mut node.kafka_tls].into_iter().flatten() {
+                    use_registered_host(address, &from, core);
+                }
+            }
         }
+        if core.is_gateway && !core.options.has_kafka_port() {
+            out.send_message(from.clone(), core.options.region, RegionMessage::NoKafkaPort);
+        }
+        region.received_at = now;
+        core.regions_without_kafka.remove(&from);
+        core.kafka_regions.insert(from, region);
     }
 
     fn expire(&mut self, core: &mut BrokerContext) {
@@ -84,10 +102,11 @@ impl NodeAnnouncer {
             owners: owners(core),
             received_at: now,
         };
-        let writer = core.options.region;
-        let value = serde_json::to_vec(&announcement).ok().map(Bytes::from);
+        // Names and numbers always serialise.
+        let announcement = Bytes::from(serde_json::to_vec(&announcement).unwrap_or_default());
         for to in core.regions_up.iter().cloned() {
-            out.send_record(to, KAFKA_NODES_KEY.to_owned(), 0, writer, value.clone());
+            let message = RegionMessage::KafkaNodes { announcement: announcement.clone() };
+            out.send_message(to, core.options.region, message);
         }
     }
 }
@@ -103,25 +122,10 @@ fn owners(core: &BrokerContext) -> BTreeMap<String, BundleOwners> {
     owners
 }
 
-pub(crate) fn receive(from: RegionName, key: &str, value: Bytes, router: &mut TopicRouter<'_>) {
-    if let Some(Ok(namespace)) = key.strip_prefix(KAFKA_GROUPS_KEY).map(NamespaceName::parse) {
-        pass_to_coordinator(&from, &namespace, value, router);
-    } else if key == NO_PORT_KEY && !router.core.kafka_regions.contains_key(&from) {
-        router.core.regions_without_kafka.insert(from);
-    } else if key == KAFKA_NODES_KEY
-        && let Ok(mut region) = serde_json::from_slice::<RegionNodes>(&value)
-    {
-        if region.is_host_detected {
-            let addresses = region.nodes.iter_mut().flat_map(|node| [&mut node.kafka, &mut node.kafka_tls]);
-            addresses.flatten().for_each(|address| use_registered_host(address, &from, router.core));
-        }
-        if router.core.is_gateway && !router.core.options.has_kafka_port() {
-            let writer = router.core.options.region;
-            router.out.send_record(from.clone(), NO_PORT_KEY.to_owned(), 0, writer, None);
-        }
-        region.received_at = router.now.mono;
-        router.core.regions_without_kafka.remove(&from);
-        router.core.kafka_regions.insert(from, region);
+/// A region with a recent announcement keeps counting as one that serves Kafka, until that expires.
+pub(crate) fn record_no_port(from: RegionName, core: &mut BrokerContext) {
+    if !core.kafka_regions.contains_key(&from) {
+        core.regions_without_kafka.insert(from);
     }
 }
 
@@ -134,7 +138,12 @@ pub(super) fn use_registered_host(address: &mut String, region: &RegionName, cor
 }
 
 /// Every node but the coordinator's drops the frame.
-fn pass_to_coordinator(from: &RegionName, namespace: &NamespaceName, frame: Bytes, router: &mut TopicRouter<'_>) {
+pub(crate) fn pass_to_coordinator(
+    from: &RegionName,
+    namespace: &NamespaceName,
+    frame: Bytes,
+    router: &mut TopicRouter<'_>,
+) {
     let from = router.core.region_number(from).filter(|from| peer_regions(namespace, router.core).contains(from));
     let Some((from, topic)) = from.zip(coordinator_topic(namespace)) else { return };
     if router.core.owner_of(&topic) == Owner::Unowned {

@@ -12,9 +12,8 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
+use wire::region::RegionMessage;
 
-/// The key of a record that is never stored, and reaches every node. Older versions ignore it.
-pub const LISTENERS_KEY: &str = "listeners";
 const ANNOUNCE_INTERVAL: Duration = Duration::from_secs(1);
 /// A connected region that misses this many announcements no longer has listeners.
 const MISSED_MAX: u32 = 10;
@@ -55,9 +54,11 @@ impl ListenerAnnouncer {
         if core.is_gateway && !core.listeners.own.is_empty() {
             let announcement =
                 Announcement { listeners: core.listeners.own.clone(), is_host_detected: core.keep_client_address };
-            let value = serde_json::to_vec(&announcement).ok().map(Bytes::from);
+            // Names always serialise.
+            let announcement = Bytes::from(serde_json::to_vec(&announcement).unwrap_or_default());
             for to in core.regions_up.iter().cloned() {
-                out.send_record(to, LISTENERS_KEY.to_owned(), 0, core.options.region, value.clone());
+                let message = RegionMessage::Listeners { announcement: announcement.clone() };
+                out.send_message(to, core.options.region, message);
             }
         }
     }

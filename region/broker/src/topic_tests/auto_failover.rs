@@ -12,7 +12,7 @@ use context::primary::Routing;
 use std::time::Duration;
 use tenancy::{AutoFailover, ClusterData, FailoverSettings, GeoDurability, PrimaryRecord, Standby, keys};
 use wire::pulsar::{CommandLookupTopic, TxnAction};
-use wire::region::RegionFrame;
+use wire::region::{RegionFrame, RegionMessage};
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 const STEP: Duration = Duration::from_millis(20);
@@ -99,9 +99,7 @@ impl Voters {
             for from in 0..self.brokers.len() {
                 for (to, frame) in std::mem::take(&mut self.brokers[from].sent) {
                     let to = self.names.iter().position(|name| *name == to).unwrap();
-                    if let RegionFrame::Policy { key, value: Some(value), .. } = &frame {
-                        self.lease_bytes += if key == "failover" { value.len() } else { 0 };
-                    }
+                    self.lease_bytes += failover_message(&frame).map_or(0, str::len);
                     if !(self.drops)(from, to, &frame) {
                         self.brokers[to]
                             .handle(BrokerInput::Region(RegionEvent::Frame { from: self.names[from].clone(), frame }));
@@ -150,6 +148,11 @@ impl Voters {
     fn receipts(&mut self) -> usize {
         self.brokers[EAST].lines(1).iter().filter(|line| line.starts_with("receipt")).count()
     }
+}
+
+fn failover_message(frame: &RegionFrame) -> Option<&str> {
+    let RegionFrame::Message { message: RegionMessage::Failover { message }, .. } = frame else { return None };
+    std::str::from_utf8(message).ok()
 }
 
 #[test]
@@ -213,8 +216,7 @@ fn the_loss_of_one_link_of_the_witness_or_of_the_standby_stops_nothing() {
 #[test]
 fn a_standby_that_exceeds_the_largest_loss_is_not_elected_and_says_why() {
     let mut voters = Voters::new(2, Some(1), GeoDurability::Async);
-    voters.drops =
-        Box::new(|_, to, frame| to == WEST && !matches!(frame, RegionFrame::Policy { key, .. } if key == "failover"));
+    voters.drops = Box::new(|_, to, frame| to == WEST && failover_message(frame).is_none());
     assert_eq!((0..8).map(|_| voters.publish(TIMEOUT / 10)).sum::<usize>(), 8);
     assert_eq!(voters.standby(WEST, WEST), Some(Standby::Eligible), "the record has not reached it");
     voters.isolate(EAST);
@@ -339,7 +341,8 @@ fn a_standby_that_fails_the_check_is_not_elected() {
 fn a_primary_gets_the_grants_of_a_voter_back_after_a_failed_election() {
     let mut voters = Voters::new(2, None, GeoDurability::Async);
     // The witness gets west's pre-vote, but not its request for the vote.
-    let is_vote = |frame: &RegionFrame| matches!(frame, RegionFrame::Policy { value: Some(value), .. } if String::from_utf8_lossy(value).contains("\"is_pre_vote\":false"));
+    let is_vote =
+        |frame: &RegionFrame| failover_message(frame).is_some_and(|json| json.contains("\"is_pre_vote\":false"));
     voters.drops = Box::new(move |from, to, frame| from == EAST || to == EAST || is_vote(frame));
     voters.run(TIMEOUT + 40 * STEP);
     voters.drops = Box::new(move |from, _, frame| from == WEST && is_vote(frame));

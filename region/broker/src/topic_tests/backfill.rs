@@ -14,7 +14,7 @@ use tenancy::{ClusterData, keys};
 use wire::payload::build_body;
 use wire::pulsar::MessageMetadata;
 use wire::pulsar::command_subscribe::SubType;
-use wire::region::RegionFrame;
+use wire::region::{RegionFrame, RegionMessage, StatedGeneration};
 
 const WEST: RegionId = RegionId(2);
 const NORTH: RegionId = RegionId(3);
@@ -67,7 +67,9 @@ fn receive(broker: &mut TestBroker, from: &str, frame: RegionFrame) {
 /// Link frames sent to `north`.
 fn to_north(broker: &mut TestBroker) -> Vec<RegionFrame> {
     let sent = std::mem::take(&mut broker.sent).into_iter().filter(|(to, _)| *to == region("north"));
-    let is_control = |frame: &RegionFrame| matches!(frame, RegionFrame::AckSync { .. } | RegionFrame::Policy { .. });
+    let is_control = |frame: &RegionFrame| {
+        matches!(frame, RegionFrame::AckSync { .. } | RegionFrame::Policy { .. } | RegionFrame::Message { .. })
+    };
     sent.map(|(_, frame)| frame).filter(|frame| !is_control(frame)).collect()
 }
 
@@ -94,8 +96,16 @@ fn north_has(broker: &mut TestBroker, entries: u32) {
 /// `west` has sent four entries here; of those `north` has the first only.
 fn with_north_behind() -> TestBroker {
     let mut broker = fixture();
-    receive(&mut broker, "west", RegionFrame::Open { link: OF_WEST, topic: topic(), generation: 0 });
-    receive(&mut broker, "north", RegionFrame::Open { link: OF_NORTH, topic: topic(), generation: 0 });
+    receive(
+        &mut broker,
+        "west",
+        RegionFrame::Open { link: OF_WEST, topic: topic(), generation: StatedGeneration::FIRST },
+    );
+    receive(
+        &mut broker,
+        "north",
+        RegionFrame::Open { link: OF_NORTH, topic: topic(), generation: StatedGeneration::FIRST },
+    );
     entries(&mut broker, "west", OF_WEST, 0..4);
     north_has(&mut broker, 1);
     broker.advance(Duration::from_secs(1));
@@ -161,8 +171,16 @@ fn move_to_east(mut broker: TestBroker, protected: bool) -> TestBroker {
     let writer = Some(region("east"));
     let record = tenancy::PrimaryRecord { step: 1, home, writer, protected, ..Default::default() };
     broker.put(keys::primary_key(topic().namespace()), &record);
-    receive(&mut broker, "west", RegionFrame::Open { link: OF_WEST, topic: topic(), generation: 0 });
-    receive(&mut broker, "north", RegionFrame::Open { link: OF_NORTH, topic: topic(), generation: 0 });
+    receive(
+        &mut broker,
+        "west",
+        RegionFrame::Open { link: OF_WEST, topic: topic(), generation: StatedGeneration::FIRST },
+    );
+    receive(
+        &mut broker,
+        "north",
+        RegionFrame::Open { link: OF_NORTH, topic: topic(), generation: StatedGeneration::FIRST },
+    );
     broker.advance(Duration::from_millis(100));
     entries(&mut broker, "west", OF_WEST, 0..2);
     broker.publish(1, 0, "after the move");
@@ -194,8 +212,8 @@ fn without_protection_only_a_namespace_that_uses_kafka_waits_for_the_entries_of_
         let mut broker = fixture_with(BrokerOptions { kafka_address: Some("broker-1:9092".to_owned()), ..options() });
         if uses_kafka {
             // Any frame for the coordinator creates its topic.
-            let key = format!("{}{}", api::nodes::KAFKA_GROUPS_KEY, topic().namespace());
-            receive(&mut broker, "west", RegionFrame::Policy { key, version: 0, writer: WEST, value: Some("".into()) });
+            let message = RegionMessage::KafkaGroups { namespace: topic().namespace().clone(), frame: "".into() };
+            receive(&mut broker, "west", RegionFrame::Message { sender: WEST, message });
         }
         let mut broker = move_to_east(broker, false);
         north_has(&mut broker, 1);
@@ -247,18 +265,26 @@ fn a_replaced_replica_gets_the_entries_of_a_lost_region_again() {
 #[test]
 fn entries_are_accepted_from_a_backfill_and_then_from_the_returning_origin() {
     let mut broker = fixture();
-    receive(&mut broker, "west", RegionFrame::Open { link: OF_WEST, topic: topic(), generation: 0 });
+    receive(
+        &mut broker,
+        "west",
+        RegionFrame::Open { link: OF_WEST, topic: topic(), generation: StatedGeneration::FIRST },
+    );
     entries(&mut broker, "west", OF_WEST, 0..1);
     down(&mut broker);
     receive(
         &mut broker,
         "north",
-        RegionFrame::OpenBackfill { link: OF_NORTH, topic: topic(), origin: WEST, generation: 0 },
+        RegionFrame::OpenBackfill { link: OF_NORTH, topic: topic(), origin: WEST, generation: StatedGeneration::FIRST },
     );
     entries(&mut broker, "north", OF_NORTH, 0..3);
     broker.handle(BrokerInput::Region(RegionEvent::Up { region: region("west") }));
     broker.sent.clear();
-    receive(&mut broker, "west", RegionFrame::Open { link: OF_WEST + 1, topic: topic(), generation: 0 });
+    receive(
+        &mut broker,
+        "west",
+        RegionFrame::Open { link: OF_WEST + 1, topic: topic(), generation: StatedGeneration::FIRST },
+    );
     let opened = |(_, frame): &(RegionName, RegionFrame)| match frame {
         RegionFrame::Opened { watermark, .. } => *watermark,
         _ => None,
@@ -279,7 +305,11 @@ fn a_topic_that_cannot_be_opened_is_not_taken_for_deleted_by_another_region() {
     broker.topic_op(TopicOp::Unload);
     broker.put(keys::managed_ledger_key(&topic()), &"damaged");
     to_north(&mut broker);
-    receive(&mut broker, "north", RegionFrame::Open { link: OF_NORTH, topic: topic(), generation: 0 });
+    receive(
+        &mut broker,
+        "north",
+        RegionFrame::Open { link: OF_NORTH, topic: topic(), generation: StatedGeneration::FIRST },
+    );
     let answers = to_north(&mut broker);
     let [RegionFrame::Refused { retry, reason, .. }] = &answers[..] else { panic!("{answers:?}") };
     assert!(*retry && reason.contains("cannot be opened"), "it keeps its messages and asks again: {reason}");

@@ -15,7 +15,7 @@ use entry::{EntryFormat, plain};
 use wire::bookie::BookieRequest;
 use wire::pulsar::command_subscribe::SubType;
 use wire::pulsar::{CommandSend, CommandSubscribe, KeyValue};
-use wire::region::RegionFrame;
+use wire::region::{RegionFrame, StatedGeneration};
 
 fn body(sequence_id: u64, value: &str) -> Bytes {
     let header = Header { producer: "p", sequence_id, publish_time_ms: 1 };
@@ -92,7 +92,10 @@ fn a_region_neither_announces_nor_stores_a_format_that_is_not_enabled() {
     let mut broker = fixture();
     let link = 5 << 24 | 1;
     to_west(&mut broker);
-    from_west(&mut broker, RegionFrame::Open { link, topic: TopicName::parse(TOPIC).unwrap(), generation: 0 });
+    from_west(
+        &mut broker,
+        RegionFrame::Open { link, topic: TopicName::parse(TOPIC).unwrap(), generation: StatedGeneration::FIRST },
+    );
     let data = EntryData::new(vec![1, EntryFormat::Plain.number()].into(), body(0, "x"));
     let previous = Position::EARLIEST;
     let position = Position::new(LedgerId(9), 0);

@@ -11,7 +11,7 @@ use wire::bookie::BookieRequest;
 use wire::payload::build_body;
 use wire::pulsar::MessageMetadata;
 use wire::pulsar::command_subscribe::SubType;
-use wire::region::RegionFrame;
+use wire::region::{RegionFrame, StatedGeneration};
 
 /// The other region's number for its link.
 const LINK: u64 = 5 << 24 | 1;
@@ -22,7 +22,7 @@ fn at(entry: i64) -> Position {
 }
 
 fn open(topic: &str) -> RegionFrame {
-    RegionFrame::Open { link: LINK, topic: TopicName::parse(topic).unwrap(), generation: 0 }
+    RegionFrame::Open { link: LINK, topic: TopicName::parse(topic).unwrap(), generation: StatedGeneration::FIRST }
 }
 
 /// Opens the link and returns this region's watermark.

@@ -16,29 +16,28 @@ use api::group::{
 };
 use api::io::{BrokerInput, ClientInput, ConnId, RegionEvent};
 use api::leader_epoch::LeaderEpochs;
-use api::nodes::{KAFKA_GROUPS_KEY, KAFKA_NODES_KEY};
 use api::offsets::OffsetQuery;
 use api::request::{ClientRequest, Credentials};
 use base::RegionId;
 use context::BrokerOptions;
 use std::time::Duration;
 use tenancy::PrimaryTransition;
-use wire::region::RegionFrame;
+use wire::region::{RegionFrame, RegionMessage};
 
 fn with_kafka_ports() -> Regions {
     Regions::with_options(&BrokerOptions { kafka_address: Some("broker-1:9092".to_owned()), ..options() })
 }
 
-fn receive(regions: &mut Regions, at: usize, key: String, value: &'static str) {
-    let writer = regions.brokers[1 - at].broker.core().options.region;
-    let frame = RegionFrame::Policy { key, version: 0, writer, value: Some(value.into()) };
+fn receive(regions: &mut Regions, at: usize, message: RegionMessage) {
+    let sender = regions.brokers[1 - at].broker.core().options.region;
+    let frame = RegionFrame::Message { sender, message };
     regions.brokers[at].handle(BrokerInput::Region(RegionEvent::Frame { from: region(1 - at), frame }));
     regions.settle();
 }
 
 /// Any frame for the coordinator creates its topic.
 fn create_coordinator(regions: &mut Regions, at: usize) {
-    receive(regions, at, format!("{KAFKA_GROUPS_KEY}{}", namespace()), "");
+    receive(regions, at, RegionMessage::KafkaGroups { namespace: namespace(), frame: "".into() });
 }
 
 fn commit(broker: &mut TestBroker) {
@@ -96,7 +95,8 @@ fn origin_offsets_are_tracked_only_in_a_namespace_that_uses_kafka() {
 fn a_switchover_from_a_region_without_a_kafka_port_does_not_wait_for_groups() {
     let mut regions = regions();
     set_primary(&mut regions, EAST, EAST);
-    receive(&mut regions, EAST, KAFKA_NODES_KEY.to_owned(), r#"{"nodes":[],"is_host_detected":false}"#);
+    let announcement = r#"{"nodes":[],"is_host_detected":false}"#.into();
+    receive(&mut regions, EAST, RegionMessage::KafkaNodes { announcement });
     commit(&mut regions.brokers[EAST]);
     start_switchover(&mut regions);
     regions.settle();

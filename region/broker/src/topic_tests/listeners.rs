@@ -10,7 +10,7 @@ use base::RegionId;
 use context::BrokerOptions;
 use tenancy::{ClusterData, keys};
 use wire::pulsar::{CommandConnect, CommandLookupTopic};
-use wire::region::RegionFrame;
+use wire::region::{RegionFrame, RegionMessage};
 
 fn with_listener() -> BrokerOptions {
     let addresses = [("broker-1:6650".to_owned(), "edge:16650".to_owned())].into();
@@ -54,7 +54,7 @@ fn a_lookup_gets_the_listener_that_it_names_or_else_that_of_its_port() {
 #[test]
 fn a_client_of_a_listener_is_sent_to_the_same_listener_of_the_primary_while_that_has_one() {
     let mut regions = Regions::with_options(&with_listener());
-    regions.drops = |frame| matches!(frame, RegionFrame::Policy { key, .. } if key == "listeners");
+    regions.drops = |frame| matches!(frame, RegionFrame::Message { message: RegionMessage::Listeners { .. }, .. });
     let number = Some(RegionId(1));
     let broker_service_url = Some("pulsar://east:6650".to_owned());
     let registered = ClusterData { number, broker_service_url, ..ClusterData::default() };
@@ -82,7 +82,7 @@ fn a_listener_that_only_another_region_has_stands_for_the_ordinary_addresses() {
 /// From east, which has detected its host.
 fn announce(west: &mut TestBroker, name: &str, address: &str) {
     let value = serde_json::json!({ "listeners": { name: { "pod:6650": address } }, "is_host_detected": true });
-    let value = Some(value.to_string().into());
-    let frame = RegionFrame::Policy { key: "listeners".to_owned(), version: 0, writer: RegionId(1), value };
+    let message = RegionMessage::Listeners { announcement: value.to_string().into() };
+    let frame = RegionFrame::Message { sender: RegionId(1), message };
     west.handle(BrokerInput::Region(RegionEvent::Frame { from: region(EAST), frame }));
 }

@@ -14,6 +14,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use tenancy::{PartitionedRecord, PrimaryRecord, PrimaryTransition, Retention, Revocation, RevocationTarget};
 use tenancy::{TenantInfo, TenantMirror, keys};
 use wire::pulsar::command_subscribe::SubType;
+use wire::region::{RegionFrame, RegionMessage};
 
 fn topic() -> TopicName {
     TopicName::parse(TOPIC).unwrap()
@@ -394,8 +395,9 @@ fn of_many_namespaces_a_round_announces_the_changed_ones_and_a_part_of_the_other
     }
     run(&mut regions, 30);
     regions.drops = |frame| {
-        if let wire::region::RegionFrame::Policy { value: Some(value), .. } = frame {
-            ANNOUNCED.fetch_add(String::from_utf8_lossy(value).matches("isProtected").count(), Ordering::Relaxed);
+        if let RegionFrame::Message { message: RegionMessage::Inventory { announcement }, .. } = frame {
+            ANNOUNCED
+                .fetch_add(String::from_utf8_lossy(announcement).matches("isProtected").count(), Ordering::Relaxed);
         }
         false
     };

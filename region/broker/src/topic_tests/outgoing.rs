@@ -9,12 +9,14 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 use tenancy::{DispatchRate, Policies, TenantInfo, keys};
 use wire::pulsar::MessageMetadata;
-use wire::region::RegionFrame;
+use wire::region::{RegionFrame, StatedGeneration};
 
 /// Accepts the link's open request and returns the link number.
 fn open(broker: &mut TestBroker, watermark: Option<Position>) -> u64 {
     let frames = to_west(broker);
-    let [RegionFrame::Open { link, topic, generation: 0 }] = &frames[..] else { panic!("{frames:?}") };
+    let [RegionFrame::Open { link, topic, generation: StatedGeneration::FIRST }] = &frames[..] else {
+        panic!("{frames:?}")
+    };
     assert_eq!(topic.to_string(), TOPIC);
     from_west(broker, RegionFrame::Opened { link: *link, incarnation: 42, watermark, credit_bytes: 1 << 20 });
     *link

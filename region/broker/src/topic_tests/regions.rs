@@ -46,7 +46,8 @@ pub(super) fn from_west(broker: &mut TestBroker, frame: RegionFrame) {
 pub(super) fn to_west(broker: &mut TestBroker) -> Vec<RegionFrame> {
     let sent = std::mem::take(&mut broker.sent).into_iter();
     let topics = sent.filter(|(to, frame)| {
-        *to == west() && !matches!(frame, RegionFrame::Policy { .. } | RegionFrame::AckSync { .. })
+        *to == west()
+            && !matches!(frame, RegionFrame::Policy { .. } | RegionFrame::Message { .. } | RegionFrame::AckSync { .. })
     });
     topics.map(|(_, frame)| frame).collect()
 }

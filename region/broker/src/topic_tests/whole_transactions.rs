@@ -13,7 +13,7 @@ use tenancy::{ClusterData, PrimaryTransition, keys};
 use wire::payload::build_body;
 use wire::pulsar::MessageMetadata;
 use wire::pulsar::command_subscribe::SubType;
-use wire::region::RegionFrame;
+use wire::region::{RegionFrame, StatedGeneration};
 use wire::stored::{EntryFormat, StoredHead};
 
 /// East's consumer on connection 2 has received two inputs. The results go to the same topic.
@@ -153,7 +153,12 @@ fn a_transaction_from_a_third_regions_backfill_follows_the_hidden_ones() {
         let from_north = |frame| BrokerInput::Region(RegionEvent::Frame { from: north.clone(), frame });
         let west = &mut regions.brokers[WEST];
         let topic = TopicName::parse(TOPIC).unwrap();
-        west.handle(from_north(RegionFrame::OpenBackfill { link, topic, origin: RegionId(1), generation: 0 }));
+        west.handle(from_north(RegionFrame::OpenBackfill {
+            link,
+            topic,
+            origin: RegionId(1),
+            generation: StatedGeneration::FIRST,
+        }));
         let watermark = west.sent.iter().find_map(|(_, frame)| match frame {
             RegionFrame::Opened { watermark, .. } => *watermark,
             _ => None,

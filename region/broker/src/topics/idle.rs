@@ -19,6 +19,7 @@ use api::client::Durability;
 use base::timers::Timers;
 use base::{FixedMap, Mono, OwnerId, Position, RegionName, SubscriptionName, earliest};
 use context::BrokerContext;
+use link::reason::CloseReason;
 use std::collections::BTreeSet;
 use std::time::Duration;
 use subscription::env::SubId;
@@ -29,8 +30,6 @@ use topic::{Topic, TopicEnv};
 const INACTIVE_DEFAULT: Duration = Duration::from_secs(60);
 /// How long other regions must have no link to a topic before it counts as unused there; their replica may be moving or loading.
 const UNLINKED_MIN: Duration = Duration::from_secs(120);
-/// The reason with which a region closes a link that it suspends.
-const SUSPENDED: &str = "the topic is inactive in this region";
 
 /// The inactivity state of one topic.
 #[derive(Debug, Default)]
@@ -126,8 +125,10 @@ impl IdleTracker {
         unused.used.extend(subscription.cloned());
     }
 
-    pub(crate) fn record_link_closed(&mut self, slot: OwnerId, from: &RegionName, reason: &str) {
-        if let Some(unused) = self.by_slot.get_mut(&slot).filter(|_| reason == SUSPENDED) {
+    pub(crate) fn record_link_closed(&mut self, slot: OwnerId, from: &RegionName, reason: CloseReason) {
+        if reason == CloseReason::Inactive
+            && let Some(unused) = self.by_slot.get_mut(&slot)
+        {
             unused.suspended_by.insert(from.clone());
         }
     }

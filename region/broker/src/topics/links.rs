@@ -7,6 +7,7 @@ use api::io::BrokerEffect;
 use base::{OwnerId, RegionName};
 use context::outbox::Outbox;
 use link::link_number;
+use link::reason::CloseReason;
 use std::collections::BTreeMap;
 use topic::TopicEnv;
 use topic::any::AnyTopic;
@@ -79,7 +80,7 @@ impl Topics {
             RegionFrame::Close { link, ref reason }
                 if let Some(slot) = self.links.receiving.remove(&(from.clone(), link_number(link))) =>
             {
-                self.idle.record_link_closed(slot, from, reason);
+                self.idle.record_link_closed(slot, from, CloseReason::decode(reason));
                 self.with(slot, env, |topic, _| topic.path.replication.links.handle_link_closed(from, link));
             }
             RegionFrame::Opened { link, .. }
@@ -110,6 +111,7 @@ impl Topics {
             }
             RegionFrame::Hello { .. }
             | RegionFrame::Policy { .. }
+            | RegionFrame::Message { .. }
             | RegionFrame::Open { .. }
             | RegionFrame::OpenBackfill { .. }
             | RegionFrame::EntryRef { .. }

@@ -1,7 +1,6 @@
 //! Usage reports for shared quotas: between the nodes of a region, and between regions for tenants that opt in.
 //!
-//! Each value is named `KIND/RESOURCE/NAME`. Between regions, reports travel as a record under [`USAGE_KEY`] that is
-//! never stored; versions that do not know the key ignore it.
+//! Each value is named `KIND/RESOURCE/NAME`. Between regions, a report is a [`RegionMessage::QuotaUsage`].
 //!
 //! **Invariants**
 //! - I1  a tenant's usage is exchanged with another region only if its record here shares its quotas with that region.
@@ -19,9 +18,8 @@ use context::remote_counts::COUNTED;
 use std::collections::BTreeMap;
 use tenancy::{PeerId, Thousandths};
 use wire::cluster::{QUOTAS_MAX, RateUsage};
+use wire::region::RegionMessage;
 
-/// The record's version field carries the reporting node's id.
-pub const USAGE_KEY: &str = "quota-use";
 const RATES: [&str; 2] = ["publish", "dispatch"];
 
 fn format_name(name: &PoolName, resource: &str) -> String {
@@ -87,8 +85,8 @@ impl<'a> UsageReports<'a> {
     }
 
     /// Handles a report from a node of another region.
-    pub(crate) fn handle_from_region(&mut self, now: Now, region: &RegionName, node: NodeId, record: &[u8]) {
-        for (name, used) in serde_json::from_slice::<Vec<(String, Thousandths)>>(record).unwrap_or_default() {
+    pub(crate) fn handle_from_region(&mut self, now: Now, region: &RegionName, node: NodeId, report: &[u8]) {
+        for (name, used) in serde_json::from_slice::<Vec<(String, Thousandths)>>(report).unwrap_or_default() {
             self.apply_usage(now, (Some(region.clone()), node), &name, used);
         }
     }
@@ -124,12 +122,12 @@ impl<'a> UsageReports<'a> {
                 by_region.entry(region.clone()).or_default().push((format_name(name, resource), *used));
             }
         }
-        let NodeId(version) = self.core.options.node;
-        let writer = self.core.options.region;
+        let options = &self.core.options;
         for (to, uses) in by_region {
             for some in uses.chunks(QUOTAS_MAX) {
-                let value = serde_json::to_vec(some).ok().map(Into::into);
-                out.send_record(to.clone(), USAGE_KEY.to_owned(), version, writer, value);
+                // Names and numbers always serialise.
+                let report = serde_json::to_vec(some).unwrap_or_default().into();
+                out.send_message(to.clone(), options.region, RegionMessage::QuotaUsage { node: options.node, report });
             }
         }
     }

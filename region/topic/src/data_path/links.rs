@@ -373,7 +373,7 @@ impl DataPath {
 
     pub fn suspend_links(&mut self, env: &mut TopicEnv<'_>) {
         for region in self.replication.links.out.keys().cloned().collect::<Vec<_>>() {
-            self.with_sender(&region, env, |sender, _, fx| sender.close("the topic is inactive in this region", fx));
+            self.with_sender(&region, env, |sender, _, fx| sender.close(link::reason::INACTIVE, fx));
             if let Some(link) = self.replication.links.out.get_mut(&region) {
                 link.sender = None;
                 link.reading = None;

@@ -3,7 +3,6 @@
 use super::Namespace;
 use crate::TopicEnv;
 use crate::replication::{STALL_REMEDY, STALL_TIME, stall_severity};
-use api::nodes::KAFKA_GROUPS_KEY;
 use base::TopicName;
 use base::{NamespaceName, RegionId, RegionName};
 use context::BrokerContext;
@@ -11,6 +10,7 @@ use context::outbox::Progress;
 use context::primary::Routing;
 use groups::{Coordinator, GroupReplication, Outgoing, RegionRole};
 use parity::{Obstacle, StateKind};
+use wire::region::RegionMessage;
 
 pub(super) fn role(namespace: &NamespaceName, core: &BrokerContext) -> RegionRole {
     let own = &core.options.region_name;
@@ -107,9 +107,8 @@ pub(super) fn exchange(
         let Some(to) = kafka_region(region, core).filter(|to| core.is_region_up(to)).cloned() else { continue };
         match outgoing {
             Outgoing::Frame(frame) => {
-                let key = format!("{KAFKA_GROUPS_KEY}{name}");
-                let writer = core.options.region;
-                env.out.send_record(to, key, 0, writer, Some(frame.into()));
+                let message = RegionMessage::KafkaGroups { namespace: name.clone(), frame: frame.into() };
+                env.out.send_message(to, core.options.region, message);
             }
             Outgoing::Barrier(ticket) => env.out.request_barrier(topic, &to, Progress::GroupOffsets, ticket),
         }

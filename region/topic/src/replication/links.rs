@@ -29,8 +29,7 @@ use crate::log::TopicLog;
 use crate::log::requests::{Requester, Ticket};
 use crate::replication::links::backfill::BackfillLinks;
 use crate::replication::links::declined::DeclinedRegions;
-use crate::replication::links::replicas::Replicas;
-use crate::replication::links::replicas::{CONFLICT, NOT_REPLICATED, Replica};
+use crate::replication::links::replicas::{Replica, Replicas};
 use api::io::BrokerEffect;
 use base::lazy_box::LazyBox;
 use base::{Effects, Mono, Now, Position, RegionId, RegionName, RequestId, earliest};
@@ -125,14 +124,16 @@ impl Links {
 
     /// Whether the region gets further entries only after an operator has acted.
     pub fn waits_for_operator(&self, region: &RegionName) -> bool {
-        let is_lasting = |reason: &str| reason.starts_with(CONFLICT) || reason.contains(NOT_REPLICATED);
-        matches!(self.replicas.get(region), Some(Replica::Rejected(reason)) if is_lasting(reason))
-            || self.out.get(region).map_or_else(
-                || self.declined.contains(region),
-                |link| {
-                    link.sender.as_ref().map_or(link.is_suspended, |sender| matches!(sender.phase(), LinkPhase::Halted))
-                },
-            )
+        if let Some(Replica::Rejected(reason)) = self.replicas.get(region)
+            && reason.needs_operator()
+        {
+            return true;
+        }
+        let Some(link) = self.out.get(region) else { return self.declined.contains(region) };
+        match &link.sender {
+            Some(sender) => sender.phase() == LinkPhase::Halted,
+            None => link.is_suspended,
+        }
     }
 
     /// Whether the region has the entries up to `last` that are meant for it.

@@ -5,7 +5,7 @@
 //! **Tests**  `region/broker/src/topic_tests/divergence.rs`.
 
 use crate::data_path::DataPath;
-use crate::replication::links::replicas::{CONFLICT, Replica, ReplicaState};
+use crate::replication::links::replicas::{Replica, ReplicaState};
 use crate::replication::links::values;
 use crate::stats::lags::lags;
 use api::client::Durability;
@@ -13,6 +13,7 @@ use base::{Now, Position, RegionName};
 use context::BrokerContext;
 use link::LinkPhase;
 use link::cursors::OriginLookup;
+use link::reason::RefusalReason;
 use parity::{Divergence, Lag, Obstacle, Severity, StateKind, TopicLink};
 use std::collections::BTreeMap;
 use tenancy::FunctionTopic;
@@ -99,7 +100,10 @@ fn find_divergence(link: &TopicLink, core: &BrokerContext, path: &DataPath) -> O
         return found(Divergence::Deleted { deleted: remote, kept: own }, needed);
     }
     let state = match path.replication.links.replicas.get(remote)? {
-        Replica::Rejected(reason) => return Some((reason.strip_prefix(CONFLICT)?.to_owned(), Lag::default())),
+        Replica::Rejected(RefusalReason::Conflict { explanation }) => {
+            return Some((explanation.clone(), Lag::default()));
+        }
+        Replica::Rejected(RefusalReason::NotReplicated | RefusalReason::NoOwner | RefusalReason::Other) => return None,
         Replica::Open { state, .. } => state,
     };
     let needed = of_predecessor(state, path);

@@ -8,7 +8,7 @@ use crate::link_id::frame_link;
 use crate::{LinkAlarm, LinkEffect};
 use base::Now;
 use entry::FormatSet;
-use wire::region::RegionFrame;
+use wire::region::{RegionFrame, StatedGeneration};
 
 impl LinkSender {
     pub(super) fn open(&mut self, now: Now, fx: &mut Fx) {
@@ -19,7 +19,7 @@ impl LinkSender {
         let link = frame_link(self.number, self.attempt);
         // The owner sets the generation when it sends the frame.
         let topic = self.topic.clone();
-        let generation = 0;
+        let generation = StatedGeneration::FIRST;
         fx.push(LinkEffect::Send(match self.origin {
             None => RegionFrame::Open { link, topic, generation },
             Some(origin) => RegionFrame::OpenBackfill { link, topic, origin, generation },

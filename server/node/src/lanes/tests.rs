@@ -13,7 +13,11 @@ fn west() -> RegionName {
 
 fn open(number: u64, attempt: u64) -> RegionFrame {
     let topic = TopicName::parse(&format!("acme/orders/t{number}")).unwrap();
-    RegionFrame::Open { link: number << ATTEMPT_BITS | attempt, topic, generation: 0 }
+    RegionFrame::Open {
+        link: number << ATTEMPT_BITS | attempt,
+        topic,
+        generation: wire::region::StatedGeneration::FIRST,
+    }
 }
 
 fn from_gateway(lanes: &mut Lanes, lane: Lane, frame: ClusterFrame) -> Vec<LaneEffect> {

@@ -7,9 +7,7 @@ use context::outbox::Outbox;
 use lease::{Election, Renewal, Renewed, Votes};
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
-
-/// The key of a record that is never stored. Older versions ignore it.
-pub(crate) const FAILOVER_KEY: &str = "failover";
+use wire::region::RegionMessage;
 
 /// For each namespace: a time on its primary's clock before which a standby has every message, in Unix milliseconds.
 pub(super) type CompleteUntil = Vec<(NamespaceName, u64)>;
@@ -69,7 +67,7 @@ impl Transport {
             if to == options.region_name {
                 self.incoming.push_back(message);
             } else if core.is_region_up(&to) {
-                out.send_record(to, FAILOVER_KEY.to_owned(), 0, options.region, Some(encode(&message)));
+                out.send_message(to, options.region, RegionMessage::Failover { message: encode(&message) });
             }
         }
         while let Some(message) = self.incoming.pop_front() {

@@ -19,6 +19,7 @@ use tenancy::{Directory, FieldVersion, FieldVersions, Generation, PrimaryRecord,
 pub(super) struct OfGeneration<T> {
     #[serde(flatten)]
     record: T,
+    /// An encoded [`wire::region::StatedGeneration`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub generation: Option<u64>,
 }
@@ -32,10 +33,7 @@ pub(super) struct SentGeneration {
 }
 
 fn of_generation(record: impl Serialize, topic: &TopicName, core: &BrokerContext) -> serde_json::Result<Vec<u8>> {
-    serde_json::to_vec(&OfGeneration {
-        record,
-        generation: Some(core.stated_generation(topic)).filter(|number| *number > 0),
-    })
+    serde_json::to_vec(&OfGeneration { record, generation: core.stated_generation(topic).encode() })
 }
 
 /// Resends the records written by a lost region: its last writes may not have reached all others.

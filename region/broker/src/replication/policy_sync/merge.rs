@@ -8,6 +8,7 @@ use base::{NamespaceName, RegionName, TenantName, TopicName};
 use context::{BrokerContext, primary};
 use parity::Divergence;
 use serde::Serialize;
+use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use tenancy::acl::{Acl, AclRecord};
 use tenancy::keys::Key;
@@ -16,6 +17,7 @@ use tenancy::{
     Generation, PartitionedRecord, PolicyRecord, Revocation, RevocationTarget, TenantInfo, TopicPolicyRecord,
     USER_TOMBSTONES_MAX, UserRecord,
 };
+use wire::region::StatedGeneration;
 
 /// The record to write; `None` when ours stays as it is.
 pub(super) type Merged = Result<Option<Vec<u8>>, String>;
@@ -46,13 +48,15 @@ impl Arrival {
         struct Any {}
         let (Key::Partitioned(topic) | Key::TopicPolicies(topic)) = key else { return Self::Current };
         let stated = serde_json::from_slice::<OfGeneration<Any>>(value).ok().and_then(|record| record.generation);
-        match (stated.unwrap_or(0), core.stated_generation(topic)) {
-            (u64::MAX, _) => Self::Late,
-            (_, u64::MAX) => Self::Early,
+        match (StatedGeneration::decode(stated), core.stated_generation(topic)) {
+            (StatedGeneration::Deleting, _) => Self::Late,
+            (_, StatedGeneration::Deleting) => Self::Early,
             _ if !core.shares_generations(topic, from) => Self::Current,
-            (theirs, ours) if theirs < ours => Self::Late,
-            (theirs, ours) if theirs > ours => Self::Early,
-            _ => Self::Current,
+            (StatedGeneration::Live(theirs), StatedGeneration::Live(ours)) => match theirs.cmp(&ours) {
+                Ordering::Less => Self::Late,
+                Ordering::Equal => Self::Current,
+                Ordering::Greater => Self::Early,
+            },
         }
     }
 }

@@ -9,14 +9,13 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 use tenancy::keys::{self, Key};
 use tenancy::lineage::Lineage;
+use wire::region::RegionMessage;
 
-/// The key of a record that is never stored: it asks for the [`RecordSet`] that its value names. Older versions ignore it.
-pub(crate) const RECORDS_REQUEST_KEY: &str = "users-request";
 const PAGE_RECORDS: usize = 100;
 const PAGE_INTERVAL: Duration = Duration::from_millis(20);
 
 #[derive(Clone, Copy)]
-pub(super) enum RecordSet<'a> {
+pub(crate) enum RecordSet<'a> {
     Users(&'a TenantName),
     Acls(&'a NamespaceName),
 }
@@ -56,17 +55,8 @@ pub(crate) struct PagedTransfers {
 }
 
 impl PagedTransfers {
-    pub(crate) fn handle_request(&mut self, now: Mono, from: &RegionName, value: &[u8], core: &BrokerContext) {
-        let name = String::from_utf8_lossy(value);
-        if let Ok(tenant) = TenantName::parse(&name) {
-            self.start(now, RecordSet::Users(&tenant), from, core);
-        } else if let Ok(namespace) = NamespaceName::parse(&name) {
-            self.start(now, RecordSet::Acls(&namespace), from, core);
-        }
-    }
-
     /// A running transfer starts again.
-    pub(super) fn start(&mut self, now: Mono, set: RecordSet<'_>, to: &RegionName, core: &BrokerContext) {
+    pub(crate) fn start(&mut self, now: Mono, set: RecordSet<'_>, to: &RegionName, core: &BrokerContext) {
         let transfer = (set.prefix(), to.clone());
         let has_records = core.versioned_keys_under(&transfer.0).next().is_some();
         if core.is_gateway
@@ -99,11 +89,11 @@ impl PagedTransfers {
             return;
         }
         self.start(now, set, with, core);
-        let name = match set {
-            RecordSet::Users(tenant) => tenant.to_string(),
-            RecordSet::Acls(namespace) => namespace.to_string(),
+        let request = match set {
+            RecordSet::Users(tenant) => RegionMessage::UsersRequest { tenant: tenant.clone() },
+            RecordSet::Acls(namespace) => RegionMessage::AclsRequest { namespace: namespace.clone() },
         };
-        out.send_record(with.clone(), RECORDS_REQUEST_KEY.to_owned(), 0, core.options.region, Some(name.into()));
+        out.send_message(with.clone(), core.options.region, request);
     }
 
     pub(crate) fn handle_tenant_change(

@@ -81,7 +81,7 @@ impl Links {
             return refuse(false, reason);
         }
         if !log.settings().replicates_with(from) {
-            let reason = format!("namespace {} does not replicate with region {from} here", log.name().namespace());
+            let reason = link::reason::no_longer_replicated(log.name().namespace(), from);
             return refuse(true, reason);
         }
         if log.must_reopen_to_replicate() {

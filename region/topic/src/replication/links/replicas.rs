@@ -17,16 +17,11 @@ use crate::replication::links::report_order::Ordered;
 use crate::replication::links::{Links, send};
 use base::{Position, RegionName, untouched};
 use context::outbox::{Outbox, TopicEvent};
+use link::reason::RefusalReason;
 use link::{LinkPhase, link_number};
 use serde::{Deserialize, Serialize};
 use wire::region::RegionFrame;
 
-/// Prefix of a rejection reason that lasts until an operator acts.
-pub const CONFLICT: &str = "conflict: ";
-/// Part of the reason of a refusal that lasts until an operator changes a policy.
-pub const NOT_REPLICATED: &str = "does not replicate with";
-/// Starts the reason of a refusal that ends when the topic has an owner.
-pub const NO_OWNER: &str = "an owner for topic";
 /// First byte of a `AckSyncReply` frame that carries a [`ReplicaState`]. Older versions ignore formats that they do not know.
 const STATE_FORMAT: u8 = 0x7f;
 
@@ -111,7 +106,7 @@ pub(crate) fn raise(floors: &mut Vec<Position>, others: &[Position]) {
 #[derive(Debug)]
 pub enum Replica {
     Open { link: u64, state: ReplicaState },
-    Rejected(String),
+    Rejected(RefusalReason),
 }
 
 /// The last response of each region. A list, because a topic has few regions and a node has many topics.
@@ -158,7 +153,7 @@ impl Links {
         let is_opening = |link: &u64| self.sender_phase(region, *link) == Some(LinkPhase::Opening);
         match frame {
             RegionFrame::Refused { link, reason, .. } if is_opening(link) => {
-                self.replicas.or_default().set(region, Replica::Rejected(reason.clone()));
+                self.replicas.or_default().set(region, Replica::Rejected(RefusalReason::decode(reason)));
             }
             RegionFrame::Opened { link, watermark, .. } if is_opening(link) => {
                 if !matches!(self.replicas.get(region), Some(Replica::Open { link: known, .. }) if known == link) {
@@ -213,7 +208,7 @@ impl Links {
     pub(crate) fn awaits_response(&self, region: &RegionName) -> bool {
         let is_unanswered = match self.replicas.get(region) {
             Some(Replica::Open { .. }) => false,
-            Some(Replica::Rejected(reason)) => reason.starts_with(NO_OWNER),
+            Some(Replica::Rejected(reason)) => *reason == RefusalReason::NoOwner,
             None => true,
         };
         is_unanswered && self.out.get(region).is_some_and(|link| !link.is_suspended)
