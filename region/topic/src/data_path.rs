@@ -11,6 +11,7 @@ use crate::replication::replicated::Attempt;
 use crate::replication::replicated::forward::handle_create_request;
 use crate::replication::replicated::redirects::{drain_end, redirect_consumers, redirect_urls};
 use crate::replication::replicated::sequence_query::handle_sequence_request;
+use crate::replication::sync_frames::SyncMessage;
 use crate::subscriptions::Subscriptions;
 use crate::subscriptions::creation::mark_unconfirmed;
 use api::client::Durability;
@@ -18,10 +19,9 @@ use api::event::{ClientEvent, Redirected};
 use api::properties::REPLICATED;
 use api::request::AckRequest;
 use base::{RegionName, SubscriptionName};
-use bytes::Bytes;
 use context::outbox::TopicEvent;
 use context::primary::Routing;
-use link::cursors::{AckSync, ControlFrame, is_position_frame};
+use link::cursors::AckSync;
 use std::collections::BTreeMap;
 use subscription::env::{Env, SubId};
 use subscription::{MoveReply, Subscription};
@@ -153,41 +153,40 @@ impl DataPath {
         }
     }
 
-    /// Handles a sync frame (acks, positions, id claims or control requests) on another region's link to this topic.
-    pub(crate) fn handle_sync(&mut self, from: &RegionName, link: u64, payload: &Bytes, env: &mut TopicEnv<'_>) {
+    /// Handles a sync frame on another region's link to this topic.
+    pub(crate) fn handle_sync(&mut self, from: &RegionName, link: u64, message: SyncMessage, env: &mut TopicEnv<'_>) {
         let Self { log, subs, replication, publishing } = self;
         if !log.is_ready() {
             return;
         }
-        let Some(receiver) =
-            replication.links.incoming_key(from, link).and_then(|key| replication.links.incoming.get_mut(&key))
-        else {
+        let key = replication.links.incoming_key(from, link);
+        let Some(receiver) = key.and_then(|key| replication.links.incoming.get_mut(&key)) else {
             return replication.links.reject_attempt(from, link, env);
         };
         receiver.mark_used();
-        if let Ok(announcement) = link::cursors::Announcement::decode(payload) {
-            return replication.replicated.handle_id_claim(from, link, announcement, log, subs, env);
-        }
-        match ControlFrame::decode(payload) {
-            Ok(ControlFrame::Create { request, subscription }) => {
-                return handle_create_request(from, link, request, subscription, log, subs, env);
+
+        match message {
+            SyncMessage::Acks(sync) => self.apply_ack_sync(from, link, sync, Attempt::First, env),
+            SyncMessage::Positions(positions) => {
+                replication.links.handle_remote_positions(from, link, positions, log, env);
+                self.resume_waiting_links(env);
             }
-            Ok(ControlFrame::GetSequence { request, producer }) => {
+            SyncMessage::IdClaim(announcement) => {
+                replication.replicated.handle_id_claim(from, link, announcement, log, subs, env);
+            }
+            SyncMessage::CreateSubscription { request, subscription } => {
+                handle_create_request(from, link, request, subscription, log, subs, env);
+            }
+            SyncMessage::GetSequence { request, producer } => {
                 let in_use = publishing.producers.has_name(&producer);
-                return handle_sequence_request(from, link, request, &producer, log, in_use, env);
+                handle_sequence_request(from, link, request, &producer, log, in_use, env);
             }
-            _ => (),
-        }
-        if is_position_frame(payload) {
-            replication.links.handle_remote_positions(from, link, payload, log, env);
-            return self.resume_waiting_links(env);
-        }
-        match AckSync::decode(payload) {
-            Ok(sync) => self.apply_ack_sync(from, link, sync, Attempt::First, env),
-            Err(error) => {
+            // Edits on an open link have gone to `delayed`.
+            SyncMessage::DelayEdits(_) | SyncMessage::Unknown => (),
+            SyncMessage::Unreadable(error) => {
                 let text = format!(
                     "acknowledgements from region {from} for a subscription of {} cannot be read: {error}",
-                    self.log.name()
+                    log.name()
                 );
                 env.out.alarm(text);
             }

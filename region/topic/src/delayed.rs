@@ -150,16 +150,8 @@ impl Delayed {
         active.polled = None;
     }
 
-    /// Handles a sync frame or its reply on a link with another region; false if it is not about delayed messages.
-    pub(crate) fn handle_sync(
-        &mut self,
-        from: &RegionName,
-        link: u64,
-        payload: &[u8],
-        path: &mut DataPath,
-        env: &mut TopicEnv<'_>,
-    ) -> bool {
-        let Some(frame) = EditFrame::decode(payload).filter(|_| path.log.is_ready()) else { return false };
+    /// Whether a frame of another region belongs to a link that is open.
+    pub(crate) fn accepts(from: &RegionName, link: u64, frame: &EditFrame, path: &DataPath) -> bool {
         let links = &path.replication.links;
         let is_open = match frame {
             EditFrame::Edits { .. } => links.incoming_key(from, link).is_some(),
@@ -167,12 +159,21 @@ impl Delayed {
                 links.out.get(from).and_then(|out| out.sender.as_ref()?.streaming_link()) == Some(link)
             }
         };
-        if is_open {
-            let active = self.activate(&mut path.log, env);
-            active.regions.handle_frame(from, link, frame, &mut active.store, path, env);
-            active.polled = None;
-        }
-        is_open
+        is_open && path.log.is_ready()
+    }
+
+    /// Handles a frame that [`Self::accepts`].
+    pub(crate) fn handle_edits(
+        &mut self,
+        from: &RegionName,
+        link: u64,
+        frame: EditFrame,
+        path: &mut DataPath,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let active = self.activate(&mut path.log, env);
+        active.regions.handle_frame(from, link, frame, &mut active.store, path, env);
+        active.polled = None;
     }
 }
 

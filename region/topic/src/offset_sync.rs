@@ -11,30 +11,18 @@ use crate::data_path::DataPath;
 use crate::log::{TopicLog, origin_offset};
 use crate::replication::links::replicas::Replica;
 use crate::replication::links::send;
+use crate::replication::sync_frames::OffsetReport;
 use api::leader_epoch::{self, LeaderEpochs};
 use base::lazy_box::LazyBox;
-use base::{Mono, Position, RegionId, RegionName};
+use base::{Mono, RegionId, RegionName};
 use context::BrokerContext;
 use context::primary::Routing;
-use link::cursors::OffsetLayout;
-use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 use std::time::Duration;
 use wire::region::RegionFrame;
 
-const MARKER: u8 = 0x70;
 const INTERVAL: Duration = Duration::from_secs(1);
 const SWITCHOVER_INTERVAL: Duration = Duration::from_millis(5);
-
-#[derive(Serialize, Deserialize)]
-struct Report<'a> {
-    layout: Cow<'a, OffsetLayout>,
-    /// The last entry that the reporting region has of the receiving one.
-    watermark: Option<Position>,
-    /// The end that its log has as the primary, even after a crash. Earlier versions leave it out.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    durable_end: Option<u64>,
-}
 
 /// Decides when to report.
 #[derive(Debug, Default)]
@@ -104,25 +92,21 @@ impl OffsetSync {
         for ((region, origin), receiver) in links.incoming.iter() {
             if env.core.region_number(region) == Some(*origin) {
                 let watermark = log.state().origins.durable(*origin);
-                let report = Report { layout: Cow::Borrowed(map.layout()), watermark, durable_end };
-                let payload = [vec![MARKER], serde_json::to_vec(&report).unwrap_or_default()].concat().into();
+                let report = OffsetReport { layout: Cow::Borrowed(map.layout()), watermark, durable_end };
+                let payload = report.encode().into();
                 send(env.out, region, RegionFrame::AckSyncReply { link: receiver.link(), payload });
             }
         }
     }
 
-    /// Returns false if the payload is no report.
     pub(crate) fn handle_report(
         &mut self,
         from: &RegionName,
         link: u64,
-        payload: &[u8],
+        report: OffsetReport<'_>,
         path: &mut DataPath,
         core: &BrokerContext,
-    ) -> bool {
-        let Some(Ok(report)) = payload.strip_prefix(&[MARKER]).map(serde_json::from_slice::<Report<'_>>) else {
-            return false;
-        };
+    ) {
         let log = &mut path.log;
         let links = &path.replication.links;
         let sent = links.out.get(from).and_then(|link| Some(link.sender.as_ref()?.resume()));
@@ -138,7 +122,6 @@ impl OffsetSync {
         ends.retain(|known| known.region != *from);
         ends.reserve_exact(1);
         ends.push(RemoteEnd { region: from.clone(), link, end: report.durable_end });
-        true
     }
 
     /// The offsets at the end of the log that the target of a switchover would use again after a crash.

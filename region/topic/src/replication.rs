@@ -2,6 +2,7 @@
 
 pub mod links;
 pub mod replicated;
+pub mod sync_frames;
 
 use crate::replication::links::Links;
 use crate::replication::replicated::ReplicatedSubs;

@@ -18,8 +18,8 @@ pub(crate) fn announcement(link: u64, formats: FormatSet) -> RegionFrame {
     RegionFrame::AckSyncReply { link, payload }
 }
 
-/// The formats that a frame announces, if it is an announcement. It is for the link's sender.
-pub fn announced_formats(frame: &RegionFrame) -> Option<FormatSet> {
-    let RegionFrame::AckSyncReply { payload, .. } = frame else { return None };
-    Some(payload.strip_prefix(&[MARKER])?.iter().copied().map(EntryFormat::from_number).collect())
+/// The formats in the payload of an `AckSyncReply` frame, if it is an announcement. That frame is for the link's sender.
+pub fn announced_formats(payload: &[u8]) -> Option<FormatSet> {
+    let numbers = payload.strip_prefix(&[MARKER])?;
+    Some(numbers.iter().copied().map(EntryFormat::from_number).collect())
 }

@@ -202,10 +202,10 @@ impl LinkSender {
             (RegionFrame::Rewind { link, watermark }, Phase::Streaming { .. }) if *link == current => {
                 self.handle_rewind(now, watermark.unwrap_or(Position::EARLIEST), fx);
             }
-            (RegionFrame::AckSyncReply { link, .. }, Phase::Opening { .. } | Phase::Streaming { .. })
+            (RegionFrame::AckSyncReply { link, payload }, Phase::Opening { .. } | Phase::Streaming { .. })
                 if *link == current =>
             {
-                self.remote_formats = crate::formats::announced_formats(frame).unwrap_or(self.remote_formats);
+                self.remote_formats = crate::formats::announced_formats(payload).unwrap_or(self.remote_formats);
                 if self.awaited_format.take_if(|format| self.remote_formats.contains(*format)).is_some() {
                     self.reader.seek(self.reader.after());
                 }

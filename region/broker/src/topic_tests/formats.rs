@@ -101,8 +101,10 @@ fn a_region_neither_announces_nor_stores_a_format_that_is_not_enabled() {
     let position = Position::new(LedgerId(9), 0);
     from_west(&mut broker, RegionFrame::Entry { link, previous, position, data });
     let frames: Vec<_> = to_west(&mut broker).into_iter().filter(|frame| frame.link() == Some(link)).collect();
-    let [RegionFrame::Opened { .. }, announcement] = &frames[..] else { panic!("{frames:?}") };
-    assert!(link::announced_formats(announcement).unwrap().iter().eq([EntryFormat::Pulsar, EntryFormat::Kafka]));
+    let [RegionFrame::Opened { .. }, RegionFrame::AckSyncReply { payload, .. }] = &frames[..] else {
+        panic!("{frames:?}")
+    };
+    assert!(link::announced_formats(payload).unwrap().iter().eq([EntryFormat::Pulsar, EntryFormat::Kafka]));
 }
 
 #[test]

@@ -3,7 +3,6 @@
 //! Entries and link control frames go to the topic registered for the link number; non-persistent messages name their topic.
 
 use crate::topics::{Topics, queue_cleanup};
-use api::io::BrokerEffect;
 use base::{OwnerId, RegionName};
 use context::outbox::Outbox;
 use link::link_number;
@@ -11,7 +10,8 @@ use link::reason::CloseReason;
 use std::collections::BTreeMap;
 use topic::TopicEnv;
 use topic::any::AnyTopic;
-use topic::replication::links::replicas::ReplicaState;
+use topic::replication::links::send;
+use topic::replication::sync_frames::{SubscriptionReply, SyncMessage, SyncReply};
 use wire::region::RegionFrame;
 
 /// Maps replication links to topics.
@@ -34,6 +34,16 @@ impl LinkRoutes {
         self.receiving.insert((from, link), slot);
     }
 
+    /// The topic that sends on this attempt of a link.
+    fn sender(&self, link: u64) -> Option<OwnerId> {
+        self.sending.get(&link_number(link)).copied()
+    }
+
+    /// The topic that receives on this attempt of a link.
+    fn receiver(&self, from: &RegionName, link: u64) -> Option<OwnerId> {
+        self.receiving.get(&(from.clone(), link_number(link))).copied()
+    }
+
     /// Removes the routes of all links from a region that disconnected.
     pub(crate) fn forget_region(&mut self, region: &RegionName) {
         self.receiving.retain(|(from, _), _| from != region);
@@ -51,52 +61,33 @@ impl Topics {
     pub(crate) fn handle_link_frame(&mut self, from: &RegionName, frame: RegionFrame, env: &mut TopicEnv<'_>) {
         match frame {
             RegionFrame::Entry { link, previous, position, data } => {
-                if let Some(slot) = self.links.receiving.get(&(from.clone(), link_number(link))).copied() {
-                    self.with(slot, env, |topic, env| {
-                        topic.handle_link_entry(from, link, previous, position, data, env);
-                    });
-                } else {
-                    reject_unknown_link(from, link, env.out);
-                }
+                let Some(slot) = self.links.receiver(from, link) else {
+                    return reject_unknown_link(from, link, env.out);
+                };
+                self.with(slot, env, |topic, env| topic.handle_link_entry(from, link, previous, position, data, env));
             }
             RegionFrame::AckSync { link, payload } => {
-                if let Some(slot) = self.links.receiving.get(&(from.clone(), link_number(link))).copied() {
-                    self.with(slot, env, |topic, env| topic.handle_sync(from, link, &payload, env));
-                } else {
-                    reject_unknown_link(from, link, env.out);
-                }
+                let Some(slot) = self.links.receiver(from, link) else {
+                    return reject_unknown_link(from, link, env.out);
+                };
+                self.with(slot, env, |topic, env| topic.handle_sync(from, link, SyncMessage::decode(&payload), env));
             }
-            RegionFrame::AckSyncReply { link, ref payload } if link::announced_formats(&frame).is_none() => {
-                if let Some(slot) = self.links.sending.get(&link_number(link)).copied() {
-                    self.with(slot, env, |topic, env| match ReplicaState::decode(payload) {
-                        Some(state) => topic.path.replication.links.handle_replica_state(from, link, state),
-                        None => {
-                            topic.handle_sync_reply(from, link, payload, env);
-                            queue_cleanup::follow_primary(topic, from, payload, env);
-                        }
-                    });
-                }
-            }
-            RegionFrame::Close { link, ref reason }
-                if let Some(slot) = self.links.receiving.remove(&(from.clone(), link_number(link))) =>
-            {
-                self.idle.record_link_closed(slot, from, CloseReason::decode(reason));
+            RegionFrame::Close { link, reason } => {
+                let Some(slot) = self.links.receiving.remove(&(from.clone(), link_number(link))) else {
+                    return self.pass_to_sender(from, link, &RegionFrame::Close { link, reason }, env);
+                };
+                self.idle.record_link_closed(slot, from, CloseReason::decode(&reason));
                 self.with(slot, env, |topic, _| topic.path.replication.links.handle_link_closed(from, link));
             }
             RegionFrame::Opened { link, .. }
             | RegionFrame::Refused { link, .. }
             | RegionFrame::Ack { link, .. }
             | RegionFrame::Dequeued { link, .. }
-            | RegionFrame::Rewind { link, .. }
-            | RegionFrame::AckSyncReply { link, .. }
-            | RegionFrame::Close { link, .. } => {
-                if let Some(slot) = self.links.sending.get(&link_number(link)).copied() {
-                    self.with(slot, env, |topic, env| {
-                        topic.path.replication.links.handle_open_response(from, &frame, &mut topic.path.log, env);
-                        topic.path.handle_sender_frame(from, &frame, env);
-                    });
-                }
-            }
+            | RegionFrame::Rewind { link, .. } => self.pass_to_sender(from, link, &frame, env),
+            RegionFrame::AckSyncReply { link, ref payload } => match SyncReply::decode(payload) {
+                SyncReply::Formats => self.pass_to_sender(from, link, &frame, env),
+                reply => self.handle_sync_reply(from, link, reply, env),
+            },
             RegionFrame::NonPersistent { topic, body, .. } => {
                 if let Some(AnyTopic::NonPersistent(topic)) = self.slot_of(&topic).and_then(|slot| self.touch(slot))
                     && topic.settings.replicates_with(from)
@@ -109,6 +100,7 @@ impl Topics {
                     topic.handle_missed(from, messages, env);
                 }
             }
+            // The transport, the relay or `broker::regions` has handled these.
             RegionFrame::Hello { .. }
             | RegionFrame::Policy { .. }
             | RegionFrame::Message { .. }
@@ -119,12 +111,36 @@ impl Topics {
             | RegionFrame::Relay { .. } => (),
         }
     }
+
+    fn pass_to_sender(&mut self, from: &RegionName, link: u64, frame: &RegionFrame, env: &mut TopicEnv<'_>) {
+        let Some(slot) = self.links.sender(link) else { return };
+        self.with(slot, env, |topic, env| {
+            // A response counts only while the sender is opening, and the sender leaves that phase when it gets the frame.
+            topic.path.replication.links.handle_open_response(from, frame, &mut topic.path.log, env);
+            topic.path.handle_sender_frame(from, frame, env);
+        });
+    }
+
+    fn handle_sync_reply(&mut self, from: &RegionName, link: u64, reply: SyncReply, env: &mut TopicEnv<'_>) {
+        let Some(slot) = self.links.sender(link) else { return };
+        let deletion = match &reply {
+            SyncReply::Subscriptions(SubscriptionReply::Declined { subscription, deleted: Some(generation) }) => {
+                Some((subscription.clone(), *generation))
+            }
+            _ => None,
+        };
+        self.with(slot, env, |topic, env| {
+            topic.handle_sync_reply(from, link, reply, env);
+            if let Some((subscription, generation)) = deletion {
+                queue_cleanup::follow_primary(topic, from, &subscription, generation, env);
+            }
+        });
+    }
 }
 
 /// Rejects a frame on an unknown link, so that the sender reopens it. After a route change, only one of the two regions may have
 /// noticed and closed its end of their links.
 fn reject_unknown_link(from: &RegionName, link: u64, out: &mut Outbox) {
     let reason = "this link has no receiver any more; open it again".to_owned();
-    let frame = RegionFrame::Refused { link, retry: true, reason };
-    out.effect(BrokerEffect::Region { to: from.clone(), group: link_number(link), frame });
+    send(out, from, RegionFrame::Refused { link, retry: true, reason });
 }

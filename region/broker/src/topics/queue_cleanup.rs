@@ -17,7 +17,7 @@ use base::timers::Timers;
 use base::{Mono, OwnerId, RegionName, SubscriptionName};
 use context::outbox::TopicEvent;
 use context::primary::Routing;
-use link::cursors::{ControlFrame, EpochState};
+use link::cursors::EpochState;
 use service::Kind;
 use service::queue_names::{is_queue_subscription, is_temporary_subscription};
 use std::collections::BTreeMap;
@@ -36,14 +36,19 @@ fn deletion(name: SubscriptionName) -> TopicOp {
     TopicOp::DeleteSubscription { name, force: Force::No }
 }
 
-/// Handles a region's reply to acknowledgements, which may report a deleted subscription. A region repeats that report for as
-/// long as this one sends acknowledgements of it.
-pub(super) fn follow_primary(topic: &mut Topic, from: &RegionName, reply: &[u8], env: &mut TopicEnv<'_>) -> Option<()> {
-    let ControlFrame::Declined { subscription, deleted } = ControlFrame::decode(reply).ok()? else { return None };
+/// Handles a region's report that it has deleted a subscription up to the generation `deleted`. It repeats that report for as
+/// long as this region sends acknowledgements of the subscription.
+pub(super) fn follow_primary(
+    topic: &mut Topic,
+    from: &RegionName,
+    subscription: &str,
+    deleted: u32,
+    env: &mut TopicEnv<'_>,
+) -> Option<()> {
     let namespace = topic.path.log.name().namespace();
-    let name = SubscriptionName::parse(&subscription).ok()?;
+    let name = SubscriptionName::parse(subscription).ok()?;
     // I3
-    let is_queue = is_queue_subscription(&subscription) && env.core.directory.has_state_topic(Kind::Amqp, namespace);
+    let is_queue = is_queue_subscription(subscription) && env.core.directory.has_state_topic(Kind::Amqp, namespace);
     let is_mirrored = is_queue || topic.path.log.settings().policies.is_protected;
     let is_from_primary = env.core.primary_record(namespace)?.home.as_ref() == Some(from);
     let sub = topic
@@ -56,9 +61,11 @@ pub(super) fn follow_primary(topic: &mut Topic, from: &RegionName, reply: &[u8],
     let epoch = properties.get(EPOCH_START).and_then(|text| EpochState::parse(text)).unwrap_or_default().epoch;
     let is_unknown_there =
         properties.get(UNCONFIRMED).is_some_and(|list| list.split(',').any(|one| one == from.as_str()));
-    // I1. It is not queued, because the next frame may start a new generation.
-    (is_mirrored && is_from_primary && !is_unknown_there && epoch.generation() <= deleted?)
-        .then(|| topic.handle_call(TopicCall::Admin { id: AdminId(0), op: deletion(name) }, env))
+    if is_mirrored && is_from_primary && !is_unknown_there && epoch.generation() <= deleted {
+        // I1. It is not queued, because the next frame may start a new generation.
+        topic.handle_call(TopicCall::Admin { id: AdminId(0), op: deletion(name) }, env);
+    }
+    Some(())
 }
 
 /// The temporary subscriptions that have no consumer.

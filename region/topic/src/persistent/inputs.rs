@@ -6,9 +6,11 @@ use crate::call::takeover::ConnSet;
 use crate::clients::unsubscribe::expire_subscription;
 use crate::coordinator::CoordinatorInput;
 use crate::data_path::DataPath;
+use crate::delayed::Delayed;
 use crate::log::Phase;
 use crate::publishing::AcceptedPublish;
 use crate::replication::links::{RegionState, send_all};
+use crate::replication::sync_frames::{SyncMessage, SyncReply};
 use crate::stats::divergence::link_statuses;
 use crate::stats::{counters, metrics, stats};
 use crate::transactions::late_copies;
@@ -17,7 +19,6 @@ use api::client::{ConsumerKey, ProducerKey};
 use api::request::PublishRequest;
 use api::stats::{TopicMetrics, TopicStats};
 use base::{Effects, EntryData, Now, Position, RegionName, SubscriptionName};
-use bytes::Bytes;
 use context::BrokerContext;
 use context::limits::{Charge, Throttle};
 use context::outbox::Progress;
@@ -216,21 +217,36 @@ impl Topic {
     }
 
     /// Handles a sync frame (acks, positions, id claims or control requests) on another region's link to this topic.
-    pub fn handle_sync(&mut self, from: &RegionName, link: u64, payload: &Bytes, env: &mut TopicEnv<'_>) {
-        if !self.delayed.handle_sync(from, link, payload, &mut self.path, env) {
-            self.path.handle_sync(from, link, payload, env);
+    pub fn handle_sync(&mut self, from: &RegionName, link: u64, message: SyncMessage, env: &mut TopicEnv<'_>) {
+        match message {
+            SyncMessage::DelayEdits(frame) if Delayed::accepts(from, link, &frame, &self.path) => {
+                self.delayed.handle_edits(from, link, frame, &mut self.path, env);
+            }
+            message => self.path.handle_sync(from, link, message, env),
         }
     }
 
     /// Handles a region's reply to a sync frame on our link.
-    pub fn handle_sync_reply(&mut self, from: &RegionName, link: u64, payload: &Bytes, env: &mut TopicEnv<'_>) {
-        if self.offset_sync.handle_report(from, link, payload, &mut self.path, env.core) {
-            self.checkpointing.checkpoint_later(&self.path.log, env.now.mono);
-        } else if !self.delayed.handle_sync(from, link, payload, &mut self.path, env) {
-            let DataPath { log, subs, replication, .. } = &mut self.path;
-            if replication.replicated.handle_sync_reply(from, link, payload, log, subs, env) {
-                self.path.with_sender(from, env, link::LinkSender::handle_unthrottled);
+    pub fn handle_sync_reply(&mut self, from: &RegionName, link: u64, reply: SyncReply, env: &mut TopicEnv<'_>) {
+        match reply {
+            SyncReply::ReplicaState(state) => self.path.replication.links.handle_replica_state(from, link, *state),
+            SyncReply::Offsets(report) => {
+                self.offset_sync.handle_report(from, link, *report, &mut self.path, env.core);
+                self.checkpointing.checkpoint_later(&self.path.log, env.now.mono);
             }
+            SyncReply::DelayEdits(frame) => {
+                if Delayed::accepts(from, link, &frame, &self.path) {
+                    self.delayed.handle_edits(from, link, frame, &mut self.path, env);
+                }
+            }
+            SyncReply::Subscriptions(reply) => {
+                let DataPath { log, subs, replication, .. } = &mut self.path;
+                let lifts_barrier = replication.replicated.handle_sync_reply(from, link, reply, log, subs, env);
+                if lifts_barrier {
+                    self.path.with_sender(from, env, link::LinkSender::handle_unthrottled);
+                }
+            }
+            SyncReply::Formats | SyncReply::Unknown => (),
         }
     }
 

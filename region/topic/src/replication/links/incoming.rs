@@ -8,7 +8,6 @@ use crate::TopicEnv;
 use crate::log::TopicLog;
 use crate::replication::links::{Links, send, send_all};
 use base::{Effects, RegionId, RegionName};
-use bytes::Bytes;
 use context::outbox::TopicEvent;
 use link::cursors::{PositionMap, PositionMapAck};
 use link::{LinkReceiver, ReceiverOptions};
@@ -20,11 +19,10 @@ impl Links {
         &mut self,
         from: &RegionName,
         link: u64,
-        payload: &Bytes,
+        positions: PositionMap,
         log: &mut TopicLog,
         env: &mut TopicEnv<'_>,
     ) {
-        let Ok(positions) = PositionMap::decode(payload) else { return };
         let Some(region) = env.core.region_number(from) else { return };
         let remote = log.record_remote_positions(region, positions);
         let payload = PositionMapAck(remote.last_local()).encode().into();

@@ -55,7 +55,7 @@ pub struct ReplicaState {
 
 impl ReplicaState {
     /// `None` for other contents of a `AckSyncReply` frame.
-    pub fn decode(bytes: &[u8]) -> Option<Self> {
+    pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
         serde_json::from_slice(bytes.strip_prefix(&[STATE_FORMAT])?).ok()
     }
 

@@ -6,10 +6,10 @@ use crate::replication::links::Links;
 use crate::replication::replicated::ReplicatedSubs;
 use crate::replication::replicated::ack_barrier::has_acks_after;
 use crate::replication::replicated::lifecycle::record_confirmed;
+use crate::replication::sync_frames::SubscriptionReply;
 use crate::subscriptions::Subscriptions;
 use base::{Mono, RegionName};
-use bytes::Bytes;
-use link::cursors::{AckSyncReply, ControlFrame, PositionMapAck};
+use link::cursors::AckSyncReply;
 use std::collections::BTreeSet;
 use subscription::env::SubId;
 
@@ -52,7 +52,7 @@ impl ReplicatedSubs {
         &mut self,
         from: &RegionName,
         link: u64,
-        payload: &Bytes,
+        reply: SubscriptionReply,
         log: &mut TopicLog,
         subs: &mut Subscriptions,
         env: &mut TopicEnv<'_>,
@@ -60,39 +60,52 @@ impl ReplicatedSubs {
         if self.state.links.get(from) != Some(&link) {
             return false; // The reply belongs to an earlier link.
         }
-        if let Ok(response) = link::cursors::Announcement::decode(payload) {
-            self.handle_id_claim_confirmed(from, response);
-            return false;
-        }
-        match ControlFrame::decode(payload) {
-            Ok(ControlFrame::Status { request, status }) => {
-                self.handle_forward_response(from, Some((request, status)), log, env);
-                return false;
-            }
-            Ok(ControlFrame::Declined { subscription, deleted }) => {
+        match reply {
+            SubscriptionReply::AcksConfirmed(reply) => self.handle_acks_confirmed(from, &reply, log, subs, env),
+            SubscriptionReply::Declined { subscription, deleted } => {
                 let Some(id) = subs.sub_named(&subscription) else { return false };
                 if let Some(generation) = deleted {
                     self.handle_remote_deletion(id, from, generation, log, subs, env);
                 }
-                return !self.state.resetting.contains(&id) && self.state.or_default().barriers.confirm(from, id);
+                if self.state.resetting.contains(&id) {
+                    return false;
+                }
+                self.state.or_default().barriers.confirm(from, id)
             }
-            Ok(ControlFrame::Sequence { request, last, in_use }) => {
+            SubscriptionReply::PositionsConfirmed(known) => {
+                if let Some(sender) = self.state.or_default().position_sync.get_mut(from) {
+                    sender.handle_ack(env.now.mono, known);
+                    self.handle_forward_response(from, None, log, env);
+                }
+                false
+            }
+            SubscriptionReply::IdClaimConfirmed(response) => {
+                self.handle_id_claim_confirmed(from, response);
+                false
+            }
+            SubscriptionReply::Created { request, status } => {
+                self.handle_forward_response(from, Some((request, status)), log, env);
+                false
+            }
+            SubscriptionReply::Sequence { request, last, in_use } => {
                 self.handle_sequence_response(from, request, last, in_use, log, env);
-                return false;
+                false
             }
-            Ok(ControlFrame::Create { .. } | ControlFrame::GetSequence { .. }) | Err(_) => (),
         }
-        if let Ok(known) = PositionMapAck::decode(payload)
-            && let Some(sender) = self.state.or_default().position_sync.get_mut(from)
-        {
-            sender.handle_ack(env.now.mono, known);
-            self.handle_forward_response(from, None, log, env);
-            return false;
-        }
-        let Ok(reply) = AckSyncReply::decode(payload) else { return false };
+    }
+
+    /// True if the reply lifts the link's barrier.
+    fn handle_acks_confirmed(
+        &mut self,
+        from: &RegionName,
+        reply: &AckSyncReply,
+        log: &mut TopicLog,
+        subs: &mut Subscriptions,
+        env: &mut TopicEnv<'_>,
+    ) -> bool {
         let Some(id) = subs.sub_named(&reply.subscription) else { return false };
         let handled = self.with_replica(id, log, subs, |replica, view| {
-            replica.handle_reply(env.now.mono, from, &reply, view);
+            replica.handle_reply(env.now.mono, from, reply, view);
             (replica.epoch_state().epoch, replica.is_synced_with(from))
         });
         let Some((epoch, is_synced)) = handled else { return false };
@@ -102,6 +115,9 @@ impl ReplicatedSubs {
                 regions.remove(from);
             }
         }
-        (is_synced || reply.epoch > epoch) && self.state.or_default().barriers.confirm(from, id)
+        if !is_synced && reply.epoch <= epoch {
+            return false;
+        }
+        self.state.or_default().barriers.confirm(from, id)
     }
 }
