@@ -56,7 +56,7 @@ pub enum ClusterFrame {
     AdminRequest { incarnation: u64, id: u64, content: Bytes },
     /// The response, with the incarnation and id of the request.
     AdminResponse { incarnation: u64, id: u64, content: Bytes },
-    /// Messages between transaction coordinators and topics. Sent only to nodes that read data format 6.
+    /// A message between brokers (`broker::broker_message`). Sent only to nodes that read data format 6.
     TxnMessages { content: Bytes },
     /// Messages between the leader's auditor and a repair worker. Sent only to nodes that read data format 10.
     Repair { content: Bytes },

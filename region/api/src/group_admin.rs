@@ -45,13 +45,13 @@ pub enum KafkaOp {
     Hold(HoldMessage),
 }
 
-/// A log's request for the lowest offset that groups have committed for it, or the coordinator's response. It may be lost.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct HoldMessage {
-    pub log: TopicName,
-    pub request_id: u64,
-    /// Set in the response: the lowest offset of each region whose log the offsets refer to. `None` is this region.
-    pub lowest: Option<Vec<(Option<base::RegionId>, u64)>>,
+/// A message between a log and its group coordinator. It may be lost.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum HoldMessage {
+    /// Requests the lowest offset that groups have committed for the log.
+    Request { log: TopicName, request_id: u64 },
+    /// `lowest` has an offset for each region whose log the offsets refer to. `None` is this region.
+    Response { log: TopicName, request_id: u64, lowest: Vec<(Option<base::RegionId>, u64)> },
 }
 
 /// The messages that move groups from the [`legacy_topic`] to the coordinator's, which is on the same node.

@@ -200,7 +200,7 @@ pub enum BrokerInput {
         result: offload::OffloadResult,
     },
     JobDone(crate::job::JobDone),
-    /// Transaction messages that another node sent with [`BrokerEffect::TxnMessages`].
+    /// A message that the broker of another node sent with [`BrokerEffect::TxnMessages`].
     TxnMessages(Bytes),
 }
 
@@ -237,7 +237,7 @@ pub enum BrokerEffect {
     },
     /// Run this in the pool; the result returns as [`BrokerInput::JobDone`].
     Job(crate::job::Job),
-    /// Transaction messages for the broker of another node; they may be lost.
+    /// A `broker::broker_message::BrokerMessage` for another node; it may be lost.
     TxnMessages {
         to: NodeId,
         content: Bytes,

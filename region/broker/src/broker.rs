@@ -14,6 +14,7 @@ mod reports;
 mod timers;
 mod watch;
 
+use crate::broker_message::BrokerMessage;
 use crate::health::Health;
 use crate::maintenance::Maintenance;
 use crate::ownership::Bundles;
@@ -163,12 +164,7 @@ impl Broker {
             BrokerInput::JobDone(done) => {
                 self.router(now).with_persistent(done.owner, |topic, env| topic.handle_job_done(done, env));
             }
-            BrokerInput::TxnMessages(content) => {
-                let RouterUsers { router, barriers, .. } = &mut self.split(now);
-                if let Some(message) = crate::txn_routing::receive(&content, barriers, router) {
-                    self.with_failover(now, |failover, env| failover.receive_from_shard(message, env));
-                }
-            }
+            BrokerInput::TxnMessages(content) => self.handle_broker_message(now, &content),
             BrokerInput::Passwords(users) => self.with_clients(now, |_, env| Clients::reload_passwords(*users, env)),
             BrokerInput::Keys { issuer, fetched } => {
                 self.with_clients(now, |clients, env| clients.handle_keys(&issuer, fetched, env))
@@ -190,6 +186,21 @@ impl Broker {
         self.settle(now);
         // Settling completes publishes, which frees the shares that these producers wait for.
         self.resume_waiting_producers(now);
+    }
+
+    fn handle_broker_message(&mut self, now: Now, content: &[u8]) {
+        let Some(message) = BrokerMessage::decode(content) else { return };
+        match message {
+            BrokerMessage::Transactions(messages) => crate::txn_routing::receive(messages, &mut self.router(now)),
+            BrokerMessage::Barrier(message) => {
+                let RouterUsers { router, barriers, .. } = &mut self.split(now);
+                barriers.receive(message, router);
+            }
+            BrokerMessage::Failover(message) => {
+                self.with_failover(now, |failover, env| failover.receive_from_shard(message, env));
+            }
+            BrokerMessage::GroupHold(message) => crate::group_holds::receive(message, &mut self.router(now)),
+        }
     }
 
     /// Updates the membership of the metadata Raft group.

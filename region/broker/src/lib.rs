@@ -26,6 +26,7 @@
 
 mod batching;
 mod broker;
+mod broker_message;
 mod cpu;
 mod entry_source;
 #[cfg(test)]

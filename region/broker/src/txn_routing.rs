@@ -2,8 +2,7 @@
 //!
 //! A message is dropped if its destination has no owner or has moved. Its sender repeats it.
 
-use crate::replication::barriers::Barriers;
-use crate::replication::failover;
+use crate::broker_message::BrokerMessage;
 use crate::router::TopicRouter;
 use api::commit_log::CommitSignal;
 use api::confirmation::producer_outcome_needs_confirmation;
@@ -32,7 +31,7 @@ impl TxnRouting {
         match message.signal {
             Signal::Response(to, _) if to.node == router.core.options.node => return deliver(message, router),
             Signal::Response(to, ref outcome) if producer_outcome_needs_confirmation(outcome) => {
-                return router.out.effect_if_confirmed(frame_for(to.node, &[message]));
+                return router.out.effect_if_confirmed(frame_for(to.node, vec![message]));
             }
             Signal::Response(to, _) => return self.outgoing.entry(to.node).or_default().push(message),
             _ => (),
@@ -45,7 +44,7 @@ impl TxnRouting {
         match router.core.owner_of(&to) {
             Owner::Local { .. } => deliver(message, router),
             Owner::Remote(node) if matches!(&message.signal, Signal::Commit(signal) if signal.may_be_large()) => {
-                router.out.effect(frame_for(node, &[message]))
+                router.out.effect(frame_for(node, vec![message]))
             }
             Owner::Remote(node) if router.core.is_format_6_enabled() => {
                 self.outgoing.entry(node).or_default().push(message)
@@ -61,29 +60,23 @@ impl TxnRouting {
 
     pub(crate) fn flush(&mut self, out: &mut Outbox) {
         while let Some((to, messages)) = self.outgoing.pop_first() {
-            messages.chunks(FRAME_MESSAGES_MAX).for_each(|messages| out.effect(frame_for(to, messages)));
+            let mut messages = messages.into_iter();
+            while messages.len() > 0 {
+                out.effect(frame_for(to, messages.by_ref().take(FRAME_MESSAGES_MAX).collect()));
+            }
         }
     }
 }
 
-fn frame_for(to: NodeId, messages: &[TxnMessage]) -> BrokerEffect {
-    // Names and numbers always serialise.
-    BrokerEffect::TxnMessages { to, content: serde_json::to_vec(messages).unwrap_or_default().into() }
+fn frame_for(to: NodeId, messages: Vec<TxnMessage>) -> BrokerEffect {
+    BrokerMessage::Transactions(messages).into_effect(to)
 }
 
-/// Delivers the messages of a frame from another node. Returns one that is about an automatic failover.
-pub(crate) fn receive(
-    content: &[u8],
-    barriers: &mut Barriers,
-    router: &mut TopicRouter<'_>,
-) -> Option<failover::Message> {
-    match serde_json::from_slice::<Vec<TxnMessage>>(content) {
-        Ok(messages) => messages.into_iter().for_each(|message| deliver(message, router)),
-        Err(_) if let Ok(message) = serde_json::from_slice(content) => barriers.receive(message, router),
-        Err(_) if let Ok(message) = serde_json::from_slice(content) => return Some(message),
-        Err(_) => crate::group_holds::receive(content, router),
+/// Delivers the messages of a frame from another node.
+pub(crate) fn receive(messages: Vec<TxnMessage>, router: &mut TopicRouter<'_>) {
+    for message in messages {
+        deliver(message, router);
     }
-    None
 }
 
 fn deliver(message: TxnMessage, router: &mut TopicRouter<'_>) {

@@ -87,9 +87,8 @@ impl GroupHost {
     }
 
     /// Responds with the lowest offsets of a log. While the table loads the request is dropped, and its sender repeats it.
-    pub(crate) fn handle_hold(&self, request: HoldMessage, env: &mut TopicEnv<'_>) {
+    pub(crate) fn handle_hold(&self, log: &TopicName, request_id: u64, env: &mut TopicEnv<'_>) {
         let Some(State::Running { coordinator, .. }) = self.0.as_deref() else { return };
-        let log = &request.log;
         let core = env.core;
         // The view of this node may still lack a new topic.
         if !core.directory.has_topic(log) {
@@ -103,7 +102,8 @@ impl GroupHost {
         let (lowest, searched) =
             coordinator.lowest_offsets(&Partition { topic: topic.local().to_owned(), index }, &catalog);
         env.out.work.add(searched as u64);
-        env.out.notify(TopicEvent::GroupHold(Box::new(HoldMessage { lowest: Some(lowest), ..request })));
+        let response = HoldMessage::Response { log: log.clone(), request_id, lowest };
+        env.out.notify(TopicEvent::GroupHold(Box::new(response)));
     }
 
     /// Applies a transaction's outcome to its offsets. While the table loads it is dropped, and its sender repeats it.

@@ -12,15 +12,15 @@
 
 mod scans;
 
+use crate::broker_message::BrokerMessage;
+use crate::broker_message::barrier::{BarrierMessage, BarrierRound, Scope, Stage};
 use crate::router::TopicRouter;
-use api::io::BrokerEffect;
-use base::{Mono, NamespaceName, NodeId, Now, RegionName, TenantName, TopicName, earliest};
+use base::{Mono, NamespaceName, NodeId, Now, RegionName, TopicName, earliest};
 use context::BrokerContext;
 use context::outbox::{BarrierRequest, Progress};
 use context::primary::Routing;
 use membership::Owner;
 use scans::Scans;
-use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -32,19 +32,6 @@ const RESEND_INTERVAL: Duration = Duration::from_millis(200);
 /// A round or scan that was not requested again for this long is dropped.
 const UNREQUESTED_MAX: Duration = Duration::from_secs(5);
 
-/// The topics that a barrier waits for.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-struct Scope {
-    tenant: TenantName,
-    /// `None` for all of the tenant's protected namespaces whose primary is this region.
-    namespace: Option<NamespaceName>,
-    /// Topics of this stage and of later ones are left out.
-    before: Stage,
-    region: RegionName,
-    /// For an automatic failover: all shards must have the same primary record, and no link is left out.
-    is_catch_up: bool,
-}
-
 /// A standby has everything that the namespace had stored when the round `began`.
 #[derive(Debug)]
 pub(crate) struct CatchUp {
@@ -54,16 +41,6 @@ pub(crate) struct CatchUp {
     pub revision: u64,
     pub began: Now,
     pub took: Duration,
-}
-
-/// The order in which things reach a standby. Each stage waits only for the earlier ones, so that there is no cycle.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-enum Stage {
-    Messages,
-    FunctionState,
-    Commits,
-    /// Progress that is not stored in a topic.
-    Rest,
 }
 
 impl Stage {
@@ -140,22 +117,12 @@ struct Owners {
     bundles: u32,
 }
 
-/// A request to a shard, or its response. Between nodes it uses the frame of transaction messages.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct BarrierMessage {
-    scope: Scope,
-    round: u64,
-    owners: u64,
-    from: NodeId,
-    is_passed: bool,
-}
-
 /// The ticket of each topic that waits.
 type Waiters = BTreeMap<(TopicName, Progress), u64>;
 
 #[derive(Debug)]
 struct Round {
-    request: BarrierMessage,
+    request: BarrierRound,
     awaited: BTreeSet<NodeId>,
     waiters: Waiters,
     resend_at: Mono,
@@ -227,10 +194,15 @@ impl Barriers {
     }
 
     pub(crate) fn receive(&mut self, message: BarrierMessage, router: &mut TopicRouter<'_>) {
-        if message.is_passed {
-            self.record_passed(&message, router);
-        } else if let Some(passed) = self.scans.request(message, router) {
-            self.respond(passed, router);
+        match message {
+            BarrierMessage::Request(request) => {
+                if let Some(passed) = self.scans.request(request, router) {
+                    self.respond(passed, router);
+                }
+            }
+            BarrierMessage::Passed(response) => {
+                self.record_passed(&response, router);
+            }
         }
     }
 
@@ -268,13 +240,7 @@ impl Barriers {
             Round {
                 began: now,
                 revision: scope.revision(router.core),
-                request: BarrierMessage {
-                    scope,
-                    round: self.last_round,
-                    owners: owners.digest,
-                    from,
-                    is_passed: false,
-                },
+                request: BarrierRound { scope, round: self.last_round, owners: owners.digest, from },
                 // A node of an older version never responds.
                 awaited: if router.core.is_format_12_enabled() { owners.shards } else { [from].into() },
                 waiters: std::mem::take(&mut queue.next),
@@ -284,14 +250,15 @@ impl Barriers {
         round.resend_at = now.mono + RESEND_INTERVAL.max(pause);
         let request = round.request.clone();
         for shard in round.awaited.clone() {
-            self.send(shard, request.clone(), router);
+            self.send(shard, BarrierMessage::Request(request.clone()), router);
         }
     }
 
-    fn respond(&mut self, request: BarrierMessage, router: &mut TopicRouter<'_>) {
+    fn respond(&mut self, request: BarrierRound, router: &mut TopicRouter<'_>) {
         if request.scope.owners(router.core).digest == request.owners {
             let to = request.from;
-            self.send(to, BarrierMessage { from: router.core.options.node, is_passed: true, ..request }, router); // I1
+            let response = BarrierRound { from: router.core.options.node, ..request };
+            self.send(to, BarrierMessage::Passed(response), router); // I1
         }
     }
 
@@ -299,12 +266,10 @@ impl Barriers {
         if to == router.core.options.node {
             return self.receive(message, router);
         }
-        // Names and numbers always serialise.
-        let content = serde_json::to_vec(&message).unwrap_or_default().into();
-        router.out.effect(BrokerEffect::TxnMessages { to, content });
+        router.out.effect(BrokerMessage::Barrier(message).into_effect(to));
     }
 
-    fn record_passed(&mut self, response: &BarrierMessage, router: &mut TopicRouter<'_>) -> Option<()> {
+    fn record_passed(&mut self, response: &BarrierRound, router: &mut TopicRouter<'_>) -> Option<()> {
         let queue = self.queues.get_mut(&response.scope)?;
         queue.running.as_mut().filter(|round| round.request.round == response.round)?.awaited.remove(&response.from);
         let passed = queue.running.take_if(|round| round.awaited.is_empty())?;

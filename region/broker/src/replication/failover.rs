@@ -17,8 +17,7 @@ mod standbys;
 mod transport;
 mod voting;
 
-pub(crate) use transport::Message;
-
+use crate::broker_message::failover::{Body, FailoverMessage};
 use crate::replication::barriers::Barriers;
 use crate::replication::inventories::Inventories;
 use crate::replication::policy_sync::PolicySync;
@@ -35,7 +34,7 @@ use standbys::Standbys;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tenancy::AutoFailover;
-use transport::{Body, Transport};
+use transport::Transport;
 use voting::Voting;
 
 /// A lease is renewed this many times per time-out.
@@ -210,7 +209,7 @@ impl Failover {
         self.deliver(env);
     }
 
-    pub(crate) fn receive_from_shard(&mut self, message: Message, env: &mut FailoverEnv<'_>) {
+    pub(crate) fn receive_from_shard(&mut self, message: FailoverMessage, env: &mut FailoverEnv<'_>) {
         self.handle(message, env);
         self.deliver(env);
     }
@@ -230,7 +229,7 @@ impl Failover {
         self.voting.store(env.out);
     }
 
-    fn handle(&mut self, Message { from, shard, body }: Message, env: &mut FailoverEnv<'_>) {
+    fn handle(&mut self, FailoverMessage { from, shard, body }: FailoverMessage, env: &mut FailoverEnv<'_>) {
         let now = env.now.mono;
         match body {
             Body::Renewal(renewal) => {

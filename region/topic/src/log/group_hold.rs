@@ -121,7 +121,7 @@ pub(crate) fn settle(is_watched: bool, log: &mut TopicLog, env: &mut TopicEnv<'_
         hold.pause = (2 * hold.pause).min(PAUSE_MAX);
         hold.asked = Some((demand, now));
         hold.request_id = log.rng.range(1, u64::MAX >> 11);
-        let request = HoldMessage { log: log.name.clone(), request_id: hold.request_id, lowest: None };
+        let request = HoldMessage::Request { log: log.name.clone(), request_id: hold.request_id };
         env.out.notify(TopicEvent::GroupHold(Box::new(request)));
     }
     hold.due = hold.asked.filter(|_| hold.search.is_none()).map(|(_, at)| at + hold.pause);

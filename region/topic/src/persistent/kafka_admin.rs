@@ -34,10 +34,12 @@ impl Topic {
             KafkaOp::Migrate(Migration::Request) => return self.legacy_groups.handle_request(log, env),
             KafkaOp::Migrate(Migration::Rows(rows)) => return self.groups.import(&rows, log.name(), env),
             KafkaOp::Migrate(Migration::Stored) => return self.legacy_groups.clean_up(log, env),
-            KafkaOp::Hold(HoldMessage { request_id, lowest: Some(lowest), .. }) => {
+            KafkaOp::Hold(HoldMessage::Response { request_id, lowest, .. }) => {
                 return group_hold::handle_response(request_id, &lowest, log, env);
             }
-            KafkaOp::Hold(request) => return self.groups.handle_hold(request, env),
+            KafkaOp::Hold(HoldMessage::Request { log: held, request_id }) => {
+                return self.groups.handle_hold(&held, request_id, env);
+            }
             KafkaOp::Inspect(selection) => (String::new(), GroupOp::Inspect(selection)),
             KafkaOp::Delete { group, is_share: true } => (group, GroupOp::Share(ShareOp::Delete)),
             KafkaOp::Delete { group, is_share: false } => (group, GroupOp::Delete),

@@ -9,7 +9,8 @@
 //!
 //! **Out of scope**  Links that wait for an operator: they count as passed, except for a catch-up, and `geo check` reports them.
 
-use super::{BarrierMessage, Scope, UNREQUESTED_MAX};
+use super::UNREQUESTED_MAX;
+use crate::broker_message::barrier::{BarrierRound, Scope};
 use crate::router::TopicRouter;
 use base::{Domain, Mono, NamespaceName, NodeId, Position, TenantName, TopicName, earliest};
 use membership::Owner;
@@ -38,7 +39,7 @@ struct Candidates {
 
 #[derive(Debug)]
 struct Scan {
-    request: BarrierMessage,
+    request: BarrierRound,
     /// Where the scan continues among the candidates; `None` once it has seen all.
     from: Option<Bound<TopicName>>,
     /// The topics that the region lacks entries of, each with its end once it is loaded.
@@ -63,7 +64,7 @@ impl Scans {
     }
 
     /// Begins or prolongs a scan. Returns the request if it has passed.
-    pub(super) fn request(&mut self, request: BarrierMessage, router: &mut TopicRouter<'_>) -> Option<BarrierMessage> {
+    pub(super) fn request(&mut self, request: BarrierRound, router: &mut TopicRouter<'_>) -> Option<BarrierRound> {
         let now = router.now.mono;
         let key = (request.scope.clone(), request.from);
         let scopes = self.candidates.entry(request.scope.tenant.clone()).or_default();
@@ -94,7 +95,7 @@ impl Scans {
     }
 
     /// Returns the requests that have passed.
-    pub(super) fn on_deadline(&mut self, router: &mut TopicRouter<'_>) -> Vec<BarrierMessage> {
+    pub(super) fn on_deadline(&mut self, router: &mut TopicRouter<'_>) -> Vec<BarrierRound> {
         let now = router.now.mono;
         if self.due.take_if(|due| *due <= now).is_none() {
             return Vec::new();
@@ -118,7 +119,7 @@ impl Scans {
         }
     }
 
-    fn advance(&mut self, mut scan: Scan, router: &mut TopicRouter<'_>) -> Option<BarrierMessage> {
+    fn advance(&mut self, mut scan: Scan, router: &mut TopicRouter<'_>) -> Option<BarrierRound> {
         let scope = &scan.request.scope;
         let candidates = self.candidates.get_mut(&scope.tenant)?.get_mut(scope);
         let candidates = candidates.filter(|candidates| candidates.owners == scan.request.owners)?;

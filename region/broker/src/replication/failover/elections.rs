@@ -6,7 +6,8 @@
 use super::FailoverEnv;
 use super::decisions::{Decisions, report};
 use super::standbys::format_time;
-use super::transport::{Body, CompleteUntil, Transport};
+use super::transport::Transport;
+use crate::broker_message::failover::{Body, CompleteUntil};
 use auth::AuditResult;
 use base::{Mono, NamespaceName, RegionName};
 use lease::{Campaigns, Claim, Holder, Voter, Votes};

@@ -5,7 +5,8 @@
 //! - I2  a voter whose responses do not arrive gets no more renewals, which would keep it from electing a standby.
 
 use super::FailoverEnv;
-use super::transport::{Body, Transport};
+use super::transport::Transport;
+use crate::broker_message::failover::Body;
 use base::{Mono, NamespaceName, RegionName, earliest};
 use context::BrokerContext;
 use context::outbox::Outbox;

@@ -7,8 +7,9 @@
 //!   earlier messages, and receipts of later ones wait for it as their policy requires.
 
 use super::decisions::Decisions;
-use super::transport::{Body, CompleteUntil, Transport};
+use super::transport::Transport;
 use super::{FailoverEnv, TICKS_PER_TIMEOUT};
+use crate::broker_message::failover::{Body, CompleteUntil};
 use crate::replication::barriers::CatchUp;
 use base::{Mono, NamespaceName, RegionName, TopicName};
 use lease::{Claim, Holder};

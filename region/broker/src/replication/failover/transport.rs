@@ -1,83 +1,76 @@
 //! Carries the messages of automatic failovers between the shards of all regions and witnesses. Any may be lost.
+//!
+//! A request goes to its region's gateway, which is the voter. A response goes to the shard that has sent the request.
 
-use api::io::BrokerEffect;
-use base::{NamespaceName, NodeId, RegionName};
+use crate::broker_message::BrokerMessage;
+use crate::broker_message::failover::{Body, FailoverMessage};
+use base::{NodeId, RegionName};
 use context::BrokerContext;
 use context::outbox::Outbox;
-use lease::{Election, Renewal, Renewed, Votes};
-use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 use wire::region::RegionMessage;
 
-/// For each namespace: a time on its primary's clock before which a standby has every message, in Unix milliseconds.
-pub(super) type CompleteUntil = Vec<(NamespaceName, u64)>;
-
-#[derive(Debug, Serialize, Deserialize)]
-pub(super) enum Body {
-    Renewal(Renewal),
-    Renewed(Renewed),
-    /// Instead of a renewal, to a voter that has not responded lately.
-    Ping,
-    Pong,
-    Election(Election),
-    Votes(Votes),
-    /// From the primary to a standby.
-    Progress(CompleteUntil),
-    /// From a standby that misses the primary to the others.
-    Standing(CompleteUntil),
-}
-
-/// Between the nodes of a region it uses the frame of transaction messages.
-#[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct Message {
-    pub(super) from: RegionName,
-    /// The shard that has sent the request.
-    pub(super) shard: NodeId,
-    pub(super) body: Body,
+#[derive(Debug)]
+struct Outgoing {
+    to: RegionName,
+    /// In a response, the shard that awaits it.
+    requester: Option<NodeId>,
+    body: Body,
 }
 
 #[derive(Debug, Default)]
 pub(super) struct Transport {
-    /// Each with its region, and the shard that awaits it if it is a response.
-    outgoing: VecDeque<(RegionName, Option<NodeId>, Body)>,
-    incoming: VecDeque<Message>,
+    outgoing: VecDeque<Outgoing>,
+    /// Messages for any shard of this region.
+    incoming: VecDeque<FailoverMessage>,
 }
 
 impl Transport {
     /// Sends to a region's gateway.
     pub(super) fn send(&mut self, to: &RegionName, body: Body) {
-        self.outgoing.push_back((to.clone(), None, body));
+        self.outgoing.push_back(Outgoing { to: to.clone(), requester: None, body });
     }
 
     pub(super) fn respond(&mut self, to: RegionName, shard: NodeId, body: Body) {
-        self.outgoing.push_back((to, Some(shard), body));
+        self.outgoing.push_back(Outgoing { to, requester: Some(shard), body });
     }
 
-    pub(super) fn receive(&mut self, from: RegionName, value: &[u8]) {
-        self.incoming.extend(serde_json::from_slice(value).ok().map(|message| Message { from, ..message }));
+    pub(super) fn receive(&mut self, from: RegionName, content: &[u8]) {
+        let Some(message) = FailoverMessage::decode(content) else { return };
+        // The connection has authenticated the region; the name in the message could be any.
+        self.incoming.push_back(FailoverMessage { from, ..message });
     }
 
     /// Passes on the messages for others, and returns the next one for this shard.
-    pub(super) fn next_own(&mut self, core: &BrokerContext, out: &mut Outbox) -> Option<Message> {
+    pub(super) fn next_own(&mut self, core: &BrokerContext, out: &mut Outbox) -> Option<FailoverMessage> {
         let options = &core.options;
-        // Names and numbers always serialise.
-        let encode = |message: &Message| serde_json::to_vec(message).unwrap_or_default().into();
-        for (to, shard, body) in self.outgoing.drain(..) {
-            let message = Message { from: options.region_name.clone(), shard: shard.unwrap_or(options.node), body };
+        for Outgoing { to, requester, body } in self.outgoing.drain(..) {
+            let shard = requester.unwrap_or(options.node);
+            let message = FailoverMessage { from: options.region_name.clone(), shard, body };
             if to == options.region_name {
                 self.incoming.push_back(message);
             } else if core.is_region_up(&to) {
-                out.send_message(to, options.region, RegionMessage::Failover { message: encode(&message) });
+                out.send_message(to, options.region, RegionMessage::Failover { message: message.encode() });
             }
         }
+
         while let Some(message) = self.incoming.pop_front() {
-            let is_response = matches!(message.body, Body::Renewed(_) | Body::Pong | Body::Votes(_));
-            match if is_response { Some(message.shard) } else { core.gateways.first().map(|gateway| gateway.node()) } {
-                Some(to) if to == options.node => return Some(message),
-                Some(to) => out.effect(BrokerEffect::TxnMessages { to, content: encode(&message) }),
-                None => (),
+            let Some(to) = destination(&message, core) else { continue };
+            if to == options.node {
+                return Some(message);
             }
+            out.effect(BrokerMessage::Failover(message).into_effect(to));
         }
         None
+    }
+}
+
+/// The shard of this region that handles a message; `None` while the region has no gateway.
+fn destination(message: &FailoverMessage, core: &BrokerContext) -> Option<NodeId> {
+    match message.body {
+        Body::Renewed(_) | Body::Pong | Body::Votes(_) => Some(message.shard),
+        Body::Renewal(_) | Body::Ping | Body::Election(_) | Body::Progress(_) | Body::Standing(_) => {
+            core.gateways.first().map(|gateway| gateway.node())
+        }
     }
 }

@@ -7,7 +7,8 @@
 //!   the next voter starts after every grant of this one, and has its votes.
 
 use super::FailoverEnv;
-use super::transport::{Body, Transport};
+use super::transport::Transport;
+use crate::broker_message::failover::Body;
 use api::io::BrokerEffect;
 use base::{NamespaceName, NodeId, RegionName, RequestId};
 use context::outbox::Outbox;
