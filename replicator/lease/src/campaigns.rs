@@ -16,13 +16,23 @@ struct Campaign {
 }
 
 impl Campaign {
+    fn new(base: Claim) -> Self {
+        let round = Round { term: base.rank().term + 1, is_pre_vote: true };
+        Self { base, round, votes: BTreeSet::new() }
+    }
+
+    fn awaits(&self, voter: &RegionName) -> bool {
+        self.base.voters().contains(voter) && !self.votes.contains(voter) && !self.has_majority()
+    }
+
     fn has_majority(&self) -> bool {
         self.votes.len() >= self.base.majority()
     }
 
-    fn begin(&mut self, term: u64, is_pre_vote: bool) {
-        self.round = Round { term, is_pre_vote };
-        self.votes = BTreeSet::new();
+    /// The votes of one round do not count in another.
+    fn begin(&mut self, round: Round) {
+        self.round = round;
+        self.votes.clear();
     }
 }
 
@@ -43,9 +53,12 @@ impl Campaigns {
     pub fn set(&mut self, wanted: impl IntoIterator<Item = (NamespaceName, Claim)>) {
         let mut running = std::mem::take(&mut self.0);
         for (namespace, base) in wanted {
-            let round = Round { term: base.rank().term + 1, is_pre_vote: true };
-            let kept = running.remove(&namespace).filter(|campaign| campaign.base == base);
-            self.0.insert(namespace, kept.unwrap_or_else(|| Campaign { base, round, votes: BTreeSet::new() }));
+            // Votes are for the successor of one record, so a campaign starts again when the record changes.
+            let campaign = match running.remove(&namespace) {
+                Some(campaign) if campaign.base == base => campaign,
+                Some(_) | None => Campaign::new(base),
+            };
+            self.0.insert(namespace, campaign);
         }
     }
 
@@ -56,36 +69,40 @@ impl Campaigns {
 
     /// The request for the votes that this voter has not given.
     pub fn election(&self, voter: &RegionName) -> Option<Election> {
-        let is_asked =
-            |one: &Campaign| one.base.voters().contains(voter) && !one.votes.contains(voter) && !one.has_majority();
-        let asked = self.0.iter().filter(|(_, campaign)| is_asked(campaign));
-        let candidacies: Vec<_> = asked
-            .map(|(namespace, one)| Candidacy {
-                namespace: namespace.clone(),
-                base: one.base.clone(),
-                round: one.round,
-            })
-            .collect();
-        (!candidacies.is_empty()).then_some(Election { candidacies })
+        let mut candidacies = Vec::new();
+        for (namespace, campaign) in &self.0 {
+            if campaign.awaits(voter) {
+                let base = campaign.base.clone();
+                candidacies.push(Candidacy { namespace: namespace.clone(), base, round: campaign.round });
+            }
+        }
+        if candidacies.is_empty() { None } else { Some(Election { candidacies }) }
     }
 
     /// Returns whether a campaign has reached its next state.
-    pub fn handle_votes(&mut self, voter: &RegionName, Votes { granted, used_terms, .. }: Votes) -> bool {
-        let mut has_advanced = false;
-        for (namespace, term) in used_terms {
-            let is_outbid = |one: &&mut Campaign| one.round.term <= term && !one.has_majority();
-            if let Some(campaign) = self.0.get_mut(&namespace).filter(is_outbid) {
-                campaign.begin(term.saturating_add(1), true);
+    pub fn handle_votes(&mut self, voter: &RegionName, votes: Votes) -> bool {
+        // The voter has given this term to another candidate. A campaign that has won without it keeps its term.
+        for (namespace, used_term) in votes.used_terms {
+            let Some(campaign) = self.0.get_mut(&namespace) else { continue };
+            if campaign.round.term <= used_term && !campaign.has_majority() {
+                campaign.begin(Round { term: used_term.saturating_add(1), is_pre_vote: true });
             }
         }
-        for (namespace, round) in granted {
-            let counts =
-                |one: &&mut Campaign| one.round == round && one.base.voters().contains(voter) && !one.has_majority();
-            let Some(campaign) = self.0.get_mut(&namespace).filter(counts) else { continue };
+
+        let mut has_advanced = false;
+        for (namespace, round) in votes.granted {
+            let Some(campaign) = self.0.get_mut(&namespace) else { continue };
+            // A delayed pre-vote must not count as a vote.
+            if campaign.round != round || !campaign.awaits(voter) {
+                continue;
+            }
             campaign.votes.insert(voter.clone());
-            has_advanced |= campaign.has_majority();
-            if campaign.has_majority() && round.is_pre_vote {
-                campaign.begin(round.term, false);
+            if !campaign.has_majority() {
+                continue;
+            }
+            has_advanced = true;
+            if round.is_pre_vote {
+                campaign.begin(Round { term: round.term, is_pre_vote: false });
             }
         }
         has_advanced
@@ -93,6 +110,9 @@ impl Campaigns {
 
     pub fn elected(&self) -> impl Iterator<Item = Elected<'_>> {
         let won = self.0.iter().filter(|(_, campaign)| campaign.has_majority());
-        won.map(|(namespace, one)| Elected { namespace, base: &one.base, term: one.round.term, votes: &one.votes })
+        won.map(|(namespace, campaign)| {
+            debug_assert!(!campaign.round.is_pre_vote, "a majority of pre-votes has begun the vote");
+            Elected { namespace, base: &campaign.base, term: campaign.round.term, votes: &campaign.votes }
+        })
     }
 }

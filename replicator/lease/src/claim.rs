@@ -43,11 +43,13 @@ impl Claim {
     /// `None` if the record has no running automatic failover. `number` gives the region numbers.
     pub fn of(record: &PrimaryRecord, number: impl Fn(&RegionName) -> Option<RegionId>) -> Option<Self> {
         record.running_failover()?;
+
         let mut rest = record.clone();
         let holder = rest.home.take()?;
-        let auto = rest.auto_failover.take()?.into();
-        let writer = record.writer.as_ref().and_then(number).map_or(0, |number| number.0);
-        Some(Self { holder, writer, auto, rest: Arc::new(rest) })
+        let auto = rest.auto_failover.take()?;
+        // A writer without a number ranks below all others, as it does in `PrimaryRecord::is_newer_than`.
+        let writer = record.writer.as_ref().and_then(number).unwrap_or_default();
+        Some(Self { holder, writer: writer.0, auto: auto.into(), rest: Arc::new(rest) })
     }
 
     pub fn record(&self) -> PrimaryRecord {
@@ -71,12 +73,15 @@ impl Claim {
 
     /// Whether the two differ at most in the states of their standbys.
     pub fn has_same_routing(&self, other: &Self) -> bool {
-        (&self.holder, &self.rest, self.auto.state, &self.auto.settings)
-            == (&other.holder, &other.rest, other.auto.state, &other.auto.settings)
+        self.holder == other.holder
+            && self.rest == other.rest
+            && self.auto.state == other.auto.state
+            && self.auto.settings == other.auto.settings
     }
 
     pub(crate) fn majority(&self) -> usize {
-        self.voters().len() / 2 + usize::from(!base::seeded::is_active("Lease(MinorityDecides)"))
+        let half = self.voters().len() / 2;
+        if base::seeded::is_active("Lease(MinorityDecides)") { half } else { half + 1 }
     }
 
     pub(crate) fn rank(&self) -> Rank {

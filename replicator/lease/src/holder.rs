@@ -5,7 +5,7 @@
 //! - I2  a response counts only for the claims that its renewal had.
 
 use crate::Claim;
-use crate::messages::{Refusal, Renewal, Renewed, Stamp};
+use crate::messages::{Coverage, Refusal, Renewal, RenewalOutcome, Renewed, Stamp};
 use base::seeded::is_active;
 use base::{Mono, NamespaceName, RegionName};
 use std::collections::BTreeMap;
@@ -14,8 +14,9 @@ use std::time::Duration;
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct Held {
     claim: Claim,
-    /// The first generation with a claim whose grants count, and the first with this one (I2).
+    /// The first generation with a claim whose grants count for this one (I2).
     first_generation: u64,
+    /// The first generation with this claim.
     generation: u64,
 }
 
@@ -25,8 +26,18 @@ struct Grants {
     /// The last renewal that it has granted, apart from the `refused` namespaces.
     last: Option<Stamp>,
     refused: BTreeMap<NamespaceName, Refused>,
-    /// See [`Renewal::since`].
-    since: u64,
+    /// Of the next renewal.
+    coverage: Coverage,
+}
+
+impl Grants {
+    /// The last renewal that the voter has granted for a namespace.
+    fn last_of(&self, namespace: &NamespaceName) -> Option<Stamp> {
+        match self.refused.get(namespace) {
+            Some(refused) => refused.last_grant,
+            None => self.last,
+        }
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -39,6 +50,7 @@ struct Refused {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Holder {
     id: u64,
+    /// Counts the changes of the claims.
     generation: u64,
     held: BTreeMap<NamespaceName, Held>,
     grants: BTreeMap<RegionName, Grants>,
@@ -56,19 +68,25 @@ impl Holder {
             return false;
         }
         self.generation += 1;
-        let generation = self.generation;
         let former = self.held.remove(namespace);
-        self.grants
-            .values_mut()
-            .filter_map(|grants| grants.refused.get_mut(namespace))
-            .for_each(|one| one.opposed_since = None);
+
+        // A voter that has refused the former claim may accept this one.
+        for grants in self.grants.values_mut() {
+            if let Some(refused) = grants.refused.get_mut(namespace) {
+                refused.opposed_since = None;
+            }
+        }
+
         let Some(claim) = claim else { return true };
         for voter in claim.voters() {
             self.grants.entry(voter.clone()).or_default();
         }
-        let former = former.filter(|former| claim.continues(&former.claim));
-        let first_generation = former.map_or(generation, |former| former.first_generation);
-        self.held.insert(namespace.clone(), Held { claim, first_generation, generation });
+        // The lease goes on without a gap if only the states of the standbys have changed.
+        let first_generation = match former {
+            Some(former) if claim.continues(&former.claim) => former.first_generation,
+            Some(_) | None => self.generation,
+        };
+        self.held.insert(namespace.clone(), Held { claim, first_generation, generation: self.generation });
         true
     }
 
@@ -80,72 +98,101 @@ impl Holder {
         self.held.iter().map(|(namespace, held)| (namespace, &held.claim))
     }
 
-    /// One for each voter.
+    /// One for each voter of any claim.
     pub fn renewals(&self, now: Mono) -> impl Iterator<Item = (&RegionName, Renewal)> {
-        let stamp = Stamp { holder: self.id, generation: self.generation, sent_at: now.0 };
-        self.grants.iter().filter_map(move |(voter, Grants { since, refused, .. })| {
-            let is_own = |held: &Held| held.claim.voters().contains(voter);
-            self.held.values().find(|held| is_own(held))?;
-            let all = self.held.iter().take_while(|_| *since < self.generation || !refused.is_empty());
-            let sent = all.filter(|(namespace, held)| {
-                is_own(held) && (held.generation > *since || refused.contains_key(namespace))
-            });
-            let claims = sent.map(|(namespace, held)| (namespace.clone(), held.claim.clone())).collect();
-            let released =
-                refused.keys().filter(|namespace| !self.held.get(namespace).is_some_and(is_own)).cloned().collect();
-            Some((voter, Renewal { stamp, since: *since, claims, released }))
-        })
+        self.grants.keys().filter_map(move |voter| Some((voter, self.renewal(now, voter)?)))
     }
 
-    /// Returns whether the voter needs a renewal with all claims.
-    pub fn handle_response(&mut self, now: Mono, voter: &RegionName, Renewed { mut stamp, refused }: Renewed) -> bool {
+    /// `None` if no claim has this voter.
+    pub fn renewal(&self, now: Mono, voter: &RegionName) -> Option<Renewal> {
+        let Grants { coverage, refused, .. } = self.grants.get(voter)?;
+        let has_voter = |held: &Held| held.claim.voters().contains(voter);
+        if !self.held.values().any(has_voter) {
+            return None;
+        }
+
+        let mut claims = Vec::new();
+        // Most renewals have no claim to list, and must not take time for each namespace.
+        if coverage.includes(self.generation) || !refused.is_empty() {
+            for (namespace, held) in &self.held {
+                let is_listed = coverage.includes(held.generation) || refused.contains_key(namespace);
+                if has_voter(held) && is_listed {
+                    claims.push((namespace.clone(), held.claim.clone()));
+                }
+            }
+        }
+
+        let is_claimed = |namespace: &NamespaceName| self.held.get(namespace).is_some_and(has_voter);
+        let released = refused.keys().filter(|namespace| !is_claimed(namespace)).cloned().collect();
+        let stamp = Stamp { holder: self.id, generation: self.generation, sent_at: now.0 };
+        Some(Renewal { stamp, coverage: *coverage, claims, released })
+    }
+
+    /// Returns whether the voter needs a renewal with all claims at once.
+    pub fn handle_response(&mut self, now: Mono, voter: &RegionName, response: Renewed) -> bool {
+        let Renewed { mut stamp, outcome } = response;
         if is_active("Lease(CountedFromResponse)") {
             stamp.sent_at = now.0;
         }
-        let is_current = |grants: &&mut Grants| stamp.holder == self.id && grants.last <= Some(stamp);
-        let Some(grants) = self.grants.get_mut(voter).filter(is_current) else { return false };
-        let Some(refused) = refused else { return std::mem::take(&mut grants.since) > 0 };
-        let refused = refused.into_iter().map(|(namespace, refusal)| {
-            let before = grants
-                .refused
-                .get(&namespace)
-                .copied()
-                .unwrap_or(Refused { last_grant: grants.last, opposed_since: None });
-            (
-                namespace,
-                Refused {
-                    opposed_since: (refusal == Refusal::Voted).then(|| before.opposed_since.unwrap_or(now)),
-                    ..before
-                },
-            )
-        });
-        *grants = Grants { last: Some(stamp), refused: refused.collect(), since: stamp.generation };
+
+        let Some(grants) = self.grants.get_mut(voter) else { return false };
+        // The times in a response to an earlier process are of another clock, and a later response may have overtaken this one.
+        if stamp.holder != self.id || Some(stamp) < grants.last {
+            return false;
+        }
+
+        let refusals = match outcome {
+            RenewalOutcome::Granted { except } => except,
+            RenewalOutcome::NeedsAllClaims => {
+                // Several renewals may be in flight, and only the first of their responses causes a large one.
+                let is_first = grants.coverage != Coverage::AllClaims;
+                grants.coverage = Coverage::AllClaims;
+                return is_first;
+            }
+        };
+
+        let mut refused = BTreeMap::new();
+        for (namespace, refusal) in refusals {
+            // A refusal does not revoke the grants before it, which run until they expire.
+            let last_grant = grants.last_of(&namespace);
+            let opposed_before = grants.refused.get(&namespace).and_then(|before| before.opposed_since);
+            let opposed_since = match refusal {
+                Refusal::Voted => Some(opposed_before.unwrap_or(now)),
+                Refusal::NotExpired | Refusal::Outdated => None,
+            };
+            refused.insert(namespace, Refused { last_grant, opposed_since });
+        }
+        *grants = Grants { last: Some(stamp), refused, coverage: Coverage::from(stamp.generation) };
         false
     }
 
     /// The last renewal of a namespace that each of its voters has granted.
     fn granted<'a>(&'a self, namespace: &'a NamespaceName, held: &'a Held) -> impl Iterator<Item = Stamp> + 'a {
-        let voters = held.claim.voters().iter().filter_map(|voter| self.grants.get(voter));
-        let last =
-            voters.filter_map(|grants| grants.refused.get(namespace).map_or(grants.last, |refused| refused.last_grant));
+        debug_assert!(held.first_generation <= held.generation && held.generation <= self.generation);
+        let last = held.claim.voters().iter().filter_map(|voter| self.grants.get(voter)?.last_of(namespace));
         last.filter(|stamp| stamp.generation >= held.first_generation) // I2
     }
 
     /// When the lease of a namespace ends; `None` if it has had none.
     pub fn expiry(&self, namespace: &NamespaceName) -> Option<Mono> {
         let held = self.held.get(namespace)?;
-        let mut times: Vec<u64> = self.granted(namespace, held).map(|stamp| stamp.sent_at).collect();
-        times.sort_unstable_by(|left, right| right.cmp(left));
-        let margin = if is_active("Lease(NoMarginForDrift)") { Duration::ZERO } else { held.claim.timeout() / 10 };
-        times.get(held.claim.majority().checked_sub(1)?).map(|sent_at| Mono(*sent_at) + (held.claim.timeout() - margin)) // I1
+
+        // The lease counts from the oldest of the newest grants that make a majority.
+        let mut newest_first: Vec<u64> = self.granted(namespace, held).map(|stamp| stamp.sent_at).collect();
+        newest_first.sort_unstable_by(|left, right| right.cmp(left));
+        let sent_at = *newest_first.get(held.claim.majority().checked_sub(1)?)?;
+
+        // I1: this clock may run a tenth slower than those of the voters.
+        let timeout = held.claim.timeout();
+        let margin = if is_active("Lease(NoMarginForDrift)") { Duration::ZERO } else { timeout / 10 };
+        Some(Mono(sent_at) + (timeout - margin))
     }
 
     /// Whether a majority has stored the namespace's current claim.
     pub fn is_confirmed(&self, namespace: &NamespaceName) -> bool {
-        self.held.get(namespace).is_some_and(|held| {
-            self.granted(namespace, held).filter(|stamp| stamp.generation >= held.generation).count()
-                >= held.claim.majority()
-        })
+        let Some(held) = self.held.get(namespace) else { return false };
+        let stored = self.granted(namespace, held).filter(|stamp| stamp.generation >= held.generation);
+        stored.count() >= held.claim.majority()
     }
 
     /// When the last renewal was sent that a voter has responded to.
@@ -156,7 +203,8 @@ impl Holder {
     /// Whether a voter has awaited a successor for a whole time-out. That election has failed, and the holder must win a later one to
     /// get the voter's grants again.
     pub fn is_opposed(&self, now: Mono, namespace: &NamespaceName) -> bool {
-        let mut since = self.grants.values().filter_map(|grants| grants.refused.get(namespace)?.opposed_since);
-        since.any(|since| self.claim(namespace).is_some_and(|claim| now >= since + claim.timeout()))
+        let Some(claim) = self.claim(namespace) else { return false };
+        let mut opposed = self.grants.values().filter_map(|grants| grants.refused.get(namespace)?.opposed_since);
+        opposed.any(|since| now >= since + claim.timeout())
     }
 }

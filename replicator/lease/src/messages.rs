@@ -8,15 +8,50 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Renewal {
     pub(crate) stamp: Stamp,
-    /// The last generation that the voter has responded to, or 0.
-    pub(crate) since: u64,
-    /// Those that have changed after it or were refused, so that a renewal's size does not grow with the namespaces.
+    #[serde(rename = "since")]
+    pub(crate) coverage: Coverage,
+    /// The claims that `coverage` includes, and those that the voter has refused.
     pub(crate) claims: Vec<(NamespaceName, Claim)>,
     /// The refused namespaces that the holder no longer claims.
     pub(crate) released: Vec<NamespaceName>,
 }
 
-/// Those of one holder are in the order of their renewals.
+/// The claims that a renewal lists. Most list only the changes, so that their size does not grow with the namespaces.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(from = "u64", into = "u64")]
+pub(crate) enum Coverage {
+    #[default]
+    AllClaims,
+    /// Those that have changed after this generation, the last one that the voter has responded to.
+    ChangesAfter(u64),
+}
+
+impl Coverage {
+    pub(crate) fn includes(self, generation: u64) -> bool {
+        match self {
+            Self::AllClaims => true,
+            Self::ChangesAfter(known) => generation > known,
+        }
+    }
+}
+
+/// A holder's first claim has generation 1.
+impl From<u64> for Coverage {
+    fn from(generation: u64) -> Self {
+        if generation == 0 { Self::AllClaims } else { Self::ChangesAfter(generation) }
+    }
+}
+
+impl From<Coverage> for u64 {
+    fn from(coverage: Coverage) -> Self {
+        match coverage {
+            Coverage::AllClaims => 0,
+            Coverage::ChangesAfter(generation) => generation,
+        }
+    }
+}
+
+/// Identifies a renewal. The stamps of one holder are in the order of their renewals.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub(crate) struct Stamp {
     /// Random for each holder and start.
@@ -31,8 +66,37 @@ pub(crate) struct Stamp {
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Renewed {
     pub(crate) stamp: Stamp,
-    /// All others are granted. `None`: nothing is, because the voter needs all claims.
-    pub(crate) refused: Option<Vec<(NamespaceName, Refusal)>>,
+    #[serde(rename = "refused")]
+    pub(crate) outcome: RenewalOutcome,
+}
+
+pub(crate) type Refusals = Vec<(NamespaceName, Refusal)>;
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(from = "Option<Refusals>", into = "Option<Refusals>")]
+pub(crate) enum RenewalOutcome {
+    /// The voter grants all claims of the holder, also those that the renewal did not list, apart from these.
+    Granted { except: Refusals },
+    /// The voter grants nothing, because it does not know the claims that the renewal left out.
+    NeedsAllClaims,
+}
+
+impl From<Option<Refusals>> for RenewalOutcome {
+    fn from(refused: Option<Refusals>) -> Self {
+        match refused {
+            Some(except) => Self::Granted { except },
+            None => Self::NeedsAllClaims,
+        }
+    }
+}
+
+impl From<RenewalOutcome> for Option<Refusals> {
+    fn from(outcome: RenewalOutcome) -> Self {
+        match outcome {
+            RenewalOutcome::Granted { except } => Some(except),
+            RenewalOutcome::NeedsAllClaims => None,
+        }
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

@@ -8,7 +8,7 @@
 
 use crate::Claim;
 use crate::claim::Rank;
-use crate::messages::{Candidacy, Election, Refusal, Renewal, Renewed, Votes};
+use crate::messages::{Candidacy, Coverage, Election, Refusal, Renewal, RenewalOutcome, Renewed, Votes};
 use base::seeded::is_active;
 use base::{Mono, NamespaceName, RegionName};
 use serde::{Deserialize, Serialize};
@@ -29,6 +29,7 @@ pub struct Ballot {
     is_new: bool,
 }
 
+/// The voter has stopped granting a namespace to the holder of its ballot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 struct Revocation {
     last_grant: Mono,
@@ -40,6 +41,16 @@ struct Revocation {
 struct Checked {
     generation: u64,
     refused: BTreeMap<NamespaceName, Refusal>,
+}
+
+/// The response to one candidacy.
+enum Vote {
+    Granted,
+    /// The candidate has missed this record.
+    Outdated(Claim),
+    /// The voter has given this term to another candidate.
+    TermUsed(u64),
+    Withheld,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -57,9 +68,16 @@ pub struct Voter {
 
 impl Voter {
     pub fn new(now: Mono, ballots: BTreeMap<NamespaceName, Ballot>) -> Self {
-        let started = if is_active("Lease(GrantsForgottenAtStart)") { Mono(0) } else { now }; // I1
-        let (heard, revoked, checked) = Default::default();
-        Self { started, ballots, changed: BTreeSet::new(), heard, revoked, checked }
+        // I1: this stands for the time of every grant and vote that the voter does not remember.
+        let started = if is_active("Lease(GrantsForgottenAtStart)") { Mono(0) } else { now };
+        Self {
+            started,
+            ballots,
+            changed: BTreeSet::new(),
+            heard: BTreeMap::new(),
+            revoked: BTreeMap::new(),
+            checked: BTreeMap::new(),
+        }
     }
 
     pub fn ballots(&self) -> &BTreeMap<NamespaceName, Ballot> {
@@ -77,77 +95,105 @@ impl Voter {
         self.heard.get(region).copied().unwrap_or(self.started)
     }
 
-    pub fn renew(
-        &mut self,
-        now: Mono,
-        from: &RegionName,
-        Renewal { stamp, since, claims, released }: Renewal,
-    ) -> Renewed {
+    pub fn renew(&mut self, now: Mono, from: &RegionName, renewal: Renewal) -> Renewed {
+        let Renewal { stamp, coverage, claims, released } = renewal;
         let key = (from.clone(), stamp.holder);
-        if since > 0
-            && self.checked.get(&key).is_none_or(|known| !(since..=stamp.generation).contains(&known.generation))
-        {
-            return Renewed { stamp, refused: None };
+
+        // The response grants the claims that the renewal leaves out, so the voter must have checked those before.
+        if let Coverage::ChangesAfter(since) = coverage {
+            let checked = self.checked.get(&key);
+            if !checked.is_some_and(|checked| (since..=stamp.generation).contains(&checked.generation)) {
+                return Renewed { stamp, outcome: RenewalOutcome::NeedsAllClaims };
+            }
         }
-        let mut refused = self.checked.remove(&key).filter(|_| since > 0).unwrap_or_default().refused;
-        released.iter().for_each(|namespace| _ = refused.remove(namespace));
+        let before = self.checked.remove(&key).unwrap_or_default();
+        let mut refused = match coverage {
+            Coverage::AllClaims => BTreeMap::new(),
+            Coverage::ChangesAfter(_) => before.refused,
+        };
+
+        for namespace in &released {
+            refused.remove(namespace);
+        }
         for (namespace, claim) in claims {
-            let is_valid = claim.holder == *from && claim.auto.settings.check().is_ok();
-            match if is_valid { self.grant(now, &namespace, claim) } else { Err(Refusal::Outdated) } {
+            match self.grant(now, from, &namespace, claim) {
                 Ok(()) => refused.remove(&namespace),
                 Err(refusal) => refused.insert(namespace, refusal),
             };
         }
+
+        // Forgetting is safe: the holders that still run send all their claims again.
         if self.checked.len() >= CHECKED_MAX {
             self.checked.clear();
         }
         self.checked.insert(key, Checked { generation: stamp.generation, refused: refused.clone() });
         self.heard.insert(from.clone(), now);
-        Renewed { stamp, refused: Some(refused.into_iter().collect()) }
+        Renewed { stamp, outcome: RenewalOutcome::Granted { except: refused.into_iter().collect() } }
     }
 
     /// Makes the holders of a region send their claim of a namespace again (I2).
     fn recheck(&mut self, region: &RegionName, namespace: &NamespaceName) {
-        let of_region = self.checked.range_mut((region.clone(), 0)..=(region.clone(), u64::MAX));
-        for (_, checked) in of_region.filter(|_| !is_active("Lease(RenewalsNotChecked)")) {
+        if is_active("Lease(RenewalsNotChecked)") {
+            return;
+        }
+        let holders = (region.clone(), u64::MIN)..=(region.clone(), u64::MAX);
+        for (_, checked) in self.checked.range_mut(holders) {
             checked.refused.insert(namespace.clone(), Refusal::Outdated);
         }
     }
 
-    fn grant(&mut self, now: Mono, namespace: &NamespaceName, claim: Claim) -> Result<(), Refusal> {
-        let has_waited = now >= self.started + claim.timeout() || is_active("Lease(EmptyVoterGrants)");
-        self.accept(now, namespace, claim)?;
-        let Some(ballot) = self.ballots.get_mut(namespace).filter(|ballot| ballot.is_new) else { return Ok(()) };
-        if !has_waited {
-            return Err(Refusal::NotExpired); // I1
+    fn grant(&mut self, now: Mono, from: &RegionName, namespace: &NamespaceName, claim: Claim) -> Result<(), Refusal> {
+        if claim.holder != *from || claim.auto.settings.check().is_err() {
+            return Err(Refusal::Outdated);
         }
-        ballot.is_new = false;
-        self.changed.insert(namespace.clone());
+        let timeout = claim.timeout();
+        self.accept(now, namespace, claim)?;
+
+        // I1: a voter that has lost its disk may have granted the namespace to another region just before it started.
+        if let Some(ballot) = self.ballots.get_mut(namespace)
+            && ballot.is_new
+        {
+            if now < self.started + timeout && !is_active("Lease(EmptyVoterGrants)") {
+                return Err(Refusal::NotExpired);
+            }
+            ballot.is_new = false;
+            self.changed.insert(namespace.clone());
+        }
         Ok(())
     }
 
+    /// Checks a claim against the ballot, and makes it the ballot if it is later.
     fn accept(&mut self, now: Mono, namespace: &NamespaceName, claim: Claim) -> Result<(), Refusal> {
         let Some(Ballot { claim: known, successor, .. }) = self.ballots.get(namespace) else {
             self.store(namespace, claim);
             return Ok(());
         };
+        let is_later = claim.rank() > known.rank();
         let is_same_term = claim.rank().is_in_term_of(known.rank());
-        // The nodes of a region get its records at different times.
-        let is_current = claim.holder == known.holder && is_same_term;
-        if claim.rank() <= known.rank() && !is_current {
+        let is_same_holder = claim.holder == known.holder;
+
+        // The nodes of a region get its records at different times, so the holder's earlier claims of this term stay valid.
+        let is_current = is_same_holder && is_same_term;
+        if !is_later && !is_current {
             return Err(Refusal::Outdated);
         }
-        if successor.as_ref().is_some_and(|(rank, _)| claim.rank() < *rank) && !is_active("Lease(GrantsAfterVote)") {
+        if let Some((promised, _)) = successor
+            && claim.rank() < *promised
+            && !is_active("Lease(GrantsAfterVote)")
+        {
             return Err(Refusal::Voted); // I2
         }
-        if claim.rank() <= known.rank() {
+        if !is_later {
             return Ok(());
         }
+
+        // `lease` I1. A holder that has handed over stopped serving before it wrote that record.
         let is_handed_over = is_same_term && claim.handed_over_by() == Some(&known.holder);
         let is_expired = now >= self.last_grant(namespace) + known.timeout() || is_active("Lease(ExpiryNotAwaited)");
-        if claim.holder != known.holder && !is_handed_over && !is_expired {
+        if !is_same_holder && !is_handed_over && !is_expired {
+            // Without a successor the former holder would go on renewing, and its lease would never expire.
             self.set_successor(now, namespace, (claim.rank(), claim.holder));
-            return Err(Refusal::NotExpired); // `lease` I1
+            return Err(Refusal::NotExpired);
         }
         self.store(namespace, claim);
         Ok(())
@@ -155,28 +201,39 @@ impl Voter {
 
     /// The last time at which the holder of a ballot may have got a grant.
     fn last_grant(&self, namespace: &NamespaceName) -> Mono {
-        match self.ballots.get(namespace) {
-            Some(Ballot { claim, successor: None, .. }) => self.last_heard(&claim.holder),
-            _ => self.revoked.get(namespace).map_or(self.started, |revoked| revoked.last_grant),
+        if let Some(Ballot { claim, successor: None, .. }) = self.ballots.get(namespace) {
+            return self.last_heard(&claim.holder);
         }
+        // The holder may still renew other namespaces, but has got no grant of this one since the revocation.
+        self.revoked.get(namespace).map_or(self.started, |revoked| revoked.last_grant)
     }
 
     fn store(&mut self, namespace: &NamespaceName, claim: Claim) {
-        let holder = claim.holder.clone();
-        let is_new = self.ballots.get(namespace).is_none_or(|ballot| ballot.is_new);
-        let former = self.ballots.insert(namespace.clone(), Ballot { claim, successor: None, is_new });
-        former
-            .filter(|former| former.claim.holder != holder)
-            .inspect(|former| self.recheck(&former.claim.holder, namespace));
+        let mut is_new = true;
+        if let Some(former) = self.ballots.remove(namespace) {
+            debug_assert!(claim.rank() > former.claim.rank(), "the rank of a ballot only grows");
+            is_new = former.is_new;
+            if former.claim.holder != claim.holder {
+                self.recheck(&former.claim.holder, namespace);
+            }
+        }
+
+        self.ballots.insert(namespace.clone(), Ballot { claim, successor: None, is_new });
         self.revoked.remove(namespace);
         self.changed.insert(namespace.clone());
     }
 
+    /// Stops the grants to the holder of a ballot (I2).
     fn set_successor(&mut self, now: Mono, namespace: &NamespaceName, successor: (Rank, RegionName)) {
+        // Read first: once the ballot has a successor, `last_grant` returns what is recorded below.
         let last_grant = self.last_grant(namespace);
-        let ballot = self.ballots.get_mut(namespace).filter(|ballot| ballot.successor.as_ref() != Some(&successor));
-        let Some(ballot) = ballot else { return };
+        let Some(ballot) = self.ballots.get_mut(namespace) else { return };
+        // A repeated request must not prolong the time that the successor has to claim the namespace.
+        if ballot.successor.as_ref() == Some(&successor) {
+            return;
+        }
         ballot.successor = Some(successor);
+
         let holder = ballot.claim.holder.clone();
         self.recheck(&holder, namespace);
         self.revoked.insert(namespace.clone(), Revocation { last_grant, at: now });
@@ -185,32 +242,53 @@ impl Voter {
 
     pub fn vote(&mut self, now: Mono, from: &RegionName, election: Election) -> Votes {
         let mut votes = Votes::default();
-        for Candidacy { namespace, base, round } in election.candidacies {
-            // Without a ballot it cannot tell whether the candidate's record is the newest.
-            let Some(Ballot { claim: known, successor, .. }) = self.ballots.get(&namespace) else { continue };
-            if base.rank() < known.rank() && !is_active("Lease(StaleCandidateWins)") {
-                votes.newer.push((namespace, known.clone())); // `lease` I2
-                continue;
-            }
-            let wanted = (base.rank().at_term(round.term), from.clone());
-            let is_repeated = successor.as_ref() == Some(&wanted);
-            if let Some((rank, _)) = successor.as_ref().filter(|(rank, _)| *rank >= wanted.0 && !is_repeated) {
-                votes.used_terms.push((namespace, rank.term));
-                continue;
-            }
-            let is_vacant = base.holder == *from
-                || (base.auto.is_eligible(from) && now >= self.last_heard(&base.holder) + known.timeout());
-            // The winner of an earlier vote needs time to claim the namespace.
-            let voted_at = self.revoked.get(&namespace).map_or(self.started, |revoked| revoked.at);
-            let is_open =
-                successor.as_ref().is_none_or(|(_, region)| region == from || now >= voted_at + known.timeout() / 2);
-            if is_repeated || (is_vacant && is_open && round.term > base.rank().term) {
-                if !round.is_pre_vote {
-                    self.set_successor(now, &namespace, wanted);
+        for candidacy in election.candidacies {
+            let vote = self.decide(now, from, &candidacy);
+            let Candidacy { namespace, base, round } = candidacy;
+            match vote {
+                Vote::Granted => {
+                    if !round.is_pre_vote {
+                        self.set_successor(now, &namespace, (base.rank().at_term(round.term), from.clone()));
+                    }
+                    votes.granted.push((namespace, round));
                 }
-                votes.granted.push((namespace, round));
+                Vote::Outdated(newer) => votes.newer.push((namespace, newer)),
+                Vote::TermUsed(term) => votes.used_terms.push((namespace, term)),
+                Vote::Withheld => (),
             }
         }
         votes
+    }
+
+    /// The rules are the same for a pre-vote and a vote.
+    fn decide(&self, now: Mono, candidate: &RegionName, candidacy: &Candidacy) -> Vote {
+        let Candidacy { namespace, base, round } = candidacy;
+        // Without a ballot the voter cannot tell whether the candidate's record is the newest.
+        let Some(Ballot { claim: known, successor, .. }) = self.ballots.get(namespace) else { return Vote::Withheld };
+        if base.rank() < known.rank() && !is_active("Lease(StaleCandidateWins)") {
+            return Vote::Outdated(known.clone()); // `lease` I2
+        }
+
+        if let Some((promised, promised_to)) = successor {
+            let wanted = base.rank().at_term(round.term);
+            // The first response may have been lost.
+            if *promised == wanted && promised_to == candidate {
+                return Vote::Granted;
+            }
+            if *promised >= wanted {
+                return Vote::TermUsed(promised.term);
+            }
+            // The winner of an earlier vote needs time to claim the namespace.
+            let voted_at = self.revoked.get(namespace).map_or(self.started, |revoked| revoked.at);
+            if promised_to != candidate && now < voted_at + known.timeout() / 2 {
+                return Vote::Withheld;
+            }
+        }
+
+        // A primary campaigns to get back the voters of a failed election. It displaces no other region, so it need not wait.
+        let is_primary = base.holder == *candidate;
+        let is_primary_silent = now >= self.last_heard(&base.holder) + known.timeout();
+        let may_lead = is_primary || (base.auto.is_eligible(candidate) && is_primary_silent);
+        if may_lead && round.term > base.rank().term { Vote::Granted } else { Vote::Withheld }
     }
 }
