@@ -33,9 +33,8 @@ use meta_api::MetaResponse;
 use standbys::Standbys;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
-use tenancy::AutoFailover;
 use transport::Transport;
-use voting::Voting;
+use voting::{VoterRequest, Voting};
 
 /// A lease is renewed this many times per time-out.
 const TICKS_PER_TIMEOUT: u32 = 10;
@@ -71,15 +70,24 @@ pub(crate) struct Failover {
 impl Failover {
     /// `id` must differ from that of any other shard or start.
     pub(crate) fn new(id: u64) -> Self {
-        let (others, voting, elections, standbys, decisions, transport, tick_at, counted_at) = Default::default();
-        Self { leases: Leases::new(id), others, voting, elections, standbys, decisions, transport, tick_at, counted_at }
+        Self {
+            leases: Leases::new(id),
+            others: BTreeMap::new(),
+            voting: Voting::default(),
+            elections: Elections::default(),
+            standbys: Standbys::default(),
+            decisions: Decisions::default(),
+            transport: Transport::default(),
+            tick_at: None,
+            counted_at: Mono::default(),
+        }
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         earliest(self.tick_at, self.leases.next_expiry())
     }
 
-    /// I1
+    /// Ends the leases that have expired (I1).
     #[inline]
     pub(crate) fn expire(&mut self, now: Mono, core: &mut BrokerContext) {
         if self.leases.next_expiry().is_some_and(|at| at <= now) {
@@ -95,39 +103,57 @@ impl Failover {
 
     /// Called when a namespace or its primary record has changed. True if no more than the states of its standbys has.
     pub(crate) fn handle_change(&mut self, now: Mono, namespace: &NamespaceName, core: &mut BrokerContext) -> bool {
-        let claim =
-            core.primary_record(namespace).and_then(|record| Claim::of(record, |region| core.number_of(region)));
+        let record = core.primary_record(namespace);
+        let claim = record.and_then(|record| Claim::of(record, |region| core.number_of(region)));
         let known = self.leases.holder.claim(namespace).or_else(|| self.others.get(namespace));
-        let has_same_routing = known.zip(claim.as_ref()).is_some_and(|(known, claim)| known.has_same_routing(claim));
-        let (own, other) = match claim {
-            Some(claim) if claim.holder == core.options.region_name => (Some(claim), None),
-            claim => (None, claim),
+        let has_same_routing = match (known, &claim) {
+            (Some(known), Some(claim)) => known.has_same_routing(claim),
+            _ => false,
         };
-        let is_new = other.is_some() && self.others.get(namespace) != other.as_ref();
-        if other
-            .as_ref()
-            .is_some_and(|claim| self.others.get(namespace).is_none_or(|known| known.holder != claim.holder))
-        {
-            self.elections.record_move(now, namespace);
-        }
-        match other {
-            Some(claim) => _ = self.others.insert(namespace.clone(), claim),
-            None => {
+
+        self.standbys.handle_change();
+        let has_changed = match claim {
+            Some(claim) if claim.holder != core.options.region_name => {
+                let is_new = self.set_other_claim(now, namespace, claim);
+                let was_own = self.leases.set_claim(now, namespace, None, core);
+                is_new || was_own
+            }
+            own => {
                 self.others.remove(namespace);
                 self.elections.forget(namespace);
+                self.leases.set_claim(now, namespace, own, core)
             }
-        }
-        self.standbys.handle_change();
-        if self.leases.set_claim(now, namespace, own, core) || is_new {
+        };
+        debug_assert!(
+            self.leases.holder.claim(namespace).is_none() || !self.others.contains_key(namespace),
+            "{namespace} is claimed by one region"
+        );
+
+        if has_changed {
             self.tick_at = earliest(self.tick_at, Some(now + CHANGE_DELAY));
         }
         has_same_routing
     }
 
+    /// False if the claim is unchanged.
+    fn set_other_claim(&mut self, now: Mono, namespace: &NamespaceName, claim: Claim) -> bool {
+        let known = self.others.get(namespace);
+        if known == Some(&claim) {
+            return false;
+        }
+        if known.is_none_or(|known| known.holder != claim.holder) {
+            self.elections.record_move(now, namespace);
+        }
+        self.others.insert(namespace.clone(), claim);
+        true
+    }
+
     /// Called when a cluster record has changed: claims have region numbers.
     pub(crate) fn handle_regions_change(&mut self, now: Mono, core: &mut BrokerContext) {
         let claimed: Vec<_> = self.claims().map(|(namespace, _)| namespace.clone()).collect();
-        claimed.iter().for_each(|namespace| _ = self.handle_change(now, namespace, core));
+        for namespace in &claimed {
+            self.handle_change(now, namespace, core);
+        }
         self.tick_soon(now, core);
     }
 
@@ -149,22 +175,35 @@ impl Failover {
 
     pub(crate) fn on_deadline(&mut self, env: &mut FailoverEnv<'_>) {
         let now = env.now.mono;
-        if self.tick_at.take_if(|at| *at <= now).is_none() || !self.is_needed(env.core) {
+        if self.tick_at.is_none_or(|at| now < at) {
             return;
         }
+        if !self.is_needed(env.core) {
+            self.tick_at = None;
+            return;
+        }
+
         let shortest = self.claims().map(|(_, claim)| claim.timeout() / TICKS_PER_TIMEOUT).min();
         let tick = shortest.map_or(TICK_MAX, |tick| tick.min(TICK_MAX));
         self.tick_at = Some(now + tick);
+        // A burst of changes causes many ticks, which must not make a voter seem silent.
         let is_periodic = now.since(self.counted_at) >= tick;
-        self.counted_at = if is_periodic { now } else { self.counted_at };
+        if is_periodic {
+            self.counted_at = now;
+        }
+
         self.leases.review_awaited(now, env.core);
         self.voting.follow_gateway(env);
         self.leases.renew_all(now, is_periodic, &mut self.transport);
+
+        // All shards have the claims, and one of them writes the records.
         if env.core.is_gateway {
             self.complete_changes(env);
-            self.standbys.review(tick, &self.leases.holder, (&mut self.decisions, &mut self.transport), env);
+            self.standbys.review(tick, &self.leases.holder, &mut self.decisions, &mut self.transport, env);
         }
+
         self.elections.review(self.voting.voter(), &self.others, &self.leases.holder, &mut self.transport, env);
+        // An election that is won is written again until the record has changed, because a write may fail.
         self.elections.write_results(self.voting.voter(), &mut self.decisions, env);
         self.deliver(env);
     }
@@ -173,17 +212,17 @@ impl Failover {
     fn complete_changes(&mut self, env: &mut FailoverEnv<'_>) {
         let holder = &self.leases.holder;
         for (namespace, claim) in holder.claims() {
-            // With round trips that are too slow for a lease, the primary would stop serving.
-            let is_safe = |next: &AutoFailover| next.is_paused() || env.core.failover.leased.contains(namespace);
-            if let Some(next) = claim.auto.confirmed().filter(|next| holder.is_confirmed(namespace) && is_safe(next)) {
-                let text = if next.is_paused() { "it is paused" } else { "it is on" };
-                self.decisions.write_change(
-                    namespace,
-                    next,
-                    format!("{text}, as a majority of the voters has confirmed"),
-                    env,
-                );
+            let Some(next) = claim.auto.confirmed() else { continue };
+            if !holder.is_confirmed(namespace) {
+                continue;
             }
+            // With round trips that are too slow for a lease, the primary would stop serving.
+            if !next.is_paused() && !env.core.failover.leased.contains(namespace) {
+                continue;
+            }
+            let state = if next.is_paused() { "it is paused" } else { "it is on" };
+            let text = format!("{state}, as a majority of the voters has confirmed");
+            self.decisions.write_change(namespace, next, text, env);
         }
     }
 
@@ -198,7 +237,9 @@ impl Failover {
         if !blocks_receipts {
             return standbys::bar(&topic, &region, &mut self.decisions, env);
         }
-        if self.standbys.suspect(env.now.mono, topic, region) {
+        // Its bar waits for the responses to a later renewal.
+        let is_new_suspect = self.standbys.suspect(env.now.mono, topic, region);
+        if is_new_suspect {
             self.tick_soon(env.now.mono, env.core);
         }
     }
@@ -222,22 +263,21 @@ impl Failover {
         self.decisions.handle_meta(id, &response, env.out);
     }
 
+    /// Ends every step: handles the messages for this shard, including those that this causes, and sends the others.
     fn deliver(&mut self, env: &mut FailoverEnv<'_>) {
         while let Some(message) = self.transport.next_own(env.core, env.out) {
             self.handle(message, env);
         }
+        // Last, so that all responses of this step share one metadata request.
         self.voting.store(env.out);
     }
 
-    fn handle(&mut self, FailoverMessage { from, shard, body }: FailoverMessage, env: &mut FailoverEnv<'_>) {
+    fn handle(&mut self, message: FailoverMessage, env: &mut FailoverEnv<'_>) {
+        let FailoverMessage { from, shard, body } = message;
         let now = env.now.mono;
         match body {
-            Body::Renewal(renewal) => {
-                self.voting.ask(from, shard, |voter, from| Body::Renewed(voter.renew(now, from, renewal)))
-            }
-            Body::Election(election) => {
-                self.voting.ask(from, shard, |voter, from| Body::Votes(voter.vote(now, from, election)))
-            }
+            Body::Renewal(renewal) => self.voting.handle_request(now, from, shard, VoterRequest::Renewal(renewal)),
+            Body::Election(election) => self.voting.handle_request(now, from, shard, VoterRequest::Election(election)),
             Body::Renewed(renewed) => {
                 self.leases.handle_response(&from, renewed, &mut self.transport, env);
                 self.standbys.bar_suspects(&self.leases.holder, &mut self.decisions, env);
@@ -251,6 +291,8 @@ impl Failover {
             Body::Progress(times) => self.elections.record_progress(&from, times, &self.others),
             Body::Standing(times) => self.elections.compare_standing(&from, times, &self.others, env),
         }
+
+        // A region without claims, such as a witness, may have no tick yet, and its voter starts with the first one.
         if self.tick_at.is_none() {
             self.tick_soon(now, env.core);
         }

@@ -18,6 +18,7 @@ const WRITING_MAX: usize = 2_000;
 #[derive(Debug)]
 pub(super) struct Decisions {
     pending: PendingMeta<(NamespaceName, String)>,
+    /// The namespaces of the `pending` writes. A second write would compare the same version, and fail.
     writing: BTreeSet<NamespaceName>,
 }
 
@@ -36,11 +37,9 @@ impl Decisions {
         text: String,
         env: &mut FailoverEnv<'_>,
     ) {
-        let own = &env.core.options.region_name;
-        if let Some(Ok(record)) = env.core.primary_record(namespace).map(|record| record.with_auto_failover(own, auto))
-        {
-            self.write(namespace, &record, text, env);
-        }
+        let Some(current) = env.core.primary_record(namespace) else { return };
+        let Ok(record) = current.with_auto_failover(&env.core.options.region_name, auto) else { return };
+        self.write(namespace, &record, text, env);
     }
 
     pub(super) fn write(
@@ -50,18 +49,25 @@ impl Decisions {
         text: String,
         env: &mut FailoverEnv<'_>,
     ) {
+        if self.writing.contains(namespace) {
+            return;
+        }
         let key = keys::primary_key(namespace);
-        let (Some(version), Ok(value)) = (env.core.version_of(&key), serde_json::to_vec(record)) else { return };
+        let Some(version) = env.core.version_of(&key) else { return };
+        let Ok(value) = serde_json::to_vec(record) else { return };
+
         let compare = vec![Compare::Version { key: key.clone(), version }];
         let request = MetaRequest::Txn { compare, writes: vec![Write::Put { key, value: value.into() }] };
-        if !self.writing.contains(namespace) && self.pending.send(request, (namespace.clone(), text), env.out).is_ok() {
+        let sent = self.pending.send(request, (namespace.clone(), text), env.out);
+        if sent.is_ok() {
             self.writing.insert(namespace.clone());
         }
     }
 
     pub(super) fn handle_meta(&mut self, id: RequestId, response: &MetaResponse, out: &mut Outbox) {
         let Some((namespace, text)) = self.pending.take(id) else { return };
-        self.writing.remove(&namespace);
+        let was_writing = self.writing.remove(&namespace);
+        debug_assert!(was_writing, "{namespace} has one pending write");
         if matches!(response, MetaResponse::Committed { .. }) {
             report(&namespace, AuditResult::Allowed, text, out);
         }

@@ -51,51 +51,74 @@ impl Elections {
     ) {
         let now = env.now.mono;
         let own = env.core.options.region_name.clone();
+        // `report_blocked` adds again those that are still blocked.
         let reported = std::mem::take(&mut env.core.failover.blocked);
         let Some(voter) = voter else { return self.campaigns.set([]) };
         self.yields_until.retain(|_, until| now < *until);
-        let opposed = holder.claims().filter(|(namespace, _)| holder.is_opposed(now, namespace));
-        let mut wanted: Vec<_> = opposed.map(|(namespace, claim)| (namespace.clone(), claim.clone())).collect();
+
+        // A primary campaigns too, to get back the voters of a failed election.
+        let mut wanted = Vec::new();
+        for (namespace, claim) in holder.claims() {
+            if holder.is_opposed(now, namespace) {
+                wanted.push((namespace.clone(), claim.clone()));
+            }
+        }
+
         let mut standings = BTreeMap::<&RegionName, CompleteUntil>::new();
-        let is_silent = |claim: &Claim| now.since(voter.last_heard(&claim.holder)) >= claim.timeout() / 2;
-        for (namespace, claim) in others.iter().filter(|(_, claim)| is_silent(claim)) {
-            let heard_at =
-                voter.last_heard(&claim.holder).max(self.moved_at.get(namespace).copied().unwrap_or_default());
-            let silence = now.since(heard_at);
+        for (namespace, claim) in others {
             let timeout = claim.timeout();
+            let silence = self.silence(now, namespace, claim, voter);
+            // The standbys compare themselves from half the time-out on, so that they agree when it ends.
             if silence < timeout / 2 || !claim.voters().contains(&own) {
                 continue;
             }
             let is_eligible = claim.auto.is_eligible(&own);
             let is_recent = silence < timeout * TIMEOUTS_MAX;
-            for rival in claim.eligible().filter(|rival| is_eligible && is_recent && **rival != own) {
-                standings
-                    .entry(rival)
-                    .or_default()
-                    .push((namespace.clone(), self.complete_until.get(namespace).map_or(0, |ms| *ms)));
+
+            if is_eligible && is_recent {
+                for rival in claim.eligible().filter(|rival| **rival != own) {
+                    standings.entry(rival).or_default().push((namespace.clone(), self.own_progress(namespace)));
+                }
             }
-            let yields = is_recent && self.yields_until.contains_key(namespace);
-            if silence >= timeout && (is_eligible || is_recent) && !yields {
+            if is_recent && self.yields_until.contains_key(namespace) {
+                continue;
+            }
+
+            // An ineligible standby gets no vote, but a voter may respond with a newer record that makes it eligible.
+            if silence >= timeout && (is_eligible || is_recent) {
                 wanted.push((namespace.clone(), claim.clone()));
             }
+
             // The other voters may have heard the primary somewhat later, and an eligible standby may have waited for a rival.
             let patience = if is_eligible { timeout } else { timeout / 2 };
-            let is_member = || env.core.inventory_peers(namespace).next().is_some();
-            if silence >= timeout + patience && !yields && is_member() {
+            if silence >= timeout + patience && env.core.inventory_peers(namespace).next().is_some() {
                 report_blocked(namespace, claim, silence, reported.get(namespace), env);
             }
         }
-        standings.into_iter().for_each(|(rival, times)| transport.send(rival, Body::Standing(times)));
+
+        for (rival, times) in standings {
+            transport.send(rival, Body::Standing(times));
+        }
         self.campaigns.set(wanted);
-        self.ask(transport);
+        self.request_votes(transport);
     }
 
-    fn ask(&self, transport: &mut Transport) {
+    /// How long this region's voter has not heard the primary of a namespace.
+    fn silence(&self, now: Mono, namespace: &NamespaceName, claim: &Claim, voter: &Voter) -> Duration {
+        let moved_at = self.moved_at.get(namespace).copied().unwrap_or_default();
+        now.since(voter.last_heard(&claim.holder).max(moved_at))
+    }
+
+    /// A standby without a report ranks below all others.
+    fn own_progress(&self, namespace: &NamespaceName) -> u64 {
+        self.complete_until.get(namespace).copied().unwrap_or(0)
+    }
+
+    fn request_votes(&self, transport: &mut Transport) {
         for voter in self.campaigns.voters() {
-            self.campaigns
-                .election(voter)
-                .into_iter()
-                .for_each(|election| transport.send(voter, Body::Election(election)));
+            if let Some(election) = self.campaigns.election(voter) {
+                transport.send(voter, Body::Election(election));
+            }
         }
     }
 
@@ -106,40 +129,46 @@ impl Elections {
         transport: &mut Transport,
         env: &mut FailoverEnv<'_>,
     ) {
-        for (namespace, claim) in std::mem::take(&mut votes.newer) {
-            if env
-                .core
-                .primary_record(&namespace)
-                .and_then(|own| own.running_failover())
-                .is_some_and(|own| own.settings.voters.contains(voter))
-            {
-                let value = serde_json::to_vec(&claim.record()).ok().map(Into::into);
-                env.policy_sync.receive_record(&claim.holder, keys::primary_key(&namespace), value, env.core, env.out);
+        for (namespace, newer) in std::mem::take(&mut votes.newer) {
+            // Only a voter of the namespace may pass on a record in its primary's name.
+            let running = env.core.primary_record(&namespace).and_then(|record| record.running_failover());
+            if !running.is_some_and(|auto| auto.settings.voters.contains(voter)) {
+                continue;
             }
+            let value = serde_json::to_vec(&newer.record()).ok().map(Into::into);
+            env.policy_sync.receive_record(&newer.holder, keys::primary_key(&namespace), value, env.core, env.out);
         }
-        if self.campaigns.handle_votes(voter, votes) {
-            self.ask(transport);
+
+        // The vote follows its pre-vote at once, without waiting for the next tick.
+        let has_advanced = self.campaigns.handle_votes(voter, votes);
+        if has_advanced {
+            self.request_votes(transport);
         }
     }
 
     /// Makes this region the primary of the namespaces whose election it has won.
     pub(super) fn write_results(&self, voter: Option<&Voter>, decisions: &mut Decisions, env: &mut FailoverEnv<'_>) {
+        let Some(voter) = voter else { return };
         for elected in self.campaigns.elected() {
+            // The votes were for the successor of this record, and of no other.
             let base = elected.base.record();
+            if env.core.primary_record(elected.namespace) != Some(&base) {
+                continue;
+            }
+
             let from = elected.base.holder.clone();
             let to = env.core.options.region_name.clone();
-            let Some(voter) = voter.filter(|_| env.core.primary_record(elected.namespace) == Some(&base)) else {
-                continue;
-            };
             let silence = env.now.mono.since(voter.last_heard(&from));
             let names = elected.votes.iter().map(RegionName::as_str).collect::<Vec<_>>().join(", ");
-            let text = match from == to {
-                true => format!("region {to} stays the primary after a failed election, by the votes of {names}"),
-                false => format!(
-                    "region {to} takes over from region {from}, which was silent for {}, by the votes of {names}",
-                    format_time(silence)
-                ),
+            let text = if from == to {
+                format!("region {to} stays the primary after a failed election, by the votes of {names}")
+            } else {
+                let silence = format_time(silence);
+                format!(
+                    "region {to} takes over from region {from}, which was silent for {silence}, by the votes of {names}"
+                )
             };
+
             let silent_ms = u64::try_from(silence.as_millis()).unwrap_or(u64::MAX);
             let result = ElectionResult { from, to, at_ms: env.now.wall_ms, silent_ms, votes: elected.votes.clone() };
             decisions.write(elected.namespace, &base.elected(elected.term, result), text, env);
@@ -152,8 +181,12 @@ impl Elections {
         times: CompleteUntil,
         others: &BTreeMap<NamespaceName, Claim>,
     ) {
-        let is_primary = |namespace: &NamespaceName| others.get(namespace).is_some_and(|claim| claim.holder == *from);
-        self.complete_until.extend(times.into_iter().filter(|(namespace, _)| is_primary(namespace)));
+        for (namespace, time_ms) in times {
+            // The times of a former primary are on another clock.
+            if others.get(&namespace).is_some_and(|claim| claim.holder == *from) {
+                self.complete_until.insert(namespace, time_ms);
+            }
+        }
     }
 
     /// Of two equal standbys, the one with the first name is chosen.
@@ -164,11 +197,12 @@ impl Elections {
         others: &BTreeMap<NamespaceName, Claim>,
         env: &FailoverEnv<'_>,
     ) {
+        let own = &env.core.options.region_name;
         for (namespace, theirs) in times {
-            let ours = self.complete_until.get(&namespace).map_or(0, |ms| *ms);
-            if let Some(claim) =
-                others.get(&namespace).filter(|_| (theirs, &env.core.options.region_name) > (ours, rival))
-            {
+            let Some(claim) = others.get(&namespace) else { continue };
+            let ours = self.own_progress(&namespace);
+            if theirs > ours || (theirs == ours && rival < own) {
+                // The rival repeats its standing every tick, so this ends soon after it fails.
                 self.yields_until.insert(namespace, env.now.mono + claim.timeout() / 2);
             }
         }

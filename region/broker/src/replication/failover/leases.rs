@@ -9,6 +9,7 @@ use super::transport::Transport;
 use crate::broker_message::failover::Body;
 use base::{Mono, NamespaceName, RegionName, earliest};
 use context::BrokerContext;
+use context::failover::FailoverView;
 use context::outbox::Outbox;
 use lease::{Claim, Holder, Renewed};
 use std::collections::{BTreeMap, BTreeSet};
@@ -35,8 +36,16 @@ pub(super) struct Leases {
 
 impl Leases {
     pub(super) fn new(id: u64) -> Self {
-        let (awaited, changed, lost, abandon_at, unanswered) = Default::default();
-        Self { holder: Holder::new(id), next_expiry: None, awaited, changed, lost, reported: 0, abandon_at, unanswered }
+        Self {
+            holder: Holder::new(id),
+            next_expiry: None,
+            awaited: BTreeSet::new(),
+            changed: BTreeSet::new(),
+            lost: BTreeSet::new(),
+            reported: 0,
+            abandon_at: BTreeMap::new(),
+            unanswered: BTreeMap::new(),
+        }
     }
 
     pub(super) fn next_expiry(&self) -> Option<Mono> {
@@ -48,9 +57,13 @@ impl Leases {
         if self.changed.is_empty() {
             return None;
         }
-        let reported = std::mem::replace(&mut self.reported, self.lost.len());
-        if let Some(first) =
-            self.lost.first().filter(|_| self.reported > reported && core.options.node.shard_index() == 0)
+
+        let has_lost_more = self.lost.len() > self.reported;
+        self.reported = self.lost.len();
+        // The shards of a node lose their leases together, so one reports it.
+        if has_lost_more
+            && core.options.node.shard_index() == 0
+            && let Some(first) = self.lost.first()
         {
             out.alarm(format!(
                 "no majority of the voters has renewed the lease of {}, such as {first}: this node serves none of them until one does",
@@ -71,6 +84,7 @@ impl Leases {
         let is_changed = self.holder.set_claim(namespace, claim);
         if is_changed {
             self.review(now, namespace, core);
+            // After the review, which counts any lease that ends as lost. One that ends with its claim needs no alarm.
             self.lost.remove(namespace);
         }
         is_changed
@@ -79,19 +93,24 @@ impl Leases {
     pub(super) fn renew_all(&mut self, now: Mono, is_periodic: bool, transport: &mut Transport) {
         for (voter, renewal) in self.holder.renewals(now) {
             let ticks = self.unanswered.entry(voter.clone()).or_default();
-            *ticks = ticks.saturating_add(is_periodic.into());
-            transport.send(voter, if *ticks > UNANSWERED_TICKS_MAX { Body::Ping } else { Body::Renewal(renewal) }); // I2
+            if is_periodic {
+                *ticks = ticks.saturating_add(1);
+            }
+            let body = if *ticks > UNANSWERED_TICKS_MAX { Body::Ping } else { Body::Renewal(renewal) }; // I2
+            transport.send(voter, body);
         }
     }
 
     fn renew(&self, now: Mono, voter: &RegionName, transport: &mut Transport) {
-        if let Some((_, renewal)) = self.holder.renewals(now).find(|(own, _)| *own == voter) {
+        if let Some(renewal) = self.holder.renewal(now, voter) {
             transport.send(voter, Body::Renewal(renewal));
         }
     }
 
     pub(super) fn handle_pong(&mut self, now: Mono, voter: &RegionName, transport: &mut Transport) {
-        if self.unanswered.remove(voter).is_some_and(|ticks| ticks > UNANSWERED_TICKS_MAX) {
+        let ticks = self.unanswered.remove(voter).unwrap_or(0);
+        // Several pings may be in flight, and only the first response causes a renewal.
+        if ticks > UNANSWERED_TICKS_MAX {
             self.renew(now, voter, transport);
         }
     }
@@ -104,7 +123,8 @@ impl Leases {
         env: &mut FailoverEnv<'_>,
     ) {
         self.unanswered.remove(voter);
-        if self.holder.handle_response(env.now.mono, voter, renewed) {
+        let needs_all_claims = self.holder.handle_response(env.now.mono, voter, renewed);
+        if needs_all_claims {
             return self.renew(env.now.mono, voter, transport);
         }
         if let Some(sent_at) = self.holder.answered(voter) {
@@ -114,50 +134,87 @@ impl Leases {
     }
 
     pub(super) fn review_awaited(&mut self, now: Mono, core: &mut BrokerContext) {
-        std::mem::take(&mut self.awaited).iter().for_each(|namespace| self.review(now, namespace, core));
+        // The review adds again those that still wait.
+        for namespace in std::mem::take(&mut self.awaited) {
+            self.review(now, &namespace, core);
+        }
     }
 
     pub(super) fn review_all(&mut self, now: Mono, core: &mut BrokerContext) {
         let all: Vec<_> = self.holder.claims().map(|(namespace, _)| namespace.clone()).collect();
         self.next_expiry = None;
-        all.iter().for_each(|namespace| self.review(now, namespace, core));
+        for namespace in &all {
+            self.review(now, namespace, core);
+        }
+        debug_assert!(self.next_expiry.is_none_or(|at| now < at), "no expired lease remains");
     }
 
+    /// Makes the shard's view of one namespace agree with the grants.
     fn review(&mut self, now: Mono, namespace: &NamespaceName, core: &mut BrokerContext) {
-        let view = &mut core.failover;
-        let claim = self.holder.claim(namespace);
         let expiry = self.holder.expiry(namespace).filter(|at| now < *at);
+        let is_leased = expiry.is_some();
         let is_confirmed = self.holder.is_confirmed(namespace);
+
         self.next_expiry = earliest(self.next_expiry, expiry);
-        if claim.is_some() && (expiry.is_none() || !is_confirmed) {
+        if self.holder.claim(namespace).is_some() && !(is_leased && is_confirmed) {
             self.awaited.insert(namespace.clone());
         }
-        if expiry.is_some() != view.leased.contains(namespace) {
+
+        self.update_leased(namespace, is_leased, core);
+        self.update_abandoned(now, namespace, is_leased, &mut core.failover);
+        self.update_barred(namespace, is_confirmed, &mut core.failover);
+    }
+
+    fn update_leased(&mut self, namespace: &NamespaceName, is_leased: bool, core: &mut BrokerContext) {
+        if is_leased == core.failover.leased.contains(namespace) {
+            return;
+        }
+        self.changed.insert(namespace.clone());
+        if is_leased {
+            core.failover.leased.insert(namespace.clone());
+            self.lost.remove(namespace);
+            // A lease shows that no other region has taken over while this node was down.
+            core.unconfirmed_primaries.confirm(namespace);
+        } else {
+            core.failover.leased.remove(namespace);
+            self.lost.insert(namespace.clone());
+        }
+    }
+
+    fn update_abandoned(&mut self, now: Mono, namespace: &NamespaceName, is_leased: bool, view: &mut FailoverView) {
+        let unleased = self.holder.claim(namespace).filter(|claim| claim.auto.needs_lease() && !is_leased);
+        let Some(claim) = unleased else {
+            self.abandon_at.remove(namespace);
+            view.abandoned.remove(namespace);
+            return;
+        };
+
+        // The voters wait a tenth of the time-out longer than the lease lasts, and an election takes a few round trips.
+        let at = *self.abandon_at.entry(namespace.clone()).or_insert_with(|| now + claim.timeout() / 5);
+        if at <= now && !view.abandoned.contains(namespace) {
+            view.abandoned.insert(namespace.clone());
             self.changed.insert(namespace.clone());
-            if view.leased.remove(namespace) {
-                self.lost.insert(namespace.clone());
-            } else {
-                view.leased.insert(namespace.clone());
-                self.lost.remove(namespace);
-                core.unconfirmed_primaries.confirm(namespace);
+        }
+    }
+
+    /// I1
+    fn update_barred(&mut self, namespace: &NamespaceName, is_confirmed: bool, view: &mut FailoverView) {
+        let before = view.barred.remove(namespace).unwrap_or_default();
+        let mut barred = BTreeSet::new();
+        if let Some(claim) = self.holder.claim(namespace) {
+            for (region, standby) in &claim.auto.standbys {
+                // A bar that a majority has stored stays in force while a later claim is unconfirmed.
+                if standby.is_barred() && (is_confirmed || before.contains(region)) {
+                    barred.insert(region.clone());
+                }
             }
         }
-        if let Some(claim) = claim.filter(|claim| claim.auto.needs_lease() && expiry.is_none()) {
-            // The voters wait a tenth of the time-out longer than the lease lasts, and an election takes a few round trips.
-            let at = *self.abandon_at.entry(namespace.clone()).or_insert_with(|| now + claim.timeout() / 5);
-            self.changed.extend((at <= now && view.abandoned.insert(namespace.clone())).then(|| namespace.clone()));
-        } else if self.abandon_at.remove(namespace).is_some() {
-            view.abandoned.remove(namespace);
-        }
-        let before = view.barred.get(namespace);
-        let standbys =
-            claim.into_iter().flat_map(|claim| &claim.auto.standbys).filter(|(_, standby)| standby.is_barred());
-        let is_stored = |region: &&RegionName| is_confirmed || before.is_some_and(|before| before.contains(*region)); // I1
-        let barred: BTreeSet<_> = standbys.map(|(region, _)| region).filter(is_stored).cloned().collect();
-        if before != Some(&barred).filter(|barred| !barred.is_empty()) {
+
+        if barred != before {
             self.changed.insert(namespace.clone());
-            view.barred.remove(namespace);
-            view.barred.extend((!barred.is_empty()).then(|| (namespace.clone(), barred)));
+        }
+        if !barred.is_empty() {
+            view.barred.insert(namespace.clone(), barred);
         }
     }
 }

@@ -25,12 +25,25 @@ const REVIEWS_PER_TICK: usize = 100;
 /// A reason may quote a topic's name, and one frame holds the claims of all namespaces.
 const REASON_BYTES_MAX: usize = 400;
 
+/// A standby that blocks the receipts of a topic.
+#[derive(Debug)]
+struct Suspect {
+    topic: TopicName,
+    since: Mono,
+}
+
+/// What a standby needs after its review.
+enum Step {
+    Wait,
+    Barrier,
+    Become(Standby),
+}
+
 #[derive(Debug, Default)]
 pub(super) struct Standbys {
     /// When each barred standby may be tried again, so that one that cannot keep up blocks receipts rarely.
     retry_at: BTreeMap<(NamespaceName, RegionName), Mono>,
-    /// The standbys that block the receipts of a topic, and since when that is known.
-    suspects: BTreeMap<(NamespaceName, RegionName), (Mono, TopicName)>,
+    suspects: BTreeMap<(NamespaceName, RegionName), Suspect>,
     /// The last namespace whose standbys were compared.
     compared: Option<NamespaceName>,
     reviewed_since: Option<Mono>,
@@ -40,12 +53,13 @@ pub(super) struct Standbys {
 
 pub(super) fn bar(topic: &TopicName, region: &RegionName, decisions: &mut Decisions, env: &mut FailoverEnv<'_>) {
     let namespace = topic.namespace();
-    let reason = format!("it has fallen behind on {topic}");
-    let is_barred =
-        env.core.own_failover(namespace).and_then(|auto| auto.standbys.get(region)).is_some_and(Standby::is_barred);
-    if !is_barred {
-        set_state(namespace, region, Standby::Barred { reason }, decisions, env);
+    let state = env.core.own_failover(namespace).and_then(|auto| auto.standbys.get(region));
+    // Each topic would otherwise write its own reason.
+    if state.is_some_and(Standby::is_barred) {
+        return;
     }
+    let reason = format!("it has fallen behind on {topic}");
+    set_state(namespace, region, Standby::Barred { reason }, decisions, env);
 }
 
 fn set_state(
@@ -58,9 +72,11 @@ fn set_state(
     if let Standby::Ineligible { reason } | Standby::Barred { reason } = &mut state {
         reason.truncate(reason.floor_char_boundary(REASON_BYTES_MAX));
     }
-    let Some(auto) = env.core.own_failover(namespace).filter(|auto| auto.standbys.get(region) != Some(&state)) else {
+    let Some(auto) = env.core.own_failover(namespace) else { return };
+    if auto.standbys.get(region) == Some(&state) {
         return;
-    };
+    }
+
     let text = match &state {
         Standby::Eligible => format!("region {region} has caught up, and may be elected"),
         Standby::Ineligible { reason } => format!("region {region} may not be elected: {reason}"),
@@ -83,26 +99,29 @@ impl Standbys {
         self.quiet_ticks = 0;
     }
 
-    /// False if the standby is a suspect already.
+    /// False if the standby has been a suspect since an earlier time.
     pub(super) fn suspect(&mut self, now: Mono, topic: TopicName, region: RegionName) -> bool {
-        self.suspects.entry((topic.namespace().clone(), region)).or_insert((now, topic)).0 == now
+        let key = (topic.namespace().clone(), region);
+        let suspect = self.suspects.entry(key).or_insert(Suspect { topic, since: now });
+        suspect.since == now
     }
 
     /// Bars them once a majority has responded to a later renewal. To a primary that can send but not receive, every standby seems
     /// behind, and its bars would leave none to elect.
     pub(super) fn bar_suspects(&mut self, holder: &Holder, decisions: &mut Decisions, env: &mut FailoverEnv<'_>) {
-        self.suspects.retain(|(namespace, region), (since, topic)| {
-            let Some(claim) = holder.claim(namespace).filter(|claim| env.now.mono.since(*since) < claim.timeout())
-            else {
-                return false;
-            };
-            let responses = claim.voters().iter().filter(|voter| holder.answered(voter) >= Some(*since)).count();
-            let hears_majority = 2 * responses > claim.voters().len();
-            if hears_majority {
-                bar(topic, region, decisions, env);
+        for ((namespace, region), suspect) in std::mem::take(&mut self.suspects) {
+            let Some(claim) = holder.claim(&namespace) else { continue };
+            // The standby may have caught up meanwhile. If not, its topic reports it again.
+            if env.now.mono.since(suspect.since) >= claim.timeout() {
+                continue;
             }
-            !hears_majority
-        });
+            let responses = claim.voters().iter().filter(|voter| holder.answered(voter) >= Some(suspect.since)).count();
+            if 2 * responses > claim.voters().len() {
+                bar(&suspect.topic, &region, decisions, env);
+            } else {
+                self.suspects.insert((namespace, region), suspect);
+            }
+        }
     }
 
     /// Called every `tick`.
@@ -110,97 +129,134 @@ impl Standbys {
         &mut self,
         tick: Duration,
         holder: &Holder,
-        (decisions, transport): (&mut Decisions, &mut Transport),
+        decisions: &mut Decisions,
+        transport: &mut Transport,
         env: &mut FailoverEnv<'_>,
     ) {
         self.retry_at.retain(|(namespace, region), _| env.core.is_barred(namespace, region));
-        let mut progress = BTreeMap::<RegionName, CompleteUntil>::new();
-        for passed in env.barriers.take_catch_ups() {
-            if let Some(claim) = holder.claim(&passed.namespace).filter(|claim| claim.auto.revision == passed.revision)
-            {
-                advance(&passed, claim, decisions, env);
-                progress.entry(passed.region).or_default().push((passed.namespace, passed.began.wall_ms));
-            }
-        }
-        progress.into_iter().for_each(|(region, times)| transport.send(&region, Body::Progress(times)));
-        let turn_ticks = holder.claims().size_hint().0.div_ceil(REVIEWS_PER_TICK).clamp(1, TICKS_PER_TIMEOUT as usize);
-        let quiet_ticks = self.quiet_ticks;
-        let witnesses = Vec::from_iter(env.core.witnesses().cloned());
-        self.quiet_ticks += 1;
-        let running = holder.claims().filter(|(_, claim)| claim.auto.state == AutoFailoverState::On);
-        for (index, (namespace, claim)) in running.enumerate() {
-            let since = *self.reviewed_since.get_or_insert(env.now.mono);
-            let is_due = quiet_ticks == 0 || (index + quiet_ticks).is_multiple_of(turn_ticks);
-            for region in claim.voters().iter().filter(|voter| **voter != claim.holder && !witnesses.contains(voter)) {
-                let limit = claim.auto.settings.max_loss().map(|loss| loss + tick);
-                let silence =
-                    limit.and_then(|limit| silence_of(region, claim, holder, since).filter(|silence| *silence > limit));
-                if !is_due && silence.is_none() && claim.auto.is_eligible(region) {
-                    continue;
-                }
-                // A connection is noticed as lost only later, and an idle namespace passes every barrier.
-                let responds = holder.answered(region).is_some_and(|at| env.now.mono.since(at) <= claim.timeout() / 2);
-                if self.review_one((namespace, claim), region, silence, decisions, env) && responds {
-                    env.barriers.request_catch_up(namespace, region, env.now.mono);
-                }
-            }
-        }
+        handle_catch_ups(holder, decisions, transport, env);
+        self.review_states(tick, holder, decisions, env);
         self.compare(holder, env);
     }
 
-    /// `silence` is set if it exceeds the largest loss. Returns whether a barrier is due.
-    fn review_one(
+    fn review_states(&mut self, tick: Duration, holder: &Holder, decisions: &mut Decisions, env: &mut FailoverEnv<'_>) {
+        let now = env.now.mono;
+        let witnesses: Vec<_> = env.core.witnesses().cloned().collect();
+        let namespaces = holder.claims().size_hint().0;
+        let turn_ticks = namespaces.div_ceil(REVIEWS_PER_TICK).clamp(1, TICKS_PER_TIMEOUT as usize);
+        let quiet_ticks = self.quiet_ticks;
+        self.quiet_ticks += 1;
+
+        let running = holder.claims().filter(|(_, claim)| claim.auto.state == AutoFailoverState::On);
+        for (index, (namespace, claim)) in running.enumerate() {
+            let reviewed_since = *self.reviewed_since.get_or_insert(now);
+            let is_due = quiet_ticks == 0 || (index + quiet_ticks).is_multiple_of(turn_ticks);
+            let standbys = claim.voters().iter().filter(|voter| **voter != claim.holder && !witnesses.contains(voter));
+
+            for region in standbys {
+                // Renewals are a tick apart, so that much silence is normal.
+                let silence = claim.auto.settings.max_loss().and_then(|loss| {
+                    silence_of(region, claim, holder, reviewed_since).filter(|silence| *silence > loss + tick)
+                });
+                // Only a standby that is eligible and responds can wait for its turn.
+                if !is_due && silence.is_none() && claim.auto.is_eligible(region) {
+                    continue;
+                }
+
+                match self.next_step(namespace, claim, region, silence, env) {
+                    Step::Wait => (),
+                    Step::Become(state) => set_state(namespace, region, state, decisions, env),
+                    Step::Barrier => {
+                        // A connection is noticed as lost only later, and an idle namespace passes every barrier.
+                        let responds = holder.answered(region).is_some_and(|at| now.since(at) <= claim.timeout() / 2);
+                        if responds {
+                            env.barriers.request_catch_up(namespace, region, now);
+                        }
+                    }
+                }
+            }
+        }
+    }
+
+    /// `silence` is set if it exceeds the largest loss.
+    fn next_step(
         &mut self,
-        (namespace, claim): (&NamespaceName, &Claim),
+        namespace: &NamespaceName,
+        claim: &Claim,
         region: &RegionName,
         silence: Option<Duration>,
-        decisions: &mut Decisions,
-        env: &mut FailoverEnv<'_>,
-    ) -> bool {
+        env: &FailoverEnv<'_>,
+    ) -> Step {
         let now = env.now.mono;
         let state = claim.auto.standbys.get(region);
-        let is_member =
-            env.core.directory.namespace(namespace).is_some_and(|own| own.replication_clusters.contains(region));
-        let next = match (state, silence, env.inventories.readiness(now, namespace, region)) {
-            (Some(Standby::Eligible), ..) if !is_member => {
-                Standby::Ineligible { reason: "it no longer replicates the namespace".to_owned() }
+        let is_eligible = state == Some(&Standby::Eligible);
+
+        let policies = env.core.directory.namespace(namespace);
+        if !policies.is_some_and(|policies| policies.replication_clusters.contains(region)) {
+            if is_eligible {
+                return Step::Become(Standby::Ineligible {
+                    reason: "it no longer replicates the namespace".to_owned(),
+                });
             }
-            _ if !is_member => return false,
-            (Some(Standby::Barred { .. }), ..) => {
-                let retry_at =
-                    self.retry_at.entry((namespace.clone(), region.clone())).or_insert_with(|| now + claim.timeout());
-                return silence.is_none() && now >= *retry_at;
-            }
-            (_, Some(silence), _) => {
-                Standby::Barred { reason: format!("it has not responded for {}", format_time(silence)) }
-            }
-            (.., Some(Err(obstacle))) => {
+            return Step::Wait;
+        }
+
+        // Only a barrier lifts a bar, because receipts wait for the standby again from then on.
+        if state.is_some_and(Standby::is_barred) {
+            let key = (namespace.clone(), region.clone());
+            let retry_at = *self.retry_at.entry(key).or_insert_with(|| now + claim.timeout());
+            return if silence.is_none() && now >= retry_at { Step::Barrier } else { Step::Wait };
+        }
+        if let Some(silence) = silence {
+            let reason = format!("it has not responded for {}", format_time(silence));
+            return Step::Become(Standby::Barred { reason });
+        }
+
+        match env.inventories.readiness(now, namespace, region) {
+            Some(Err(obstacle)) => {
                 // Tenant admins read the record, and must not see the fingerprints of credentials.
-                let what = if obstacle.kind == StateKind::Credentials {
-                    "it accepts other credentials"
-                } else {
-                    &obstacle.what
-                };
-                Standby::Ineligible { reason: format!("{what}; {}", obstacle.remedy) }
+                let is_secret = obstacle.kind == StateKind::Credentials;
+                let what = if is_secret { "it accepts other credentials" } else { &obstacle.what };
+                Step::Become(Standby::Ineligible { reason: format!("{what}; {}", obstacle.remedy) })
             }
-            (Some(Standby::Eligible), ..) | (.., None) => return false,
-            (.., Some(Ok(()))) => return true,
-        };
-        set_state(namespace, region, next, decisions, env);
-        false
+            Some(Ok(())) if !is_eligible => Step::Barrier,
+            Some(Ok(())) | None => Step::Wait,
+        }
     }
 
     /// Measures how complete the standbys are, in the next namespaces that have several to choose from.
     fn compare(&mut self, holder: &Holder, env: &mut FailoverEnv<'_>) {
         let after = self.compared.take();
         let is_next = |namespace: &NamespaceName| after.as_ref().is_none_or(|after| namespace > after);
-        let all = holder.claims().filter(|(namespace, claim)| claim.eligible().nth(1).is_some() && is_next(namespace));
-        for (index, (namespace, claim)) in all.take(COMPARISONS_MAX).enumerate() {
+        let has_choice = |claim: &Claim| claim.eligible().nth(1).is_some();
+        let remaining = holder.claims().filter(|(namespace, claim)| has_choice(claim) && is_next(namespace));
+
+        for (index, (namespace, claim)) in remaining.take(COMPARISONS_MAX).enumerate() {
             for region in claim.eligible().filter(|region| env.core.is_region_up(region)) {
                 env.barriers.request_catch_up(namespace, region, env.now.mono);
             }
-            self.compared = (index + 1 == COMPARISONS_MAX).then(|| namespace.clone());
+            // After a page that is not full, the next tick starts from the first namespace.
+            if index + 1 == COMPARISONS_MAX {
+                self.compared = Some(namespace.clone());
+            }
         }
+    }
+}
+
+/// Advances the standbys that have passed a barrier, and tells each how complete it is.
+fn handle_catch_ups(holder: &Holder, decisions: &mut Decisions, transport: &mut Transport, env: &mut FailoverEnv<'_>) {
+    let mut progress = BTreeMap::<RegionName, CompleteUntil>::new();
+    for passed in env.barriers.take_catch_ups() {
+        let Some(claim) = holder.claim(&passed.namespace) else { continue };
+        // I1: under an earlier record, receipts may not have waited for the standby.
+        if claim.auto.revision != passed.revision {
+            continue;
+        }
+        advance(&passed, claim, decisions, env);
+        progress.entry(passed.region).or_default().push((passed.namespace, passed.began.wall_ms));
+    }
+    for (region, times) in progress {
+        transport.send(&region, Body::Progress(times));
     }
 }
 
@@ -209,12 +265,21 @@ fn advance(passed: &CatchUp, claim: &Claim, decisions: &mut Decisions, env: &mut
     let CatchUp { namespace, region, took, .. } = passed;
     let lag_max = claim.auto.settings.max_loss().unwrap_or(Duration::MAX).min(claim.timeout()) / 2;
     let next = match claim.auto.standbys.get(region) {
-        Some(Standby::Barred { .. }) if *took <= lag_max => {
+        Some(Standby::Eligible) => return,
+        Some(Standby::Barred { .. }) => {
+            // Receipts would wait for a slow standby, until it is barred again.
+            if *took > lag_max {
+                return;
+            }
             Standby::Ineligible { reason: "it is catching up".to_owned() }
         }
-        Some(Standby::Barred { .. } | Standby::Eligible) => return,
-        _ if matches!(env.inventories.readiness(env.now.mono, namespace, region), Some(Ok(()))) => Standby::Eligible,
-        _ => return,
+        Some(Standby::Ineligible { .. }) | None => {
+            // A barrier covers only messages; the inventories show the rest.
+            if !matches!(env.inventories.readiness(env.now.mono, namespace, region), Some(Ok(()))) {
+                return;
+            }
+            Standby::Eligible
+        }
     };
     set_state(namespace, region, next, decisions, env);
 }

@@ -10,10 +10,10 @@ use super::FailoverEnv;
 use super::transport::Transport;
 use crate::broker_message::failover::Body;
 use api::io::BrokerEffect;
-use base::{NamespaceName, NodeId, RegionName, RequestId};
+use base::{Mono, NamespaceName, NodeId, RegionName, RequestId};
 use context::outbox::Outbox;
 use context::owners::Component;
-use lease::{Ballot, Voter};
+use lease::{Ballot, Election, Renewal, Voter};
 use meta_api::{Compare, MetaRequest, MetaResponse, Write};
 use std::collections::BTreeMap;
 use tenancy::keys::{BALLOTS, VOTER};
@@ -22,7 +22,26 @@ const BALLOTS_PER_REQUEST: u32 = 500;
 /// Further requests are dropped while the metadata store is slow.
 const WAITING_MAX: usize = 10_000;
 
-type Responses = Vec<(RegionName, NodeId, Body)>;
+pub(super) enum VoterRequest {
+    Renewal(Renewal),
+    Election(Election),
+}
+
+#[derive(Debug)]
+struct Response {
+    to: RegionName,
+    shard: NodeId,
+    body: Body,
+}
+
+/// The metadata request in flight.
+#[derive(Debug, Default)]
+struct Storing {
+    /// They are sent when it succeeds.
+    responses: Vec<Response>,
+    /// Otherwise it only reads the registration.
+    is_write: bool,
+}
 
 #[derive(Debug, Default)]
 enum State {
@@ -41,9 +60,9 @@ struct Running {
     /// The version of the [`VOTER`] record.
     registration: u64,
     voter: Voter,
-    /// The responses that the request in flight releases, and whether it is a write.
-    storing: Option<(Responses, bool)>,
-    waiting: Responses,
+    storing: Option<Storing>,
+    /// They need a request that begins after them (I1).
+    waiting: Vec<Response>,
 }
 
 #[derive(Debug, Default)]
@@ -67,6 +86,7 @@ impl Voting {
         if !env.core.is_gateway {
             self.state = State::Off;
         } else if matches!(self.state, State::Off) {
+            // The registration comes before the ballots are read: it fences the former voter, which can then store no more.
             self.state = State::Registering;
             let write = Write::Put { key: VOTER.to_owned(), value: env.core.options.node.0.to_string().into() };
             self.send(MetaRequest::Txn { compare: Vec::new(), writes: vec![write] }, env.out);
@@ -74,19 +94,18 @@ impl Voting {
     }
 
     /// Passes a request to the voter. [`Self::store`] must follow.
-    pub(super) fn ask(
-        &mut self,
-        from: RegionName,
-        shard: NodeId,
-        respond: impl FnOnce(&mut Voter, &RegionName) -> Body,
-    ) {
+    pub(super) fn handle_request(&mut self, now: Mono, from: RegionName, shard: NodeId, request: VoterRequest) {
         self.was_asked = true;
-        if let State::Running(running) = &mut self.state
-            && running.waiting.len() < WAITING_MAX
-        {
-            let response = respond(&mut running.voter, &from);
-            running.waiting.push((from, shard, response));
+        let State::Running(running) = &mut self.state else { return };
+        if running.waiting.len() >= WAITING_MAX {
+            return;
         }
+
+        let body = match request {
+            VoterRequest::Renewal(renewal) => Body::Renewed(running.voter.renew(now, &from, renewal)),
+            VoterRequest::Election(election) => Body::Votes(running.voter.vote(now, &from, election)),
+        };
+        running.waiting.push(Response { to: from, shard, body });
     }
 
     /// Sends the request that the waiting responses need (I1).
@@ -95,23 +114,27 @@ impl Voting {
         if running.storing.is_some() || running.waiting.is_empty() {
             return;
         }
-        let next_write = || {
-            let (namespace, ballot) = running.voter.take_change()?;
+
+        let mut writes = Vec::new();
+        while writes.len() < BALLOTS_PER_REQUEST as usize {
+            let Some((namespace, ballot)) = running.voter.take_change() else { break };
             // Names and numbers always serialise.
-            Some(Write::Put {
-                key: format!("{BALLOTS}{namespace}"),
-                value: serde_json::to_vec(ballot).unwrap_or_default().into(),
-            })
-        };
-        let writes: Vec<_> = std::iter::from_fn(next_write).take(BALLOTS_PER_REQUEST as usize).collect();
+            let value = serde_json::to_vec(ballot).unwrap_or_default().into();
+            writes.push(Write::Put { key: format!("{BALLOTS}{namespace}"), value });
+        }
+
+        // Any response may depend on any ballot, so all wait for the request that stores the last one.
         let has_all = writes.len() < BALLOTS_PER_REQUEST as usize;
-        running.storing =
-            Some((if has_all { std::mem::take(&mut running.waiting) } else { Vec::new() }, !writes.is_empty()));
+        let responses = if has_all { std::mem::take(&mut running.waiting) } else { Vec::new() };
+        let is_write = !writes.is_empty();
+        running.storing = Some(Storing { responses, is_write });
+
+        // A renewal changes no ballot, but its grant is valid only while this node is the voter.
         let key = VOTER.to_owned();
-        let version = running.registration;
-        let request = match writes.is_empty() {
-            true => MetaRequest::Get { key },
-            false => MetaRequest::Txn { compare: vec![Compare::Version { key, version }], writes },
+        let request = if is_write {
+            MetaRequest::Txn { compare: vec![Compare::Version { key, version: running.registration }], writes }
+        } else {
+            MetaRequest::Get { key }
         };
         self.send(request, out);
     }
@@ -123,6 +146,7 @@ impl Voting {
         transport: &mut Transport,
         env: &mut FailoverEnv<'_>,
     ) {
+        // The response is to a voter that has stopped since.
         if id.seq != self.last_request {
             return;
         }
@@ -132,13 +156,12 @@ impl Voting {
                 State::Loading { registration: revision, ballots: BTreeMap::new() }
             }
             (State::Loading { registration, mut ballots }, MetaResponse::Range { items, more }) => {
-                ballots.extend(items.iter().filter_map(|(key, found)| {
-                    Some((
-                        NamespaceName::parse(key.strip_prefix(BALLOTS)?).ok()?,
-                        serde_json::from_slice(&found.value).ok()?,
-                    ))
-                }));
-                if let Some((last, _)) = items.last().filter(|_| more) {
+                for (key, found) in &items {
+                    if let Some((namespace, ballot)) = decode_ballot(key, &found.value) {
+                        ballots.insert(namespace, ballot);
+                    }
+                }
+                if more && let Some((last, _)) = items.last() {
                     self.load(Some(last.clone()), env.out);
                     State::Loading { registration, ballots }
                 } else {
@@ -162,15 +185,26 @@ impl Voting {
 }
 
 impl Running {
+    /// Sends the responses if this node is still the voter (I1), and returns the next state.
     fn release(mut self: Box<Self>, response: &MetaResponse, transport: &mut Transport) -> State {
-        let (responses, is_write) = self.storing.take().unwrap_or_default();
+        let Storing { responses, is_write } = self.storing.take().unwrap_or_default();
         match response {
             MetaResponse::Committed { .. } => (),
             MetaResponse::Value(Some(found)) if found.version == self.registration => (),
+            // The responses are dropped, and their senders repeat the requests.
             MetaResponse::Unavailable { .. } if !is_write => return State::Running(self),
+            // Another node is the voter, or the ballots in memory may differ from the stored ones.
             _ => return State::Off,
         }
-        responses.into_iter().for_each(|(to, shard, body)| transport.respond(to, shard, body));
+        for Response { to, shard, body } in responses {
+            transport.respond(to, shard, body);
+        }
         State::Running(self)
     }
+}
+
+fn decode_ballot(key: &str, value: &[u8]) -> Option<(NamespaceName, Ballot)> {
+    let namespace = NamespaceName::parse(key.strip_prefix(BALLOTS)?).ok()?;
+    let ballot = serde_json::from_slice(value).ok()?;
+    Some((namespace, ballot))
 }
