@@ -129,7 +129,9 @@ impl LinkReceiver {
 
     /// The last entry that got [`EntryAction::Store`] was handed to the log.
     pub fn handle_added(&mut self, tracker: &mut OriginTracker, position: Position, data: &EntryData) {
-        assert_eq!(self.storing.take(), Some(position), "LinkReceiver I1: only an entry that got Store is added");
+        assert_eq!(self.storing, Some(position), "LinkReceiver I1: only an entry that got Store is added");
+        self.storing = None;
+
         tracker.accept(Origin { region: self.region, position });
         self.pending.push_back((position, entry_cost(data)));
         self.pending_bytes += entry_cost(data);

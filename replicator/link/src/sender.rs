@@ -37,6 +37,7 @@ use crate::{LinkAlarm, LinkOptions, LinkResume, LogView};
 use backoff::RetryTimers;
 use base::{Effects, Mono, Now, OwnerId, Position, RegionId, RequestId, Rng, TopicName, earliest};
 use entry::{EntryFormat, FormatSet};
+use flow::Acknowledged;
 pub use health::{LinkHealth, LinkTimes};
 use plan::RemoteReplica;
 use reader::Reader;
@@ -174,45 +175,57 @@ impl LinkSender {
     /// are ignored.
     pub fn handle_frame(&mut self, now: Now, frame: &RegionFrame, fx: &mut Fx) {
         self.start_stall_clock(now);
-        if self.is_behind() && self.waiting_since_ms().is_some_and(|ms| now.wall_ms.saturating_sub(ms) >= DELAYED_MS) {
+
+        // Before the frame, because an acknowledgement removes the entries that have waited.
+        let has_waited = self.waiting_since_ms().is_some_and(|ms| now.wall_ms.saturating_sub(ms) >= DELAYED_MS);
+        if has_waited && self.is_behind() {
             self.record_delayed();
         }
-        let current = frame_link(self.number, self.attempt);
+
+        // I4
+        if frame.link() == Some(self.current_link()) {
+            self.handle_response(now, frame, fx);
+        }
+        self.finish(now, fx);
+    }
+
+    /// Handles a frame of the current attempt.
+    fn handle_response(&mut self, now: Now, frame: &RegionFrame, fx: &mut Fx) {
         match (frame, self.phase) {
-            (RegionFrame::Opened { link, incarnation, watermark, credit_bytes }, Phase::Opening { .. })
-                if *link == current =>
-            {
+            (RegionFrame::Opened { incarnation, watermark, credit_bytes, .. }, Phase::Opening { .. }) => {
                 self.window.set_credit(*credit_bytes);
                 self.handle_opened(now, RemoteReplica { incarnation: *incarnation, watermark: *watermark }, fx);
             }
-            (RegionFrame::Refused { link, retry, reason }, Phase::Opening { .. } | Phase::Streaming { .. })
-                if *link == current =>
-            {
+            (RegionFrame::Refused { retry, reason, .. }, Phase::Opening { .. } | Phase::Streaming { .. }) => {
                 self.handle_refused(now, *retry, reason, fx);
             }
-            (RegionFrame::Ack { link, position, credit_bytes }, Phase::Streaming { incarnation })
-                if *link == current =>
-            {
+            (RegionFrame::Ack { position, credit_bytes, .. }, Phase::Streaming { incarnation }) => {
                 self.window.set_credit(*credit_bytes);
-                self.handle_ack(now, incarnation, *position, fx);
+                self.handle_ack(now, Acknowledged { incarnation, position: *position }, fx);
             }
-            (RegionFrame::Dequeued { link, bytes }, Phase::Streaming { .. }) if *link == current => {
+            (RegionFrame::Dequeued { bytes, .. }, Phase::Streaming { .. }) => {
                 self.window.record_dequeued(now.mono, *bytes);
             }
-            (RegionFrame::Rewind { link, watermark }, Phase::Streaming { .. }) if *link == current => {
+            (RegionFrame::Rewind { watermark, .. }, Phase::Streaming { .. }) => {
                 self.handle_rewind(now, watermark.unwrap_or(Position::EARLIEST), fx);
             }
-            (RegionFrame::AckSyncReply { link, payload }, Phase::Opening { .. } | Phase::Streaming { .. })
-                if *link == current =>
-            {
-                self.remote_formats = crate::formats::announced_formats(payload).unwrap_or(self.remote_formats);
-                if self.awaited_format.take_if(|format| self.remote_formats.contains(*format)).is_some() {
-                    self.reader.seek(self.reader.after());
+            // The announcement may overtake `Opened`.
+            (RegionFrame::AckSyncReply { payload, .. }, Phase::Opening { .. } | Phase::Streaming { .. }) => {
+                if let Some(formats) = crate::formats::announced_formats(payload) {
+                    self.handle_formats(formats);
                 }
             }
-            _ => (), // I4: late, of an earlier attempt, or not for a sender.
+            _ => (), // Repeated, late, or not for a sender.
         }
-        self.finish(now, fx);
+    }
+
+    fn handle_formats(&mut self, formats: FormatSet) {
+        self.remote_formats = formats;
+        if self.awaited_format.is_some_and(|format| formats.contains(format)) {
+            self.awaited_format = None;
+            // This unblocks the reader, which reads the waiting entry again.
+            self.reader.seek(self.reader.after());
+        }
     }
 
     /// Called before the `Opened` frame with this watermark: the log has no such entry, and has not trimmed it. The owner must
@@ -242,31 +255,39 @@ impl LinkSender {
             return;
         }
         self.start_stall_clock(now);
-        match &result {
-            Ok(entries) if entries.is_empty() => self.reader.record_exhausted(id.seq),
-            Ok(_) | Err(ReadFailed) => (),
+
+        // Before `finish`, which forgets where the log ended when the read began.
+        if result.as_ref().is_ok_and(Vec::is_empty) {
+            self.reader.record_exhausted(id.seq);
         }
-        if !self.reader.finish(id.seq) {
+        let is_current = self.reader.finish(id.seq);
+        if !is_current {
             return; // I4
         }
+
         match result {
             Ok(entries) => {
-                let sent = self.stats.entries_sent;
+                let sent_before = self.stats.entries_sent;
                 self.take_entries(entries, fx);
-                if self.stats.entries_sent > sent {
+                if self.stats.entries_sent > sent_before {
                     self.times.sent_ms = Some(now.wall_ms);
                 }
             }
-            Err(ReadFailed) => self.reader.pause_until(now.mono + self.backoff.next_pause(&self.options)),
+            Err(ReadFailed) => self.pause_reading(now),
         }
+
+        // Skipped entries need no acknowledgement.
         self.advance_cursor(now, None);
         self.finish(now, fx);
     }
 
     /// Replaces the response to a `ReadFrom`: the topic's replication is throttled until this instant.
     pub fn handle_throttled(&mut self, now: Now, id: RequestId, until: Mono, fx: &mut Fx) {
-        if id.owner == self.owner && self.reader.finish(id.seq) {
-            self.reader.throttle_until(until);
+        if id.owner == self.owner {
+            let is_current = self.reader.finish(id.seq);
+            if is_current {
+                self.reader.throttle_until(until);
+            }
         }
         self.finish(now, fx);
     }
@@ -275,7 +296,7 @@ impl LinkSender {
     pub fn handle_unthrottled(&mut self, now: Now, fx: &mut Fx) {
         self.start_stall_clock(now);
         if self.reader.is_throttled() {
-            self.reader.on_deadline(Mono(u64::MAX));
+            self.reader.end_pause();
         }
         self.finish(now, fx);
     }
@@ -286,6 +307,7 @@ impl LinkSender {
         if !self.is_behind() && log.last_confirmed > self.reader.after() {
             self.behind_since_ms = NonZeroU64::new(now.wall_ms);
         }
+
         // A read may have seen the end of the log before this call.
         self.log = LogView { last_confirmed: log.last_confirmed.max(self.log.last_confirmed), ..log };
         if let Phase::Streaming { .. } = self.phase
@@ -325,18 +347,28 @@ impl LinkSender {
             Phase::Opening { until } if now.mono >= until => self.back_off(now),
             Phase::BackingOff { until } | Phase::Halted { until } if now.mono >= until => self.open(now, fx),
             Phase::Streaming { .. } if self.has_work() && now.mono >= self.backoff.stall_at(&self.options) => {
-                let alarm = match self.awaited_format.filter(|_| !self.window.has_sent()) {
-                    Some(format) => LinkAlarm::FormatUnsupported { format: format.number() },
-                    None => LinkAlarm::Stalled { unacked_bytes: self.window.bytes() },
-                };
-                self.raise(alarm, fx);
-                self.backoff.record_stall();
-                self.stats.stalls += 1;
-                self.back_off(now);
+                self.handle_stall(now, fx);
             }
             _ => (),
         }
         self.finish(now, fx);
+    }
+
+    fn handle_stall(&mut self, now: Now, fx: &mut Fx) {
+        // A missing format is the cause only if all earlier entries are acknowledged.
+        let alarm = match self.awaited_format {
+            Some(format) if !self.window.has_sent() => LinkAlarm::FormatUnsupported { format: format.number() },
+            Some(_) | None => LinkAlarm::Stalled { unacked_bytes: self.window.bytes() },
+        };
+        self.raise(alarm, fx);
+        self.backoff.record_stall();
+        self.stats.stalls += 1;
+        self.back_off(now);
+    }
+
+    /// The `link` field of the current attempt.
+    fn current_link(&self) -> u64 {
+        frame_link(self.number, self.attempt)
     }
 
     /// The owner's number of this link.
@@ -346,7 +378,7 @@ impl LinkSender {
 
     /// The `link` field of the current attempt while streaming; other frames for the remote topic may use it.
     pub fn streaming_link(&self) -> Option<u64> {
-        matches!(self.phase, Phase::Streaming { .. }).then(|| frame_link(self.number, self.attempt))
+        matches!(self.phase, Phase::Streaming { .. }).then(|| self.current_link())
     }
 
     pub fn phase(&self) -> LinkPhase {
@@ -391,10 +423,16 @@ impl LinkSender {
             "LinkSender I5: the incarnation is known exactly when last_forwarded is"
         );
         let is_streaming = matches!(self.phase, Phase::Streaming { .. });
+        debug_assert!(
+            is_streaming || !self.window.has_sent(),
+            "LinkSender: entries are in flight only while streaming"
+        );
+
         if self.unreported && (!is_streaming || now.mono >= self.report_after) {
             self.report_after = now.mono + self.options.report_every;
             self.report_cursor(fx);
         }
+
         if !self.is_behind() {
             self.behind_since_ms = None;
             self.is_reopened = false;
@@ -413,8 +451,9 @@ impl LinkSender {
 
     /// The publish time of the oldest waiting entry, if known, Unix milliseconds.
     pub fn waiting_since_ms(&self) -> Option<u64> {
-        let known = [self.window.oldest_ms(), self.reader.blocked_ms(), self.behind_since_ms.map(NonZeroU64::get)];
-        known.into_iter().flatten().next()
+        // In the order of the log: an entry in flight, the next one to send, and those that are not read yet.
+        let unread_ms = self.behind_since_ms.map(NonZeroU64::get);
+        self.window.oldest_ms().or_else(|| self.reader.blocked_ms()).or(unread_ms)
     }
 
     /// Whether any entry is in flight or unread.

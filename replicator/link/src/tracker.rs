@@ -63,12 +63,16 @@ impl OriginTracker {
 
     /// Compares an entry with what is already accepted of its origin.
     pub fn check(&self, region: RegionId, previous: Position, position: Position) -> EntryOrder {
+        // Not the durable watermark: the successor of an entry arrives while that one is still being written.
         let watermark = self.accepted(region);
-        match watermark {
-            Some(w) if position <= w => EntryOrder::Duplicate,
-            _ if previous == watermark.unwrap_or(Position::EARLIEST) && position > previous => EntryOrder::Next, // I2
-            _ => EntryOrder::Gap { watermark },
+        if Some(position) <= watermark {
+            return EntryOrder::Duplicate;
         }
+
+        // I2. Positions have holes, so only `previous` shows whether an entry is missing. The second condition keeps a faulty
+        // sender from moving the watermark back.
+        let follows_watermark = previous == watermark.unwrap_or(Position::EARLIEST);
+        if follows_watermark && position > previous { EntryOrder::Next } else { EntryOrder::Gap { watermark } }
     }
 
     /// Records an entry that was handed to the log after [`EntryOrder::Next`].
@@ -93,25 +97,27 @@ impl OriginTracker {
         let marks = self.regions.entry(origin.region).or_default();
         marks.accepted = marks.accepted.max(Some(origin.position));
         marks.durable = marks.durable.max(Some(origin.position));
+        debug_assert!(marks.durable <= marks.accepted, "OriginTracker I1: durable <= accepted, {marks:?}");
     }
 
     /// The last accepted entry of an origin.
     pub fn accepted(&self, region: RegionId) -> Option<Position> {
-        self.regions.get(&region).and_then(|m| m.accepted)
+        self.regions.get(&region)?.accepted
     }
 
     /// The last durable entry of an origin.
     pub fn durable(&self, region: RegionId) -> Option<Position> {
-        self.regions.get(&region).and_then(|m| m.durable)
+        self.regions.get(&region)?.durable
     }
 
     /// The durable watermarks, in region order.
     pub fn iter(&self) -> impl Iterator<Item = Origin> + '_ {
-        self.regions.iter().filter_map(|(&region, m)| m.durable.map(|position| Origin { region, position }))
+        self.regions.iter().filter_map(|(&region, marks)| Some(Origin { region, position: marks.durable? }))
     }
 
     /// The durable watermarks as bytes for a checkpoint: format byte, then 17 bytes per region.
     pub fn encode(&self) -> Vec<u8> {
+        // An entry that is only accepted may be lost in a crash, and must then not count as a duplicate.
         let mut out = vec![FORMAT];
         for origin in self.iter() {
             out.push(origin.region.0);

@@ -4,7 +4,6 @@
 
 use super::plan::{LocalState, RemoteReplica, ResumeDecision, Resumption, decide, decide_backfill};
 use super::{Fx, LinkSender, Phase};
-use crate::link_id::frame_link;
 use crate::{LinkAlarm, LinkEffect};
 use base::Now;
 use entry::FormatSet;
@@ -16,14 +15,16 @@ impl LinkSender {
         self.attempt = self.attempt.wrapping_add(1);
         self.stats.opens += 1;
         self.phase = Phase::Opening { until: now.mono + self.options.open_timeout };
-        let link = frame_link(self.number, self.attempt);
-        // The owner sets the generation when it sends the frame.
+
+        let link = self.current_link();
         let topic = self.topic.clone();
+        // The owner sets the generation when it sends the frame.
         let generation = StatedGeneration::FIRST;
-        fx.push(LinkEffect::Send(match self.origin {
+        let frame = match self.origin {
             None => RegionFrame::Open { link, topic, generation },
             Some(origin) => RegionFrame::OpenBackfill { link, topic, origin, generation },
-        }));
+        };
+        fx.push(LinkEffect::Send(frame));
     }
 
     pub(super) fn handle_opened(&mut self, now: Now, mut remote: RemoteReplica, fx: &mut Fx) {
@@ -48,12 +49,16 @@ impl LinkSender {
         for alarm in alarms {
             fx.push(LinkEffect::Alarm(alarm));
         }
+
+        // A rewind is reported at once, so that retention keeps the entries that are sent again.
         if resume.mark_delete < self.durable.mark_delete {
             fx.push(LinkEffect::Rewound(resume));
             self.unreported = false;
-        } else {
-            self.unreported |= resume != self.durable;
+        } else if resume != self.durable {
+            self.unreported = true;
         }
+
+        // Read before `durable` is replaced: only a link that has had an acknowledgement is reopened.
         self.is_reopened = self.durable.incarnation.is_some();
         self.durable = resume;
         self.last_sent = previous;
@@ -89,6 +94,7 @@ impl LinkSender {
     }
 
     pub(super) fn halt(&mut self, now: Now, alarm: LinkAlarm, fx: &mut Fx) {
+        // First, because only an attempt that is still open sends `Close`.
         self.send_close("the sender halted", fx);
         self.raise(alarm, fx);
         self.drop_attempt();
@@ -97,7 +103,7 @@ impl LinkSender {
 
     pub(super) fn send_close(&self, reason: &str, fx: &mut Fx) {
         if let Phase::Opening { .. } | Phase::Streaming { .. } = self.phase {
-            let link = frame_link(self.number, self.attempt);
+            let link = self.current_link();
             fx.push(LinkEffect::Send(RegionFrame::Close { link, reason: reason.to_owned() }));
         }
     }
@@ -108,6 +114,7 @@ impl LinkSender {
 
     /// Discards the state of this attempt; unacknowledged entries keep their age.
     pub(super) fn drop_attempt(&mut self) {
+        // First, because the window and the reader know that age.
         self.behind_since_ms = self.waiting_since_ms().and_then(std::num::NonZeroU64::new);
         self.window.clear();
         self.reader.seek(self.durable.mark_delete);

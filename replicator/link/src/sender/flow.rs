@@ -8,7 +8,6 @@
 use super::alias::Aliases;
 use super::window::WindowItem;
 use super::{Fx, LinkSender, Phase};
-use crate::link_id::frame_link;
 use crate::{Forward, LinkEffect, LinkEntry, entry_cost};
 use base::{Now, Position, RequestId};
 use entry::EntryFormat;
@@ -19,12 +18,19 @@ use wire::region::RegionFrame;
 /// Entries per read while scanning past skipped entries without an open link.
 const SCAN_ENTRIES_MAX: u32 = 64;
 
+/// The remote replica of this incarnation has made everything up to `position` durable.
+#[derive(Clone, Copy)]
+pub(super) struct Acknowledged {
+    pub(super) incarnation: u64,
+    pub(super) position: Position,
+}
+
 impl LinkSender {
-    pub(super) fn handle_ack(&mut self, now: Now, incarnation: u64, position: Position, fx: &mut Fx) {
-        if position > self.log_end() {
+    pub(super) fn handle_ack(&mut self, now: Now, acked: Acknowledged, fx: &mut Fx) {
+        if acked.position > self.log_end() {
             return self.fail_protocol(now, "it acknowledged an entry that was never sent", fx);
         }
-        self.advance_cursor(now, Some((incarnation, position)));
+        self.advance_cursor(now, Some(acked));
     }
 
     /// The highest position that the remote can have received.
@@ -51,18 +57,26 @@ impl LinkSender {
         if watermark > self.reader.after() {
             return; // It refers to entries sent before the previous rewind, which are being resent anyway.
         }
+
         self.window.truncate_after(watermark);
+        // The cursor may be past the watermark, over entries that are not forwarded.
         self.reader.seek(watermark.max(self.durable.mark_delete));
         self.last_sent = watermark;
         if self.rewinds_in_row > 0 {
             // Repeated rewind without progress: the remote has no room, so back off.
-            self.reader.pause_until(now.mono + self.backoff.next_pause(&self.options));
+            self.pause_reading(now);
         }
         self.rewinds_in_row += 1;
     }
 
+    pub(super) fn pause_reading(&mut self, now: Now) {
+        let pause = self.backoff.next_pause(&self.options);
+        self.reader.pause_until(now.mono + pause);
+    }
+
     pub(super) fn take_entries(&mut self, entries: Vec<LinkEntry>, fx: &mut Fx) {
         for entry in entries {
+            // A read may return an entry before the owner has called `handle_log` for it.
             self.log.last_confirmed = self.log.last_confirmed.max(entry.position);
             let taken = match entry.forward {
                 Forward::Skip => self.take_skipped(&entry),
@@ -97,12 +111,16 @@ impl LinkSender {
             self.reader.block(entry.published_ms);
             return ControlFlow::Break(());
         };
+
+        // I7
         let format = EntryFormat::of_head(&entry.data.head);
-        self.awaited_format = Some(format).filter(|format| !self.remote_formats.contains(*format));
-        if self.awaited_format.is_some() {
-            self.reader.block(entry.published_ms); // I7
+        if !self.remote_formats.contains(format) {
+            self.awaited_format = Some(format);
+            self.reader.block(entry.published_ms);
             return ControlFlow::Break(());
         }
+        self.awaited_format = None;
+
         let cost = entry_cost(&entry.data);
         let fits = self.window.has_room_for(cost, &self.options);
         // Seeded bug: the sender exceeds the window.
@@ -110,12 +128,18 @@ impl LinkSender {
             self.reader.wait_for_room(cost); // I3
             return ControlFlow::Break(());
         }
-        let sent_as =
-            Aliases::of(&self.durable).map_or(entry.position, |aliases| aliases.position_of(&entry, self.last_sent));
+
+        let sent_as = match Aliases::of(&self.durable) {
+            Some(aliases) => aliases.position_of(&entry, self.last_sent),
+            None => entry.position,
+        };
         assert!(sent_as > self.last_sent, "LinkSender I2: {sent_as} after {}", self.last_sent);
-        if std::mem::take(&mut self.is_reopened) {
+        // A link that has entries to send as soon as it reopens has kept them waiting.
+        if self.is_reopened {
+            self.is_reopened = false;
             self.record_delayed();
         }
+
         self.reader.advance(entry.position);
         self.window.push(WindowItem {
             position: entry.position,
@@ -126,7 +150,7 @@ impl LinkSender {
         });
         self.stats.entries_sent += 1;
         fx.push(LinkEffect::Send(RegionFrame::Entry {
-            link: frame_link(self.number, self.attempt),
+            link: self.current_link(),
             previous: self.last_sent,
             position: sent_as,
             data: entry.data,
@@ -136,8 +160,8 @@ impl LinkSender {
     }
 
     /// Advances the cursor over acknowledged and skipped entries (I1).
-    pub(super) fn advance_cursor(&mut self, now: Now, acked: Option<(u64, Position)>) {
-        let settled = self.window.pop_acked(acked.map(|(_, position)| position));
+    pub(super) fn advance_cursor(&mut self, now: Now, acked: Option<Acknowledged>) {
+        let settled = self.window.pop_acked(acked.map(|acked| acked.position));
         let Some(last) = settled.last else { return };
         assert!(
             last.position > self.durable.mark_delete || base::seeded::is_active("Link(SkipPassesUnacked)"),
@@ -147,12 +171,19 @@ impl LinkSender {
         );
         self.durable.mark_delete = self.durable.mark_delete.max(last.position);
         self.durable.messages_done = last.messages_end;
-        // The entries that still wait are no older than the last confirmed one.
-        self.behind_since_ms = self.behind_since_ms.and_then(|ms| NonZeroU64::new(ms.get().max(last.published_ms)));
         self.backoff.restart_clock(now.mono);
-        if let (Some(last_sent), Some((incarnation, _))) = (settled.last_sent, acked) {
+        // The entries that still wait are no older than the last confirmed one.
+        if let Some(since_ms) = self.behind_since_ms {
+            self.behind_since_ms = NonZeroU64::new(since_ms.get().max(last.published_ms));
+        }
+
+        // Skipped entries move the cursor, but say nothing about the remote.
+        debug_assert!(settled.last_sent.is_none() || acked.is_some(), "LinkSender I1: a sent entry needs an ack");
+        if let Some(last_sent) = settled.last_sent
+            && let Some(acked) = acked
+        {
             self.durable.last_forwarded = Some(last_sent);
-            self.durable.incarnation = Some(incarnation);
+            self.durable.incarnation = Some(acked.incarnation);
             self.backoff.record_progress(now.mono);
             self.times.acked_ms = Some(now.wall_ms);
             self.last_error = None;
@@ -163,13 +194,12 @@ impl LinkSender {
 
     pub(super) fn read_next(&mut self, now: Now, fx: &mut Fx) {
         let bytes_max = self.read_bytes_max();
-        let has_room = |cost| self.window.has_room_for(cost, &self.options);
-        if bytes_max == 0
-            || !self.reader.room_needed().is_none_or(has_room)
-            || self.reader.retry_at().is_some_and(|at| now.mono < at)
-        {
+        let has_room = self.reader.room_needed().is_none_or(|cost| self.window.has_room_for(cost, &self.options));
+        let is_paused = self.reader.retry_at().is_some_and(|at| now.mono < at);
+        if bytes_max == 0 || !has_room || is_paused {
             return;
         }
+
         let Some(seq) = self.reader.begin(self.log.last_confirmed) else { return };
         let entries_max = match self.phase {
             Phase::Streaming { .. } => self.options.read_entries_max,
@@ -185,6 +215,7 @@ impl LinkSender {
         match self.phase {
             Phase::Streaming { .. } => self.window.room(&self.options).min(self.options.read_bytes_max),
             Phase::Offline | Phase::BackingOff { .. } | Phase::Halted { .. } => self.options.read_bytes_max,
+            // `Opened` says where to read.
             Phase::Opening { .. } | Phase::Closed => 0,
         }
     }

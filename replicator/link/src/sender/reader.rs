@@ -68,7 +68,7 @@ impl Reader {
 
     /// Completes the outstanding read if `seq` matches it; returns whether it did.
     pub(crate) fn finish(&mut self, seq: u64) -> bool {
-        let matches = self.outstanding.is_some_and(|o| o.seq == seq);
+        let matches = self.outstanding.is_some_and(|read| read.seq == seq);
         if matches {
             self.outstanding = None;
         }
@@ -77,8 +77,10 @@ impl Reader {
 
     /// Records that the read found nothing up to the end of the log at that time.
     pub(crate) fn record_exhausted(&mut self, seq: u64) {
-        if let Some(o) = self.outstanding.filter(|o| o.seq == seq) {
-            self.exhausted_at = Some(o.tail);
+        if let Some(read) = self.outstanding
+            && read.seq == seq
+        {
+            self.exhausted_at = Some(read.tail);
         }
     }
 
@@ -111,9 +113,13 @@ impl Reader {
 
     pub(crate) fn on_deadline(&mut self, now: Mono) {
         if self.retry_at.is_some_and(|at| now >= at) {
-            self.retry_at = None;
-            self.is_throttled = false;
+            self.end_pause();
         }
+    }
+
+    pub(crate) fn end_pause(&mut self) {
+        self.retry_at = None;
+        self.is_throttled = false;
     }
 
     pub(crate) fn after(&self) -> Position {

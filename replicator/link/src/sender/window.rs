@@ -98,6 +98,7 @@ impl Window {
             self.items.pop_front();
         }
         self.queued = self.queued.min(self.bytes);
+        debug_assert!(self.sent > 0 || self.bytes == 0, "Window: only sent entries have bytes");
         popped
     }
 
@@ -146,7 +147,11 @@ impl Window {
         let room = options.window_bytes_max.min(self.credit).saturating_sub(self.bytes);
         let limit = self.queue_limit(options);
         let ahead = limit.saturating_sub(self.queued);
-        if ahead < limit / 4 && self.sent > 0 { 0 } else { room.min(ahead.max(1)) }
+        // Waiting for a quarter of the queue avoids many small reads. With nothing in flight no frame would end that wait.
+        if ahead < limit / 4 && self.sent > 0 {
+            return 0;
+        }
+        room.min(ahead.max(1))
     }
 
     pub(crate) fn bytes(&self) -> u64 {
