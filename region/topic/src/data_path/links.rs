@@ -7,13 +7,10 @@ use crate::TopicEnv;
 use crate::log::requests::{Completion, Requester};
 use crate::replication::links::rates::{LinkRead, charge_link, limit_read};
 use crate::replication::links::state_order::StateOrder;
-use crate::replication::links::{
-    AWAITED, CATCHING_UP, REPLICA, REPORTS_POSITIONS, RegionState, WITHHELD, awaited, position_property, send_all,
-    send_in, values, with_generation,
-};
-use base::{Effects, Entry, Mono, Now, Position, RegionName, RequestId};
+use crate::replication::links::{RegionState, awaited, send_all, send_in, values, with_generation};
+use base::{Effects, Entry, Mono, Now, RegionName, RequestId};
 use context::outbox::TopicEvent;
-use link::{BackfillRetention, LinkAlarm, LinkEffect, LinkOptions, LinkResume, LinkSender, ReadFailed};
+use link::{LinkAlarm, LinkEffect, LinkOptions, LinkSender, ReadFailed};
 use managed::CursorError;
 use std::time::Duration;
 use wire::region::RegionFrame;
@@ -30,6 +27,7 @@ impl DataPath {
         }
         let mut wanted = log.settings().remote_regions.clone();
         wanted.retain(|region| !replication.links.declined.contains(region));
+
         let stale: Vec<RegionName> = replication.links.out.keys().filter(|r| !wanted.contains(*r)).cloned().collect();
         for region in stale {
             self.drop_link(&region, env);
@@ -37,6 +35,7 @@ impl DataPath {
         for region in wanted {
             match self.replication.links.out.get(&region) {
                 None => self.replication.links.create_link(region, &mut self.log, env),
+                // `links` I1: while the cursor is being created, its completion starts the sender.
                 Some(link) if link.sender.is_none() && link.creating.is_none() => self.start_sender(&region, env),
                 Some(_) => (),
             }
@@ -57,25 +56,22 @@ impl DataPath {
 
     fn start_sender(&mut self, region: &RegionName, env: &mut TopicEnv<'_>) {
         let Self { log, replication, .. } = self;
-        let Some(link) = replication.links.out.get_mut(region).filter(|link| !link.is_suspended) else { return };
+        let Some(link) = replication.links.out.get_mut(region) else { return };
+        if link.is_suspended {
+            return;
+        }
+        debug_assert!(link.creating.is_none(), "`links` I1: the cursor is durable before its sender starts");
         let Some(cursor) = log.ledger().cursor(link.cursor) else { return };
-        link.copying = values::Copying::of(cursor);
-        link.withheld = position_property(cursor, WITHHELD);
+        // Before the view, which depends on whether the link copies the compacted log.
+        let resume = link.restore(cursor);
         let view = link.log_view(log);
-        let start = link.copying.map_or_else(|| cursor.mark_delete(), |_| Position::EARLIEST);
-        let resume =
-            LinkResume::from_properties(start, |name| cursor.properties().get(name).and_then(|text| text.parse().ok()));
-        link.replica = cursor.properties().get(REPLICA).and_then(|text| text.parse().ok());
-        link.is_catching_up = cursor.properties().contains_key(CATCHING_UP);
-        link.reports_positions = cursor.properties().contains_key(REPORTS_POSITIONS);
-        // The sender resumes after the region's last local entry, and does not re-read earlier entries of third regions (`links` I3).
-        let awaited = cursor.properties().get(AWAITED).map_or("", String::as_str);
-        link.awaited.entries = BackfillRetention::from_text(awaited, start.next());
+
         let number = env.core.next_link_number();
         if replication.links.group == 0 {
             replication.links.group = number;
         }
         env.out.notify(TopicEvent::LinkStarted { slot: log.slot(), number });
+
         let rng = log.fork_rng(region.as_str());
         let mut sender =
             LinkSender::new(log.slot(), number, log.name().clone(), resume, view, LinkOptions::standard(), rng);
@@ -85,41 +81,50 @@ impl DataPath {
         } else {
             sender.handle_disconnected(env.now, &mut fx);
         }
+        // Before its effects run, because a read may complete at once.
         link.sender = Some(sender);
         self.run_link(region, fx, env);
     }
 
     /// The connection to a region came up or went down.
-    pub(crate) fn apply_region_state(&mut self, region: &RegionName, up: RegionState, env: &mut TopicEnv<'_>) {
-        if up == RegionState::Down {
-            self.replication.links.incoming.retain(|(from, _), _| from != region);
-
-            self.replication.replicated.resync_acks(region, env.now.mono, &mut self.subs);
+    pub(crate) fn apply_region_state(&mut self, region: &RegionName, state: RegionState, env: &mut TopicEnv<'_>) {
+        match state {
+            RegionState::Up => self.with_sender(region, env, LinkSender::handle_connected),
+            RegionState::Down => {
+                // The region opens its links again, and frames in flight in either direction are lost.
+                self.replication.links.incoming.retain(|(from, _), _| from != region);
+                self.replication.replicated.resync_acks(region, env.now.mono, &mut self.subs);
+                self.with_sender(region, env, LinkSender::handle_disconnected);
+            }
         }
-        self.with_sender(region, env, |sender, now, fx| match up {
-            RegionState::Up => sender.handle_connected(now, fx),
-            RegionState::Down => sender.handle_disconnected(now, fx),
-        });
-        self.replication
-            .links
-            .out
-            .get_mut(region)
-            .into_iter()
-            .for_each(|link| link.track_awaited(region, &self.log, env));
+
+        // After the sender, because only a streaming link waits for the entries of third regions.
+        if let Some(link) = self.replication.links.out.get_mut(region) {
+            link.track_awaited(region, &self.log, env);
+        }
         self.replication.links.reconcile_backfill(&mut self.log, env);
     }
 
     /// Handles a response frame on one of our outgoing links.
     pub fn handle_sender_frame(&mut self, region: &RegionName, frame: &RegionFrame, env: &mut TopicEnv<'_>) {
-        if self.replication.links.record_replica(region, frame, &mut self.log, env) {
+        // First, because the sender would otherwise resume from a cursor that belongs to another replica.
+        let is_new_replica = self.replication.links.record_replica(region, frame, &mut self.log, env);
+        if is_new_replica {
             return self.restart_link(region, env);
         }
-        if !self.replication.links.handle_backfill_frame(frame, &mut self.log, env)
-            && !self.replication.links.check_watermark(region, frame, &mut self.log, env)
-        {
-            self.with_sender(region, env, |sender, now, fx| sender.handle_frame(now, frame, fx));
+
+        let is_of_backfill = self.replication.links.handle_backfill_frame(frame, &mut self.log, env);
+        if !is_of_backfill {
+            let is_held_back = self.replication.links.check_watermark(region, frame, &mut self.log, env);
+            if !is_held_back {
+                self.with_sender(region, env, |sender, now, fx| sender.handle_frame(now, frame, fx));
+            }
         }
-        if let (RegionFrame::Opened { .. }, Some(link)) = (frame, self.replication.links.out.get_mut(region)) {
+
+        // A link that has begun to stream starts its wait for the entries of third regions.
+        if matches!(frame, RegionFrame::Opened { .. })
+            && let Some(link) = self.replication.links.out.get_mut(region)
+        {
             link.track_awaited(region, &self.log, env);
             self.replication.links.reconcile_backfill(&mut self.log, env);
         }
@@ -145,6 +150,7 @@ impl DataPath {
     }
 
     fn run_link(&mut self, region: &RegionName, mut fx: Effects<LinkEffect>, env: &mut TopicEnv<'_>) {
+        // A read that the cache serves completes at once, and adds effects.
         while !fx.is_empty() {
             for effect in fx.take() {
                 match effect {
@@ -163,6 +169,7 @@ impl DataPath {
                     }
                     LinkEffect::Alarm(alarm) => {
                         env.out.alarm(format!("link of {} to region {region}: {alarm}", self.log.name()));
+                        // A new replica that lacks entries which are deleted here gets their values from the compacted log.
                         if let LinkAlarm::RemoteReplaced { watermark, .. } = alarm
                             && watermark < Some(self.log.chain().dropped_up_to())
                             && values::new_properties(&self.log).next().is_some()
@@ -185,20 +192,32 @@ impl DataPath {
         let Self { log, subs, replication, .. } = self;
         let for_acks = replication.replicated.awaits_acks_until(region, log, subs, &replication.links, env);
         let Some(link) = replication.links.out.get_mut(region) else { return };
-        let allowed = match for_acks.or_else(|| StateOrder::check(&mut link.order, region, wanted.from, log, env)) {
-            Some(until) => Err(until),
-            None if wanted.from >= log.first_unsynced() => {
-                log.request_sync();
-                Err(env.now.mono + FSYNC_RETRY_INTERVAL)
-            }
-            None => limit_read(region, wanted, log, env),
+
+        // Each check may start what it waits for, so a later one runs only when the earlier ones have passed.
+        let allowed = if let Some(until) = for_acks {
+            Err(until)
+        } else if let Some(until) = StateOrder::check(&mut link.order, region, wanted.from, log, env) {
+            Err(until)
+        } else if wanted.from >= log.first_unsynced() {
+            // Another region must not get an entry that a crash here could lose.
+            log.request_sync();
+            Err(env.now.mono + FSYNC_RETRY_INTERVAL)
+        } else {
+            limit_read(region, wanted, log, env)
         };
-        match allowed.map(|read| values::read(Requester::Link, read, link.copying.is_some(), env.now, log)) {
-            Ok(Ok(result)) => self.finish_link_read(region, wanted.id, result, fx, env),
-            Ok(Err(ticket)) => link.reading = Some((ticket, wanted.id)),
+        let read = match allowed {
+            Ok(read) => read,
             Err(until) => {
-                link.sender.iter_mut().for_each(|sender| sender.handle_throttled(env.now, wanted.id, until, fx))
+                if let Some(sender) = &mut link.sender {
+                    sender.handle_throttled(env.now, wanted.id, until, fx);
+                }
+                return;
             }
+        };
+
+        match values::read(Requester::Link, read, link.copying.is_some(), env.now, log) {
+            Ok(result) => self.finish_link_read(region, wanted.id, result, fx, env),
+            Err(ticket) => link.reading = Some((ticket, wanted.id)),
         }
     }
 
@@ -212,40 +231,47 @@ impl DataPath {
     ) {
         let Self { log, replication, .. } = self;
         let Some(link) = replication.links.out.get_mut(region) else { return };
-        let result = result.map(|entries| link.filter_entries(entries, region, log, env)).transpose();
+        let filtered = match result {
+            Ok(entries) => link.filter_entries(entries, region, log, env).map(Ok),
+            Err(failed) => Some(Err(failed)),
+        };
         let Some(sender) = &mut link.sender else { return };
-        let Some(result) = result else {
+        let Some(result) = filtered else {
+            // The first entry waits for those of a third region.
             return sender.handle_throttled(env.now, id, env.now.mono + awaited::RETRY_INTERVAL, fx);
         };
+
         // The cursor acknowledges no value of the compacted log.
-        let in_ledgers = result.as_deref().ok().filter(|entries| {
-            entries.last().is_some_and(|last| last.position > log.chain().dropped_up_to()) || link.copying.is_none()
-        });
-        log.record_link_read(link.cursor, in_ledgers.unwrap_or_default());
+        let entries = result.as_deref().unwrap_or_default();
+        let reaches_ledgers = entries.last().is_some_and(|last| last.position > log.chain().dropped_up_to());
+        let in_ledgers = if link.copying.is_none() || reaches_ledgers { entries } else { &[] };
+        log.record_link_read(link.cursor, in_ledgers);
         sender.handle_read(env.now, id, result, fx);
     }
 
     /// Handles a completed read, unless its link has ended meanwhile.
     pub(crate) fn handle_link_read(&mut self, done: Completion, env: &mut TopicEnv<'_>) {
-        let found = self.replication.links.out.iter_mut().find_map(|(region, link)| {
-            let (_, id) = link.reading.take_if(|(own, _)| *own == done.ticket())?;
-            Some((region.clone(), id))
-        });
-        let Some((region, id)) = found else { return };
+        let mut links = self.replication.links.out.iter_mut();
+        let found = links.find(|(_, link)| link.reading.as_ref().is_some_and(|(ticket, _)| *ticket == done.ticket()));
+        let Some((region, link)) = found else { return };
+        let Some((_, id)) = link.reading.take() else { return };
+        let region = region.clone();
+
+        let result = values::completed(done, &self.log);
         let mut fx = Effects::new();
-        self.finish_link_read(&region, id, values::completed(done, &self.log), &mut fx, env);
+        self.finish_link_read(&region, id, result, &mut fx, env);
         self.run_link(&region, fx, env);
     }
 
     /// Lets the links read again that have waited for the entries of a third region.
     pub(crate) fn resume_waiting_links(&mut self, env: &mut TopicEnv<'_>) {
-        let resumed = self
-            .replication
-            .links
-            .out
-            .iter_mut()
-            .filter_map(|(to, link)| link.awaited.take_unblocked().then(|| to.clone()));
-        for region in resumed.collect::<Vec<_>>() {
+        let mut unblocked = Vec::new();
+        for (region, link) in &mut self.replication.links.out {
+            if link.awaited.take_unblocked() {
+                unblocked.push(region.clone());
+            }
+        }
+        for region in unblocked {
             self.with_sender(&region, env, LinkSender::handle_unthrottled);
         }
     }
@@ -291,28 +317,27 @@ impl DataPath {
         self.on_declined_deadline(env);
         let now = env.now.mono;
         let due = |at: Option<Mono>| at.is_some_and(|at| at <= now);
-        let senders = self
-            .replication
-            .links
-            .out
-            .iter()
-            .filter(|(_, l)| due(l.sender.as_ref().and_then(LinkSender::next_deadline)));
-        let regions: Vec<RegionName> = senders.map(|(region, _)| region.clone()).collect();
-        for region in regions {
-            self.with_sender(&region, env, |sender, now, fx| sender.on_deadline(now, fx));
+
+        let mut due_senders = Vec::new();
+        for (region, link) in &self.replication.links.out {
+            if due(link.sender.as_ref().and_then(LinkSender::next_deadline)) {
+                due_senders.push(region.clone());
+            }
         }
-        if self
-            .replication
-            .links
-            .out
-            .values_mut()
-            .filter_map(|link| link.awaited.on_deadline(now).then_some(()))
-            .count()
-            > 0
-        {
+        for region in due_senders {
+            self.with_sender(&region, env, LinkSender::on_deadline);
+        }
+
+        // A link whose wait for a third region has stalled gets those entries by a backfill from here.
+        let mut has_stalled = false;
+        for link in self.replication.links.out.values_mut() {
+            has_stalled |= link.awaited.on_deadline(now);
+        }
+        if has_stalled {
             self.replication.links.reconcile_backfill(&mut self.log, env);
         }
         self.replication.links.on_backfill_deadline(&mut self.log, env);
+
         for ((region, _), receiver) in &mut self.replication.links.incoming {
             if due(receiver.next_deadline()) {
                 let mut fx = Effects::new();
@@ -325,7 +350,9 @@ impl DataPath {
     /// Handles a region's permanent rejection of the topic.
     pub(crate) fn handle_declined(&mut self, region: &RegionName, reason: String, env: &mut TopicEnv<'_>) {
         let text = format!("topic {} is no longer replicated to region {region}: {reason}", self.log.name());
-        if self.replication.links.declined.or_default().insert(region, reason, env.now.mono) {
+        // The link is retried periodically, and only the first refusal raises the alarm.
+        let is_first = self.replication.links.declined.or_default().insert(region, reason, env.now.mono);
+        if is_first {
             env.out.alarm(text);
         }
         self.drop_link(region, env);
@@ -334,7 +361,9 @@ impl DataPath {
 
     /// Resumes replication to a region that has the topic again.
     pub(crate) fn clear_declined(&mut self, region: &RegionName, env: &mut TopicEnv<'_>) {
-        if self.replication.links.declined.if_used().is_some_and(|declined| declined.remove(region)) {
+        let Some(declined) = self.replication.links.declined.if_used() else { return };
+        let had_declined = declined.remove(region);
+        if had_declined {
             self.reconcile_links(env);
         }
     }
@@ -353,15 +382,15 @@ impl DataPath {
         result: &Result<(), CursorError>,
         env: &mut TopicEnv<'_>,
     ) {
-        let found = self.replication.links.take_checked_frame(ctx);
-        if let (Some((region, opened @ RegionFrame::Opened { watermark: Some(watermark), .. })), Ok(())) =
-            (found, result)
-        {
-            self.with_sender(&region, env, |sender, now, fx| {
-                sender.handle_unknown_watermark(watermark);
-                sender.handle_frame(now, &opened, fx);
-            });
+        let Some((region, opened)) = self.replication.links.take_checked_frame(ctx) else { return };
+        let RegionFrame::Opened { watermark: Some(watermark), .. } = opened else { return };
+        if result.is_err() {
+            return;
         }
+        self.with_sender(&region, env, |sender, now, fx| {
+            sender.handle_unknown_watermark(watermark);
+            sender.handle_frame(now, &opened, fx);
+        });
     }
 
     /// Saves the senders' progress before the log closes, so that a copy of the disk does not send confirmed entries again.
@@ -386,7 +415,9 @@ impl DataPath {
     pub fn resume_links(&mut self, env: &mut TopicEnv<'_>) -> bool {
         let was_suspended = self.replication.links.out.values().any(|link| link.is_suspended);
         if was_suspended {
-            self.replication.links.out.values_mut().for_each(|link| link.is_suspended = false);
+            for link in self.replication.links.out.values_mut() {
+                link.is_suspended = false;
+            }
             self.reconcile_links(env);
         }
         was_suspended

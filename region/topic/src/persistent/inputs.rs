@@ -22,7 +22,7 @@ use base::{Effects, EntryData, Now, Position, RegionName, SubscriptionName};
 use context::BrokerContext;
 use context::limits::{Charge, Throttle};
 use context::outbox::Progress;
-use link::EntryAction;
+use link::{EntryAction, LinkReceiver};
 use meta_api::Write;
 use parity::TopicLink;
 use subscription::env::SubId;
@@ -64,41 +64,63 @@ impl Topic {
         data: EntryData,
         env: &mut TopicEnv<'_>,
     ) {
-        let DataPath { log, replication, publishing, .. } = &mut self.path;
+        let DataPath { log, replication, .. } = &mut self.path;
         let links = &mut replication.links;
         let Some(key) = links.incoming_key(from, link) else { return links.reject_attempt(from, link, env) };
+        // The receiver leaves the topic for this call, because a failed append closes the topic and all its links.
         let Some(mut receiver) = links.incoming.remove(&key) else { return };
+
         // Termination stops producers only, but it is stored only once no append is in flight.
-        if log.is_ready() && (log.terminated().is_none() || log.is_terminated_durably()) {
+        let is_terminating = log.terminated().is_some() && !log.is_terminated_durably();
+        if log.is_ready() && !is_terminating {
             let mut fx = Effects::new();
-            let action = receiver.handle_entry(env.now, &log.state().origins, previous, position, &data, &mut fx);
-            let origin = receiver.region();
-            if action == EntryAction::Store && late_copies::blocks_link(from, origin, &data.head, log, env.core) {
-                if env.core.region_number(from) != Some(origin) {
-                    self.transactions.commits().copies.request(origin); // `late_copies` I3
-                }
-                receiver.handle_refused(env.now);
-            } else if action == EntryAction::Store && log.is_journal_full(env) {
-                receiver.handle_refused(env.now);
-            } else if action == EntryAction::Store {
-                // A truncation deletes whole ledgers, so a mirror's must end where those of the origin do.
-                if position.ledger != previous.ledger && log.settings().policies.is_protected {
-                    log.roll_over(env.now);
-                }
-                match publishing.publish_replicated(Origin { region: origin, position }, &data, log, env) {
-                    Ok(true) => {
-                        log.accept_replicated(&mut receiver, position, &data);
-                        let messages = StoredHead::decode(&data.head).map_or(1, |head| head.messages);
-                        log.meters_mut().link(from).received.record(env.now.mono, messages, data.body.len() as u64);
-                    }
-                    Ok(false) => receiver.handle_refused(env.now),
-                    Err(reason) => self.abort(reason, env),
-                }
+            match receiver.handle_entry(env.now, &log.state().origins, previous, position, &data, &mut fx) {
+                EntryAction::Store => self.store_link_entry(from, &mut receiver, previous, position, &data, env),
+                EntryAction::Drop => (),
             }
             send_all(env.out, from, fx);
         }
+
         if !self.path.log.is_gone() {
             self.path.replication.links.incoming.insert(key, receiver);
+        }
+    }
+
+    /// Appends the exact successor of an origin's watermark. The receiver requests a refused entry again after a pause.
+    fn store_link_entry(
+        &mut self,
+        from: &RegionName,
+        receiver: &mut LinkReceiver,
+        previous: Position,
+        position: Position,
+        data: &EntryData,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let DataPath { log, publishing, .. } = &mut self.path;
+        let origin = receiver.region();
+        if late_copies::blocks_link(from, origin, &data.head, log, env.core) {
+            if env.core.region_number(from) != Some(origin) {
+                self.transactions.commits().copies.request(origin); // `late_copies` I3
+            }
+            return receiver.handle_refused(env.now);
+        }
+        if log.is_journal_full(env) {
+            return receiver.handle_refused(env.now);
+        }
+
+        // A truncation deletes whole ledgers, so a mirror's must end where those of the origin do.
+        if position.ledger != previous.ledger && log.settings().policies.is_protected {
+            log.roll_over(env.now);
+        }
+        match publishing.publish_replicated(Origin { region: origin, position }, data, log, env) {
+            Ok(true) => {
+                // The watermark moves only now, so that it never covers an entry that the log has not taken.
+                log.accept_replicated(receiver, position, data);
+                let messages = StoredHead::decode(&data.head).map_or(1, |head| head.messages);
+                log.meters_mut().link(from).received.record(env.now.mono, messages, data.body.len() as u64);
+            }
+            Ok(false) => receiver.handle_refused(env.now),
+            Err(reason) => self.abort(reason, env),
         }
     }
 

@@ -36,8 +36,8 @@ use base::{Effects, Mono, Now, Position, RegionId, RegionName, RequestId, earlie
 use context::BrokerContext;
 use context::outbox::Outbox;
 use link::LinkPhase;
-use link::{LinkEffect, LinkReceiver, LinkResume, LinkSender, LogView, ReceiverEffect};
-use managed::CursorId;
+use link::{BackfillRetention, LinkEffect, LinkReceiver, LinkResume, LinkSender, LogView, ReceiverEffect};
+use managed::{Cursor, CursorId};
 use std::collections::BTreeMap;
 use wire::region::RegionFrame;
 
@@ -99,6 +99,47 @@ impl OutLink {
             is_suspended: false,
         }
     }
+
+    /// Reads the link's state from its cursor, and returns the sender's part.
+    pub(crate) fn restore(&mut self, cursor: &Cursor) -> LinkResume {
+        let properties = cursor.properties();
+        let number = |name: &str| properties.get(name).and_then(|text| text.parse().ok());
+        self.copying = values::Copying::of(cursor);
+        self.withheld = position_property(cursor, WITHHELD);
+        self.replica = number(REPLICA);
+        self.is_catching_up = properties.contains_key(CATCHING_UP);
+        self.reports_positions = properties.contains_key(REPORTS_POSITIONS);
+
+        // The values of the compacted log come before the cursor.
+        let start = if self.copying.is_some() { Position::EARLIEST } else { cursor.mark_delete() };
+        // The sender resumes after the region's last local entry, and does not re-read earlier entries of third regions (I3).
+        let awaited = properties.get(AWAITED).map_or("", String::as_str);
+        self.awaited.entries = BackfillRetention::from_text(awaited, start.next());
+        LinkResume::from_properties(start, number)
+    }
+
+    /// The cursor properties that [`Self::restore`] reads, apart from those of `values`.
+    fn properties(&self, resume: &LinkResume) -> Vec<(String, String)> {
+        let mut properties = Vec::new();
+        for (name, value) in resume.properties() {
+            properties.push((name.to_owned(), value.to_string()));
+        }
+        properties.extend(catching_up_property(self.is_catching_up));
+        if self.reports_positions {
+            properties.push((REPORTS_POSITIONS.to_owned(), "1".to_owned()));
+        }
+        let awaited = self.awaited.entries.to_text();
+        if !awaited.is_empty() {
+            properties.push((AWAITED.to_owned(), awaited));
+        }
+        if let Some(last) = self.withheld {
+            properties.push((WITHHELD.to_owned(), last.to_string()));
+        }
+        if let Some(incarnation) = self.replica {
+            properties.push((REPLICA.to_owned(), incarnation.to_string()));
+        }
+        properties
+    }
 }
 
 /// All links of a topic.
@@ -108,7 +149,8 @@ pub struct Links {
     /// Keyed by sending region and origin region.
     pub(crate) incoming: BTreeMap<(RegionName, RegionId), LinkReceiver>,
     backfill: BackfillLinks,
-    /// One ordering group for all target regions, because their routes may share the first connection.
+    /// One ordering group for all target regions, because their routes may share the first connection. It is the number of the
+    /// first link that has started, and 0 before that.
     pub(crate) group: u64,
     pub(crate) declined: LazyBox<DeclinedRegions>,
     pub(crate) replicas: LazyBox<Replicas>,
@@ -139,18 +181,21 @@ impl Links {
     /// Whether the region has the entries up to `last` that are meant for it.
     pub fn has_sent(&self, region: &RegionName, last: Position, log: &TopicLog) -> bool {
         let Some(link) = self.out.get(region) else { return !log.settings().replicates_with(region) };
-        let after = |position| log.chain().entries_after(position);
-        let is_applied = || {
-            let reported = self.reported_by(region).and_then(|state| state.applied);
-            reported.is_none_or(|(applied, stored)| applied >= stored.min(last))
+        // Entries are counted instead of comparing positions, because several positions name the gap between two ledgers.
+        let entries_after = |position| log.chain().entries_after(position);
+        let Some(sender) = &link.sender else {
+            return entries_after(Position::EARLIEST) == entries_after(last) && !values::can_copy(log);
         };
-        match &link.sender {
-            Some(sender) => {
-                matches!(sender.phase(), LinkPhase::Closed)
-                    || (link.copying.is_none() && after(sender.resume().mark_delete) <= after(last) && is_applied())
-            }
-            None => after(Position::EARLIEST) == after(last) && !values::can_copy(log),
+        if sender.phase() == LinkPhase::Closed {
+            return true;
         }
+        if link.copying.is_some() || entries_after(sender.resume().mark_delete) > entries_after(last) {
+            return false;
+        }
+
+        // The records of a commit log count only once the region has applied them.
+        let reported = self.reported_by(region).and_then(|state| state.applied);
+        reported.is_none_or(|(applied, stored)| applied >= stored.min(last))
     }
 
     /// Whether a region has opened a link for its own entries.
@@ -236,23 +281,28 @@ impl Links {
         env: &mut TopicEnv<'_>,
     ) -> bool {
         let RegionFrame::Opened { link: number, incarnation, watermark, .. } = *frame else { return false };
-        let Some(link) = self.out.get_mut(region).filter(|link| link.replica != Some(incarnation)) else {
+        let Some(link) = self.out.get_mut(region) else { return false };
+        let Some(sender) = &link.sender else { return false };
+        let is_awaited = sender.phase() == LinkPhase::Opening && sender.number() == link::link_number(number);
+        if !is_awaited || link.replica == Some(incarnation) {
             return false;
-        };
-        let sender = link
-            .sender
-            .as_ref()
-            .filter(|sender| sender.phase() == LinkPhase::Opening && sender.number() == link::link_number(number));
-        let Some(resume) = sender.map(LinkSender::resume) else { return false };
-        let was = link.replica.replace(incarnation).or(resume.incarnation);
+        }
+
+        let resume = sender.resume();
+        let former = link.replica.or(resume.incarnation);
+        link.replica = Some(incarnation);
+
         // A region that returns with an old replica keeps the values whose tombstones are gone (`values` I2).
-        if let Some(copying) = link.copying.as_mut().filter(|_| was.is_none()) {
+        if former.is_none()
+            && let Some(copying) = &mut link.copying
+        {
             copying.is_incomplete |= watermark.is_some_and(|last| last < log.chain().dropped_up_to());
         }
-        let is_replaced = was.is_some_and(|was| was != incarnation);
-        if let Some(number) = env.core.region_number(region).filter(|_| is_replaced) {
+        let is_replaced = former.is_some_and(|former| former != incarnation);
+        if is_replaced && let Some(number) = env.core.region_number(region) {
             log.forget_remote_positions(number);
         }
+
         // A sender that has sent entries notices the replacement itself.
         let begins_again = is_replaced && resume.incarnation.is_none();
         if link.copying.is_some() && !begins_again {
@@ -272,24 +322,17 @@ impl Links {
         let Some(link) = self.out.get_mut(region) else { return };
         let Some(cursor) = log.ledger().cursor(link.cursor) else { return };
         link.record_progress(env.now);
-        let properties = resume.properties().into_iter().map(|(name, value)| (name.to_owned(), value.to_string()));
-        let reports = link.reports_positions.then(|| (REPORTS_POSITIONS.to_owned(), "1".to_owned()));
-        let awaited = Some(link.awaited.entries.to_text()).filter(|text| !text.is_empty());
-        let withheld = link.withheld.map(|last| (WITHHELD.to_owned(), last.to_string()));
-        let replica = link.replica.map(|incarnation| (REPLICA.to_owned(), incarnation.to_string()));
-        let optional = [
-            catching_up_property(link.is_catching_up),
-            reports,
-            awaited.map(|text| (AWAITED.to_owned(), text)),
-            withheld,
-            replica,
-        ];
+
         let has_copied = resume.mark_delete >= log.chain().dropped_up_to();
         let of_values = values::properties(cursor, link.copying, has_copied);
+        let properties = link.properties(&resume).into_iter().chain(of_values).collect();
         // A position in the compacted log is before the cursor.
         let to = if link.copying.is_some() { resume.mark_delete.max(cursor.mark_delete()) } else { resume.mark_delete };
-        link.copying = link.copying.filter(|_| !has_copied);
-        let properties = properties.chain(optional.into_iter().flatten()).chain(of_values).collect();
+        if has_copied {
+            link.copying = None;
+        }
+
+        // The properties come first. With a later mark-delete than they know, a sender could not tell what the region has lost.
         log.set_cursor_properties(Requester::Log, env.now, link.cursor, properties);
         log.move_link_cursor(env.now, region, link.cursor, to, needed); // I3
     }
@@ -298,10 +341,17 @@ impl Links {
     fn retention_limit(&mut self, region: &RegionName, log: &TopicLog, env: &TopicEnv<'_>) -> Position {
         let Some(link) = self.out.get_mut(region) else { return Position::LATEST };
         link.track_awaited(region, log, env);
-        if !env.core.region_number(region).is_some_and(|number| log.state().remote_indexes.contains_key(&number)) {
+
+        let number = env.core.region_number(region);
+        let has_reported = number.is_some_and(|number| log.state().remote_indexes.contains_key(&number));
+        if !has_reported {
+            // A region that reported before the topic was loaded will do so again, and may lack any entry until then.
             return if link.reports_positions { Position::EARLIEST } else { Position::LATEST };
         }
-        link.awaited.entries.first_retained().map_or(Position::LATEST, |first| log.chain().previous(first))
+        match link.awaited.entries.first_retained() {
+            Some(first) => log.chain().previous(first),
+            None => Position::LATEST,
+        }
     }
 
     /// Called when a region reported its entries of other regions: its cursor may advance, or it may need a backfill.
@@ -309,12 +359,11 @@ impl Links {
         if let Some(link) = self.out.get_mut(region) {
             link.reports_positions = true;
             link.track_awaited(region, log, env);
-        }
-        let link = self.out.get(region);
-        if let Some((link, sender)) = link.and_then(|link| Some((link, link.sender.as_ref()?))) {
-            let cursor = log.ledger().cursor(link.cursor);
-            let resume = sender.resume();
-            if cursor.is_some_and(|cursor| cursor.mark_delete() < resume.mark_delete) {
+
+            // I3 may have held the cursor behind the sender.
+            if let Some(resume) = link.sender.as_ref().map(LinkSender::resume)
+                && log.ledger().cursor(link.cursor).is_some_and(|cursor| cursor.mark_delete() < resume.mark_delete)
+            {
                 self.move_link_cursor(region, resume, log, env);
             }
         }
@@ -347,7 +396,7 @@ pub fn send_all(out: &mut Outbox, to: &RegionName, mut fx: Effects<ReceiverEffec
 }
 
 /// A cursor property that holds a position.
-pub(crate) fn position_property(cursor: &managed::Cursor, name: &str) -> Option<Position> {
+pub(crate) fn position_property(cursor: &Cursor, name: &str) -> Option<Position> {
     let (ledger, entry) = cursor.properties().get(name)?.split_once(':')?;
     Some(Position::new(base::LedgerId(ledger.parse().ok()?), entry.parse().ok()?))
 }
@@ -405,9 +454,9 @@ impl OutLink {
         }
         let arrived = |origin| remote?.last_origin(origin);
         for origin in log.state().origins.iter() {
-            arrived(origin.region)
-                .into_iter()
-                .for_each(|up_to| self.awaited.entries.record_arrival(origin.region, up_to));
+            if let Some(up_to) = arrived(origin.region) {
+                self.awaited.entries.record_arrival(origin.region, up_to);
+            }
         }
         let is_streaming = self.sender.as_ref().is_some_and(|sender| sender.phase() == LinkPhase::Streaming);
         self.awaited.track(env.now.mono, log.settings().policies.is_protected, is_streaming.then_some(arrived));

@@ -61,7 +61,10 @@ impl Awaited {
         is_protected: bool,
         arrived: Option<impl Fn(RegionId) -> Option<Position>>,
     ) {
-        let Some((origin, arrived)) = self.entries.first_origin().zip(arrived) else { return self.wait = None };
+        let Some((origin, arrived)) = self.entries.first_origin().zip(arrived) else {
+            self.wait = None;
+            return;
+        };
         let arrived = arrived(origin);
         if self.wait.as_ref().is_none_or(|wait| (wait.origin, wait.arrived) != (origin, arrived)) {
             let stalled_at = Some(now + if is_protected { STALL_TIME } else { UNPROTECTED_STALL_TIME });
@@ -70,7 +73,9 @@ impl Awaited {
     }
 
     pub(crate) fn record_blocked(&mut self) {
-        self.stops += u32::from(self.blocked_by.is_none());
+        if self.blocked_by.is_none() {
+            self.stops += 1;
+        }
         self.blocked_by = self.entries.first_origin();
     }
 
@@ -80,7 +85,11 @@ impl Awaited {
 
     /// True once the entries that the link has stopped for have arrived.
     pub(crate) fn take_unblocked(&mut self) -> bool {
-        self.blocked_by.take_if(|origin| self.entries.entries_of(*origin) == 0).is_some()
+        let has_arrived = self.blocked_by.is_some_and(|origin| self.entries.entries_of(origin) == 0);
+        if has_arrived {
+            self.blocked_by = None;
+        }
+        has_arrived
     }
 
     /// Whether the entries keep their order (I1).
@@ -102,7 +111,9 @@ impl Awaited {
     /// True if the wait has become stalled.
     pub(crate) fn on_deadline(&mut self, now: Mono) -> bool {
         let is_due = self.next_deadline().is_some_and(|due| due <= now);
-        self.wait.iter_mut().filter(|_| is_due).for_each(|wait| wait.stalled_at = None);
+        if is_due && let Some(wait) = &mut self.wait {
+            wait.stalled_at = None;
+        }
         is_due
     }
 

@@ -22,38 +22,48 @@ impl OutLink {
         log: &TopicLog,
         env: &TopicEnv<'_>,
     ) -> Option<Vec<LinkEntry>> {
-        self.order.iter().for_each(|order| order.cut(&mut entries));
-        self.copying.iter_mut().for_each(|copying| copying.observe(&entries, env.core.region_number(region), log));
-        let is_protected = log.settings().policies.is_protected;
         let remote = env.core.region_number(region);
+        if let Some(order) = &self.order {
+            order.cut(&mut entries);
+        }
+        if let Some(copying) = &mut self.copying {
+            copying.observe(&entries, remote, log);
+        }
+
+        let is_protected = log.settings().policies.is_protected;
         let keeps_order = has_one_order(log, env.core) && self.awaited.keeps_order(env.now.mono);
-        let mut taken = Vec::<LinkEntry>::with_capacity(entries.len());
-        let mut is_blocked = false;
         let positions = remote.and_then(|number| log.state().remote_indexes.get(&number));
-        let ended = log.ended_position();
         // A standby that catches up may lack the commit records, and one that confirms receipts must show what it has.
-        let recorded_after = log.txns().replicated().recorded_after().filter(|_| {
+        let sends_txns = || {
             !self.is_catching_up
                 && log.settings().policies.geo_durability == GeoDurability::Async
                 && env.core.records_commits(log.name().namespace())
                 && !base::seeded::is_active("TransactionsReplicatedInPart")
-        });
-        let open = log.txns().as_used().and_then(|txns| txns.first_open()).unwrap_or(Position::LATEST);
-        let open = open.min(log.first_unsynced());
-        for entry in entries.into_iter().take_while(|entry| entry.position < open) {
+        };
+        let recorded_after = log.txns().replicated().recorded_after().filter(|_| sends_txns());
+        // A read may return more than the sender's view of the log: entries of open transactions, and those without an fsync.
+        let first_open = log.txns().as_used().and_then(|txns| txns.first_open()).unwrap_or(Position::LATEST);
+        let first_unsendable = first_open.min(log.first_unsynced());
+
+        let mut taken = Vec::<LinkEntry>::with_capacity(entries.len());
+        let mut is_blocked = false;
+        for entry in entries.into_iter().take_while(|entry| entry.position < first_unsendable) {
             let head = StoredHead::decode(&entry.data.head).ok();
             let origin = head.as_ref().and_then(|head| head.origin);
-            is_blocked =
-                keeps_order && self.awaited.entries.precedes(origin.map(|origin| origin.region), entry.position);
-            if is_blocked {
+            if keeps_order && self.awaited.entries.precedes(origin.map(|origin| origin.region), entry.position) {
+                is_blocked = true;
                 break; // `awaited` I1
             }
+
             let is_wanted = head.is_some() && forward_to(&entry, region) == Forward::Yes;
             match origin {
+                // The region has published the entry itself.
                 Some(origin) if Some(origin.region) == remote => (),
+                // Its producer has restricted it to other regions.
                 _ if !is_wanted && head.is_some() && !log.is_aborted(entry.position) => {
                     self.withheld = self.withheld.max(Some(entry.position));
                 }
+                // The region has got it from its origin.
                 Some(origin) if positions.and_then(|all| all.last_origin(origin.region)) >= Some(origin.position) => (),
                 // Without protection, the origin may have deleted a value that this region has.
                 Some(origin) if is_wanted && (is_protected || !log.chain().is_dropped(entry.position)) => {
@@ -61,20 +71,26 @@ impl OutLink {
                 }
                 _ => (),
             }
+
+            let is_sent = is_wanted && origin.is_none(); // `links` I2
             let keeps_txn = recorded_after.is_some_and(|after| after < entry.position);
-            taken.push(to_link_entry(entry, head.as_ref(), is_wanted && origin.is_none(), keeps_txn, log)); // `links` I2
+            taken.push(to_link_entry(entry, head.as_ref(), is_sent, keeps_txn, log));
         }
+
         if origin_offset::may_be_stream(log, env.core) {
-            let sent = taken.iter_mut().filter(|entry| entry.forward == Forward::Yes);
-            sent.for_each(|entry| origin_offset::mark(&mut entry.data));
+            for entry in taken.iter_mut().filter(|entry| entry.forward == Forward::Yes) {
+                origin_offset::mark(&mut entry.data);
+            }
         }
+
         self.track_awaited(region, log, env);
         if is_blocked {
             self.awaited.record_blocked();
-        } else if taken.last().is_some_and(|last| last.position >= ended) {
+        } else if taken.last().is_some_and(|last| last.position >= log.ended_position()) {
             self.awaited.record_caught_up();
         }
-        (!is_blocked || !taken.is_empty()).then_some(taken)
+        // An empty result would tell the sender that the log has ended.
+        if is_blocked && taken.is_empty() { None } else { Some(taken) }
     }
 }
 

@@ -62,29 +62,31 @@ impl Links {
         log: &TopicLog,
         env: &mut TopicEnv<'_>,
     ) -> bool {
-        let mut refuse = |retry, reason| {
-            send(env.out, from, RegionFrame::Refused { link: number, retry, reason });
-            false
+        let mut refuse = |retry, reason| send(env.out, from, RegionFrame::Refused { link: number, retry, reason });
+        let Some(sender) = env.core.region_number(from) else {
+            refuse(true, format!("region {from} has no number here; register the cluster first"));
+            return false;
         };
-        let Some(region) = env.core.region_number(from).map(|sender| origin.unwrap_or(sender)) else {
-            let reason = format!("region {from} has no number here; register the cluster first");
-            return refuse(true, reason);
-        };
+        let region = origin.unwrap_or(sender);
         let key = (from.clone(), region);
+
+        // A late request from an abandoned attempt gets no response. A repeated one of the current attempt gets it again.
         if self.incoming.get(&key).is_some_and(|old| !old.is_replaced_by(number) && old.link() != number) {
-            return false; // A late request from an abandoned attempt.
+            return false;
         }
         if region == env.core.options.region {
-            let reason = "this region does not accept its own entries from another region".to_owned();
-            return refuse(false, reason);
+            refuse(false, "this region does not accept its own entries from another region".to_owned());
+            return false;
         }
         if !log.settings().replicates_with(from) {
-            let reason = link::reason::no_longer_replicated(log.name().namespace(), from);
-            return refuse(true, reason);
+            refuse(true, link::reason::no_longer_replicated(log.name().namespace(), from));
+            return false;
         }
         if log.must_reopen_to_replicate() {
-            return refuse(true, "the topic reopens to start replication".to_owned());
+            refuse(true, "the topic reopens to start replication".to_owned());
+            return false;
         }
+
         let mut fx = Effects::new();
         let incarnation = log.record().incarnation;
         let options = ReceiverOptions::standard();
@@ -96,6 +98,8 @@ impl Links {
             from: from.clone(),
             link: link::link_number(number),
         });
+
+        // The state follows `Opened`, which resets what the sender knows of this replica.
         send_all(env.out, from, fx);
         self.report_replica_state(|region| region == from, env.out, log);
         true

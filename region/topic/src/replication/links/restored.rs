@@ -23,9 +23,10 @@ pub(crate) struct OwnershipCheck {
 impl Links {
     /// The `Opened` frame that has waited for this cursor write, with its region.
     pub(crate) fn take_checked_frame(&mut self, ctx: u64) -> Option<(RegionName, RegionFrame)> {
-        self.out.iter_mut().find_map(|(region, link)| {
-            link.check.take_if(|check| check.ctx == ctx).map(|check| (region.clone(), check.opened))
-        })
+        let mut links = self.out.iter_mut();
+        let (region, link) = links.find(|(_, link)| link.check.as_ref().is_some_and(|check| check.ctx == ctx))?;
+        let check = link.check.take()?;
+        Some((region.clone(), check.opened))
     }
 
     /// Holds back an `Opened` frame whose watermark is not in the log; false for any other frame.
@@ -42,7 +43,8 @@ impl Links {
         }
         let Some(link) = self.out.get_mut(region) else { return false };
         let is_opening = link.sender.as_ref().is_some_and(|sender| sender.phase() == LinkPhase::Opening);
-        if let Some(cursor) = log.ledger().cursor(link.cursor).filter(|_| is_opening) {
+        if is_opening && let Some(cursor) = log.ledger().cursor(link.cursor) {
+            // The write changes nothing; it only shows whether the cursor ledger is fenced.
             let ctx = log.set_cursor_properties(Requester::Link, env.now, link.cursor, cursor.properties().clone());
             link.check = Some(Box::new(OwnershipCheck { ctx, opened: frame.clone() }));
         }
