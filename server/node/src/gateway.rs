@@ -99,9 +99,10 @@ impl Gateway {
         if self.gateway == gateway {
             return;
         }
-        let was = self.is_gateway();
-        let is = gateway == Some(self.me);
-        if was {
+
+        let was_gateway = self.is_gateway();
+        if was_gateway {
+            // Other nodes keep a report until its sender withdraws it (I1).
             for region in self.reported.remove(&self.me).unwrap_or_default() {
                 self.broadcast(&ClusterFrame::RegionDown { region, reason: MOVED.to_owned() }, out);
             }
@@ -109,18 +110,21 @@ impl Gateway {
         self.sending.clear();
         self.receiving.clear();
         self.gateway = gateway;
+
         // Even a region that both gateways hold: the links of the old one are gone.
         for region in std::mem::take(&mut self.up) {
             out.push(GatewayEffect::Broker(RegionEvent::Down { region, reason: MOVED.to_owned() }));
         }
-        if was != is {
-            out.push(GatewayEffect::Connect { active: is });
+        if self.is_gateway() != was_gateway {
+            out.push(GatewayEffect::Connect { active: self.is_gateway() });
         }
+        // The new gateway's report may have arrived before this node learned of the move.
         self.refresh(MOVED, out);
     }
 
-    /// Updates the broker's view from the gateway's report (I1).
+    /// Updates the broker's view from the gateway's report (I1). `reason` is for the regions that are no longer connected.
     fn refresh(&mut self, reason: &str, out: &mut Vec<GatewayEffect>) {
+        debug_assert!(self.nodes.is_disjoint(&self.lost), "a node is either reachable or lost");
         let gateway = self.gateway.filter(|gateway| !self.lost.contains(gateway));
         let reported = gateway.and_then(|gateway| self.reported.get(&gateway)).cloned().unwrap_or_default();
         for region in self.up.difference(&reported) {
@@ -133,7 +137,9 @@ impl Gateway {
     }
 
     pub(crate) fn broadcast(&self, frame: &ClusterFrame, out: &mut Vec<GatewayEffect>) {
-        out.extend(self.nodes.iter().map(|to| GatewayEffect::Node { to: *to, frame: frame.clone() }));
+        for to in &self.nodes {
+            out.push(GatewayEffect::Node { to: *to, frame: frame.clone() });
+        }
     }
 
     // ---- this node's own connections to regions ----
@@ -184,70 +190,69 @@ impl Gateway {
         owner: impl FnOnce(&TopicName) -> Option<NodeId>,
         out: &mut Vec<GatewayEffect>,
     ) {
-        let to = match &frame {
-            // Only `transit` reads the last three.
+        match &frame {
+            // The transport has handled the first, and `transit` the others.
             RegionFrame::Hello { .. }
             | RegionFrame::EntryRef { .. }
             | RegionFrame::Routes { .. }
-            | RegionFrame::Relay { .. } => return,
+            | RegionFrame::Relay { .. } => (),
+
             RegionFrame::Policy { key, .. } => {
                 // Records go into the metadata, which every node sees. But a newly started node acts as a namespace's primary only
                 // after another region has confirmed it, and a record that changes nothing is not stored.
                 if key.starts_with(PRIMARIES) {
                     self.broadcast(&ClusterFrame::Inbound { from: from.clone(), frame: frame.clone() }, out);
                 }
-                Some(self.me)
+                self.deliver(self.me, from, frame, out);
             }
             RegionFrame::Message { message, .. } => {
                 if is_for_every_node(message) {
                     self.broadcast(&ClusterFrame::Inbound { from: from.clone(), frame: frame.clone() }, out);
                 }
-                Some(self.me)
+                self.deliver(self.me, from, frame, out);
             }
-            // An unowned topic has no consumers waiting for its messages.
-            RegionFrame::NonPersistent { topic, .. } | RegionFrame::Dropped { topic, .. } => owner(topic),
+            RegionFrame::NonPersistent { topic, .. } | RegionFrame::Dropped { topic, .. } => {
+                // An unowned topic has no consumers waiting for its messages.
+                if let Some(node) = owner(topic) {
+                    self.deliver(node, from, frame, out);
+                }
+            }
+
+            // From the sender of a link. Without a route it gets a refusal, because it would otherwise wait for its stall timeout.
             RegionFrame::Open { link, topic, .. } | RegionFrame::OpenBackfill { link, topic, .. } => {
+                let key = route_key(&from, *link);
+                if self.receiving.len() >= ROUTES_MAX && !self.receiving.contains_key(&key) {
+                    return reject_link(&from, *link, NO_RECEIVER, out);
+                }
                 // An unowned topic goes to this node's broker, which assigns an owner; the sender retries.
                 let node = owner(topic).unwrap_or(self.me);
-                self.accept(&from, *link, node)
+                self.receiving.insert(key, LinkRoute { node, link: *link });
+                self.deliver(node, from, frame, out);
             }
             RegionFrame::Entry { link, .. } | RegionFrame::AckSync { link, .. } => {
-                self.receiving.get(&(from.clone(), link_number(*link))).map(|r| r.node)
+                match self.receiving.get(&route_key(&from, *link)) {
+                    Some(route) => self.deliver(route.node, from, frame, out),
+                    None => reject_link(&from, *link, NO_RECEIVER, out),
+                }
             }
             RegionFrame::Close { link, .. } => {
-                self.receiving.remove(&(from.clone(), link_number(*link))).map(|route| route.node)
+                if let Some(route) = self.receiving.remove(&route_key(&from, *link)) {
+                    self.deliver(route.node, from, frame, out);
+                }
             }
+
+            // From the receiver of a link.
             RegionFrame::Opened { link, .. }
             | RegionFrame::Refused { link, .. }
             | RegionFrame::Ack { link, .. }
             | RegionFrame::Dequeued { link, .. }
             | RegionFrame::Rewind { link, .. }
             | RegionFrame::AckSyncReply { link, .. } => {
-                self.sending.get(&(from.clone(), link_number(*link))).map(|route| route.node)
+                if let Some(route) = self.sending.get(&route_key(&from, *link)) {
+                    self.deliver(route.node, from, frame, out);
+                }
             }
-        };
-        match (to, &frame) {
-            (Some(node), _) => self.deliver(node, from, frame, out),
-            (
-                None,
-                RegionFrame::Open { link, .. }
-                | RegionFrame::OpenBackfill { link, .. }
-                | RegionFrame::Entry { link, .. }
-                | RegionFrame::AckSync { link, .. },
-            ) => {
-                reject_link(&from, *link, "this link has no receiver any more; open it again", out);
-            }
-            (None, _) => (),
         }
-    }
-
-    fn accept(&mut self, from: &RegionName, link: u64, node: NodeId) -> Option<NodeId> {
-        let key = (from.clone(), link_number(link));
-        if self.receiving.len() >= ROUTES_MAX && !self.receiving.contains_key(&key) {
-            return None;
-        }
-        self.receiving.insert(key, LinkRoute { node, link });
-        Some(node)
     }
 
     fn deliver(&self, node: NodeId, from: RegionName, frame: RegionFrame, out: &mut Vec<GatewayEffect>) {
@@ -267,20 +272,25 @@ impl Gateway {
 
     fn send_for(&mut self, node: NodeId, to: RegionName, group: u64, frame: RegionFrame, out: &mut Vec<GatewayEffect>) {
         if !self.is_gateway() {
-            // Without a gateway no region is connected, and links wait for one.
-            if let (Some(gateway), true) = (self.gateway, node == self.me) {
+            // Without a gateway no region is connected, and links wait for one. Another node's frame is dropped, because two nodes
+            // that each take the other for the gateway would pass it back and forth.
+            if node == self.me
+                && let Some(gateway) = self.gateway
+            {
                 out.push(GatewayEffect::Node { to: gateway, frame: ClusterFrame::Outbound { to, group, frame } });
             }
             return;
         }
+
+        // The responses find their node by this route.
         match &frame {
             RegionFrame::Open { link, .. } | RegionFrame::OpenBackfill { link, .. }
                 if self.sending.len() < ROUTES_MAX =>
             {
-                self.sending.insert((to.clone(), link_number(*link)), LinkRoute { node, link: *link });
+                self.sending.insert(route_key(&to, *link), LinkRoute { node, link: *link });
             }
             RegionFrame::Close { link, .. } => {
-                self.sending.remove(&(to.clone(), link_number(*link)));
+                self.sending.remove(&route_key(&to, *link));
             }
             _ => (),
         }
@@ -291,8 +301,9 @@ impl Gateway {
     pub(crate) fn handle_node_frame(&mut self, from: NodeId, frame: ClusterFrame, out: &mut Vec<GatewayEffect>) {
         match frame {
             ClusterFrame::RegionUp { region } => {
-                if self.gateway == Some(from) && self.up.remove(&region) {
+                if self.gateway == Some(from) && self.up.contains(&region) {
                     // The gateway's connection to this node broke meanwhile, which dropped this node's link routes.
+                    self.up.remove(&region);
                     out.push(GatewayEffect::Broker(RegionEvent::Down {
                         region: region.clone(),
                         reason: LOST.to_owned(),
@@ -311,23 +322,23 @@ impl Gateway {
             ClusterFrame::Inbound { from: region, frame } if self.gateway == Some(from) => {
                 out.push(GatewayEffect::Broker(RegionEvent::Frame { from: region, frame }));
             }
-            // Load reports and admin requests are handled elsewhere.
+            // A former gateway's frames belong to links that have ended. Load reports and admin requests are handled elsewhere.
             _ => (),
         }
     }
 
     pub(crate) fn handle_node_up(&mut self, node: NodeId, out: &mut Vec<GatewayEffect>) {
         self.nodes.insert(node);
-        if self.lost.remove(&node) {
+        let was_lost = self.lost.remove(&node);
+        if was_lost {
             self.refresh("", out);
         }
+
+        // The node has missed the reports while it was unreachable.
         if self.is_gateway() {
-            let regions = self.reported.get(&self.me).cloned().unwrap_or_default();
-            out.extend(
-                regions
-                    .into_iter()
-                    .map(|region| GatewayEffect::Node { to: node, frame: ClusterFrame::RegionUp { region } }),
-            );
+            for region in self.reported.get(&self.me).into_iter().flatten() {
+                out.push(GatewayEffect::Node { to: node, frame: ClusterFrame::RegionUp { region: region.clone() } });
+            }
         }
     }
 
@@ -335,6 +346,7 @@ impl Gateway {
     pub(crate) fn handle_node_down(&mut self, node: NodeId, out: &mut Vec<GatewayEffect>) {
         self.nodes.remove(&node);
         self.lost.insert(node);
+
         for ((region, number), route) in self.sending.extract_if(.., |_, route| route.node == node) {
             let frame = RegionFrame::Close { link: route.link, reason: LOST.to_owned() };
             out.push(GatewayEffect::Region { to: region, group: number, frame });
@@ -348,6 +360,12 @@ impl Gateway {
 
 const MOVED: &str = "the region's gateway has moved to another node";
 const LOST: &str = "the node that served this link is gone";
+const NO_RECEIVER: &str = "this link has no receiver any more; open it again";
+
+/// All attempts of a link share its route.
+fn route_key(region: &RegionName, link: u64) -> (RegionName, u64) {
+    (region.clone(), link_number(link))
+}
 
 /// Otherwise only the gateway's own broker gets the message.
 fn is_for_every_node(message: &RegionMessage) -> bool {

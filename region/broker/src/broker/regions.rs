@@ -27,7 +27,8 @@ impl Broker {
             },
             |topic, env| topic.handle_policies_changed(env),
         );
-        if primaries.handle_change(now, namespace, router.core) {
+        let has_changed = primaries.handle_change(now, namespace, router.core);
+        if has_changed {
             self.apply_primary(now, namespace);
         }
         self.inventories.announce_soon(now.mono);
@@ -36,16 +37,19 @@ impl Broker {
     pub(super) fn handle_region(&mut self, now: Now, event: RegionEvent) {
         match event {
             RegionEvent::Up { region } => {
+                // First, because nothing is sent to a region that does not count as connected.
                 self.core.record_region_up(&region, now);
                 self.announcer.handle_region_up(now.mono, &self.core);
                 self.failover.tick_soon(now.mono, &self.core);
                 self.inventories.handle_region_up(now.mono);
                 self.router(now)
                     .with_persistent_topics(|_| true, |topic, env| topic.handle_region(&region, RegionState::Up, env));
+                // Records are not queued for a region that is down, so it may have missed any.
                 self.policy_sync.send_all(now.mono, region, &self.core, &mut self.out);
             }
             RegionEvent::Lanes { region, up } => {
                 self.core.record_region_lanes(region.clone(), up);
+                // Records use the lowest connected lane, and those in flight are lost with it.
                 if self.core.is_gateway && self.core.is_region_up(&region) {
                     self.policy_sync.send_all(now.mono, region, &self.core, &mut self.out);
                 }
@@ -151,6 +155,8 @@ impl Broker {
     fn apply_primaries(&mut self, now: Now, namespaces: &BTreeSet<NamespaceName>) {
         self.router(now)
             .with_topics(|name| namespaces.contains(name.namespace()), |topic, env| topic.apply_primary(env));
+
+        // A transaction cannot commit in a namespace that this region no longer serves, and would block its links.
         let is_left = |namespace: &&NamespaceName| {
             matches!(self.core.producer_routing(namespace), Routing::Switchover(..) | Routing::Remote(_))
                 || self.core.is_fenced(namespace)
@@ -158,9 +164,13 @@ impl Broker {
         let left: Vec<_> = namespaces.iter().filter(is_left).collect();
         if !left.is_empty() {
             self.router(now).with_persistent_topics(base::TopicName::is_coordinator, |topic, _| {
-                left.iter().for_each(|namespace| topic.coordinator.abort_open(namespace));
+                for namespace in &left {
+                    topic.coordinator.abort_open(namespace);
+                }
             });
         }
+
+        // Lookups wait for as long as no region serves the namespace.
         for namespace in namespaces {
             if matches!(self.core.lookup_routing(namespace), Routing::Local | Routing::Remote(_)) {
                 self.with_clients(now, |clients, env| clients.lookups.release_lookups(namespace, env));
