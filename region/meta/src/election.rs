@@ -8,3 +8,12 @@ pub(crate) mod quorum_monitor;
 pub(crate) mod rejoin;
 pub(crate) mod role;
 pub(crate) mod staggered_election;
+
+/// Sets a watched value, and wakes its receivers only if it has changed.
+fn publish<T: PartialEq>(sender: &tokio::sync::watch::Sender<T>, value: T) {
+    sender.send_if_modified(|current| {
+        let has_changed = *current != value;
+        *current = value;
+        has_changed
+    });
+}

@@ -31,14 +31,28 @@ pub(crate) fn should_campaign(
     responses: &BTreeMap<NodeId, PreVoteResponse>,
     voters: &BTreeSet<NodeId>,
 ) -> bool {
-    let Some(own) = responses.get(&me).filter(|own| own.lost_leader.is_some()) else { return false };
-    let from_voters = || responses.iter().filter(|(node, _)| voters.contains(node));
-    let first = from_voters().filter(|(_, one)| one.could_lead).map(|(node, one)| (one.last_log, *node)).max();
-    let is_first = first == Some((own.last_log, me)) && from_voters().all(|(_, one)| one.term <= own.term); // I2
-    let supports = |one: &PreVoteResponse| {
-        (one.term, one.lost_leader) == (own.term, own.lost_leader) && one.last_log <= own.last_log
+    let Some(own) = responses.get(&me) else { return false };
+    if own.lost_leader.is_none() {
+        return false;
+    }
+    let from_voters: Vec<_> = responses.iter().filter(|(node, _)| voters.contains(node)).collect();
+
+    // I2
+    if from_voters.iter().any(|(_, other)| other.term > own.term) {
+        return false;
+    }
+    let candidates = from_voters.iter().filter(|(_, other)| other.could_lead);
+    let best = candidates.map(|(node, other)| (other.last_log, **node)).max();
+    if best != Some((own.last_log, me)) {
+        return false;
+    }
+
+    // I1. A voter that could not lead may have a longer log, and would refuse its vote.
+    let supports = |other: &PreVoteResponse| {
+        other.term == own.term && other.lost_leader == own.lost_leader && other.last_log <= own.last_log
     };
-    is_first && 2 * from_voters().filter(|(_, one)| supports(one)).count() > voters.len() // I1
+    let supporters = from_voters.iter().filter(|(_, other)| supports(other)).count();
+    2 * supporters > voters.len()
 }
 
 #[cfg(test)]

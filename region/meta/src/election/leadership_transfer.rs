@@ -54,7 +54,7 @@ impl LeadershipTransfer {
 
     /// Records whether the leader's last entries fit into the log.
     pub(crate) fn record_stored(&self, stored: bool) {
-        self.is_behind.send_if_modified(|behind| std::mem::replace(behind, !stored) == stored);
+        crate::election::publish(&self.is_behind, !stored);
     }
 
     /// Whether Raft is stalled because the log has no space for the leader's entries.
@@ -68,6 +68,7 @@ impl LeadershipTransfer {
 
     /// Blocks a transfer while the guard is held; `None` if this node is not the leader.
     pub(crate) async fn hold_leadership(&self) -> Option<RwLockReadGuard<'_, ()>> {
+        // The lock comes first: a transfer that begins after the check must wait for this proposal.
         let guard = self.proposals.read().await;
         (self.leader_tracker.leader() == LeaderAt::Local).then_some(guard)
     }
@@ -81,9 +82,11 @@ impl LeadershipTransfer {
         if failed_at.is_some_and(|at| at.elapsed() < RETRY_DELAY) {
             return false;
         }
-        let left = self.has_successor().await && self.step_down().await;
-        *failed_at = (!left).then(Instant::now);
-        left
+
+        // Without a successor, stepping down would only stop the reads too.
+        let has_left = if self.has_successor().await { self.step_down().await } else { false };
+        *failed_at = if has_left { None } else { Some(Instant::now()) };
+        has_left
     }
 
     async fn has_successor(&self) -> bool {
@@ -108,12 +111,17 @@ impl LeadershipTransfer {
             node = self.leader_tracker.node().0,
             "the metadata log has no room: transferring leadership to another node"
         );
+
+        // I1: new proposals stop first, and those in flight complete while this node still leads.
         self.leader_tracker.set_resigning(true);
         drop(self.proposals.write().await);
+
         self.raft.runtime_config().heartbeat(false);
         let mut metrics = self.raft.server_metrics();
-        let left = metrics.wait_for(|metrics| metrics.state != ServerState::Leader);
-        let left = matches!(tokio::time::timeout(ELECTION_WAIT_MAX, left).await, Ok(Ok(_)));
+        let deposed = metrics.wait_for(|metrics| metrics.state != ServerState::Leader);
+        let left = matches!(tokio::time::timeout(ELECTION_WAIT_MAX, deposed).await, Ok(Ok(_)));
+
+        // Also after a success, because this node may be elected again.
         self.raft.runtime_config().heartbeat(true);
         self.leader_tracker.set_resigning(false);
         tracing::info!(node = self.leader_tracker.node().0, left, "metadata leadership transfer ended");

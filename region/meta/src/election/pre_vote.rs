@@ -45,7 +45,9 @@ impl PreVote {
     pub(crate) async fn run(self) {
         let mut reached = self.connectivity.clone();
         while reached.changed().await.is_ok() {
-            if timeout(LEASE, self.wins()).await == Ok(true) {
+            // After the lease, `staggered_election` and Raft's own timer take over.
+            let has_won = timeout(LEASE, self.wins()).await == Ok(true);
+            if has_won {
                 tracing::info!(node = self.node.0, "a majority saw the leader exit: starting an election");
                 // An error means that Raft has stopped, which its metrics report.
                 let _ = self.raft.trigger().elect().await;
@@ -78,9 +80,12 @@ impl PreVote {
             if !lost_leader || !voters.contains(&self.node) {
                 return false;
             }
+
             let mut responses = self.poll_voters(&voters).await;
             // Take our own response last: this node may have voted meanwhile.
-            responses.extend(self.local_response().await.map(|own| (self.node, own)));
+            if let Some(own) = self.local_response().await {
+                responses.insert(self.node, own);
+            }
             if should_campaign(self.node, &responses, &voters) {
                 return true;
             }

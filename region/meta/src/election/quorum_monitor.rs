@@ -51,7 +51,8 @@ impl QuorumMonitor {
     /// Records whether a majority is reachable, and returns the resulting status.
     pub(crate) fn update(&mut self, now: Duration, majority: bool) -> QuorumStatus {
         if majority {
-            if self.lost_at.take().is_some() {
+            if self.lost_at.is_some() {
+                self.lost_at = None;
                 self.regained_at = Some(now);
             }
             self.had_majority = true;
@@ -59,10 +60,14 @@ impl QuorumMonitor {
             let may_campaign = now >= campaign_at;
             return QuorumStatus { may_campaign, isolated: false, recheck_at: (!may_campaign).then_some(campaign_at) };
         }
+
         if !self.had_majority {
+            debug_assert!(self.lost_at.is_none(), "only a majority that was reached can be lost");
             return QuorumStatus { may_campaign: true, isolated: false, recheck_at: None }; // I1
         }
-        let isolated_at = *self.lost_at.get_or_insert(now) + ISOLATED_AFTER;
+
+        let lost_at = *self.lost_at.get_or_insert(now);
+        let isolated_at = lost_at + ISOLATED_AFTER;
         let isolated = now >= isolated_at; // I2
         QuorumStatus { may_campaign: false, isolated, recheck_at: (!isolated).then_some(isolated_at) }
     }

@@ -39,17 +39,25 @@ pub(crate) async fn run(node: NodeId, raft: Raft, leader_tracker: LeaderTracker,
         let membership = Arc::clone(&raft.server_metrics().borrow().membership_config);
         let voters: BTreeSet<NodeId> = membership.membership().voter_ids().map(NodeId).collect();
         let others = voters.iter().filter(|voter| **voter != node);
-        let replies: Vec<_> =
-            join_all(others.map(|voter| probe(&leader_tracker, *voter))).await.into_iter().flatten().collect();
-        let responded = replies.iter().map(|(voter, _)| *voter).collect();
-        let leader = replies.iter().find(|(_, leads)| *leads).map(|(leader, _)| leader);
-        leaderless = if leader.is_none() && is_majority(node, &responded, &voters) { leaderless + 1 } else { 0 };
-        if leaderless == LEADERLESS_ROUNDS {
-            return mark_rejoined(&has_rejoined); // I1
+        let probes = others.map(|voter| probe(&leader_tracker, *voter));
+        let replies: Vec<_> = join_all(probes).await.into_iter().flatten().collect();
+        let responded = replies.iter().map(|reply| reply.voter).collect();
+        let leader = replies.iter().find(|reply| reply.is_leader).map(|reply| reply.voter);
+
+        // I1. Without a majority, the leader may be among the voters that have not responded.
+        if leader.is_none() && is_majority(node, &responded, &voters) {
+            leaderless += 1;
+        } else {
+            leaderless = 0;
         }
+        if leaderless == LEADERLESS_ROUNDS {
+            return mark_rejoined(&has_rejoined);
+        }
+
         if let Some(leader) = leader
-            && warn_at.take_if(|at| *at <= Instant::now()).is_some()
+            && warn_at.is_some_and(|at| at <= Instant::now())
         {
+            warn_at = None;
             tracing::warn!(
                 "node {leader} leads the metadata and does not reach this node: the others must be able to connect to its \
                  advertised address. If that is a name and the node has moved, this ends when the name resolves anew"
@@ -61,15 +69,21 @@ pub(crate) async fn run(node: NodeId, raft: Raft, leader_tracker: LeaderTracker,
 
 /// Allows the node to campaign from now on.
 pub(crate) fn mark_rejoined(has_rejoined: &watch::Sender<bool>) {
-    has_rejoined.send_if_modified(|has| !std::mem::replace(has, true));
+    crate::election::publish(has_rejoined, true);
 }
 
-/// The voter and whether it is the leader; `None` if it does not respond.
-async fn probe(leader_tracker: &LeaderTracker, voter: NodeId) -> Option<(NodeId, bool)> {
+struct ProbeReply {
+    voter: NodeId,
+    is_leader: bool,
+}
+
+/// `None` if the voter does not respond.
+async fn probe(leader_tracker: &LeaderTracker, voter: NodeId) -> Option<ProbeReply> {
     let send = |request| async move { timeout(PROBE_TIMEOUT, leader_tracker.call(voter, request)).await.ok()?.ok() };
-    match send(PeerRequest::ReadIndex).await {
-        Some(replies) => Some((voter, matches!(replies, PeerResponse::ReadIndex(_)))),
-        // A leader without a quorum cannot serve a ReadIndex, but would grant its vote.
-        None => send(PeerRequest::Membership).await.map(|_| (voter, false)),
+    if let Some(response) = send(PeerRequest::ReadIndex).await {
+        return Some(ProbeReply { voter, is_leader: matches!(response, PeerResponse::ReadIndex(_)) });
     }
+    // A leader without a quorum cannot serve a ReadIndex, but would grant its vote.
+    send(PeerRequest::Membership).await?;
+    Some(ProbeReply { voter, is_leader: false })
 }

@@ -61,6 +61,14 @@ pub struct Connectivity {
     pub exited: BTreeSet<NodeId>,
 }
 
+/// Where a committed membership comes from.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Source {
+    /// This node's own state machine.
+    Applied,
+    Peer,
+}
+
 /// Publishes role and leadership, and enables or disables elections.
 pub(crate) struct RoleTask {
     node: NodeId,
@@ -105,11 +113,6 @@ impl RoleTask {
         (role, leadership): (watch::Sender<MetaRole>, watch::Sender<Leadership>),
         connectivity: watch::Receiver<Option<Connectivity>>,
     ) -> Self {
-        let quorum = QuorumMonitor::default();
-        let staggered = StaggeredElection::default();
-        let started = Instant::now();
-        let member_at = None;
-        let absent_at = None;
         let has_vote_floor = parts.vote_floor.is_active();
         Self {
             node,
@@ -122,12 +125,12 @@ impl RoleTask {
             role,
             leadership,
             connectivity,
-            quorum,
-            staggered,
+            quorum: QuorumMonitor::default(),
+            staggered: StaggeredElection::default(),
             campaign_now: false,
-            started,
-            member_at,
-            absent_at,
+            started: Instant::now(),
+            member_at: None,
+            absent_at: None,
         }
     }
 
@@ -136,14 +139,15 @@ impl RoleTask {
         let mut metrics = self.raft.server_metrics();
         let membership_changed = self.applied.membership_changed();
         loop {
+            // Before `publish` reads them, so that a change in between wakes the loop again.
             metrics.mark_unchanged();
             self.connectivity.mark_unchanged();
             let recheck = self.publish();
-            if std::mem::take(&mut self.campaign_now) && self.is_silent_for(LEASE).await {
-                tracing::info!(node = self.node.0, "the leader's process has exited: starting an election");
-                // An error means that Raft has stopped, which its metrics report.
-                let _ = self.raft.trigger().elect().await;
+            if self.campaign_now {
+                self.campaign_now = false;
+                self.campaign_after_exit().await;
             }
+
             let recheck = async {
                 match recheck {
                     Some(at) => tokio::time::sleep_until(self.started + at).await,
@@ -166,34 +170,54 @@ impl RoleTask {
         }
     }
 
+    async fn campaign_after_exit(&self) {
+        // A leader that refuses our connections may still be connected to us.
+        if !self.is_silent_for(LEASE).await {
+            return;
+        }
+        tracing::info!(node = self.node.0, "the leader's process has exited: starting an election");
+        // An error means that Raft has stopped, which its metrics report.
+        let _ = self.raft.trigger().elect().await;
+    }
+
     /// Publishes any changes. Returns when to run again, as time since `started`.
     pub(crate) fn publish(&mut self) -> Option<Duration> {
+        // First, because the node may campaign as soon as the floor is gone.
         if self.has_vote_floor && !self.parts.vote_floor.is_active() {
             self.has_vote_floor = false;
             tracing::info!(node = self.node.0, "the metadata node has recovered its lost log entries");
         }
+
         let known = leadership_of(&self.raft.server_metrics().borrow(), self.node);
         let status = self.evaluate(known);
-        self.raft.runtime_config().elect(status.map_or_else(|| self.is_eligible(), |status| status.may_campaign));
-        let leadership = Leadership { isolated: status.is_some_and(|status| status.isolated), ..known };
-        self.leadership.send_if_modified(|known| std::mem::replace(known, leadership) != leadership);
+        let may_campaign = match status {
+            Some(status) => status.may_campaign,
+            None => self.is_eligible(),
+        };
+        self.raft.runtime_config().elect(may_campaign);
+
+        let isolated = status.is_some_and(|status| status.isolated);
+        crate::election::publish(&self.leadership, Leadership { isolated, ..known });
+        self.publish_role();
+        status?.recheck_at
+    }
+
+    fn publish_role(&mut self) {
         let membership = self.applied.read().membership.clone();
-        self.record_membership(&membership, true);
-        let is_in = |voter| membership.membership().voter_ids().any(|id| id == voter);
+        self.record_membership(&membership, Source::Applied);
+        let is_voter = membership.membership().voter_ids().any(|id| id == self.node.0);
         let now = match (self.member_at, self.absent_at) {
             (None, _) => MetaRole::Joining,
-            (Some(member_at), Some(absent_at)) if absent_at.index > member_at.index => MetaRole::Removed,
-            (Some(_), _) if is_in(self.node.0) => MetaRole::Voter,
+            (Some(member_at), Some(absent_at)) if absent_at.index > member_at.index => MetaRole::Removed, // I1
+            (Some(_), _) if is_voter => MetaRole::Voter,
             (Some(_), _) => MetaRole::Learner,
         };
-        self.role.send_if_modified(|known| {
-            let before = std::mem::replace(known, now);
-            if before != now {
-                tracing::info!(node = self.node.0, %before, %now, "Raft role changed");
-            }
-            before != now
-        });
-        status?.recheck_at
+
+        let before = *self.role.borrow();
+        if before != now {
+            tracing::info!(node = self.node.0, %before, %now, "Raft role changed");
+            self.role.send_replace(now);
+        }
     }
 
     fn is_eligible(&self) -> bool {
@@ -209,10 +233,13 @@ impl RoleTask {
             metrics.membership_config.membership().voter_ids().map(NodeId).collect()
         };
         let now = self.started.elapsed();
-        let mut status = self.quorum.update(now, is_majority(self.node, &connectivity.connected, &voters));
+
+        let has_majority = is_majority(self.node, &connectivity.connected, &voters);
+        let mut status = self.quorum.update(now, has_majority);
         // A leader without log space would have to step down again, but is better than none.
         let could_lead = self.has_space || self.leaderless;
         status.may_campaign &= could_lead && self.is_eligible();
+
         let Leadership { leader, term, .. } = known;
         let inputs = ElectionInputs { me: self.node, leader, term, exited: &connectivity.exited, voters: &voters };
         match self.staggered.update(now, inputs) {
@@ -223,30 +250,35 @@ impl RoleTask {
         Some(status)
     }
 
-    /// Records a committed membership. Only one that this node applied itself makes it a member (I1).
-    fn record_membership(&mut self, membership: &StoredMembership, is_own: bool) {
+    /// Records a committed membership (I1).
+    fn record_membership(&mut self, membership: &StoredMembership, source: Source) {
         let Some(log_id) = *membership.log_id() else { return };
-        if membership.membership().get_node(&self.node.0).is_some() {
-            if is_own {
-                self.member_at = self.member_at.max(Some(log_id));
-            }
-        } else if self.member_at.is_some() {
+        let is_member = membership.membership().get_node(&self.node.0).is_some();
+        // A node has the data of a member only once it has applied the entry that added it.
+        if is_member && source == Source::Applied {
+            self.member_at = self.member_at.max(Some(log_id));
+        }
+        // A joining node applies the memberships from before it was added.
+        if !is_member && self.member_at.is_some() {
             self.absent_at = self.absent_at.max(Some(log_id));
         }
+        debug_assert!(self.absent_at.is_none() || self.member_at.is_some(), "only a member can be removed");
     }
 
     async fn check_removal(&mut self) {
         let is_member = matches!(*self.role.borrow(), MetaRole::Learner | MetaRole::Voter);
-        let Some(transport) = self.parts.transport.clone().filter(|_| is_member) else { return };
-        if !self.leaderless {
+        // A node that hears a leader is still a member.
+        if !is_member || !self.leaderless {
             return;
         }
+        let Some(transport) = self.parts.transport.clone() else { return };
+
         let membership = self.applied.read().membership.clone();
         let me = self.node.0;
         for other in membership.membership().nodes().map(|(id, _)| *id).filter(|id| *id != me) {
             let request = transport.exchange(NodeId(other), PeerRequest::Membership);
             if let Ok(Ok(PeerResponse::Membership(heard))) = tokio::time::timeout(RESPONSE_TIMEOUT, request).await {
-                self.record_membership(&heard, false);
+                self.record_membership(&heard, Source::Peer);
             }
         }
     }

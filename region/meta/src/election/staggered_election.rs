@@ -40,9 +40,15 @@ pub(crate) struct ElectionInputs<'a> {
 /// The state machine. Times are relative to an arbitrary epoch.
 #[derive(Debug, Default)]
 pub(crate) struct StaggeredElection {
-    /// The exited leader, its term, and when the exit became known.
-    exited_leader: Option<(NodeId, u64, Duration)>,
-    campaigned: bool,
+    exit: Option<LeaderExit>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct LeaderExit {
+    leader: NodeId,
+    term: u64,
+    known_since: Duration,
+    has_campaigned: bool,
 }
 
 /// When to campaign.
@@ -57,21 +63,29 @@ pub(crate) enum Campaign {
 impl StaggeredElection {
     pub(crate) fn update(&mut self, now: Duration, inputs: ElectionInputs<'_>) -> Campaign {
         let ElectionInputs { me, leader, term, exited, voters } = inputs;
-        let Some(leader) = leader.filter(|leader| exited.contains(leader) && voters.contains(&me)) else {
-            *self = Self::default(); // I3
+        let exited_leader = leader.filter(|leader| exited.contains(leader) && voters.contains(&me));
+        let Some(leader) = exited_leader else {
+            self.exit = None; // I3
             return Campaign::None;
         };
-        if self.exited_leader.is_none_or(|(known, of, _)| (known, of) != (leader, term)) {
-            *self = Self { exited_leader: Some((leader, term, now)), campaigned: false };
+
+        // The term counts too, because the same node may have led again and exited again.
+        if self.exit.is_some_and(|exit| exit.leader != leader || exit.term != term) {
+            self.exit = None;
         }
-        let since = self.exited_leader.map_or(now, |(_, _, since)| since);
-        if self.campaigned {
+        let exit = self.exit.get_or_insert(LeaderExit { leader, term, known_since: now, has_campaigned: false });
+        if exit.has_campaigned {
             return Campaign::None; // I2
         }
-        let before = voters.iter().filter(|voter| **voter < me && !exited.contains(voter)).count();
-        let at = since + LEASE + SLACK + STAGGER * u32::try_from(before).unwrap_or(u32::MAX); // I1
-        self.campaigned = now >= at;
-        if self.campaigned { Campaign::Now } else { Campaign::At(at) }
+
+        // I1
+        let earlier_voters = voters.iter().filter(|voter| **voter < me && !exited.contains(voter)).count();
+        let at = exit.known_since + LEASE + SLACK + STAGGER * u32::try_from(earlier_voters).unwrap_or(u32::MAX);
+        if now < at {
+            return Campaign::At(at);
+        }
+        exit.has_campaigned = true;
+        Campaign::Now
     }
 }
 
