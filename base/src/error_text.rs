@@ -106,6 +106,14 @@ impl LinkRefusal {
         }
     }
 
+    /// Whether the refusal lasts until an operator acts.
+    pub fn needs_operator(&self) -> bool {
+        match self {
+            Self::Conflict(_) | Self::NotReplicated => true,
+            Self::NoOwner | Self::Other => false,
+        }
+    }
+
     pub fn conflict_text(explanation: &str) -> String {
         format!("{CONFLICT}{explanation}")
     }
@@ -116,6 +124,11 @@ impl LinkRefusal {
             "namespace {namespace} does not exist here or {NOT_REPLICATED} {from}, and neither does the topic: in region {own}, add \
              {from} with `meridian admin namespaces set-clusters`, or create the topic and use `topics set-replication-clusters`"
         )
+    }
+
+    /// From a topic whose settings differ from the policies that have admitted the link.
+    pub fn no_longer_replicated_text(namespace: &NamespaceName, from: &RegionName) -> String {
+        format!("namespace {namespace} {NOT_REPLICATED} region {from} here")
     }
 
     pub fn no_owner_text(topic: &TopicName, is_assigned: bool) -> String {
@@ -200,6 +213,11 @@ mod tests {
                 "namespace acme/orders does not exist here or does not replicate with west, and neither does the topic: in region \
                  east, add west with `meridian admin namespaces set-clusters`, or create the topic and use `topics \
                  set-replication-clusters`",
+                LinkRefusal::NotReplicated,
+            ),
+            (
+                LinkRefusal::no_longer_replicated_text(topic.namespace(), &west),
+                "namespace acme/orders does not replicate with region west here",
                 LinkRefusal::NotReplicated,
             ),
             (

@@ -38,7 +38,7 @@ pub enum RegionFrame {
     /// The receiver is ready: its watermark for this origin (`None`: it has no such entries), the incarnation of its replica, and
     /// how many unacknowledged bytes may be in flight.
     Opened { link: u64, incarnation: u64, watermark: Option<Position>, credit_bytes: u64 },
-    /// The receiver rejects the topic; `retry` says whether the error is retryable. `link::reason` decodes the text.
+    /// The receiver rejects the topic; `retry` says whether the error is retryable. `base::error_text` decodes the text.
     Refused { link: u64, retry: bool, reason: String },
     /// One entry, its stored head and body as the origin's log holds them.
     Entry { link: u64, previous: Position, position: Position, data: EntryData },
@@ -53,7 +53,7 @@ pub enum RegionFrame {
     /// Region-internal: the gateway notifies the node that sends on this link that this many entry bytes have left its send
     /// queue.
     Dequeued { link: u64, bytes: u64 },
-    /// The sender ends the link. `link::reason` decodes the text.
+    /// The sender ends the link. `base::error_text` decodes the text.
     Close { link: u64, reason: String },
     /// A metadata record. The receiver merges it by the versions inside `value`; `version` and `writer` are only for diagnosis.
     Policy { key: String, version: u64, writer: RegionId, value: Option<Bytes> },

@@ -24,7 +24,6 @@ mod effect;
 mod formats;
 mod link_id;
 mod options;
-pub mod reason;
 mod receiver;
 mod relay;
 mod relay_cache;

@@ -7,9 +7,9 @@
 use crate::replication::policy_sync;
 use crate::router::TopicRouter;
 use crate::topics::Topics;
+use base::error_text::LinkRefusal;
 use base::{RegionId, RegionName, TopicName};
 use context::BrokerContext;
-use link::reason;
 use membership::Owner;
 use parity::Divergence;
 use std::collections::BTreeMap;
@@ -58,7 +58,7 @@ pub(crate) fn open_link(from: RegionName, request: OpenRequest, router: &mut Top
             Some(bundle) => router.with_bundles(|bundles, env| bundles.assign(&bundle, env)),
             None => false,
         };
-        let reason = reason::no_owner(&topic, is_assigned);
+        let reason = LinkRefusal::no_owner_text(&topic, is_assigned);
         return send(router.out, &from, RegionFrame::Refused { link, retry: true, reason });
     }
 
@@ -74,10 +74,10 @@ fn creation_rule(
 ) -> Result<CreateTopic, String> {
     let policies = core.directory.effective(topic);
     if !policies.is_some_and(|policies| policies.replication_clusters.contains(from)) {
-        return Err(reason::not_replicated(topic.namespace(), from, &core.options.region_name)); // I1
+        return Err(LinkRefusal::not_replicated_text(topic.namespace(), from, &core.options.region_name)); // I1
     }
     if let Some(conflict) = partitioning_conflict(topic, from, core) {
-        return Err(reason::conflict(&conflict.explain(topic)));
+        return Err(LinkRefusal::conflict_text(&conflict.explain(topic)));
     }
     if core.directory.has_topic(topic) || topics.has(topic) {
         return Ok(CreateTopic::Never);

@@ -19,7 +19,6 @@ use api::client::Durability;
 use base::timers::Timers;
 use base::{FixedMap, Mono, OwnerId, Position, RegionName, SubscriptionName, earliest};
 use context::BrokerContext;
-use link::reason::CloseReason;
 use std::collections::BTreeSet;
 use std::time::Duration;
 use subscription::env::SubId;
@@ -125,10 +124,9 @@ impl IdleTracker {
         unused.used.extend(subscription.cloned());
     }
 
-    pub(crate) fn record_link_closed(&mut self, slot: OwnerId, from: &RegionName, reason: CloseReason) {
-        if reason == CloseReason::Inactive
-            && let Some(unused) = self.by_slot.get_mut(&slot)
-        {
+    /// Called when a region has closed its link because it does not use the topic.
+    pub(crate) fn record_link_suspended(&mut self, slot: OwnerId, from: &RegionName) {
+        if let Some(unused) = self.by_slot.get_mut(&slot) {
             unused.suspended_by.insert(from.clone());
         }
     }

@@ -3,10 +3,10 @@
 //! Entries and link control frames go to the topic registered for the link number; non-persistent messages name their topic.
 
 use crate::topics::{Topics, queue_cleanup};
+use base::error_text::is_link_suspended;
 use base::{OwnerId, RegionName};
 use context::outbox::Outbox;
 use link::link_number;
-use link::reason::CloseReason;
 use std::collections::BTreeMap;
 use topic::TopicEnv;
 use topic::any::AnyTopic;
@@ -76,7 +76,9 @@ impl Topics {
                 let Some(slot) = self.links.receiving.remove(&(from.clone(), link_number(link))) else {
                     return self.pass_to_sender(from, link, &RegionFrame::Close { link, reason }, env);
                 };
-                self.idle.record_link_closed(slot, from, CloseReason::decode(&reason));
+                if is_link_suspended(&reason) {
+                    self.idle.record_link_suspended(slot, from);
+                }
                 self.with(slot, env, |topic, _| topic.path.replication.links.handle_link_closed(from, link));
             }
             RegionFrame::Opened { link, .. }

@@ -8,6 +8,7 @@ use crate::log::requests::{Completion, Requester};
 use crate::replication::links::rates::{LinkRead, charge_link, limit_read};
 use crate::replication::links::state_order::StateOrder;
 use crate::replication::links::{RegionState, awaited, send_all, send_in, values, with_generation};
+use base::error_text::LINK_SUSPENDED;
 use base::{Effects, Entry, Mono, Now, RegionName, RequestId};
 use context::outbox::TopicEvent;
 use link::{LinkAlarm, LinkEffect, LinkOptions, LinkSender, ReadFailed};
@@ -402,7 +403,7 @@ impl DataPath {
 
     pub fn suspend_links(&mut self, env: &mut TopicEnv<'_>) {
         for region in self.replication.links.out.keys().cloned().collect::<Vec<_>>() {
-            self.with_sender(&region, env, |sender, _, fx| sender.close(link::reason::INACTIVE, fx));
+            self.with_sender(&region, env, |sender, _, fx| sender.close(LINK_SUSPENDED, fx));
             if let Some(link) = self.replication.links.out.get_mut(&region) {
                 link.sender = None;
                 link.reading = None;

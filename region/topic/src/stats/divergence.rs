@@ -9,11 +9,11 @@ use crate::replication::links::replicas::{Replica, ReplicaState};
 use crate::replication::links::values;
 use crate::stats::lags::lags;
 use api::client::Durability;
+use base::error_text::LinkRefusal;
 use base::{Now, Position, RegionName};
 use context::BrokerContext;
 use link::LinkPhase;
 use link::cursors::OriginLookup;
-use link::reason::RefusalReason;
 use parity::{Divergence, Lag, Obstacle, Severity, StateKind, TopicLink};
 use std::collections::BTreeMap;
 use tenancy::FunctionTopic;
@@ -100,10 +100,10 @@ fn find_divergence(link: &TopicLink, core: &BrokerContext, path: &DataPath) -> O
         return found(Divergence::Deleted { deleted: remote, kept: own }, needed);
     }
     let state = match path.replication.links.replicas.get(remote)? {
-        Replica::Rejected(RefusalReason::Conflict { explanation }) => {
+        Replica::Rejected(LinkRefusal::Conflict(explanation)) => {
             return Some((explanation.clone(), Lag::default()));
         }
-        Replica::Rejected(RefusalReason::NotReplicated | RefusalReason::NoOwner | RefusalReason::Other) => return None,
+        Replica::Rejected(LinkRefusal::NotReplicated | LinkRefusal::NoOwner | LinkRefusal::Other) => return None,
         Replica::Open { state, .. } => state,
     };
     let needed = of_predecessor(state, path);

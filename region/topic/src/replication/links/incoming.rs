@@ -7,6 +7,7 @@
 use crate::TopicEnv;
 use crate::log::TopicLog;
 use crate::replication::links::{Links, send, send_all};
+use base::error_text::LinkRefusal;
 use base::{Effects, RegionId, RegionName};
 use context::outbox::TopicEvent;
 use link::cursors::{PositionMap, PositionMapAck};
@@ -79,7 +80,7 @@ impl Links {
             return false;
         }
         if !log.settings().replicates_with(from) {
-            refuse(true, link::reason::no_longer_replicated(log.name().namespace(), from));
+            refuse(true, LinkRefusal::no_longer_replicated_text(log.name().namespace(), from));
             return false;
         }
         if log.must_reopen_to_replicate() {

@@ -15,9 +15,9 @@ use crate::log::TopicLog;
 use crate::log::own_cursor::find_cursor;
 use crate::replication::links::report_order::Ordered;
 use crate::replication::links::{Links, send};
+use base::error_text::LinkRefusal;
 use base::{Position, RegionName, untouched};
 use context::outbox::{Outbox, TopicEvent};
-use link::reason::RefusalReason;
 use link::{LinkPhase, link_number};
 use serde::{Deserialize, Serialize};
 use wire::region::RegionFrame;
@@ -106,7 +106,7 @@ pub(crate) fn raise(floors: &mut Vec<Position>, others: &[Position]) {
 #[derive(Debug)]
 pub enum Replica {
     Open { link: u64, state: ReplicaState },
-    Rejected(RefusalReason),
+    Rejected(LinkRefusal),
 }
 
 /// The last response of each region. A list, because a topic has few regions and a node has many topics.
@@ -153,7 +153,7 @@ impl Links {
         let is_opening = |link: &u64| self.sender_phase(region, *link) == Some(LinkPhase::Opening);
         match frame {
             RegionFrame::Refused { link, reason, .. } if is_opening(link) => {
-                self.replicas.or_default().set(region, Replica::Rejected(RefusalReason::decode(reason)));
+                self.replicas.or_default().set(region, Replica::Rejected(LinkRefusal::parse(reason)));
             }
             RegionFrame::Opened { link, watermark, .. } if is_opening(link) => {
                 if !matches!(self.replicas.get(region), Some(Replica::Open { link: known, .. }) if known == link) {
@@ -208,7 +208,7 @@ impl Links {
     pub(crate) fn awaits_response(&self, region: &RegionName) -> bool {
         let is_unanswered = match self.replicas.get(region) {
             Some(Replica::Open { .. }) => false,
-            Some(Replica::Rejected(reason)) => *reason == RefusalReason::NoOwner,
+            Some(Replica::Rejected(reason)) => *reason == LinkRefusal::NoOwner,
             None => true,
         };
         is_unanswered && self.out.get(region).is_some_and(|link| !link.is_suspended)
