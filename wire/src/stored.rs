@@ -7,12 +7,12 @@
 //! Layout, big-endian: u8 version = 1, u8 format, u64 broker timestamp, u64 index, u32 messages, u8 origin region (0 = published
 //! here); with an origin, u64 ledger and i64 entry follow. 23 or 39 bytes.
 //!
-//! Version 2 appends the entry's [`DedupKey`]: u64 highest sequence id, and the producer's name up to the end. It is written only
-//! if the message metadata disagrees with the SEND command, which no Pulsar client does; so binaries that know only version 1
-//! hardly ever see it, and then reject it by its version number.
+//! Version 2 appends a [`HeadExtension`]: a u64, and a producer's name up to the end. With a name, the number is the highest sequence
+//! id of a [`DedupKey`]. That is written only if the message metadata disagrees with the SEND command, which no Pulsar client does.
+//! Without a name, the number is an origin offset. Binaries that know only version 1 reject the head by its version number.
 //!
 //! Versions 3 and 4 are versions 1 and 2 with the entry's transaction, as u64 coordinator and u64 sequence, before any
-//! deduplication key. They are never sent to another region.
+//! extension. They are never sent to another region.
 //!
 //! **Tests**  `tests/conformance.rs`, `tests/properties.rs`.
 
@@ -56,7 +56,7 @@ impl EntryFormat {
     #[inline]
     pub fn of_head(head: &[u8]) -> Self {
         match head {
-            [VERSION..=VERSION_TXN_DEDUP_KEY, number, ..] => Self::from_number(*number),
+            [VERSION..=VERSION_TXN_EXTENDED, number, ..] => Self::from_number(*number),
             _ => Self::Pulsar,
         }
     }
@@ -88,17 +88,47 @@ pub struct StoredHead {
 pub struct DedupKey<'a> {
     /// Of the last message of a batch.
     pub highest_sequence_id: u64,
-    /// The producer name that the broker registered.
+    /// The producer name that the broker registered; never empty.
     pub producer: &'a str,
+}
+
+/// The optional last part of a head.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum HeadExtension<'a> {
+    /// For an entry that was published here.
+    DedupKey(DedupKey<'a>),
+    /// For a replicated entry: the offset of its first message in its origin region.
+    OriginOffset(u64),
+}
+
+impl<'a> HeadExtension<'a> {
+    fn write(self, out: &mut BytesMut) {
+        match self {
+            Self::DedupKey(key) => {
+                out.put_u64(key.highest_sequence_id);
+                out.put_slice(key.producer.as_bytes());
+            }
+            Self::OriginOffset(offset) => out.put_u64(offset),
+        }
+    }
+
+    fn read(mut bytes: &'a [u8]) -> Result<Self, StoredError> {
+        let number = bytes.try_get_u64().map_err(|_| StoredError::Truncated)?;
+        if bytes.is_empty() {
+            return Ok(Self::OriginOffset(number));
+        }
+        let producer = std::str::from_utf8(bytes).map_err(|_| StoredError::InvalidProducerName)?;
+        Ok(Self::DedupKey(DedupKey { highest_sequence_id: number, producer }))
+    }
 }
 
 /// The version of a plain head.
 const VERSION: u8 = 1;
-/// The version of a head with a [`DedupKey`].
-const VERSION_DEDUP_KEY: u8 = 2;
+/// The version of a head with a [`HeadExtension`].
+const VERSION_EXTENDED: u8 = 2;
 /// The same two with a transaction.
 const VERSION_TXN: u8 = 3;
-const VERSION_TXN_DEDUP_KEY: u8 = 4;
+const VERSION_TXN_EXTENDED: u8 = 4;
 /// Number that stands for "published in this region".
 const NO_ORIGIN: u8 = 0;
 
@@ -133,21 +163,20 @@ impl StoredHead {
     ///
     /// # Panics
     /// As [`StoredHead::encode`].
-    pub fn encode_with(&self, txn: Option<TxnId>, key: Option<DedupKey<'_>>, out: &mut BytesMut) {
-        let version = match (txn, key) {
+    pub fn encode_with(&self, txn: Option<TxnId>, extension: Option<HeadExtension<'_>>, out: &mut BytesMut) {
+        let version = match (txn, extension) {
             (None, None) => VERSION,
-            (None, Some(_)) => VERSION_DEDUP_KEY,
+            (None, Some(_)) => VERSION_EXTENDED,
             (Some(_), None) => VERSION_TXN,
-            (Some(_), Some(_)) => VERSION_TXN_DEDUP_KEY,
+            (Some(_), Some(_)) => VERSION_TXN_EXTENDED,
         };
         self.write(version, out);
         if let Some(txn) = txn {
             out.put_u64(txn.coordinator);
             out.put_u64(txn.sequence);
         }
-        if let Some(key) = key {
-            out.put_u64(key.highest_sequence_id);
-            out.put_slice(key.producer.as_bytes());
+        if let Some(extension) = extension {
+            extension.write(out);
         }
     }
 
@@ -155,12 +184,12 @@ impl StoredHead {
     ///
     /// # Panics
     /// As [`StoredHead::encode`].
-    pub fn encoded(&self, txn: Option<TxnId>, key: Option<DedupKey<'_>>) -> Bytes {
-        /// Without a transaction or key.
+    pub fn encoded(&self, txn: Option<TxnId>, extension: Option<HeadExtension<'_>>) -> Bytes {
+        /// Without a transaction or an extension.
         const PLAIN_BYTES_MAX: usize = 40;
-        if txn.is_some() || key.is_some() {
+        if txn.is_some() || extension.is_some() {
             let mut out = BytesMut::with_capacity(PLAIN_BYTES_MAX);
-            self.encode_with(txn, key, &mut out);
+            self.encode_with(txn, extension, &mut out);
             return out.freeze();
         }
         let mut array = [0_u8; PLAIN_BYTES_MAX];
@@ -175,7 +204,7 @@ impl StoredHead {
 
     /// The transaction that an encoded head names.
     pub fn txn_of(head: &[u8]) -> Option<TxnId> {
-        let [VERSION_TXN | VERSION_TXN_DEDUP_KEY, rest @ ..] = head else { return None };
+        let [VERSION_TXN | VERSION_TXN_EXTENDED, rest @ ..] = head else { return None };
         let mut rest = rest;
         Self::read(&mut rest).ok()?;
         read_txn(&mut rest).ok()
@@ -203,27 +232,26 @@ impl StoredHead {
     /// # Errors
     /// [`StoredError`] for bytes of another version, truncated or followed by more.
     pub fn decode(bytes: &[u8]) -> Result<Self, StoredError> {
-        Ok(Self::decode_with_dedup_key(bytes)?.0)
+        Ok(Self::decode_extended(bytes)?.0)
     }
 
-    /// Like `decode`, and also returns the deduplication key if the head has one.
+    /// Like `decode`, and also returns the extension if the head has one.
     ///
     /// # Errors
     /// As [`StoredHead::decode`].
-    pub fn decode_with_dedup_key(mut bytes: &[u8]) -> Result<(Self, Option<DedupKey<'_>>), StoredError> {
+    pub fn decode_extended(mut bytes: &[u8]) -> Result<(Self, Option<HeadExtension<'_>>), StoredError> {
         let truncated = |_| StoredError::Truncated;
         let version = bytes.try_get_u8().map_err(truncated)?;
-        if !(VERSION..=VERSION_TXN_DEDUP_KEY).contains(&version) {
+        if !(VERSION..=VERSION_TXN_EXTENDED).contains(&version) {
             return Err(StoredError::UnknownVersion(version));
         }
         let head = Self::read(&mut bytes)?;
         if version >= VERSION_TXN {
             read_txn(&mut bytes)?;
         }
-        if matches!(version, VERSION_DEDUP_KEY | VERSION_TXN_DEDUP_KEY) {
-            let highest_sequence_id = bytes.try_get_u64().map_err(truncated)?;
-            let producer = std::str::from_utf8(bytes).map_err(|_| StoredError::InvalidProducerName)?;
-            return Ok((head, Some(DedupKey { highest_sequence_id, producer })));
+        if matches!(version, VERSION_EXTENDED | VERSION_TXN_EXTENDED) {
+            let extension = HeadExtension::read(bytes)?;
+            return Ok((head, Some(extension)));
         }
         if bytes.is_empty() { Ok((head, None)) } else { Err(StoredError::TrailingBytes(bytes.len())) }
     }

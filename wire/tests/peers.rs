@@ -9,7 +9,7 @@ use wire::bookie::{
     ReadOutcome, StoredEntry, decode_request, decode_response, encode_request, encode_response,
 };
 use wire::region::{REGION_PROTOCOL_VERSION, RegionFrame, RegionFrameSplitter, StatedGeneration, encode};
-use wire::stored::{DedupKey, EntryFormat, Origin, StoredError, StoredHead};
+use wire::stored::{DedupKey, EntryFormat, HeadExtension, Origin, StoredError, StoredHead};
 
 /// Takes the golden bytes of `name` out of its table.
 fn take(table: &mut BTreeMap<&str, Vec<u8>>, name: &str) -> Vec<u8> {
@@ -54,24 +54,30 @@ fn stored_heads_have_fixed_bytes() {
         assert_eq!(StoredHead::decode(&out), Err(StoredError::UnknownVersion(5)));
     }
     let txn = base::TxnId { coordinator: 2, sequence: 7 };
-    for key in [None, Some(DedupKey { highest_sequence_id: 9, producer: "p" })] {
+    for key in [None, Some(HeadExtension::DedupKey(DedupKey { highest_sequence_id: 9, producer: "p" }))] {
         let mut plain = BytesMut::new();
         let mut out = BytesMut::new();
         here.encode_with(None, key, &mut plain);
         here.encode_with(Some(txn), key, &mut out);
         assert_eq!((StoredHead::txn_of(&plain), StoredHead::txn_of(&out)), (None, Some(txn)));
         assert_eq!((out[0], out.len()), (plain[0] + 2, plain.len() + 16));
-        assert_eq!(StoredHead::decode_with_dedup_key(&out), Ok((here, key)));
+        assert_eq!(StoredHead::decode_extended(&out), Ok((here, key)));
     }
     let bytes = take(&mut table, "sent as 9 of producer p");
-    let sent = DedupKey { highest_sequence_id: 9, producer: "p" };
+    let sent = HeadExtension::DedupKey(DedupKey { highest_sequence_id: 9, producer: "p" });
     let mut out = BytesMut::new();
     here.encode_with(None, Some(sent), &mut out);
     assert_eq!(to_hex(&out), to_hex(&bytes));
-    assert_eq!(StoredHead::decode_with_dedup_key(&bytes), Ok((here, Some(sent))));
+    assert_eq!(StoredHead::decode_extended(&bytes), Ok((here, Some(sent))));
     assert_eq!(StoredHead::decode(&bytes), Ok(here), "decode ignores the deduplication key");
     assert_eq!(StoredHead::decode(&bytes[..30]), Err(StoredError::Truncated));
     assert_eq!(StoredHead::decode(&[&bytes[..], &[0xff]].concat()), Err(StoredError::InvalidProducerName));
+
+    // An origin offset has the layout of a key without the name.
+    let without_name = &bytes[..bytes.len() - 1];
+    let offset = Some(HeadExtension::OriginOffset(9));
+    assert_eq!(to_hex(&here.encoded(None, offset)), to_hex(without_name));
+    assert_eq!(StoredHead::decode_extended(without_name), Ok((here, offset)));
     assert!(table.is_empty());
 }
 

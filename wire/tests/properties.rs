@@ -12,7 +12,7 @@ use wire::frame::{FrameError, FrameLimits, FrameSplitter, RawFrame, encode_send}
 use wire::payload::{BatchBuilder, BatchView, PayloadHints, PayloadView, build_body};
 use wire::pulsar::CommandSend;
 use wire::region::{RegionFrameSplitter, encode};
-use wire::stored::{DedupKey, StoredHead};
+use wire::stored::{DedupKey, HeadExtension, StoredHead};
 
 /// Feeds a stream in chunks of the given lengths (over and over) and collects the frames.
 fn split(stream: &[u8], chunks: &[usize], limits: FrameLimits) -> Result<Vec<RawFrame>, FrameError> {
@@ -113,7 +113,7 @@ proptest! {
         checks::payload_view(&data);
         checks::region_frames(&data);
         checks::bookie_frames(&data);
-        if let Ok((head, sent)) = StoredHead::decode_with_dedup_key(&data) {
+        if let Ok((head, sent)) = StoredHead::decode_extended(&data) {
             let mut out = BytesMut::new();
             head.encode_with(StoredHead::txn_of(&data), sent, &mut out);
             prop_assert_eq!(&out, &data, "a stored head has one form");
@@ -196,9 +196,9 @@ proptest! {
         head.encode(&mut out);
         prop_assert_eq!(StoredHead::decode(&out), Ok(head), "wire I3");
         out.clear();
-        let sent = DedupKey { highest_sequence_id: head.index, producer: "p" };
+        let sent = HeadExtension::DedupKey(DedupKey { highest_sequence_id: head.index, producer: "p" });
         head.encode_with(None, Some(sent), &mut out);
-        prop_assert_eq!(StoredHead::decode_with_dedup_key(&out), Ok((head, Some(sent))));
+        prop_assert_eq!(StoredHead::decode_extended(&out), Ok((head, Some(sent))));
     }
 
     #[test]

@@ -10,6 +10,7 @@ use crate::context::{Context, Ids, OPERATION_TIMEOUT, Reply, error_of, unavailab
 use crate::handle::{Handle, Role};
 use crate::layout::Layout;
 use api::event::{ClientEvent, ErrorCode};
+use api::publish::{MessagePublish, PublishKind};
 use api::request::{AccessMode, ClientRequest, CreateProducer, PublishRequest};
 use base::Mono;
 use entry::EntryFormat;
@@ -248,14 +249,9 @@ impl Producer {
             || (!is_paused && cx.bytes_in_flight[self.window] < IN_FLIGHT_BYTES_MAX[self.window]))
             && let Some(publish) = self.unsent.pop_front()
         {
-            let request = PublishRequest {
-                producer_id: self.handle.id,
-                sequence_id: publish.ticket.0,
-                highest_sequence_id: publish.awaits_fsync.then_some(publish.ticket.0),
-                format: EntryFormat::Pulsar,
-                body: publish.body.clone(),
-                txn: None,
-            };
+            let single = MessagePublish::single(publish.ticket.0, EntryFormat::Pulsar);
+            let kind = PublishKind::Message(MessagePublish { awaits_fsync: publish.awaits_fsync, ..single });
+            let request = PublishRequest { producer_id: self.handle.id, body: publish.body.clone(), kind };
             cx.request(self.handle.session, ClientRequest::Publish(request));
             cx.bytes_in_flight[self.window] += publish.size();
             self.sent.push_back(publish);

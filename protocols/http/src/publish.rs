@@ -11,6 +11,7 @@ use crate::query::Query;
 use crate::response::WebError;
 use crate::text::decode_base64;
 use api::event::ProducerReady;
+use api::publish::{MessagePublish, PublishKind};
 use api::request::{ClientRequest, CreateProducer, PublishRequest};
 use base::{Effects, Now, Position, TopicName};
 use serde::Deserialize;
@@ -240,14 +241,8 @@ impl<T> Publisher<T> {
         };
         let producer_id = self.first_id + index as u64;
         let body = message.into_body(now, &origin);
-        fx.push(HandlerAction::Request(ClientRequest::Publish(PublishRequest {
-            producer_id,
-            sequence_id,
-            highest_sequence_id: None,
-            format: entry::EntryFormat::Pulsar,
-            body,
-            txn: None,
-        })));
+        let kind = PublishKind::Message(MessagePublish::single(sequence_id, entry::EntryFormat::Pulsar));
+        fx.push(HandlerAction::Request(ClientRequest::Publish(PublishRequest { producer_id, body, kind })));
     }
 
     /// I1

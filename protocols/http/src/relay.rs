@@ -9,6 +9,7 @@
 use api::admin_command::{Force, MessageIdView, StartAt};
 use api::client::{Durability, SubType};
 use api::event::{ClientEvent, ErrorCode, OwnedDelivery, ProducerReady};
+use api::publish::PublishKind;
 use api::request::{
     AckRequest, AckSubscriptionRequest, AckedId, AckedIds, ClientRequest, CreateProducer, Credentials, ONLY_EXISTING,
     PublishRequest, RedeliverRequest, SubscribeRequest,
@@ -52,10 +53,15 @@ impl Relay {
             ClientRequest::Authenticate(credentials) => emit(connect(*credentials).into()),
             ClientRequest::Pong => emit(commands::pong()),
             request if !self.is_connected => self.queued.push(request),
-            ClientRequest::Publish(request) => {
-                let PublishRequest { producer_id, sequence_id, highest_sequence_id, format, body, .. } = request;
-                let send = CommandSend { producer_id, sequence_id, highest_sequence_id, ..CommandSend::default() };
-                encode_send(&send, &entry::tagged::tag(format, 1, &body), out);
+            ClientRequest::Publish(PublishRequest { producer_id, body, kind: PublishKind::Message(message) }) => {
+                let ids = message.numbering.sequence_ids();
+                let send = CommandSend {
+                    producer_id,
+                    sequence_id: ids.first,
+                    highest_sequence_id: ids.highest,
+                    ..CommandSend::default()
+                };
+                encode_send(&send, &entry::tagged::tag(message.format, 1, &body), out);
             }
             ClientRequest::CreateProducer(request) => emit(produce(*request).into()),
             ClientRequest::Subscribe(request) => emit(subscribe(*request).into()),

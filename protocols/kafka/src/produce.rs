@@ -18,8 +18,9 @@ use crate::throttle::ThrottleTime;
 use crate::transactions;
 use api::client::HANDLES_MAX;
 use api::event::{BrokerError, ClientEvent};
-use api::producer_txn::{ProducerEpoch, TRANSACTIONAL_ID_BYTES_MAX, TXN_OF_PRODUCER};
-use api::request::{ClientRequest, CreateProducer, HAS_KEYLESS_RECORD, PublishRequest};
+use api::producer_txn::{ProducerEpoch, TRANSACTIONAL_ID_BYTES_MAX};
+use api::publish::{KafkaPublish, PublishKind};
+use api::request::{ClientRequest, CreateProducer, PublishRequest};
 use bytes::Bytes;
 use entry::EntryFormat;
 use entry::kafka::RecordSummary;
@@ -374,18 +375,8 @@ fn first_sequence(batch: &[u8]) -> Option<u32> {
 }
 
 fn send(producer_id: u64, Checked { body, summary, is_transactional, .. }: Checked, out: &mut Output) {
-    let sequence_id = summary.earliest_ms.unwrap_or(u64::MAX);
-    let highest_sequence_id = summary.has_keyless.then_some(HAS_KEYLESS_RECORD);
-    let format = EntryFormat::Kafka;
-    let txn = is_transactional.then_some(TXN_OF_PRODUCER);
-    out.request(ClientRequest::Publish(PublishRequest {
-        producer_id,
-        sequence_id,
-        highest_sequence_id,
-        format,
-        body,
-        txn,
-    }));
+    let kind = PublishKind::Kafka(KafkaPublish { records: summary, is_transactional });
+    out.request(ClientRequest::Publish(PublishRequest { producer_id, body, kind }));
 }
 
 fn fill(response: &mut PartitionProduceResponse, outcome: &Result<Receipt, Error>) {

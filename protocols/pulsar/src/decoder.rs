@@ -6,6 +6,7 @@ use crate::client_library;
 use api::admin_command::{Force, StartAt};
 use api::client::{Durability, KeyOrder, KeySharedMode, KeySharedSpec, SubType};
 use api::event::{ClientEvent, ErrorCode};
+use api::publish::{MessagePublish, Numbering, PublishKind, SequenceIds};
 use api::request::{
     AccessMode, AckRequest, AckedId, AckedIds, ClientRequest, CreateProducer, Credentials, OrderedNackRequest,
     PublishRequest, RedeliverRequest, SeekRequest, SubscribeRequest,
@@ -108,14 +109,11 @@ pub fn produce(command: CommandProducer) -> CreateProducer {
 
 pub fn publish(command: &CommandSend, payload: Option<Bytes>) -> PublishRequest {
     let (format, body) = entry::tagged::untag(payload.unwrap_or_default());
-    PublishRequest {
-        producer_id: command.producer_id,
-        sequence_id: command.sequence_id,
-        highest_sequence_id: command.highest_sequence_id,
-        format,
-        body,
-        txn: crate::transactions::named(command.txnid_most_bits, command.txnid_least_bits),
-    }
+    let ids = SequenceIds { first: command.sequence_id, highest: command.highest_sequence_id };
+    let txn = crate::transactions::named(command.txnid_most_bits, command.txnid_least_bits);
+    // A Pulsar client asks for the fsync when it creates its producer.
+    let message = MessagePublish { numbering: Numbering::Sequence(ids), format, txn, awaits_fsync: false };
+    PublishRequest { producer_id: command.producer_id, body, kind: PublishKind::Message(message) }
 }
 
 pub fn subscribe(command: CommandSubscribe, wall_ms: u64) -> SubscribeRequest {

@@ -2,6 +2,7 @@
 
 pub use crate::conn::{ConnId, ConnInfo};
 use crate::event::{ClientEvent, ErrorCode};
+use entry::with_head::Heads;
 use std::collections::BTreeMap;
 
 pub use tenancy::SubType;
@@ -36,11 +37,48 @@ pub struct ConsumerSpec {
     /// The consumer is the host of a service. It acts for many clients, and limits their unacknowledged messages itself.
     pub is_host: bool,
     pub metadata: BTreeMap<String, String>,
+    /// Decoded from `metadata`.
+    pub options: ConsumerOptions,
     /// `ip:port` of the peer.
     pub address: String,
     pub client_version: String,
     /// Unix milliseconds.
     pub connected_since_ms: u64,
+}
+
+/// What a consumer's metadata keys request. Each key's constant describes its effect.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct ConsumerOptions {
+    /// It creates no subscription.
+    pub only_existing: bool,
+    /// It reads the compacted log in place of deleted ledgers.
+    pub with_compacted: bool,
+    /// It gets entries as they are stored, not converted to Pulsar's format.
+    pub stored_format: bool,
+    /// It says that it reads for a backup. The session decides whether it gets the exemption ([`ConsumerSpec::is_backup`]).
+    pub claims_backup: bool,
+    /// It keeps its own position, as an offset.
+    pub by_offset: bool,
+    /// It belongs to one of Kafka's share groups.
+    pub is_share_consumer: bool,
+    pub heads: Heads,
+    /// The offset at which its client resumes.
+    pub resumes_at: Option<u64>,
+    /// Counts only for a host; see [`ConsumerSpec::mqtt_shards`].
+    pub mqtt_shards: Option<u8>,
+}
+
+/// What a producer's metadata keys request. Each key's constant describes its effect.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct ProducerOptions {
+    /// It creates no topic.
+    pub only_existing: bool,
+    /// Its messages are stored under their publish times.
+    pub is_importer: bool,
+    /// It chooses the offsets of its messages.
+    pub keeps_offsets: bool,
+    /// Its receipts follow the fsync, also with write caching.
+    pub awaits_fsync: bool,
 }
 
 /// In the metadata of a host's consumer: it reads for one of this many MQTT shards, which charges its deliveries instead.
@@ -52,7 +90,7 @@ pub const CLIENT_ZONE: &str = "meridian.zone";
 impl ConsumerSpec {
     /// See [`MQTT_SHARDS`].
     pub fn mqtt_shards(&self) -> Option<u8> {
-        self.is_host.then(|| self.metadata.get(MQTT_SHARDS)?.parse().ok())?
+        self.options.mqtt_shards.filter(|_| self.is_host)
     }
 
     /// The event that rejects this consumer.

@@ -6,11 +6,8 @@
 use crate::error::BrokerError;
 use crate::group::Partition;
 pub use crate::group::ProducerEpoch;
-use base::{NamespaceName, NodeId, SubscriptionName, TopicName, TxnId};
+use base::{NamespaceName, NodeId, SubscriptionName, TopicName};
 use serde::{Deserialize, Serialize};
-
-/// The transaction of a publish in Kafka's format: the one that is open for the batch's producer id and epoch.
-pub const TXN_OF_PRODUCER: TxnId = TxnId { coordinator: u64::MAX, sequence: 0 };
 
 pub const TRANSACTIONAL_ID_BYTES_MAX: usize = 512;
 

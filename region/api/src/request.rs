@@ -11,9 +11,8 @@ use crate::admin_command::{Force, StartAt};
 use crate::client::{Durability, KeySharedSpec, SubType};
 use crate::client_library::ClientLibrary;
 pub use crate::conn::Credentials;
+pub use crate::publish::PublishRequest;
 use base::{Domain, NamespaceName, Position, TxnId};
-use bytes::Bytes;
-use entry::EntryFormat;
 use std::collections::BTreeMap;
 use wire::pulsar::Schema;
 
@@ -231,26 +230,6 @@ pub struct CreateProducer {
     pub encrypted: bool,
 }
 
-/// Marks a Kafka producer's batch in which a record has no key.
-pub const HAS_KEYLESS_RECORD: u64 = u64::MAX;
-
-/// One message or batch to be stored.
-#[derive(Clone, Debug)]
-pub struct PublishRequest {
-    pub producer_id: u64,
-    /// A Kafka producer's batch has its own sequence numbers. For it, this is the earliest timestamp of its records, which the
-    /// topic could not read without decompressing them; `u64::MAX` if they have none.
-    pub sequence_id: u64,
-    /// Set for a batch. For a Kafka producer's batch it is `None` or [`HAS_KEYLESS_RECORD`]. Any other client without a wire
-    /// protocol repeats `sequence_id` to exempt the message from write caching.
-    pub highest_sequence_id: Option<u64>,
-    /// A format other than Pulsar's needs a persistent topic, and a data format that has it.
-    pub format: EntryFormat,
-    /// The messages, encoded in `format`.
-    pub body: Bytes,
-    pub txn: Option<TxnId>,
-}
-
 /// Metadata key: a consumer creates no subscription, and a producer no topic. Pulsar's protocol, which relays HTTP clients
 /// to and from older nodes, has no field for this.
 pub const ONLY_EXISTING: &str = "meridian.only-existing";
@@ -272,8 +251,7 @@ pub const QUOTA_ROLE: &str = "meridian.quota-role";
 /// as far as those are in order and in the past, so that a seek by time finds them.
 pub const IMPORTER: &str = "meridian.import";
 
-/// In the metadata of a producer that may update the topic: it chooses the offsets. The `highest_sequence_id` of a publish is its
-/// first offset, and its `sequence_id` must be the end of the log, so that no gap hides a rejected entry.
+/// In the metadata of a producer that may update the topic: it chooses the offsets ([`crate::publish::ImportOffsets`]).
 pub const KEEPS_OFFSETS: &str = "meridian.keep-offsets";
 
 /// In the metadata of a producer: its receipts follow the fsync, also with write caching.

@@ -4,7 +4,7 @@
 //! everything after it. Otherwise a table view that lags would miss tombstones and keep the deleted keys for ever.
 //!
 //! Kafka's consumers all have `read_compacted`. Unless `cleanup.policy` compacts the topic, they read the compacted log only in place of
-//! deleted ledgers, and so get every record that is retained, with or without a key. So does a consumer with [`WITH_COMPACTED`].
+//! deleted ledgers, and so get every record that is retained, with or without a key. So does a consumer with `with_compacted`.
 //!
 //! A topic that an older version has compacted has no compacted log until its next run. A cursor hides its superseded messages.
 //!
@@ -14,7 +14,6 @@ use crate::compacted_acks::read_compacted;
 use crate::deliver::{DispatchCtx, Unacked};
 use crate::env::{Env, cursor, mark_delete};
 use crate::{Dispatcher, Subscription};
-use api::request::WITH_COMPACTED;
 use base::Position;
 use managed::{AckSet, Chain, Entry};
 use std::collections::VecDeque;
@@ -125,7 +124,7 @@ impl CompactedReader {
 impl DispatchCtx<'_> {
     fn prefers_log(&self) -> bool {
         (!self.options.is_kafka_compacted && self.consumers.read_by_offset())
-            || self.consumers.iter().any(|consumer| consumer.spec.metadata.contains_key(WITH_COMPACTED))
+            || self.consumers.iter().any(|consumer| consumer.spec.options.with_compacted)
     }
 
     /// The live and unacknowledged part of an entry of the compacted log, unless the filter rejects it.

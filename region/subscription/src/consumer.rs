@@ -6,7 +6,6 @@ use api::admin_command::Force;
 use api::client::{ConsumerKey, ConsumerSpec, SubType};
 use api::event::{BrokerError, ErrorCode};
 use api::io::ConnId;
-use api::share_group::SHARE_CONSUMER;
 use base::{Now, Position, SubscriptionName};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
@@ -28,9 +27,9 @@ pub(crate) struct Consumer {
 }
 
 impl Consumer {
-    /// Whether it belongs to a share group; see [`SHARE_CONSUMER`].
+    /// Whether it belongs to a share group.
     pub(crate) fn is_share_member(&self) -> bool {
-        self.spec.sub_type == SubType::Shared && self.spec.metadata.contains_key(SHARE_CONSUMER)
+        self.spec.sub_type == SubType::Shared && self.spec.options.is_share_consumer
     }
 
     /// Grants `requested` permits on top of the `held` ones.
@@ -156,7 +155,7 @@ impl Consumers {
     }
 
     pub fn read_by_offset(&self) -> bool {
-        self.iter().any(|consumer| consumer.spec.metadata.contains_key(api::offsets::BY_OFFSET))
+        self.iter().any(|consumer| consumer.spec.options.by_offset)
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = &Consumer> + '_ {

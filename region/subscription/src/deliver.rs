@@ -20,8 +20,7 @@ use crate::late;
 use crate::log_start;
 use api::client::{ConsumerKey, ConsumerSpec, SubType};
 use api::event::Delivery;
-use api::offsets::{BY_OFFSET, StoredDelivery};
-use api::request::STORED_FORMAT;
+use api::offsets::StoredDelivery;
 use api::usage::Amount;
 use base::lazy_box::LazyBox;
 use base::{EntryData, Now, Position, RegionName};
@@ -199,7 +198,7 @@ impl DispatchCtx<'_> {
 
         // Consumers that read by offset get the entry as stored. Only the internal API can carry its head.
         let spec = &consumer.spec;
-        let by_offset = spec.metadata.contains_key(BY_OFFSET) && env.out.wire_protocol(key.conn).is_none();
+        let by_offset = spec.options.by_offset && env.out.wire_protocol(key.conn).is_none();
         let converted = if by_offset { None } else { converted_for(spec, entry, self.filter) };
 
         // Rate limits apply to the size that the client gets, so the conversion comes first.
@@ -214,7 +213,7 @@ impl DispatchCtx<'_> {
         crate::spans::delivered(env, spec, entry, &unacked.left, redeliveries);
 
         // Backups and readers of the stored format get a late entry without the mark.
-        let may_mark_late = env.late.is_some() && !spec.is_backup && !spec.metadata.contains_key(STORED_FORMAT);
+        let may_mark_late = env.late.is_some() && !spec.is_backup && !spec.options.stored_format;
         if by_offset {
             let mark = |origin: &str, cost: &mut usize| entry::late::mark(&entry.data, origin, cost);
             let marked = if may_mark_late { late::marked(&entry.data, env, mark) } else { None };
@@ -233,7 +232,7 @@ impl DispatchCtx<'_> {
                 rewritten = Some(Entry { position: entry.position, data });
             }
         }
-        if with_head::is_requested(&entry.data.head, |key| spec.metadata.contains_key(key)) {
+        if spec.options.heads.includes(&entry.data.head) {
             let body = &rewritten.as_ref().unwrap_or(entry).data.body;
             if let Some(body) = with_head::join(&entry.data.head, origin.map_or("", RegionName::as_str), body) {
                 rewritten = Some(Entry { position: entry.position, data: unstored(body) });
@@ -301,9 +300,7 @@ fn unstored(body: bytes::Bytes) -> EntryData {
 fn converted_for(consumer: &ConsumerSpec, entry: &Entry, filter: &mut Filter) -> Option<Entry> {
     let body = match EntryFormat::of_head(&entry.data.head) {
         EntryFormat::Pulsar => return None,
-        format if consumer.metadata.contains_key(STORED_FORMAT) => {
-            entry::tagged::tag(format, messages_of(entry), &entry.data.body)
-        }
+        format if consumer.options.stored_format => entry::tagged::tag(format, messages_of(entry), &entry.data.body),
         _ => filter.convert(entry).into_owned(),
     };
     Some(Entry { position: entry.position, data: unstored(body) })

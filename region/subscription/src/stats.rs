@@ -52,9 +52,11 @@ impl Subscription {
 
     /// Whether Meridian itself reads through it, for a Kafka fetch, an AMQP stream or a backup.
     pub fn is_internal(&self) -> bool {
-        let keys = [api::offsets::BY_OFFSET, api::request::BACKUP_READER, entry::with_head::CONSUMER_KEY];
-        let has_key = |consumer: &Consumer| keys.iter().any(|key| consumer.spec.metadata.contains_key(*key));
-        self.durability != Durability::Durable && self.consumers.iter().any(has_key)
+        let is_internal = |consumer: &Consumer| {
+            let options = &consumer.spec.options;
+            options.by_offset || options.claims_backup || options.heads == entry::with_head::Heads::All
+        };
+        self.durability != Durability::Durable && self.consumers.iter().any(is_internal)
     }
 
     /// The subscription's admin stats.

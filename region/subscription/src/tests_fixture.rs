@@ -309,6 +309,7 @@ impl Fixture {
             is_backup: false,
             is_host: false,
             metadata: BTreeMap::new(),
+            options: Default::default(),
             address: format!("127.0.0.1:{conn}"),
             client_version: "Pulsar Test v1".into(),
             connected_since_ms: 1_700_000_000_000,

@@ -25,6 +25,7 @@ mod link;
 mod message;
 mod origin;
 mod owner;
+mod publish;
 mod references;
 #[cfg(test)]
 mod tests;

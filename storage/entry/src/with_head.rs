@@ -5,7 +5,7 @@
 
 use base::TxnId;
 use bytes::{Bytes, BytesMut};
-use wire::stored::{EntryFormat, StoredHead};
+use wire::stored::{EntryFormat, HeadExtension, StoredHead};
 
 /// The key of a consumer's metadata that requests this form.
 pub const CONSUMER_KEY: &str = "meridian.entry-head";
@@ -13,17 +13,42 @@ pub const CONSUMER_KEY: &str = "meridian.entry-head";
 pub const KAFKA_CONSUMER_KEY: &str = "meridian.kafka-entry-head";
 const MAGIC: [u8; 3] = [0xff, b'M', b'H'];
 
-/// Whether a consumer with these metadata keys gets the entry in this form.
-pub fn is_requested(head: &[u8], has_key: impl Fn(&str) -> bool) -> bool {
-    has_key(CONSUMER_KEY) || (EntryFormat::of_head(head) == EntryFormat::Kafka && has_key(KAFKA_CONSUMER_KEY))
+/// The entries that a consumer gets in this form.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Heads {
+    #[default]
+    None,
+    OfKafkaBatches,
+    All,
+}
+
+impl Heads {
+    /// `has_key` says whether the consumer's metadata has a key.
+    pub fn requested_by(has_key: impl Fn(&str) -> bool) -> Self {
+        if has_key(CONSUMER_KEY) {
+            Self::All
+        } else if has_key(KAFKA_CONSUMER_KEY) {
+            Self::OfKafkaBatches
+        } else {
+            Self::None
+        }
+    }
+
+    pub fn includes(self, head: &[u8]) -> bool {
+        match self {
+            Self::None => false,
+            Self::OfKafkaBatches => EntryFormat::of_head(head) == EntryFormat::Kafka,
+            Self::All => true,
+        }
+    }
 }
 
 /// `None` if the entry has no readable head. `origin` is empty for an entry that was published here.
 pub fn join(head: &[u8], origin: &str, body: &[u8]) -> Option<Bytes> {
     let mut plain = BytesMut::new();
-    let (decoded, key) = StoredHead::decode_with_dedup_key(head).ok()?;
-    // A key without a producer is the offset in the origin region.
-    decoded.encode_with(StoredHead::txn_of(head), key.filter(|key| key.producer.is_empty()), &mut plain);
+    let (decoded, extension) = StoredHead::decode_extended(head).ok()?;
+    let origin_offset = extension.filter(|extension| matches!(extension, HeadExtension::OriginOffset(_)));
+    decoded.encode_with(StoredHead::txn_of(head), origin_offset, &mut plain);
     let sizes = [u8::try_from(plain.len()).ok()?, u8::try_from(origin.len()).ok()?];
     Some([&MAGIC[..], &sizes, &plain, origin.as_bytes(), body].concat().into())
 }

@@ -7,6 +7,7 @@ use crate::endpoint::classify;
 use crate::stamped::Entry;
 use crate::target_log::{Checkpoint, TargetLog};
 use crate::verify::mismatch;
+use api::publish::{ImportOffsets, Numbering};
 use client::exit::Failure;
 use client::pulsar::EntryWriter;
 
@@ -38,13 +39,16 @@ impl Writer {
         }
         let index = offset.unwrap_or(self.sent.messages);
         let body = entry.encode(index);
-        let sequence_id = self.end.unwrap_or(index);
+        let numbering = match self.end {
+            Some(end) => Numbering::Offsets(ImportOffsets { expected_end: end, first_offset: offset }),
+            None => Numbering::single(index),
+        };
         entry::tagged::view(&body).map_err(|error| {
             Failure::refused(format!("the target cannot store entry {}: {error}; use --exclude", entry.start()))
         })?;
         let bytes = body.len();
         count(bytes);
-        let written = self.entries.send(sequence_id, offset, body).await;
+        let written = self.entries.send(numbering, body).await;
         self.sent = Checkpoint { next: entry.end(), messages: index + u64::from(entry.messages()) };
         self.end = self.end.and(Some(self.sent.messages));
         if bytes > self.largest {

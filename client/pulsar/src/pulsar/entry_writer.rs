@@ -5,6 +5,7 @@ use super::flags;
 use super::producer::{Producer, Receipt};
 use crate::clock;
 use crate::error::ClientError;
+use api::publish::Numbering;
 use api::request::{IMPORTER, KEEPS_OFFSETS};
 use base::{Position, TopicName};
 use bytes::Bytes;
@@ -46,9 +47,10 @@ impl EntryWriter {
         Ok(Self { producer, pending: VecDeque::new(), pending_bytes: 0, unwritten_bytes: 0 })
     }
 
-    /// If entries keep their offsets, `sequence_id` is the end of the log before this one, and `offset` its first offset.
-    pub async fn send(&mut self, sequence_id: u64, offset: Option<u64>, body: Bytes) -> Result<(), ClientError> {
-        let command = CommandSend { sequence_id, highest_sequence_id: offset, ..Default::default() };
+    /// `numbering` has offsets if and only if the writer was opened with `keeps_offsets`.
+    pub async fn send(&mut self, numbering: Numbering, body: Bytes) -> Result<(), ClientError> {
+        let ids = numbering.sequence_ids();
+        let command = CommandSend { sequence_id: ids.first, highest_sequence_id: ids.highest, ..Default::default() };
         let bytes = body.len();
         self.pending.push_back((self.producer.send_body(command, body), bytes));
         self.pending_bytes += bytes;

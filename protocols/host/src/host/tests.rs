@@ -110,7 +110,9 @@ impl Fixture {
         }
     }
 
-    fn store(&mut self, PublishRequest { producer_id, sequence_id, body, .. }: PublishRequest) {
+    fn store(&mut self, PublishRequest { producer_id, body, kind }: PublishRequest) {
+        let api::publish::PublishKind::Message(message) = kind else { panic!("{kind:?}") };
+        let sequence_id = message.numbering.sequence_ids().first;
         let position = Position::new(LedgerId(1), sequence_id.cast_signed());
         self.emit(ClientEvent::SendReceipt {
             producer_id,

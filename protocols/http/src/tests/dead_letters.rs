@@ -1,6 +1,6 @@
 //! Dead letters of WebSocket consumers.
 
-use super::fixture::{Client, at, entry, local_owner, ready, request, stored};
+use super::fixture::{Client, at, entry, local_owner, ready, request, sequence_id_of, stored};
 use crate::id::MessageId;
 use crate::route::Verb;
 use api::event::{ClientEvent, ErrorCode, OwnedDelivery};
@@ -63,7 +63,7 @@ fn a_message_that_was_refused_too_often_goes_to_the_dead_letter_topic_and_is_ack
 fn a_message_whose_copy_is_not_stored_comes_again_later() {
     let (mut client, copy) = with_dead_letter();
     let producer_id = copy.producer_id;
-    let sequence_id = copy.sequence_id;
+    let sequence_id = sequence_id_of(&copy);
     client.handle_event(ClientEvent::SendError {
         producer_id,
         sequence_id,
@@ -80,7 +80,7 @@ fn a_message_whose_copy_is_not_stored_comes_again_later() {
     client.requests.clear();
     client.handle_event(redelivered(1, 3));
     assert_eq!(client.text(), None);
-    assert_eq!(client.published().sequence_id, copy.sequence_id + 1, "the producer is kept");
+    assert_eq!(sequence_id_of(&client.published()), sequence_id_of(&copy) + 1, "the producer is kept");
 }
 
 #[test]

@@ -5,6 +5,7 @@ use crate::route::{Request, Verb, route};
 use crate::session::{Effect, Session, SessionEnd};
 use crate::{JsonResponse, RequestParams, Route};
 use api::event::{ClientEvent, LookupResult, OwnedDelivery, ProducerReady};
+use api::publish::PublishKind;
 use api::request::{ClientRequest, PublishRequest};
 use base::{Effects, LedgerId, Mono, Now, Position};
 use bytes::Bytes;
@@ -237,6 +238,11 @@ pub(super) fn ready(id: u64) -> ClientEvent {
 
 pub(super) fn stored(request: &PublishRequest, entry: i64) -> ClientEvent {
     let producer_id = request.producer_id;
-    let sequence_id = request.sequence_id;
+    let sequence_id = sequence_id_of(request);
     ClientEvent::SendReceipt { producer_id, sequence_id, highest_sequence_id: None, position: Some(at(entry)) }
+}
+
+pub(super) fn sequence_id_of(request: &PublishRequest) -> u64 {
+    let PublishKind::Message(message) = request.kind else { panic!("{request:?}") };
+    message.numbering.sequence_ids().first
 }

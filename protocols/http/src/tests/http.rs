@@ -1,6 +1,6 @@
 //! Publishing, reading and acknowledging with plain HTTP.
 
-use super::fixture::{Client, at, entry, request, stored};
+use super::fixture::{Client, at, entry, request, sequence_id_of, stored};
 use crate::SessionEnd;
 use crate::route::{Request, Verb};
 use api::event::{ClientEvent, ErrorCode};
@@ -40,7 +40,7 @@ fn each_message_of_a_request_has_its_own_result() {
     assert_eq!(PayloadView::parse(&publishes[1].body).unwrap().payload, r#"{"b":1}"#);
     client.handle_event(stored(&publishes[2], 9));
     let producer_id = publishes[0].producer_id;
-    let sequence_id = publishes[0].sequence_id;
+    let sequence_id = sequence_id_of(&publishes[0]);
     client.handle_event(ClientEvent::SendError {
         producer_id,
         sequence_id,
@@ -61,7 +61,7 @@ fn the_error_of_a_single_message_becomes_the_http_status() {
     let mut client = post("text/plain", "", "hello");
     let publish = client.published();
     let producer_id = publish.producer_id;
-    let sequence_id = publish.sequence_id;
+    let sequence_id = sequence_id_of(&publish);
     client.handle_event(ClientEvent::SendError {
         producer_id,
         sequence_id,

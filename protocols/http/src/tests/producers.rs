@@ -1,6 +1,6 @@
 //! WebSocket producers.
 
-use super::fixture::{Client, at, local_owner, ready, request, stored};
+use super::fixture::{Client, at, local_owner, ready, request, sequence_id_of, stored};
 use crate::SessionEnd;
 use crate::id::MessageId;
 use crate::route::Verb;
@@ -91,7 +91,7 @@ fn an_invalid_message_gets_an_error_and_does_not_affect_others() {
     let publish = client.published();
     let text = "the backlog is over its quota".to_owned();
     let producer_id = publish.producer_id;
-    let sequence_id = publish.sequence_id;
+    let sequence_id = sequence_id_of(&publish);
     client.handle_event(ClientEvent::SendError {
         producer_id,
         sequence_id,

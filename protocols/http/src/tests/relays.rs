@@ -3,6 +3,7 @@
 use super::fixture::{at, entry};
 use crate::Relay;
 use api::event::{ClientEvent, ErrorCode};
+use api::publish::{MessagePublish, PublishKind};
 use api::request::{
     AckRequest, AckSubscriptionRequest, AckedId, AckedIds, ClientRequest, CreateProducer, Credentials, PublishRequest,
 };
@@ -81,14 +82,8 @@ fn a_message_arrives_as_it_was_sent() {
         relay.handle_command(command, frame.payload, &mut out),
         Some(ClientEvent::Entry(Box::new(sent.clone())))
     );
-    let publish = PublishRequest {
-        producer_id: 0,
-        sequence_id: 1,
-        highest_sequence_id: None,
-        format: Default::default(),
-        body: sent.body,
-        txn: None,
-    };
+    let kind = PublishKind::Message(MessagePublish::single(1, Default::default()));
+    let publish = PublishRequest { producer_id: 0, body: sent.body, kind };
     relay.encode_request(ClientRequest::Publish(publish), &mut out);
     assert!(matches!(written_commands(&mut out)[..], [Command::Send(_)]));
 }

@@ -6,6 +6,7 @@ use crate::fixture::{TOPIC, TestBroker, options};
 use api::client::ConnInfo;
 use api::event::{ClientEvent, ErrorCode};
 use api::io::{BrokerInput, ClientInput, ConnId};
+use api::publish::{MessagePublish, PublishKind};
 use api::request::{ClientRequest, CreateProducer, PublishRequest, STORED_FORMAT};
 use base::{EntryData, LedgerId, Position, TopicName};
 use bytes::Bytes;
@@ -31,11 +32,8 @@ fn publish(broker: &mut TestBroker, conn: u64, format: EntryFormat, body: Bytes)
         ClientRequest::CreateProducer(Box::new(CreateProducer { topic: TOPIC.to_owned(), ..Default::default() })),
         ClientRequest::Publish(PublishRequest {
             producer_id: 0,
-            sequence_id: 0,
-            highest_sequence_id: None,
-            format,
             body,
-            txn: None,
+            kind: PublishKind::Message(MessagePublish::single(0, format)),
         }),
     ] {
         broker.handle(BrokerInput::Client(ClientInput::Request { conn: ConnId(conn), request }));

@@ -9,6 +9,7 @@ use crate::fixture::{TOPIC, TestBroker, options};
 use api::client::ConnInfo;
 use api::event::{ClientEvent, ErrorCode};
 use api::io::{BrokerInput, ClientInput, ConnId};
+use api::publish::{KafkaPublish, PublishKind};
 use api::request::{ClientRequest, CreateProducer, PublishRequest, STORED_FORMAT};
 use bytes::Bytes;
 use entry::kafka::{Builder, ProducerSequence, Record};
@@ -61,9 +62,7 @@ fn restart(broker: &mut TestBroker) {
 /// Publishes the batches, and takes all responses so far.
 fn send(broker: &mut TestBroker, batches: impl IntoIterator<Item = Bytes>) -> Vec<Response> {
     for body in batches {
-        let format = EntryFormat::Kafka;
-        let publish =
-            PublishRequest { producer_id: 0, sequence_id: 0, highest_sequence_id: None, format, body, txn: None };
+        let publish = PublishRequest { producer_id: 0, body, kind: PublishKind::Kafka(KafkaPublish::default()) };
         request(broker, ClientRequest::Publish(publish));
     }
     let responses = broker.events.remove(&API).unwrap_or_default().into_iter().map(|event| match event {

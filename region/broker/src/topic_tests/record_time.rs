@@ -5,9 +5,9 @@ use crate::fixture::clients::named;
 use crate::fixture::{TOPIC, TestBroker, options};
 use api::admin_command::{AdminReply, TopicOp};
 use api::offsets::{OffsetQuery, OffsetsRequest, TimedOffset};
+use api::publish::{KafkaPublish, PublishKind};
 use api::request::{ClientRequest, CreateProducer, Credentials, PublishRequest};
 use base::Rng;
-use entry::EntryFormat;
 use entry::kafka::{Builder, Record};
 use std::cmp::Reverse;
 use std::time::Duration;
@@ -57,10 +57,8 @@ impl Log {
                 self.records.push(TimedOffset { offset, time_ms });
                 self.next_offset += 1;
             }
-            let format = EntryFormat::Kafka;
-            let body = batch.finish(None);
-            let publish =
-                PublishRequest { producer_id: 0, sequence_id: 0, highest_sequence_id: None, format, body, txn: None };
+            let kind = PublishKind::Kafka(KafkaPublish::default());
+            let publish = PublishRequest { producer_id: 0, body: batch.finish(None), kind };
             request(&mut self.broker, ClientRequest::Publish(publish));
         }
     }

@@ -2,10 +2,10 @@
 
 use crate::TopicEnv;
 use api::admin_command::StartAt;
-use api::client::{ConsumerKey, ConsumerSpec, Durability, ProducerKey};
+use api::client::{ConsumerKey, ConsumerSpec, Durability, ProducerKey, ProducerOptions};
 use api::event::{BrokerError, ClientEvent, ErrorCode, Limit, ProducerReady};
 use api::io::ConnId;
-use api::request::{AWAITS_FSYNC, AccessMode, WORKER_CLIENT};
+use api::request::AccessMode;
 use base::{SubscriptionName, TopicName};
 use context::outbox::{Outbox, TopicEvent};
 use std::collections::BTreeMap;
@@ -23,6 +23,8 @@ pub struct ProducerSpec {
     pub topic_epoch: Option<u64>,
     pub schema_version: Option<u64>,
     pub metadata: BTreeMap<String, String>,
+    /// Decoded from `metadata`.
+    pub options: ProducerOptions,
     pub address: String,
     pub client_version: String,
     pub connected_since_ms: u64,
@@ -53,10 +55,9 @@ impl ProducerSpec {
         Ok(())
     }
 
-    /// Whether it is exempt from write caching. After a receipt, the worker acknowledges an input or advances a source.
-    pub(crate) fn awaits_fsync(&self) -> bool {
-        self.client_version.starts_with(WORKER_CLIENT)
-            || self.metadata.get(AWAITS_FSYNC).is_some_and(|value| value != "false")
+    /// Whether it is one of Pulsar's replicators, which forward the messages of many producers under one name.
+    pub(crate) fn is_pulsar_replicator(&self) -> bool {
+        self.name.starts_with("pulsar.repl")
     }
 
     /// The response that admits this producer.

@@ -24,10 +24,7 @@ use crate::subscriptions::time_search::{SearchOutcome, SearchPurpose, StartTarge
 use api::admin_command::{AdminReply, StartAt};
 use api::client::{Durability, SubType};
 use api::event::{BrokerError, ClientEvent, ErrorCode};
-use api::offsets::RESUMES_AT;
 use api::properties::mark_replicated;
-use api::request::ONLY_EXISTING;
-use api::share_group::SHARE_CONSUMER;
 use base::{ErrorClass, Position};
 use context::work::{HANDLE_UNITS, SUBSCRIPTION_UNITS};
 use managed::{CursorError, CursorKind};
@@ -78,7 +75,7 @@ impl Clients {
         if replication.replicated.redirect_new_consumer(&spec, log, subs, &replication.links, env) {
             return;
         }
-        if let Some(offset) = spec.consumer.metadata.get(RESUMES_AT).and_then(|text| text.parse().ok())
+        if let Some(offset) = spec.consumer.options.resumes_at
             && let Err((code, text)) = crate::offsets::check_resume(offset, log, env.core)
         {
             return reject_consumer(&spec.consumer, code, &text, env.out);
@@ -96,7 +93,7 @@ impl Clients {
             creating.waiting.push(CreationWaiter::Consumer(Box::new(spec))); // I2
             return;
         }
-        let may_create = !spec.consumer.metadata.contains_key(ONLY_EXISTING);
+        let may_create = !spec.consumer.options.only_existing;
         // MQTT shards wait for each other, so a limit must not admit only some of them.
         let is_shard = may_create && spec.consumer.mqtt_shards().is_some();
         if !spec.consumer.is_backup
@@ -106,7 +103,7 @@ impl Clients {
         {
             return reject_consumer(&spec.consumer, code, &text, env.out);
         }
-        if spec.consumer.metadata.contains_key(SHARE_CONSUMER)
+        if spec.consumer.options.is_share_consumer
             && let Err((code, text)) = path.log.check_share_start(spec.start)
         {
             return reject_consumer(&spec.consumer, code, &text, env.out);

@@ -1,8 +1,7 @@
 //! The offset that a replicated entry has in its origin region.
 //!
-//! The head stores it as a deduplication key without a producer. No version reads the key of a replicated entry for anything else.
-//! But the oldest versions can read neither this version 2 head nor gaps between indexes, so only topics that Kafka or AMQP
-//! clients may use get them ([`to_keep`]).
+//! The head stores it as an extension. The oldest versions can read neither such a head nor gaps between indexes, so only topics that
+//! Kafka or AMQP clients may use get them ([`to_keep`]).
 
 use crate::log::TopicLog;
 use base::EntryData;
@@ -12,7 +11,7 @@ use entry::{EntryFormat, EntryView};
 use managed::RecordChange;
 use tenancy::Publishers;
 use tenancy::service::Kind;
-use wire::stored::{DedupKey, StoredHead};
+use wire::stored::{HeadExtension, StoredHead};
 
 const END_KEY: &[u8] = b"adopted";
 
@@ -42,12 +41,13 @@ pub(crate) fn to_keep(head: &[u8], view: &EntryView, next: u64, log: &TopicLog, 
 pub(crate) fn mark(data: &mut EntryData) {
     let Ok(head) = StoredHead::decode(&data.head) else { return };
     let mut marked = BytesMut::with_capacity(data.head.len() + size_of::<u64>());
-    head.encode_with(StoredHead::txn_of(&data.head), Some(as_key(head.first_index())), &mut marked);
+    let offset = HeadExtension::OriginOffset(head.first_index());
+    head.encode_with(StoredHead::txn_of(&data.head), Some(offset), &mut marked);
     *data = EntryData::new(marked.freeze(), data.body.clone());
 }
 
 fn is_marked(head: &[u8]) -> bool {
-    matches!(StoredHead::decode_with_dedup_key(head), Ok((_, Some(key))) if key.producer.is_empty())
+    matches!(StoredHead::decode_extended(head), Ok((_, Some(HeadExtension::OriginOffset(_)))))
 }
 
 /// For entries without a [`mark`]: the namespace may start to use AMQP later, or the origin has an older version.
@@ -58,15 +58,15 @@ fn may_become_stream(is_first: bool, log: &TopicLog, core: &BrokerContext) -> bo
     !log.name.is_system() && (is_standby || (has_port && is_first))
 }
 
-pub(crate) fn as_key(offset: u64) -> DedupKey<'static> {
-    DedupKey { highest_sequence_id: offset, producer: "" }
-}
-
 /// The origin offset of an entry's first message; `None` if a region has replicated it without tracking.
 pub(crate) fn of_head(head: &[u8]) -> Option<u64> {
-    match StoredHead::decode_with_dedup_key(head).ok()? {
-        (head @ StoredHead { origin: None, .. }, _) => Some(head.first_index()),
-        (_, key) => key.filter(|key| key.producer.is_empty()).map(|key| key.highest_sequence_id),
+    let (head, extension) = StoredHead::decode_extended(head).ok()?;
+    if head.origin.is_none() {
+        return Some(head.first_index());
+    }
+    match extension? {
+        HeadExtension::OriginOffset(offset) => Some(offset),
+        HeadExtension::DedupKey(_) => None,
     }
 }
 

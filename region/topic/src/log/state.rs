@@ -26,7 +26,7 @@ use link::cursors::{OffsetMap, OriginIndex};
 use managed::{CHECKPOINT_BYTES_MAX, Chain, Entry, Restored, RestoredEnd};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-use wire::stored::StoredHead;
+use wire::stored::{HeadExtension, StoredHead};
 
 /// The newest durable entry, for last-message-id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -344,10 +344,8 @@ pub fn batch_index(view: &EntryView) -> i32 {
 /// from the message's own.
 fn sequence_as_sent<'a>(head: &'a [u8], view: &'a EntryView) -> Sequence<'a> {
     let own = sequence_of(view);
-    match StoredHead::decode_with_dedup_key(head) {
-        Ok((_, Some(sent))) => Sequence { producer: sent.producer, highest: sent.highest_sequence_id, ..own },
-        Ok((_, None)) | Err(_) => own,
-    }
+    let Ok((_, Some(HeadExtension::DedupKey(sent)))) = StoredHead::decode_extended(head) else { return own };
+    Sequence { producer: sent.producer, highest: sent.highest_sequence_id, ..own }
 }
 
 /// The deduplication key from the message's own metadata.

@@ -11,7 +11,7 @@ use crate::non_persistent::{DropReason, NonPersistentTopic};
 use crate::publishing::queue::{check, reject};
 use api::client::ProducerKey;
 use api::event::{BrokerError, ClientEvent, ErrorCode};
-use api::request::PublishRequest;
+use api::publish::{PublishKind, PublishRequest, SequenceIds};
 use api::usage::{Amount, Meter};
 use base::{EntryData, EntryId, LedgerId, Mono, Position, RegionName};
 use bytes::Bytes;
@@ -38,8 +38,8 @@ impl NonPersistentTopic {
         if !self.is_ready() || self.producers.get(key).is_none() {
             return Ok(());
         }
-        let hints = match self.check_publish(request) {
-            Ok(hints) => hints,
+        let (hints, ids) = match self.check_publish(request) {
+            Ok(checked) => checked,
             Err(error) => {
                 reject(env, key, request, error);
                 return Ok(());
@@ -67,11 +67,12 @@ impl NonPersistentTopic {
         }
         self.offer(Some(key), &request.body, &hints, None, env); // I2, I3
         self.forward(&request.body, &hints, env);
-        let producer_id = key.producer_id;
-        let sequence_id = request.sequence_id;
-        let highest_sequence_id = request.highest_sequence_id;
-        let stored =
-            ClientEvent::SendReceipt { producer_id, sequence_id, highest_sequence_id, position: Some(NO_POSITION) };
+        let stored = ClientEvent::SendReceipt {
+            producer_id: key.producer_id,
+            sequence_id: ids.first,
+            highest_sequence_id: ids.highest,
+            position: Some(NO_POSITION),
+        };
         env.out.emit(key.conn, stored); // I4
         Ok(())
     }
@@ -85,11 +86,15 @@ impl NonPersistentTopic {
         if is_full { self.backpressure.take(env.now.mono) } else { None }
     }
 
-    fn check_publish(&self, request: &PublishRequest) -> Result<EntryView, BrokerError> {
-        if request.format != EntryFormat::Pulsar {
-            return Err((ErrorCode::NotAllowed, "a non-persistent topic takes only Pulsar's entry format".to_owned()));
-        }
-        if request.txn.is_some() {
+    fn check_publish(&self, request: &PublishRequest) -> Result<(EntryView, SequenceIds), BrokerError> {
+        let message = match request.kind {
+            PublishKind::Message(message) if message.format == EntryFormat::Pulsar => message,
+            PublishKind::Message(_) | PublishKind::Kafka(_) => {
+                let text = "a non-persistent topic takes only Pulsar's entry format".to_owned();
+                return Err((ErrorCode::NotAllowed, text));
+            }
+        };
+        if message.txn.is_some() {
             return Err((ErrorCode::NotAllowed, "a non-persistent topic takes no part in transactions".to_owned()));
         }
         let hints = check(request, self.settings.policies.limits.message_bytes)?;
@@ -97,7 +102,7 @@ impl NonPersistentTopic {
             let text = format!("namespace {} requires encrypted messages", self.name.namespace());
             return Err((ErrorCode::Invalid, text));
         }
-        Ok(hints)
+        Ok((hints, message.numbering.sequence_ids()))
     }
 
     /// Offers a message from another region to the local subscriptions only.

@@ -157,7 +157,7 @@ impl Topic {
             // Save the conflict now, because a replay could not detect it.
             self.checkpointing.checkpoint_change(&mut self.path, env);
         }
-        if let Err(reason) = self.path.publishing.queue.append(source, None, entry, &mut self.path.log, env) {
+        if let Err(reason) = self.path.publishing.queue.append(source, entry, &mut self.path.log, env) {
             self.abort(reason, env);
         }
         Ok(())

@@ -6,13 +6,13 @@ use crate::TopicEnv;
 use crate::log::TopicLog;
 use crate::log::dedup::DedupResult;
 use crate::publishing::queue::admission::Publish;
-use crate::publishing::queue::{NewEntry, Source};
+use crate::publishing::queue::{NewEntry, Provenance, Source};
 use crate::publishing::{AcceptedPublish, Publishing};
 use crate::replication::links::Links;
 use api::client::ProducerKey;
 use api::event::{BrokerError, ErrorCode};
 use api::producer_txn::ProducerEpoch;
-use api::request::{HAS_KEYLESS_RECORD, PublishRequest};
+use api::publish::{KafkaPublish, PublishRequest};
 use api::txn::Access;
 use base::TxnId;
 use context::BrokerContext;
@@ -25,6 +25,7 @@ use wire::payload::PULSAR_BATCH_MESSAGES_MAX;
 #[derive(Clone, Copy)]
 pub(super) struct Batch<'a> {
     pub request: &'a PublishRequest,
+    pub publish: &'a KafkaPublish,
     pub view: &'a EntryView,
 }
 
@@ -33,14 +34,14 @@ impl Publishing {
     pub(super) fn accept_kafka(
         &mut self,
         key: ProducerKey,
-        batch @ Batch { request, view }: Batch<'_>,
+        batch @ Batch { request, publish, view }: Batch<'_>,
         charge: Charge,
         log: &mut TopicLog,
         links: &mut Links,
         env: &mut TopicEnv<'_>,
     ) -> Result<Option<AcceptedPublish>, Throttle> {
-        let sequence = kafka::sequence_of(request.format, &request.body);
-        let role = request.txn.and_then(|_| self.role_of(key));
+        let sequence = kafka::sequence_of(view.format, &request.body);
+        let role = if publish.is_transactional { self.role_of(key) } else { None };
         let (txn, result) = match check_batch(batch, sequence, role, log, env) {
             Ok(checked) => checked,
             Err(error) => {
@@ -48,10 +49,13 @@ impl Publishing {
                 return Ok(None);
             }
         };
+
+        // A batch that must wait comes here again. So it is counted, and reserves its sequence numbers, only after its admission.
         let bytes = request.body.len() as u64;
-        let publish = Publish { messages: view.num_messages, bytes, is_idempotent: sequence.is_some() };
-        self.admit_publish(key, publish, charge, log, env)?;
+        let is_idempotent = sequence.is_some();
+        self.admit_publish(key, Publish { messages: view.num_messages, bytes, is_idempotent }, charge, log, env)?;
         self.count_publish(key, view, bytes, log, env);
+
         let has_append_time = log.settings().kafka.is_some_and(|configs| configs.uses_append_time);
         let source = Source::Kafka { key, sequence, is_transactional: txn.is_some(), has_append_time };
         if result == DedupResult::Duplicate {
@@ -61,11 +65,16 @@ impl Publishing {
         if let Some(sequence) = sequence {
             log.reserve_kafka_sequence(sequence);
         }
+
         // The same time as in the entry's head, so it never decreases.
-        let append_ms = has_append_time.then(|| self.queue.broker_ms.max(env.now.wall_ms));
-        let body = append_ms.map_or_else(|| request.body.clone(), |ms| kafka::with_append_time(&request.body, ms));
-        let mut entry = NewEntry::new(body, view, None, txn, log, env.core);
-        entry.time_ms = append_ms.unwrap_or(entry.time_ms);
+        let append_ms = self.queue.broker_ms.max(env.now.wall_ms);
+        let body =
+            if has_append_time { kafka::with_append_time(&request.body, append_ms) } else { request.body.clone() };
+        let provenance = Provenance::Published { awaits_fsync: false };
+        let mut entry = NewEntry::new(body, view, provenance, None, txn, log, env.core);
+        if has_append_time {
+            entry.time_ms = append_ms;
+        }
         Ok(Some(AcceptedPublish { source, entry, is_conflict: false }))
     }
 }
@@ -78,16 +87,24 @@ fn check_batch(
     log: &TopicLog,
     env: &TopicEnv<'_>,
 ) -> Result<(Option<TxnId>, DedupResult), BrokerError> {
-    let producer = sequence.map(|own| ProducerEpoch { id: own.producer_id, epoch: own.epoch }).unwrap_or_default();
-    let txn = batch.request.txn.map(|_| log.txns().check_producer(producer, Access::Publish, role)).transpose()?;
+    let mut txn = None;
+    if batch.publish.is_transactional {
+        let producer = sequence.map(|own| ProducerEpoch { id: own.producer_id, epoch: own.epoch }).unwrap_or_default();
+        txn = Some(log.txns().check_producer(producer, Access::Publish, role)?);
+    }
     check_replicas(log, env.core)?;
+    // The topic remembers each idempotent producer, so beyond a minimum a new one needs room in the tenant's memory.
     let known = &log.state().idempotence;
     if known.producer_count() >= crate::SEQUENCES_MIN && sequence.is_some_and(|own| !known.knows(own.producer_id)) {
         env.core
             .check_growth(env.now.mono, log.name(), Growth::Traffic)
             .map_err(|text| (ErrorCode::NotAllowed, text))?;
     }
-    let result = sequence.map_or(Ok(DedupResult::New), |sequence| check_sequence(sequence, log, env.core))?;
+    let result = match sequence {
+        Some(sequence) => check_sequence(sequence, log, env.core)?,
+        None => DedupResult::New,
+    };
+    // A duplicate is stored already, so it gets its receipt even if the configs have changed since.
     if result == DedupResult::New {
         check_configs(batch, log, env)?;
     }
@@ -95,9 +112,13 @@ fn check_batch(
 }
 
 /// Checks a new batch against the topic's Kafka configs, and the region's data format.
-fn check_configs(Batch { request, view }: Batch<'_>, log: &TopicLog, env: &TopicEnv<'_>) -> Result<(), BrokerError> {
+fn check_configs(
+    Batch { request, publish, view }: Batch<'_>,
+    log: &TopicLog,
+    env: &TopicEnv<'_>,
+) -> Result<(), BrokerError> {
     let topic = log.name();
-    if log.settings().is_kafka_compacted() && request.highest_sequence_id == Some(HAS_KEYLESS_RECORD) {
+    if log.settings().is_kafka_compacted() && publish.records.has_keyless {
         let text = format!(
             "{topic} is compacted, and compaction removes records without a key; give every record a key, or set \
              cleanup.policy=delete"
@@ -121,15 +142,18 @@ fn check_configs(Batch { request, view }: Batch<'_>, log: &TopicLog, env: &Topic
         );
         return Err((ErrorCode::TooLarge, text));
     }
-    // For a Kafka batch, the request's sequence id carries the earliest record timestamp.
-    let earliest_ms = request.sequence_id;
-    let latest_ms = view.publish_time_ms;
+    if configs.uses_append_time {
+        return Ok(());
+    }
+
     let now_ms = env.now.wall_ms;
+    let earliest_ms = publish.records.earliest_ms.unwrap_or(now_ms);
+    let latest_ms = view.publish_time_ms;
     let bounds = [
         ("before", now_ms.saturating_sub(earliest_ms), configs.before_ms_max),
         ("after", latest_ms.saturating_sub(now_ms), configs.after_ms_max),
     ];
-    for (side, ms, max) in bounds.into_iter().filter(|_| !configs.uses_append_time) {
+    for (side, ms, max) in bounds {
         if let Some(max) = max.filter(|max| ms > *max) {
             let text = format!(
                 "a record's timestamp is {ms} ms {side} the node's time, and {topic} has message.timestamp.{side}.max.ms={max}; \

@@ -20,7 +20,8 @@ mod validation;
 
 pub use validation::check;
 
-pub(crate) use new_entry::NewEntry;
+pub(crate) use new_entry::{NewEntry, Provenance};
+pub(crate) use validation::check_for_log;
 
 use crate::TopicEnv;
 use crate::accounting::account::Account;
@@ -34,14 +35,14 @@ use crate::publishing::spans::Traced;
 use crate::replication::links::Links;
 use api::client::ProducerKey;
 use api::event::{BrokerError, ClientEvent};
-use api::request::PublishRequest;
+use api::publish::{PublishKind, PublishRequest, SequenceIds};
 use base::{EntryData, Mono, Position, RegionName, TxnId};
 use bytes::Bytes;
 use entry::EntryView;
 use entry::kafka::{self, ProducerSequence};
 use std::collections::VecDeque;
 use wire::payload::{self, RUN_BYTES_MAX, RUN_FRAME_BYTES_MAX};
-use wire::stored::{DedupKey, EntryFormat, Origin, StoredHead};
+use wire::stored::{DedupKey, EntryFormat, HeadExtension, StoredHead};
 
 /// A run of sends shares one allocation, so stored messages keep their rejected or duplicate neighbours in memory, which no budget
 /// counts. After such a message, this many get allocations of their own. That bounds the waste to 16 bytes per entry.
@@ -50,16 +51,12 @@ const COPIES_AFTER_UNSTORED: u16 = (RUN_BYTES_MAX / 16) as u16;
 /// Minimum bytes charged for a rejected message while its error is queued.
 const REJECTED_BYTES_MIN: u64 = 256;
 
-/// Name prefix of the producers of Pulsar's replicators.
-pub(crate) const REPLICATOR_PREFIX: &str = "pulsar.repl";
-
 /// The party that waits for the outcome of an add.
 #[derive(Clone, Debug)]
 pub enum Source {
     Client {
         key: ProducerKey,
-        sequence_id: u64,
-        highest_sequence_id: Option<u64>,
+        ids: SequenceIds,
         /// The target regions, if the message names them and receipts wait for regions.
         only: Option<Box<[RegionName]>>,
         is_transactional: bool,
@@ -79,8 +76,8 @@ pub enum Source {
     Link,
     /// The broker itself, which needs no response.
     Internal,
-    /// A client that got an error for an overdue add, or was closed with the lease; the entry may still be stored.
-    TimedOut,
+    /// The client no longer waits: it got an error for an overdue add, or was closed with the lease. The entry may still be stored.
+    Abandoned,
 }
 
 impl Source {
@@ -88,7 +85,7 @@ impl Source {
     fn producer(&self) -> Option<ProducerKey> {
         match self {
             Self::Client { key, .. } | Self::Kafka { key, .. } | Self::Rejected { key, .. } => Some(*key),
-            Self::Link | Self::Internal | Self::TimedOut => None,
+            Self::Link | Self::Internal | Self::Abandoned => None,
         }
     }
 }
@@ -149,6 +146,7 @@ impl OwnedSequence {
         Self { differs_from_message, ..Self::new(sequence) }
     }
 
+    /// The key for the entry's head, if a replay could not take it from the message.
     fn sent_as(&self) -> Option<DedupKey<'_>> {
         self.differs_from_message.then_some(DedupKey { highest_sequence_id: self.highest, producer: &self.producer })
     }
@@ -195,15 +193,15 @@ impl PublishQueue {
         self.pending.iter().filter(|pending| is_client(&pending.source)).count() as u64
     }
 
-    /// The number of pending entries up to the last one that has timed out, or whose producer is gone.
+    /// The number of pending entries up to the last one that is abandoned, or whose producer is gone.
     pub(crate) fn count_through_abandoned(&self, is_connected: impl Fn(ProducerKey) -> bool) -> u64 {
         let is_abandoned = |source: &Source| {
-            matches!(source, Source::TimedOut) || source.producer().is_some_and(|key| !is_connected(key))
+            matches!(source, Source::Abandoned) || source.producer().is_some_and(|key| !is_connected(key))
         };
         self.pending.iter().rposition(|pending| is_abandoned(&pending.source)).map_or(0, |last| last as u64 + 1)
     }
 
-    /// Whether any producer waits for a response. Timed-out publishes precede all others.
+    /// Whether any producer waits for a response. Abandoned publishes precede all others.
     pub(crate) fn is_awaited(&self) -> bool {
         let mut from_clients =
             self.pending.iter().rev().filter(|pending| !matches!(pending.source, Source::Link | Source::Internal));
@@ -237,41 +235,41 @@ impl PublishQueue {
     pub(crate) fn append(
         &mut self,
         source: Source,
-        origin: Option<Origin>,
         entry: NewEntry,
         log: &mut TopicLog,
         env: &mut TopicEnv<'_>,
     ) -> Result<(), String> {
-        let NewEntry { format, messages, body, batch_index, sequence, traced, txn, origin_offset, .. } = entry;
-        // A replicated or imported entry keeps its offset, which may leave a gap.
-        let kept_offset = origin_offset.or(entry.imported_offset);
-        let end = self.next_index;
-        self.next_index = self.next_index.max(kept_offset.unwrap_or_else(|| origin_offset::lowest_own(log, env.core)));
-        let index = self.next_index + u64::from(messages) - 1;
-        // An imported entry keeps its publish time, unless that is in the future.
-        let stored_ms = entry.imported_ms.map_or(env.now.wall_ms, |ms| ms.max(1).min(env.now.wall_ms));
-        let head = StoredHead { format, broker_timestamp_ms: self.broker_ms.max(stored_ms), index, messages, origin }; // I4
-        let dedup_key = sequence.as_ref().and_then(OwnedSequence::sent_as);
-        let encoded = head.encoded(txn, dedup_key.or_else(|| origin_offset.map(origin_offset::as_key)));
-        let is_copied = self.copies_left > 0 && body.len() <= RUN_FRAME_BYTES_MAX;
-        let body = if is_copied { Bytes::copy_from_slice(&body) } else { body };
-        self.copies_left = self.copies_left.saturating_sub(1);
+        let head = self.head_for(&entry, log, env);
+        let NewEntry { format, body, batch_index, time_ms, sequence, traced, txn, provenance, .. } = entry;
+        debug_assert_eq!(matches!(source, Source::Link), head.origin.is_some(), "only links append replicated entries");
 
+        let origin_offset = match provenance {
+            Provenance::Replicated { offset, .. } => offset,
+            Provenance::Published { .. } | Provenance::Imported { .. } | Provenance::Internal => None,
+        };
+        let dedup_key = sequence.as_ref().and_then(OwnedSequence::sent_as);
+        debug_assert!(dedup_key.is_none() || origin_offset.is_none(), "a head has room for one extension");
+        let extension = match dedup_key {
+            Some(key) => Some(HeadExtension::DedupKey(key)),
+            None => origin_offset.map(HeadExtension::OriginOffset),
+        };
+        let encoded = head.encoded(txn, extension);
+
+        let body = self.detach_from_run(body);
         let bytes = body.len() as u64;
         let idempotent = kafka::sequence_of(format, &body);
-        self.next_ctx += 1;
-        let ctx = self.next_ctx;
-
-        // Validation has verified the checksum of a client's message.
+        // Validation has verified the checksum of a client's message, so the body is not read again for the entry's checksum.
         let data = match source {
             Source::Client { .. } if format == EntryFormat::Pulsar => payload::verified_entry(encoded, body),
             Source::Kafka { .. } => kafka::verified_entry(encoded, body),
             _ => EntryData::new(encoded, body),
         };
-        // A coordinator, another region or an importer records that the other entries are stored.
-        let is_ordinary = txn.is_none() && origin.is_none() && entry.imported_ms.is_none() && kept_offset.is_none();
-        let awaits_fsync = entry.awaits_fsync || matches!(source, Source::Internal);
-        let cached = is_ordinary && !awaits_fsync && log.may_cache(&head, &data.body, end, env);
+
+        // A coordinator records that the entries of a transaction are stored, so they wait for the fsync too.
+        let cached =
+            provenance.allows_caching() && txn.is_none() && log.may_cache(&head, &data.body, self.next_index, env);
+        self.next_ctx += 1;
+        let ctx = self.next_ctx;
         if let Err(refused) = log.add(env.now, ctx, data, &head, txn, cached) {
             // The log's limits exceed what clients and other regions can have pending, so the log has stopped. Clients reconnect
             // and resend; none of these messages got a response.
@@ -279,12 +277,58 @@ impl PublishQueue {
         }
         self.next_index = head.index + 1;
         self.broker_ms = head.broker_timestamp_ms;
-        let latest_ms = entry.time_ms;
-        let stored =
-            Some(PendingEntry { ctx, head, latest_ms, batch_index, sequence, idempotent, origin_offset, traced, txn });
-        let charged = if log.writes_to_journal() { 0 } else { charge(&source, bytes, env) };
+
+        // The journal has a window of its own, which admission has charged.
+        let mut charged = 0;
+        if !log.writes_to_journal() {
+            charge(&source, bytes, env);
+            charged = bytes;
+        }
+        let stored = Some(PendingEntry {
+            ctx,
+            head,
+            latest_ms: time_ms,
+            batch_index,
+            sequence,
+            idempotent,
+            origin_offset,
+            traced,
+            txn,
+        });
         self.pending.push_back(PendingPublish { source, bytes, charged, stored, since: env.now.mono, on_close: None });
         Ok(())
+    }
+
+    /// Chooses the offsets and the timestamp of the next entry.
+    fn head_for(&self, entry: &NewEntry, log: &TopicLog, env: &TopicEnv<'_>) -> StoredHead {
+        // Offsets may have gaps, but are never reused.
+        let lowest_offset = match entry.provenance.kept_offset() {
+            Some(offset) => offset,
+            None => origin_offset::lowest_own(log, env.core),
+        };
+        let index = self.next_index.max(lowest_offset) + u64::from(entry.messages) - 1;
+
+        // An imported entry keeps its publish time, unless that is in the future.
+        let stored_ms = match entry.provenance {
+            Provenance::Imported { publish_time_ms: Some(ms), .. } => ms.max(1).min(env.now.wall_ms),
+            _ => env.now.wall_ms,
+        };
+        let broker_timestamp_ms = self.broker_ms.max(stored_ms); // I4
+
+        let origin = match entry.provenance {
+            Provenance::Replicated { origin, .. } => Some(origin),
+            _ => None,
+        };
+        StoredHead { format: entry.format, broker_timestamp_ms, index, messages: entry.messages, origin }
+    }
+
+    /// Gives a small body an allocation of its own if a neighbour was not stored; see [`COPIES_AFTER_UNSTORED`].
+    fn detach_from_run(&mut self, body: Bytes) -> Bytes {
+        if self.copies_left == 0 {
+            return body;
+        }
+        self.copies_left -= 1;
+        if body.len() <= RUN_FRAME_BYTES_MAX { Bytes::copy_from_slice(&body) } else { body }
     }
 
     /// Clients match an error to their oldest pending message, so it must be sent in order.
@@ -317,13 +361,12 @@ impl PublishQueue {
         env: &mut TopicEnv<'_>,
     ) {
         self.copies_left = COPIES_AFTER_UNSTORED;
-        let charged = charge(&source, bytes, env);
-        let pending = PendingPublish { source, bytes, charged, stored: None, since: env.now.mono, on_close: None };
-        if self.pending.is_empty() {
-            self.respond(pending, None, log, links, env);
-        } else {
-            self.pending.push_back(pending);
-        }
+        charge(&source, bytes, env);
+        let pending =
+            PendingPublish { source, bytes, charged: bytes, stored: None, since: env.now.mono, on_close: None };
+        let Some(oldest) = self.pending.front() else { return self.respond(pending, None, log, links, env) };
+        debug_assert!(oldest.stored.is_some(), "PublishQueue I1: a confirmation will release this response");
+        self.pending.push_back(pending);
     }
 
     fn respond(
@@ -336,20 +379,25 @@ impl PublishQueue {
     ) {
         release(&pending.source, pending.charged, env);
         let (key, kind, only) = match pending.source {
-            Source::Client { key, sequence_id, highest_sequence_id, only, is_transactional } => {
-                (key, ResponseKind::Stored { sequence_id, highest_sequence_id, position, is_transactional }, only)
+            Source::Client { key, ids, only, is_transactional } => {
+                (key, ResponseKind::Stored { ids, position, is_transactional }, only)
             }
             Source::Kafka { key, sequence, is_transactional, has_append_time } => {
-                let head = pending.stored.map(|stored| stored.head);
-                let offset_of_duplicate = || log.state().idempotence.as_used()?.offset_of(sequence?);
-                let offset = head.map(|head| head.first_index()).or_else(offset_of_duplicate);
-                let append_ms = head.filter(|_| has_append_time).map(|head| head.broker_timestamp_ms);
+                let mut append_ms = None;
+                let offset = match pending.stored {
+                    Some(PendingEntry { head, .. }) => {
+                        append_ms = has_append_time.then_some(head.broker_timestamp_ms);
+                        Some(head.first_index())
+                    }
+                    None => offset_of_duplicate(sequence, log),
+                };
                 (key, ResponseKind::Offset { position, offset, append_ms, is_transactional }, None)
             }
             Source::Rejected { key, error } => (key, ResponseKind::Rejected(error), None),
             Source::Link => return links.handle_link_stored(log, env),
-            Source::Internal | Source::TimedOut => return,
+            Source::Internal | Source::Abandoned => return,
         };
+        // The entries of a transaction count as stored only when it has ended (`record_stable`).
         if let ResponseKind::Stored { position: Some(position), is_transactional: false, .. }
         | ResponseKind::Offset { position: Some(position), is_transactional: false, .. } = kind
         {
@@ -364,7 +412,8 @@ impl Publishing {
     /// After an error the caller must abort the topic.
     pub fn append_internal(&mut self, body: Bytes, log: &mut TopicLog, env: &mut TopicEnv<'_>) -> Result<u64, String> {
         let view = EntryView::validate(EntryFormat::Pulsar, &body).map_err(|error| error.to_string())?;
-        self.queue.append(Source::Internal, None, NewEntry::new(body, &view, None, None, log, env.core), log, env)?;
+        let entry = NewEntry::new(body, &view, Provenance::Internal, None, None, log, env.core);
+        self.queue.append(Source::Internal, entry, log, env)?;
         Ok(self.queue.next_index)
     }
 
@@ -377,10 +426,11 @@ impl Publishing {
     ) -> Result<u64, String> {
         let view = EntryView::of(&copy).map_err(|error| error.to_string())?;
         super::index_if_delayed(&view, log, env);
+        // Without a key of its own, a replay would count the copy for the original's producer.
         let sequence = Sequence { producer: entry::late::PROPERTY, highest: 0, published_ms: 0, chunk: None };
         let sequence = has_pulsar_sequence(&view).then(|| OwnedSequence::of_send(sequence, &view));
-        let entry = NewEntry::new(copy.body, &view, sequence, None, log, env.core);
-        self.queue.append(Source::Internal, None, entry, log, env)?;
+        let entry = NewEntry::new(copy.body, &view, Provenance::Internal, sequence, None, log, env.core);
+        self.queue.append(Source::Internal, entry, log, env)?;
         Ok(self.queue.next_index)
     }
 
@@ -410,6 +460,7 @@ impl Publishing {
             latest_ms: stored.latest_ms,
             latency: env.now.mono.since(pending.since),
         };
+        // The state comes first, because the responses below read it: the stable position, and the offsets of duplicates.
         log.handle_stored(position, &entry, env);
         account.count_stored(position, &entry.head, entry.bytes);
         if let Some(traced) = &stored.traced {
@@ -442,11 +493,16 @@ impl Publishing {
     }
 }
 
-fn charge(source: &Source, bytes: u64, env: &mut TopicEnv<'_>) -> u64 {
+/// The offset at which a Kafka producer's batch was first stored, unless it is forgotten.
+fn offset_of_duplicate(sequence: Option<ProducerSequence>, log: &TopicLog) -> Option<u64> {
+    let idempotence = log.state().idempotence.as_used()?;
+    idempotence.offset_of(sequence?)
+}
+
+fn charge(source: &Source, bytes: u64, env: &mut TopicEnv<'_>) {
     if let Some(key) = source.producer() {
         env.ingress.charge(key.conn, bytes, env.out);
     }
-    bytes
 }
 
 fn release(source: &Source, bytes: u64, env: &mut TopicEnv<'_>) {
@@ -461,6 +517,10 @@ pub fn reject(env: &mut TopicEnv<'_>, key: ProducerKey, request: &PublishRequest
 }
 
 fn not_stored(key: ProducerKey, request: &PublishRequest, (code, text): BrokerError) -> ClientEvent {
-    let sequence_id = request.sequence_id.max(request.highest_sequence_id.unwrap_or(0));
+    let sequence_id = match request.kind {
+        PublishKind::Message(message) => message.numbering.sequence_ids().last(),
+        // Kafka's producers match responses by their order.
+        PublishKind::Kafka(_) => 0,
+    };
     ClientEvent::SendError { producer_id: key.producer_id, sequence_id, code, text }
 }

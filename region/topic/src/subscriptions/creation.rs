@@ -16,7 +16,6 @@ use api::client::{ConsumerKey, Durability};
 use api::event::{BrokerError, ErrorCode, Limit};
 use api::io::AdminId;
 use api::properties::{COMPACTED_POSITION, EPOCH_START, REPLICATED, UNCONFIRMED, is_internal_property};
-use api::share_group::SHARE_CONSUMER;
 use base::{Position, RegionName, SubscriptionName, untouched};
 use context::outbox::Outbox;
 use link::cursors::{Epoch, EpochState};
@@ -91,7 +90,7 @@ pub(crate) enum CreationWaiter {
 
 impl PendingSubscription {
     fn is_share_group(&self) -> bool {
-        matches!(self.waiting.first(), Some(CreationWaiter::Consumer(spec)) if spec.consumer.metadata.contains_key(SHARE_CONSUMER))
+        matches!(self.waiting.first(), Some(CreationWaiter::Consumer(spec)) if spec.consumer.options.is_share_consumer)
     }
 
     /// Rejects the waiters; the cursor is still created.

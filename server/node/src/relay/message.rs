@@ -17,7 +17,7 @@ use api::offsets::{LogBounds, OffsetQuery, Offsets, OffsetsRequest, OffsetsRespo
 use api::remote::{AuthenticatedClient, RemoteId};
 use api::request::{
     AccessMode, AckRequest, AckSubscriptionRequest, AckedId, AckedIds, ClientRequest, CreateProducer,
-    ListTopicsRequest, OrderedNackRequest, PublishRequest, RedeliverRequest, SeekRequest, SubscribeRequest,
+    ListTopicsRequest, OrderedNackRequest, RedeliverRequest, SeekRequest, SubscribeRequest,
 };
 use auth::{AuthMethod, FunctionIdentity, FunctionScope, InternalIdentity, Principal, UserName};
 use base::{Domain, EntryData, EntryId, LedgerId, NamespaceName, NodeId, Position, RegionId, RegionName, TopicName};
@@ -201,7 +201,6 @@ records! {
     CreateProducer {
         request_id, producer_id, topic, name, epoch, access, topic_epoch, metadata, schema, initial_subscription, encrypted
     }
-    PublishRequest { producer_id, sequence_id, highest_sequence_id, format, body; txn }
     SubscribeRequest {
         request_id, consumer_id, topic, subscription, sub_type, durability, consumer_name, priority_level, key_shared, epoch,
         metadata, start, properties, replicated, schema, read_compacted, create_topic

@@ -13,6 +13,7 @@ use super::{RELAY_VERSION, Reference, Relay, RelayEffect, RelayInput, RelayOutpu
 use api::client::ConnInfo;
 use api::event::{ClientEvent, OwnedDelivery};
 use api::io::{ClientEffect, ClientInput, ConnId};
+use api::publish::{MessagePublish, PublishKind};
 use api::remote::{AuthenticatedClient, RemoteEvent, RemoteId, RemoteInput};
 use api::request::{ClientRequest, PublishRequest};
 use auth::{AuthMethod, Principal};
@@ -45,16 +46,8 @@ fn remote(conn: u64) -> RemoteId {
 }
 
 fn publish(sequence_id: u64, bytes: usize) -> ClientRequest {
-    let format = wire::stored::EntryFormat::Plain;
-    let body = vec![7; bytes].into();
-    ClientRequest::Publish(PublishRequest {
-        producer_id: 0,
-        sequence_id,
-        highest_sequence_id: None,
-        format,
-        body,
-        txn: None,
-    })
+    let kind = PublishKind::Message(MessagePublish::single(sequence_id, wire::stored::EntryFormat::Plain));
+    ClientRequest::Publish(PublishRequest { producer_id: 0, body: vec![7; bytes].into(), kind })
 }
 
 fn entry(bytes: usize) -> ClientEvent {
@@ -162,7 +155,10 @@ impl Pair {
     /// The broker's inputs since the last call.
     fn take_inputs(&mut self) -> Vec<String> {
         let describe = |input| match input {
-            ClientInput::Request { request: ClientRequest::Publish(request), .. } => request.sequence_id.to_string(),
+            ClientInput::Request {
+                request: ClientRequest::Publish(PublishRequest { kind: PublishKind::Message(message), .. }),
+                ..
+            } => message.numbering.sequence_ids().first.to_string(),
             ClientInput::Written { bytes, .. } => format!("written {bytes}"),
             ClientInput::Closed { .. } => "closed".to_owned(),
             ClientInput::RelayedClientLost { .. } => "lost".to_owned(),

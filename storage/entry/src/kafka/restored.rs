@@ -3,7 +3,7 @@
 
 use base::RegionId;
 use bytes::Bytes;
-use wire::stored::StoredHead;
+use wire::stored::{HeadExtension, StoredHead};
 
 /// A negative offset.
 const MAGIC: [u8; 5] = *b"\xffMORG";
@@ -31,9 +31,8 @@ impl RestoredOrigin {
     }
 }
 
-/// Whether an entry has the same offset here as in its origin, which the head of a replicated Kafka batch has in place of a sequence id.
+/// Whether an entry has the same offset here as in its origin.
 pub fn has_origin_offset(head: &[u8]) -> bool {
-    StoredHead::decode_with_dedup_key(head).is_ok_and(|(head, key)| {
-        head.origin.is_none() || key.is_some_and(|key| key.highest_sequence_id == head.first_index())
-    })
+    let Ok((head, extension)) = StoredHead::decode_extended(head) else { return false };
+    head.origin.is_none() || extension == Some(HeadExtension::OriginOffset(head.first_index()))
 }

@@ -9,6 +9,7 @@
 
 use super::ordinals::PositionMap;
 use crate::region::{Region, classify_error};
+use api::publish::{ImportOffsets, Numbering};
 use base::{Position, TopicName};
 use bytes::Bytes;
 use client::error::ClientError;
@@ -82,11 +83,12 @@ impl Writer {
             self.active = wanted;
         }
         self.sequence_id += 1;
-        let (sequence_id, offset) = match &mut self.end {
-            Some(end) => (std::mem::replace(end, offsets.end), Some(offsets.start)),
-            None => (self.sequence_id, None),
-        };
-        self.writers[self.active].send(sequence_id, offset, body.clone()).await?;
+        let mut numbering = Numbering::single(self.sequence_id);
+        if let Some(end) = self.end {
+            numbering = Numbering::Offsets(ImportOffsets { expected_end: end, first_offset: Some(offsets.start) });
+            self.end = Some(offsets.end);
+        }
+        self.writers[self.active].send(numbering, body.clone()).await?;
         while self.writers[self.active].is_full() {
             self.take_receipt().await?;
         }

@@ -7,6 +7,7 @@ use crate::rabbitmq::queue::Queue;
 use crate::rabbitmq::target::{TargetQueue, body_bytes, entry_of};
 use crate::source::Context;
 use amqp::client::{Command, Delivery};
+use api::publish::Numbering;
 use client::clock;
 use client::exit::Failure;
 use client::pulsar::EntryWriter;
@@ -139,7 +140,7 @@ impl<'a> Mover<'a> {
             if body.is_err() {
                 self.drain(&mut writer).await?;
             }
-            writer.send(sequence_id, None, body?).await.map_err(classify)?;
+            writer.send(Numbering::single(sequence_id), body?).await.map_err(classify)?;
             // The server would store the entries behind one that it rejects for its size.
             if bytes > self.largest_entry {
                 self.drain(&mut writer).await?;

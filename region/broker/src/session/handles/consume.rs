@@ -7,13 +7,12 @@ use crate::session::env::SessionEnv;
 use crate::session::error_pacing::is_final;
 use crate::session::handles::{charge_metadata, check_handles, check_metadata};
 use api::admin_command::Force;
-use api::client::{ConsumerKey, ConsumerSpec, Durability, HANDLES_MAX, SubType};
+use api::client::{ConsumerKey, ConsumerOptions, ConsumerSpec, Durability, HANDLES_MAX, SubType};
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::io::ConnId;
 use api::properties::{REPLICATED, is_own_property};
 use api::request::{
-    AckRequest, AckSubscriptionRequest, BACKUP_READER, OrderedNackRequest, RedeliverRequest, SeekRequest,
-    SubscribeRequest,
+    AckRequest, AckSubscriptionRequest, OrderedNackRequest, RedeliverRequest, SeekRequest, SubscribeRequest,
 };
 use base::{Mono, OwnerId, SubscriptionName, TopicName};
 use managed::AckSet;
@@ -204,7 +203,7 @@ impl Consumers {
         }
         request.read_compacted |= request.sub_type == SubType::Exclusive
             && name.is_persistent()
-            && request.metadata.contains_key(api::request::WITH_COMPACTED);
+            && ConsumerOptions::decode(&request.metadata).with_compacted;
         let create = env.creation_rule(&name, request.create_topic && env.may_auto_create(conn, &name), check)?;
         let schema = request.schema.take().filter(|schema| schema.r#type != schema::Type::AutoConsume as i32);
         let spec = Self::subscribe_spec(conn, request, &name, subscription, is_backup, env)?;
@@ -237,7 +236,7 @@ impl Consumers {
         request: &SubscribeRequest,
         env: &SessionEnv<'_>,
     ) -> Option<(TopicName, SubscriptionName)> {
-        if !request.metadata.contains_key(BACKUP_READER) {
+        if !ConsumerOptions::decode(&request.metadata).claims_backup {
             return None;
         }
         if env.router.core.authorization != Authorization::Off && !env.is_super_user(conn) {
@@ -305,6 +304,7 @@ impl Consumers {
             read_compacted: request.read_compacted,
             is_backup,
             is_host: env.sessions.is_host(conn),
+            options: ConsumerOptions::decode(&request.metadata),
             metadata: request.metadata,
             address: session.info.peer.clone(),
             client_version: session.client_version.clone(),

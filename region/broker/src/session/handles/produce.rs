@@ -9,10 +9,11 @@ use crate::session::env::SessionEnv;
 use crate::session::error_pacing::is_final;
 use crate::session::handles::throttle_queue::ThrottleQueues;
 use crate::session::handles::{charge_metadata, check_handles, check_metadata};
-use api::client::ProducerKey;
+use api::client::{ProducerKey, ProducerOptions};
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::io::ConnId;
-use api::request::{CreateProducer, KEEPS_OFFSETS, ONLY_EXISTING, PublishRequest};
+use api::publish::PublishKind;
+use api::request::{CreateProducer, PublishRequest, WORKER_CLIENT};
 use base::{Mono, OwnerId, TopicName};
 use context::BrokerOptions;
 use context::limits::{Charge, Throttle};
@@ -21,7 +22,6 @@ use tenancy::accounts;
 use tenancy::{Object, Operation, Resource};
 use topic::call::spec::ProducerSpec;
 use topic::call::{ClientHandle, TopicCall};
-use wire::stored::EntryFormat;
 
 /// Bytes of a producer's name.
 const NAME_BYTES_MAX: usize = 256;
@@ -35,6 +35,8 @@ const BOOT_DIGITS: usize = 6;
 pub(crate) struct ProducerHandle {
     pub slot: OwnerId,
     pub topic: TopicName,
+    /// The client has the permission to choose offsets, and sends them with each publish.
+    keeps_offsets: bool,
     _metadata: accounts::Charge,
 }
 
@@ -140,7 +142,8 @@ impl Producers {
             env.router.with_bundles(|bundles, env| bundles.begin_check(conn, &name, held, env));
             return Ok(());
         }
-        if request.metadata.contains_key(KEEPS_OFFSETS) {
+        let options = ProducerOptions::decode(&request.metadata);
+        if options.keeps_offsets {
             env.authorize(conn, Operation::UpdateTopic, Object::Topic(&name))?;
         }
         if let Some(subscription) = &request.initial_subscription {
@@ -158,14 +161,11 @@ impl Producers {
             return Ok(());
         }
         // A host creates topics explicitly, so that a retry does not bring a deleted one back.
-        let create = env.creation_rule(
-            &name,
-            !is_host && !request.metadata.contains_key(ONLY_EXISTING) && env.may_auto_create(conn, &name),
-            check,
-        )?;
+        let create =
+            env.creation_rule(&name, !is_host && !options.only_existing && env.may_auto_create(conn, &name), check)?;
         let schema = request.schema.take();
         env.require_schema(&name, schema.as_ref())?;
-        let spec = self.producer_spec(conn, request, env)?;
+        let spec = self.producer_spec(conn, request, options, env)?;
         env.sessions.admit(conn, &env.router.core.directory, &name, Resource::Producers)?;
         let key = spec.key;
         let metadata = charge_metadata(&spec.metadata, &name, env);
@@ -177,7 +177,7 @@ impl Producers {
             }
             None => env.router.call(&name, create, call),
         }
-        self.register_producer(key, &name, metadata, env);
+        self.register_producer(key, &name, options, metadata, env);
         Ok(())
     }
 
@@ -205,6 +205,7 @@ impl Producers {
         &mut self,
         conn: ConnId,
         request: CreateProducer,
+        mut options: ProducerOptions,
         env: &SessionEnv<'_>,
     ) -> Result<ProducerSpec, BrokerError> {
         check_metadata(&request.metadata)?;
@@ -215,6 +216,8 @@ impl Producers {
         let Some(session) = env.sessions.get(&conn) else {
             return Err((ErrorCode::NotReady, "the connection is gone".to_owned()));
         };
+        // After a receipt, the worker acknowledges an input or advances a source.
+        options.awaits_fsync |= session.client_version.starts_with(WORKER_CLIENT);
         Ok(ProducerSpec {
             key: ProducerKey { conn, producer_id: request.producer_id },
             request_id: request.request_id,
@@ -224,6 +227,7 @@ impl Producers {
             topic_epoch: request.topic_epoch,
             schema_version: None,
             metadata: request.metadata,
+            options,
             address: session.info.peer.clone(),
             client_version: session.client_version.clone(),
             connected_since_ms: session.since_ms,
@@ -237,15 +241,20 @@ impl Producers {
         &mut self,
         key: ProducerKey,
         name: &TopicName,
+        options: ProducerOptions,
         metadata: accounts::Charge,
         env: &SessionEnv<'_>,
     ) {
         let slot = env.router.topics.by_name.get(name).copied().unwrap_or(context::owners::NO_REPLY);
         let own = self.by_conn.entry(key.conn).or_default();
         own.closed.remove(&key.producer_id);
-        own.open.insert(key.producer_id, ProducerHandle { slot, topic: name.clone(), _metadata: metadata });
+        let handle =
+            ProducerHandle { slot, topic: name.clone(), keeps_offsets: options.keeps_offsets, _metadata: metadata };
+        own.open.insert(key.producer_id, handle);
     }
 
+    /// Passes a message to its producer's topic.
+    ///
     /// # Errors
     /// What the message has to wait for.
     pub(super) fn publish(
@@ -257,18 +266,30 @@ impl Producers {
     ) -> Result<(), Throttle> {
         let key = ProducerKey { conn, producer_id: request.producer_id };
         let Some(handle) = self.get(key) else {
-            if !self.by_conn.get(&conn).is_some_and(|own| own.closed.contains_key(&key.producer_id)) {
+            // The client may have sent the message before it learned that the broker has closed its producer.
+            let is_recently_closed =
+                self.by_conn.get(&conn).is_some_and(|own| own.closed.contains_key(&key.producer_id));
+            if !is_recently_closed {
                 let text = format!("producer {} had already been closed", key.producer_id);
                 env.reject_connection(conn, ErrorCode::Failed, &text);
             }
             return Ok(());
         };
+
+        // A protocol's decoder keeps no state, so it cannot know that this producer's numbers are offsets.
+        let import = handle.keeps_offsets.then(|| request.to_import());
+        let request = import.as_ref().unwrap_or(request);
         let outcome = env.router.with_topic(handle.slot, |topic, env| topic.handle_publish(key, request, charge, env));
-        if let (Some(Err(Throttle::Quota(until))), EntryFormat::Kafka, Charge::Due) = (outcome, request.format, charge)
+        let Some(Err(throttle)) = outcome else { return Ok(()) };
+
+        // Kafka's responses report the time for which a quota has delayed the client. A retry is not charged again.
+        if let Throttle::Quota(until) = throttle
+            && charge == Charge::Due
+            && matches!(request.kind, PublishKind::Kafka(_))
         {
             env.router.out.emit(conn, ClientEvent::PublishThrottled(until.since(env.now.mono)));
         }
-        outcome.unwrap_or(Ok(()))
+        Err(throttle)
     }
 
     pub(crate) fn close(&mut self, conn: ConnId, request_id: u64, producer_id: u64, env: &mut SessionEnv<'_>) {

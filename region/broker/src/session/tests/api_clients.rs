@@ -4,6 +4,7 @@ use crate::fixture::{TOPIC, TestBroker, options};
 use api::client::{ConnInfo, Durability, SubType};
 use api::event::{ClientEvent, ErrorCode, OwnedDelivery};
 use api::io::{BrokerInput, ClientInput, ConnId};
+use api::publish::{MessagePublish, PublishKind};
 use api::remote::AuthenticatedClient;
 use api::request::{
     AckRequest, AckSubscriptionRequest, AckedId, AckedIds, ClientRequest, CreateProducer, ListTopicsRequest,
@@ -43,14 +44,8 @@ fn body(text: &str) -> Bytes {
 }
 
 fn publish(fixture: &mut TestBroker, conn: u64, sequence_id: u64, text: &str) -> Vec<ClientEvent> {
-    let publish = PublishRequest {
-        producer_id: 7,
-        sequence_id,
-        highest_sequence_id: None,
-        format: Default::default(),
-        body: body(text),
-        txn: None,
-    };
+    let kind = PublishKind::Message(MessagePublish::single(sequence_id, Default::default()));
+    let publish = PublishRequest { producer_id: 7, body: body(text), kind };
     request(fixture, conn, ClientRequest::Publish(publish))
 }
 

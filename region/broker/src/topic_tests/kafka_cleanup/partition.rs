@@ -6,11 +6,11 @@ use api::client::{ConnInfo, Durability, SubType};
 use api::event::{ClientEvent, ErrorCode};
 use api::io::{BrokerInput, ClientInput, ConnId};
 use api::offsets::{BY_OFFSET, KAFKA_TOPIC, OffsetQuery, Offsets, OffsetsRequest};
-use api::request::{ClientRequest, CreateProducer, HAS_KEYLESS_RECORD, PublishRequest, SubscribeRequest};
+use api::publish::{KafkaPublish, PublishKind};
+use api::request::{ClientRequest, CreateProducer, PublishRequest, SubscribeRequest};
 use api::share_group::SHARE_CONSUMER;
 use base::TopicName;
 use bytes::BytesMut;
-use entry::EntryFormat;
 use entry::kafka::{Batch, Builder, Record, append_shared};
 use serde_json::json;
 use std::collections::BTreeMap;
@@ -108,10 +108,9 @@ impl Partition {
     pub(super) fn produce(&mut self, record: &Record<'_>) -> Result<u64, ErrorCode> {
         let mut batch = Builder::default();
         batch.push(record);
-        let format = EntryFormat::Kafka;
-        let body = batch.finish(None);
-        let highest_sequence_id = record.key.is_none().then_some(HAS_KEYLESS_RECORD);
-        let publish = PublishRequest { producer_id: 0, sequence_id: 0, highest_sequence_id, format, body, txn: None };
+        let records = entry::kafka::RecordSummary { earliest_ms: Some(0), has_keyless: record.key.is_none() };
+        let kind = PublishKind::Kafka(KafkaPublish { records, is_transactional: false });
+        let publish = PublishRequest { producer_id: 0, body: batch.finish(None), kind };
         match self.request(ClientRequest::Publish(publish))[..] {
             [ClientEvent::OffsetReceipt { offset: Some(offset), .. }] => Ok(offset),
             [ClientEvent::SendError { code, .. }] => Err(code),

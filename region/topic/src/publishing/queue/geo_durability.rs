@@ -20,6 +20,7 @@ use crate::publishing::receipts::{BLOCKED_AFTER, BlockReason, Confirmed, REPORT_
 use crate::replication::links::Links;
 use api::client::ProducerKey;
 use api::event::{ClientEvent, ErrorCode, ProducerReady};
+use api::publish::SequenceIds;
 use base::{Mono, Now, Position, RegionName, earliest};
 use context::outbox::TopicEvent;
 use entry::EntryView;
@@ -42,7 +43,7 @@ pub(crate) struct ProducerResponse {
 #[derive(Debug)]
 pub(crate) enum ResponseKind {
     /// A receipt. `position` is `None` for a duplicate.
-    Stored { sequence_id: u64, highest_sequence_id: Option<u64>, position: Option<Position>, is_transactional: bool },
+    Stored { ids: SequenceIds, position: Option<Position>, is_transactional: bool },
     /// A receipt for a Kafka producer. Both are `None` for a duplicate.
     Offset { position: Option<Position>, offset: Option<u64>, append_ms: Option<u64>, is_transactional: bool },
     /// A send error.
@@ -55,9 +56,12 @@ impl ProducerResponse {
     fn send(self, env: &mut TopicEnv<'_>) {
         let Self { key: ProducerKey { conn, producer_id }, kind, on_close } = self;
         let event = match kind {
-            ResponseKind::Stored { sequence_id, highest_sequence_id, position, .. } => {
-                ClientEvent::SendReceipt { producer_id, sequence_id, highest_sequence_id, position }
-            }
+            ResponseKind::Stored { ids, position, .. } => ClientEvent::SendReceipt {
+                producer_id,
+                sequence_id: ids.first,
+                highest_sequence_id: ids.highest,
+                position,
+            },
             ResponseKind::Offset { offset, append_ms, .. } => {
                 ClientEvent::OffsetReceipt { producer_id, offset, append_ms }
             }
@@ -113,7 +117,8 @@ impl PublishQueue {
         self.forget_receipts(|_| true, log, env);
         for pending in &mut self.pending {
             let Some(key) = pending.source.producer() else { continue };
-            release(&std::mem::replace(&mut pending.source, Source::TimedOut), pending.charged, env);
+            release(&pending.source, pending.charged, env);
+            pending.source = Source::Abandoned;
             if let Some(then) = pending.on_close.take() {
                 env.out.emit(key.conn, *then);
             }

@@ -6,6 +6,7 @@ use base::TxnId;
 use bytes::Bytes;
 use context::BrokerContext;
 use entry::{EntryFormat, EntryView};
+use wire::stored::Origin;
 
 /// An entry that is about to be appended.
 pub(crate) struct NewEntry {
@@ -18,19 +19,46 @@ pub(crate) struct NewEntry {
     pub sequence: Option<OwnedSequence>,
     pub traced: Option<Box<Traced>>,
     pub txn: Option<TxnId>,
-    pub origin_offset: Option<u64>,
-    /// The publish time of an imported entry.
-    pub imported_ms: Option<u64>,
-    /// Its first offset, if the importer has chosen it.
-    pub imported_offset: Option<u64>,
-    /// Its producer forgets the source after the receipt, so it is exempt from write caching.
-    pub awaits_fsync: bool,
+    pub provenance: Provenance,
+}
+
+/// Where an entry comes from. It decides the entry's offset and timestamp, and whether write caching applies.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Provenance {
+    /// A client's new message. With `awaits_fsync`, the producer forgets its source after the receipt.
+    Published { awaits_fsync: bool },
+    /// From a restore or a migration, with the publish time and the first offset if the importer keeps them.
+    Imported { publish_time_ms: Option<u64>, offset: Option<u64> },
+    /// From another region, with its first offset there if it keeps that.
+    Replicated { origin: Origin, offset: Option<u64> },
+    /// Written by the broker itself.
+    Internal,
+}
+
+impl Provenance {
+    /// The first offset that the entry has in the log that it comes from, if it keeps it.
+    pub(super) fn kept_offset(self) -> Option<u64> {
+        match self {
+            Self::Imported { offset, .. } | Self::Replicated { offset, .. } => offset,
+            Self::Published { .. } | Self::Internal => None,
+        }
+    }
+
+    /// Whether the entry may be confirmed before its fsync. An importer, another region and the broker each record that their
+    /// entries are stored, and would not write them again after a power loss.
+    pub(super) fn allows_caching(self) -> bool {
+        match self {
+            Self::Published { awaits_fsync } => !awaits_fsync,
+            Self::Imported { .. } | Self::Replicated { .. } | Self::Internal => false,
+        }
+    }
 }
 
 impl NewEntry {
     pub(crate) fn new(
         body: Bytes,
         view: &EntryView,
+        provenance: Provenance,
         sequence: Option<OwnedSequence>,
         txn: Option<TxnId>,
         log: &TopicLog,
@@ -48,10 +76,7 @@ impl NewEntry {
             sequence,
             traced,
             txn,
-            origin_offset: None,
-            imported_ms: None,
-            imported_offset: None,
-            awaits_fsync: false,
+            provenance,
         }
     }
 }

@@ -47,7 +47,7 @@ impl PublishQueue {
             if !pending.source.producer().is_some_and(|key| matches(key, env)) {
                 continue;
             }
-            let source = std::mem::replace(&mut pending.source, Source::TimedOut);
+            let source = std::mem::replace(&mut pending.source, Source::Abandoned);
             release(&source, pending.charged, env);
             let send_error = |ProducerKey { producer_id, .. }, sequence_id| ClientEvent::SendError {
                 producer_id,
@@ -56,12 +56,10 @@ impl PublishQueue {
                 text: reason.to_owned(),
             };
             let (key, error) = match source {
-                Source::Client { key, sequence_id, highest_sequence_id, .. } => {
-                    (key, send_error(key, sequence_id.max(highest_sequence_id.unwrap_or(0))))
-                }
+                Source::Client { key, ids, .. } => (key, send_error(key, ids.last())),
                 Source::Kafka { key, .. } => (key, send_error(key, 0)),
                 Source::Rejected { key, error } => (key, *error),
-                Source::Link | Source::Internal | Source::TimedOut => continue,
+                Source::Link | Source::Internal | Source::Abandoned => continue,
             };
             env.out.emit(key.conn, error);
             if let Some(on_close) = pending.on_close.take() {

@@ -117,9 +117,9 @@ fn to_link_entry(
 
 /// A committed entry with the head of an ordinary one (`links` I4).
 fn without_txn(data: EntryData) -> EntryData {
-    let decoded = StoredHead::txn_of(&data.head).and_then(|_| StoredHead::decode_with_dedup_key(&data.head).ok());
-    let Some((head, key)) = decoded else { return data };
+    let decoded = StoredHead::txn_of(&data.head).and_then(|_| StoredHead::decode_extended(&data.head).ok());
+    let Some((head, extension)) = decoded else { return data };
     let mut plain = BytesMut::new();
-    head.encode_with(None, key, &mut plain);
+    head.encode_with(None, extension, &mut plain);
     EntryData::new(plain.freeze(), data.body)
 }

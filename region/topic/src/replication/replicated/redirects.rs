@@ -174,7 +174,7 @@ pub(crate) fn redirect_consumer(consumer: &ConsumerSpec, primary: &RegionName, l
 /// Whether the requested subscription is replicated and served only in the primary region.
 fn needs_primary(spec: &SubscribeSpec, log: &TopicLog, subs: &Subscriptions) -> bool {
     if spec.durability == Durability::NonDurable || !log.name().is_persistent() {
-        return spec.consumer.metadata.contains_key(api::offsets::BY_OFFSET);
+        return spec.consumer.options.by_offset;
     }
     if is_served_everywhere(&spec.properties) || is_served_everywhere(&spec.consumer.metadata) {
         return false;

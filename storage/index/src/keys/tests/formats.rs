@@ -8,7 +8,7 @@ use entry::{EntryFormat, kafka, plain};
 use std::time::Duration;
 use wire::payload::{BatchBuilder, build_body};
 use wire::pulsar::{CompressionType, EncryptionKeys, KeyValue, MessageMetadata, SingleMessageMetadata};
-use wire::stored::{DedupKey, Origin, StoredHead};
+use wire::stored::{HeadExtension, Origin, StoredHead};
 
 fn world_of(entries: impl IntoIterator<Item = EntryData>) -> World {
     let mut world = World::new(1, 1 << 20);
@@ -190,10 +190,11 @@ fn kafka_at(offset: u64, origin_offset: Option<u64>, timestamp_ms: i64, value: &
     let mut batch = kafka::Builder::default();
     batch.push(&kafka::Record { timestamp_ms, key: Some(b"k"), value: Some(value), ..Default::default() });
     let origin = origin_offset.map(|_| Origin { region: RegionId(2), position: Position::EARLIEST });
-    let key = origin_offset.map(|highest_sequence_id| DedupKey { highest_sequence_id, producer: "" });
+    let extension = origin_offset.map(HeadExtension::OriginOffset);
     let format = EntryFormat::Kafka;
     let mut head = bytes::BytesMut::new();
-    StoredHead { format, broker_timestamp_ms: 1, index: offset, messages: 1, origin }.encode_with(None, key, &mut head);
+    StoredHead { format, broker_timestamp_ms: 1, index: offset, messages: 1, origin }
+        .encode_with(None, extension, &mut head);
     EntryData::new(head.freeze(), batch.finish(None))
 }
 
