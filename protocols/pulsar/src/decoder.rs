@@ -28,6 +28,8 @@ use wire::pulsar::{CommandAuthResponse, CommandGetSchema, CommandGetTopicsOfName
 
 /// Newest protocol version that this broker speaks.
 const PROTOCOL_VERSION: i32 = 21;
+/// The schema version of unstructured bytes. Some clients put a version in each message and request its schema.
+pub(crate) const UNSTRUCTURED_VERSION: u64 = u64::MAX;
 
 fn map_of(pairs: Vec<KeyValue>) -> BTreeMap<String, String> {
     pairs.into_iter().map(|pair| (pair.key, pair.value)).collect()
@@ -254,6 +256,7 @@ pub(crate) fn watch_topics(command: CommandWatchTopicList) -> ClientRequest {
 pub(crate) fn get_schema(command: CommandGetSchema) -> ClientRequest {
     let version = match command.schema_version.as_deref().map(commands::schema_version) {
         None => SchemaSelector::Latest,
+        Some(Some(UNSTRUCTURED_VERSION)) => SchemaSelector::Unstructured,
         Some(Some(version)) => SchemaSelector::Version(version),
         Some(None) => SchemaSelector::Malformed,
     };

@@ -7,6 +7,7 @@
 //!
 //! **Out of scope**  Decoding client commands (`decoder`).
 
+use crate::decoder::UNSTRUCTURED_VERSION;
 use crate::errors::server_error;
 use crate::{client_library, scalable};
 use api::admin_command::MessageIdView;
@@ -149,11 +150,11 @@ fn query_response(event: ClientEvent, wall_ms: u64) -> Option<BaseCommand> {
             Err((code, text)) => scalable::layout_failed(session_id, server_error(code), text),
         },
         ClientEvent::Schema { request_id, outcome } => match outcome {
-            Ok((schema, version)) => commands::schema(request_id, *schema, version),
+            Ok((schema, version)) => commands::schema(request_id, *schema, version.unwrap_or(UNSTRUCTURED_VERSION)),
             Err((code, text)) => commands::schema_failed(request_id, server_error(code), &text),
         },
         ClientEvent::SchemaRegistered { request_id, outcome } => match outcome {
-            Ok(version) => commands::schema_registered(request_id, version),
+            Ok(version) => commands::schema_registered(request_id, version.unwrap_or(UNSTRUCTURED_VERSION)),
             Err((code, text)) => commands::schema_not_registered(request_id, server_error(code), &text),
         },
         _ => return None,

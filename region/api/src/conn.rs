@@ -8,11 +8,6 @@ use std::sync::Arc;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ConnId(pub u64);
 
-impl ConnId {
-    /// The sender of a request for groups or offsets that stands for an admin command. Its request id is the command's.
-    pub const ADMIN: Self = Self(u64::MAX);
-}
-
 /// Connection details from the listener that accepted it.
 #[derive(Clone, Debug)]
 pub struct ConnInfo {

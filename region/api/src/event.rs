@@ -161,15 +161,15 @@ pub enum ClientEvent {
         session_id: u64,
         outcome: Result<Box<TopicLayout>, BrokerError>,
     },
-    /// A schema and its version.
+    /// A schema and its version; `None` for unstructured bytes.
     Schema {
         request_id: u64,
-        outcome: Result<(Box<Schema>, u64), BrokerError>,
+        outcome: Result<(Box<Schema>, Option<u64>), BrokerError>,
     },
-    /// The version of a registered schema.
+    /// The version of a registered schema; `None` for unstructured bytes.
     SchemaRegistered {
         request_id: u64,
-        outcome: Result<u64, BrokerError>,
+        outcome: Result<Option<u64>, BrokerError>,
     },
     Txn(Box<TxnResponse>),
     ProducerTxn(Box<crate::producer_txn::ProducerTxnResponse>),

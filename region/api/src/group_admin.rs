@@ -77,7 +77,13 @@ pub enum Selection {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum KafkaReply {
     Groups(GroupPage),
-    Offsets { start: u64, end: u64, at_time: Option<u64> },
+    /// The JSON between nodes has one field for two results, and does not say which it holds. So `at_time` is the first offset at the
+    /// time of [`KafkaOp::Offsets`] or, for an operation without a time, the start of a gap at the end of the log.
+    Offsets {
+        start: u64,
+        end: u64,
+        at_time: Option<u64>,
+    },
     Located(RecordPosition),
 }
 

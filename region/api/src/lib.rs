@@ -32,6 +32,7 @@ pub mod protocol;
 pub mod publish;
 pub mod remote;
 pub mod request;
+pub mod requester;
 pub mod share_group;
 pub mod spans;
 pub mod stats;

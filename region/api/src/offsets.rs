@@ -80,8 +80,10 @@ pub struct Offsets {
     /// For `Offset` from `start` to `end`: a consumer that starts after this position gets every readable message from that offset
     /// on, and few before it.
     pub start_after: Option<Position>,
-    /// For `Time`; `None` if no entry is that late. For the admin API's `Bounds`: the start of a gap at the end of the log.
+    /// For `Time`; `None` if no entry is that late.
     pub found: Option<TimedOffset>,
+    /// For the admin API's `Bounds`: the start of a gap at the end of the log.
+    pub trailing_gap: Option<u64>,
     pub epochs: crate::leader_epoch::LeaderEpochs,
 }
 

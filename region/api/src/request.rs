@@ -185,6 +185,8 @@ pub struct GetSchemaRequest {
 pub enum SchemaSelector {
     Latest,
     Version(u64),
+    /// The version of unstructured bytes, which belongs to no topic.
+    Unstructured,
     /// Not a version; reported only to an authorized client.
     Malformed,
 }

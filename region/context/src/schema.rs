@@ -215,9 +215,6 @@ impl StoredSchema {
     }
 }
 
-/// The version of unstructured bytes. It belongs to no topic; some clients put a version in each message and request its schema.
-pub const NO_STRUCTURE: u64 = u64::MAX;
-
 /// A version that deletes those before it.
 pub fn deletion() -> Schema {
     Schema { r#type: schema::Type::None as i32, ..Schema::default() }

@@ -29,7 +29,7 @@ mod rows;
 mod share;
 
 use api::group::{GroupError, GroupReply, Partition};
-use api::io::ConnId;
+use api::requester::Requester;
 use api::share_group::ShareConfigs;
 use api::topic_id::TopicInfo;
 pub use coordinator::Coordinator;
@@ -40,13 +40,6 @@ pub type Outcome = Result<GroupReply, GroupError>;
 
 /// The key of the row that a coordinator writes when it opens a table.
 pub const OPENED_KEY: &[u8] = rows::EPOCH;
-
-/// The client that waits for a response.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Requester {
-    pub conn: ConnId,
-    pub request_id: u64,
-}
 
 /// Distinguishes a partition from a deleted one of the same name, whose offsets mean nothing in it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

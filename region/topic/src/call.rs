@@ -94,7 +94,7 @@ impl TopicCall {
     pub(crate) fn delays_connection(&self, out: &Outbox) -> bool {
         match self {
             Self::Produce(spec) => out.is_kafka(spec.key.conn),
-            Self::Offsets(call) => call.conn != ConnId::ADMIN,
+            Self::Offsets(call) => !call.requester.is_admin(),
             _ => false,
         }
     }

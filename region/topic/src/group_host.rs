@@ -59,7 +59,7 @@ impl GroupHost {
         }
         match self.0.as_deref_mut() {
             Some(State::Running { coordinator, txns, .. }) => {
-                let to = call.requester();
+                let to = call.requester;
                 let GroupRequest { namespace, group, op, isolation, .. } = call.request;
                 regions::apply_term(coordinator, &namespace, env);
                 let caller = call.caller.as_ref().map(OwnedCaller::as_caller);

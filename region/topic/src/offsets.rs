@@ -24,7 +24,6 @@ use crate::publishing::queue::PublishQueue;
 use adoption::Adoption;
 use api::admin_command::AdminReply;
 use api::event::{BrokerError, ErrorCode};
-use api::io::ConnId;
 use api::log_command::LogOffsets;
 use api::offsets::{LogBounds, OffsetQuery, Offsets, ProducerInfo, SLOW_STORAGE, TimedOffset};
 use base::lazy_box::LazyBox;
@@ -72,6 +71,7 @@ struct Query {
     bounds: LogBounds,
     /// The position before the end.
     last: Position,
+    trailing_gap: Option<u64>,
     stage: Stage,
     /// I3
     deadline: Option<Mono>,
@@ -111,7 +111,7 @@ impl OffsetQueries {
     fn handle(&mut self, call: OffsetsCall, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
         // A restore sets the first offset through the admin API, whatever the topic's policy has become since the deletion.
         if matches!(call.query, OffsetQuery::DeleteBefore(_))
-            && call.conn != ConnId::ADMIN
+            && !call.requester.is_admin()
             && log.keeps_latest_values()
             && !log.expires_latest_values()
         {
@@ -133,7 +133,7 @@ impl OffsetQueries {
             let text = format!("{PENDING_MAX} searches for offsets are under way in topic {}; try again", log.name());
             return call.respond(Err((ErrorCode::TooMany, text)), env.out); // I1
         }
-        let is_fetch = matches!(call.query, OffsetQuery::Offset(_)) && call.conn != ConnId::ADMIN;
+        let is_fetch = matches!(call.query, OffsetQuery::Offset(_)) && !call.requester.is_admin();
         if is_fetch && matches!(step, Step::Read { .. }) && log.settings().is_object {
             if self.state.pending.values().any(|other| other.has_timed_out) {
                 return query.time_out(log, env); // I3
@@ -249,7 +249,8 @@ impl OffsetQueries {
                     env.out.work.add(producers.len() as u64);
                     let durable_end = log.state().next_index;
                     let epochs = leader_epochs(log, env.core);
-                    break Ok(Offsets { bounds, durable_end, producers, start_after, found, epochs });
+                    let trailing_gap = query.trailing_gap;
+                    break Ok(Offsets { bounds, durable_end, producers, start_after, found, trailing_gap, epochs });
                 }
                 Step::Failed(reason) => {
                     let text = format!("the offsets of topic {} cannot be read now; try again: {reason}", log.name());
@@ -281,7 +282,15 @@ impl OffsetQueries {
 
 impl Query {
     fn new(call: OffsetsCall, bounds: LogBounds) -> Self {
-        Self { call, bounds, last: Position::EARLIEST, stage: Stage::End, deadline: None, has_timed_out: false }
+        Self {
+            call,
+            bounds,
+            last: Position::EARLIEST,
+            trailing_gap: None,
+            stage: Stage::End,
+            deadline: None,
+            has_timed_out: false,
+        }
     }
 
     fn respond(&self, outcome: Result<Offsets, BrokerError>, env: &mut TopicEnv<'_>) {
@@ -306,10 +315,9 @@ impl Query {
         self.last = last;
         match self.call.query {
             OffsetQuery::DurableBounds | OffsetQuery::Producers => BOUNDS_ONLY,
-            OffsetQuery::Bounds if self.call.conn == ConnId::ADMIN => {
-                let found =
-                    log.state().trailing_gap().map(|offset| TimedOffset { offset: offset.min(end), time_ms: 0 });
-                Step::Done { start_after: None, found }
+            OffsetQuery::Bounds if self.call.requester.is_admin() => {
+                self.trailing_gap = log.state().trailing_gap().map(|offset| offset.min(end));
+                BOUNDS_ONLY
             }
             // A consumer may start behind an open transaction, and waits for its end.
             OffsetQuery::Offset(offset) if (end..=log.state().next_index).contains(&offset) => {

@@ -11,6 +11,7 @@ use crate::session::table::Session;
 use api::group::consumer::ConsumerOp;
 use api::group::{GroupError, GroupOp, GroupReply, GroupRequest, Partition, coordinator_topic};
 use api::io::ConnId;
+use api::requester::Requester;
 use api::share_group::{ShareOp, ShareReply};
 use base::{SubscriptionName, TopicName};
 use groups::limits::ITEMS_MAX;
@@ -24,12 +25,13 @@ use wire::stored::EntryFormat;
 
 pub(crate) fn handle(conn: ConnId, request: GroupRequest, env: &mut SessionEnv<'_>) {
     let caller = env.sessions.get(&conn).and_then(Session::caller).map(OwnedCaller::from);
-    let call = GroupCall { conn, request, caller };
+    let requester = Requester::Client { conn, request_id: request.request_id };
+    let call = GroupCall { requester, request, caller };
     match admit(conn, &call.request, env) {
         Ok(_) if call.request.op == GroupOp::Share(ShareOp::Configs) => {
             let configs = share_configs(&call.request.namespace, &call.request.group, env.router.core);
             let start = configs.start(env.now.wall_ms);
-            respond(call.requester(), Ok(GroupReply::Share(ShareReply::Configs(configs, start))), env.router.out);
+            respond(requester, Ok(GroupReply::Share(ShareReply::Configs(configs, start))), env.router.out);
         }
         Ok(topic) => {
             let create = CreateTopic::IfAbsent { properties: BTreeMap::new() };

@@ -2,9 +2,10 @@
 
 use crate::ownership::check::OwnershipCheck;
 use crate::session::env::SessionEnv;
-use api::event::{BrokerError, ErrorCode};
+use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::io::ConnId;
-use api::offsets::{KAFKA_TOPIC, OffsetQuery, OffsetsRequest};
+use api::offsets::{KAFKA_TOPIC, OffsetQuery, OffsetsRequest, OffsetsResponse};
+use api::requester::Requester;
 use base::{SubscriptionName, TopicName};
 use context::primary::Routing;
 use tenancy::{Object, Operation};
@@ -14,7 +15,7 @@ use topic::log::replay::CreateTopic;
 
 pub(crate) fn handle(conn: ConnId, request: OffsetsRequest, env: &mut SessionEnv<'_>) {
     let OffsetsRequest { request_id, topic, query, create } = request;
-    let call = OffsetsCall { conn, request_id, query };
+    let call = OffsetsCall { requester: Requester::Client { conn, request_id }, query };
     let name = match query {
         OffsetQuery::Bounds | OffsetQuery::DurableBounds | OffsetQuery::Producers | OffsetQuery::EpochEnd(_) => {
             env.authorize_topic(conn, &topic, Operation::Lookup)
@@ -33,7 +34,8 @@ pub(crate) fn handle(conn: ConnId, request: OffsetsRequest, env: &mut SessionEnv
                 _ => env.authorize_subscription(conn, &topic, &reader, true).map(|(name, _)| name),
             };
             if let Err(error) = env.take_lookup(conn, &name) {
-                return env.reject_paced(conn, call.response(Err(error)));
+                let response = OffsetsResponse { request_id, outcome: Err(error) };
+                return env.reject_paced(conn, ClientEvent::Offsets(Box::new(response)));
             }
             name
         }

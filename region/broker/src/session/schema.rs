@@ -9,7 +9,7 @@ use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::io::ConnId;
 use base::OwnerId;
 use base::TopicName;
-use context::schema::{NO_STRUCTURE, is_registrable};
+use context::schema::is_registrable;
 use tenancy::{Object, Operation};
 use topic::call::{ClientHandle, TopicCall, reply};
 use wire::pulsar::Schema;
@@ -64,8 +64,7 @@ impl SessionEnv<'_> {
                 return owner.zip(self.router.topics.slot_of(&topic));
             }
             (SchemaWait::Call { call, .. }, Err((code, text))) => call.reject(code, &text, self.router.out),
-            (SchemaWait::Respond { conn, request_id }, version) => {
-                let outcome = version.map(|version| version.unwrap_or(NO_STRUCTURE));
+            (SchemaWait::Respond { conn, request_id }, outcome) => {
                 self.router.out.emit(conn, ClientEvent::SchemaRegistered { request_id, outcome });
             }
         }

@@ -326,7 +326,7 @@ fn protocols_mix_only_once_every_node_can_read_that() {
     for ops in [[&classic, &modern], [&modern, &classic]] {
         let mut fixture = Fixture::new();
         for (request_id, op) in (100..).zip(ops) {
-            let to = Requester { conn: ConnId(1), request_id };
+            let to = Requester::Client { conn: ConnId(1), request_id };
             fixture.coordinator.handle(to, "g".to_owned(), op.clone(), &WithOlderNode, fixture.now);
             fixture.settle();
         }

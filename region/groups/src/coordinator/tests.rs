@@ -122,7 +122,8 @@ impl Fixture {
 
     fn record(&mut self, responses: Vec<(Requester, Outcome)>) {
         for (to, outcome) in responses {
-            assert_eq!(self.responses.insert(to.request_id, outcome), None, "I1");
+            let Requester::Client { request_id, .. } = to else { panic!("{to:?}") };
+            assert_eq!(self.responses.insert(request_id, outcome), None, "I1");
         }
     }
 
@@ -146,7 +147,7 @@ impl Fixture {
 
     pub(super) fn send(&mut self, op: GroupOp) -> u64 {
         self.requests += 1;
-        let to = Requester { conn: ConnId(1), request_id: self.requests };
+        let to = Requester::Client { conn: ConnId(1), request_id: self.requests };
         let catalog: &dyn Catalog = if self.has_primary { &WithPrimary(&self.topics) } else { &self.topics };
         self.coordinator.handle(to, self.group.clone(), op, catalog, self.now);
         self.settle();

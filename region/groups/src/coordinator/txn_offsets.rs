@@ -94,10 +94,11 @@ impl TxnOffsets {
         let txn = txn.filter(|txn| !self.ending.contains_key(txn)).ok_or(GroupError::FencedProducer); // I3
         let outcome = txn.and_then(|txn| {
             check_member(&mut slot, &op, now)?;
-            if self.newest_conn.get(&txn) > Some(&to.conn) {
+            let Requester::Client { conn, .. } = to else { return Err(GroupError::FencedProducer) };
+            if self.newest_conn.get(&txn) > Some(&conn) {
                 return Err(GroupError::Unavailable); // I4
             }
-            self.newest_conn.insert(txn, to.conn);
+            self.newest_conn.insert(txn, conn);
             let table = &mut coordinator.table;
             let bytes = &mut slot.offset_bytes;
             let mut stored = Offsets { group: &name, table, catalog, bytes, traffic: &mut traffic };

@@ -10,28 +10,24 @@ use api::offsets::Offsets;
 use context::outbox::Outbox;
 use groups::Outcome;
 
-pub(super) fn reply_with_offsets(id: u64, outcome: Result<Offsets, BrokerError>, out: &mut Outbox) {
+pub(super) fn reply_with_offsets(id: AdminId, outcome: Result<Offsets, BrokerError>, out: &mut Outbox) {
     match outcome {
-        Ok(Offsets { bounds, found, .. }) => {
-            let at_time = found.map(|found| found.offset);
-            reply(
-                out,
-                AdminId(id),
-                AdminReply::Kafka(KafkaReply::Offsets { start: bounds.start, end: bounds.end, at_time }),
-            );
+        Ok(Offsets { bounds, found, trailing_gap, .. }) => {
+            let at_time = found.map(|found| found.offset).or(trailing_gap);
+            reply(out, id, AdminReply::Kafka(KafkaReply::Offsets { start: bounds.start, end: bounds.end, at_time }));
         }
-        Err((code, reason)) => fail(out, AdminId(id), code.into(), reason),
+        Err((code, reason)) => fail(out, id, code.into(), reason),
     }
 }
 
-pub(super) fn reply_for_group(id: u64, outcome: Outcome, out: &mut Outbox) {
+pub(super) fn reply_for_group(id: AdminId, outcome: Outcome, out: &mut Outbox) {
     let outcome = outcome.and_then(|done| match done {
         GroupReply::Inspected(page) => Ok(AdminReply::Kafka(KafkaReply::Groups(page))),
         GroupReply::Each(items) => items.into_iter().find_map(Result::err).map_or(Ok(AdminReply::Done), Err),
         _ => Ok(AdminReply::Done),
     });
     let (kind, reason) = match outcome {
-        Ok(done) => return reply(out, AdminId(id), done),
+        Ok(done) => return reply(out, id, done),
         Err(GroupError::NotCoordinator | GroupError::Unavailable) => (
             FailureKind::Unavailable,
             "the group coordinator is loading, moving or on standby; try again, or ask the primary region",
@@ -45,5 +41,5 @@ pub(super) fn reply_for_group(id: u64, outcome: Outcome, out: &mut Outbox) {
         }
         Err(_) => (FailureKind::Precondition, "the group has members; stop its consumers first"),
     };
-    fail(out, AdminId(id), kind, reason);
+    fail(out, id, kind, reason);
 }

@@ -74,8 +74,8 @@ pub(crate) struct Idempotence {
     #[serde(skip)] // I2
     pushed: BTreeMap<u64, Progress>,
     /// The term of the last failover that was applied to `stored`.
-    #[serde(default = "unknown_term")]
-    failover_term: u64,
+    #[serde(default = "FailoverTerm::unknown")]
+    failover_term: FailoverTerm,
     /// No checkpoint has `failover_term` yet.
     #[serde(skip)]
     is_failover_unsaved: bool,
@@ -83,9 +83,42 @@ pub(crate) struct Idempotence {
 
 base::untouched!(Idempotence);
 
-/// The checkpoints of older versions have no term.
-fn unknown_term() -> u64 {
-    u64::MAX
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "u64", into = "u64")]
+enum FailoverTerm {
+    /// The state is from a checkpoint of an older version, which has no term.
+    Unknown,
+    Applied(u64),
+}
+
+impl FailoverTerm {
+    /// How a checkpoint stores [`Self::Unknown`].
+    const STORED_UNKNOWN: u64 = u64::MAX;
+
+    fn unknown() -> Self {
+        Self::Unknown
+    }
+}
+
+impl Default for FailoverTerm {
+    fn default() -> Self {
+        Self::Applied(0)
+    }
+}
+
+impl From<u64> for FailoverTerm {
+    fn from(stored: u64) -> Self {
+        if stored == Self::STORED_UNKNOWN { Self::Unknown } else { Self::Applied(stored) }
+    }
+}
+
+impl From<FailoverTerm> for u64 {
+    fn from(term: FailoverTerm) -> Self {
+        match term {
+            FailoverTerm::Unknown => FailoverTerm::STORED_UNKNOWN,
+            FailoverTerm::Applied(term) => term,
+        }
+    }
 }
 
 impl Idempotence {
@@ -174,15 +207,15 @@ impl Idempotence {
 
     /// Assumes that the producers of an older version's checkpoint follow the failover with this term (I1).
     pub(crate) fn replace_unknown_term(&mut self, term: u64) {
-        if self.failover_term == unknown_term() {
-            self.failover_term = term;
+        if self.failover_term == FailoverTerm::Unknown {
+            self.failover_term = FailoverTerm::Applied(term);
         }
     }
 
     /// Lets each known producer continue once after a gap. Does nothing for a term that was applied before.
     pub(crate) fn observe_failover(&mut self, term: u64) {
-        if term != self.failover_term {
-            self.failover_term = term;
+        if self.failover_term != FailoverTerm::Applied(term) {
+            self.failover_term = FailoverTerm::Applied(term);
             self.allow_gaps();
         }
     }
@@ -332,5 +365,13 @@ mod tests {
             assert!(state.stored.len() <= PRODUCERS_MAX && state.pushed.is_empty());
         }
         assert!(state.latest(0).is_some() && state.latest(1).is_none());
+    }
+
+    #[test]
+    fn a_checkpoint_stores_the_failover_term_as_a_number() {
+        for (term, stored) in [(FailoverTerm::default(), "0"), (FailoverTerm::Unknown, "18446744073709551615")] {
+            assert_eq!(serde_json::to_string(&term).unwrap(), stored);
+            assert_eq!(serde_json::from_str::<FailoverTerm>(stored).unwrap(), term);
+        }
     }
 }

@@ -8,26 +8,26 @@ use crate::log::group_hold;
 use crate::{Topic, TopicEnv};
 use api::group::{CommittedOffset, GroupOp, GroupRequest, Isolation, Member, Partition};
 use api::group_admin::{GroupOffset, HoldMessage, KafkaOp, Migration};
-use api::io::{AdminId, ConnId};
+use api::io::AdminId;
 use api::offsets::OffsetQuery;
+use api::requester::Requester;
 use api::share_group::ShareOp;
 
 impl Topic {
     pub(super) fn handle_kafka_admin(&mut self, id: AdminId, op: KafkaOp, env: &mut TopicEnv<'_>) {
         let DataPath { log, publishing, .. } = &mut self.path;
-        let conn = ConnId::ADMIN;
-        let request_id = id.0;
+        let requester = Requester::Admin(id);
         let (group, op) = match op {
             KafkaOp::Offsets { time_ms } => {
                 let query = time_ms.map_or(OffsetQuery::Bounds, OffsetQuery::Time);
-                return self.handle_call(TopicCall::Offsets(OffsetsCall { conn, request_id, query }), env);
+                return self.handle_call(TopicCall::Offsets(OffsetsCall { requester, query }), env);
             }
             KafkaOp::DeleteBefore { offset } => {
                 let query = OffsetQuery::DeleteBefore(Some(offset));
-                return self.handle_call(TopicCall::Offsets(OffsetsCall { conn, request_id, query }), env);
+                return self.handle_call(TopicCall::Offsets(OffsetsCall { requester, query }), env);
             }
             KafkaOp::ImportBounds { start, end } => {
-                let call = OffsetsCall { conn, request_id, query: OffsetQuery::Bounds };
+                let call = OffsetsCall { requester, query: OffsetQuery::Bounds };
                 return self.offsets.import_bounds(call, &(start..end), &mut publishing.queue, log, env);
             }
             KafkaOp::Locate { offset } => return self.locator.start(id, offset, log, env),
@@ -54,7 +54,7 @@ impl Topic {
             }
         };
         let namespace = log.name().namespace().clone();
-        let request = GroupRequest { request_id, namespace, group, op, isolation: Isolation::None };
-        self.handle_call(TopicCall::Group(Box::new(GroupCall { conn, request, caller: None })), env);
+        let request = GroupRequest { request_id: id.0, namespace, group, op, isolation: Isolation::None };
+        self.handle_call(TopicCall::Group(Box::new(GroupCall { requester, request, caller: None })), env);
     }
 }

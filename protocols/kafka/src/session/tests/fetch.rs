@@ -90,7 +90,15 @@ impl Consumer {
                 let bounds = LogBounds { start: self.log_start, end: 10 };
                 let start_after = Some(Position::EARLIEST);
                 let (producers, epochs) = Default::default();
-                let outcome = Ok(Offsets { bounds, durable_end: 12, producers, start_after, found: None, epochs });
+                let outcome = Ok(Offsets {
+                    bounds,
+                    durable_end: 12,
+                    producers,
+                    start_after,
+                    found: None,
+                    trailing_gap: None,
+                    epochs,
+                });
                 ClientEvent::Offsets(Box::new(OffsetsResponse { request_id: call.request_id, outcome }))
             }
             ClientRequest::Subscribe(call) => {

@@ -87,7 +87,15 @@ impl Broker {
                 let bounds = LogBounds { start: 0, end: BATCHES };
                 let start_after = Some(Position::EARLIEST);
                 let (producers, epochs) = Default::default();
-                let outcome = Ok(Offsets { bounds, durable_end: BATCHES, producers, start_after, found: None, epochs });
+                let outcome = Ok(Offsets {
+                    bounds,
+                    durable_end: BATCHES,
+                    producers,
+                    start_after,
+                    found: None,
+                    trailing_gap: None,
+                    epochs,
+                });
                 ClientEvent::Offsets(Box::new(OffsetsResponse { request_id: call.request_id, outcome }))
             }
             ClientRequest::Subscribe(call) => {

@@ -82,7 +82,15 @@ impl Fixture {
                 let start_after = matches!(call.query, OffsetQuery::Offset(0 | 1)).then_some(Position::EARLIEST);
                 let bounds = LogBounds { start: 0, end: 1 };
                 let (producers, epochs) = Default::default();
-                let outcome = Ok(Offsets { bounds, durable_end: 1, producers, start_after, found: None, epochs });
+                let outcome = Ok(Offsets {
+                    bounds,
+                    durable_end: 1,
+                    producers,
+                    start_after,
+                    found: None,
+                    trailing_gap: None,
+                    epochs,
+                });
                 ClientEvent::Offsets(Box::new(OffsetsResponse { request_id: call.request_id, outcome }))
             }
             ClientRequest::Subscribe(call) => ClientEvent::Success { request_id: call.request_id },

@@ -46,7 +46,15 @@ fn call(session: &mut Session, frame: &[u8]) -> Vec<Effect> {
             }
             Some(Effect::Request(ClientRequest::Offsets(call))) => {
                 let (bounds, producers, epochs) = Default::default();
-                let outcome = Ok(Offsets { bounds, durable_end: 0, producers, start_after: None, found: None, epochs });
+                let outcome = Ok(Offsets {
+                    bounds,
+                    durable_end: 0,
+                    producers,
+                    start_after: None,
+                    found: None,
+                    trailing_gap: None,
+                    epochs,
+                });
                 ClientEvent::Offsets(Box::new(OffsetsResponse { request_id: call.request_id, outcome }))
             }
             _ => return effects,

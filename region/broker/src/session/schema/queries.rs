@@ -13,7 +13,6 @@ use api::io::ConnId;
 use api::request::GetSchemaRequest;
 use api::request::SchemaSelector;
 use base::{Mono, Now, TenantName, TopicName};
-use context::schema::NO_STRUCTURE;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tenancy::Operation;
@@ -100,22 +99,22 @@ impl SchemaQueries {
         conn: ConnId,
         request: &GetSchemaRequest,
         env: &mut SessionEnv<'_>,
-    ) -> Result<(Box<Schema>, u64), BrokerError> {
+    ) -> Result<(Box<Schema>, Option<u64>), BrokerError> {
         let topic = env.authorize_topic(conn, &request.topic, Operation::GetSchema)?;
         if env.router.out.outstanding(conn) > UNREAD_BYTES_MAX {
             return Err((ErrorCode::NotReady, "this connection is not reading its responses".to_owned()));
         }
         let found = match request.version {
             SchemaSelector::Latest => env.router.core.schemas.latest(&topic),
-            SchemaSelector::Version(NO_STRUCTURE) => {
-                return Ok((Box::new(Schema { name: topic.to_string(), ..Schema::default() }), NO_STRUCTURE));
+            SchemaSelector::Unstructured => {
+                return Ok((Box::new(Schema { name: topic.to_string(), ..Schema::default() }), None));
             }
             SchemaSelector::Version(version) => env.router.core.schemas.get(&topic, version),
             SchemaSelector::Malformed => {
                 return Err((ErrorCode::IncompatibleSchema, "Empty schema version".to_owned()));
             }
         };
-        found.map(|stored| (Box::new(stored.schema.clone()), stored.version)).ok_or_else(|| {
+        found.map(|stored| (Box::new(stored.schema.clone()), Some(stored.version))).ok_or_else(|| {
             (ErrorCode::TopicNotFound, format!("Topic not found or no-schema: {topic} has no such schema"))
         })
     }

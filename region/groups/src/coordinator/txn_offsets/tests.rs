@@ -18,11 +18,11 @@ fn commit(generation: i32, offset: i64) -> GroupOp {
 /// Commits the offset for two partitions, on a connection of the same number; `None` while the response waits.
 fn add(fixture: &mut Fixture, txns: &mut TxnOffsets, txn: TxnId, generation: i32, offset: i64) -> Option<Outcome> {
     fixture.requests += 1;
-    let to = Requester { conn: ConnId(offset.cast_unsigned()), request_id: fixture.requests };
+    let to = Requester::Client { conn: ConnId(offset.cast_unsigned()), request_id: fixture.requests };
     let op = commit(generation, offset);
     txns.add(Some(txn), (to, "g".to_owned(), op), &mut fixture.coordinator, &fixture.topics, fixture.now);
     fixture.settle();
-    fixture.responses.remove(&to.request_id)
+    fixture.responses.remove(&fixture.requests)
 }
 
 #[test]
