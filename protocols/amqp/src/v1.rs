@@ -25,6 +25,7 @@ mod session;
 mod setup;
 #[cfg(test)]
 mod tests;
+mod token;
 mod transactions;
 mod window;
 

@@ -4,13 +4,14 @@ use crate::queues::{Notice, VirtualHost};
 use crate::v1::codec::descriptor::{BEGIN, CLOSE, END};
 use crate::v1::codec::encode::Composite;
 use crate::v1::codec::frame::{Frame, KEEP_ALIVE, Layer, write_frame};
-use crate::v1::codec::performative::{Begin, Open, TransactionId};
-use crate::v1::context::{Context, FLUSH_TOKEN, LINK_TOKEN, Peer, SETTLED_TOKEN};
+use crate::v1::codec::performative::{Begin, Open};
+use crate::v1::context::{Context, Peer};
 use crate::v1::error::{Error, Result, condition};
 use crate::v1::limits::{CHANNEL_MAX, IDLE_TIMEOUT};
 use crate::v1::link::locate;
 use crate::v1::memory::Budget;
 use crate::v1::session::Session;
+use crate::v1::token::Recipient;
 use crate::v1::transactions::{COMMIT_LABEL, Transactions};
 use base::Mono;
 use bytes::BytesMut;
@@ -157,22 +158,23 @@ impl Connection {
 
     pub(crate) fn notify(&mut self, notice: Notice, vhost: &mut VirtualHost, env: &mut dyn Env) {
         let Some(channel) = notice.channel() else { return };
-        if matches!(notice, Notice::Reply { token: LINK_TOKEN, .. }) {
+        let recipient = Recipient::of(&notice, channel.label == COMMIT_LABEL);
+        if recipient == Recipient::LinkRequest {
             self.peer.awaited.take_if(|awaited| *awaited == channel);
         }
         let context = &mut Context { peer: &mut self.peer, vhost, env };
-        match (notice, self.sessions.get_mut(&locate(channel).0)) {
-            (Notice::Reply { token, result, .. }, _) if token != LINK_TOKEN && token != FLUSH_TOKEN => {
-                self.transactions.on_stored(TransactionId(token), result.map(drop).map_err(Error::from));
+        match (recipient, notice, self.sessions.get_mut(&locate(channel).0)) {
+            (Recipient::Transaction(id), Notice::Reply { result, .. }, _) => {
+                self.transactions.on_stored(id, result.map(drop).map_err(Error::from));
             }
-            (Notice::Confirm { token, result, .. }, _) if channel.label == COMMIT_LABEL => {
-                self.transactions.on_stored(TransactionId(token), result.map_err(Error::from));
+            (Recipient::Transaction(id), Notice::Confirm { result, .. }, _) => {
+                self.transactions.on_stored(id, result.map_err(Error::from));
             }
-            (Notice::Confirm { token, result, .. }, Some(session)) if token != SETTLED_TOKEN => {
-                session.confirm(channel, token as u32, result.map_err(Error::from), context);
+            (Recipient::Delivery(id), Notice::Confirm { result, .. }, Some(session)) => {
+                session.confirm(channel, id, result.map_err(Error::from), context);
             }
-            (notice, Some(session)) => session.notify(channel, notice, &mut self.transactions, context),
-            (_, None) => (),
+            (_, notice, Some(session)) => session.notify(channel, notice, &mut self.transactions, context),
+            (_, _, None) => (),
         }
     }
 

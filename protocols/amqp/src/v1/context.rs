@@ -7,16 +7,8 @@ use crate::v1::codec::frame::{Layer, write_frame};
 use crate::v1::codec::performative::Disposition;
 use crate::v1::error::{Error, Result, condition};
 use crate::v1::memory::Budget;
+use crate::v1::token::ReplyToken;
 use service::{ClientId, Env};
-
-/// The token of a link's request. A transaction's token is its id.
-pub(crate) const LINK_TOKEN: u64 = 0;
-
-/// The token of a consumer's `FlushAcks`.
-pub(crate) const FLUSH_TOKEN: u64 = u64::MAX;
-
-/// The token of a pre-settled message. That of any other is its delivery id.
-pub(crate) const SETTLED_TOKEN: u64 = u64::MAX;
 
 pub(crate) struct Peer {
     pub(crate) client: ClientId,
@@ -57,7 +49,7 @@ impl Context<'_> {
     /// The connection reads no frames until the reply.
     pub(crate) fn request(&mut self, channel: ChannelId, request: Request) {
         self.peer.awaited = Some(channel);
-        self.vhost.request(channel, LINK_TOKEN, request, self.env);
+        self.vhost.request(channel, ReplyToken::Link.encode(), request, self.env);
     }
 
     /// Refuses a name that ActiveMQ would not take literally, because its link would silently miss messages. A path and the name of

@@ -5,13 +5,14 @@ use crate::v1::codec::descriptor::DETACH;
 use crate::v1::codec::encode::NULL;
 use crate::v1::codec::frame::Frame;
 use crate::v1::codec::performative::Attach;
-use crate::v1::context::{Context, FLUSH_TOKEN, LINK_TOKEN};
+use crate::v1::context::Context;
 use crate::v1::error::{Error, Result, condition};
 use crate::v1::limits::ENDPOINT_BYTES;
 use crate::v1::memory::Reservation;
 use crate::v1::receiver::Receiver;
 use crate::v1::sender::Sender;
 use crate::v1::setup::{self, Progress, Setup};
+use crate::v1::token::ReplyToken;
 use crate::v1::transactions::Transactions;
 use crate::v1::window::Window;
 
@@ -87,11 +88,13 @@ impl Link {
         context: &mut Context<'_>,
     ) -> Result {
         match (notice, &mut self.state) {
-            (Notice::Reply { token: FLUSH_TOKEN, result, .. }, State::Sender(sender)) => {
+            (Notice::Reply { token, result, .. }, State::Sender(sender))
+                if ReplyToken::decode(token) == ReplyToken::Flush =>
+            {
                 result?;
                 sender.on_flushed(window, context);
             }
-            (Notice::Reply { token: FLUSH_TOKEN, .. }, _) => (),
+            (Notice::Reply { token, .. }, _) if ReplyToken::decode(token) == ReplyToken::Flush => (),
             (Notice::Reply { result, .. }, State::Attaching(_)) => {
                 self.set_up(result.map(Some).map_err(Error::from), window, context)?;
             }
@@ -159,7 +162,7 @@ impl Link {
     pub(crate) fn release(&mut self, window: &mut Window, transactions: &mut Transactions, context: &mut Context<'_>) {
         self.stop(window, transactions, context);
         if let Some(queue) = self.setup.temporary.take() {
-            context.vhost.request(self.channel, LINK_TOKEN, deletion(queue, false), context.env);
+            context.vhost.request(self.channel, ReplyToken::Link.encode(), deletion(queue, false), context.env);
         }
         context.peer.awaited.take_if(|awaited| *awaited == self.channel);
         transactions.close_channel(self.channel, context);

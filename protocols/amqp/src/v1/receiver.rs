@@ -7,11 +7,12 @@ use crate::v1::codec::descriptor::{
 };
 use crate::v1::codec::encode::{Composite, Encode, NULL};
 use crate::v1::codec::performative::{Attach, RECEIVER, TransactionId, Transfer};
-use crate::v1::context::{Context, SETTLED_TOKEN};
+use crate::v1::context::Context;
 use crate::v1::error::{Error, Result, condition};
 use crate::v1::limits::{LINK_CREDIT, METADATA_BYTES_MAX};
 use crate::v1::memory::Reservation;
 use crate::v1::message::{self, Sections};
+use crate::v1::token::ConfirmToken;
 use crate::v1::transactions::Transactions;
 use crate::v1::window::{LinkFlow, Window};
 use serde_json::{Value, json};
@@ -209,7 +210,8 @@ impl Receiver {
             }
             return transactions.add_publish(id, address, message).map(|()| Response::Accepted);
         }
-        let token = if incoming.is_settled { SETTLED_TOKEN } else { incoming.id.into() };
+        let waiter = if incoming.is_settled { ConfirmToken::Settled } else { ConfirmToken::Delivery(incoming.id) };
+        let token = waiter.encode();
         if !context.publish(self.channel, &address, message, Some(token))? {
             return Ok(Response::Released);
         }

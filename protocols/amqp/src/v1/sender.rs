@@ -4,10 +4,11 @@ use crate::queues::{ChannelId, ConsumerHandle, Delivery, Request};
 use crate::v1::codec::descriptor::DISPOSITION;
 use crate::v1::codec::encode::Binary;
 use crate::v1::codec::performative::{Attach, Flow, Outcome, SENDER, SETTLE_SECOND, State};
-use crate::v1::context::{Context, FLUSH_TOKEN};
+use crate::v1::context::Context;
 use crate::v1::error::{Error, Result, condition};
 use crate::v1::memory::Reservation;
 use crate::v1::message;
+use crate::v1::token::ReplyToken;
 use crate::v1::window::{LinkFlow, Window};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, VecDeque};
@@ -191,7 +192,7 @@ impl Sender {
     fn flush(&mut self, context: &mut Context<'_>) {
         if self.flushing.is_empty() && !self.unflushed.is_empty() {
             self.flushing = std::mem::take(&mut self.unflushed);
-            context.vhost.request(self.channel, FLUSH_TOKEN, Request::FlushAcks, context.env);
+            context.vhost.request(self.channel, ReplyToken::Flush.encode(), Request::FlushAcks, context.env);
         }
     }
 

@@ -10,6 +10,7 @@ use crate::v1::context::Context;
 use crate::v1::error::{Error, Result, condition};
 use crate::v1::limits::{ENDPOINT_BYTES, TRANSACTION_OPERATIONS_MAX, TRANSACTIONS_MAX};
 use crate::v1::memory::Reservation;
+use crate::v1::token::ReplyToken;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// The label of the channel on which commits publish.
@@ -212,7 +213,7 @@ impl Transactions {
                 context.vhost.settle(channel, tag, outcome, context.env);
             }
             for channel in &transaction.channels {
-                context.vhost.request(*channel, id.0, Request::FlushAcks, context.env);
+                context.vhost.request(*channel, ReplyToken::Transaction(id).encode(), Request::FlushAcks, context.env);
             }
             *awaited = transaction.channels.len();
         }
