@@ -19,7 +19,7 @@ use crate::unpack::{Message, UnpackedEntry, message_count};
 use api::admin_command::{Force, StartAt};
 use api::client::Durability;
 use api::event::{ClientEvent, ErrorCode, OwnedDelivery};
-use api::request::{AckRequest, AckedId, AckedIds, ClientRequest, RedeliverRequest, SubscribeRequest};
+use api::request::{AckRequest, AckedId, AckedIds, ClientRequest, RedeliverRequest, Redelivery, SubscribeRequest};
 use base::{Effects, Position, TopicName, seeded};
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
@@ -466,5 +466,6 @@ fn acknowledge(consumer_id: u64, ids: Vec<AckedId>, fx: &mut Effects<HandlerActi
 
 /// Requests redelivery of entries.
 pub(crate) fn redeliver(consumer_id: u64, positions: Vec<Position>, fx: &mut Effects<HandlerAction>) {
-    fx.push(HandlerAction::Request(ClientRequest::Redeliver(RedeliverRequest { consumer_id, positions, epoch: None })));
+    let entries = Redelivery::Only(positions);
+    fx.push(HandlerAction::Request(ClientRequest::Redeliver(RedeliverRequest { consumer_id, entries, epoch: None })));
 }

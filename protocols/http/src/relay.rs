@@ -93,8 +93,8 @@ impl Relay {
                     .into(),
                 );
             }
-            ClientRequest::Redeliver(RedeliverRequest { consumer_id, positions, epoch }) => {
-                let message_ids = positions.into_iter().map(message_id).collect();
+            ClientRequest::Redeliver(RedeliverRequest { consumer_id, entries, epoch }) => {
+                let message_ids = entries.into_list().into_iter().map(message_id).collect();
                 emit(CommandRedeliverUnacknowledgedMessages { consumer_id, message_ids, consumer_epoch: epoch }.into());
             }
             ClientRequest::CloseProducer { request_id, producer_id } => {

@@ -9,7 +9,7 @@ use api::event::{ClientEvent, ErrorCode};
 use api::publish::{MessagePublish, Numbering, PublishKind, SequenceIds};
 use api::request::{
     AccessMode, AckRequest, AckedId, AckedIds, ClientRequest, CreateProducer, Credentials, OrderedNackRequest,
-    PublishRequest, RedeliverRequest, SeekRequest, SubscribeRequest,
+    PublishRequest, RedeliverRequest, Redelivery, SeekRequest, SubscribeRequest,
 };
 use api::request::{ConnectRequest, GetSchemaRequest, ListNamespaceRequest, SchemaSelector, WatchTopicsRequest};
 use base::Domain;
@@ -194,7 +194,7 @@ fn acked_id(id: MessageIdData) -> AckedId {
 pub fn redeliver(command: &CommandRedeliverUnacknowledgedMessages) -> RedeliverRequest {
     RedeliverRequest {
         consumer_id: command.consumer_id,
-        positions: command.message_ids.iter().map(commands::position).collect(),
+        entries: Redelivery::from_list(command.message_ids.iter().map(commands::position).collect()),
         epoch: command.consumer_epoch,
     }
 }

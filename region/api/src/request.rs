@@ -328,9 +328,33 @@ pub struct AckSubscriptionRequest {
 #[derive(Clone, Debug)]
 pub struct RedeliverRequest {
     pub consumer_id: u64,
-    /// Empty: all of its unacknowledged entries.
-    pub positions: Vec<Position>,
+    pub entries: Redelivery,
     pub epoch: Option<u64>,
+}
+
+/// Which of a consumer's unacknowledged entries are redelivered.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Redelivery {
+    All,
+    /// At least one.
+    Only(Vec<Position>),
+}
+
+/// Pulsar's command and the frame between nodes both have a list, which is empty for all entries.
+impl Redelivery {
+    pub fn from_list(positions: Vec<Position>) -> Self {
+        if positions.is_empty() { Self::All } else { Self::Only(positions) }
+    }
+
+    pub fn into_list(self) -> Vec<Position> {
+        match self {
+            Self::All => Vec::new(),
+            Self::Only(positions) => {
+                debug_assert!(!positions.is_empty(), "an empty list would redeliver all entries");
+                positions
+            }
+        }
+    }
 }
 
 /// A Key_Shared consumer failed to process some entries and will request their redelivery later. No later message with their keys

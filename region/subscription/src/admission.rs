@@ -4,7 +4,7 @@ use super::Subscription;
 use crate::env::Env;
 use api::client::{ConsumerKey, ConsumerSpec, KeySharedMode};
 use api::event::ErrorCode;
-use api::request::RedeliverRequest;
+use api::request::{RedeliverRequest, Redelivery};
 use std::collections::BTreeSet;
 
 impl Subscription {
@@ -27,7 +27,7 @@ impl Subscription {
         consumer.spec.epoch = epoch;
         self.handle_redeliver(
             key,
-            RedeliverRequest { consumer_id: key.consumer_id, positions: Vec::new(), epoch },
+            RedeliverRequest { consumer_id: key.consumer_id, entries: Redelivery::All, epoch },
             env,
         );
     }

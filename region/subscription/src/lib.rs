@@ -320,16 +320,15 @@ impl Subscription {
         Ok(())
     }
 
-    /// Redelivers the given entries. Without ids, and always for Exclusive and Failover, redelivers all unacknowledged ones.
+    /// Exclusive and Failover subscriptions always redeliver all unacknowledged entries.
     pub fn handle_redeliver(&mut self, key: ConsumerKey, request: RedeliverRequest, env: &mut Env<'_>) {
         if !self.consumers.contains(key) {
             return;
         }
-        let named = (!request.positions.is_empty()).then_some(request.positions);
         match self.split() {
             (Dispatcher::Idle, _) => {}
             (Dispatcher::Single(single), mut cx) => single.redeliver(key, request.epoch, &mut cx, env),
-            (Dispatcher::Shared(shared), mut cx) => shared.redeliver(key, named, &mut cx, env),
+            (Dispatcher::Shared(shared), mut cx) => shared.redeliver(key, request.entries, &mut cx, env),
         }
         self.acknowledge_dropped(env);
     }

@@ -10,6 +10,7 @@ use super::shared::Shared;
 use crate::env::Env;
 use api::client::ConsumerKey;
 use api::request::OrderedNackRequest;
+use api::request::Redelivery;
 use base::Position;
 use std::collections::BTreeSet;
 
@@ -18,11 +19,15 @@ impl Shared {
     pub(super) fn redeliver(
         &mut self,
         key: ConsumerKey,
-        positions: Option<Vec<Position>>,
+        entries: Redelivery,
         cx: &mut DispatchCtx<'_>,
         env: &mut Env<'_>,
     ) {
-        for position in positions.unwrap_or_else(|| self.pending.entries_of(key)) {
+        let positions = match entries {
+            Redelivery::All => self.pending.entries_of(key),
+            Redelivery::Only(positions) => positions,
+        };
+        for position in positions {
             if cx.is_acked(env, position) || self.pending.holder(position) != Some(key) {
                 continue; // An acknowledgement is in flight, or another consumer holds the entry.
             }

@@ -10,7 +10,7 @@ use api::admin_command::{Force, StartAt};
 use api::client::{ConsumerKey, ProducerKey};
 use api::event::{ClientEvent, ErrorCode};
 use api::io::ConnId;
-use api::request::{AckRequest, PublishRequest, RedeliverRequest};
+use api::request::{AckRequest, PublishRequest, RedeliverRequest, Redelivery};
 use base::{Now, RequestId, SubscriptionName, TopicName};
 use context::limits::{Charge, Throttle};
 use managed::AckSet;
@@ -260,7 +260,9 @@ impl AnyTopic<'_> {
         env: &mut TopicEnv<'_>,
     ) {
         if let Self::Persistent(topic) = self {
-            request.positions = topic.path.log.local_positions(&request.positions);
+            if let Redelivery::Only(positions) = &mut request.entries {
+                *positions = topic.path.log.local_positions(positions);
+            }
             topic.path.with_named(name, env, |sub, env| sub.handle_redeliver(key, request, env));
         }
     }

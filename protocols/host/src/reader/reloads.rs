@@ -7,7 +7,7 @@ use super::held::Held;
 use super::unpack::Chunks;
 use crate::context::Context;
 use crate::handle::Handle;
-use api::request::{ClientRequest, RedeliverRequest};
+use api::request::{ClientRequest, RedeliverRequest, Redelivery};
 use base::{Mono, Position};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -76,8 +76,8 @@ impl Reloads {
             cx.request(handle.session, ClientRequest::GetLastMessageId { request_id, consumer_id });
         }
         if !self.unsent.is_empty() {
-            let request =
-                RedeliverRequest { consumer_id: handle.id, positions: std::mem::take(&mut self.unsent), epoch: None };
+            let entries = Redelivery::Only(std::mem::take(&mut self.unsent));
+            let request = RedeliverRequest { consumer_id: handle.id, entries, epoch: None };
             cx.request(handle.session, ClientRequest::Redeliver(request));
             self.is_overtaken = false;
         }

@@ -149,7 +149,7 @@ fn nacked_and_timed_out_messages_are_redelivered() {
     client.send(&json!({ "type": "negativeAcknowledge", "messageId": id(1) }).to_string());
     client.requests.clear();
     let back = |client: &mut Client| match client.requests.pop() {
-        Some(ClientRequest::Redeliver(request)) => request.positions,
+        Some(ClientRequest::Redeliver(request)) => request.entries.into_list(),
         _ => Vec::new(),
     };
     client.advance(Duration::from_secs(5));

@@ -73,7 +73,7 @@ fn a_message_whose_copy_is_not_stored_comes_again_later() {
     assert!(client.requests.is_empty());
     client.advance(Duration::from_secs(5));
     assert!(
-        matches!(&client.requests[..], [ClientRequest::Redeliver(request)] if request.positions == [at(1)]),
+        matches!(&client.requests[..], [ClientRequest::Redeliver(request)] if request.entries == api::request::Redelivery::Only(vec![at(1)])),
         "{:?}",
         client.requests
     );
@@ -87,7 +87,9 @@ fn a_message_whose_copy_is_not_stored_comes_again_later() {
 fn dead_letters_wait_for_a_topic_that_moves() {
     let (mut client, _) = with_dead_letter();
     client.handle_event(ClientEvent::ProducerClosed { producer_id: 1 });
-    assert!(matches!(&client.requests.remove(0), ClientRequest::Redeliver(request) if request.positions == [at(1)]));
+    assert!(
+        matches!(&client.requests.remove(0), ClientRequest::Redeliver(request) if request.entries == api::request::Redelivery::Only(vec![at(1)]))
+    );
     client.handle_event(redelivered(1, 3));
     assert!(client.text().is_none() && client.requests.is_empty());
     client.advance(Duration::from_secs(1));

@@ -16,7 +16,7 @@ use api::client::{Durability, SubType};
 use api::offsets::{BY_OFFSET, OffsetQuery, StoredDelivery};
 use api::request::{
     AckRequest, AckSubscriptionRequest, AckedId, AckedIds, ClientRequest, OrderedNackRequest, RedeliverRequest,
-    SubscribeRequest,
+    Redelivery, SubscribeRequest,
 };
 use api::share_group::SHARE_CONSUMER;
 use base::{Mono, Position, earliest};
@@ -209,7 +209,8 @@ impl Consumer {
     /// Returns what is unacknowledged of these entries, with a higher delivery count.
     pub(super) fn redeliver(&self, positions: Vec<Position>, out: &mut Output) {
         if !positions.is_empty() {
-            out.request(ClientRequest::Redeliver(RedeliverRequest { consumer_id: self.id, positions, epoch: None }));
+            let entries = Redelivery::Only(positions);
+            out.request(ClientRequest::Redeliver(RedeliverRequest { consumer_id: self.id, entries, epoch: None }));
         }
     }
 

@@ -17,7 +17,7 @@ use api::offsets::{LogBounds, OffsetQuery, Offsets, OffsetsRequest, OffsetsRespo
 use api::remote::{AuthenticatedClient, RemoteId};
 use api::request::{
     AccessMode, AckRequest, AckSubscriptionRequest, AckedId, AckedIds, ClientRequest, CreateProducer,
-    ListTopicsRequest, OrderedNackRequest, RedeliverRequest, SeekRequest, SubscribeRequest,
+    ListTopicsRequest, OrderedNackRequest, RedeliverRequest, Redelivery, SeekRequest, SubscribeRequest,
 };
 use auth::{AuthMethod, FunctionIdentity, FunctionScope, InternalIdentity, Principal, UserName};
 use base::{Domain, EntryData, EntryId, LedgerId, NamespaceName, NodeId, Position, RegionId, RegionName, TopicName};
@@ -207,7 +207,7 @@ records! {
     }
     AckRequest { consumer_id, request_id, acked; txn }
     AckSubscriptionRequest { request_id, topic, subscription, ids }
-    RedeliverRequest { consumer_id, positions, epoch }
+    RedeliverRequest { consumer_id, entries, epoch }
     OrderedNackRequest { consumer_id, failed, returned }
     SeekRequest { request_id, consumer_id, to, ack_set }
     OffsetsRequest { request_id, topic, query, create }
@@ -235,6 +235,7 @@ type PeerOffsets = ((LogBounds, Option<Position>), Option<(u64, LeaderEpochs)>);
 
 converted! {
     EntryFormat as u8: |format| format.number(), |number| Some(EntryFormat::from_number(number));
+    Redelivery as Vec<Position>: |entries| entries.clone().into_list(), |positions| Some(Redelivery::from_list(positions));
     ConnId as u64: |conn| conn.0, |number| Some(ConnId(number));
     NodeId as u64: |node| node.0, |number| Some(NodeId(number));
     // No remote client reads more than the backlog.

@@ -144,7 +144,7 @@ fn an_unfetched_entry_returns_uncounted_and_an_expired_lock_counted() {
         matches!(at_deadline(), Some(Effect::Request(ClientRequest::OrderedNack(one))) if one.returned[0].entry.0 == 1)
     );
     assert!(
-        matches!(at_deadline(), Some(Effect::Request(ClientRequest::Redeliver(one))) if one.positions[0].entry.0 == 0)
+        matches!(at_deadline(), Some(Effect::Request(ClientRequest::Redeliver(one))) if one.entries.clone().into_list()[0].entry.0 == 0)
     );
 }
 
@@ -160,7 +160,8 @@ fn only_locked_entries_are_counted_when_the_connection_ends() {
         panic!("{effects:?}")
     };
     let [first, second] = [0, 1].map(|entry| Position::new(LedgerId(1), entry));
-    assert_eq!((&locked.positions[..], &unread.returned[..]), (&[first][..], &[second][..]));
+    assert_eq!(locked.entries, api::request::Redelivery::Only(vec![first]));
+    assert_eq!(unread.returned, [second]);
 }
 
 #[test]

@@ -6,7 +6,7 @@ use crate::relay::message::{ToOrigin, ToOwner, decode, encode};
 use api::admin_command::StartAt;
 use api::client::{Durability, KeyOrder, KeySharedMode, KeySharedSpec, SubType};
 use api::event::{ClientEvent, ErrorCode};
-use api::request::{ClientRequest, RedeliverRequest, SubscribeRequest};
+use api::request::{ClientRequest, RedeliverRequest, Redelivery, SubscribeRequest};
 use base::{LedgerId, Position};
 use std::fmt::Debug;
 use wire::pulsar::{KeyValue, Schema};
@@ -60,7 +60,7 @@ fn messages_round_trip_and_truncated_ones_are_rejected() {
 fn a_record_of_another_version_may_have_more_or_fewer_optional_fields() {
     let record = |rest: &[u8]| [&[0, 0, 0, 12 + rest.len() as u8, 0, 0, 0, 0, 0, 0, 0, 7, 0, 0, 0, 0], rest].concat();
     let mut current = Vec::new();
-    RedeliverRequest { consumer_id: 7, positions: Vec::new(), epoch: None }.encode(&mut current).unwrap();
+    RedeliverRequest { consumer_id: 7, entries: Redelivery::All, epoch: None }.encode(&mut current).unwrap();
     assert_eq!(current, record(&[0]), "the peer form is fixed");
     for bytes in [record(&[]), record(&[0, 1, 2, 3])] {
         let request = RedeliverRequest::decode(&mut &bytes[..]).unwrap();
