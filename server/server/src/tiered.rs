@@ -23,7 +23,7 @@ use meta_api::{MetaRequest, MetaResponse};
 use node::Input;
 use object::Driver;
 use offload::{
-    Destination, Location, OwnerStamp, StoreError, StoreErrorKind, StoreRequest, StoreResponse, StoreResult,
+    Destination, Location, OwnerStamp, StampValue, StoreError, StoreErrorKind, StoreRequest, StoreResponse, StoreResult,
 };
 use serde::{Deserialize, Serialize};
 use std::path::Path;
@@ -264,7 +264,7 @@ impl NodeStore {
         let MetaResponse::Value(Some(stored)) = meta.request(request).await else { return None };
         let stamp: OwnerStamp = serde_json::from_slice(&stored.value).ok()?;
         let found = Box::pin(self.executor.execute(StoreRequest::ReadStamp(stamp.clone()))).await;
-        (found == Ok(StoreResponse::Stamp(Some(OwnerStamp::CONFLICT)))).then(|| stamp.describe_conflict())
+        (found == Ok(StoreResponse::Stamp(Some(StampValue::Conflict)))).then(|| stamp.describe_conflict())
     }
 
     fn log(&self, error: &StoreError) {

@@ -16,7 +16,7 @@ mod request;
 pub use marker::DirectoryMarker;
 pub use memory::MemoryStore;
 pub use record::{
-    Destination, Extent, LedgerDescription, Location, OwnerStamp, PendingUpload, TopicDescription, Upload,
+    Destination, Extent, LedgerDescription, Location, OwnerStamp, PendingUpload, StampValue, TopicDescription, Upload,
 };
 pub use request::{
     Job, JournalRequest, OffloadRequest, OffloadResponse, OffloadResult, ReadRequest, SearchRequest, StoreError,

@@ -3,8 +3,8 @@
 use crate::format::{self, Block, FormatError};
 use crate::journal::{Merger, Run, join_reads};
 use crate::{
-    JournalRequest, Location, OwnerStamp, ReadRequest, SearchRequest, StoreError, StoreRequest, StoreResponse,
-    StoreResult,
+    JournalRequest, Location, OwnerStamp, ReadRequest, SearchRequest, StampValue, StoreError, StoreRequest,
+    StoreResponse, StoreResult,
 };
 use base::EntryData;
 use bytes::Bytes;
@@ -17,7 +17,7 @@ pub struct MemoryStore {
     /// By bucket and key.
     pub objects: BTreeMap<(String, String), Bytes>,
     /// The values of owner stamps, by bucket and key.
-    pub stamps: BTreeMap<(String, String), u64>,
+    pub stamps: BTreeMap<(String, String), StampValue>,
     /// Whether every request fails.
     pub is_down: bool,
     /// Parts written so far.

@@ -96,12 +96,46 @@ pub struct OwnerStamp {
     pub directory: String,
     /// Distinguishes unrelated regions that have the same name.
     pub id: u64,
-    pub value: u64,
+    pub value: StampValue,
+}
+
+/// Stored as a number. A conflict is above every count, so each copy of the metadata finds itself behind it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(from = "u64", into = "u64")]
+pub enum StampValue {
+    Count(u64),
+    /// Two copies of the metadata have used the object.
+    Conflict,
+}
+
+impl StampValue {
+    const STORED_CONFLICT: u64 = u64::MAX;
+
+    /// A higher value, and no lower than `floor`.
+    pub fn raised(self, floor: u64) -> Self {
+        match self {
+            Self::Count(count) => Self::from(floor.max(count.saturating_add(1))),
+            Self::Conflict => Self::Conflict,
+        }
+    }
+}
+
+impl From<u64> for StampValue {
+    fn from(stored: u64) -> Self {
+        if stored == Self::STORED_CONFLICT { Self::Conflict } else { Self::Count(stored) }
+    }
+}
+
+impl From<StampValue> for u64 {
+    fn from(value: StampValue) -> Self {
+        match value {
+            StampValue::Count(count) => count,
+            StampValue::Conflict => StampValue::STORED_CONFLICT,
+        }
+    }
 }
 
 impl OwnerStamp {
-    /// The object's value after two copies of the metadata have used it.
-    pub const CONFLICT: u64 = u64::MAX;
     /// More than the size of the object.
     pub const BYTES_MAX: u64 = 32;
 
@@ -119,8 +153,8 @@ impl OwnerStamp {
     }
 
     /// The value in an object. A damaged one proves no ownership.
-    pub fn decode_value(object: &[u8]) -> u64 {
-        serde_json::from_slice(object).unwrap_or(Self::CONFLICT)
+    pub fn decode_value(object: &[u8]) -> StampValue {
+        serde_json::from_slice(object).unwrap_or(StampValue::Conflict)
     }
 }
 
@@ -235,5 +269,14 @@ mod tests {
         let namespace = NamespaceName::parse("acme/orders").unwrap();
         assert_eq!(Destination::new("b", "/cold//data/", "east", &namespace).directory, "cold/data/east/acme/orders/");
         assert_eq!(Destination::new("b", "", "east", &namespace).directory, "east/acme/orders/");
+    }
+
+    #[test]
+    fn a_stamp_value_is_stored_as_a_number() {
+        for (value, stored) in [(StampValue::Count(7), "7"), (StampValue::Conflict, "18446744073709551615")] {
+            assert_eq!(serde_json::to_string(&value).unwrap(), stored);
+            assert_eq!(OwnerStamp::decode_value(stored.as_bytes()), value);
+        }
+        assert_eq!(OwnerStamp::decode_value(b"damaged"), StampValue::Conflict);
     }
 }

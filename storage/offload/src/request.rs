@@ -2,7 +2,7 @@
 
 use crate::format::Section;
 use crate::journal::{Flush, Merge, Run, RunRecord, Written};
-use crate::{Destination, Extent, LedgerDescription, Location, OwnerStamp, Upload};
+use crate::{Destination, Extent, LedgerDescription, Location, OwnerStamp, StampValue, Upload};
 use base::{EntryData, LedgerId};
 use std::sync::Arc;
 
@@ -131,7 +131,7 @@ pub enum StoreResponse {
     /// The entry that a search has found.
     Found(u64),
     /// `None` if the object does not exist.
-    Stamp(Option<u64>),
+    Stamp(Option<StampValue>),
     Run(Arc<Run>),
     RunWritten(Written),
     Done,

@@ -85,7 +85,7 @@ pub(crate) fn leftover(
     journals: &JournalChecker,
     ignores_intents: bool,
 ) -> Option<String> {
-    if store.stamps.values().any(|value| *value == offload::OwnerStamp::CONFLICT) {
+    if store.stamps.values().any(|value| *value == offload::StampValue::Conflict) {
         return Some("O3: deletion is suspended, although the region has no copy".to_owned());
     }
     let mut needed = journals.needed_records(meta);

@@ -14,7 +14,7 @@ use crate::node_identity::random_cookie;
 use base::NodeId;
 use meta::MetaHandle;
 use meta_api::{MetaRequest, MetaResponse};
-use offload::{Destination, OwnerStamp, StoreError, StoreRequest, StoreResponse};
+use offload::{Destination, OwnerStamp, StampValue, StoreError, StoreRequest, StoreResponse};
 use records::{Decision, Flag, Identity};
 use std::os::unix::fs::MetadataExt;
 use std::time::{Duration, UNIX_EPOCH};
@@ -150,7 +150,7 @@ impl Copies {
             self.commit(flag.clear()).await;
         } else if !self.has_peers || since.elapsed() >= PEER_TIMEOUT {
             let Destination { bucket, directory } = self.destination.clone();
-            let object = OwnerStamp { bucket, directory, id: flag.id, value: OwnerStamp::CONFLICT };
+            let object = OwnerStamp { bucket, directory, id: flag.id, value: StampValue::Conflict };
             Box::pin(store.execute_admitted(StoreRequest::WriteStamp(object.clone()))).await?;
             self.commit(flag.record_object(&object)).await;
         } else {

@@ -2,13 +2,13 @@
 //!
 //! Each round reads the [`OwnerStamp`] from the metadata and from the store, and then raises it in that order. So the store is never
 //! ahead of the metadata, whatever crashes or arrives late, unless other metadata has raised it. The region that finds it ahead
-//! cannot know which of the two is the original. It writes [`OwnerStamp::CONFLICT`], which suspends both until an operator deletes
+//! cannot know which of the two is the original. It writes [`StampValue::Conflict`], which suspends both until an operator deletes
 //! the object.
 
 use super::requests::{Requester, Requests, Txn};
 use base::Mono;
 use meta_api::{Compare, MetaRequest, MetaResponse};
-use offload::{Destination, OwnerStamp, StoreRequest, StoreResponse, StoreResult, keys};
+use offload::{Destination, OwnerStamp, StampValue, StoreRequest, StoreResponse, StoreResult, keys};
 use std::time::Duration;
 
 /// A copy that is younger than this can delete objects until the round after the original's next one.
@@ -75,7 +75,7 @@ impl Ownership {
                 self.is_confirmed = true;
                 let Destination { bucket, directory } = configured;
                 let now_ms = requests.now.wall_ms;
-                let stamp = OwnerStamp { bucket, directory, id: now_ms, value: now_ms };
+                let stamp = OwnerStamp { bucket, directory, id: now_ms, value: StampValue::Count(now_ms) };
                 // No copy can be behind the first value, so it needs no object.
                 Some(write_record(Compare::Absent { key: keys::OWNER.to_owned() }, &stamp, Vec::new(), requests))
             }
@@ -87,7 +87,7 @@ impl Ownership {
             }
             (Some(Step::CheckRecord { stamp, is_marked }), MetaResponse::Committed { .. }) => {
                 requests.alarm(stamp.describe_conflict());
-                let mark = (!is_marked).then_some(OwnerStamp { value: OwnerStamp::CONFLICT, ..stamp });
+                let mark = (!is_marked).then_some(OwnerStamp { value: StampValue::Conflict, ..stamp });
                 write_object(Vec::from_iter(mark), requests)
             }
             (Some(Step::WriteRecord(objects)), MetaResponse::Committed { .. }) => write_object(objects, requests),
@@ -136,11 +136,11 @@ impl Ownership {
         {
             self.is_confirmed = false;
             requests.commit(Requester::Ownership, Txn { compare: vec![unchanged], writes: Vec::new() });
-            return Some(Step::CheckRecord { stamp, is_marked: stored == OwnerStamp::CONFLICT });
+            return Some(Step::CheckRecord { stamp, is_marked: stored == StampValue::Conflict });
         }
         self.is_confirmed = true;
         // It follows the clock, so that a copy does not get ahead by doing more rounds.
-        let value = now.wall_ms.max(stamp.value.saturating_add(1));
+        let value = stamp.value.raised(now.wall_ms);
         let raised = OwnerStamp { bucket: configured.bucket, directory: configured.directory, id: stamp.id, value };
         // Older copies read the former object.
         let former = has_moved.then_some(OwnerStamp { value, ..stamp });
