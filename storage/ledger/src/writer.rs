@@ -180,14 +180,20 @@ impl LedgerWriter {
         fx: &mut WriterEffects,
     ) -> Result<EntryId, AddError> {
         self.check_add(data.len())?;
-        let expected = self.last_added().next();
-        let slots = self.metadata.replication.write_set(expected).without(self.masked());
-        self.send_adds(now, expected, &data, slots, cached && self.may_cache(), fx);
-        let entry = self.pending.push(ctx, data, now.mono + self.options.add_timeout);
-        self.pending.set_cached(cached && entry > EntryId(0)); // `caching` I1
-        assert!(entry == expected, "LedgerWriter I2: {entry} follows {expected}");
+
+        // A bookie that is being replaced gets nothing (I7); its successor gets the entry when the change has won.
+        let entry = self.last_added().next();
+        let slots = self.metadata.replication.write_set(entry).without(self.masked());
+        let delays_fsync = cached && self.may_cache();
+        self.send_adds(now, entry, &data, slots, delays_fsync, fx);
+
+        let assigned = self.pending.push(ctx, data, now.mono + self.options.add_timeout);
+        assert!(assigned == entry, "LedgerWriter I2: {assigned} follows {entry}");
         let within = self.pending.len() <= self.options.pending_adds_max || self.pending.len() == 1;
         assert!(within, "LedgerWriter I6: {} pending adds", self.pending.len());
+        self.pending.set_cached(cached && entry > EntryId(0)); // `caching` I1
+
+        // An idle ledger waits for an unavailable bookie to return. An add ends that wait.
         if self.replace_at.is_some() {
             self.start_change(now, fx);
         }
@@ -258,7 +264,8 @@ impl LedgerWriter {
     /// Confirms entries only with so many acks, if that is above the ack quorum. A recovery still needs only the ack quorum, so the
     /// ledger stays readable while it cannot be written.
     pub fn require_acks(&mut self, now: Now, acks: u32, fx: &mut WriterEffects) {
-        if self.pending.require_acks(acks) {
+        let needs_fewer = self.pending.require_acks(acks);
+        if needs_fewer {
             self.advance_lac(now, fx);
         }
     }
@@ -309,11 +316,15 @@ impl LedgerWriter {
         if let Some(change) = &mut self.change {
             change.on_deadline(&mut self.ids, now, fx);
         }
+        // Slow bookies become suspects first, so that the change replaces them and the resend leaves them out.
         let overdue = self.pending.overdue_slots(now.mono);
         self.slots.suspect(overdue.without(self.masked()));
         self.slots.check_timeouts(now.mono);
-        self.replace_at = self.replace_at.filter(|at| now.mono < *at);
+        if self.replace_at.is_some_and(|at| at <= now.mono) {
+            self.replace_at = None;
+        }
         self.start_change(now, fx);
+
         let count = self.pending.postpone_overdue(now.mono, now.mono + self.options.add_timeout);
         self.resend(now, count, SlotSet::first(self.metadata.replication.ensemble()), fx);
         self.close_when_drained(now, fx);
@@ -448,7 +459,10 @@ impl LedgerWriter {
     fn become_fenced(&mut self, fx: &mut WriterEffects) {
         self.phase = Phase::Fenced;
         self.change = None;
-        let unknown = self.pending.abandon().split_off(std::mem::take(&mut self.caching.unsynced) as usize);
+        // The oldest pending entries may be cached ones, which were reported as confirmed and get no second event.
+        let mut abandoned = self.pending.abandon();
+        let unknown = abandoned.split_off(self.caching.unsynced as usize);
+        self.caching.unsynced = 0;
         assert!(self.pending.is_empty(), "LedgerWriter I4: nothing is pending after a fence");
         fx.push(LedgerEffect::Event(WriterEvent::Fenced { unknown }));
     }
@@ -456,13 +470,14 @@ impl LedgerWriter {
     /// Sends the first `count` pending entries again to those of `slots` that have not acknowledged them.
     fn resend(&mut self, now: Now, count: usize, slots: SlotSet, fx: &mut WriterEffects) {
         let slots = slots.without(self.masked());
-        let missing = self
-            .pending
-            .iter()
-            .take(count)
-            .map(|(entry, add, missing)| (entry, add.data.clone(), missing.intersection(slots)));
-        let missing: Vec<_> = missing.filter(|(_, _, slots)| !slots.is_empty()).collect();
-        for (entry, data, slots) in missing {
+        let mut resends = Vec::new();
+        for (entry, add, missing) in self.pending.iter().take(count) {
+            let targets = missing.intersection(slots);
+            if !targets.is_empty() {
+                resends.push((entry, add.data.clone(), targets));
+            }
+        }
+        for (entry, data, slots) in resends {
             self.send_adds(now, entry, &data, slots, false, fx);
         }
     }

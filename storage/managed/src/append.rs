@@ -89,6 +89,7 @@ impl Appender {
         let bytes = self.bytes + data.len() as u64;
         let pending_max = cx.options.pending_adds_max;
         let bytes_max = cx.options.pending_bytes_max;
+        // I2. An add to an empty queue is accepted whatever its size, because waiting would not help it.
         if pending > 0 && (pending >= pending_max || bytes > bytes_max) {
             return Err(AddRejected::Busy { pending, bytes: self.bytes, pending_max, bytes_max });
         }
@@ -109,73 +110,89 @@ impl Appender {
         if let Some(current) = self.current_mut() {
             current.writer.require_acks(now, cx.options.acks_min, &mut inner);
         }
-        while let Tail::Open(current) = &mut self.tail {
-            // A new key or class causes a rollover only on the next add; otherwise a rotation would roll all idle logs at once.
-            if current.is_full(now, cx, store) || (!self.queued.is_empty() && !current.has_key_and_class(cx)) {
-                self.begin_close(now, &mut inner);
-                break;
-            }
-            let Some(add) = self.queued.pop_front() else { break };
-            let next = EntryId(current.entries.cast_signed());
-            let stored =
-                current.cipher.as_ref().map_or_else(|| add.data.clone(), |cipher| cipher.encrypt(next, &add.data));
-            match current.writer.add(now, add.ctx, stored, add.cached && cx.options.journal.is_none(), &mut inner) {
-                Ok(entry) => {
-                    assert!(entry == next, "Appender I1: entry {entry} is the next, {next}");
-                    current.entries += 1;
-                    current.bytes += add.data.len() as u64;
-                    self.sent.push_back(add);
-                }
-                Err(_) => {
-                    // Only a fenced writer rejects adds; its `Fenced` event stops this log.
-                    self.queued.push_front(add);
-                    break;
-                }
-            }
-        }
+        self.send_queued(now, cx, store, &mut inner);
+
+        // A ledger is created only for a waiting add, so an idle log has none. Its id is allocated while the previous one closes.
         if !self.queued.is_empty() && !matches!(self.tail, Tail::Open(_)) {
             self.begin_ledger(now, cx, store, fx);
         }
         relay_all(&mut inner, fx)
     }
 
+    /// Gives the queued adds to the writer of the open ledger, until none is left or the ledger must close.
+    fn send_queued(&mut self, now: Now, cx: &Context, store: &RecordStore, inner: &mut WriterEffects) {
+        while let Tail::Open(current) = &mut self.tail {
+            // A new key or class causes a rollover only on the next add; otherwise a rotation would roll all idle logs at once.
+            let is_outdated = !self.queued.is_empty() && !current.has_key_and_class(cx);
+            if is_outdated || current.is_full(now, cx, store) {
+                self.begin_close(now, inner);
+                return;
+            }
+            let Some(add) = self.queued.pop_front() else { return };
+
+            // The cipher needs the entry id before the writer assigns it. `add` keeps the plaintext, for the tail cache.
+            let next = EntryId(current.entries.cast_signed());
+            let stored = match &current.cipher {
+                Some(cipher) => cipher.encrypt(next, &add.data),
+                None => add.data.clone(),
+            };
+            // A journal has no page cache: it responds only when the entry is in the object store.
+            let cached = add.cached && cx.options.journal.is_none();
+            let Ok(entry) = current.writer.add(now, add.ctx, stored, cached, inner) else {
+                // Only a fenced writer rejects adds; its `Fenced` event stops this log.
+                self.queued.push_front(add);
+                return;
+            };
+            assert!(entry == next, "Appender I1: entry {entry} is the next, {next}");
+            current.entries += 1;
+            current.bytes += add.data.len() as u64;
+            self.sent.push_back(add);
+        }
+    }
+
     /// Allocates an id, then registers the next ledger once the previous one is closed.
     fn begin_ledger(&mut self, now: Now, cx: &mut Context, store: &mut RecordStore, fx: &mut Fx) {
-        match self.next_id {
-            NextLedgerId::None => {
-                let id = cx.request_id();
-                self.next_id = NextLedgerId::Requested(id);
-                fx.push(ManagedEffect::NeedLedgerId { id });
-            }
-            NextLedgerId::Requested(_) => (),
-            NextLedgerId::Allocated(ledger) => {
-                if let Tail::None = self.tail {
-                    // Without a key (I4) or enough bookies the adds wait; every later input retries.
-                    let cipher = cx.new_cipher(ledger);
-                    if cx.keys.is_some() && cipher.is_none() {
-                        return;
-                    }
-                    let Some(metadata) = cx.new_data_ledger(now) else { return };
-                    let first = self.queued.front().and_then(|add| StoredHead::decode(&add.data.head).ok());
-                    store.change(Change::StartLedger {
-                        ledger,
-                        metadata,
-                        key: cipher.as_ref().map(LedgerCipher::params),
-                        start: first.map(LedgerStart::of),
-                    });
-                    self.tail = Tail::Creating(cipher.map(Box::new));
-                    self.next_id = NextLedgerId::None;
-                }
-            }
+        let ledger = match self.next_id {
+            NextLedgerId::None => return self.request_ledger_id(cx, fx),
+            NextLedgerId::Requested(_) => return,
+            NextLedgerId::Allocated(ledger) => ledger,
+        };
+        if !matches!(self.tail, Tail::None) {
+            return; // I1
         }
+        debug_assert!(self.sent.is_empty(), "Appender I1: the previous ledger has confirmed all its adds");
+
+        // Without a key (I4) or enough bookies the adds wait; every later input retries.
+        let cipher = cx.new_cipher(ledger);
+        if cx.keys.is_some() && cipher.is_none() {
+            return;
+        }
+        let Some(metadata) = cx.new_data_ledger(now) else { return };
+
+        // The record gets the first entry's offset and time, so that a search can choose a ledger without reading it.
+        let first = self.queued.front().and_then(|add| StoredHead::decode(&add.data.head).ok());
+        let start = first.map(LedgerStart::of);
+        let key = cipher.as_ref().map(LedgerCipher::params);
+        store.change(Change::StartLedger { ledger, metadata, key, start });
+        self.tail = Tail::Creating(cipher.map(Box::new));
+        self.next_id = NextLedgerId::None;
+    }
+
+    fn request_ledger_id(&mut self, cx: &mut Context, fx: &mut Fx) {
+        let id = cx.request_id();
+        self.next_id = NextLedgerId::Requested(id);
+        fx.push(ManagedEffect::NeedLedgerId { id });
     }
 
     /// Closes the open ledger once its in-flight adds are confirmed.
     fn begin_close(&mut self, now: Now, inner: &mut WriterEffects) {
-        if let Tail::Open(mut current) = std::mem::replace(&mut self.tail, Tail::None) {
-            current.writer.close(now, inner);
-            self.tail = Tail::Closing(current);
-        }
+        self.tail = match std::mem::replace(&mut self.tail, Tail::None) {
+            Tail::Open(mut current) => {
+                current.writer.close(now, inner);
+                Tail::Closing(current)
+            }
+            other @ (Tail::None | Tail::Creating(_) | Tail::Closing(_)) => other,
+        };
     }
 
     /// Closes the current ledger, if one is open.
@@ -201,9 +218,7 @@ impl Appender {
         if ledger > newest {
             self.next_id = NextLedgerId::Allocated(ledger);
         } else {
-            let id = cx.request_id();
-            self.next_id = NextLedgerId::Requested(id);
-            fx.push(ManagedEffect::NeedLedgerId { id });
+            self.request_ledger_id(cx, fx);
         }
         true
     }
@@ -333,15 +348,19 @@ impl Appender {
         self.current()?.writer.next_deadline()
     }
 
-    /// Has the cached entries fsynced now. See [`LedgerWriter::pause_caching`] for `pauses`.
-    pub(crate) fn sync(&mut self, pauses: bool, fx: &mut Fx) {
-        let Some(CurrentLedger { writer, .. }) = self.current_mut() else { return };
+    /// Has the cached entries fsynced now.
+    pub(crate) fn request_sync(&mut self, fx: &mut Fx) {
+        let Some(current) = self.current_mut() else { return };
         let mut inner = Effects::new();
-        if pauses {
-            writer.pause_caching(&mut inner)
-        } else {
-            writer.request_sync(&mut inner)
-        }
+        current.writer.request_sync(&mut inner);
+        relay_all(&mut inner, fx);
+    }
+
+    /// Like [`Self::request_sync`], and confirms no further entry before its fsync until all cached ones are durable.
+    pub(crate) fn pause_caching(&mut self, fx: &mut Fx) {
+        let Some(current) = self.current_mut() else { return };
+        let mut inner = Effects::new();
+        current.writer.pause_caching(&mut inner);
         relay_all(&mut inner, fx);
     }
 
@@ -414,9 +433,13 @@ const SMALL_LEDGER_BYTES: u64 = 512 << 10;
 
 impl CurrentLedger {
     fn has_key_and_class(&self, cx: &Context) -> bool {
-        self.writer.metadata().journal() == cx.options.journal
-            && cx.keys.as_ref().map(|keys| keys.current_params())
-                == self.cipher.as_ref().map(|cipher| Some(cipher.params())) // I4
+        let has_class = self.writer.metadata().journal() == cx.options.journal;
+        let has_key = match (&cx.keys, &self.cipher) {
+            (Some(keys), Some(cipher)) => keys.current_params() == Some(cipher.params()), // I4
+            (None, None) => true,
+            (Some(_), None) | (None, Some(_)) => false,
+        };
+        has_class && has_key
     }
 
     fn is_full(&self, now: Now, cx: &Context, store: &RecordStore) -> bool {

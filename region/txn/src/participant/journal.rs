@@ -43,10 +43,16 @@ pub(super) struct Journal {
     queued: VecDeque<Vec<RecordChange>>,
     pushed: u64,
     durable: u64,
-    /// The context of each write in flight, and its last push.
-    writing: VecDeque<(u64, u64)>,
+    writing: VecDeque<InFlightWrite>,
+    /// Each with the last push before it.
     notices: VecDeque<(u64, Notice)>,
     retry_at: Option<Mono>,
+}
+
+#[derive(Debug)]
+struct InFlightWrite {
+    ctx: u64,
+    last_push: u64,
 }
 
 impl Journal {
@@ -88,33 +94,53 @@ impl Journal {
         mut next_ctx: impl FnMut() -> u64,
         fx: &mut Effects<ManagedEffect>,
     ) {
-        self.retry_at.take_if(|at| *at <= now.mono);
-        while self.retry_at.is_none() && !self.queued.is_empty() {
-            let mut changes = Vec::new();
-            let mut bytes = 0;
-            let mut pushes = 0;
-            while let Some(push) = self.queued.get(pushes).filter(|_| bytes < WRITE_BYTES) {
-                bytes += push.iter().map(size).sum::<usize>();
-                changes.extend_from_slice(push); // I2
-                pushes += 1;
-            }
+        if self.retry_at.is_some_and(|at| now.mono < at) {
+            return;
+        }
+        self.retry_at = None;
+
+        while !self.queued.is_empty() {
+            // The pushes stay queued until the log has accepted them, so that a retry finds them.
+            let (changes, pushes) = self.next_write();
             let ctx = next_ctx();
-            if ledger.write_owner_records(now, changes, ctx, fx).is_ok() {
-                self.queued.drain(..pushes);
-                self.writing.push_back((ctx, self.pushed - self.queued.len() as u64));
-            } else {
+            if ledger.write_owner_records(now, changes, ctx, fx).is_err() {
                 self.retry_at = Some(now.mono + BUSY_WAIT);
+                return;
+            }
+            self.queued.drain(..pushes);
+            let last_push = self.pushed - self.queued.len() as u64;
+            self.writing.push_back(InFlightWrite { ctx, last_push });
+        }
+    }
+
+    /// The changes of the oldest pushes that share a write, and the number of those pushes.
+    fn next_write(&self) -> (Vec<RecordChange>, usize) {
+        let mut changes = Vec::new();
+        let mut bytes = 0;
+        let mut pushes = 0;
+        for push in &self.queued {
+            changes.extend_from_slice(push); // I2
+            bytes += push.iter().map(size).sum::<usize>();
+            pushes += 1;
+            if bytes >= WRITE_BYTES {
+                break;
             }
         }
+        (changes, pushes)
     }
 
     /// Handles a durable write; false if it is not ours.
     pub(super) fn handle_durable(&mut self, ctx: u64) -> bool {
-        self.writing.pop_front_if(|(own, _)| *own == ctx).map(|(_, push)| self.durable = push).is_some()
+        // The log confirms writes in order, so only the oldest can match.
+        let Some(write) = self.writing.pop_front_if(|write| write.ctx == ctx) else { return false };
+        debug_assert!(self.durable < write.last_push, "Journal I1: each write covers later pushes");
+        self.durable = write.last_push;
+        true
     }
 
     pub(super) fn pop_notice(&mut self) -> Option<Notice> {
-        self.notices.pop_front_if(|(push, _)| *push <= self.durable).map(|(_, notice)| notice) // I1
+        let (_, notice) = self.notices.pop_front_if(|(push, _)| *push <= self.durable)?; // I1
+        Some(notice)
     }
 
     pub(super) fn take_waiting(&mut self) -> impl Iterator<Item = Notice> + '_ {

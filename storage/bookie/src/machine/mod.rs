@@ -89,6 +89,20 @@ struct Add {
     data: EntryData,
 }
 
+/// What to do with an add.
+#[derive(Clone, Copy, Debug)]
+enum AddDecision {
+    Write,
+    /// A retry of an add that is in flight.
+    Join(AppendId),
+    /// A retry of an add that is durable.
+    AlreadyStored,
+    Fenced,
+    ReadOnly,
+    /// The bookie is overloaded or in limbo, or the entry is invalid.
+    Unknown,
+}
+
 impl Bookie {
     /// A bookie over a log that the device has just opened.
     pub fn new(node: NodeId, options: BookieOptions, log: RecoveredLog) -> Self {
@@ -159,7 +173,11 @@ impl Bookie {
     /// Handles an event from the device.
     pub fn handle_disk(&mut self, now: Now, event: DiskEvent, fx: &mut Fx) {
         match event {
-            DiskEvent::Written { ids } => ids.into_iter().for_each(|id| self.on_written(id, fx)),
+            DiskEvent::Written { ids } => {
+                for id in ids {
+                    self.on_written(id, fx);
+                }
+            }
             DiskEvent::Appended { done } => {
                 for (id, placement) in done {
                     self.on_appended(now, id, placement, fx);
@@ -245,81 +263,97 @@ impl Bookie {
     }
 
     fn add(&mut self, to: NodeId, add: Add, fx: &mut Fx) {
-        let id = add.id;
-        let ledger = add.ledger;
-        let entry = add.entry;
-        let response = |outcome| BookieResponse::Added { id, ledger, entry, outcome };
+        let Add { id, ledger, entry, .. } = add;
         if self.unverified.contains(ledger) {
             return self.defer_add(to, add, fx); // I7
         }
         // A burst of adds must not take the reserve, without which the cleaner cannot free anything.
-        self.read_only |= self.free_bytes() < self.options.reserve_bytes;
-        match self.check_add(&add) {
-            Err(outcome) => {
-                match outcome {
-                    AddOutcome::Fenced => self.stats.adds_fenced_total += 1,
-                    AddOutcome::Unknown => self.stats.overloaded_total += 1,
-                    AddOutcome::Stored | AddOutcome::Written | AddOutcome::ReadOnly => (),
-                }
-                respond(to, response(outcome), fx);
-            }
-            Ok(Some(append)) => {
+        if self.free_bytes() < self.options.reserve_bytes {
+            self.read_only = true;
+        }
+
+        let outcome = match self.decide_add(&add) {
+            AddDecision::Write => return self.write_entry(to, add, fx),
+            AddDecision::Join(append) => {
+                // The writer has timed out, so the entry must not wait any longer for a delayed fsync.
                 self.sync(ledger, fx);
-                if !self.pending.join(append, Waiter::Add { to, id }) {
-                    self.stats.overloaded_total += 1;
-                    respond(to, response(AddOutcome::Unknown), fx);
+                let is_waiting = self.pending.join(append, Waiter::Add { to, id });
+                if is_waiting {
+                    return;
                 }
+                self.stats.overloaded_total += 1;
+                AddOutcome::Unknown
             }
-            Ok(None) => {
-                let bytes = add.data.len() as u64;
-                self.stats.entries_added_total += 1;
-                self.stats.bytes_added_total += bytes;
-                let cached = add.cached && self.limbo.marks_in_flight == 0; // `caching` I2
-                let record = layout::with_cached(layout::entry_record(ledger, entry, add.lac, add.data), cached);
-                let op = AppendOp::Entry { ledger, entry, lac: add.lac, cached };
-                self.append(op, record, Some(Waiter::Add { to, id }), fx);
-                if cached && !self.is_cached(ledger) {
-                    fx.push(BookieEffect::Disk(DiskOp::Sync)); // `caching` I1
-                }
+            AddDecision::AlreadyStored => AddOutcome::Stored,
+            AddDecision::Fenced => {
+                self.stats.adds_fenced_total += 1;
+                AddOutcome::Fenced
             }
+            AddDecision::ReadOnly => AddOutcome::ReadOnly,
+            AddDecision::Unknown => {
+                self.stats.overloaded_total += 1;
+                AddOutcome::Unknown
+            }
+        };
+        respond(to, BookieResponse::Added { id, ledger, entry, outcome }, fx);
+    }
+
+    /// Appends a new entry. The response follows when the disk reports it (I1).
+    fn write_entry(&mut self, to: NodeId, add: Add, fx: &mut Fx) {
+        let Add { id, ledger, entry, lac, cached, data, .. } = add;
+        self.stats.entries_added_total += 1;
+        self.stats.bytes_added_total += data.len() as u64;
+
+        let cached = cached && self.limbo.marks_in_flight == 0; // `caching` I2
+        let record = layout::with_cached(layout::entry_record(ledger, entry, lac, data), cached);
+        self.append(AppendOp::Entry { ledger, entry, lac, cached }, record, Some(Waiter::Add { to, id }), fx);
+
+        // The ledger gets no early response until one of its cached entries is durable (`caching` I1), so that fsync is not delayed.
+        if cached && !self.is_cached(ledger) {
+            fx.push(BookieEffect::Disk(DiskOp::Sync));
         }
     }
 
-    /// `Err`: respond immediately; `Ok(Some)`: join an in-flight append; `Ok(None)`: write the entry.
-    fn check_add(&self, add: &Add) -> Result<Option<AppendId>, AddOutcome> {
+    fn decide_add(&self, add: &Add) -> AddDecision {
         if self.index.was_deleted(add.ledger) {
-            return Err(AddOutcome::Fenced); // I7
+            return AddDecision::Fenced; // I7
         }
+
+        // Fences are checked before retries: a fenced writer must get no further acknowledgement, even of a stored entry.
         let known = self.index.get(add.ledger);
-        let fenced = known.is_some_and(|ledger| ledger.fence.is_some())
-            || self.pending.fence(add.ledger).is_some()
-            || known.is_some_and(|ledger| ledger.mark.is_some()); // LimboState I3
-        if fenced && !add.recovery {
-            return Err(AddOutcome::Fenced); // I2
-        }
-        if self.limbo.is_global() && !add.recovery {
+        if !add.recovery {
+            // A limbo mark fences too (LimboState I3).
+            let has_fence_or_mark = known.is_some_and(|ledger| ledger.fence.is_some() || ledger.mark.is_some());
+            if has_fence_or_mark || self.pending.fence(add.ledger).is_some() {
+                return AddDecision::Fenced; // I2
+            }
             // Until the loss is measured, a ledger known here may be incomplete and an unknown one may have been fenced.
-            return Err(if known.is_some() { AddOutcome::Fenced } else { AddOutcome::Unknown });
+            if self.limbo.is_global() {
+                return if known.is_some() { AddDecision::Fenced } else { AddDecision::Unknown };
+            }
         }
-        let again = add.recovery && self.damaged.contains(add.ledger, add.entry); // DamagedEntries I2
-        if !again && known.is_some_and(|ledger| ledger.runs.from(add.entry).is_some()) {
-            return Err(AddOutcome::Stored); // A retry of an add that is already durable.
+
+        // Retries are checked before the limits, because they need no space.
+        let replaces_damaged = add.recovery && self.damaged.contains(add.ledger, add.entry); // DamagedEntries I2
+        if !replaces_damaged && known.is_some_and(|ledger| ledger.runs.from(add.entry).is_some()) {
+            return AddDecision::AlreadyStored;
         }
         if let Some(append) = self.pending.entry(add.ledger, add.entry) {
-            return Ok(Some(append));
+            return AddDecision::Join(append);
         }
+
         if self.read_only {
-            return Err(AddOutcome::ReadOnly);
+            return AddDecision::ReadOnly;
         }
         let len = add.data.len() as u64;
-        let valid = add.entry >= EntryId(0)
+        let is_valid = add.entry >= EntryId(0)
             && len <= u64::from(self.options.entry_bytes_max)
             && add.data.head.len() <= usize::from(u16::MAX);
         let has_capacity = self.pending.bytes() + len <= self.options.pending_bytes_max || self.pending.len() == 0;
-        if !valid || !has_capacity {
-            return Err(AddOutcome::Unknown); // I5
+        if !is_valid || !has_capacity {
+            return AddDecision::Unknown; // I5
         }
-        Ok(None)
+        AddDecision::Write
     }
 
     /// Fences the ledger, then resumes the waiting request.
@@ -385,6 +419,7 @@ impl Bookie {
                     self.index.set_cached(ledger);
                 }
                 self.clear_damage(ledger, entry);
+                // The ledger may have been deleted while the entry was in flight (I7).
                 let outcome = if kept { AddOutcome::Stored } else { AddOutcome::Fenced };
                 for waiter in done.waiters() {
                     match waiter {
@@ -457,7 +492,8 @@ impl Bookie {
         self.space = Some((free_bytes, total_bytes));
         let reserve = self.options.reserve_bytes;
         // Hysteresis of half the reserve, so that one freed file does not cause flapping.
-        self.read_only = self.free_bytes() < if self.read_only { reserve + reserve / 2 } else { reserve };
+        let needed = if self.read_only { reserve + reserve / 2 } else { reserve };
+        self.read_only = self.free_bytes() < needed;
         self.cleaner.recheck();
     }
 

@@ -124,7 +124,13 @@ impl Pending {
         let duplicate = match op {
             AppendOp::Entry { ledger, entry, .. } => {
                 let entries = self.entries.entry(ledger).or_default();
-                search(entries, entry).map_err(|at| entries.insert(at, (entry, id))).ok().map(|at| entries[at].1)
+                match search(entries, entry) {
+                    Ok(at) => Some(entries[at].1),
+                    Err(at) => {
+                        entries.insert(at, (entry, id));
+                        None
+                    }
+                }
             }
             AppendOp::Fence { ledger } => self.fences.insert(ledger, id),
             AppendOp::Delete { ledger } => self.deletes.insert(ledger, id),
@@ -146,10 +152,11 @@ impl Pending {
 
     /// Adds a waiter to an in-flight append; false if there are too many waiters (I2).
     pub(crate) fn join(&mut self, id: AppendId, waiter: Waiter) -> bool {
-        let index = self.index_of(id).filter(|_| self.waiter_count < WAITERS_MAX);
-        let Some(append) = index.and_then(|index| self.appends.get_mut(index)?.as_mut()) else {
+        if self.waiter_count >= WAITERS_MAX {
             return false;
-        };
+        }
+        let Some(index) = self.index_of(id) else { return false };
+        let Some(append) = &mut self.appends[index] else { return false };
         append.more.push(waiter);
         self.waiter_count += 1;
         true

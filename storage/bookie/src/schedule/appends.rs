@@ -90,11 +90,13 @@ impl AppendScheduler {
         activity.is_auxiliary |= record.head.is_empty();
         let is_light = len <= self.small_bytes && activity.bytes <= self.small_bytes * BULK_FACTOR;
         let may_overtake = kind == RecordKind::Entry && activity.last_bulk.max(self.last_loss) <= self.bulk_ordered; // I1
-        if !is_light {
-            self.quiet_topic.take_if(|(quiet, _)| *quiet == ledger);
-        } else if kind == RecordKind::Entry && !activity.is_auxiliary && !cached {
+        // Groups are bounded only for a topic whose producers wait for the fsync (I3).
+        if is_light && kind == RecordKind::Entry && !activity.is_auxiliary && !cached {
             self.quiet_topic = Some((ledger, now + HOLD));
+        } else if !is_light && self.quiet_topic.is_some_and(|(quiet, _)| quiet == ledger) {
+            self.quiet_topic = None;
         }
+
         if is_light && may_overtake && self.bulk_percent > 0 {
             return self.quiet.push((id, record));
         }
@@ -114,22 +116,45 @@ impl AppendScheduler {
     /// Gives the writer the records of the next group, and returns [`GroupWriter::next_write`].
     pub fn next_write(&mut self, now: Mono, writer: &mut GroupWriter) -> NextWrite {
         self.is_probing = false;
-        self.sync_request
-            .take_if(|request| !request.has_quiet && request.last_bulk <= self.bulk_ordered && !writer.has_queued());
+
+        // A request for an fsync lasts until all the records that it covers have been planned.
+        if let Some(request) = self.sync_request
+            && !request.has_quiet
+            && request.last_bulk <= self.bulk_ordered
+            && !writer.has_queued()
+        {
+            self.sync_request = None;
+        }
+
         if writer.accepts_records() {
-            self.sync_request.iter_mut().for_each(|request| request.has_quiet = false);
-            let quiet_bytes = self.quiet.iter().map(|(_, record)| record.len() as u64).sum();
-            self.quiet.drain(..).for_each(|(id, record)| writer.push(id, record));
+            let quiet_bytes = self.release_quiet(writer);
             if !writer.is_slicing() && !self.bulk.is_empty() {
                 self.release_bulk(now, quiet_bytes, writer);
             }
         }
+
         let mut next = writer.next_write();
-        if let (NextWrite::Write(plan), Some(_)) = (&mut next, self.sync_request) {
+        if self.sync_request.is_some()
+            && let NextWrite::Write(plan) = &mut next
+        {
             plan.sync = plan.sync.max(SyncRule::Immediate);
         }
+        // Quiet entries can overtake a record that is still being sliced, so it does not count as ordered (I1).
         self.bulk_ordered = self.bulk_pushed - self.bulk.len() as u64 - u64::from(writer.is_slicing());
         next
+    }
+
+    /// Gives the writer all quiet entries, and returns their bytes.
+    fn release_quiet(&mut self, writer: &mut GroupWriter) -> u64 {
+        if let Some(request) = &mut self.sync_request {
+            request.has_quiet = false;
+        }
+        let mut bytes = 0;
+        for (id, record) in self.quiet.drain(..) {
+            bytes += record.len() as u64;
+            writer.push(id, record);
+        }
+        bytes
     }
 
     /// Has the records that are queued now fsynced as soon as they are written.

@@ -11,7 +11,7 @@
 
 use super::{LedgerWriter, WriterEffects, WriterEvent};
 use crate::pending::PendingAdd;
-use crate::{LedgerEffect, VACANT};
+use crate::{LedgerEffect, SlotSet, VACANT};
 use base::{EntryId, Now};
 use wire::bookie::BookieRequest;
 
@@ -61,7 +61,8 @@ impl LedgerWriter {
 
     /// Confirms only durable entries until some input leaves [`Self::has_unsynced`] false.
     pub fn pause_caching(&mut self, fx: &mut WriterEffects) {
-        if self.has_unsynced() && !std::mem::replace(&mut self.caching.is_paused, true) {
+        if self.has_unsynced() && !self.caching.is_paused {
+            self.caching.is_paused = true;
             self.send_sync(fx);
         }
     }
@@ -88,52 +89,74 @@ impl LedgerWriter {
         }
     }
 
+    /// Confirms the entries that an acknowledgement has completed, and continues what waited for them.
     pub(super) fn advance_lac(&mut self, now: Now, fx: &mut WriterEffects) {
         let before = self.last_confirmed();
+        self.complete_durable(fx);
+        assert!(self.last_confirmed() >= before, "LedgerWriter I3: the LAC only grows from {before}");
+
+        // A waiting change goes first: each cached entry that is confirmed now would delay it again (I2).
+        if self.caching.is_change_waiting {
+            self.caching.is_change_waiting = false;
+            self.start_change(now, fx);
+        }
+        self.confirm_written(fx);
+
+        if !self.has_unsynced() {
+            self.caching.is_paused = false;
+        }
+        self.close_when_drained(now, fx);
+    }
+
+    /// Completes the oldest entries that are durable on their ack quorum.
+    fn complete_durable(&mut self, fx: &mut WriterEffects) {
         while let Some((entry, add)) = self.pending.take_confirmed() {
             self.complete(entry, add, fx);
         }
-        assert!(self.last_confirmed() >= before, "LedgerWriter I3: the LAC only grows from {before}");
-        if std::mem::take(&mut self.caching.is_change_waiting) {
-            self.start_change(now, fx);
+    }
+
+    /// Confirms the cached entries that are written on their ack quorum, up to the first entry that is not (I1).
+    fn confirm_written(&mut self, fx: &mut WriterEffects) {
+        if !self.may_cache() || self.pending.bytes() > PENDING_BYTES_MAX {
+            return;
         }
-        // I1
-        while let Some(ctx) = self.pending.written_ctx(self.caching.unsynced as usize)
-            && self.may_cache()
-            && self.pending.bytes() <= PENDING_BYTES_MAX
-        {
+        while let Some(ctx) = self.pending.written_ctx(self.caching.unsynced as usize) {
             let entry = EntryId(self.pending.first().0 + i64::from(self.caching.unsynced));
+            debug_assert!(entry > EntryId(0), "Caching I1: a ledger's first entry waits for its fsync");
             self.caching.unsynced += 1;
             fx.push(LedgerEffect::Event(WriterEvent::Confirmed { ctx, entry }));
         }
-        self.caching.is_paused &= self.has_unsynced();
-        self.close_when_drained(now, fx);
     }
 
     /// Returns whether an ensemble change may start (I2). If not, the next response tries again.
     pub(super) fn settle_unsynced(&mut self, fx: &mut WriterEffects) -> bool {
         let failed = self.slots.suspects().union(self.metadata.last_fragment().vacant());
         while self.has_unsynced() {
-            let is_settled = self.pending.iter().next().is_some_and(|(_, add, missing)| {
-                let replicas = add.acked().count();
-                replicas >= self.metadata.replication.ack_quorum()
-                    || (replicas > 0 && missing.without(failed).is_empty())
-            });
-            let Some((entry, add)) = is_settled.then(|| self.pending.take_first()).flatten() else {
+            let Some((entry, add)) = self.take_settled(failed) else {
                 self.caching.is_change_waiting = true;
                 self.pause_caching(fx);
                 return false;
             };
-            self.caching.lacks_replicas |= add.acked().count() < self.metadata.replication.ack_quorum();
+            if add.acked().count() < self.metadata.replication.ack_quorum() {
+                self.caching.lacks_replicas = true;
+            }
             self.complete(entry, add, fx);
         }
+
         // Entries behind those may have their quorum, and get no further response.
-        while self.caching.is_used
-            && let Some((entry, add)) = self.pending.take_confirmed()
-        {
-            self.complete(entry, add, fx);
+        if self.caching.is_used {
+            self.complete_durable(fx);
         }
         true
+    }
+
+    /// Takes the oldest entry if it is as durable as it can become without the `failed` slots (I2).
+    fn take_settled(&mut self, failed: SlotSet) -> Option<(EntryId, PendingAdd)> {
+        let (_, add, missing) = self.pending.iter().next()?;
+        let replicas = add.acked().count();
+        let has_quorum = replicas >= self.metadata.replication.ack_quorum();
+        let has_all_healthy = replicas > 0 && missing.without(failed).is_empty();
+        if has_quorum || has_all_healthy { self.pending.take_first() } else { None }
     }
 
     /// Accounts for an entry that has left the window, and confirms it unless that has happened.
@@ -144,9 +167,10 @@ impl LedgerWriter {
         if let Some(change) = &mut self.change {
             change.keep(entry, add.data);
         }
-        match self.caching.unsynced.checked_sub(1) {
-            Some(rest) => self.caching.unsynced = rest,
-            None => fx.push(LedgerEffect::Event(WriterEvent::Confirmed { ctx: add.ctx, entry })),
+        if self.has_unsynced() {
+            self.caching.unsynced -= 1;
+        } else {
+            fx.push(LedgerEffect::Event(WriterEvent::Confirmed { ctx: add.ctx, entry }));
         }
     }
 }

@@ -35,19 +35,21 @@ impl ManagedLedger {
         self.appender.add(ctx, data, cached, &self.cx)?;
         let events = self.appender.flush(now, &mut self.cx, &mut self.store, fx);
         self.handle_writer(now, events, fx);
+        // The flush may have started or ended a ledger.
         self.pump_store(now, fx);
         Ok(())
     }
 
     /// Starts the fsync of the cached entries. Call it after each input while waiting for [`crate::Appender::first_unsynced`].
     pub fn request_sync(&mut self, fx: &mut Fx) {
-        self.appender.sync(false, fx);
+        self.appender.request_sync(fx);
     }
 
     /// Sends the changes of the record once all entries that they may refer to are durable (I4).
     pub(super) fn pump_store(&mut self, now: Now, fx: &mut Fx) {
         if self.store.can_send() && self.appender.first_unsynced().is_some() {
-            self.appender.sync(true, fx);
+            // Without the pause, a steady producer would always have an unsynced entry.
+            self.appender.pause_caching(fx);
         } else {
             self.store.pump(now, &mut self.cx, fx);
         }
