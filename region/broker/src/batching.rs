@@ -51,7 +51,8 @@ impl Broker {
             }),
             ClientInput::Closed { conn } => self.with_clients(now, |clients, env| clients.close(conn, env)),
             ClientInput::Written { conn, bytes } => {
-                if self.out.handle_written(conn, bytes) {
+                let is_writable_again = self.out.handle_written(conn, bytes);
+                if is_writable_again {
                     self.with_clients(now, |clients, env| clients.wake(conn, env));
                 }
             }
@@ -60,20 +61,21 @@ impl Broker {
 
     fn handle_requests(&mut self, now: Now, conn: ConnId, requests: Vec<ClientRequest>) {
         for request in requests {
-            let is_batched = matches!(request, ClientRequest::Publish(_) | ClientRequest::Host(_));
-            if !is_batched {
-                self.settle_touched(now); // I1
+            if matches!(request, ClientRequest::Publish(_) | ClientRequest::Host(_)) {
+                self.with_clients(now, |clients, env| clients.handle_api_request(conn, request, env));
+                continue;
             }
+            self.settle_touched(now); // I1
             self.with_clients(now, |clients, env| clients.handle_api_request(conn, request, env));
-            if !is_batched {
-                self.settle(now);
-            }
+            self.settle(now);
         }
     }
 
     fn handle_frames(&mut self, now: Now, conn: ConnId, frames: Vec<RawFrame>) {
+        // A sign of life ends a liveness check, for which another client's request may be waiting in a topic.
         self.with_clients(now, |clients, env| clients.record_activity(conn, env));
         self.settle_touched(now);
+
         let Some((protocol, _)) = self.out.wire_protocol(conn) else { return };
         for mut frame in frames {
             if let Some(publish) = protocol.decode_publish(&mut frame) {
@@ -82,7 +84,8 @@ impl Broker {
                 continue;
             }
             self.settle_touched(now); // I1
-            self.with_clients(now, |clients, env| clients.handle_frame(conn, protocol.decode(frame, now.wall_ms), env));
+            let decoded = protocol.decode(frame, now.wall_ms);
+            self.with_clients(now, |clients, env| clients.handle_frame(conn, decoded, env));
             self.settle(now);
         }
     }
@@ -104,10 +107,13 @@ impl Broker {
     /// Handles a producer's queued requests until one must wait again.
     pub(crate) fn drain_throttle_queue(&mut self, now: Now, key: ProducerKey) {
         let Some(mut queue) = self.clients.handles.producers.throttled.take(key) else { return };
-        while let Some((request, rest)) =
-            self.with_clients(now, |clients, env| clients.handles.producers.drain_queue(key, queue, env))
-        {
+        loop {
+            let stopped_at =
+                self.with_clients(now, |clients, env| clients.handles.producers.drain_queue(key, queue, env));
+            let Some((request, rest)) = stopped_at else { return };
             queue = rest;
+
+            // The queue stays out of the table meanwhile, or the request would be queued again behind it.
             self.settle(now); // I1
             self.with_clients(now, |clients, env| clients.handle_request(key.conn, request, env));
             self.settle(now);
@@ -115,11 +121,14 @@ impl Broker {
     }
 
     pub(crate) fn handle_bookie_responses(&mut self, now: Now, responses: Vec<(NodeId, BookieResponse)>) {
+        // For each topic, the ledger of its latest response; `None` if that was not a successful add.
         let mut unsettled: FixedMap<OwnerId, Option<LedgerId>> = FixedMap::default();
         for (from, response) in responses {
             let slot = response.id().owner;
             let ledger = stored_in(&response);
-            if unsettled.insert(slot, ledger).is_some_and(|before| before != ledger || ledger.is_none()) {
+            let previous = unsettled.insert(slot, ledger);
+            let continues_batch = ledger.is_some() && previous == Some(ledger);
+            if previous.is_some() && !continues_batch {
                 self.settle(now); // I2
             }
             self.handle_bookie_response(now, from, response);

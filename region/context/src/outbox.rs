@@ -222,7 +222,8 @@ impl Outbox {
 
     /// Registers a connection, or changes its protocol.
     pub fn open_window(&mut self, conn: ConnId, protocol: Protocol) {
-        self.windows.entry(conn).or_insert_with(|| Window::new(protocol)).protocol = protocol;
+        let window = self.windows.entry(conn).or_insert_with(|| Window::new(protocol));
+        window.protocol = protocol;
     }
 
     /// Gives a connection the addresses of the listener that its port belongs to.
@@ -285,21 +286,30 @@ impl Outbox {
     pub fn emit_proxied(&mut self, conn: ConnId, mut event: ClientEvent, listener: Option<&str>) {
         let Self { windows, effects, .. } = self;
         let Some(window) = windows.get_mut(&conn) else { return };
-        if let Some(handover) = self.handover.as_mut().filter(|it| window.awaits_handovers && it.holds(&event)) {
-            return handover.held.push((conn, event));
+        if window.awaits_handovers
+            && let Some(handover) = &mut self.handover
+            && handover.holds(&event)
+        {
+            handover.held.push((conn, event));
+            return;
         }
-        if let Some(name) = window.listeners.as_mut().and_then(|choice| choice.take_for(&event)) {
+        if let Some(choice) = &mut window.listeners
+            && let Some(name) = choice.take_for(&event)
+        {
             let is_tls = if let Protocol::Wire(_, client) = window.protocol { Some(client.tls) } else { None };
             self.listeners.translate(&name, is_tls, listener == Some(&*name), &mut event);
         }
+        // The whole connection is held, so that later events do not overtake this one.
         if effects.is_confirming() && event.needs_confirmation() {
             effects.unconfirmed().hold_connection(conn);
         }
+
         match (window.protocol, event) {
             (
                 Protocol::Wire(wire, _),
                 ClientEvent::SendReceipt { producer_id, sequence_id, highest_sequence_id, position },
             ) => {
+                // Consecutive receipts leave as one write.
                 let receipt = Receipt { producer_id, sequence_id, highest_sequence_id, position };
                 let bytes = effects.push_receipt(conn, |frames| wire.encode_receipt(receipt, frames));
                 window.outstanding += bytes; // I1
@@ -328,7 +338,9 @@ impl Outbox {
         if bytes > u64::from(bytes_max) {
             return Err(TooLarge { bytes, bytes_max });
         }
-        frames.into_iter().for_each(|frame| self.send(conn, Outgoing::One(frame)));
+        for frame in frames {
+            self.send(conn, Outgoing::One(frame));
+        }
         Ok(bytes)
     }
 

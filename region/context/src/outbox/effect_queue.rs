@@ -20,7 +20,7 @@ pub(crate) struct EffectQueue {
 impl EffectQueue {
     pub(super) fn push(&mut self, effect: BrokerEffect) {
         self.flush_receipts(); // I1
-        self.effects.extend(self.unconfirmed.pass(effect));
+        self.queue_unless_held(effect);
     }
 
     pub(super) fn is_confirming(&self) -> bool {
@@ -65,9 +65,17 @@ impl EffectQueue {
 
     fn flush_receipts(&mut self) {
         let Some(conn) = self.conn.take() else { return };
+        // A copy, so that the buffer keeps its capacity for the next batch.
         let bytes = Outgoing::One(Bytes::copy_from_slice(&self.receipts));
         self.receipts.clear();
-        self.effects.extend(self.unconfirmed.pass(BrokerEffect::Client(ClientEffect::Send { conn, bytes })));
+        self.queue_unless_held(BrokerEffect::Client(ClientEffect::Send { conn, bytes }));
+    }
+
+    fn queue_unless_held(&mut self, effect: BrokerEffect) {
+        debug_assert!(self.receipts.is_empty(), "EffectQueue I1: earlier receipts are queued first");
+        if let Some(effect) = self.unconfirmed.pass(effect) {
+            self.effects.push(effect);
+        }
     }
 }
 

@@ -48,8 +48,11 @@ impl TopicLog {
         if let Some(txns) = self.txns.if_used() {
             txns.observe(position, entry.bytes, entry.txn, env.now.wall_ms);
         }
-        if entry.head.origin.is_some() && self.state.add_undecided(position, entry.txn.is_some(), &self.name) {
-            self.apply_undecided();
+        if entry.head.origin.is_some() {
+            let is_undecided = self.state.add_undecided(position, entry.txn.is_some(), &self.name);
+            if is_undecided {
+                self.apply_undecided();
+            }
         }
         time_index::observe(position, entry.head.format, entry.latest_ms, entry.bytes, self, env);
         self.meters.record_written(env.now.mono, entry.latency, entry.bytes);
@@ -67,8 +70,10 @@ impl TopicLog {
 
     /// Checks a client's message, and reserves its sequence id if it is new.
     pub(crate) fn deduplicate(&mut self, sequence: Sequence<'_>) -> DedupCheck {
+        // The conflict is checked first, because it depends on whether the id is new, which the push changes.
         let has_name_conflict = self.state.dedup.detect_name_conflict(sequence);
-        DedupCheck { is_duplicate: self.state.dedup.push(sequence) == DedupResult::Duplicate, has_name_conflict }
+        let result = self.state.dedup.push(sequence);
+        DedupCheck { is_duplicate: result == DedupResult::Duplicate, has_name_conflict }
     }
 
     pub(crate) fn rewind_if_reused(&mut self, sequence: Sequence<'_>, was_delayed: impl FnOnce(Arrival) -> bool) {

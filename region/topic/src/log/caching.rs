@@ -17,11 +17,19 @@ use wire::stored::{EntryFormat, StoredHead};
 impl TopicLog {
     /// Whether a client's entry may be cached. `end` is the offset after the previous entry.
     pub(crate) fn may_cache(&self, head: &StoredHead, body: &[u8], end: u64, env: &TopicEnv<'_>) -> bool {
-        self.settings.caching.is_some_and(|caching| {
-            [OFFSET_BLOCK, caching.flush_messages].iter().all(|block| stays_in_block(end, head.index, *block)) // I1
-                && env.core.is_format_17_enabled() && !env.limits.shares.is_half_used(env.now.mono, self.name.tenant())
-                && !(head.format == EntryFormat::Pulsar && is_dead_letter(body))
-        })
+        let Some(caching) = self.settings.caching else { return false };
+        // I1. Likewise, the entry that completes Kafka's `flush.messages` is fsynced.
+        if !stays_in_block(end, head.index, OFFSET_BLOCK) || !stays_in_block(end, head.index, caching.flush_messages) {
+            return false;
+        }
+        if !env.core.is_format_17_enabled() {
+            return false;
+        }
+        // A cached entry holds the tenant's share until its fsync, and a delayed fsync would then throttle the tenant.
+        if env.limits.shares.is_half_used(env.now.mono, self.name.tenant()) {
+            return false;
+        }
+        !(head.format == EntryFormat::Pulsar && is_dead_letter(body))
     }
 
     /// The first entry that is readable and not durable. It may not leave the region yet.

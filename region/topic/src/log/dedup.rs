@@ -10,15 +10,13 @@
 //! - I2  a sequence id at or below `persisted` was stored; one between the two is in flight.
 //! - I3  chunks of one message share a sequence id; only the last chunk advances it, the others advance the chunk id.
 //! - I4  at most [`PRODUCERS_MAX`] names of at most [`NAME_BYTES_MAX`] each are tracked. The longest-idle one is evicted first,
-//!   and
-//!   the caller expires all that are idle for a given time.
+//!   and the caller expires all that are idle for a given time.
 //! - I5  while a producer is connected here, sequence ids from other regions are ignored: it got its last id when it connected,
 //!   and everything that it sent since is new. Two producers with one name in two regions never drop each other's messages.
 //! - I6  a stored entry was new at the time. A replayed local entry with an already passed id shows that the sequence restarted:
 //!   the name had expired, deduplication was off, or [`Dedup::rewind_if_reused`] accepted it.
 //! - I7  a reconnecting producer may have got its last id from a region that lacked some of our entries. Its first new message
-//!   then
-//!   lowers both ids, which is the one exception to I1.
+//!   then lowers both ids, which is the one exception to I1.
 
 mod history;
 
@@ -199,12 +197,14 @@ impl Dedup {
     pub fn detect_name_conflict(&mut self, sequence: Sequence<'_>) -> bool {
         let Some(state) = self.producers.get_mut(sequence.producer) else { return false };
         let is_new = state.pushed.is_none_or(|pushed| sequence.highest > pushed);
-        let found = is_new && state.aside.is_some_and(|aside| sequence.highest <= aside);
-        if !found {
+        let was_replicated = state.aside.is_some_and(|aside| sequence.highest <= aside);
+        if !is_new || !was_replicated {
             return false;
         }
+
+        let first_ms = state.first_ms.unwrap_or(sequence.published_ms);
         state.aside = None;
-        state.shared = state.aside_ms >= state.first_ms.unwrap_or(sequence.published_ms);
+        state.shared = state.aside_ms >= first_ms;
         state.shared
     }
 
@@ -282,7 +282,9 @@ impl Dedup {
 
     /// Called when the topic opens: all producers count as just disconnected.
     pub(crate) fn record_all_disconnected(&mut self, now_ms: u64) {
-        self.producers.values_mut().for_each(|state| state.seen_ms = now_ms);
+        for state in self.producers.values_mut() {
+            state.seen_ms = now_ms;
+        }
     }
 
     /// Forgets names unused since `until_ms`, and returns since when the next one has been idle. Keeps producers that are

@@ -55,7 +55,8 @@ impl Publishing {
         }
         let sequence = stored_sequence(view, body);
         let is_connected = self.producers.has_name(sequence.producer);
-        log.reserve_replicated_sequence(sequence, is_connected).then(|| OwnedSequence::new(sequence))
+        let counts_here = log.reserve_replicated_sequence(sequence, is_connected);
+        counts_here.then(|| OwnedSequence::new(sequence))
     }
 
     /// Raises the alarm that a producer's name is also in use in another region.

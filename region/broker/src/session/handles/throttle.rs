@@ -24,8 +24,10 @@ impl Producers {
         request: ClientRequest,
         env: &mut SessionEnv<'_>,
     ) -> Option<ClientRequest> {
+        if self.throttled.is_empty() {
+            return Some(request);
+        }
         let producer_id = match &request {
-            _ if self.throttled.is_empty() => return Some(request),
             ClientRequest::Publish(request) => request.producer_id,
             ClientRequest::CreateProducer(request) => request.producer_id,
             ClientRequest::CloseProducer { producer_id, .. } => *producer_id,
@@ -42,10 +44,8 @@ impl Producers {
     pub(crate) fn publish_or_queue(&mut self, conn: ConnId, request: PublishRequest, env: &mut SessionEnv<'_>) {
         let Err(wait) = self.publish(conn, &request, Charge::Due, env) else { return };
         let key = ProducerKey { conn, producer_id: request.producer_id };
-        let handle = self.get(key);
-        let Some(queue) = handle.map(|handle| ThrottledPublishQueue::new(handle.topic.tenant().clone())) else {
-            return;
-        };
+        let Some(handle) = self.get(key) else { return };
+        let queue = ThrottledPublishQueue::new(handle.topic.tenant().clone());
         self.throttled.park(env.now.mono, key, queue, ClientRequest::Publish(request), wait);
         self.update_read_pause(conn, env);
     }
@@ -58,16 +58,13 @@ impl Producers {
         mut queue: ThrottledPublishQueue,
         env: &mut SessionEnv<'_>,
     ) -> Option<(ClientRequest, ThrottledPublishQueue)> {
+        // A publish can end the connection, so that is checked before each request.
         while env.sessions.is_active(key.conn) {
-            match queue.pop() {
-                Some((ClientRequest::Publish(request), charge)) => {
-                    if let Err(wait) = self.publish(key.conn, &request, charge, env) {
-                        self.throttled.park(env.now.mono, key, queue, ClientRequest::Publish(request), wait);
-                        break;
-                    }
-                }
-                Some((request, _)) => return Some((request, queue)),
-                None => break,
+            let Some((request, charge)) = queue.pop() else { break };
+            let ClientRequest::Publish(publish) = &request else { return Some((request, queue)) };
+            if let Err(wait) = self.publish(key.conn, publish, charge, env) {
+                self.throttled.park(env.now.mono, key, queue, request, wait);
+                break;
             }
         }
         self.update_read_pause(key.conn, env);

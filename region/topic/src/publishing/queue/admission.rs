@@ -26,6 +26,9 @@ pub(crate) struct Publish {
 }
 
 impl Publishing {
+    /// Checks the rates, the log's backlog of adds and the tenant's share, in that order. A message that waits comes here again, with a
+    /// `charge` that says whether it has paid its rate. The share is last, so that a message which has got it is not delayed any more.
+    ///
     /// # Errors
     /// The condition that the message must wait for.
     pub(crate) fn admit_publish(
@@ -38,12 +41,15 @@ impl Publishing {
     ) -> Result<(), Throttle> {
         let Publish { messages, bytes, is_idempotent } = publish;
         let Some(producer) = self.producers.get(key) else { return Ok(()) };
+        // An API client sizes its window by the storage class.
         let is_object = log.writes_to_journal();
-        if std::mem::replace(&mut producer.is_object, is_object) != is_object
-            && env.out.wire_protocol(key.conn).is_none()
-        {
-            env.out.emit(key.conn, ClientEvent::StorageClass { producer_id: key.producer_id, is_object });
+        if producer.is_object != is_object {
+            producer.is_object = is_object;
+            if env.out.wire_protocol(key.conn).is_none() {
+                env.out.emit(key.conn, ClientEvent::StorageClass { producer_id: key.producer_id, is_object });
+            }
         }
+
         let rate = log.settings().policies.rates.producer_publish;
         let own = &mut producer.limiter;
         let publish = PublishCharge { conn: key.conn, slot: log.slot(), topic: log.name(), rate, own, messages, bytes };
@@ -51,11 +57,15 @@ impl Publishing {
             log.meters_mut().count_rate_limited(charge == Charge::Due);
             return Err(wait);
         }
+        // A journal has far more in flight than a disk, and its own window bounds that.
         let appender = log.ledger().appender();
         let is_full = appender.pending() >= PENDING_ENTRIES_MAX || appender.pending_bytes() >= PENDING_BYTES_MAX;
-        if (is_full && !is_object) || (!is_idempotent && log.awaits_first_checkpoint()) {
+        let waits_for_adds = is_full && !is_object;
+        let waits_for_checkpoint = !is_idempotent && log.awaits_first_checkpoint();
+        if waits_for_adds || waits_for_checkpoint {
             return Err(Throttle::Capacity(env.now.mono + PENDING_RETRY));
         }
+
         let weight = log.settings().policies.rates.share_weight;
         let claim = ShareClaim { tenant: log.name().tenant(), weight, slot: log.slot(), producer: key, bytes };
         let has_room = if is_object {

@@ -209,7 +209,9 @@ impl PublishQueue {
         if env.now.mono < due {
             return Some(due);
         }
-        self.receipts.lacking(position).for_each(|region| report_overdue(region.clone(), log, env));
+        for region in self.receipts.lacking(position) {
+            report_overdue(region.clone(), log, env);
+        }
         Some(env.now.mono + REPORT_INTERVAL)
     }
 
@@ -234,15 +236,18 @@ impl PublishQueue {
             env.ingress.release_receipt(response.key.conn, env.out);
             response.send(env);
         }
-        if self.receipts.is_alarmed() && std::mem::take(&mut self.has_closing_producers) {
+        if self.receipts.is_alarmed() && self.has_closing_producers {
+            self.has_closing_producers = false;
             self.release_closing_producers(log, env);
         }
-        let by = self.close_by;
-        let is_over = by.is_some_and(|by| by <= env.now.mono || !self.has_pending_receipts()) && log.is_ready();
-        if is_over {
-            self.close_by = None;
+
+        let Some(close_by) = self.close_by else { return false };
+        let is_waiting = env.now.mono < close_by && self.has_pending_receipts(); // R1
+        if is_waiting || !log.is_ready() {
+            return false;
         }
-        is_over
+        self.close_by = None;
+        true
     }
 
     /// Drops the receipts of closing producers, so that they close at once (R2).
