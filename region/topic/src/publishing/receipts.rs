@@ -211,13 +211,16 @@ impl<T> Receipts<T> {
 
     /// Updates what each region has confirmed.
     pub(crate) fn update_confirmed(&mut self, mut of: impl FnMut(&RegionName) -> Confirmed) {
-        self.regions.iter_mut().for_each(|(region, confirmed)| *confirmed = of(region));
+        for (region, confirmed) in &mut self.regions {
+            *confirmed = of(region);
+        }
+
+        // A bucket that every region has can delay no receipt.
         let counted = self.regions.values().filter(|confirmed| !confirmed.is_exempt);
         let by_all = counted.map(|confirmed| confirmed.up_to).min().unwrap_or(Position::LATEST);
-        while let Some(first) = self.buckets.front().filter(|first| first.last <= by_all) {
+        while let Some(first) = self.buckets.pop_front_if(|first| first.last <= by_all) {
             self.tracked_after = first.last;
             self.tracked_since = first.until;
-            self.buckets.pop_front();
         }
     }
 
@@ -249,7 +252,9 @@ impl<T> Receipts<T> {
             return None; // I1
         }
         let (_, receipt) = self.waiting.pop_front()?;
-        self.alarmed &= !self.waiting.is_empty();
+        if self.waiting.is_empty() {
+            self.alarmed = false;
+        }
         Some(receipt.response)
     }
 
@@ -268,8 +273,12 @@ impl<T> Receipts<T> {
             }
             GeoDurability::Sync { regions } => {
                 let have = self.targets(receipt).filter(|(_, confirmed)| confirmed.up_to >= receipt.position).count();
-                let named = receipt.only.as_ref().map(|_| self.targets(receipt).count());
-                have >= named.unwrap_or(usize::MAX).min(count(regions))
+                let mut needed = count(regions);
+                // A message that names its regions reaches no others, so it cannot wait for more than those.
+                if receipt.only.is_some() {
+                    needed = needed.min(self.targets(receipt).count());
+                }
+                have >= needed
             }
         }
     }
@@ -386,7 +395,9 @@ impl<T> Receipts<T> {
             .into_iter()
             .partition::<VecDeque<_>, _>(|(_, own)| unwanted(&own.response));
         self.waiting = kept;
-        self.alarmed &= !self.waiting.is_empty();
+        if self.waiting.is_empty() {
+            self.alarmed = false;
+        }
         taken.into_iter().map(|(_, receipt)| receipt.response).collect()
     }
 }

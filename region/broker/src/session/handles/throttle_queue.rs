@@ -108,6 +108,7 @@ impl ThrottleQueues {
 
     /// Appends a request to its producer's queue; returns it if there is no queue.
     pub(crate) fn push(&mut self, key: ProducerKey, request: ClientRequest) -> Option<ClientRequest> {
+        // Removing and inserting the queue updates the sums, and whether it pauses the connection.
         let Some(mut parked) = self.remove(key) else { return Some(request) };
         parked.queue.bytes += cost(&request);
         parked.queue.requests.push_back(request);
@@ -116,7 +117,8 @@ impl ThrottleQueues {
     }
 
     pub(crate) fn take(&mut self, key: ProducerKey) -> Option<ThrottledPublishQueue> {
-        self.remove(key).map(|parked| parked.queue)
+        let parked = self.remove(key)?;
+        Some(parked.queue)
     }
 
     /// Drops a closed connection's queues. Their messages have no receipts, so the client resends them.
@@ -163,7 +165,9 @@ impl ThrottleQueues {
         let is_over = sums.bytes >= CONN_BYTES_MAX || *of_tenant >= tenant_max || self.total >= total_max;
         parked.pauses = parked.lacks_capacity || is_over; // I3
         sums.pausing += usize::from(parked.pauses);
-        self.due.extend(parked.due.map(|at| (at, key)));
+        if let Some(at) = parked.due {
+            self.due.insert((at, key));
+        }
         self.by_key.insert(key, parked);
     }
 
