@@ -44,7 +44,7 @@ enum Task {
     /// The same as `.ci/run --all`.
     #[command(hide = true)]
     Ci,
-    /// Check crate levels, sizes, module docs, forbidden words, invariants, cited files, links, duplicate versions and licences.
+    /// Check crate levels, module docs, tuple statements, forbidden words, invariants, cited files, links, duplicate versions and licences.
     Tidy,
     /// Measure the release build and keep the raw data (takes some minutes; nothing else should run).
     Bench {

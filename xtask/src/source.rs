@@ -1,17 +1,7 @@
-//! Lightweight Rust scanner: code without comments and strings, and function lengths.
+//! Lightweight Rust scanner: code without comments and strings, or only the comments.
 //!
 //! It knows just enough of Rust's tokens (nested comments, raw strings, character literals versus lifetimes) to blank everything
 //! that is not code. Line breaks are kept, so line numbers stay the same.
-
-/// A function and its length.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Function {
-    pub(crate) name: String,
-    /// From 1.
-    pub(crate) line: usize,
-    /// Lines of the body that hold code, as clippy counts them.
-    pub(crate) code_lines: usize,
-}
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Part {
@@ -124,50 +114,9 @@ pub(crate) fn find_word(text: &str, word: &str) -> Option<usize> {
     })
 }
 
-/// Every function with a body in a text from [`code_only`].
-pub(crate) fn functions(code: &str) -> Vec<Function> {
-    let mut found = Vec::new();
-    let mut from = 0;
-    while let Some(offset) = find_word(&code[from..], "fn") {
-        let at = from + offset;
-        from = at + 2;
-        let name: String = code[from..].trim_start().chars().take_while(|c| is_word(*c)).collect();
-        if name.is_empty() {
-            continue; // a function type
-        }
-        let Some(body) = body_of(&code[from..]) else { continue };
-        let code_lines = body.lines().filter(|line| !line.trim().is_empty()).count();
-        found.push(Function { name, line: 1 + code[..at].matches('\n').count(), code_lines });
-    }
-    found
-}
-
-/// The body of the function whose signature starts `code`.
-fn body_of(code: &str) -> Option<&str> {
-    let mut brackets = 0_i32;
-    let signature = |c: char| {
-        match c {
-            '(' | '[' => brackets += 1,
-            ')' | ']' => brackets -= 1,
-            _ => (),
-        }
-        brackets == 0 && matches!(c, '{' | ';')
-    };
-    let open = code.find(signature)?;
-    if !code[open..].starts_with('{') {
-        return None;
-    }
-    let mut depth = 0_i32;
-    let close = code[open..].find(|c| {
-        depth += i32::from(c == '{') - i32::from(c == '}');
-        depth == 0
-    })?;
-    Some(&code[open + 1..open + close])
-}
-
 #[cfg(test)]
 mod tests {
-    use super::{code_only, comments_only, find_word, functions};
+    use super::{code_only, comments_only, find_word};
 
     #[test]
     fn comments_strings_and_characters_are_blank_and_lines_stay() {
@@ -189,13 +138,5 @@ mod tests {
         assert_eq!(find_word("tokio_like mytokio", "tokio"), None);
         assert_eq!(find_word("use tokio::net", "tokio"), Some(4));
         assert_eq!(find_word("x.todo!()", "todo!"), Some(2));
-    }
-
-    #[test]
-    fn the_length_of_a_function_counts_code_and_not_comments() {
-        let text = "fn a<A, B>(x: [u8; 2]) -> u8 {\n    // why\n\n    let y = 1;\n    y\n}\ntrait T { fn b(); }\ntype F = fn(u8);\n";
-        let found = functions(&code_only(text));
-        let short: Vec<_> = found.iter().map(|f| (f.name.as_str(), f.line, f.code_lines)).collect();
-        assert_eq!(short, [("a", 1, 2)]);
     }
 }

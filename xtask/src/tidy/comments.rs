@@ -4,7 +4,7 @@
 //! a comment on the line that enforces it, or in a test name, in the same file or its tests: the tests beside it and the files
 //! that its header lists under **Tests**. `Reader I7` refers to the file that defines `Reader`.
 //!
-//! **Out of scope**  Sizes and forbidden words (`files`).
+//! **Out of scope**  Forbidden words (`files`).
 
 use super::{Finding, SourceFile};
 use crate::source::{self, is_word};

@@ -7,6 +7,7 @@ mod comments;
 mod files;
 mod levels;
 mod links;
+mod statements;
 mod structure;
 mod supply;
 
@@ -58,6 +59,7 @@ pub(crate) fn run(root: &Path) -> Result<ExitCode> {
     findings.extend(levels::check_sources(&crate_dirs(root, &workspace), &sources));
     findings.extend(levels::check_directories(&crate_dirs(root, &workspace), &workspace.packages));
     findings.extend(files::check(&sources));
+    findings.extend(statements::check(&sources));
     findings.extend(comments::check_invariants(&crate_dirs(root, &workspace), &sources));
     findings.extend(comments::check_references(&paths, &sources));
     findings.extend(links::check(&paths, &pages));
