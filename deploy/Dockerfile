@@ -6,11 +6,17 @@ RUN apt-get update \
 WORKDIR /src
 COPY . .
 RUN program="$(deploy/build-static)" \
-    && install -D -t /image/usr/bin "$program" "$program-worker" \
+    && deploy/split-symbols "$program" /stripped \
+    && deploy/split-symbols "$program-worker" /stripped \
+    && install -D -t /image/usr/bin /stripped/meridian /stripped/meridian-worker \
     && install -D -m 644 /etc/ssl/certs/ca-certificates.crt /image/etc/ssl/certs/ca-certificates.crt \
     && install -D -m 644 -t /image/usr/share/doc/meridian LICENSE \
     && deploy/notices.py meridian meridian-worker >/image/usr/share/doc/meridian/THIRD-PARTY-NOTICES.txt \
     && mkdir /volume
+
+# For backtraces: docker build -f deploy/Dockerfile --target symbols --output DIRECTORY .
+FROM scratch AS symbols
+COPY --from=build /stripped/*.debug /
 
 FROM scratch
 COPY --from=build /image/ /

@@ -11,6 +11,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import zlib
 from pathlib import Path
 from urllib.parse import urlsplit
 
@@ -58,7 +59,7 @@ def release(dist: Path) -> None:
 def check_files(dist: Path, version: str) -> None:
     architecture = output("dpkg", "--print-architecture").strip()
     files = {NOTICES, *(f"{name}_{version}-1_{architecture}.deb" for name in NAMES)}
-    files |= {f"{name}-{version}-linux-{platform.machine()}.tar.gz" for name in NAMES}
+    files |= {f"{name}-{version}-linux-{platform.machine()}.tar.gz" for name in (*NAMES, "meridian-symbols")}
     assert {file.name for file in dist.iterdir()} == {*files, "SHA256SUMS"}
     assert set(output("sha256sum", "--check", "SHA256SUMS", cwd=dist).splitlines()) == {f"{file}: OK" for file in files}
 
@@ -81,6 +82,7 @@ def check_installation(prefix: Path, version: str) -> None:
     check_manual(prefix / "share/doc/meridian")
     for name in NAMES:
         assert output(prefix / "bin" / name, "--version").split()[:2] == [name, version]
+        assert ".symtab" not in output("readelf", "--section-headers", prefix / "bin" / name)
         assert (prefix / "share/doc" / name / "LICENSE").read_text() == (ROOT / "LICENSE").read_text()
         assert "\ntokio " in (prefix / "share/doc" / name / NOTICES).read_text()
     for name in (*NAMES, "meridian-server"):
@@ -90,6 +92,18 @@ def check_installation(prefix: Path, version: str) -> None:
         [script] = prefix.glob(f"share/{pattern}")
         assert str(BINARY) not in script.read_text(), f"{script} depends on the build machine"
     assert "meridian" in output("bash", "-c", ". share/bash-completion/completions/meridian && complete -p", cwd=prefix)
+
+
+def check_symbols(dist: Path, prefix: Path) -> None:
+    """The archive puts each file where its binary's debug link points, with the checksum that the link expects."""
+    [archive] = dist.glob("meridian-symbols-*.tar.gz")
+    output("tar", "-xzf", archive, cwd=dist)
+    for name in NAMES:
+        symbols, link = prefix / "bin" / f"{name}.debug", dist / "link"
+        assert ".symtab" in output("readelf", "--section-headers", symbols)
+        output("objcopy", "--dump-section", f".gnu_debuglink={link}", prefix / "bin" / name, dist / "copy")
+        assert link.read_bytes().startswith(f"{symbols.name}\0".encode())
+        assert link.read_bytes().endswith(zlib.crc32(symbols.read_bytes()).to_bytes(4, sys.byteorder))
 
 
 def run_tutorial(directory: Path, install: str, prefix: Path) -> None:
@@ -106,6 +120,7 @@ def check_archives(work: Path, dist: Path, version: str) -> None:
     prefix = dist / f"meridian-{version}"
     run_tutorial(work / "from-archive", f"cd {dist}\n{block[1].replace('x86_64', platform.machine())}", prefix)
     check_installation(prefix, version)
+    check_symbols(dist, prefix)
 
 
 def check_packages(work: Path, dist: Path, version: str) -> None:
