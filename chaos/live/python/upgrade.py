@@ -1,11 +1,13 @@
 """Three nodes of the oldest version are upgraded, restarted and rolled back, one after the other and under load, by the steps of
 docs/guides/upgrade.md: nothing acknowledged is lost, publishing pauses as in a restart, and the oldest version finds all that
 the new one wrote. Prints the pauses as JSON. `MERIDIAN_OLDEST_BIN` names the old program; `cargo xtask oldest` builds it.
+The variable may also name a later version.
 `--old-too` after the folder measures a restart of the old program as well."""
 
 import json
 import os
 import re
+import subprocess
 import sys
 import time
 
@@ -41,10 +43,15 @@ def go_on(writers):
     until("every writer goes on", lambda: all(writer.since(since) >= 10 for writer in writers), 60)
 
 
+def reported_version(program):
+    """The oldest version does not tell the other nodes which it is."""
+    version = subprocess.check_output([program, "--version"], text=True).split()[1]
+    return "-" if version == "0.1.0" else version
+
+
 def check_versions(cluster):
-    """A node of this version tells who runs which; the oldest version does not name itself."""
-    own = run("--version")[1].split()[1]
-    expected = {node.ports["http"]: own if node.program == BINARY else "-" for node in cluster.nodes}
+    """A node of this version tells who runs which."""
+    expected = {node.ports["http"]: reported_version(node.program) for node in cluster.nodes}
     asked = next((node for node in cluster.nodes if node.program == BINARY), None)
 
     def shown():
