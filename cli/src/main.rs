@@ -180,7 +180,12 @@ fn main() -> ExitCode {
         Command::Backup(args) => backup_cmd::run(&args),
         Command::Restore(args) => backup_cmd::restore(&args),
         Command::Migrate(args) => migrate_cmd::run(*args),
-        Command::Bench(args) => bench::run(args),
+        Command::Bench(args) => {
+            if cfg!(debug_assertions) {
+                term::error_line(&format!("warning: {}", server_cmd::NOT_OPTIMIZED));
+            }
+            bench::run(args)
+        }
         Command::Admin(args) => admin::run(args),
         Command::Completions { shell } => completions::script(Cli::command(), shell),
         Command::Complete(args) => completions::complete(Cli::command(), &args),

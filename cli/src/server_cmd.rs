@@ -14,6 +14,10 @@ use std::net::{Ipv6Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+/// For a build with debug assertions, which every profile but the release's has.
+pub(crate) const NOT_OPTIMIZED: &str =
+    "this build is not optimized; for real use or benchmarks, run `cargo install --locked --path cli`";
+
 /// Flags of `meridian server`. Whatever is not given comes from the environment, then from --config,
 /// then from --broker-conf, then from the embedded defaults.
 #[derive(Debug, Default, clap::Args)]
@@ -211,6 +215,9 @@ fn serve(
     let mut lines = own.map_or_else(Vec::new, |trust| tls_instructions(&trust, &host, &server.ports));
     lines.push(server.ready_line());
     let url = console_url(&host, &server.ports).filter(|_| has_console);
+    if cfg!(debug_assertions) {
+        tracing::warn!("{NOT_OPTIMIZED}");
+    }
     tracing::info!(version = env!("CARGO_PKG_VERSION"), console = url, "server started");
     // Scripts may expect the ready line to be the last one.
     lines.extend(url.filter(|_| term::is_terminal()).map(|url| format!("Console: {url}")));

@@ -2,7 +2,7 @@
 
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;
-use std::process::{Command, Output};
+use std::process::{Command, Output, Stdio};
 
 fn meridian(args: &[&str]) -> Output {
     Command::new(env!("CARGO_BIN_EXE_meridian")).args(args).output().expect("the program starts")
@@ -13,6 +13,22 @@ fn it_prints_its_version() {
     let output = meridian(&["--version"]);
     assert!(output.status.success());
     assert_eq!(String::from_utf8(output.stdout).unwrap().trim(), format!("meridian {}", env!("CARGO_PKG_VERSION")));
+}
+
+#[test]
+fn a_server_that_is_not_optimized_says_so_in_one_line() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut command = Command::new(env!("CARGO_BIN_EXE_meridian"));
+    command.args("server --stop-with-stdin --pulsar-port 0 --http-port 0 --quic-port 0".split(' '));
+    command.current_dir(&dir).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    let mut server = command.spawn().unwrap();
+    let ready = BufReader::new(server.stdout.as_mut().unwrap()).lines().next().unwrap().unwrap();
+    assert!(ready.contains("ready"), "{ready}");
+
+    // This closes standard input, which stops the server.
+    let log = String::from_utf8(server.wait_with_output().unwrap().stderr).unwrap();
+    let warnings = log.lines().filter(|line| line.contains("this build is not optimized")).count();
+    assert_eq!(warnings, usize::from(cfg!(debug_assertions)), "{log}");
 }
 
 #[test]
