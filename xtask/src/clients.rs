@@ -1,7 +1,7 @@
 //! Official clients in other languages for the live tests, fetched and built if the machine has their tools.
 //!
 //! Java from Maven and Go from its module proxy, into `target/live-clients`. A language whose tools or packages are unavailable
-//! is skipped and reported; Python always runs (`test_suite`). A compile error in our own sources fails the run.
+//! is skipped and reported; Python always runs (`python`). A compile error in our own sources fails the run.
 //! The Java and Go programs in `examples` use the same packages, and are linted here.
 
 use crate::steps::{self, Outcome};

@@ -1,23 +1,23 @@
 //! The checks that run no test: formatting, tidy, the Python linters, the console's checks and clippy.
 
+use crate::build::Profile;
 use crate::metadata::{Metadata, Package, Scope, WORKER};
+use crate::python::{self, Packages};
 use crate::steps::{self, Outcome, Steps};
-use crate::{python, tidy, worker};
-use anyhow::Result;
+use crate::{tidy, worker};
 use std::path::Path;
 use std::process::{Command, ExitCode};
 use std::thread;
 
 /// Runs all checks.
-///
-/// # Errors
-/// When cargo cannot describe the workspace.
-pub(crate) fn run(root: &Path) -> Result<ExitCode> {
-    let metadata = Metadata::read_with_worker(root, Scope::Workspace)?;
+pub(crate) fn run(root: &Path) -> ExitCode {
     let steps = Steps::default();
     thread::scope(|scope| {
-        scope.spawn(|| scripts(root, &steps, steps.run("python environment", || python::prepare(root))));
-        sources(root, &metadata, &steps);
+        scope.spawn(|| {
+            let environment = steps.run("Python linters", || python::prepare(root, Packages::All));
+            scripts(root, &steps, environment);
+        });
+        sources(root, &steps);
         shipped_features(root, &steps);
         steps.run("clippy, all targets", || {
             clippy(root, &["--workspace", "--all-targets"])
@@ -25,11 +25,13 @@ pub(crate) fn run(root: &Path) -> Result<ExitCode> {
         });
         steps.run("clippy, worker", || worker::lint(root));
     });
-    Ok(steps.finish())
+    steps.finish()
 }
 
 /// The checks of Rust code that need no compiler.
-pub(crate) fn sources(root: &Path, metadata: &Metadata, steps: &Steps) {
+pub(crate) fn sources(root: &Path, steps: &Steps) {
+    let read = || Metadata::read_with_worker(root, Scope::Workspace);
+    let Some(metadata) = &steps.produce("list of packages", read) else { return };
     steps.run("format", || {
         format(root, &["--all"]).and_then(|| format(&root.join(WORKER), &worker_packages(root, metadata)))
     });
@@ -64,7 +66,7 @@ fn format(workspace: &Path, selection: &[&str]) -> Outcome {
 
 fn clippy(root: &Path, selection: &[&str]) -> Outcome {
     let mut command = steps::cargo(root);
-    command.args(["clippy", "--profile", steps::PROFILE, "--keep-going"]).args(selection);
+    command.args(["clippy", "--profile", Profile::Ci.name(), "--keep-going"]).args(selection);
     steps::execute(command.args(["--", "-D", "warnings"]))
 }
 

@@ -1,27 +1,35 @@
-//! Developer tasks: test, lint, bench, speed-goals, chaos, bugs, tidy, docs, codegen.
+//! Developer tasks: test, merge-check, lint, bench, speed-goals, chaos, bugs, tidy, docs, codegen.
 //!
 //! `cargo xtask test` tests a fresh clone with only Rust and Python, `cargo xtask bench` benchmarks it, `cargo xtask tidy`
 //! enforces the structure that docs/ARCHITECTURE.md describes, and `cargo xtask codegen` writes the protocol module.
 
+mod artifacts;
 mod bugs;
+mod build;
 mod clients;
+mod harnesses;
 mod lint;
 mod measure;
+mod merge_check;
 mod metadata;
 mod oldest;
+mod prerequisites;
 mod python;
+mod quick_tests;
 mod skips;
+mod slow_tests;
 mod source;
 mod steps;
-mod test_suite;
 mod tidy;
 mod worker;
 
 use anyhow::{Context, Result};
+use build::{Build, Profile};
 use clap::{Parser, Subcommand};
+use merge_check::Suite;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
-use test_suite::Suite;
+use steps::{Outcome, Steps};
 
 /// Everything a developer of Meridian runs besides cargo itself.
 #[derive(Parser)]
@@ -33,8 +41,17 @@ struct Arguments {
 
 #[derive(Subcommand)]
 enum Task {
-    /// Run the merge check: unit tests, the simulator, and a short live scenario for each protocol and feature.
+    /// Run the unit tests, simulator seeds of every protocol, and live scenarios with stock clients. Nothing is skipped.
     Test {
+        /// Use the build of `merge-check`, which takes longer to compile.
+        #[arg(long)]
+        optimized: bool,
+        /// Then run `merge-check --all`. Implies --optimized.
+        #[arg(long)]
+        all: bool,
+    },
+    /// Run the further tests that a merge needs: the worker's, the simulator's campaign, and a scenario for each feature.
+    MergeCheck {
         /// Also run all other live scenarios, the upgrade from the oldest version, and more seeds.
         #[arg(long)]
         all: bool,
@@ -75,26 +92,51 @@ enum Task {
 fn main() -> Result<ExitCode> {
     let root = workspace_root()?;
     match Arguments::parse().task {
-        Task::Test { all } => test_suite::run(&root, if all { Suite::All } else { Suite::MergeCheck }),
+        Task::Test { optimized, all } => {
+            let profile = if optimized || all { Profile::Ci } else { Profile::Dev };
+            with_build(&root, profile, |build, steps| {
+                quick_tests::run(build, steps);
+                if all {
+                    merge_check::run(build, steps, Suite::All);
+                }
+            })
+        }
+        Task::MergeCheck { all } => {
+            let suite = if all { Suite::All } else { Suite::MergeCheck };
+            with_build(&root, Profile::Ci, |build, steps| merge_check::run(build, steps, suite))
+        }
         Task::SpeedGoals => measure::speed_goals(&root),
-        Task::Lint => lint::run(&root),
-        Task::Ci => Ok(ExitCode::from(u8::from(
-            steps::execute(Command::new(root.join(".ci/run")).arg("--all")) != steps::Outcome::Passed,
-        ))),
+        Task::Lint => Ok(lint::run(&root)),
+        Task::Ci => Ok(exit_code(Command::new(root.join(".ci/run")).arg("--all"))),
         Task::Bench { out, parts } => measure::bench(&root, &out, &parts),
         Task::Chaos(chaos) => measure::chaos(&root, &chaos),
-        Task::Oldest => test_suite::oldest(&root),
+        Task::Oldest => with_build(&root, Profile::Ci, |build, steps| {
+            steps.run("the oldest version", || oldest::build(&root, &build.metadata));
+        }),
         Task::Bugs(wanted) => bugs::run(&root, &wanted),
         Task::Tidy => tidy::run(&root),
-        Task::Docs => Ok(test_suite::docs(&root)),
+        Task::Docs => with_build(&root, Profile::Dev, |build, steps| {
+            steps.run("reference pages", || build.regenerate_docs());
+        }),
         Task::Codegen { check } => {
             // An example, so that its dependencies are not built for the other tasks.
             let mut command = steps::cargo(&root);
             command.args(["run", "--quiet", "--profile", "xtask", "-p", "xtask", "--example", "codegen", "--"]);
-            let passed = steps::execute(command.args(check.then_some("--check"))) == steps::Outcome::Passed;
-            Ok(ExitCode::from(u8::from(!passed)))
+            Ok(exit_code(command.args(check.then_some("--check"))))
         }
     }
+}
+
+/// Runs steps that use a test build, and prints their summary.
+fn with_build(root: &Path, profile: Profile, work: impl FnOnce(&Build<'_>, &Steps)) -> Result<ExitCode> {
+    let build = Build::new(root, profile)?;
+    let steps = Steps::default();
+    work(&build, &steps);
+    Ok(steps.finish())
+}
+
+fn exit_code(command: &mut Command) -> ExitCode {
+    if steps::execute(command) == Outcome::Passed { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
 /// The directory of the workspace's Cargo.toml.

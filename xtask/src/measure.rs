@@ -1,9 +1,9 @@
 //! Measurements of the release build: `cargo xtask bench`, `speed-goals` and `chaos`.
 
+use crate::build::{Build, Profile};
 use crate::metadata::{Metadata, Scope};
-use crate::python;
+use crate::python::{self, Packages};
 use crate::steps::{self, Outcome, Steps};
-use crate::test_suite::{binary, scenarios};
 use anyhow::Result;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
@@ -13,7 +13,7 @@ use std::process::{Command, ExitCode};
 /// # Errors
 /// If cargo cannot describe the workspace; a failing step sets the exit code and is not an error.
 pub(crate) fn speed_goals(root: &Path) -> Result<ExitCode> {
-    let mut command = scenarios(root, &Metadata::read(root, Scope::Workspace)?);
+    let mut command = Build::new(root, Profile::Ci)?.server_and_scenario_runner()?;
     command.arg("--speed-goals").env("MERIDIAN_SPEED_GOALS", "1").env("MERIDIAN_LIVE_STRICT", "1");
     with_release_binary(root, "speed goals", command)
 }
@@ -80,13 +80,13 @@ fn script(root: &Path, name: &str, arguments: impl FnOnce(&mut Command)) -> Resu
 fn with_release_binary(root: &Path, name: &str, mut command: Command) -> Result<ExitCode> {
     let metadata = Metadata::read(root, Scope::Workspace)?;
     let steps = Steps::default();
-    let python = steps.run("python environment", || python::prepare(root));
+    let python = steps.run("python environment", || python::prepare(root, Packages::All));
     let release = steps.run("release binary", || release_binary(root));
     steps.run(name, || {
         if [&python, &release].iter().any(|outcome| **outcome != Outcome::Passed) {
             return Outcome::Missing("a step that it needs has failed".to_owned());
         }
-        command.env("MERIDIAN_BIN", binary(&metadata, "release"));
+        command.env("MERIDIAN_BIN", metadata.target_directory.join("release/meridian"));
         steps::execute(&mut command)
     });
     Ok(steps.finish())

@@ -1,51 +1,70 @@
 //! The Python virtual environment of the live tests and the Python linters.
 
 use crate::steps::{self, Outcome};
-use anyhow::Context;
+use anyhow::{Context, Result, ensure};
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// What the live tests import, with exact versions.
-const REQUIREMENTS: &str = "chaos/live/requirements.txt";
-/// The environment of the live tests' clients.
 const VENV: &str = ".venv";
-/// In the environment: the requirements that were installed completely.
-const STAMP: &str = "installed-requirements.txt";
+/// The directory of the requirements files, which pin exact versions.
+const REQUIREMENTS: &str = "chaos/live";
+const QUICK_FILE: &str = "requirements-quick.txt";
+const ALL_FILE: &str = "requirements.txt";
 
-/// Creates the environment when the requirements are not what it holds.
-pub(crate) fn prepare(root: &Path) -> Outcome {
-    let wanted = match std::fs::read_to_string(root.join(REQUIREMENTS)) {
-        Ok(text) => text,
-        Err(error) => return Outcome::Missing(format!("{REQUIREMENTS}: {error}")),
+/// Which packages a task needs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Packages {
+    /// The clients of the quick scenarios. They come as wheels, so nothing is compiled.
+    Quick,
+    All,
+}
+
+/// Installs the packages, unless the environment has them.
+pub(crate) fn prepare(root: &Path, packages: Packages) -> Outcome {
+    let files: &[&str] = match packages {
+        Packages::Quick => &[QUICK_FILE],
+        Packages::All => &[QUICK_FILE, ALL_FILE],
     };
-    let venv = root.join(VENV);
-    if is_up_to_date(&venv, &wanted) {
-        eprintln!("    {VENV} holds {REQUIREMENTS} already");
-        return Outcome::Passed;
-    }
-    let created = steps::execute(Command::new("python3").args(["-m", "venv", "--clear"]).arg(&venv));
-    if created != Outcome::Passed {
-        return created;
-    }
-    let mut pip = Command::new(tool(root, "python"));
-    pip.args(["-m", "pip", "install", "--quiet", "--disable-pip-version-check", "-r"]).arg(root.join(REQUIREMENTS));
-    let installed = steps::execute(&mut pip);
-    if installed != Outcome::Passed {
-        return installed;
-    }
-    match std::fs::write(venv.join(STAMP), wanted).context("cannot write the stamp") {
+    match install(root, files) {
         Ok(()) => Outcome::Passed,
-        Err(error) => {
-            eprintln!("    {error:#}");
-            Outcome::Failed(1)
-        }
+        Err(error) => Outcome::Missing(format!("{error:#}")),
     }
 }
 
-/// The stamp is written last, so an interrupted installation is done again.
-fn is_up_to_date(venv: &Path, wanted: &str) -> bool {
-    let stamp = std::fs::read_to_string(venv.join(STAMP));
-    stamp.is_ok_and(|installed| installed == wanted) && venv.join("bin").join("python").exists()
+/// The environment keeps a copy of each file that was installed completely, so an interrupted installation is done again.
+fn install(root: &Path, files: &[&str]) -> Result<()> {
+    let venv = root.join(VENV);
+    let wanted = |file: &str| root.join(REQUIREMENTS).join(file);
+    let is_installed = |file: &str| is_copy(&venv.join(file), &wanted(file));
+
+    // Starting anew removes the packages that a changed file no longer lists.
+    let is_outdated = files.iter().any(|file| venv.join(file).exists() && !is_installed(file));
+    let is_usable = is_installed(QUICK_FILE) && tool(root, "python").exists();
+    if is_outdated || !is_usable {
+        let created = steps::execute(Command::new("python3").args(["-m", "venv", "--clear"]).arg(&venv));
+        ensure!(created == Outcome::Passed, "python3 cannot create {}", venv.display());
+    }
+
+    for file in files {
+        if is_installed(file) {
+            eprintln!("    {VENV} has the packages of {REQUIREMENTS}/{file} already");
+            continue;
+        }
+        let mut pip = Command::new(tool(root, "python"));
+        pip.args(["-m", "pip", "install", "--quiet", "--disable-pip-version-check", "-r"]).arg(wanted(file));
+        let installed = steps::execute(&mut pip);
+        ensure!(installed == Outcome::Passed, "pip cannot install {REQUIREMENTS}/{file}; see its error above");
+        fs::copy(wanted(file), venv.join(file)).with_context(|| format!("cannot write to {}", venv.display()))?;
+    }
+    Ok(())
+}
+
+fn is_copy(copy: &Path, original: &Path) -> bool {
+    match (fs::read(copy), fs::read(original)) {
+        (Ok(copy), Ok(original)) => copy == original,
+        _ => false,
+    }
 }
 
 /// The path of an executable in the environment.

@@ -1,12 +1,11 @@
 //! Step runner: runs named steps, also from several threads, times them, and records the first failure.
 
+use anyhow::Result;
 use std::path::Path;
 use std::process::{Command, ExitCode};
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::thread::ScopedJoinHandle;
 use std::time::{Duration, Instant};
-
-/// The cargo profile of tests and clippy, which share build scripts and procedural macros.
-pub(crate) const PROFILE: &str = "ci";
 
 /// How a step ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -51,6 +50,22 @@ impl Steps {
         eprintln!("<== {}", line(name, &outcome, took));
         self.record().done.push((name.to_owned(), outcome.clone(), took));
         outcome
+    }
+
+    /// Runs one step whose result later steps need. `None` if it fails.
+    pub(crate) fn produce<T>(&self, name: &str, work: impl FnOnce() -> Result<T>) -> Option<T> {
+        let mut product = None;
+        self.run(name, || match work() {
+            Ok(value) => {
+                product = Some(value);
+                Outcome::Passed
+            }
+            Err(error) => {
+                eprintln!("    {error:#}");
+                Outcome::Failed(1)
+            }
+        });
+        product
     }
 
     /// The exit code of the first step that failed or could not run, 0 when all passed.
@@ -107,8 +122,18 @@ pub(crate) fn execute(command: &mut Command) -> Outcome {
     }
 }
 
-/// Like [`execute`], with only the CPU time that other processes leave, so that it does not disturb tests.
-pub(crate) fn execute_when_idle(command: &Command) -> Outcome {
+/// The CPU priority of a command.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Priority {
+    Normal,
+    /// Only the CPU time that other processes leave, so that it does not disturb tests.
+    Idle,
+}
+
+pub(crate) fn with_priority(command: Command, priority: Priority) -> Command {
+    if priority == Priority::Normal {
+        return command;
+    }
     let has_idle_class =
         Command::new("chrt").args(["--idle", "0", "true"]).output().is_ok_and(|probe| probe.status.success());
     let (launcher, arguments) = if has_idle_class { ("chrt", ["--idle", "0"]) } else { ("nice", ["-n", "19"]) };
@@ -123,7 +148,12 @@ pub(crate) fn execute_when_idle(command: &Command) -> Outcome {
             None => idle.env_remove(name),
         };
     }
-    execute(&mut idle)
+    idle
+}
+
+/// Waits for a thread, and passes on its panic.
+pub(crate) fn join<T>(thread: ScopedJoinHandle<'_, T>) -> T {
+    thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
 }
 
 /// A cargo command in the workspace, without the variables that describe xtask itself: build scripts would see them as a change
@@ -146,13 +176,13 @@ fn is_about_xtask(variable: &str) -> bool {
 }
 
 #[expect(clippy::disallowed_methods, reason = "xtask tells a person how long a step took")]
-fn now() -> Instant {
+pub(crate) fn now() -> Instant {
     Instant::now()
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{Outcome, Steps, execute, is_about_xtask};
+    use super::{Outcome, Priority, Steps, execute, is_about_xtask, with_priority};
     use std::process::Command;
 
     #[test]
@@ -160,7 +190,7 @@ mod tests {
         let mut command = Command::new("sh");
         command.args(["-c", r#"[ "$PWD" = / ] && [ -z "$HOME" ] && exit $CODE"#]);
         command.current_dir("/").env("CODE", "7").env_remove("HOME");
-        assert_eq!(super::execute_when_idle(&command), Outcome::Failed(7));
+        assert_eq!(execute(&mut with_priority(command, Priority::Idle)), Outcome::Failed(7));
     }
 
     #[test]
@@ -171,6 +201,15 @@ mod tests {
         steps.run("three", || Outcome::Failed(7));
         assert_eq!(steps.record().done.len(), 3);
         assert_eq!(steps.first_failure(), 101);
+    }
+
+    #[test]
+    fn a_step_that_cannot_produce_its_result_fails() {
+        let steps = Steps::default();
+        assert_eq!(steps.produce("one", || Ok(7)), Some(7));
+        assert_eq!(steps.first_failure(), 0);
+        assert_eq!(steps.produce::<u8>("two", || anyhow::bail!("no compiler")), None);
+        assert_eq!(steps.first_failure(), 1);
     }
 
     #[test]

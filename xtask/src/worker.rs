@@ -1,11 +1,17 @@
-//! Build and tests of `worker`, the workspace of `meridian-worker`.
+//! The build of `worker`, the workspace of `meridian-worker`.
 //!
 //! Every command selects all packages and their tests: another selection would enable other features, and compile wasmtime again.
 
+mod inputs;
+mod saved;
+
+use crate::artifacts::{self, Executable};
+use crate::build::Profile;
 use crate::metadata::{Metadata, Scope, WORKER};
 use crate::skips;
-use crate::steps::{self, Outcome, PROFILE};
+use crate::steps::{self, Outcome, Priority};
 use anyhow::{Context, Result};
+use saved::SavedBuild;
 use std::fs;
 use std::path::Path;
 use std::process::Command;
@@ -13,30 +19,48 @@ use std::process::Command;
 const BINARY: &str = "meridian-worker";
 const CLIPPY: [(&str, &str); 2] = [("RUSTC_WORKSPACE_WRAPPER", "clippy-driver"), ("CLIPPY_ARGS", "-Dwarnings")];
 
-fn cargo(root: &Path, verb: &str) -> Command {
+fn cargo_build(root: &Path) -> Command {
     let mut command = steps::cargo(&root.join(WORKER));
-    command.args([verb, "--locked", "--profile", PROFILE, "--workspace"]);
+    command.args(["build", "--locked", "--profile", Profile::Ci.name(), "--workspace", "--all-targets"]);
     // In CI, the build also lints.
-    command.envs(CLIPPY.into_iter().filter(|_| skips::is_ci()));
+    if skips::is_ci() {
+        command.envs(CLIPPY);
+    }
     command
 }
 
 /// Runs clippy as the compiler of a build. `cargo clippy` would check DataFusion and wasmtime separately, which takes minutes.
 pub(crate) fn lint(root: &Path) -> Outcome {
-    steps::execute(cargo(root, "build").args(["--all-targets", "--keep-going"]).envs(CLIPPY))
+    steps::execute(cargo_build(root).arg("--keep-going").envs(CLIPPY))
 }
 
-/// Builds the worker and its tests, and puts the worker beside the binary `server`, which looks for it there.
-pub(crate) fn build(root: &Path, server: &Path) -> Outcome {
-    steps::execute_when_idle(cargo(root, "build").arg("--all-targets")).and_then(|| {
-        Metadata::read(&root.join(WORKER), Scope::Workspace)
-            .and_then(|metadata| install(&metadata.target_directory.join(PROFILE).join(BINARY), server))
-            .map_or_else(|error| Outcome::Missing(format!("{error:#}")), |()| Outcome::Passed)
-    })
-}
+/// Builds the worker unless its inputs are unchanged, and puts it beside the binary `server`, which looks for it there.
+/// Returns its test harnesses.
+///
+/// # Errors
+/// If the build fails, or a file cannot be read or written.
+pub(crate) fn build(root: &Path, server: &Path) -> Result<Vec<Executable>> {
+    let metadata = Metadata::read(&root.join(WORKER), Scope::Everything)?;
+    let saved = SavedBuild::new(root, &metadata.target_directory.join(Profile::Ci.directory()));
+    // Before the build, so that a file that changes during it counts as changed.
+    let digest = inputs::digest(root, &metadata)?;
+    let mut executables = match saved.load(digest) {
+        Some(executables) => {
+            eprintln!("    the worker and its dependencies are unchanged since its last build");
+            executables
+        }
+        None => {
+            let built = artifacts::build(cargo_build(root), Priority::Idle)?;
+            saved.replace(digest, &built)?;
+            built
+        }
+    };
 
-pub(crate) fn test(root: &Path) -> Outcome {
-    steps::execute(cargo(root, "test").args(["--tests", "--no-fail-fast"]))
+    let worker = executables.iter().find(|executable| executable.target == BINARY && !executable.is_harness);
+    let worker = worker.with_context(|| format!("cargo built no {BINARY}"))?;
+    install(&worker.path, server)?;
+    executables.retain(|executable| executable.is_harness);
+    Ok(executables)
 }
 
 /// Goes through a temporary file: the destination may be running, and with `CARGO_TARGET_DIR` it is `worker` itself.

@@ -15,7 +15,7 @@ ROWS = 6
 
 
 def clients() -> list[str]:
-    """Python, and those whose libraries `cargo xtask test` could fetch."""
+    """Python, and those whose libraries `cargo xtask merge-check` could fetch."""
     folder = Path(os.environ.get("MERIDIAN_CLIENTS", ""))
     return ["python", *(name for name, made in (("java", "java/Exchange.class"), ("go", "go")) if (folder / made).exists())]
 

@@ -1,4 +1,4 @@
-"""Starts the programs of `chaos/live/clients/java`, which `cargo xtask test` compiles into `MERIDIAN_CLIENTS`."""
+"""Starts the programs of `chaos/live/clients/java`, which the merge check compiles into `MERIDIAN_CLIENTS`."""
 
 import os
 import subprocess

@@ -127,7 +127,7 @@ fn execute(mut queue: Queue, run: fn(&str, Duration) -> Result<()>) -> Result<Ve
     let count = queue.pending.len();
     let (sender, finished) = sync_channel(count);
     let mut failed = Vec::new();
-    for _ in 0..count {
+    for position in 1..=count {
         while let Some(scenario) = queue.start() {
             let sender = sender.clone();
             thread::spawn(move || {
@@ -140,9 +140,9 @@ fn execute(mut queue: Queue, run: fn(&str, Duration) -> Result<()>) -> Result<Ve
         let (scenario, seconds, result) = finished.recv()?;
         queue.finish(scenario);
         match result {
-            Ok(()) => eprintln!("    passed   {seconds:7.1} s  {}", scenario.script),
+            Ok(()) => eprintln!("    passed   {seconds:7.1} s  [{position}/{count}] {}", scenario.script),
             Err(error) => {
-                eprintln!("    FAILED   {seconds:7.1} s  {}\n{error:#}", scenario.script);
+                eprintln!("    FAILED   {seconds:7.1} s  [{position}/{count}] {}\n{error:#}", scenario.script);
                 failed.push(scenario.script);
             }
         }

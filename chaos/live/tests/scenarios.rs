@@ -9,10 +9,32 @@ mod extended;
 use extended::EXTENDED;
 use live::{Scenario, busy, timed, waiting};
 
-/// For the merge check: a short scenario for each protocol and feature. Together they take about five minutes on two cores.
-const MERGE_CHECK: &[Scenario] = &[
+/// For `cargo xtask test`. They need no worker, no root and no tool, and import only the packages of `requirements-quick.txt`.
+const QUICK: &[Scenario] = &[
     // The official client uses every subscription type.
     waiting("every_subscription_type.py", 3),
+    // librdkafka produces, consumes and administers, shares topics with Pulsar clients, and bad requests harm nothing.
+    waiting("kafka/one_node.py", 20),
+    // paho uses the features of MQTT 3.1, 3.1.1 and 5.
+    waiting("mqtt/features.py", 4),
+    // AMQP 0-9-1 with pika: routing, acknowledgements, queue arguments and RabbitMQ's errors.
+    waiting("amqp/features.py", 3),
+    // Nothing acknowledged is lost or forgotten by SIGKILL.
+    waiting("killed_and_restarted.py", 10),
+    // Three nodes lose any one and then all at once and nothing acknowledged.
+    timed("three_nodes.py", 28),
+    // A region is killed taken over and comes back with everything.
+    waiting("lost_region.py", 12),
+    // A backup comes back the same elsewhere and to a moment.
+    waiting("backup_restore.py", 19),
+    // No command tells anything to wrong tokens.
+    waiting("wrong_tokens.py", 5),
+    // Quotas, usage accounting and namespace deletion apply to MQTT and AMQP clients.
+    waiting("services/tenant_quotas.py", 12),
+];
+
+/// For `cargo xtask merge-check`: a short scenario for each other feature. Together they take about five minutes on two cores.
+const MERGE_CHECK: &[Scenario] = &[
     // Every case of the conformance suite holds with the official client.
     busy("conformance.py", 95),
     // Transactions keep their outcomes after a kill, and stay within their role and region.
@@ -51,12 +73,8 @@ const MERGE_CHECK: &[Scenario] = &[
     waiting("tables/logins.py", 7),
     // In SQL, a late message from another region does not replace a newer value.
     waiting("sql/regions.py", 4),
-    // paho uses the features of MQTT 3.1, 3.1.1 and 5.
-    waiting("mqtt/features.py", 4),
     // MQTT sessions, retained messages and shared groups survive a raise to four shards, and `$SYS` covers all of them.
     waiting("mqtt/shards.py", 10),
-    // librdkafka produces, consumes and administers, shares topics with Pulsar clients, and bad requests harm nothing.
-    waiting("kafka/one_node.py", 20),
     // Kafka transactions commit, abort, fence and time out, within the permissions of their role.
     waiting("kafka/transactional.py", 15),
     // `meridian migrate` copies settings, messages and positions exactly, through kills.
@@ -74,8 +92,6 @@ const MERGE_CHECK: &[Scenario] = &[
     waiting("services/message_model.py", 8),
     // MQTT and AMQP clients log in over TCP, TLS and WebSocket, and are closed when they lose their permissions.
     waiting("services/logins.py", 11),
-    // Quotas, usage accounting and namespace deletion apply to MQTT and AMQP clients.
-    waiting("services/tenant_quotas.py", 12),
     // Any node forwards clients to a service's host, and another node takes over from a killed one.
     busy("services/forwarding.py", 8),
     // Two regions agree on the latest value of a key after a failover.
@@ -90,14 +106,8 @@ const MERGE_CHECK: &[Scenario] = &[
     waiting("admin/openapi.py", 10),
     // The Go admin client and the calls of Terraform and KEDA work.
     waiting("go_admin.py", 5),
-    // Nothing acknowledged is lost or forgotten by SIGKILL.
-    waiting("killed_and_restarted.py", 10),
-    // Three nodes lose any one and then all at once and nothing acknowledged.
-    timed("three_nodes.py", 28),
     // A subscription moves to the other region and back and goes on exactly.
     waiting("moved_subscription.py", 11),
-    // A region is killed taken over and comes back with everything.
-    waiting("lost_region.py", 12),
     // Fourteen kinds of state and a connected client are exact through moves, a cut link, an added and a replaced region.
     waiting("geo/drill.py", 45),
     // A newcomer loses a region and gets it back with the commands that the playground prints.
@@ -112,8 +122,6 @@ const MERGE_CHECK: &[Scenario] = &[
     waiting("three_regions.py", 11),
     // A certificate login reaches any owner without plaintext ports.
     waiting("web/any_owner.py", 20),
-    // No command tells anything to wrong tokens.
-    waiting("wrong_tokens.py", 5),
     // Tokens of an issuer are accepted while its keys are rotated and after it is gone.
     waiting("openid.py", 10),
     // A start that cannot succeed names the cause and the remedy.
@@ -130,8 +138,6 @@ const MERGE_CHECK: &[Scenario] = &[
     waiting("amqp1/one_node.py", 8),
     // A Qpid JMS program works with default settings.
     busy("amqp1/jms.py", 7),
-    // AMQP 0-9-1 with pika: routing, acknowledgements, queue arguments and RabbitMQ's errors.
-    waiting("amqp/features.py", 3),
     // Policies, streams and consistent hashing, by checks that RabbitMQ passes too.
     waiting("amqp/like_rabbitmq.py", 7),
     // RabbitMQ's management API on three nodes with authentication.
@@ -140,8 +146,6 @@ const MERGE_CHECK: &[Scenario] = &[
     waiting("amqp/failover.py", 15),
     // Metrics are Prometheus text with the names of dashboards.
     waiting("metrics.py", 5),
-    // A backup comes back the same elsewhere and to a moment.
-    waiting("backup_restore.py", 19),
     // An unmounted or unshared directory counts as unavailable.
     waiting("offload/directories.py", 15),
     // The command line says what it did and why it did not.
@@ -170,12 +174,26 @@ const MERGE_CHECK: &[Scenario] = &[
     waiting("tls.py", 17),
 ];
 
-/// Takes `--merge-check`, `--speed-goals`, or parts of the paths to run. Without arguments, it runs all scenarios.
+const SUITES: [(&str, &[Scenario]); 3] = [("--quick", QUICK), ("--merge-check", MERGE_CHECK), ("--extended", EXTENDED)];
+
+/// Takes the flags of suites, `--speed-goals`, or parts of the paths to run. Without arguments, it runs all scenarios.
 fn main() -> anyhow::Result<()> {
-    let all = [MERGE_CHECK, EXTENDED].concat();
-    match std::env::args().nth(1).as_deref() {
-        Some("--merge-check") => live::run_all(MERGE_CHECK, std::iter::empty()),
-        Some("--speed-goals") => live::run_speed_goals(&all),
-        _ => live::run_all(&all, std::env::args().skip(1)),
+    let (flags, filters): (Vec<String>, Vec<String>) =
+        std::env::args().skip(1).partition(|argument| argument.starts_with("--"));
+    let all = [QUICK, MERGE_CHECK, EXTENDED].concat();
+    if flags.is_empty() {
+        return live::run_all(&all, filters.into_iter());
     }
+    if flags == ["--speed-goals"] {
+        return live::run_speed_goals(&all);
+    }
+
+    let mut selected = Vec::new();
+    for flag in &flags {
+        let Some((_, suite)) = SUITES.iter().find(|(name, _)| name == flag) else {
+            anyhow::bail!("unknown flag {flag}: use --quick, --merge-check, --extended or --speed-goals");
+        };
+        selected.extend_from_slice(suite);
+    }
+    live::run_all(&selected, filters.into_iter())
 }

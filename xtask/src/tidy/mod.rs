@@ -4,6 +4,7 @@
 
 mod boundaries;
 mod comments;
+mod features;
 mod files;
 mod levels;
 mod links;
@@ -65,6 +66,7 @@ pub(crate) fn run(root: &Path) -> Result<ExitCode> {
     findings.extend(links::check(&paths, &pages));
     findings.extend(structure::check(&sources));
     findings.extend(boundaries::check(&sources));
+    findings.extend(features::check(root)?);
     findings.extend(supply::check_duplicates(&supply::duplicate_versions(root)?));
     findings.extend(supply::check_origin(&everything.packages));
     findings.extend(supply::check_reasons(root, &workspace.packages)?);

@@ -1,4 +1,4 @@
-//! The scenarios that `cargo xtask test --all` adds.
+//! The scenarios that `cargo xtask merge-check --all` adds.
 
 use live::{Scenario, busy, timed, waiting};
 
