@@ -255,7 +255,7 @@ async fn print_messages(
         if let Err(error) = printer.print(subscriber.topic_of(&message.ticket), &message) {
             return term::ignore_closed_pipe(error);
         }
-        printed = printed + 1;
+        printed += 1;
         limit = timeout;
         if !args.no_ack
             && let Err(error) = subscriber.ack(&message.ticket).await

@@ -162,7 +162,7 @@ async fn unconsumed_bulk_frames_are_bounded_and_delay_neither_calls_nor_cluster_
     while fulls < 20 {
         match a.endpoint.send(NodeId(2), FrameKind::BookieRequest, frame.clone()) {
             SendOutcome::Queued => {
-                sent = sent + 1;
+                sent += 1;
                 fulls = 0;
             }
             SendOutcome::Full => {

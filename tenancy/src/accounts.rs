@@ -255,8 +255,8 @@ impl Account {
             own.since = now;
             own.count = 0;
         }
-        own.total = own.total + 1;
-        own.count = own.count + 1;
+        own.total += 1;
+        own.count += 1;
         own.last = own.last.max(now);
         let rule = match limit {
             StateLimit::Pressure => "is among the largest on a node that is at its memory limit".to_owned(),

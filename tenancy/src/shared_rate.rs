@@ -133,8 +133,8 @@ fn fair_share(total: u64, mut others: Vec<u64>) -> u64 {
     let mut among = nodes;
     for used in others {
         if used < left / among {
-            left = left - used;
-            among = among - 1;
+            left -= used;
+            among -= 1;
         }
     }
     assert!(left / among >= total / nodes, "SharedRate I1: no node gets less than an even share");

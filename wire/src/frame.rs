@@ -146,8 +146,8 @@ impl FrameSplitter {
             && let Some((producer, len)) = self.peek_small_send(&buf[bytes..buf.len().min(RUN_BYTES_MAX)])
             && *first.get_or_insert(producer) == producer
         {
-            count = count + 1;
-            bytes = bytes + len;
+            count += 1;
+            bytes += len;
         }
         let mut run = Bytes::copy_from_slice(&buf[..bytes]);
         buf.advance(bytes);

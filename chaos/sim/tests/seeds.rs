@@ -175,9 +175,9 @@ fn offload_seeds_pass_and_read_repair_and_delete_objects() {
         let found = (&outcome.broken, sim::check::check(&outcome.history));
         assert_eq!(found, (&None, Vec::new()), "cargo run -p sim -- offload --seed {seed} --trace");
         let seen = outcome.history.offload;
-        reads = reads + seen.reads;
-        damaged = damaged + seen.damaged;
-        deletions = deletions + seen.deletions;
+        reads += seen.reads;
+        damaged += seen.damaged;
+        deletions += seen.deletions;
     }
     assert!(reads >= 30 && damaged >= 5 && deletions >= 100, "{reads} reads, {damaged} damaged, {deletions} deletions");
 }

@@ -77,7 +77,7 @@ impl LogWriter {
         written.clear();
         let mut buffer = self.lock();
         buffer.writing = false;
-        buffer.lost = buffer.lost + lost;
+        buffer.lost += lost;
         self.shared.1.notify_all();
         let woken = self.shared.1.wait_while(buffer, |buffer| buffer.bytes.is_empty());
         let mut buffer = woken.unwrap_or_else(PoisonError::into_inner);

@@ -201,7 +201,7 @@ impl<'a> Job<'a> {
                 self.handle_receipt(received).await?;
             }
         }
-        self.queued = self.queued + 1;
+        self.queued += 1;
         self.position = position;
         let mut fill = |template: &Template| template.fill(self.queued, clock::wall_ms(), &mut self.rng);
         let payload = payload.unwrap_or_else(|| fill(&self.fields.message).into_bytes()).into();

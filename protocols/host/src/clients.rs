@@ -213,7 +213,7 @@ impl Connections {
     pub(crate) fn confirm_written(&mut self, id: ClientId, bytes: usize) -> bool {
         let Some(client) = self.all.get_mut(&id) else { return false };
         let bytes = bytes.min(client.unwritten);
-        client.unwritten = client.unwritten - bytes;
+        client.unwritten -= bytes;
         client.overrun = client.overrun.saturating_sub(bytes);
         self.unwritten -= bytes;
         let max = if self.unwritten >= ALL_WRITABLE_BYTES { WRITABLE_BYTES_MIN } else { WRITABLE_BYTES / 2 }; // I2

@@ -110,7 +110,7 @@ fn count_requests(mut input: &[u8]) -> (usize, bool) {
         }
         let Some(rest) = input.get(bytes..) else { return (count, true) };
         input = rest;
-        count = count + 1;
+        count += 1;
     }
 }
 

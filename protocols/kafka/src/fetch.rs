@@ -365,7 +365,7 @@ impl Fetcher {
             if bytes > 0 || bounds.is_none() || read_replica.is_some() || bounds != wanted.reported {
                 partitions.push(Fetched { topic: wanted.topic.clone(), index: wanted.index, outcome, read_replica });
             }
-            total = total + bytes;
+            total += bytes;
             wanted.reported = bounds;
             if bytes > 0 { &mut served } else { &mut self.session.wanted }.push(wanted);
         }

@@ -324,8 +324,8 @@ impl Producers {
     pub(crate) fn take_response(&mut self) -> Option<Response> {
         let Pending { header, wants_response, response, bytes, .. } =
             self.pending.pop_front_if(|first| first.missing == 0)?;
-        self.first = self.first + 1;
-        self.bytes = self.bytes - bytes;
+        self.first += 1;
+        self.bytes -= bytes;
         if wants_response {
             return Some(header.respond(&response.with_throttle_time_ms(self.throttle.take_ms())));
         }

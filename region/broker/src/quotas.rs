@@ -65,7 +65,7 @@ impl QuotaView<'_> {
             match all.iter_mut().find(|known| known.limit == limit.name()) {
                 Some(known) => {
                     known.active = known.active || active;
-                    known.times = known.times + refusals.count;
+                    known.times += refusals.count;
                 }
                 None => all.push(ThrottleInfo {
                     limit: limit.name(),

@@ -111,7 +111,7 @@ impl LikeSet {
                 let word = state[index];
                 state[index] = ((word << 1 | carry) & advanced[index]) | (word & kept[index]);
                 carry = word >> 63;
-                alive = alive | state[index];
+                alive |= state[index];
                 index += 1;
             }
             if alive == 0 {

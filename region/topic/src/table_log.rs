@@ -89,8 +89,8 @@ impl TableLoad {
         for entry in entries {
             self.replayed = entry.position;
             if let Some(payload) = entry::internal::decode(PRODUCER, &entry.data.body) {
-                self.entries = self.entries + 1;
-                self.bytes = self.bytes + payload.len();
+                self.entries += 1;
+                self.bytes += payload.len();
                 self.table.replay(&payload)?;
             }
         }

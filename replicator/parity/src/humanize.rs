@@ -20,8 +20,8 @@ pub fn format_bytes(bytes: u64) -> String {
     let mut tenths = bytes.saturating_mul(10) / 1024;
     let mut unit = 0;
     while tenths >= 10_240 && unit + 1 < UNITS.len() {
-        tenths = tenths / 1024;
-        unit = unit + 1;
+        tenths /= 1024;
+        unit += 1;
     }
     format!("{}.{} {}", tenths / 10, tenths % 10, UNITS.get(unit).copied().unwrap_or_default())
 }

@@ -81,7 +81,7 @@ impl World {
                 home.phase = PrimaryPhase::Settled;
                 home.to = None;
                 home.until_ms = None;
-                home.step = home.step + 1;
+                home.step += 1;
             }
         }
     }
@@ -336,7 +336,7 @@ fn a_primary_that_resumed_by_itself_is_not_drained_again() {
             home.phase = PrimaryPhase::Settled;
             home.to = None;
             home.until_ms = None;
-            home.step = home.step + 1;
+            home.step += 1;
         }
         world.step("ann", &mut moving, |_| false);
     }

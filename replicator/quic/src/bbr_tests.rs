@@ -79,7 +79,7 @@ impl Sender {
                     bbr.end_acks(now);
                 }
                 Controller::LossBased { window, cut } if is_lost && sent > *cut => {
-                    *window = *window * 0.7;
+                    *window *= 0.7;
                     *cut = now;
                 }
                 Controller::LossBased { window, .. } => *window += 3.0 * (PACKET * PACKET) as f64 / *window,

@@ -98,7 +98,7 @@ impl CpuScheduler {
             ticket = None;
             let (poll, used) = stopwatch::measure(clock, start, || task.as_mut().poll(context));
             let share = inbox.with_cpu(|cpu| {
-                cpu.used = cpu.used + used;
+                cpu.used += used;
                 cpu.longest_wait = cpu.longest_wait.max(waited);
                 cpu.share.unwrap_or(UNASSIGNED)
             });

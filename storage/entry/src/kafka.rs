@@ -217,7 +217,7 @@ pub fn extract(body: &[u8], keep: impl Fn(u32) -> bool) -> Result<(Bytes, u32), 
     batch.for_each(&batch.decompress()?, |mut record| {
         if keep(record.offset_delta) {
             record.offset_delta = count;
-            count = count + 1;
+            count += 1;
             kept.push(&record);
         }
     })?;

@@ -246,7 +246,7 @@ impl<'a> Batch<'a> {
                 record.timestamp_ms = self.max_timestamp_ms;
             }
             next_delta = record.offset_delta + 1;
-            headers_left = headers_left - record.headers.len();
+            headers_left -= record.headers.len();
             visit(record);
         }
         if records.is_empty() { Ok(()) } else { Err(PayloadError::BatchMismatch { messages: self.count }.into()) }
@@ -287,7 +287,7 @@ impl Builder {
     pub fn push(&mut self, record: &Record<'_>) {
         record::put(record, *self.base_timestamp_ms.get_or_insert(record.timestamp_ms), &mut self.records);
         self.max_timestamp_ms = self.max_timestamp_ms.max(Some(record.timestamp_ms));
-        self.count = self.count + 1;
+        self.count += 1;
         self.last_delta = record.offset_delta;
     }
 

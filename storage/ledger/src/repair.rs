@@ -151,8 +151,8 @@ impl LedgerRepair {
                 match copying.handle_added(from, entry, outcome) {
                     Ok(None) => (),
                     Ok(Some(bytes)) => {
-                        self.entries = self.entries + 1;
-                        self.bytes = self.bytes + bytes as u64;
+                        self.entries += 1;
+                        self.bytes += bytes as u64;
                         self.attempts = 0;
                         if !copying.is_writing() {
                             self.throttle.end_batch(now.mono);

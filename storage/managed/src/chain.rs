@@ -167,11 +167,11 @@ impl Chain {
             if ledgers.binary_search(&link.info.ledger).is_ok() {
                 self.freed = self.freed.max(link.last());
                 kept_from = kept_from.max(link.end_rank());
-                entries = entries + link.info.entries;
-                bytes = bytes + link.info.bytes;
+                entries += link.info.entries;
+                bytes += link.info.bytes;
             } else {
-                link.start_rank = link.start_rank + entries;
-                link.start_bytes = link.start_bytes + bytes; // I1
+                link.start_rank += entries;
+                link.start_bytes += bytes; // I1
             }
         }
         self.links.retain(|link| ledgers.binary_search(&link.info.ledger).is_err());

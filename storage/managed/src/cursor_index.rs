@@ -143,7 +143,8 @@ mod tests {
                 2 => set.apply(&chain, &CursorOp::Ack { id, ledger: LedgerId(1), start: at, end: at + 5 }),
                 3 => set.apply(&chain, &CursorOp::Reset { id, to: position }),
                 4 | 5 => {
-                    let id = if id % 2 == 0 { id } else { set.iter().next().map_or(id, |(oldest, _)| oldest.0) };
+                    let id =
+                        if id.is_multiple_of(2) { id } else { set.iter().next().map_or(id, |(oldest, _)| oldest.0) };
                     deleted.extend(set.durable().find(|(own, _)| own.0 == id).map(|(id, cursor)| (id, cursor.floor())));
                     set.apply(&chain, &CursorOp::Delete { id });
                 }

@@ -246,7 +246,7 @@ impl Offloading {
 
     fn fail(&mut self, now: Now, error: String) {
         self.error = Some(error);
-        self.errors = self.errors + 1;
+        self.errors += 1;
         if self.paused_until.is_none() {
             self.pause = (2 * self.pause).clamp(RETRY_MIN, RETRY_MAX);
             self.paused_until = Some(now.mono + self.pause);

@@ -129,7 +129,7 @@ impl IndexSearch {
         if low.rank >= high.rank {
             return IndexStep::Absent;
         }
-        self.reads = self.reads + 1;
+        self.reads += 1;
         self.high_at = chain.at(high.rank);
         let (rank, entries) = match (self.reads, interpolate(*low, *high, index)) {
             (1, Some(rank)) => (rank, 1),

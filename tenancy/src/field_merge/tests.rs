@@ -76,7 +76,7 @@ fn a_record_of_an_older_build_was_changed_as_a_whole() {
     let east = edited(&namespace(), "east", |policies| policies.message_ttl_s = Some(60));
     let mut old: PolicyRecord = serde_json::from_value(serde_json::to_value(&east).unwrap()).unwrap();
     old.fields = None;
-    old.version = old.version + 1;
+    old.version += 1;
     old.writer = Some(region("west"));
     old.policies.message_ttl_s = Some(7);
     assert_eq!(merge_both_ways(&east, &old).message_ttl_s, Some(7));

@@ -191,7 +191,7 @@ impl BackupJob<'_> {
                 return Ok(manifest);
             }
             before = manifest.contents.logs;
-            round = round + 1;
+            round += 1;
         }
     }
 

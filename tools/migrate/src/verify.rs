@@ -43,7 +43,7 @@ pub(crate) async fn compare(
                         Some(own) => pass(own, false),
                         None => {
                             stored = next_digests(&mut reader).await?;
-                            next_ordinal = next_ordinal + 1;
+                            next_ordinal += 1;
                         }
                     }
                 }

@@ -170,7 +170,7 @@ impl Producer {
             highest_sequence_id: (count > 1).then_some(sequence_id + count - 1),
             ..CommandSend::default()
         };
-        self.next = self.next + count;
+        self.next += count;
         self.sequence_id = Some(sequence_id + count);
         let stored_bytes = tagged::untag(body.clone()).1.len() as u64;
         io.history.entry_bytes.insert(Message { producer: self.index, number: first }, stored_bytes);

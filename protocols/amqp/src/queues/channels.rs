@@ -389,7 +389,7 @@ impl Channels {
     }
 
     pub(crate) fn start_turn(&mut self) {
-        self.turn = self.turn + 1;
+        self.turn += 1;
         self.input_work = 0;
     }
 

@@ -165,7 +165,7 @@ pub(crate) fn send_dead_letter(parts: &mut Parts, id: QueueId, env: &mut dyn Env
     {
         queue.window.park(entry);
         queue.unpark_at.get_or_insert_with(|| env.now().mono + PARKING_TIME);
-        queue.stranded = queue.stranded + 1;
+        queue.stranded += 1;
         queue.forward_error = Some(ErrorKind::NotFound.because(obstacle));
         return;
     }

@@ -418,7 +418,7 @@ pub(crate) fn finish_write(parts: &mut Parts, job_id: JobId, result: Result<()>,
                 Err(error) => {
                     let text = format!("queue '{}' keeps dead letters until a restart: {}", source.name(), error.text);
                     parts.warnings.log(text, env);
-                    source.stranded = source.stranded + 1;
+                    source.stranded += 1;
                     source.forward_error = Some(error);
                 }
             }

@@ -58,8 +58,8 @@ impl StreamReaders {
         let handle = *self.by_scan.get(&scan)?;
         let reader = self.by_consumer.get_mut(&handle)?;
         let size = received.message.size();
-        reader.bytes = reader.bytes + size;
-        self.bytes = self.bytes + size;
+        reader.bytes += size;
+        self.bytes += size;
         reader.messages.push_back(received);
         reader.regulate(env);
         (reader.messages.len() == 1).then_some(handle)
@@ -70,8 +70,8 @@ impl StreamReaders {
         let received = reader.messages.pop_front()?;
         base::release_if_empty(&mut reader.messages);
         let size = received.message.size();
-        reader.bytes = reader.bytes - size;
-        self.bytes = self.bytes - size;
+        reader.bytes -= size;
+        self.bytes -= size;
         reader.regulate(env);
         Some((reader.scan, received))
     }

@@ -69,7 +69,7 @@ impl Reloads {
         }
         if cx.is_due(*self.retry_at.get_or_insert(cx.now.mono + RETRY_INTERVAL)) {
             self.retry_at = Some(cx.wake_after(RETRY_INTERVAL));
-            self.retries = self.retries + 1;
+            self.retries += 1;
             self.is_overtaken = false;
             let request_id = handle.ids.next();
             let consumer_id = handle.id;

@@ -279,7 +279,7 @@ impl Reader {
                 Err(_) => break,
             }
             self.next = *end;
-            consumed = consumed + bytes;
+            consumed += bytes;
             last = Some(delivery.position);
             self.buffer.pop_front(); // I1
         }

@@ -41,8 +41,8 @@ impl Cursor {
         let mut end = 0;
         let mut count = 0_usize;
         for row in split_rows(&rows) {
-            end = end + row.len();
-            count = count + 1;
+            end += row.len();
+            count += 1;
             if count.is_multiple_of(ROWS_PER_OFFSET) {
                 offsets.push(end);
             }

@@ -68,8 +68,8 @@ impl ResultSet {
         while let Ok(Some(size)) = message_size(&self.rows[end..], usize::MAX)
             && (limit == 0 || count < limit)
         {
-            end = end + size;
-            count = count + 1;
+            end += size;
+            count += 1;
         }
         (self.rows.split_to(end), count)
     }

@@ -138,7 +138,7 @@ impl PageReader {
                 if bytes >= BYTES_MAX {
                     break;
                 }
-                covered = covered + 1;
+                covered += 1;
                 last = position.or(last);
                 if let Some(found) = found {
                     let entry = decode::decode_entry(found, self.payloads);

@@ -49,7 +49,7 @@ impl Client {
     fn connect(&mut self, regions: &mut Regions, at: usize) {
         regions.brokers[self.region].close(self.conn);
         self.region = at;
-        self.conn = self.conn + 1;
+        self.conn += 1;
         regions.brokers[at].connect(self.conn);
         regions.brokers[at].subscribe(self.conn, self.subscribe.clone());
         regions.brokers[at].flow(self.conn, 1_000);

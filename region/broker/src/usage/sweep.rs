@@ -75,7 +75,7 @@ impl Sweeper {
             if pass.is_scanned {
                 return router.topics.sweep.finish(now, pass.has_found);
             }
-            self.seq = self.seq + 1;
+            self.seq += 1;
             pass.due = now + TIMEOUT;
             let prefix = keys::MANAGED_LEDGERS.to_owned();
             let after = pass.after.clone();

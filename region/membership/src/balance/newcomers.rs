@@ -72,7 +72,7 @@ impl Newcomers {
             let taker = &mut shards[to].usage;
             chooser.add(bundle, taker.node);
             taker.count = chooser.weight_of(taker.node);
-            taker.units = taker.units + units;
+            taker.units += units;
             moves.extend(view.move_bundle(bundle, taker.node));
         }
         for until in self.0.values_mut().filter(|until| now < **until) {

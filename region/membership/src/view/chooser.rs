@@ -123,8 +123,8 @@ fn crowding<P: Ord>(
         nodes.iter().map(|node| (location_of(*node), Colocated::default())).collect();
     for (node, there) in colocated {
         if let Some(sum) = locations.get_mut(&location_of(*node)) {
-            sum.others = sum.others + there.others;
-            sum.own = sum.own + there.own;
+            sum.others += there.others;
+            sum.own += there.own;
         }
     }
     let share = (locations.len() / members.max(1)).max(1);

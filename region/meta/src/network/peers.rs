@@ -69,8 +69,8 @@ impl InFlightAppend {
             if count > 0 && bytes + more > chunk_size {
                 break;
             }
-            bytes = bytes + more;
-            count = count + 1;
+            bytes += more;
+            count += 1;
         }
         request.entries.truncate(count);
         let vote = request.vote;

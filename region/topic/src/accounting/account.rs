@@ -251,7 +251,7 @@ impl Account {
                 self.count_read(&entries[..entries.partition_point(|entry| entry.position <= last)], through, log, env);
             }
             Err(_) if work.failures < FAILURES_MAX => {
-                work.failures = work.failures + 1;
+                work.failures += 1;
                 work.retry_at = Some(env.now.mono + RETRY_AFTER);
             }
             Err(error) => {

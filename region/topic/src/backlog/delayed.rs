@@ -301,8 +301,8 @@ fn plan_eviction(bytes: u64, log: &TopicLog, subs: &Subscriptions) -> Option<Evi
     for info in log.chain().ledgers_from(cursor.mark_delete().ledger).rev() {
         let unacked = unacked_in(info, cursor, false, log);
         if bytes_of(unacked, info) <= room {
-            room = room - bytes_of(unacked, info);
-            kept = kept + unacked;
+            room -= bytes_of(unacked, info);
+            kept += unacked;
             continue;
         }
         let fitting = room / info.bytes.div_ceil(info.entries.max(1)).max(1);

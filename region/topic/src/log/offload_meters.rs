@@ -41,7 +41,7 @@ impl OffloadMeters {
                 self.totals.read_bytes += bytes;
             }
             (Some(_), Err(_)) => {
-                self.totals.errors = self.totals.errors + 1;
+                self.totals.errors += 1;
                 self.last_failure_ms = now.wall_ms;
             }
             (None, Err(_)) => self.totals.read_errors += 1,

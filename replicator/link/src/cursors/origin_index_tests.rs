@@ -25,7 +25,7 @@ fn log() -> impl Strategy<Value = Vec<(Position, Position)>> {
             } else {
                 let (ledger, entry) = next.entry(region).or_insert((3, 0));
                 if dice == 10 {
-                    *ledger = *ledger + 1;
+                    *ledger += 1;
                     *entry = 0;
                 }
                 *entry += i64::from(dice == 9) * 2;

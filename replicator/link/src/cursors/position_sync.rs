@@ -128,7 +128,7 @@ impl PositionSender {
             return None;
         }
         self.next_at = now + retry_delay(self.unanswered);
-        self.unanswered = self.unanswered + 1; // I1
+        self.unanswered += 1; // I1
         Some(PositionMap(self.confirmed.map(|confirmed| index.ranges_after(confirmed, RANGES_MAX)).unwrap_or_default()))
     }
 }

@@ -47,7 +47,7 @@ impl WebSocket {
                 let out = if frame.opcode < CLOSE { &mut payload } else { &mut self.partial };
                 out.extend(input[..count].iter().enumerate().map(|(index, byte)| byte ^ frame.mask[index % 4]));
                 frame.mask.rotate_left(count % 4);
-                frame.remaining = frame.remaining - count as u64;
+                frame.remaining -= count as u64;
                 input = &input[count..];
             } else {
                 self.partial.extend(input.split_off_first());

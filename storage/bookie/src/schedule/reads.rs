@@ -149,7 +149,7 @@ mod tests {
                     pacer.begin_read(now + wait).unwrap();
                     pacer.end_read();
                 }
-                waited = waited + wait.min(commit);
+                waited += wait.min(commit);
                 now = now + commit;
                 pacer.end_commit(now);
                 pacer.request_bytes = REQUEST_BYTES_MIN;

@@ -131,7 +131,7 @@ impl Lookup {
                 Ok(None) => return Ok(None),
                 Ok(Some(found)) => found,
                 Err(LookupError::Failed(_)) if self.retries < RETRIES => {
-                    self.retries = self.retries + 1;
+                    self.retries += 1;
                     self.stage = Stage::Start; // I1
                     continue;
                 }

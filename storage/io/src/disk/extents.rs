@@ -63,13 +63,13 @@ impl Extents {
     pub(crate) fn lookup(&mut self, now: Mono, id: ExtentId, bytes: u64) -> Lookup {
         self.penalty = self.penalty.saturating_sub(bytes);
         if let Some((usage, extent)) = self.loaded.get_mut(&id) {
-            usage.read_bytes = usage.read_bytes + bytes;
+            usage.read_bytes += bytes;
             usage.read_at = now;
             return Lookup::Hit(extent.clone());
         }
         let usage = self.others.entry(id).or_default();
         let is_due = !usage.is_passed_over && usage.read_bytes >= LOAD_AFTER_BYTES; // I1
-        usage.read_bytes = usage.read_bytes + bytes;
+        usage.read_bytes += bytes;
         usage.read_at = now;
         usage.is_passed_over |= is_due;
         if is_due && self.penalty == 0 && self.make_room(now) { Lookup::Load } else { Lookup::Miss }

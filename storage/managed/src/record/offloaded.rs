@@ -65,7 +65,7 @@ impl OffloadChange {
                 for ledger in ledgers.iter().filter_map(|ledger| record.ledger(*ledger)) {
                     assert!(offloaded.stored < ledger.id && ledger.id <= offloaded.intended, "Marks I1: stored");
                     offloaded.stored = ledger.id;
-                    offloaded.bytes = offloaded.bytes + ledger.plain_bytes();
+                    offloaded.bytes += ledger.plain_bytes();
                 }
                 marks.record_time(*at_ms);
             }

@@ -182,8 +182,8 @@ fn choose_dropped(sources: &[HeldUpload], rows: &[Row], merge: &Merge) -> BTreeS
     let mut usage: Vec<(u64, u64, usize)> = (0..sources.len()).map(|source| (0, 0, source)).collect();
     for row in rows {
         let (bytes, extents, _) = &mut usage[row.upload];
-        *bytes = *bytes + row.extent.bytes();
-        *extents = *extents + 1;
+        *bytes += row.extent.bytes();
+        *extents += 1;
     }
     usage.retain(|&(bytes, extents, source)| {
         bytes * slack < sources[source].bytes

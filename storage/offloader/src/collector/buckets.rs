@@ -73,7 +73,7 @@ impl Buckets {
             let until = load.last_start + PATIENCE;
             return if now < until && backoff.is_none() { Admission::Wait(until) } else { Admission::Skip };
         }
-        load.tasks = load.tasks + 1;
+        load.tasks += 1;
         load.last_start = now;
         if let Some(backoff) = backoff {
             backoff.after = Some(upload.id().to_owned());

@@ -274,7 +274,7 @@ fn plan_reads(
             break;
         }
         from = row.extent.end_entry();
-        entries_max = entries_max - entries;
+        entries_max -= entries;
         bytes_max = bytes_max.saturating_sub(bytes);
     }
     reads

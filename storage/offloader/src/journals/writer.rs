@@ -105,8 +105,8 @@ impl Writer {
             self.batches.push_back(Batch { open_until, ..Batch::default() });
         }
         let Some(batch) = self.batches.back_mut() else { return };
-        batch.entries = batch.entries + 1;
-        batch.bytes = batch.bytes + data.len() as u64;
+        batch.entries += 1;
+        batch.bytes += data.len() as u64;
         let new = || Arc::new(FlushSection { ledger, first_entry: entry.cast_unsigned(), entries: Vec::new() });
         Arc::make_mut(batch.sections.entry(ledger).or_insert_with(new)).entries.push(data);
         if batch.bytes >= BATCH_BYTES || batch.entries >= BATCH_ENTRIES {
@@ -258,8 +258,8 @@ impl Writer {
             .take(WRITES_MAX)
             .for_each(|batch| batch.failures = batch.failures.min(OUTAGE_FAILURES - 1));
         for batch in self.batches.drain(..count) {
-            env.stats.flushes = env.stats.flushes + 1;
-            env.stats.flushed_bytes = env.stats.flushed_bytes + batch.bytes;
+            env.stats.flushes += 1;
+            env.stats.flushed_bytes += batch.bytes;
             for (ledger, section) in batch.sections {
                 let Some(open) = self.ledgers.get_mut(&ledger).filter(|open| open.checked == self.fence) else {
                     continue;

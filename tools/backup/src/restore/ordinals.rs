@@ -56,7 +56,7 @@ impl PositionMap {
             self.jumps.push((position, self.ordinals.end));
         }
         self.last = Some(position);
-        self.ordinals.end = self.ordinals.end + 1;
+        self.ordinals.end += 1;
     }
 
     /// Like [`Self::push`], for the next part of a divided batch.
@@ -64,7 +64,7 @@ impl PositionMap {
         self.divided.entry(position).or_default().push(messages);
         self.jumps.push((position, self.ordinals.end));
         self.last = Some(position);
-        self.ordinals.end = self.ordinals.end + 1;
+        self.ordinals.end += 1;
     }
 
     /// The number of entries that dividing batches has added.

@@ -212,7 +212,7 @@ impl Target {
                         producer.send_sequenced(&std::mem::take(&mut entry), last).await?; // I2
                         bytes = 0;
                     }
-                    bytes = bytes + size;
+                    bytes += size;
                     last = sequence_id(message);
                     entry.push(output);
                 }

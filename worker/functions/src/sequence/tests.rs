@@ -130,7 +130,7 @@ impl Pipeline {
                 6..12 => self.process(count as usize, rng.below(8)),
                 18 if loss_at.is_none() => self.partitions += 1,
                 19 if loss_at.is_none() => {
-                    self.term = self.term + 1;
+                    self.term += 1;
                     self.relay = None;
                 }
                 _ => self.apply(count as usize),

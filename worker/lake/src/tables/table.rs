@@ -241,7 +241,7 @@ impl Table {
         self.metadata_bytes = json.len();
         version::commit(&self.store, self.version + 1, json.into()).await?;
         self.metadata = metadata;
-        self.version = self.version + 1;
+        self.version += 1;
         self.is_stale = false;
         Ok(())
     }

@@ -170,8 +170,8 @@ fn fits(directory: &Path, bytes_max: u64) -> bool {
         };
         for entry in entries.flatten() {
             let Ok(metadata) = entry.metadata() else { continue };
-            files = files + 1;
-            bytes = bytes + metadata.blocks() * 512;
+            files += 1;
+            bytes += metadata.blocks() * 512;
             if files > FILES_MAX || bytes > bytes_max {
                 return false;
             }

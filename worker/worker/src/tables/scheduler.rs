@@ -104,7 +104,7 @@ async fn run_sessions(context: &Context) {
             }
             report.running = false;
             report.error = Some(error);
-            report.failures = report.failures + 1;
+            report.failures += 1;
         }
         if started.elapsed() > HEALTHY_TIME {
             failures = 0;

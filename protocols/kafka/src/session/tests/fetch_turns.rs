@@ -119,7 +119,7 @@ impl Broker {
         let start = self.partitions[index].delivered;
         let end = (start + permits).min(if index < self.stalled { 2 } else { BATCHES });
         self.partitions[index].delivered = end;
-        self.flows = self.flows + 1;
+        self.flows += 1;
         for offset in start..end {
             let ClientEvent::Stored(mut delivery) = delivery_after(0, consumer_id, offset) else { panic!() };
             delivery.data.body = self.batch.clone();

@@ -60,7 +60,7 @@ impl Selection {
             self.stamps.retain(|namespace, _| core.directory.primary(namespace).is_some());
             self.requested.retain(|namespace| self.stamps.contains_key(namespace));
         }
-        self.round = self.round + 1;
+        self.round += 1;
         self.rounds = count.div_ceil(UNCHANGED_PER_ROUND).max(1);
         self.passed = 0;
     }

@@ -237,7 +237,7 @@ fn a_node_that_was_suspended_waits_briefly_before_it_releases_messages() {
     consume(&mut broker, 2, "s");
     publish_after(&mut broker, 0, 5, "due");
     broker.now.mono = broker.now.mono + 8 * SECOND;
-    broker.now.wall_ms = broker.now.wall_ms + 8_000;
+    broker.now.wall_ms += 8_000;
     broker.advance(SECOND / 10);
     assert!(broker.lines(2).is_empty());
     broker.advance(SECOND / 5);

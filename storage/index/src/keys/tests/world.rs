@@ -197,7 +197,7 @@ impl World {
         if !is_busy && !self.topic.jobs.is_empty() {
             let (ctx, work) = self.topic.jobs.swap_remove(self.rng.below(self.topic.jobs.len() as u64) as usize);
             is_busy = true;
-            self.topic.jobs_run = self.topic.jobs_run + 1;
+            self.topic.jobs_run += 1;
             self.complete(Ticket::Context(ctx), Completion::Job(work()));
         }
         for event in self.topic.fixture.take_events() {
